@@ -54,6 +54,7 @@ import { DeviceWatchdog } from './watchdog/device-watchdog.ts';
 import { loadIoctl } from './watchdog/native-ioctl.ts';
 import { systemRandom } from './system-random.ts';
 import type { HandOver } from './renew-first.ts';
+import { recordSwitchovers } from './switchover-recorder.ts';
 
 export interface Agent {
   readonly runtime: Runtime;
@@ -94,7 +95,6 @@ export interface InitialState {
 
 export function compose(initial: InitialState, owner: Owner): Agent {
   const { live, store, clock, place, log } = initial;
-  const { storePrefix } = live.now;
   const around = { ...place, clock, served: new ServedAddress(), log: log.of('postgresql') };
   const tried = new TriedSettings(live, around, log.of('config'));
   const gate = new SettingsGate({
@@ -116,7 +116,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const self = selfOf(live, gate, { initialConfig: initial.initialConfig, unmanagedPid: place.unmanagedPid });
   const runtime: Runtime = createRuntime(ports, {
     self,
-    keys: keysBelow(storePrefix),
+    keys: keysBelow(live.now.storePrefix),
     decide,
     reviewConfig: unusedDynamicKeys,
     refuseConfig: featureRefusals,
@@ -126,6 +126,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   runtimeApi.onSnapshot((snapshot) => gate.look(snapshot));
   runtimeApi.onSnapshot(settingsKeeper(live, tried, place, log.of('config')));
   informOthers(runtimeApi, features, hold, live.now.scope);
+  const switchovers = recordSwitchovers(initial, runtimeApi);
   const api = apiOf(initial, runtimeApi, configApiOf(live, tried, runtimeApi), features);
   return {
     runtime,
@@ -146,7 +147,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     },
     awaitArchiver: () => ports.postgres.awaitArchiver(),
     async close() {
-      features.close();
+      for (const part of [features, switchovers]) part.close();
       await Promise.all([api.close(), ports.callbacks.close(callbacksEndMs)]);
       for (const part of [ports.postgres, ports.guard, store]) part.close();
     },

@@ -1,7 +1,7 @@
 // Keeps the record of a switchover that has no other owner: one that was scheduled or requested over REST, or whose kornakctl was killed.
 // It only reads the HA loop's snapshots. The loop never waits for it, and proceeds whether or not the record can be written.
 import { OperationConflict, type OperationRequest, type RunningOperation } from '../client/record/operation.ts';
-import type { Operations } from '../client/record/operations.ts';
+import { Operations } from '../client/record/operations.ts';
 import { scheduledMs } from '../core/decide/operator/due.ts';
 import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
 import {
@@ -15,11 +15,23 @@ import {
 import { OPERATION_ERRORS } from '../errors/operations.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
+import type { RuntimeApi } from '../ports/runtime-api.ts';
+import type { Store } from '../ports/store.ts';
+import { keysBelow } from '../core/layout/keys.ts';
+import type { LiveConfig } from './settings/live-config.ts';
+import type { AgentLog } from './log/agent-log.ts';
 import { reasonOf } from '../postgres/job-failure.ts';
 import { deadlineIn, poll } from '../system/deadline.ts';
 import { Refusal } from '../system/refusal.ts';
 
-export interface RecorderParts {
+interface AgentParts {
+  readonly live: LiveConfig;
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: AgentLog;
+}
+
+interface RecorderParts {
   readonly name: string;
   readonly operations: Operations;
   readonly clock: Clock;
@@ -35,6 +47,19 @@ interface Switchover {
 }
 
 const POLL_MS = 100;
+
+export function recordSwitchovers({ live, store, clock, log }: AgentParts, runtimeApi: RuntimeApi): SwitchoverRecorder {
+  const { name, storePrefix } = live.now;
+  const operations = new Operations(store, keysBelow(storePrefix), clock, {
+    member: name,
+    requestedBy: 'a REST client',
+  });
+  const recorder = new SwitchoverRecorder({ name, operations, clock, log: log.of('ha') });
+  runtimeApi.onSnapshot(({ observation: { cluster, wallMs } }) => {
+    if (cluster.kind === 'seen') recorder.look(cluster.value, wallMs);
+  });
+  return recorder;
+}
 
 export class SwitchoverRecorder {
   readonly #parts: RecorderParts;
