@@ -16,23 +16,10 @@ const mayImport: Record<string, readonly string[]> = {
   agent: ['errors', 'system', 'core', 'ports', 'runtime', 'store', 'postgres', 'guard', 'config', 'api', 'client'],
   client: ['errors', 'system', 'core', 'ports', 'store', 'api', 'config'],
   ctl: ['errors', 'system', 'core', 'store', 'api', 'config', 'client'],
-  features: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'client', 'ctl'],
+  features: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'client'],
   setup: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'client', 'ctl', 'features'],
   cli: ['errors', 'system', 'core', 'client', 'ctl', 'features', 'setup'],
-  router: [
-    'errors',
-    'system',
-    'core',
-    'ports',
-    'store',
-    'postgres',
-    'config',
-    'api',
-    'client',
-    'ctl',
-    'features',
-    'agent',
-  ],
+  router: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'client', 'features', 'agent'],
   local: ['errors', 'system', 'core'],
   demo: ['errors', 'system', 'core', 'client', 'ctl', 'features', 'local'],
 };
@@ -70,6 +57,24 @@ test.each(['test', 'lab', 'sim'])('no folder of src imports from %s/', (folder) 
   for (const layer of layers())
     repo.write(`src/${layer}/bad.ts`, `export { thing } from '../../${folder}/thing.ts';\n`);
   expect(new Set(repo.lint())).toEqual(new Set(layers().map((layer) => `src/${layer}/bad.ts: no-restricted-imports`)));
+});
+
+test("only a feature's commands.ts and cli folder may import the command line", () => {
+  repo.write('src/ctl/thing.ts', 'export const thing = 1;\n');
+  const imports = {
+    'one/commands.ts': '../../ctl/thing.ts',
+    'one/cli/print.ts': '../../../ctl/thing.ts',
+    'one/logic.ts': '../../ctl/thing.ts',
+    'one/through-cli.ts': './cli/print.ts',
+    'two/through-commands.ts': '../one/commands.ts',
+  };
+  for (const [file, from] of Object.entries(imports))
+    repo.write(`src/features/${file}`, `export { thing } from '${from}';\n`);
+  expect([...repo.lint()].toSorted()).toEqual(
+    ['one/logic.ts', 'one/through-cli.ts', 'two/through-commands.ts'].map(
+      (file) => `src/features/${file}: no-restricted-imports`,
+    ),
+  );
 });
 
 test('the guard imports no package', () => {

@@ -11,8 +11,7 @@ import { LogSources } from './logs/sources.ts';
 import { LOGS_QUERY, STATS_QUERY } from './requests.ts';
 import { secretsIn, withoutSecretText, withoutSecretValues } from './secrets.ts';
 import { collectStats, serverOf } from './stats/collect-stats.ts';
-import type { MemberStatements } from './cli/enable-statements.ts';
-import { createStatementsExtension, statementsState } from './stats/statements.ts';
+import { type MemberStatements, createStatementsExtension, statementsState } from './stats/statements.ts';
 
 interface Monitor {
   readonly context: FeatureContext<'monitor'>;

@@ -15,10 +15,10 @@ let cluster: TestCluster;
 shareCluster(
   {
     dcs: { loop_wait: 2, synchronous_mode: true, synchronous_mode_strict: true, kornak: LONG_LEASE },
-    more: (name) => (name === 'c' ? DELAYED : {}),
   },
   async (started) => {
     cluster = started;
+    await cluster.member('c').edit(DELAYED);
     cluster.startAll();
     const leader = await cluster.streaming();
     await cluster.synchronous();

@@ -11,13 +11,7 @@ import { shellCommand } from '../../../system/shell-quote.ts';
 import { findMembers } from '../find-members.ts';
 import { plain, plainJson } from '../text.ts';
 import { leaderOf, type StatsOptions } from './show-stats.ts';
-import { preloads, type StatementsState } from '../stats/statements.ts';
-
-/** The response of `GET /kornak/monitor/statements`. */
-export interface MemberStatements extends StatementsState {
-  readonly member: string;
-  readonly is_set_locally: boolean;
-}
+import { preloads, type MemberStatements } from '../stats/statements.ts';
 
 const PATH = { feature: 'monitor', path: '/statements' } as const;
 const CONFIG_MS = 15_000;

@@ -5,6 +5,12 @@ import type { Query } from '../../feature.ts';
 import { selectRow, selectRows } from '../query.ts';
 import type { QUERY_SORTS, QueryRow, StatsRequest } from './stats.ts';
 
+/** The response of `GET /kornak/monitor/statements`. */
+export interface MemberStatements extends StatementsState {
+  readonly member: string;
+  readonly is_set_locally: boolean;
+}
+
 export interface StatementsState {
   /** The extension's files are installed. */
   readonly is_available: boolean;
