@@ -134,8 +134,10 @@ class Restore {
     const { forest } = this.cluster.world;
     const { disk } = this.member.host;
     const target = cutAt(backup.log, Math.max(backup.log.branch.forkLsn, backup.log.lsn - chance.integer(0, 4_000)));
-    const checkpoint =
-      data.systemId === backup.systemId ? forest.fork(target, data.timeline) : forest.root(data.timeline, target.lsn);
+    const checkpoint = forest.fork(
+      data.systemId === backup.systemId ? target : forest.root(1, target.lsn),
+      data.timeline,
+    );
     const log = forest.append(checkpoint, CHECKPOINT_BYTES);
     disk.kept = { files: disk.files, unfinished: disk.unfinished, isTorn: disk.isTorn };
     disk.files = { ...newFiles(data.systemId, log, backup.settings), checkpoint };
