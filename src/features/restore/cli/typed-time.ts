@@ -36,6 +36,17 @@ const ABBREVIATIONS = new Map<string, readonly [hours: number, zone: string]>([
   ['MDT', [-6, 'America/Denver']],
   ['PDT', [-7, 'America/Los_Angeles']],
 ]);
+const NUMERIC_DATE = /^(\d\d?)([./-])(\d\d?)\2(\d{4}),?(?= |$)/;
+const MONTHS = 'january february march april may june july august september october november december'.split(' ');
+const WEEKDAYS = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'];
+const WEEKDAY = /^(sun|mon|tue|wed|thu|fri|sat)[a-z]*,? /i;
+/** The forms of `date`, of mail headers and of prose, after the weekday. */
+const NAMED_MONTH = [
+  /^(?<month>[a-z]{3,}) (?<day>\d\d?),? (?<year>\d{4}),? (?<time>.+)$/i,
+  /^(?<day>\d\d?)[ -](?<month>[a-z]{3,})[ -](?<year>\d{4}),? (?<time>.+)$/i,
+  /^(?<month>[a-z]{3,}) (?<day>\d\d?) (?<time>.+) (?<year>\d{4})$/i,
+  /^(?<day>\d\d?) (?<month>[a-z]{3,}) (?<time>.+) (?<year>\d{4})$/i,
+];
 const ADD_OFFSET = 'add an offset, such as +03:00 or UTC';
 
 /** Returns ISO 8601 in UTC, with microseconds if they were typed. `localZone` applies if the text names none. */
@@ -47,7 +58,7 @@ export function parseTypedTime(typed: string, now: Date, localZone: string): str
 }
 
 function absoluteTime(text: string, now: Date, localZone: string): string {
-  const parts = ABSOLUTE.exec(text)?.groups;
+  const parts = ABSOLUTE.exec(yearFirst(text))?.groups;
   if (parts === undefined) throw unreadable(text);
   const { day = '', hour = '', minute, second = '00', fraction = '', half, zone = '' } = parts;
   const [hours, region] = zoneOf(zone, localZone);
@@ -59,6 +70,28 @@ function absoluteTime(text: string, now: Date, localZone: string): string {
   const digits = fraction.slice(0, 6).padEnd(3, '0');
   const atMs = hours === undefined ? onlyInstant(wallMs, offsetAt, text) : inSeason(wallMs, hours, offsetAt, text);
   return new Date(atMs).toISOString().replace('.000', `.${digits}`);
+}
+
+/** Rewrites a date that has only one meaning as YYYY-MM-DD. With dots the day comes first; otherwise the numbers must show it. */
+function yearFirst(text: string): string {
+  const [date, first, separator, second, year] = NUMERIC_DATE.exec(text) ?? [];
+  if (date === undefined) return withoutMonthName(text);
+  const rest = text.slice(date.length);
+  if (Number(second) > 12) return `${year}-${first}-${second}${rest}`;
+  const isDayFirst = separator === '.' || Number(first) > 12 || Number(first) === Number(second);
+  return isDayFirst ? `${year}-${second}-${first}${rest}` : text;
+}
+
+function withoutMonthName(text: string): string {
+  const found = NAMED_MONTH.map((form) => form.exec(text.replace(WEEKDAY, ''))?.groups).find(Boolean);
+  if (found === undefined) return text;
+  const { year, month = '', day, time } = found;
+  const index = MONTHS.findIndex((name) => name.startsWith(month.toLowerCase()));
+  if (index < 0) throw invalid(text);
+  const weekday = WEEKDAY.exec(text)?.[1]?.toLowerCase();
+  if (weekday !== undefined && weekday !== WEEKDAYS[new Date(Date.UTC(Number(year), index, Number(day))).getUTCDay()])
+    throw ambiguous(text, 'the weekday does not match the date', 'correct one of them');
+  return `${year}-${index + 1}-${day} ${time}`;
 }
 
 /** The offset that an abbreviation stands for, and the zone to look up. */
@@ -131,10 +164,10 @@ function onlyInstant(wallMs: number, offsetAt: OffsetAt, text: string): number {
 }
 
 function unreadable(text: string): WrongUsage {
-  if (/^(\d{4}[-/.]\d\d?[-/.]\d\d?|today|yesterday)$/i.test(text))
+  if (/^(\d{4}[-/.]\d\d?[-/.]\d\d?|today|yesterday)$/i.test(yearFirst(text)))
     return ambiguous(text, 'it has no time of day', `add one, as in "${text} 00:00:00"`);
   if (/^\d\d?:\d\d(:\d\d)?$/.test(text)) return ambiguous(text, 'it has no date', `add one, as in "today ${text}"`);
-  if (/^\d\d?[./-]\d\d?[./-]\d{2,4}\b/.test(text))
+  if (/^\d\d?[./-]\d\d?[./-]\d{2,4}\b/.test(yearFirst(text)))
     return ambiguous(text, 'the order of day and month is unknown', 'write the date as YYYY-MM-DD');
   return invalid(text);
 }
