@@ -88,6 +88,12 @@ export function cpuTicks(pid: number): number | undefined {
   return fields === undefined ? undefined : Number(fields[11]) + Number(fields[12]);
 }
 
+/** Bytes read and written, or undefined if the kernel does not report them. */
+export function bytesTransferred(pid: number): number | undefined {
+  const match = /^rchar: (\d+)\nwchar: (\d+)$/m.exec(readProc(`${pid}/io`) ?? '');
+  return match === null ? undefined : Number(match[1]) + Number(match[2]);
+}
+
 /** Bytes written to files and pipes, or undefined if the kernel does not report them. */
 export function bytesWritten(pid: number): number | undefined {
   const match = /^wchar: (\d+)$/m.exec(readProc(`${pid}/io`) ?? '');

@@ -70,8 +70,8 @@ export const RESTORE_ERRORS = {
   newTablespace: defineError({
     code: 'KN0219',
     message:
-      'tablespace {path} was created after backup {backup}, and replaying its creation would overwrite live data',
-    hint: 'choose a newer backup, or restore as a new cluster on another host',
+      'tablespace {path} was created after the backup, and replaying its creation here could overwrite live data',
+    hint: 'use PostgreSQL 13.5 or later and a file system that enforces permissions, or restore on another host',
   }),
   wrongVersion: defineError({
     code: 'KN0220',
@@ -88,6 +88,33 @@ export const RESTORE_ERRORS = {
     code: 'KN0223',
     message: 'cluster {cluster} would archive its WAL into {source}, which the original cluster may still be using',
     hint: 'to rehearse, give this cluster another scope and add --from-cluster; only if the original is lost for good, add --take-over-archive',
+  }),
+  timeDiscarded: defineError({
+    code: 'KN0224',
+    message:
+      'at {target} the cluster was on timeline {timeline}, but a restore discarded its changes from {since} to {until}, so timeline {followed} lacks them',
+    hint: 'for the data as it was at that time, add --timeline {timeline}; to leave those changes out, name timeline {followed} instead',
+  }),
+  limitTooLow: defineError({
+    code: 'KN0225',
+    message: 'the restored data needs {setting} of at least {needed}, but {member} has {limit}',
+    hint: 'raise it with "kornakctl edit-config", and restore again; the cluster was not changed',
+  }),
+  keptDataBehind: defineError({
+    code: 'KN0226',
+    message:
+      'cannot undo the restore without losing commits: {leader} had reached {lsn} on timeline {timeline}, but the data kept on {member} and the archive end earlier',
+    hint: 'make the missing WAL available in the archive and try again, or accept the loss with "kornakctl restore --latest --timeline {timeline}"; the cluster was not changed',
+  }),
+  extractionStalled: defineError({
+    code: 'KN0227',
+    message: 'the extraction into {dir} made no progress for {duration}',
+    hint: 'check the storage of the backup and of that directory, and try again; the cluster was not changed',
+  }),
+  linkUnreadable: defineError({
+    code: 'KN0228',
+    message: '{path} is a symbolic link that the PostgreSQL account cannot read',
+    hint: 'replace the link with a file, or make its target readable; the cluster keeps its data',
   }),
 
   backupDamaged: defineError({

@@ -51,6 +51,8 @@ export interface BackupListing {
   readonly encrypted: boolean;
   /** Oldest first. */
   readonly backups: readonly BackupEntry[];
+  /** Those from before a `stanza-upgrade`, if any. Only the plan of a restore checks their WAL. */
+  readonly before_upgrade?: readonly (Omit<BackupEntry, 'state'> & { readonly postgresql_version: number })[];
   /** Oldest first. Each gap ends a range. */
   readonly restorable: readonly RestorableRange[];
   readonly gaps: readonly ArchiveGap[];

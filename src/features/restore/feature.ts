@@ -6,6 +6,7 @@ import { routesOf } from '../route.ts';
 import { archiveCurrentWal } from './archive-wal.ts';
 import { RESTORE_REQUEST } from './request.ts';
 import { Restorer } from './restorer.ts';
+import { liveReplication } from './side-effects.ts';
 
 const route = routesOf<Restorer>(({ detail }) => refused(409, RESTORE_ERRORS.usage({ reason: detail })));
 
@@ -50,6 +51,12 @@ export const restoreFeature: Feature<'restore', Restorer> = {
       path: '/inspection',
       doc: 'Stop and delete the copy that is open for inspection.',
       handle: async (_, restorer) => ok({ removed: await restorer.endInspection() }),
+    }),
+    route({
+      method: 'GET',
+      path: '/replication',
+      doc: 'The subscriptions and logical slots on this member, for the plan of a restore.',
+      handle: async (_, restorer) => ok(await liveReplication(await restorer.host())),
     }),
     route({
       method: 'POST',

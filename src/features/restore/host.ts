@@ -1,4 +1,6 @@
 // The member on which a restore runs.
+import { constants } from 'node:fs';
+import { lstat, readFile } from 'node:fs/promises';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { writerMark } from '../../postgres/clone/copy-programs.ts';
@@ -8,6 +10,7 @@ import { programIn } from '../../postgres/options.ts';
 import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ProgramResult, type ProgramRun, runProgram } from '../../system/run-program.ts';
+import { exists } from '../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 
 /** The limit for copying or replaying a database. */
@@ -23,6 +26,8 @@ export interface Host {
   readonly binaries: Binaries;
   /** Cancels the current request or task. */
   readonly signal: AbortSignal;
+  /** Set for a drill. Its copy stays inside `dir`, takes WAL only from the archive, and is not flushed to disk. */
+  readonly drill?: { readonly dir: string; readonly lastSegment: string };
 }
 
 export async function hostOf(context: Host['context'], signal: AbortSignal): Promise<Host> {
@@ -44,10 +49,15 @@ export function within({ context, signal }: Host, budgetMs: number): Deadline {
   return deadlineIn(context.clock, budgetMs, signal);
 }
 
-/** A PostgreSQL parameter from the member's file or /config. Empty if neither has it as text. */
-export function configuredParameter({ context, member }: Host, name: string): string {
-  const value = member.config().postgresql.parameters[name] ?? context.cluster().view?.config.value?.parameters[name];
-  return typeof value === 'string' ? value : '';
+/** The PostgreSQL parameters in /config and the member's file. */
+export function configuredParameters({ context, member }: Host): Readonly<Record<string, unknown>> {
+  return { ...context.cluster().view?.config.value?.parameters, ...member.config().postgresql.parameters };
+}
+
+/** Empty if it is not configured. */
+export function configuredParameter(host: Host, name: string): string {
+  const value = configuredParameters(host)[name];
+  return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? String(value) : '';
 }
 
 /** The path of one of PostgreSQL's programs. */
@@ -67,4 +77,15 @@ export function runAsPostgres(
 
 export function hasSucceeded({ kind, code }: ProgramResult): boolean {
   return kind === 'exited' && code === 0;
+}
+
+/** Reads a file that the PostgreSQL account controls. Only that account follows a link, which could name one of root's files. */
+export async function readAsPostgres(host: Host, path: string): Promise<string | undefined> {
+  if (!(await exists(path))) return undefined;
+  if (!(await lstat(path)).isSymbolicLink())
+    return readFile(path, { encoding: 'utf8', flag: constants.O_RDONLY | constants.O_NOFOLLOW });
+  let text = '';
+  const onStdout = (chunk: string): void => void (text += chunk);
+  if (hasSucceeded(await runAsPostgres(host, { program: 'cat', args: ['--', path], onStdout }, 10_000))) return text;
+  throw new Refusal(RESTORE_ERRORS.linkUnreadable({ path }));
 }

@@ -12,8 +12,9 @@ import { memberAccessRules } from './copy/access-rules.ts';
 import type { CopyServer } from './copy/copy-server.ts';
 import { INSPECT_LABEL } from './copy/places.ts';
 import { discardCopy, prepareCopy } from './copy/prepare.ts';
-import { awaitOpen, promote } from './copy/promote.ts';
-import { configuredParameter, type Host } from './host.ts';
+import { awaitOpen, openWithLibraries, promote } from './copy/promote.ts';
+import { librariesFor } from './copy/server-settings.ts';
+import type { Host } from './host.ts';
 import { type CopyState, readRecord, writeRecord } from './records.ts';
 import { type RestoreRequest, targetText } from './request.ts';
 import type { Inspection } from './status.ts';
@@ -85,14 +86,17 @@ function ownAccountName(): string {
 async function reopenReadOnly(server: CopyServer, aboveTimeline: number): Promise<void> {
   const { member } = server.host;
   await promote(server, aboveTimeline);
+  // A standby accepts the lower limit of workers only after a primary has recorded it.
+  const hasLibraries = (await librariesFor(server.host, server.dir)).all.length > 0;
+  const libraries = hasLibraries ? await openWithLibraries(server) : {};
+  if (hasLibraries) await server.stop();
   await writeFileIfChanged({ path: join(server.dir, 'standby.signal'), mode: 0o600, owner: member.runAs }, '');
   await server.start({
     listen_addresses: LOOPBACK,
     ...(await memberAccessRules(server.host)),
     archive_mode: 'off',
     recovery_target_timeline: 'current',
-    // Some extensions cannot read their tables without their library.
-    shared_preload_libraries: configuredParameter(server.host, 'shared_preload_libraries'),
+    ...libraries,
   });
   await awaitOpen(server, true);
 }

@@ -1,6 +1,7 @@
 // The files in which a member records its restores. Each is written durably before the step that it announces.
 import { join } from 'node:path';
 import { recordFromJson } from '../../core/layout/fields.ts';
+import type { Problem } from '../../errors/problem.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 import type { Move } from './copy/exchange.ts';
 import type { Host } from './host.ts';
@@ -23,6 +24,10 @@ export interface Extracted {
   readonly hasGap: boolean;
   /** An older backup is tried if the target is not found. */
   readonly hasFallback: boolean;
+  /** The original may keep running. Absent in journals of version 0.2.0. */
+  readonly isSeparate?: boolean;
+  /** If replay passes this position, an earlier restore has discarded the target. */
+  readonly discarded?: { readonly beyond: string; readonly problem: Problem } | undefined;
 }
 
 /** The state of a parked copy. */
@@ -30,6 +35,8 @@ export interface CopyState {
   readonly label: string;
   /** Undefined if the copy is data that an earlier restore replaced. Such a copy is never deleted. */
   readonly request?: RestoreRequest | undefined;
+  /** For such data: the restore that replaced it. */
+  readonly undone?: LastSwitch;
   /** The usual places of its tablespaces. */
   readonly tablespaces: readonly string[];
   /** The backups from which the target was not reached. */
@@ -41,6 +48,7 @@ export interface Journal extends CopyState {
   readonly id: string;
   readonly hadPrimary: boolean;
   readonly stopped?: string;
+  readonly notes?: readonly string[] | undefined;
   /** Set once the cluster has stopped: the copy's new timeline must be higher. */
   readonly aboveTimeline?: number;
   /** Set once the copy is promoted and shut down. Moves before `done` are applied, and the one at `done` may be. */

@@ -37,6 +37,8 @@ export interface RestoreOutcome {
   readonly stopped: string | null;
   /** The directory that keeps the replaced data. */
   readonly kept: string | null;
+  /** What was turned off in a copy of another cluster. */
+  readonly notes?: readonly string[] | undefined;
 }
 
 export interface Inspection {
@@ -52,6 +54,15 @@ export interface Inspection {
   readonly data_dir: string;
 }
 
+/** Where the cluster's WAL ended when a restore stopped it. */
+export interface LeaderPosition {
+  readonly member: string;
+  readonly timeline: number;
+  readonly lsn: string;
+  /** False if the leader did not shut down cleanly. It may have written more. */
+  readonly is_final: boolean;
+}
+
 /** The last time that this member replaced the cluster's data. */
 export interface LastSwitch {
   readonly id: string;
@@ -59,6 +70,10 @@ export interface LastSwitch {
   readonly timeline: number;
   /** The timeline that the cluster left. */
   readonly previous_timeline: number | null;
+  /** Absent in records of version 0.2.0. */
+  readonly leader_position?: LeaderPosition | null;
+  /** The cluster's own WAL archive, if it was restored from a base backup. */
+  readonly wal_archive?: string | undefined;
   /** Null if it undid a restore. */
   readonly target: Target | null;
   readonly kept: string | null;

@@ -6,7 +6,7 @@ import { deadlineIn, poll } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { type JobContext, tool } from '../jobs/job-context.ts';
 import { signal } from '../control/kill-server.ts';
-import { allProcesses, hasVariable, isRunning, sharesMounts } from '../../system/process-table.ts';
+import { allProcesses, hasVariable, isRunning, type ProcessStat, sharesMounts } from '../../system/process-table.ts';
 import { type ProgramResult, type ProgramRun, programFailure, runProgram } from '../../system/run-program.ts';
 import { unfinishedWork } from '../data/unfinished-mark.ts';
 
@@ -40,13 +40,17 @@ export async function killDataWriters({ options, deadline }: JobContext): Promis
   if (pids !== '') options.note?.(`killed programs that were still writing to ${dataDir} (pid ${pids})`, 'WARNING');
 }
 
+export function writersOf(dataDir: string): readonly ProcessStat[] {
+  return allProcesses()
+    .filter((each) => isRunning(each) && each.pid !== process.pid)
+    .filter(({ pid }) => hasVariable(pid, MARK, dataDir) && sharesMounts(pid));
+}
+
 /** Returns the pids that it killed, as a list for a message. */
 export async function killWritersOf(dataDir: string, clock: Clock): Promise<string> {
   const ended = new Set<number>();
   const isQuiet = (): true | undefined => {
-    const found = allProcesses()
-      .filter((each) => isRunning(each) && each.pid !== process.pid)
-      .filter(({ pid }) => hasVariable(pid, MARK, dataDir) && sharesMounts(pid));
+    const found = writersOf(dataDir);
     for (const { pid } of found) {
       signal(pid, 'SIGKILL');
       ended.add(pid);

@@ -115,14 +115,14 @@ describe.skipIf(!HAS_PGBACKREST)('a cluster of one', () => {
     await backupsReady(primary);
   });
 
-  test('a drill fails if a query returns false, or if it would overwrite a live tablespace', async () => {
+  test('a drill fails if a query returns false, and leaves a live tablespace alone', async () => {
     await editLocal({ drill: { sql: ['select true', { database: 'template1', sql: 'select 1 = 2' }] } });
     await until('the drill fails', async () => (await backupJson(primary, 'drill')).code === 'KN0164');
     await editLocal({ drill: null });
     await primary.sql(`copy (select) to program 'mkdir ${primary.dir}/space'`);
     await primary.sql(`create tablespace space location '${primary.dir}/space'`);
     await primary.sql('create table spaced tablespace space as select 1 as n');
-    expect(await backupJson(primary, 'drill')).toMatchObject({ code: 'KN0162' });
+    expect(await backupJson(primary, 'drill')).toMatchObject({ ok: true });
     await backupJson(primary, 'create');
     await primary.sql('insert into spaced values (2)');
     expect(await backupJson(primary, 'drill')).toMatchObject({ ok: true });

@@ -177,5 +177,11 @@ test('keeps tablespaces apart, and uses the current passwords', async () => {
   expect([await orderCount(leader), location()]).toEqual([10, `${dir}/space`]);
 
   await leader.sql(`create tablespace later location '${dir}/later'`);
-  expect(await refusal(leader, '--latest', ...source)).toBe('KN0219');
+  await leader.sql('alter table orders set tablespace later');
+  await restore(leader, '--latest', ...source);
+  expect(await orderCount(leader)).toBe(10);
+  const [later] = await leader.sql(
+    "select pg_tablespace_location(oid) as path from pg_tablespace where spcname = 'later'",
+  );
+  expect(later).toEqual({ path: `${dir}/later` });
 });

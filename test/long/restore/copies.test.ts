@@ -3,9 +3,8 @@ import { existsSync, statSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { isVerifierOf } from '../../../src/features/admin/roles/scram.ts';
-import { startScratch } from '../../../src/features/backup/scratch/scratch-server.ts';
 import { TargetMissed } from '../../../src/features/restore/copy/recover.ts';
-import { type Host, postgresProgram, within } from '../../../src/features/restore/host.ts';
+import type { Host } from '../../../src/features/restore/host.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import type { RestoreRequest } from '../../../src/features/restore/request.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
@@ -26,27 +25,6 @@ test("another cluster's base backup is refused, although the WAL archive is this
   await expect(open(server.restoreHost({}, systemId), mixed)).rejects.toMatchObject({ problem: { code: 'KN0214' } });
   await expect(open(server.restoreHost(), mixed)).rejects.toMatchObject({ problem: { code: 'KN0216' } });
   expect(existsSync(`${server.dataDir}.inspect`)).toBe(false);
-});
-
-test.each([
-  ['before', 'exit 126', 'KN0161'],
-  ['after', 'cp ARCHIVE/%f %p || exit 126', 'KN0167'],
-])("a drill's server that fails %s it is consistent says so", async (_, fetch, code) => {
-  const server = await LoneServer.start();
-  const [host, dataDir] = [server.restoreHost(), `${server.dir}/copy`];
-  await server.run('pg_basebackup', '-D', dataDir, '-N', '--wal-method=none', '--checkpoint=fast');
-  const command = `case %f in *.history) exit 1;; esac; ${fetch.replace('ARCHIVE', server.source.wal_archive)}`;
-
-  const scratch = await startScratch({
-    dataDir,
-    programPath: (name) => postgresProgram(host, name),
-    runAs: host.member.runAs,
-    settings: { restore_command: command, hot_standby: 'off', fsync: 'off' },
-    deadline: within(host, 60_000),
-  });
-  onTestFinished(() => scratch.stop());
-
-  await expect(scratch.waitFor(() => scratch.isPromoted())).rejects.toMatchObject({ problem: { code } });
 });
 
 test.each([

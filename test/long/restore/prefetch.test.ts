@@ -4,27 +4,16 @@ import { expect, onTestFinished, test } from 'vitest';
 import { spoolIn } from '../../../src/features/restore/copy/places.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import type { Target } from '../../../src/features/restore/request.ts';
-import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { argumentsOf, liveProcesses } from '../../../src/local/process/processes.ts';
-import { runChecked } from '../../../src/local/process/run.ts';
 import { HAS_PGBACKREST } from '../../support/backups.ts';
+import { archiveInto } from '../../support/lone-repository.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
 
 const ROWS = 12;
 
 /** Takes a backup, and then archives one row and one restore point in each segment. */
 async function archiveRows(server: LoneServer): Promise<readonly string[]> {
-  const { dir, dataDir } = server;
-  const options = `repo1-path=${dir}/repository\nlock-path=${dir}\nlog-level-file=off\nstart-fast=y\nrepo1-bundle=y\ncompress-type=zst`;
-  writeFileSync(
-    `${dir}/pgbackrest.conf`,
-    `[global]\n${options}\n[demo]\npg1-path=${dataDir}\npg1-socket-path=${dir}\n`,
-  );
-  const pgbackrest = ['pgbackrest', `--config=${dir}/pgbackrest.conf`, '--stanza=demo'];
-  const run = (command: string) => runChecked([...AS_POSTGRES, ...pgbackrest, command]);
-  await run('stanza-create');
-  await server.sql(`alter system set archive_command = '${pgbackrest.join(' ')} archive-push %p'`);
-  await server.pgCtl('restart');
+  const run = await archiveInto(server);
   await server.sql('create table marks (id int)');
   await run('backup');
   const segments: string[] = [];

@@ -96,7 +96,7 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
     await restore(leader, '--to-name', 'early');
     expect(await orderCount(leader)).toBe(1000);
 
-    expect(await ctl(leader, 'restore', '--to-time', later, '--dry-run')).toContain('--timeline 1');
+    expect(await refusal(leader, '--to-time', later)).toBe('KN0224');
     const { port } = (await restore(leader, '--inspect', '--to-time', later, '--timeline', '1')).result;
     expect(await orderCount(new TestMember({ name: 'copy', dir, port, apiPort: 0 }))).toBe(500);
     await ctl(leader, 'restore', '--end-inspection');

@@ -31,6 +31,7 @@ function catalog(missing: readonly string[] = []): Catalog {
     backups: [backup('old', 1, 2), backup('abandoned', 1, 6), backup('new', 2, 8)],
     segments: new Map(segments),
     highestTimeline: 2,
+    historyTimes: [],
     histories: new Map([[2, [{ timeline: 1, lsn: inSegment(5), reason: '' }]]]),
   };
 }

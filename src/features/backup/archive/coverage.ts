@@ -128,7 +128,7 @@ export function coverageOf(catalog: Catalog, { damaged = [], archivedLsn }: Cove
       is_covered: usable.some(({ startLsn }) => path.numberAt(startLsn) > run.last),
     }));
   return {
-    backups: [...states].map(([backup, state]) => entryOf(backup, state)),
+    backups: [...states].map(([backup, state]) => ({ ...entryOf(backup), state })),
     restorable: runs.filter(({ isPresent }) => isPresent).flatMap((run) => rangeOf(run, usable, catalog, path)),
     gaps: [...historyGap(catalog, usable), ...gaps],
     lastSegment: last < 0 ? undefined : path.nameOf(last),
@@ -178,7 +178,7 @@ function historyGap({ timeline, archived, backups }: Catalog, usable: readonly B
   return [{ first: name, last: name, files: 1, is_covered: usable.some((backup) => backup.timeline === timeline) }];
 }
 
-function entryOf(backup: Backup, state: BackupEntry['state']): BackupEntry {
+export function entryOf(backup: Backup): Omit<BackupEntry, 'state'> {
   return {
     label: backup.label,
     type: backup.type,
@@ -189,7 +189,6 @@ function entryOf(backup: Backup, state: BackupEntry['state']): BackupEntry {
     stop_lsn: lsnToText(backup.stopLsn),
     database_bytes: backup.databaseBytes,
     repository_bytes: backup.repositoryBytes,
-    state,
   };
 }
 

@@ -1,6 +1,6 @@
 import type { Repository } from '../pgbackrest/repository.ts';
 import type { BackupListing } from '../status.ts';
-import type { Catalog, Coverage } from './coverage.ts';
+import { type Catalog, type Coverage, entryOf } from './coverage.ts';
 
 export function listingOf(
   repository: Repository,
@@ -8,7 +8,11 @@ export function listingOf(
   { backups, restorable, gaps }: Coverage,
 ): BackupListing {
   const { location, stanza } = repository;
-  return { repository: location, stanza, encrypted: catalog.isEncrypted, backups, restorable, gaps };
+  const earlier = (catalog.earlier ?? []).flatMap((database) =>
+    database.backups.map((backup) => ({ ...entryOf(backup), postgresql_version: database.majorVersion })),
+  );
+  const listing = { repository: location, stanza, encrypted: catalog.isEncrypted, backups, restorable, gaps };
+  return earlier.length === 0 ? listing : { ...listing, before_upgrade: earlier };
 }
 
 /** The newest backup from which recovery reaches the end of the archive. */

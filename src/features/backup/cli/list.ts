@@ -74,7 +74,11 @@ export function rangeLines({ restorable, gaps }: BackupListing): readonly string
 
 function listingLines(listing: BackupListing): readonly string[] {
   const { repository, stanza, encrypted, backups } = listing;
-  const rows = backups.map((backup) => [
+  const earlier = (listing.before_upgrade ?? []).map((backup) => ({
+    ...backup,
+    state: `before upgrade (PostgreSQL ${backup.postgresql_version})`,
+  }));
+  const rows = [...earlier, ...backups].map((backup) => [
     backup.label,
     backup.type,
     timeToText(backup.finished_at),

@@ -1,26 +1,32 @@
-// Restores a backup to a scratch directory on this member, replays the archive, and checks the result.
+// Restores a backup to a scratch directory on this member, with the code of `kornakctl restore`, and checks the result.
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { DrillCheck } from '../../../config/features/backup.ts';
 import { lsnFromText } from '../../../core/model/lsn.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { findBinaries } from '../../../postgres/control/binaries.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import { realPath } from '../../../postgres/control/find-postmaster.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
-import { programIn } from '../../../postgres/options.ts';
 import { type SqlPlace, withConnection } from '../../../postgres/sql/sql-connection.ts';
-import type { Deadline } from '../../../system/deadline.ts';
+import { type Deadline, isOver, remainingMs } from '../../../system/deadline.ts';
 import { lastLines } from '../../../system/run-program.ts';
-import { ensureDirectory } from '../../../system/write-file.ts';
+import { ensureDirectory, exists } from '../../../system/write-file.ts';
+import { CopyServer } from '../../restore/copy/copy-server.ts';
+import { TablespaceAtRisk, unlockTablespaces } from '../../restore/copy/late-tablespaces.ts';
+import { parked } from '../../restore/copy/places.ts';
+import { prepareCopy } from '../../restore/copy/prepare.ts';
+import { assertCanServe, openWithLibraries, promote } from '../../restore/copy/promote.ts';
+import { ServerExited } from '../../restore/copy/recover.ts';
+import { failureIn, showsDamage, wasStopped } from '../../restore/copy/recovery-log.ts';
+import { type Host, hostOf, postgresProgram } from '../../restore/host.ts';
+import type { CopyState } from '../../restore/records.ts';
 import { WalPath } from '../archive/coverage.ts';
 import { freeBytes, RESERVE_BYTES } from '../disk-watch.ts';
 import type { Setup } from '../member/setup.ts';
-import { readBackup } from '../pgbackrest/catalog.ts';
-import type { Backup } from '../pgbackrest/info.ts';
 import { runAttached } from '../pgbackrest/run.ts';
-import { assertRoomFor, restoreCommandFor, restoreFiles } from '../scratch/restore-files.ts';
-import { type ScratchServer, startScratch } from '../scratch/scratch-server.ts';
 import type { Operation } from './start.ts';
 
 export interface DrillPlan {
@@ -41,7 +47,7 @@ export interface DrillFacts {
 }
 
 const AMCHECK_SINCE = 14;
-const SQL_MS = 5_000;
+const LABEL = 'drill';
 const REPLAYED = `SELECT pg_last_wal_replay_lsn()::text AS lsn, pg_last_xact_replay_timestamp() AS at,
   (SELECT setting FROM pg_settings WHERE name = 'wal_segment_size') AS segment_bytes`;
 
@@ -50,95 +56,106 @@ function scratchDirOf({ context }: Setup): string {
   return join(context.settings().drill.directory ?? context.dir, name);
 }
 
-export function removeScratch(setup: Setup): Promise<void> {
-  return rm(scratchDirOf(setup), { recursive: true, force: true, maxRetries: 5 });
+export async function removeScratch(setup: Setup): Promise<void> {
+  const dir = scratchDirOf(setup);
+  await unlockTablespaces(parked(join(dir, 'data'), LABEL));
+  await rm(dir, { recursive: true, force: true, maxRetries: 5 });
 }
 
 export async function runDrill(operation: Operation, plan: DrillPlan): Promise<DrillFacts> {
-  const { setup, task, deadline } = operation;
-  const [repository, dir] = [await setup.repository(), scratchDirOf(setup)];
-  const backup = await readBackup(repository, plan.label, deadline);
-  await assertNoNewTablespace(setup, backup);
-  const dataDir = join(dir, 'data');
+  const { setup, deadline } = operation;
+  const late = new AbortController();
+  const host = await scratchHost(setup, plan, AbortSignal.any([deadline.signal, late.signal]));
+  const copy = new CopyServer(host, parked(host.dataDir, LABEL));
+  const cancelTimer = deadline.clock.after(remainingMs(deadline), () => late.abort());
+  try {
+    return await restoreAndCheck(operation, host, plan);
+  } catch (error) {
+    if (late.signal.aborted || isOver(deadline))
+      throw new KornakError(
+        BACKUP_ERRORS[deadline.signal.aborted ? 'cancelled' : 'timedOut']({ operation: 'the drill' }),
+      );
+    throw error instanceof KornakError
+      ? new KornakError(await drillProblem(copy, plan, error), { cause: error })
+      : error;
+  } finally {
+    cancelTimer();
+    await copy.kill();
+    await removeScratch(setup);
+  }
+}
+
+/** The member as if it had no data, and its data directory were in the scratch directory. The server's log outlasts the drill. */
+async function scratchHost(setup: Setup, plan: DrillPlan, signal: AbortSignal): Promise<Host> {
+  const [scratch, stateDir] = [scratchDirOf(setup), join(setup.context.dir, LABEL)];
+  const host = await hostOf({ ...setup.context, dir: stateDir }, signal);
   try {
     await removeScratch(setup);
-    await ensureDirectory(dir, repository.runAs);
+    for (const path of [stateDir, scratch]) await ensureDirectory(path, host.member.runAs);
   } catch (error) {
-    throw new KornakError(BACKUP_ERRORS.scratchUnusable({ dir, detail: reasonOf(error) }));
+    throw new KornakError(BACKUP_ERRORS.scratchUnusable({ dir: scratch, detail: reasonOf(error) }));
   }
-  try {
-    await assertRoomFor(backup, dirname(dir));
-    const startedAtMs = deadline.clock.bootMs();
-    const places = { dataDir, tablespaceDir: join(dir, 'tablespaces'), spoolDir: join(dir, 'spool') };
-    task.progress({ phase: 'restoring files', fraction: 0 });
-    const onProgress = (fraction: number): void => task.progress({ phase: 'restoring files', fraction });
-    await restoreFiles(repository, { label: plan.label, ...places, deadline, onProgress });
-    return await recoverAndCheck(operation, plan, { dataDir, startedAtMs });
-  } finally {
-    await rm(dir, { recursive: true, force: true, maxRetries: 5 });
-  }
+  const dir = realPath(scratch);
+  return { ...host, dataDir: join(dir, 'data'), drill: { dir, lastSegment: plan.last_segment } };
 }
 
-/** Recovery creates a tablespace at the path that the WAL names, and only those in the backup can be mapped elsewhere. */
-async function assertNoNewTablespace({ member }: Setup, { label, tablespaceOids }: Backup): Promise<void> {
-  const text =
-    "SELECT spcname FROM pg_tablespace WHERE pg_tablespace_location(oid) LIKE '/%' AND oid <> ALL ($1::oid[])";
-  const [row] = await member.sql({ timeoutMs: SQL_MS }, (query) => query(text, [tablespaceOids]));
-  if (row !== undefined) throw new KornakError(BACKUP_ERRORS.newTablespace({ name: String(row['spcname']), label }));
-}
-
-async function recoverAndCheck(
-  operation: Operation,
-  plan: DrillPlan,
-  { dataDir, startedAtMs }: { readonly dataDir: string; readonly startedAtMs: number },
-): Promise<DrillFacts> {
+async function restoreAndCheck(operation: Operation, host: Host, plan: DrillPlan): Promise<DrillFacts> {
   const { setup, task, deadline } = operation;
-  const { postgresql } = setup.member.config();
-  const found = await findBinaries({ binDir: setup.member.binDir, binNames: postgresql.binNames }, deadline);
-  if (found.kind === 'missing') throw new KornakError(found.problem);
-  const programPath = (name: string): string => programIn(found.binaries.dir, name, postgresql);
-  const settings = {
-    restore_command: `[ %f \\> ${plan.last_segment} ] && exit 1; ${restoreCommandFor(await setup.repository(), dataDir)}`,
-    recovery_target_timeline: String(plan.timeline),
-    // A hot standby would stop where the primary raised max_connections.
-    hot_standby: 'off',
-    fsync: 'off',
-    max_wal_size: '256MB',
+  const startedAtMs = deadline.clock.bootMs();
+  const request = {
+    target: { kind: 'latest', value: '' },
+    backup: plan.label,
+    timeline: plan.timeline,
+    inspect: true,
+  } as const;
+  let state: CopyState = { label: LABEL, request, tablespaces: [], missed: [] };
+  const update = (change: Partial<CopyState>): Promise<void> => {
+    state = { ...state, ...change };
+    return Promise.resolve();
   };
-  task.progress({ phase: 'replaying WAL' });
-  const server = await startScratch({ dataDir, programPath, runAs: setup.member.runAs, settings, deadline });
-  try {
-    await server.waitFor(() => isRecovered(server, dataDir));
-    const restoreMs = Math.round(deadline.clock.bootMs() - startedAtMs);
-    const login = { username: postgresql.superuser.username, options: {} };
-    const place = { ...server.address, database: postgresql.database, login };
-    const replayed = await replayedUpTo(place, plan, deadline);
-    const { amcheck, checks } = setup.context.settings().drill;
-    const isChecked = amcheck && found.binaries.majorVersion >= AMCHECK_SINCE;
-    if (isChecked) await runAmcheck(operation, programPath('pg_amcheck'), place);
-    task.progress({ phase: 'running queries' });
-    for (const check of checks) await runCheck(place, check, deadline);
-    return { restore_ms: restoreMs, ...replayed, amcheck: isChecked ? 'passed' : 'skipped', queries: checks.length };
-  } finally {
-    await server.stop();
+  const { server } = await prepareCopy(host, { state: () => state, update, progress: task.progress });
+  const replayed = await replayedUpTo(server, plan);
+  await assertCanServe(server);
+  await promote(server, plan.timeline);
+  await openWithLibraries(server);
+  const restoreMs = Math.round(deadline.clock.bootMs() - startedAtMs);
+  const { amcheck, checks } = setup.context.settings().drill;
+  const isChecked = amcheck && host.binaries.majorVersion >= AMCHECK_SINCE;
+  if (isChecked) await runAmcheck(operation, postgresProgram(host, 'pg_amcheck'), server.place);
+  task.progress({ phase: 'running queries' });
+  for (const check of checks) await runCheck(server.place, check, deadline);
+  return { restore_ms: restoreMs, ...replayed, amcheck: isChecked ? 'passed' : 'skipped', queries: checks.length };
+}
+
+/** A restore's errors, with the codes and hints of a drill. */
+async function drillProblem(copy: CopyServer, { label }: DrillPlan, error: KornakError): Promise<Problem> {
+  const { dir } = copy;
+  const { code, message } = error.problem;
+  if (error instanceof ServerExited) {
+    const isConsistent = !(await exists(join(dir, 'backup_label'))) && !(await copy.control()).isInBackup;
+    return exitProblem(error.log, isConsistent) ?? error.problem;
   }
+  if (code === RESTORE_ERRORS.targetNotReached.code) return BACKUP_ERRORS.replayFailed({ detail: message });
+  if (error instanceof TablespaceAtRisk) return BACKUP_ERRORS.newTablespace({ name: error.path, label });
+  if (code !== RESTORE_ERRORS.diskFilling.code) return error.problem;
+  const [needed, free] = [`more than ${sizeText(RESERVE_BYTES)}`, sizeText(await freeBytes(dirname(dir)))];
+  return BACKUP_ERRORS.noSpace({ dir: dirname(dir), needed, free });
 }
 
-async function isRecovered(server: ScratchServer, dir: string): Promise<true | undefined> {
-  const free = await freeBytes(dir);
-  if (free >= RESERVE_BYTES) return server.isPromoted();
-  throw new KornakError(
-    BACKUP_ERRORS.noSpace({ dir, needed: `more than ${sizeText(RESERVE_BYTES)}`, free: sizeText(free) }),
-  );
+/** `recoveryFailed` marks the backup as damaged, so it needs evidence. Undefined if the failure says nothing about the backup. */
+export function exitProblem(log: string, isConsistent: boolean): Problem | undefined {
+  if (wasStopped(log)) return BACKUP_ERRORS.scratchKilled();
+  const detail = failureIn(log);
+  if (isConsistent) return BACKUP_ERRORS.replayFailed({ detail });
+  return showsDamage(log) ? BACKUP_ERRORS.recoveryFailed({ detail }) : undefined;
 }
 
-/** PostgreSQL takes an invalid record for the end of the WAL, and promotes. */
+/** The archive may have lost its last segments since the drill was planned. */
 async function replayedUpTo(
-  place: SqlPlace,
+  server: CopyServer,
   plan: DrillPlan,
-  deadline: Deadline,
 ): Promise<Pick<DrillFacts, 'replayed_lsn' | 'last_commit_at'>> {
-  const [row = {}] = await withConnection(place, 'drill', deadline, (sql) => sql.query(REPLAYED, deadline));
+  const row = await server.sql(REPLAYED);
   const path = new WalPath({ timeline: plan.timeline, history: [] }, BigInt(String(row['segment_bytes'])));
   const [replayed, at] = [String(row['lsn']), row['at']];
   if ((lsnFromText(replayed) ?? 0n) >= path.startOf(path.numberOf(plan.last_segment)))
@@ -158,7 +175,7 @@ async function runAmcheck({ setup, task, deadline }: Operation, program: string,
       PGPORT: String(port),
       PGUSER: login.username,
       PGDATABASE: undefined,
-      PGOPTIONS: '-c statement_timeout=0 -c default_transaction_read_only=off',
+      PGOPTIONS: '-c statement_timeout=0 -c default_transaction_read_only=off -c session_replication_role=replica',
     },
     runAs: setup.member.runAs,
     deadline,

@@ -28,15 +28,21 @@ export async function readBackup(repository: Repository, label: string, deadline
     await readInfo(repository, deadline);
     throw new KornakError(BACKUP_ERRORS.corrupt({ detail: `the manifest of backup ${label} cannot be read` }));
   }
-  const [backup] = infoFromJson(text, repository).backups;
+  const info = infoFromJson(text, repository);
+  const [backup] = [info, ...(info.earlier ?? [])].flatMap(({ backups }) => backups);
   if (backup === undefined) throw new KornakError(BACKUP_ERRORS.unknownBackup({ label }));
   return backup;
 }
 
 /** Reads the backups, lists the archive, and reads the history of `timeline`, by default the newest in the archive. */
-export async function readCatalog(repository: Repository, deadline: Deadline, timeline?: number): Promise<Catalog> {
+export async function readCatalog(
+  repository: Repository,
+  deadline: Deadline,
+  timeline?: number,
+  chooseDatabase = (newest: StanzaInfo): StanzaInfo => newest,
+): Promise<Catalog> {
   // In this order, so that the list has the WAL of every backup.
-  const info = await readInfo(repository, deadline);
+  const info = chooseDatabase(await readInfo(repository, deadline));
   const path = `archive/${repository.stanza}/${info.archiveId}`;
   const args = ['--recurse', '--output=json', IMPATIENT, path];
   const archived = archivedFromJson(await runPgBackRest(repository, { command: 'repo-ls', args, deadline }));

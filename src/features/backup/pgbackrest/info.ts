@@ -27,7 +27,7 @@ export interface Backup {
   readonly tablespacePaths?: readonly string[] | undefined;
 }
 
-/** The newest database in a stanza. Backups from before a `stanza-upgrade` are left out. */
+/** One database in a stanza. Each `stanza-upgrade` begins another. */
 export interface StanzaInfo {
   readonly systemId: string;
   readonly majorVersion: number;
@@ -36,6 +36,10 @@ export interface StanzaInfo {
   readonly isEncrypted: boolean;
   /** Oldest first. */
   readonly backups: readonly Backup[];
+  /** On the newest database: the others, oldest first. */
+  readonly earlier?: readonly StanzaInfo[];
+  /** On the others: the system identifier of the newest. */
+  readonly successorId?: string;
 }
 
 interface Range<Value> {
@@ -72,9 +76,15 @@ export function infoFromJson(text: string, repository: Pick<Repository, 'locatio
   const [stanza] = JSON.parse(valid) as readonly StanzaJson[];
   const failure = stanza?.repo?.find(({ status }) => status.code === OTHER_ERROR)?.status.message;
   if (failure !== undefined) throw new KornakError(problemFromOutput(repository, 'info', failure));
-  const database = stanza?.db.toSorted((a, b) => a.id - b.id).at(-1);
-  if (stanza === undefined || database === undefined)
+  const databases = stanza?.db.toSorted((a, b) => a.id - b.id).map((database) => databaseOf(stanza, database)) ?? [];
+  const newest = databases.pop();
+  if (newest === undefined)
     throw new KornakError(BACKUP_ERRORS.noStanza({ repository: repository.location, stanza: repository.stanza }));
+  if (databases.length === 0) return newest;
+  return { ...newest, earlier: databases.map((database) => ({ ...database, successorId: newest.systemId })) };
+}
+
+function databaseOf(stanza: StanzaJson, database: StanzaJson['db'][number]): StanzaInfo {
   return {
     systemId: database['system-id'],
     majorVersion: Number(database.version),

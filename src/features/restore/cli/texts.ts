@@ -3,7 +3,7 @@ import { sizeText } from '../../../core/model/units.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { shellQuote } from '../../../system/shell-quote.ts';
 import { type Target, targetText, utcText } from '../request.ts';
-import type { Inspection, RestoreOutcome, RestorePlan, RestoreStatus } from '../status.ts';
+import type { Inspection, LastSwitch, RestoreOutcome, RestorePlan, RestoreStatus } from '../status.ts';
 
 type Row = readonly [label: string, text: string | false];
 
@@ -66,12 +66,22 @@ export function undoLines({ undo, last, unfinished }: RestoreStatus, member: str
       ['Returns', `to the data in ${last.kept}`],
       ['Discards', `every commit since ${utcText(last.at)}${localText(last.at)}`],
       ['Keeps', `the current data of ${member} in a directory beside it`],
+      ['Reaches', reachText(last, member)],
     ]),
   ];
 }
 
+function reachText({ leader_position: position }: LastSwitch, member: string): string {
+  if (!position)
+    return `an unverified position: if ${member} was a replica, commits that are not in the archive may be missing`;
+  const place = `${position.lsn} on timeline ${position.timeline}`;
+  return position.is_final
+    ? `${place}, where ${position.member} stopped; otherwise nothing is changed`
+    : `at least ${place}; ${position.member} did not stop cleanly, and may have had later commits`;
+}
+
 export function outcomeLines(cluster: string, result: RestoreOutcome): readonly string[] {
-  const { outcome, member, timeline, stopped, kept } = result;
+  const { outcome, member, timeline, stopped, kept, notes = [] } = result;
   if (timeline === null) return [`The restore was undone. The data of ${cluster} was not changed.`];
   const done = outcome === 'restored' ? `Restored ${cluster}; recovery stopped ${stopped}.` : 'The restore was undone.';
   return [
@@ -82,6 +92,7 @@ export function outcomeLines(cluster: string, result: RestoreOutcome): readonly 
       : [
           `The replaced data is in ${kept} on ${member}. "kornakctl restore --undo" returns to it until you delete it.`,
         ]),
+    ...notes,
   ];
 }
 

@@ -1,8 +1,8 @@
 // Who may connect to a restored copy.
 import { dirname, join } from 'node:path';
 import { configDirOf } from '../../../postgres/options.ts';
-import { exists, readIfPresent, writeFileIfChanged } from '../../../system/write-file.ts';
-import { configuredParameter, type Host } from '../host.ts';
+import { exists, writeFileIfChanged } from '../../../system/write-file.ts';
+import { configuredParameter, type Host, readAsPostgres } from '../host.ts';
 
 /** The socket admits only the PostgreSQL account, which can read the copy's files anyway. */
 export const OWN_SOCKET_RULE = 'local all all trust\n';
@@ -18,7 +18,7 @@ export async function memberAccessRules(host: Host): Promise<Readonly<Record<str
   const rules =
     binaries.majorVersion >= INCLUDE_SINCE
       ? `include_if_exists ${quoted(hba)}\n`
-      : withAbsoluteLists((await readIfPresent(hba)) ?? '', dirname(hba));
+      : withAbsoluteLists((await readAsPostgres(host, hba)) ?? '', dirname(hba));
   const path = join(context.dir, 'inspect-hba.conf');
   await writeFileIfChanged({ path, mode: 0o600, owner: member.runAs }, OWN_SOCKET_RULE + rules);
   return { hba_file: path, ...((await exists(ident)) && { ident_file: ident }) };

@@ -10,11 +10,12 @@ import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { confNamesOf } from '../../../postgres/options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, runProgram } from '../../../system/run-program.ts';
-import { ensureDirectory, exists, readIfPresent, syncAll, writeFileIfChanged } from '../../../system/write-file.ts';
-import { BULK_MS, type Host, hasSucceeded, within } from '../host.ts';
+import { ensureDirectory, exists, replaceIfChanged, syncAll } from '../../../system/write-file.ts';
+import { BULK_MS, type Host, hasSucceeded, readAsPostgres, within } from '../host.ts';
 import type { CatalogBackup, Tablespace } from '../plan/catalog.ts';
 import type { BackupSource } from '../source/source.ts';
 import { parked, parkedTablespace, walHomeOf } from './places.ts';
+import { withStallWatch } from './stall-watch.ts';
 
 const AUTO_CONF = 'postgresql.auto.conf';
 /** tablespace_map would point the copy's tablespaces at the live ones. */
@@ -35,7 +36,9 @@ export async function extractCopy(host: Host, extraction: Extraction): Promise<v
   const dataDir = parked(host.dataDir, label);
   const tablespaces = extraction.tablespaces.map(({ oid, path }) => ({ oid, path: parkedTablespace(path, label) }));
   for (const { path } of [{ path: dataDir }, ...tablespaces]) await ensureDirectory(path, host.member.runAs);
-  await source.extract(backup, { dataDir, tablespaces }, onProgress);
+  await withStallWatch(host.context.clock, dataDir, (stalled) =>
+    source.extract(backup, { dataDir, tablespaces, onProgress, signal: AbortSignal.any([host.signal, stalled]) }),
+  );
   const [theirs = 0, ours] = [await directoryVersion(dataDir), host.binaries.majorVersion];
   if (theirs !== ours) throw new Refusal(RESTORE_ERRORS.wrongVersion({ theirs, ours, member: host.context.name }));
   await chmod(dataDir, 0o700);
@@ -66,10 +69,14 @@ export async function adoptConfiguration(host: Host, dir: string, isForeign: boo
   await removeSettings(host, join(dir, AUTO_CONF), isRecoveryParameter);
 }
 
-async function removeSettings({ member }: Host, path: string, isUnwanted: (name: string) => boolean): Promise<void> {
-  const text = await readIfPresent(path);
+async function removeSettings(host: Host, path: string, isUnwanted: (name: string) => boolean): Promise<void> {
+  const text = await readAsPostgres(host, path);
   if (text !== undefined)
-    await writeFileIfChanged({ path, mode: 0o600, owner: member.runAs }, withoutSettings(text, isUnwanted));
+    await replaceIfChanged(
+      { path, mode: 0o600, owner: host.member.runAs },
+      undefined,
+      withoutSettings(text, isUnwanted),
+    );
 }
 
 /** Preserves owners, modes and links. */

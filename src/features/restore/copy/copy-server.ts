@@ -1,7 +1,7 @@
 // A PostgreSQL server on a restored copy. No client of the cluster can reach it, it archives nothing, and it connects nowhere.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { open } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
@@ -9,7 +9,7 @@ import { killWritersOf } from '../../../postgres/clone/copy-programs.ts';
 import { postmasterAtWork } from '../../../postgres/control/find-postmaster.ts';
 import { killServer, signal } from '../../../postgres/control/kill-server.ts';
 import { controlDataFromText, controlFields, type ControlFile } from '../../../postgres/data/control-data.ts';
-import { withConnection } from '../../../postgres/sql/sql-connection.ts';
+import { type SqlPlace, withConnection } from '../../../postgres/sql/sql-connection.ts';
 import { asAccount } from '../../../system/as-account.ts';
 import { userEnvironment } from '../../../system/child-environment.ts';
 import { deadlineIn, poll } from '../../../system/deadline.ts';
@@ -17,16 +17,23 @@ import { childrenOf, isAlive, readProcess, title } from '../../../system/process
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure } from '../../../system/run-program.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
-import { isolationSettings } from '../../backup/scratch/scratch-server.ts';
 import { type Host, postgresProgram, runAsPostgres, within } from '../host.ts';
 import { OWN_SOCKET_RULE } from './access-rules.ts';
+import { extensionSettings, isolationSettings, originLimits, type Parameters } from './server-settings.ts';
 import { createSocketDirectory, removeSocketDirectory } from './socket-directory.ts';
 
-export type Parameters = Readonly<Record<string, string>>;
+export interface WalLayout {
+  readonly segmentBytes: bigint;
+  readonly pageBytes: bigint;
+}
 
 export interface CopyControl extends ControlFile {
   /** The settings that the WAL was written with. Lower ones stop recovery, and some others would discard data. */
   readonly parameters: Parameters;
+  readonly layout: WalLayout;
+  readonly catalogVersion: string;
+  /** Recovery has begun, and has not reached the end of the backup. */
+  readonly isInBackup: boolean;
 }
 
 const POLL_MS = 25;
@@ -34,26 +41,6 @@ const STOP_MS = 1_800_000;
 const QUICK_STOP_MS = 5_000;
 const SQL_MS = 10_000;
 const LOG_TAIL_BYTES = 32_768;
-
-/** Added to the settings of a drill, for a copy that may become the cluster's data. */
-const DURABLE: Parameters = {
-  cluster_name: 'kornak-restore',
-  unix_socket_permissions: '0700',
-  hot_standby: 'on',
-  fsync: 'on',
-  max_replication_slots: '100',
-  // Files of the new timeline are marked for archiving, and are archived once the copy is the cluster's primary.
-  archive_mode: 'on',
-  restore_command: '',
-  default_transaction_read_only: 'off',
-  log_line_prefix: '%m ',
-  update_process_title: 'on',
-  // The agent's passwords are set on this server.
-  password_encryption: 'scram-sha-256',
-  log_statement: 'none',
-  log_min_duration_statement: '-1',
-  log_min_error_statement: 'panic',
-};
 
 export async function readControl(host: Host, dir: string): Promise<CopyControl | string> {
   const program = postgresProgram(host, 'pg_controldata');
@@ -67,13 +54,22 @@ export async function readControl(host: Host, dir: string): Promise<CopyControl 
       (name) => [name, fields.get(`${name} setting`) ?? ''] as const,
     ),
   ]);
-  return { ...file, parameters };
+  const size = (label: string): bigint => BigInt(fields.get(label) ?? 0);
+  return {
+    ...file,
+    parameters,
+    layout: { segmentBytes: size('Bytes per WAL segment'), pageBytes: size('WAL block size') },
+    catalogVersion: fields.get('Catalog version number') ?? '',
+    isInBackup: !/^0\/0+$/.test(fields.get('Backup start location') ?? ''),
+  };
 }
 
 export class CopyServer {
   readonly host: Host;
   readonly dir: string;
   readonly logPath: string;
+  /** By the wall clock, to compare with the times of files. */
+  startedAtMs = 0;
   readonly #port: number;
   #postmaster: PostmasterId | undefined;
   #socketDir: string;
@@ -92,26 +88,39 @@ export class CopyServer {
     return this.#socketDir;
   }
 
+  /** Where the configured superuser connects without a password. */
+  get place(): SqlPlace {
+    const { database, superuser } = this.host.member.config().postgresql;
+    return { host: this.#socketDir, port: this.#port, database, login: { username: superuser.username } };
+  }
+
   async control(): Promise<CopyControl> {
     const control = await readControl(this.host, this.dir);
     if (typeof control === 'string') throw this.failure(control);
     return control;
   }
 
-  /** Does not wait until it accepts connections. The server outlives the feature host. */
+  /** Does not wait until it accepts connections. The server outlives the feature host, except in a drill. */
   async start(parameters: Parameters): Promise<void> {
     const { runAs } = this.host.member;
     this.#socketDir = await createSocketDirectory(this.host, this.dir);
     const all = {
-      ...isolationSettings(this.host.binaries.majorVersion),
-      ...DURABLE,
+      ...isolationSettings(this.host),
+      ...(await originLimits(this.host, this.dir)),
       ...(await this.#localSettings()),
       ...(await this.control()).parameters,
       ...parameters,
     };
     const args = ['-D', this.dir, ...Object.entries(all).map(([name, value]) => `--${name}=${value}`)];
-    const [program, programArgs] = asAccount(runAs, postgresProgram(this.host, 'postgres'), args);
-    const log = await open(this.logPath, 'w', 0o600);
+    const postgres = postgresProgram(this.host, 'postgres');
+    const [program, programArgs] =
+      this.host.drill === undefined
+        ? asAccount(runAs, postgres, args)
+        : asAccount(runAs, 'setpriv', ['--pdeathsig', 'QUIT', '--', postgres, ...args]);
+    // The PostgreSQL account could have put a link in its place.
+    await rm(this.logPath, { force: true });
+    const log = await open(this.logPath, 'wx', 0o600);
+    this.startedAtMs = Date.now();
     try {
       const env = userEnvironment(process.env, runAs);
       const child = spawn(program, programArgs, { cwd: '/', env, detached: true, stdio: ['ignore', log.fd, log.fd] });
@@ -124,21 +133,19 @@ export class CopyServer {
   }
 
   async #localSettings(): Promise<Parameters> {
-    const { context, member, binaries } = this.host;
+    const { context, member } = this.host;
     const write = async (name: string, text: string): Promise<string> => {
       const path = join(context.dir, name);
       await writeFileIfChanged({ path, mode: 0o600, owner: member.runAs }, text);
       return path;
     };
-    const empty = await write('empty.conf', '');
     return {
-      config_file: empty,
-      ident_file: empty,
+      data_directory: this.dir,
+      config_file: await write('extensions.conf', extensionSettings(this.host)),
+      ident_file: await write('empty.conf', ''),
       hba_file: await write('hba.conf', OWN_SOCKET_RULE),
       unix_socket_directories: this.#socketDir,
       port: String(this.#port),
-      // Rewound replicas need the WAL from the last checkpoint before the target.
-      ...(binaries.majorVersion >= 13 ? { wal_keep_size: '256MB' } : { wal_keep_segments: '16' }),
     };
   }
 
@@ -154,10 +161,8 @@ export class CopyServer {
 
   /** Runs the statements as the configured superuser, and returns the first row of the last one. */
   sql(...statements: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
-    const { database, superuser } = this.host.member.config().postgresql;
-    const place = { host: this.#socketDir, port: this.#port, database, login: { username: superuser.username } };
     const deadline = within(this.host, SQL_MS);
-    return withConnection(place, 'restore', deadline, async (connection) => {
+    return withConnection(this.place, 'restore', deadline, async (connection) => {
       let row = {};
       for (const statement of statements) [row = {}] = await connection.query(statement, deadline);
       return row;

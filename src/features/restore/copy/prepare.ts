@@ -1,13 +1,16 @@
 // Extracts a backup and replays it to the target, continuing from wherever an earlier attempt ended.
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
+import { literal } from '../../../postgres/sql/sql-connection.ts';
+import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../backup/archive/coverage.ts';
 import { withDiskWatch } from '../../backup/disk-watch.ts';
 import type { Host } from '../host.ts';
+import type { Tablespace } from '../plan/catalog.ts';
 import { assertSameSystem, type Survey, survey } from '../plan/survey.ts';
 import type { CopyState, Extracted } from '../records.ts';
 import type { RestoreRequest } from '../request.ts';
@@ -15,7 +18,9 @@ import { registeredWithSource } from '../source/registration.ts';
 import { withLocalFallback } from '../source/wal-directory.ts';
 import { extractCopy } from './copy-files.ts';
 import { CopyServer } from './copy-server.ts';
-import { parked, removeParked, walHomeOf } from './places.ts';
+import { recoverKeptData } from './kept-data.ts';
+import { unlockTablespaces } from './late-tablespaces.ts';
+import { parked, parkedTablespace, removeParked, walHomeOf } from './places.ts';
 import { recover, type Recovery, TargetMissed } from './recover.ts';
 
 export interface Preparation {
@@ -33,16 +38,7 @@ export interface Prepared {
 }
 
 const ARCHIVE_MS = 30_000;
-
-/** Data that an earlier restore replaced has all of its WAL. */
-const KEPT_DATA: Omit<Recovery, 'onSegment'> = {
-  target: { kind: 'latest', value: '' },
-  isExclusive: false,
-  timeline: 'latest',
-  restoreCommand: '',
-  mustPass: undefined,
-  mustNotPass: undefined,
-};
+const REPLAYING = 'replaying WAL';
 
 export function prepareCopy(host: Host, preparation: Preparation): Promise<Prepared> {
   const { state, progress } = preparation;
@@ -50,7 +46,7 @@ export function prepareCopy(host: Host, preparation: Preparation): Promise<Prepa
 }
 
 async function extractAndRecover(host: Host, preparation: Preparation): Promise<Prepared> {
-  const { state, update, port } = preparation;
+  const { state, port } = preparation;
   // The copy's WAL is beside the live server's, which may be on a disk of its own.
   const homes = [host.dataDir, (await walHomeOf(host.dataDir)) ?? host.dataDir].map((home) => dirname(home));
   const dirs = (): readonly string[] =>
@@ -58,33 +54,64 @@ async function extractAndRecover(host: Host, preparation: Preparation): Promise<
   return withDiskWatch({ dirs, problem: RESTORE_ERRORS.diskFilling }, async (filling) => {
     const watched = { ...host, signal: AbortSignal.any([host.signal, filling]) };
     const server = new CopyServer(watched, parked(host.dataDir, state().label), port);
-    for (;;) {
-      const { request, extracted } = state();
-      if (request !== undefined && extracted === undefined) await extract(server, request, preparation);
-      try {
-        return { server, stopped: await recover(server, recoveryOf(preparation)) };
-      } catch (error) {
-        const { missed, extracted: tried } = state();
-        if (!(error instanceof TargetMissed) || tried?.hasFallback !== true) throw error;
-        await update({ missed: [...missed, tried.backup], extracted: undefined });
-      }
-    }
+    const { request, undone } = state();
+    if (request !== undefined) return { server, stopped: await recoverBackup(server, request, preparation) };
+    preparation.progress({ phase: REPLAYING });
+    return { server, stopped: await recoverKeptData(server, undone, tablespacePlacer(host, preparation)) };
   });
+}
+
+/** Tries older backups while the target is not found. */
+async function recoverBackup(server: CopyServer, request: RestoreRequest, preparation: Preparation): Promise<string> {
+  const { state, update } = preparation;
+  for (;;) {
+    const extracted = state().extracted ?? (await extract(server, request, preparation));
+    try {
+      const stopped = await recover(server, recoveryOf(server.host, request, extracted, preparation));
+      await assertNotDiscarded(server, extracted);
+      return stopped;
+    } catch (error) {
+      if (!(error instanceof TargetMissed) || !extracted.hasFallback) throw error;
+      await update({ missed: [...state().missed, extracted.backup], extracted: undefined });
+    }
+  }
+}
+
+async function assertNotDiscarded(server: CopyServer, { discarded }: Extracted): Promise<void> {
+  if (discarded === undefined) return;
+  const { passed } = await server.sql(`SELECT pg_last_wal_replay_lsn() > ${literal(discarded.beyond)} AS passed`);
+  if (passed !== false) throw new Refusal(discarded.problem);
+}
+
+function homeOf({ drill }: Host, { oid, path }: Tablespace): string {
+  return drill === undefined ? path : join(drill.dir, `tablespace-${oid}`);
+}
+
+/** Records the place first, so that it is watched, and deleted with the copy. */
+function tablespacePlacer(host: Host, { state, update }: Preparation): Recovery['placeTablespace'] {
+  return async (tablespace) => {
+    const home = homeOf(host, tablespace);
+    await update({ tablespaces: [...new Set([...state().tablespaces, home])] });
+    return parkedTablespace(home, state().label);
+  };
 }
 
 /** Stops whatever runs on the copy, and deletes it if it came from a backup. */
 export async function discardCopy(host: Host, { label, request, tablespaces }: CopyState): Promise<void> {
   await new CopyServer(host, parked(host.dataDir, label)).kill();
+  await unlockTablespaces(parked(host.dataDir, label));
   if (request !== undefined) await removeParked(host.dataDir, label, tablespaces);
 }
 
-async function extract(server: CopyServer, request: RestoreRequest, preparation: Preparation): Promise<void> {
+async function extract(server: CopyServer, request: RestoreRequest, preparation: Preparation): Promise<Extracted> {
   const { host } = server;
   const { state, update, progress } = preparation;
   await discardCopy(host, state());
   progress({ phase: 'reading the backups' });
   const found = await survey(host, request, state().missed);
-  const { source, tablespaces, route, primary } = found;
+  const { source, route } = found;
+  const primary = host.drill === undefined ? found.primary : undefined;
+  const tablespaces = found.tablespaces.map((tablespace) => ({ ...tablespace, path: homeOf(host, tablespace) }));
   await update({ tablespaces: tablespaces.map(({ path }) => path) });
   // If this fails, recovery may still find the WAL on this member, or not need it.
   const archiving =
@@ -97,18 +124,20 @@ async function extract(server: CopyServer, request: RestoreRequest, preparation:
     }).catch((error: unknown) =>
       host.context.log.log('WARNING', `could not archive the current WAL: ${reasonOf(error)}`),
     );
-  const phase = `restoring backup ${route.backup.label}`;
+  const phase = host.drill === undefined ? `restoring backup ${route.backup.label}` : 'restoring files';
   progress({ phase });
   const { label } = state();
   const onProgress = (fraction: number): void => progress({ phase, fraction });
   await extractCopy(host, { source, backup: route.backup, tablespaces, label, onProgress });
   await archiving;
   assertSameSystem(host, found, request, (await server.control()).control.systemId);
-  await update({ extracted: extractedFrom(found, parked(host.dataDir, label)) });
+  const extracted = extractedFrom(found, request, server.dir);
+  await update({ extracted });
+  return extracted;
 }
 
-function extractedFrom(found: Survey, dir: string): Extracted {
-  const { source, catalog, archived, localWalDir, timeline, route, hasFallback } = found;
+function extractedFrom(found: Survey, request: RestoreRequest, dir: string): Extracted {
+  const { source, catalog, archived, localWalDir, timeline, route, hasFallback, isSeparate, discarded } = found;
   const command = source.restoreCommand(dir, route.lastSegment);
   // A segment that is not archived yet may hold no complete record.
   const unsure = catalog.segmentBytes * (archived.has(route.lastSegment) ? 1n : 2n);
@@ -124,14 +153,18 @@ function extractedFrom(found: Survey, dir: string): Extracted {
     mustPass: lsnToText(lsn(route.endLsn > unsure ? route.endLsn - unsure : 0n)),
     hasGap: route.gap !== undefined,
     hasFallback,
+    isSeparate,
+    ...(request.timeline === undefined &&
+      discarded?.ifBeyond !== undefined && {
+        discarded: { beyond: lsnToText(discarded.ifBeyond), problem: discarded.problem },
+      }),
   };
 }
 
-function recoveryOf({ state, progress }: Preparation): Recovery {
-  const { request, extracted } = state();
-  const phase = 'replaying WAL';
+function recoveryOf(host: Host, request: RestoreRequest, extracted: Extracted, preparation: Preparation): Recovery {
+  const { progress } = preparation;
+  const phase = REPLAYING;
   progress({ phase });
-  if (request === undefined || extracted === undefined) return { ...KEPT_DATA, onSegment: () => undefined };
   const { timeline, restoreCommand, hasGap } = extracted;
   const path = new WalPath({ timeline, history: [] }, BigInt(extracted.segmentBytes));
   const [start = 0n, end] = [extracted.startLsn, extracted.endLsn].map(lsnFromText);
@@ -140,7 +173,9 @@ function recoveryOf({ state, progress }: Preparation): Recovery {
     target: request.target,
     isExclusive: request.exclusive === true,
     timeline,
-    restoreCommand,
+    // A drill would never catch up with a busy archive.
+    restoreCommand: host.drill ? `[ %f \\> ${host.drill.lastSegment} ] && exit 1; ${restoreCommand}` : restoreCommand,
+    placeTablespace: tablespacePlacer(host, preparation),
     mustPass: lsnFromText(extracted.mustPass),
     mustNotPass: hasGap ? end : undefined,
     onSegment: (name) => progress({ phase, fraction: Math.min(1, Math.max(0, path.numberOf(name) - first) / count) }),

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { lsn, type Lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { isReady } from '../../../postgres/control/server-phase.ts';
 import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import { removeIdlePlaceholders } from '../../../postgres/wal/placeholders.ts';
@@ -10,9 +11,12 @@ import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import { BULK_MS, within } from '../host.ts';
+import type { Tablespace } from '../plan/catalog.ts';
 import { type Target, targetText } from '../request.ts';
-import type { CopyServer, Parameters } from './copy-server.ts';
-import { failureIn, isTargetMissed, stopPointIn } from './recovery-log.ts';
+import type { CopyServer } from './copy-server.ts';
+import { createTablespace, lockTablespaces, withMaskedSegments } from './late-tablespaces.ts';
+import { failureIn, isTargetMissed, needsLibraries, stopPointIn, tablespaceCreationIn } from './recovery-log.ts';
+import { librariesFor, type Parameters } from './server-settings.ts';
 
 export interface Recovery {
   readonly target: Target;
@@ -24,18 +28,30 @@ export interface Recovery {
   /** The start of a gap. WAL after it would come from an abandoned timeline. */
   readonly mustNotPass: Lsn | undefined;
   readonly onSegment: (name: string) => void;
+  /** Returns the directory for a tablespace that the WAL creates. */
+  readonly placeTablespace: (tablespace: Tablespace) => Promise<string>;
 }
 
 /** An older backup may still reach the target. */
 export class TargetMissed extends Refusal {}
+
+/** PostgreSQL exited during recovery. */
+export class ServerExited extends Refusal {
+  readonly log: string;
+
+  constructor(problem: Problem, log: string) {
+    super(problem);
+    this.log = log;
+  }
+}
 
 const POLL_MS = 50;
 /** The longest time for one WAL segment. */
 const STALL_MS = 600_000;
 /** How long a missing segment is retried. */
 const RETRY_MS = 5_000;
-/** Each change of max_connections or a similar setting in the WAL takes a restart. */
-const STARTS_MAX = 50;
+/** Each new tablespace, and each change of max_connections or a similar setting in the WAL, takes a restart. */
+const STARTS_MAX = 200;
 const LOGIN_REFUSED = new Set(['28000', '3D000']);
 const STATE = `SELECT pg_is_in_recovery() AS recovering, pg_last_wal_replay_lsn()::text AS lsn,
   CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END AS paused,
@@ -44,17 +60,34 @@ const STATE = `SELECT pg_is_in_recovery() AS recovering, pg_last_wal_replay_lsn(
 
 /** Returns a description of where recovery stopped. The server keeps running, still in recovery. */
 export async function recover(server: CopyServer, recovery: Recovery): Promise<string> {
-  for (let starts = 1; ; starts += 1) {
-    await server.kill();
+  await server.kill();
+  let { parameters } = await server.control();
+  let libraries: Parameters | undefined;
+  for (let starts = 1; starts <= STARTS_MAX; starts += 1) {
     await prepareStart(server, recovery);
-    const { parameters } = await server.control();
-    await server.start(recoveryParameters(recovery));
+    await lockTablespaces(server);
+    await server.start({ ...parameters, ...libraries, ...recoveryParameters(recovery) });
     const stopPoint = await awaitStop(server, recovery);
     server.host.signal.throwIfAborted();
-    const isUnchanged = isDeepStrictEqual(parameters, (await server.control()).parameters);
+    const needed = neverLower(parameters, (await server.control()).parameters);
+    const isUnchanged = isDeepStrictEqual(parameters, needed);
     if (isUnchanged && stopPoint !== undefined) return stopPoint;
-    if (isUnchanged || starts === STARTS_MAX) throw await failureOf(server, recovery);
+    const log = await server.log();
+    await server.kill();
+    parameters = needed;
+    const creation = tablespaceCreationIn(log);
+    if (creation !== undefined) await createTablespace(server, creation, await recovery.placeTablespace(creation));
+    else if (libraries === undefined && needsLibraries(log))
+      libraries = { shared_preload_libraries: (await librariesFor(server.host, server.dir)).all.join() };
+    else if (isUnchanged) throw failureOf(server, recovery, log);
   }
+  throw server.failure(`recovery did not end after ${STARTS_MAX} starts`);
+}
+
+/** A restart replays some WAL again, which may need a limit that was lowered later. */
+function neverLower(before: Parameters, now: Parameters): Parameters {
+  const higher = Object.entries(before).filter(([name, value]) => Number(value) > Number(now[name]));
+  return { ...now, ...Object.fromEntries(higher) };
 }
 
 /** With recovery.signal, PostgreSQL would promote at the end of the WAL, before the timeline number has been chosen. */
@@ -67,7 +100,7 @@ async function prepareStart({ dir, host }: CopyServer, { target }: Recovery): Pr
 
 function recoveryParameters({ target: { kind, value }, isExclusive, timeline, restoreCommand }: Recovery): Parameters {
   return {
-    restore_command: restoreCommand,
+    restore_command: withMaskedSegments(restoreCommand),
     recovery_target_timeline: String(timeline),
     wal_retrieve_retry_interval: '1s',
     ...(kind !== 'latest' && {
@@ -144,12 +177,11 @@ async function stopPointOf(server: CopyServer, state: State, recovery: Recovery)
   throw notReached(recovery, `replay stopped at ${at}, but the archive continues; the WAL there may be damaged`);
 }
 
-async function failureOf(server: CopyServer, { target }: Recovery): Promise<Refusal> {
-  const log = await server.log();
+function failureOf(server: CopyServer, { target }: Recovery, log: string): Refusal {
   const detail = failureIn(log);
   return isTargetMissed(log)
     ? new TargetMissed(RESTORE_ERRORS.targetNotReached({ target: targetText(target), detail }))
-    : server.failure(detail);
+    : new ServerExited(server.failure(detail).problem, log);
 }
 
 function notReached({ target }: Recovery, detail: string): Refusal {

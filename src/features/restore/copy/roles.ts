@@ -6,6 +6,13 @@ import { Refusal } from '../../../system/refusal.ts';
 import { isVerifierOf } from '../../admin/roles/scram.ts';
 import type { CopyServer } from './copy-server.ts';
 
+/** Event triggers would run users' code, or need a library that is not loaded. Extensions must not record a password. */
+const UNOBSERVED = [
+  'SET session_replication_role = replica',
+  "SET pgaudit.log = 'none'",
+  'SET pg_stat_statements.track_utility = off',
+];
+
 export async function resetRoles(server: CopyServer): Promise<void> {
   const { superuser, replication, rewind } = server.host.member.config().postgresql;
   const logins = {
@@ -13,7 +20,7 @@ export async function resetRoles(server: CopyServer): Promise<void> {
     replication: await withoutCurrentPassword(server, replication),
     rewind: rewind && (await withoutCurrentPassword(server, rewind)),
   };
-  await server.sql(...roleStatements(logins, 'all'));
+  await server.sql(...UNOBSERVED, ...roleStatements(logins, 'all'));
 }
 
 /** Setting the same password again changes its salt. PgBouncer could then no longer log in for the clients that it already has. */

@@ -23,6 +23,10 @@ export interface CatalogBackup {
 
 export interface Catalog {
   readonly systemId: string;
+  /** Set if these backups precede a `stanza-upgrade`: the system identifier that the stanza has now. */
+  readonly successorId?: string | undefined;
+  /** Undefined if only the extracted files show it. */
+  readonly majorVersion?: number;
   readonly segmentBytes: bigint;
   /** Oldest first. */
   readonly backups: readonly CatalogBackup[];
@@ -32,6 +36,8 @@ export interface Catalog {
   readonly highestTimeline: number;
   /** The ancestors of timelines. It has at least those of the timeline that was asked for, if they are known. */
   readonly histories: ReadonlyMap<number, readonly HistoryEntry[]>;
+  /** When each copy of a history file was stored. */
+  readonly historyTimes: readonly (readonly [timeline: number, storedMs: number])[];
 }
 
 export function timelineOfSegment(name: string): number {

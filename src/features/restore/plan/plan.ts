@@ -1,16 +1,21 @@
 // The plan that an operator confirms.
+import { callFeature } from '../../../client/feature-client.ts';
 import { lsnFromText } from '../../../core/model/lsn.ts';
-import { lastRestore } from '../../../core/model/restore.ts';
 import { whyNotStoppable } from '../../../core/stop/obstacles.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../backup/archive/coverage.ts';
 import { linksIn, walHomeOf } from '../copy/places.ts';
+import { librariesIn, memberSetting, schedulersAmong } from '../copy/server-settings.ts';
 import type { Host } from '../host.ts';
 import { readRecord } from '../records.ts';
-import { type RestoreRequest, type Target, utcText } from '../request.ts';
+import type { RestoreRequest, Target } from '../request.ts';
+import { replacementNotes, type Replication, separationNotes } from '../side-effects.ts';
 import { registrationWarning } from '../source/registration.ts';
-import type { LastSwitch, RestorePlan } from '../status.ts';
-import { type Survey, survey } from './survey.ts';
+import type { RestorePlan } from '../status.ts';
+import { runningPrimary, type Survey, survey } from './survey.ts';
+import type { Discarded } from './timelines.ts';
+
+const ASK_MS = 5_000;
 
 /** Throws Refusal if the restore is known to be impossible. */
 export async function planRestore(host: Host, request: RestoreRequest): Promise<RestorePlan> {
@@ -51,9 +56,7 @@ function discardedBytes({ catalog, timeline, route, view }: Survey, { kind, valu
 }
 
 async function notesOf(host: Host, found: Survey, request: RestoreRequest): Promise<readonly string[]> {
-  const { view, route, hasFallback, takesOverArchive } = found;
-  const last = await readRecord(host, 'last');
-  const isLastRelevant = request.timeline === undefined && last?.timeline === lastRestore(view)?.timeline;
+  const { route, hasFallback, takesOverArchive, discarded, catalog } = found;
   const hasWalLink = (await linksIn(host.dataDir)).some(({ name }) => name === 'pg_wal');
   const losesWalLink = request.inspect !== true && hasWalLink && (await walHomeOf(host.dataDir)) === undefined;
   return [
@@ -63,14 +66,36 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
       'This backup has pages with invalid checksums. Run pg_amcheck after the restore.',
     registrationWarning(host, request, found.origin),
     hasFallback && 'If the target precedes this backup, older backups are tried.',
-    isLastRelevant && last !== undefined && abandonedNote(last, request.target),
+    discarded && timelineNote(discarded, request),
+    catalog.successorId !== undefined && 'This backup is from before a stanza-upgrade.',
+    ...(request.inspect === true ? [] : await sideEffectNotes(host, found)),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',
   ].filter((note) => typeof note === 'string');
 }
 
-/** The current timeline has no commits between the last restore's target and that restore. */
-function abandonedNote({ at, target, previous_timeline: previous }: LastSwitch, wanted: Target): string | undefined {
-  if (wanted.kind !== 'time' || previous === null || Date.parse(wanted.value) > Date.parse(at)) return undefined;
-  if (target?.kind === 'time' && Date.parse(wanted.value) <= Date.parse(target.value)) return undefined;
-  return `The restore at ${utcText(at)} discarded changes that may precede this target. To include them, add --timeline ${previous}.`;
+function timelineNote({ problem, ifBeyond }: Discarded, { timeline }: RestoreRequest): string {
+  const text = `${problem.message}; ${problem.hint}.`;
+  if (ifBeyond === undefined) return `This target was discarded: ${text}`;
+  return `This target may have been discarded${timeline === undefined ? ', in which case the restore stops before it changes anything' : ''}: ${text}`;
+}
+
+/** The original's primary knows the names. A restore must not depend on its answer. */
+async function sideEffectNotes(host: Host, { origin, isSeparate }: Survey): Promise<readonly string[]> {
+  const primary = runningPrimary(origin);
+  const call = { feature: 'restore', path: '/replication', budgetMs: ASK_MS } as const;
+  const replication = primary && (await callFeature<Replication>(host.context, primary, call).catch(() => undefined));
+  if (!isSeparate) return replacementNotes(replication);
+  const name = 'shared_preload_libraries';
+  const setting = origin.config.value?.parameters[name];
+  const [ours, theirs] = [
+    librariesIn(await memberSetting(host, name)),
+    librariesIn(typeof setting === 'string' ? setting : ''),
+  ];
+  const missing = theirs.filter((library) => !ours.includes(library)).join(', ');
+  return [
+    ...separationNotes(replication, schedulersAmong([...ours, ...theirs])),
+    ...(missing === ''
+      ? []
+      : [`The original preloads ${missing}. Its extensions fail here unless ${name} has the same.`]),
+  ];
 }

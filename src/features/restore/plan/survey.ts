@@ -2,10 +2,12 @@
 import { dirname, join } from 'node:path';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import { sizeText } from '../../../core/model/units.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { assertRoomFor } from '../../backup/scratch/restore-files.ts';
-import { linksIn, parked, whyNotRenamable } from '../copy/places.ts';
+import { freeBytes } from '../../backup/disk-watch.ts';
+import { parked, whyNotRenamable } from '../copy/places.ts';
 import type { Host } from '../host.ts';
 import type { RestoreRequest } from '../request.ts';
 import { baseBackupSource } from '../source/base-backup.ts';
@@ -14,6 +16,10 @@ import type { BackupSource } from '../source/source.ts';
 import { segmentHeader, segmentNamesIn, withLocalWal } from '../source/wal-directory.ts';
 import { type Catalog, newestTimeline, type Tablespace } from './catalog.ts';
 import { type Route, routesTo } from './route.ts';
+import { type Discarded, discardedAt } from './timelines.ts';
+
+/** For the WAL that recovery keeps, and for the live server if it shares the disk. */
+const SPARE_BYTES = 512 * 2 ** 20;
 
 export interface Survey {
   /** This cluster. */
@@ -34,6 +40,9 @@ export interface Survey {
   readonly tablespaces: readonly Tablespace[];
   /** The restored cluster will write into an archive that another cluster wrote until now. */
   readonly takesOverArchive: boolean;
+  /** The original may keep running beside the restored cluster. */
+  readonly isSeparate: boolean;
+  readonly discarded: Discarded | undefined;
 }
 
 /** `missed` names the backups that were tried in vain. */
@@ -44,19 +53,42 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const origin = cluster === scope ? view : (await dcs.read(cluster)).view;
   const source = await openSource(host, request, origin);
   const wal = await readWal(host, source, origin, request.timeline);
-  const { catalog, timeline, primary, localWalDir } = wal;
-  assertOwnBackup(catalog, view, request, scope);
+  const { catalog, timeline, primary } = wal;
+  assertSameVersion(host, catalog);
+  const isOwn = [catalog.systemId, catalog.successorId].some((id) => id !== undefined && id === view.initialize.value);
+  if (!isOwn) assertOwnBackup(catalog, view, request, scope);
   // A copy keeps the system identifier, so neither pgBackRest nor Kornak can tell a rehearsal from the loss of the original.
-  const isNewCluster = request.inspect !== true && view.initialize.value !== catalog.systemId;
-  const takesOverArchive = isNewCluster && (await checkTakeover(host, request, source, catalog));
+  const takesOverArchive = request.inspect !== true && !isOwn && (await checkTakeover(host, request, source, catalog));
+  const isSeparate = cluster !== scope || (!isOwn && request.take_over_archive !== true);
+  const discarded = checkTimeline(catalog, timeline, request);
   const liveLsn = primary && (primary.data.xlogLocation ?? 0n) + catalog.segmentBytes;
   const nowMs = Date.parse(clock.wallAt());
   const all = routesTo(catalog, { target: request.target, timeline, backup: request.backup, liveLsn, nowMs });
   const [route = all[0], ...others] = all.filter(({ backup }) => !missed.includes(backup.label));
   const tablespaces = await source.tablespaces(route.backup);
   await assertPlaceFor(host.dataDir, request);
-  await assertFits(host, route, tablespaces, localWalDir !== undefined);
-  return { ...wal, view, origin, source, route, hasFallback: others.length > 0, tablespaces, takesOverArchive };
+  await assertFits(host, route, tablespaces.length > 0);
+  const hasFallback = others.length > 0;
+  return { ...wal, view, origin, source, route, hasFallback, tablespaces, takesOverArchive, isSeparate, discarded };
+}
+
+function assertSameVersion(
+  { binaries: { majorVersion: ours }, context }: Host,
+  { majorVersion: theirs = ours }: Catalog,
+): void {
+  if (theirs !== ours) throw new Refusal(RESTORE_ERRORS.wrongVersion({ theirs, ours, member: context.name }));
+}
+
+/** Throws Refusal for a time that is known to have been discarded, unless the request names a timeline. */
+function checkTimeline(
+  catalog: Catalog,
+  followed: number,
+  { target, timeline }: RestoreRequest,
+): Discarded | undefined {
+  const discarded = target.kind === 'time' ? discardedAt(catalog, followed, target.value) : undefined;
+  if (discarded !== undefined && discarded.ifBeyond === undefined && timeline === undefined)
+    throw new Refusal(discarded.problem);
+  return discarded;
 }
 
 /** Whether a new cluster would write into an archive of the original. Throws Refusal unless the request confirms that. */
@@ -85,7 +117,9 @@ async function openSource(host: Host, request: RestoreRequest, origin: ClusterVi
   const { scope } = host.context;
   const { from_cluster: cluster = scope, from_basebackup: dir, wal_archive: archive = '' } = request;
   const source =
-    dir === undefined ? await repositorySource(host, cluster, origin.config.raw) : baseBackupSource(host, dir, archive);
+    dir === undefined
+      ? await repositorySource(host, cluster, origin.config.raw, request)
+      : baseBackupSource(host, dir, archive);
   if (cluster !== scope && request.inspect !== true && source.isOwnArchive)
     throw new Refusal(RESTORE_ERRORS.sharedArchive({ cluster: scope, source: cluster }));
   return source;
@@ -96,7 +130,9 @@ async function readWal(host: Host, source: BackupSource, origin: ClusterView, wa
   const newest = await source.catalog();
   const localWalDir = await walDirectoryOf(host, newest.systemId);
   const withLocal = (stored: Catalog): Promise<Catalog> =>
-    localWalDir === undefined ? Promise.resolve(stored) : withLocalWal(stored, localWalDir);
+    localWalDir === undefined
+      ? Promise.resolve(upTo(stored, host.drill?.lastSegment))
+      : withLocalWal(stored, localWalDir);
   const all = await withLocal(newest);
   const leader = origin.initialize.value === newest.systemId ? runningPrimary(origin) : undefined;
   const timeline = wanted ?? leader?.data.timeline ?? newestTimeline(all);
@@ -105,7 +141,13 @@ async function readWal(host: Host, source: BackupSource, origin: ClusterView, wa
   return { catalog, archived: newest.segments, localWalDir, timeline, primary };
 }
 
-function runningPrimary(view: ClusterView): Member | undefined {
+/** Segments are archived in parallel, so the newest ones may have gaps that are about to be filled. */
+function upTo(catalog: Catalog, lastSegment: string | undefined): Catalog {
+  if (lastSegment === undefined) return catalog;
+  return { ...catalog, segments: new Map([...catalog.segments].filter(([name]) => name <= lastSegment)) };
+}
+
+export function runningPrimary(view: ClusterView): Member | undefined {
   const leader = leaderMember(view);
   return leader?.data.role === 'primary' && leader.data.state === 'running' ? leader : undefined;
 }
@@ -144,16 +186,10 @@ async function assertPlaceFor(dataDir: string, { inspect }: RestoreRequest): Pro
   if (reason !== undefined) throw new Refusal(RESTORE_ERRORS.cannotRename({ dir: dataDir, reason }));
 }
 
-async function assertFits(
-  { dataDir }: Host,
-  { backup }: Route,
-  tablespaces: readonly Tablespace[],
-  isSameCluster: boolean,
-): Promise<void> {
-  // The size of each tablespace is unknown. The disks are watched while the copy is made.
-  await assertRoomFor({ databaseBytes: tablespaces.length === 0 ? backup.bytes : 0 }, dirname(dataDir));
-  const known = new Set(['pg_wal', ...tablespaces.map(({ oid }) => `pg_tblspc/${oid}`)]);
-  const newer = isSameCluster ? (await linksIn(dataDir)).find(({ name }) => !known.has(name)) : undefined;
-  if (newer !== undefined)
-    throw new Refusal(RESTORE_ERRORS.newTablespace({ path: newer.target, backup: backup.label }));
+/** The size of each tablespace is unknown. The disks are watched while the copy is made. */
+async function assertFits({ dataDir, drill }: Host, { backup }: Route, hasTablespaces: boolean): Promise<void> {
+  const dir = dirname(dataDir);
+  const needed = (hasTablespaces && drill === undefined ? 0 : backup.bytes) * 1.1 + SPARE_BYTES;
+  const free = await freeBytes(dir);
+  if (free < needed) throw new Refusal(BACKUP_ERRORS.noSpace({ dir, needed: sizeText(needed), free: sizeText(free) }));
 }

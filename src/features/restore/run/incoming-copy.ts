@@ -4,24 +4,33 @@ import { adoptConfiguration } from '../copy/copy-files.ts';
 import { CopyServer } from '../copy/copy-server.ts';
 import { parked } from '../copy/places.ts';
 import { discardCopy, type Preparation, prepareCopy } from '../copy/prepare.ts';
-import { finishInterruptedPromotion, isPromoted, promote } from '../copy/promote.ts';
+import { assertCanServe, finishInterruptedPromotion, isPromoted, promote } from '../copy/promote.ts';
 import type { Host } from '../host.ts';
 import type { CopyState } from '../records.ts';
+import {
+  DETACH_SUBSCRIPTIONS,
+  REPLICATION,
+  replicationFrom,
+  schedulersOf,
+  separationNotes,
+  turnOffSchedulers,
+} from '../side-effects.ts';
 
 /** A copy that is held at its target. */
 export interface Recovered {
   readonly stopped: string;
   /** The highest timeline number in the copy and its archive. */
   readonly highestTimeline: number;
+  readonly notes?: readonly string[] | undefined;
   promote(aboveTimeline: number): Promise<void>;
 }
 
 export interface IncomingCopy {
   recover(preparation: Preparation): Promise<Recovered>;
   /** Returns false if no earlier attempt got as far as the new timeline. */
-  finishPromotion(aboveTimeline: number): Promise<boolean>;
+  finishPromotion(state: CopyState, aboveTimeline: number): Promise<boolean>;
   /** Gives the promoted copy the member's configuration. */
-  adopt(clusterSystemId: string | undefined): Promise<NewData>;
+  adopt(state: CopyState, clusterSystemId: string | undefined): Promise<NewData>;
   kill(): Promise<void>;
   discard(state: CopyState): Promise<void>;
 }
@@ -29,24 +38,33 @@ export interface IncomingCopy {
 export function incomingCopy(host: Host, { label, request }: CopyState): IncomingCopy {
   const { scope } = host.context;
   const idle = new CopyServer(host, parked(host.dataDir, label));
+  const isOther = (request?.from_cluster ?? scope) !== scope;
+  const isSeparate = ({ extracted }: CopyState): boolean => extracted?.isSeparate ?? isOther;
+  const changesFor = (state: CopyState): readonly string[] => (isSeparate(state) ? [DETACH_SUBSCRIPTIONS] : []);
   return {
     async recover(preparation) {
       const { server, stopped } = await prepareCopy(host, preparation);
+      const state = preparation.state();
+      await assertCanServe(server);
+      const notes = isSeparate(state)
+        ? separationNotes(replicationFrom(await server.sql(REPLICATION)), await schedulersOf(host, server.dir))
+        : undefined;
       const { checkpointTimeline, minRecoveryEndTimeline } = (await server.control()).control;
-      const archived = preparation.state().extracted?.highestTimeline ?? 0;
+      const archived = state.extracted?.highestTimeline ?? 0;
       const highestTimeline = Math.max(archived, checkpointTimeline, minRecoveryEndTimeline);
-      return { stopped, highestTimeline, promote: (above) => promote(server, above) };
+      return { stopped, highestTimeline, notes, promote: (above) => promote(server, above, changesFor(state)) };
     },
-    async finishPromotion(above) {
+    async finishPromotion(state, above) {
       if (!(await isPromoted(idle, above))) return false;
-      await finishInterruptedPromotion(idle);
+      await finishInterruptedPromotion(idle, changesFor(state));
       return true;
     },
-    async adopt(clusterSystemId) {
+    async adopt(state, clusterSystemId) {
       const { systemId, checkpointTimeline: timeline } = (await idle.control()).control;
-      const isForeign = (request?.from_cluster ?? scope) !== scope || systemId !== clusterSystemId;
+      const schedulers = isSeparate(state) ? await schedulersOf(host, idle.dir) : [];
       // Kept data has the configuration that belongs to it.
-      if (request !== undefined) await adoptConfiguration(host, idle.dir, isForeign);
+      if (request !== undefined) await adoptConfiguration(host, idle.dir, isOther || systemId !== clusterSystemId);
+      await turnOffSchedulers(host, idle.dir, schedulers);
       return { systemId, timeline };
     },
     kill: () => idle.kill(),

@@ -81,7 +81,7 @@ export async function undoRestore(
   if (last === undefined)
     throw nothingTo('undo', `${host.context.name} does not keep the data from before the last restore`);
   if (kind !== confirmed) throw nothingTo('undo', 'the restore has progressed since it was confirmed; ask again');
-  const journal = { id: newId(), label: keptLabelOf(last.id), tablespaces: [], missed: [] };
+  const journal = { id: newId(), label: keptLabelOf(last.id), undone: last, tablespaces: [], missed: [] };
   return begin(host, journal, operation, last.id);
 }
 

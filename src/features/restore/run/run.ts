@@ -9,6 +9,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { applyMove, planExchange, revertMove } from '../copy/exchange.ts';
+import { leaderPositionIn } from '../copy/kept-data.ts';
 import { parked } from '../copy/places.ts';
 import { type Host, readView } from '../host.ts';
 import { type Journal, writeRecord } from '../records.ts';
@@ -63,11 +64,19 @@ export class Run {
     await awaitCluster(this.#host, promoted.timeline, this.#operation.progress);
     await this.#stop.release();
     await writeRecord(this.#host, 'journal', undefined);
-    const { id, request, stopped = null } = this.#journal;
+    const { id, request, stopped = null, notes } = this.#journal;
     const text = `${request === undefined ? 'the restore was undone' : `the cluster was restored to ${targetText(request.target)}`}, and is on timeline ${promoted.timeline}`;
     context.publish({ kind: 'restore.finished', text, evidence: { id, stopped } });
     const outcome = request === undefined ? 'undone' : 'restored';
-    return { id, member: context.name, outcome, timeline: promoted.timeline, stopped, kept: await this.#keptDir() };
+    return {
+      id,
+      member: context.name,
+      outcome,
+      timeline: promoted.timeline,
+      stopped,
+      kept: await this.#keptDir(),
+      notes,
+    };
   }
 
   /** Leaves the cluster with the data that it had. Returns false, and changes nothing, if the restored data is already its own. */
@@ -102,10 +111,10 @@ export class Run {
     this.#stop.assertOwned(await readView(this.#host));
     if (aboveTimeline !== undefined) await this.#operation.confirm({ recovery: RESUME_OR_UNDO });
     await this.#copy.kill();
-    if (aboveTimeline === undefined || !(await this.#copy.finishPromotion(aboveTimeline)))
+    if (aboveTimeline === undefined || !(await this.#copy.finishPromotion(this.#journal, aboveTimeline)))
       await this.#recoverAndPromote();
     const { initialize, last } = await readView(this.#host);
-    const data = await this.#copy.adopt(initialize.value);
+    const data = await this.#copy.adopt(this.#journal, initialize.value);
     const moves = await planExchange({ dataDir, incomingLabel: label, keptLabel: keptLabelOf(id), ...binaries });
     await this.#operation.passPointOfNoReturn();
     signal.throwIfAborted();
@@ -121,7 +130,7 @@ export class Run {
       progress,
     });
     const aboveTimeline = this.#journal.aboveTimeline ?? (await this.#stopCluster(recovered.highestTimeline));
-    await this.#update({ aboveTimeline, stopped: recovered.stopped });
+    await this.#update({ aboveTimeline, stopped: recovered.stopped, notes: recovered.notes });
     progress({ phase: 'promoting the restored copy' });
     await recovered.promote(aboveTimeline);
   }
@@ -147,9 +156,16 @@ export class Run {
       await applyMove(move, host.member.runAs);
       await this.#update({ exchange: { ...exchange, done: index + 1 } });
     }
-    const { timeline, previous } = promoted;
-    const last = { id, at: new Date().toISOString(), timeline, previous_timeline: previous };
-    await writeRecord(host, 'last', { ...last, target: request?.target ?? null, kept: await this.#keptDir() });
+    await writeRecord(host, 'last', {
+      id,
+      at: new Date().toISOString(),
+      timeline: promoted.timeline,
+      previous_timeline: promoted.previous,
+      leader_position: leaderPositionIn(view),
+      wal_archive: request?.from_cluster === undefined ? (request ?? this.#journal.undone)?.wal_archive : undefined,
+      target: request?.target ?? null,
+      kept: await this.#keptDir(),
+    });
     await this.#stop.commit(promoted);
   }
 

@@ -26,7 +26,7 @@ export function baseBackupSource(host: Host, dir: string, archive: string): Back
         throw new Refusal(RESTORE_ERRORS.archiveUnreadable({ dir: archive, member, reason: reasonOf(error) }));
       });
     },
-    extract: (_, to) => extract(host, dir, to),
+    extract: (_, to) => extract({ ...host, signal: to.signal }, dir, to),
     tablespaces: () => baseBackupTablespaces(host, dir),
     restoreCommand: () => copyCommand(archive),
   };
@@ -40,7 +40,7 @@ async function catalogOf(host: Host, backup: CatalogBackup, archive: string): Pr
   const isReadable = hasSucceeded(await runAsPostgres(host, { program: 'test', args: ['-r', path] }, 10_000));
   if (header === undefined || !isReadable) throw new Error(`${newest} cannot be read as a WAL segment`);
   const { systemId, segmentBytes } = header;
-  const { segments, histories } = await readWalDirectory(archive, segmentBytes);
+  const { segments, histories, historyTimes } = await readWalDirectory(archive, segmentBytes);
   // By default the backup includes the WAL that was written while it ran.
   const hasOwnWal = (await tarFilesIn(backup.label)).has('pg_wal') || (await exists(join(backup.label, 'pg_wal')));
   const range = { timeline: backup.timeline, begin: backup.startLsn, end: backup.stopLsn };
@@ -53,6 +53,7 @@ async function catalogOf(host: Host, backup: CatalogBackup, archive: string): Pr
     backups: [backup],
     segments: new Map([...own, ...segments]),
     histories,
+    historyTimes,
   };
 }
 

@@ -9,13 +9,15 @@ import { Refusal } from '../../../system/refusal.ts';
 import { type Catalog as RepositoryCatalog, segmentBytesOf } from '../../backup/archive/coverage.ts';
 import { readBackup, readCatalog, readInfo } from '../../backup/pgbackrest/catalog.ts';
 import { locationOf, stanzaOf } from '../../backup/pgbackrest/config.ts';
+import type { Backup, StanzaInfo } from '../../backup/pgbackrest/info.ts';
 import { type Repository, writeRepository } from '../../backup/pgbackrest/repository.ts';
 import { checkProgram } from '../../backup/pgbackrest/run.ts';
-import { restoreCommandFor, restoreFiles } from '../../backup/scratch/restore-files.ts';
 import type { ArchiveGap, BackupStatus } from '../../backup/status.ts';
 import { spoolIn } from '../copy/places.ts';
 import { BULK_MS, type Host, within } from '../host.ts';
 import { type Catalog, timelineOfSegment } from '../plan/catalog.ts';
+import type { RestoreRequest } from '../request.ts';
+import { restoreCommandFor, restoreFiles } from './pgbackrest.ts';
 import { settingsFor } from './repository-settings.ts';
 import type { BackupSource } from './source.ts';
 
@@ -23,42 +25,47 @@ const READ_MS = 50_000;
 const STATUS_MS = 2_000;
 
 /** `config` is the dynamic configuration of `cluster`, if etcd has one. */
-export async function repositorySource(host: Host, cluster: string, config: JsonRecord = {}): Promise<BackupSource> {
+export async function repositorySource(
+  host: Host,
+  cluster: string,
+  config: JsonRecord = {},
+  request: Partial<RestoreRequest> = {},
+): Promise<BackupSource> {
   const { context, binaries } = host;
   const own = settingsFor(context.sources());
   const settings = cluster === context.scope ? own : settingsFor(context.sources(), config);
   if (!hasRepository(settings)) throw new Refusal(BACKUP_ERRORS.notConfigured());
   const repository = await openRepository(host, settings, cluster);
-  const { stanza, dir } = repository;
-  await checkProgram(repository, binaries.majorVersion, within(host, READ_MS));
+  const { stanza } = repository;
+  const version = await checkProgram(repository, binaries.majorVersion, within(host, READ_MS));
   return {
     description: descriptionOf(repository),
     isOwnArchive:
       hasRepository(own) && locationOf(own) === repository.location && stanzaOf(own, context.scope) === stanza,
     async catalog(timeline) {
-      const reading = readCatalog(repository, within(host, READ_MS), timeline);
+      const reading = readCatalog(repository, within(host, READ_MS), timeline, (info) => databaseFor(info, request));
       const [catalog, status] = await Promise.all([
         reading,
         cluster === context.scope ? backupStatus(host) : undefined,
       ]);
-      return catalogFrom(catalog, status);
+      return catalogFrom(catalog, catalog.successorId === undefined ? status : undefined);
     },
     async tablespaces({ label }) {
       const { tablespaceOids, tablespacePaths } = await readBackup(repository, label, within(host, READ_MS));
       return tablespaceOids.map((oid, index) => ({ oid: String(oid), path: tablespacePaths?.[index] ?? '' }));
     },
-    extract: ({ label }, { dataDir, tablespaces }, onProgress) =>
-      restoreFiles(repository, {
-        label,
-        dataDir,
-        tablespaceDir: undefined,
-        spoolDir: join(dir, 'spool'),
-        args: tablespaces.map(({ oid, path }) => `--tablespace-map=${oid}=${path}`),
-        deadline: within(host, BULK_MS),
-        onProgress,
-      }),
-    restoreCommand: (dataDir, until) => restoreCommandFor(repository, dataDir, { until, spoolDir: spoolIn(dataDir) }),
+    extract: ({ label }, to) =>
+      restoreFiles({ ...repository, version }, label, to, within({ ...host, signal: to.signal }, BULK_MS)),
+    restoreCommand: (dataDir, until) =>
+      restoreCommandFor(repository, dataDir, until === undefined ? undefined : { until, spoolDir: spoolIn(dataDir) }),
   };
+}
+
+/** Each `stanza-upgrade` begins another database in the stanza. Only a label or a time can lead to an earlier one. */
+function databaseFor(current: StanzaInfo, { backup, target }: Partial<RestoreRequest>): StanzaInfo {
+  const fits = ({ label, finishedAtMs }: Backup): boolean =>
+    backup === undefined ? target?.kind === 'time' && finishedAtMs <= Date.parse(target.value) : label === backup;
+  return [...(current.earlier ?? []), current].findLast(({ backups }) => backups.some(fits)) ?? current;
 }
 
 /** Describes the stanza that this cluster archives into, if it belongs to this system identifier. Throws if it cannot be read. */
@@ -99,7 +106,7 @@ function isKnownDamaged(name: string, storedMs: number, { listing, last_verify: 
 }
 
 export function catalogFrom(catalog: RepositoryCatalog, status: BackupStatus | undefined): Catalog {
-  const { systemId, backups, archived, timeline, history } = catalog;
+  const { systemId, successorId, majorVersion, backups, archived, timeline, history } = catalog;
   const damaged = (status?.listing?.backups ?? []).filter(({ state }) => state === 'damaged').map(({ label }) => label);
   const segments = [...archived]
     .filter(([name, storedMs]) => status === undefined || !isKnownDamaged(name, storedMs, status))
@@ -107,6 +114,8 @@ export function catalogFrom(catalog: RepositoryCatalog, status: BackupStatus | u
     .map(([name, storedMs]) => [name, storedMs + 1000] as const);
   return {
     systemId,
+    successorId,
+    majorVersion,
     segmentBytes: segmentBytesOf(backups),
     backups: backups.map((backup) => ({
       ...backup,
@@ -116,6 +125,9 @@ export function catalogFrom(catalog: RepositoryCatalog, status: BackupStatus | u
     })),
     segments: new Map(segments.filter(([name]) => !name.endsWith('.history'))),
     highestTimeline: Math.max(1, ...new Set([...archived.keys()].map(timelineOfSegment))),
+    historyTimes: [...archived]
+      .filter(([name]) => name.endsWith('.history'))
+      .map(([name, storedMs]) => [timelineOfSegment(name), storedMs]),
     histories: new Map(history.length === 0 ? [] : [[timeline, history]]),
   };
 }

@@ -4,6 +4,8 @@ import type { Catalog, CatalogBackup, Tablespace } from '../plan/catalog.ts';
 export interface Destination {
   readonly dataDir: string;
   readonly tablespaces: readonly Tablespace[];
+  readonly onProgress: (fraction: number) => void;
+  readonly signal: AbortSignal;
 }
 
 /** Backups with their WAL archive. A source is only read. */
@@ -15,7 +17,7 @@ export interface BackupSource {
   /** `timeline` defaults to the newest one. */
   catalog(timeline?: number): Promise<Catalog>;
   tablespaces(backup: CatalogBackup): Promise<readonly Tablespace[]>;
-  extract(backup: CatalogBackup, to: Destination, onProgress: (fraction: number) => void): Promise<void>;
+  extract(backup: CatalogBackup, to: Destination): Promise<void>;
   /** A value for `restore_command`. It contains no secrets. The WAL before `lastSegment` is known to exist. */
-  restoreCommand(dataDir: string, lastSegment: string): string;
+  restoreCommand(dataDir: string, lastSegment?: string): string;
 }

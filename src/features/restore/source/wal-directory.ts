@@ -31,16 +31,19 @@ export async function segmentHeader(path: string): Promise<SegmentHeader | undef
 export async function readWalDirectory(
   dir: string,
   segmentBytes: bigint,
-): Promise<Pick<Catalog, 'segments' | 'histories'>> {
+): Promise<Pick<Catalog, 'segments' | 'histories' | 'historyTimes'>> {
   const segments = new Map<string, number>();
   const histories = new Map<number, readonly HistoryEntry[]>();
+  const historyTimes: [number, number][] = [];
   for (const name of await readdir(dir)) {
     const found = SEGMENT.test(name) ? await stat(join(dir, name)).catch(() => undefined) : undefined;
     if (found?.size === Number(segmentBytes)) segments.set(name, found.mtimeMs);
     const history = HISTORY.test(name) ? historyFromText(await readFile(join(dir, name), 'utf8')) : [];
-    if (history.length > 0) histories.set(timelineOfSegment(name), history);
+    if (history.length === 0) continue;
+    histories.set(timelineOfSegment(name), history);
+    historyTimes.push([timelineOfSegment(name), (await stat(join(dir, name))).mtimeMs]);
   }
-  return { segments, histories };
+  return { segments, histories, historyTimes };
 }
 
 export async function segmentNamesIn(dir: string): Promise<readonly string[]> {
@@ -67,5 +70,6 @@ export async function withLocalWal(catalog: Catalog, walDir: string): Promise<Ca
     if (segmentName(timelineOfSegment(name), header.address, catalog.segmentBytes) === name)
       segments.set(name, storedMs);
   }
-  return { ...catalog, segments, histories: new Map([...local.histories, ...catalog.histories]) };
+  const historyTimes = [...catalog.historyTimes, ...local.historyTimes];
+  return { ...catalog, segments, historyTimes, histories: new Map([...local.histories, ...catalog.histories]) };
 }

@@ -1,0 +1,75 @@
+// Works out which timeline was current at a time. Along any other, recovery to that time succeeds with the data of another moment.
+import type { Lsn } from '../../../core/model/lsn.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import { WalPath } from '../../backup/archive/coverage.ts';
+import { utcText } from '../request.ts';
+import { type Catalog, timelineOfSegment } from './catalog.ts';
+
+/** A time that lies in a part of the history that a restore discarded. */
+export interface Discarded {
+  readonly problem: Problem;
+  /** Set if only recovery can tell: the time was discarded if replay passes this position. */
+  readonly ifBeyond?: Lsn;
+}
+
+/** PostgreSQL's reason in a history file for a promotion that replayed all WAL, as in a failover. */
+const NO_TARGET = /^(no recovery target specified)?$/;
+/** After a time target, the reason has the time of the first commit that was left out. */
+const FIRST_DISCARDED = /^before (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d(?:\.\d+)?)([+-]\d\d)(:\d\d)?$/;
+
+/** `time` is ISO 8601. Undefined if `followed` has the data that the cluster had then. */
+export function discardedAt(catalog: Catalog, followed: number, time: string): Discarded | undefined {
+  const starts = timelineStarts(catalog, followed);
+  const index = starts.findLastIndex(([, startMs]) => startMs <= Date.parse(time));
+  const [timeline, startMs] = starts[index] ?? [followed, 0];
+  const history = followed === 1 ? [] : catalog.histories.get(followed);
+  if (timeline === followed || history === undefined) return undefined;
+  const endMs = starts[index + 1]?.[1];
+  const problemFrom = (since: string): Problem =>
+    RESTORE_ERRORS.timeDiscarded({
+      target: utcText(time),
+      timeline,
+      followed,
+      since,
+      until: endMs === undefined ? 'its end' : textOf(endMs),
+    });
+  const fork = history.find((entry) => entry.timeline === timeline);
+  if (fork === undefined) return { problem: problemFrom(textOf(startMs)) };
+  if (NO_TARGET.test(fork.reason)) return undefined;
+  const first = firstDiscarded(fork.reason);
+  if (first !== undefined)
+    return microseconds(time) < microseconds(first) ? undefined : { problem: problemFrom(textOf(Date.parse(first))) };
+  const problem = problemFrom(`the target of that restore (${fork.reason})`);
+  const path = new WalPath({ timeline, history: [] }, catalog.segmentBytes);
+  const forkStoredMs = catalog.segments.get(path.nameOf(path.numberAt(fork.lsn))) ?? Infinity;
+  return Date.parse(time) > forkStoredMs ? { problem } : { problem, ifBeyond: fork.lsn };
+}
+
+/** The earliest trace of each timeline that has WAL, in the order of their numbers. A history file is archived at the promotion. */
+function timelineStarts(
+  { segments, historyTimes, backups }: Catalog,
+  followed: number,
+): readonly (readonly [number, number])[] {
+  const starts = new Map<number, number>();
+  const note = (timeline: number, ms: number): void =>
+    void starts.set(timeline, Math.min(ms, starts.get(timeline) ?? ms));
+  for (const [name, storedMs] of segments) note(timelineOfSegment(name), storedMs);
+  for (const { timeline, finishedMs } of backups) note(timeline, finishedMs);
+  for (const [timeline, storedMs] of historyTimes)
+    if (starts.has(timeline) || timeline === followed) note(timeline, storedMs);
+  return [...starts].toSorted(([a], [b]) => a - b);
+}
+
+function firstDiscarded(reason: string): string | undefined {
+  const [, day, clock, hours, minutes = ':00'] = FIRST_DISCARDED.exec(reason) ?? [];
+  return day === undefined ? undefined : `${day}T${clock}${hours}${minutes}`;
+}
+
+function microseconds(iso: string): number {
+  return Date.parse(iso) * 1000 + Number((/\.\d{3}(\d+)/.exec(iso)?.[1] ?? '').padEnd(3, '0'));
+}
+
+function textOf(ms: number): string {
+  return utcText(new Date(ms).toISOString());
+}

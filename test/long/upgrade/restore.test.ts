@@ -1,0 +1,52 @@
+// A restore that release 0.2.0 began is finished and undone by this version, beside a member that is not upgraded.
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { PACKAGE_ROOT } from '../../../src/system/package-root.ts';
+import { until } from '../../support/kornak-cluster.ts';
+import { ctl, now, orderCount, restore, scratchDirectory, withBaseBackup } from '../../support/restores.ts';
+import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
+
+test.skipIf(!historyHasRelease('0.2.0'))(
+  'a restore that 0.2.0 left with a stopped cluster can be completed and undone',
+  { timeout: BUILD_TIMEOUT_MS + 300_000 },
+  async () => {
+    const [release, gate] = [await buildRelease('0.2.0'), scratchDirectory()];
+    const hold = `[ "$1" = --archive ] && [ -e ${gate}/closed ] && : > ${gate}/reached && while [ -e ${gate}/closed ]; do sleep 0.1; done && exit 1`;
+    writeFileSync(`${gate}/cp`, `#!/bin/sh\n${hold}\nexec /bin/cp "$@"\n`, { mode: 0o755 });
+    const upgraded = new Set<string>();
+    const { cluster, leader, source } = await withBaseBackup({
+      command:
+        (name) =>
+        (...args) => [
+          'env',
+          `PATH=${gate}:${process.env['PATH']}`,
+          process.execPath,
+          join(upgraded.has(name) ? PACKAGE_ROOT : release, 'bin/kornak'),
+          ...args,
+        ],
+    });
+    const counts = () => Promise.all(cluster.members.map((member) => orderCount(member)));
+    const target = await now(leader);
+    await leader.sql('delete from orders where id > 10');
+    writeFileSync(`${gate}/closed`, '');
+    const first = leader.ctl('restore', '--force', '--to-time', target, ...source);
+    await until('the copy is promoted', () => existsSync(`${gate}/reached`), 60_000);
+
+    await leader.killAgent();
+    upgraded.add(leader.name);
+    leader.start();
+    await until('the new agent answers', async () => (await leader.api('/kornak/restore/status')).status === 200);
+    rmSync(`${gate}/closed`, { force: true });
+
+    expect((await first).code).toBe(1);
+    await restore(leader, '--resume');
+    await cluster.healthy();
+    expect(await counts()).toEqual([1000, 1000]);
+    const { stderr } = await leader.ctl('restore', '--undo', '--force');
+    expect(await counts(), stderr).toEqual([10, 10]);
+    // Progress appears without a terminal.
+    expect(stderr).toMatch(/replaying WAL|stopping the cluster|starting the primary|rebuilding/);
+    expect(await ctl(leader, 'operations')).toMatch(/undo.*succeeded/);
+  },
+);
