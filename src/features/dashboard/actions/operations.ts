@@ -39,7 +39,9 @@ export class Operations {
     const { cluster, dcs } = this.#parts.source;
     const command = shellCommand('kornakctl', ...commandOf(action, cluster));
     try {
-      await dcs.operations(cluster).check({ kind: action.kind === 'restart' ? 'rolling restart' : action.kind });
+      // The leader decides whether a backup can start or queue, and nothing excludes the other actions.
+      if (action.kind === 'switchover' || action.kind === 'restart')
+        await dcs.operations(cluster).check({ kind: action.kind === 'restart' ? 'rolling restart' : action.kind });
       return { command, ...(await (await this.#planned(action, user)).preview()) };
     } catch (error) {
       if (!(error instanceof KornakError)) throw error;
