@@ -237,6 +237,7 @@ function takeChanges(changes: readonly KeyChange[], parts: Parts, wake: (reason:
       keys.leader,
       keys.config,
       keys.initialize,
+      keys.history,
       keys.bootstrap,
       keys.restore,
       keys.sync,

@@ -123,6 +123,16 @@ test('the first cycles produce a snapshot and publish the member data', async ()
   expect(log.lines).toEqual(['INFO: nothing to do']);
 });
 
+test('a change of /history starts a cycle, because replicas wait for it before they follow a new leader', async () => {
+  await clock.advance(500);
+  seenNow = [];
+  await clock.advance(100);
+  expect(seenNow).toEqual([]);
+  store.write(keys.history, '[]');
+  await clock.advance(100);
+  expect(seenNow).not.toEqual([]);
+});
+
 test('a decision is logged again, once, when its level changes', async () => {
   await clock.advance(500);
   level = 'ERROR';
