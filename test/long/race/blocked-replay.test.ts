@@ -7,7 +7,12 @@ import { LONG_LEASE, ownCluster, startMembers, startPair } from '../../support/c
 import { decides } from '../../support/decisions.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
 
-const DCS = { kornak: LONG_LEASE, postgresql: { parameters: { max_standby_streaming_delay: -1 } } };
+/** In failsafe mode, new agents would join an election one by one, each a lease after its start. */
+const DCS = {
+  failsafe_mode: false,
+  kornak: LONG_LEASE,
+  postgresql: { parameters: { max_standby_streaming_delay: -1 } },
+};
 
 /** Returns a function that ends the blocking query. */
 async function blockReplay(leader: TestMember, replica: TestMember): Promise<() => Promise<void>> {
@@ -54,6 +59,7 @@ test('an election passes over a blocked replica, and a switchover to it proceeds
   const endQuery = await blockReplay(leader, blocked);
   await leader.shutDown();
   expect((await cluster.primary(20_000, leader)).name).toBe(ready.name);
+  expect(await ready.log()).toContain('of 2 votes');
 
   await endQuery();
   await cluster.streaming(1);
@@ -64,6 +70,20 @@ test('an election passes over a blocked replica, and a switchover to it proceeds
   await decides(ready, 'S36');
   await endSecondQuery();
   expect((await reply).text).toBe(`Successfully switched over to "${blocked.name}"`);
+});
+
+test('in strict mode, commits resume although a query blocked the only standby of the new primary', async () => {
+  const dcs = { ...DCS, synchronous_mode: 'quorum', synchronous_mode_strict: true };
+  const cluster = await ownCluster({ members: ['a', 'b', 'c'], dcs });
+  const [leader, blocked, ready] = await startMembers(cluster);
+  if (blocked === undefined || ready === undefined) throw new Error('the cluster has too few members');
+  await cluster.synchronous(2);
+  await blockReplay(leader, blocked);
+  await leader.shutDown();
+  expect((await cluster.primary(20_000, leader)).name).toBe(ready.name);
+  await cluster.streaming(1, 20_000);
+  await ready.sql('INSERT INTO orders VALUES (1)');
+  expect(await blocked.log()).toContain('terminated session');
 });
 
 test('a synchronous standby with a hole in its received WAL fetches it again, without a new clone', async () => {
