@@ -1,7 +1,7 @@
 // The kinds of long operations, and which of them exclude each other. A failover and an agent's stop are not operations, and nothing
 // excludes `pause`, so nothing here can delay them.
 
-export const OPERATION_KINDS = [
+const OPERATION_KINDS = [
   'backup',
   'verify',
   'expire',
