@@ -49,7 +49,7 @@ describe('an asynchronous cluster of three', () => {
       candidate?.name ?? '',
       '--force',
     );
-    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+    expect({ code, stderr: stderr.replaceAll(/^\[\d+ s\] .*\n/gm, '') }).toEqual({ code: 0, stderr: '' });
     expect(stdout).toContain(`Successfully switched over to "${candidate?.name}"`);
     expect(await cluster.streaming()).toBe(candidate);
     await writer.acknowledges();

@@ -217,7 +217,7 @@ describe('slots and tags', () => {
       'n1',
       '--force',
     );
-    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+    expect({ code, stderr: stderr.replaceAll(/^\[\d+ s\] .*\n/gm, '') }).toEqual({ code: 0, stderr: '' });
     expect(stdout).toContain('Successfully switched over to "n1"');
     expect(await n0.log()).toContain('its archiver continues in the background');
     await rm(join(archive, 'slow'));
