@@ -30,6 +30,12 @@ export const ALERTS = {
     about: 'cluster',
     hint: 'run "kornakctl explain" to see the cause',
   },
+  restored: {
+    title: 'cluster restored',
+    severity: 'info',
+    about: 'cluster',
+    hint: 'check the data, then run "kornakctl backup create"',
+  },
   member_down: {
     title: 'member down',
     severity: 'warning',

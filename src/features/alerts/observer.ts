@@ -3,6 +3,7 @@ import { storedEventsOf } from '../../api/status/stored-event.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { FeatureContext } from '../feature.ts';
 import { failoverVerdict } from './conditions/failover.ts';
+import { restoredVerdict } from './conditions/restored.ts';
 import { clusterVerdict, combined, UNKNOWN, type Verdict } from './conditions/finding.ts';
 import { membersVerdict } from './conditions/members.ts';
 import {
@@ -102,7 +103,8 @@ export class Observer {
     const { replicaLagBytes, failoverWindowMs: windowMs } = this.#context.settings();
     const nowMs = Date.parse(this.#context.clock.wallAt());
     const events = () => storedEventsOf(this.#context.cluster().journals());
-    return [membersVerdict(view, roster, replicaLagBytes), failoverVerdict({ view, events, nowMs, windowMs })];
+    const recent = { view, events, nowMs, windowMs };
+    return [membersVerdict(view, roster, replicaLagBytes), failoverVerdict(recent), restoredVerdict(recent)];
   }
 }
 

@@ -93,6 +93,7 @@ const CASES: readonly (readonly [string, Series, readonly string[]])[] = [
     ['ChannelFailing a'],
   ],
   repeated('failover', 'Failover'),
+  repeated('restored', 'Restored'),
   repeated('sync_degraded', 'SyncDegraded'),
   repeated('etcd_quota', 'EtcdQuota'),
   repeated('slot_retention', 'SlotRetention', 'a'),

@@ -1,14 +1,18 @@
-// Restores that used to report success with the wrong data, or to take data from another cluster.
-import { describe, expect, test } from 'vitest';
+// A restore must not report success with the wrong data, or take data from another cluster.
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { repositoryOf } from '../../../lab/backup/repository.ts';
+import { quickAlerts } from '../../support/alert-cluster.ts';
 import { backupsReady, HAS_PGBACKREST } from '../../support/backups.ts';
 import { startMembers } from '../../support/cluster-fixtures.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { createShop, extensionsOf, inShop, shopCluster, startPublisher } from '../../support/realistic-database.ts';
+import { startHttpReceiver } from '../../support/receivers.ts';
 import { ctl, now, orderCount, refusal, restore, withBaseBackup } from '../../support/restores.ts';
 
 test('a replica that had fallen behind undoes its restore without loss, and any member names the right timeline', async () => {
-  const { cluster, leader, source } = await withBaseBackup();
+  const http = await startHttpReceiver();
+  onTestFinished(() => http.close());
+  const { cluster, leader, source } = await withBaseBackup({ more: () => ({ kornak: { alerts: quickAlerts(http) } }) });
   const [replica = leader] = cluster.others(leader);
   await replica.edit({ tags: { nostream: true } });
   await ctl(leader, 'reload', 'demo', '--force');
@@ -23,6 +27,8 @@ test('a replica that had fallen behind undoes its restore without loss, and any 
   expect(await orderCount(replica)).toBe(1000);
   const restored = await now(replica);
   expect(await refusal(leader, '--member', leader.name, '--to-time', later, ...source)).toBe('KN0224');
+
+  await until('the restore is notified', () => http.notifications().some(({ alert }) => alert === 'restored'));
 
   await restore(replica, '--undo');
   for (const member of cluster.members) expect(await orderCount(member)).toBe(10);

@@ -73,14 +73,17 @@ function healthyText(view: ClusterView | undefined, probes: readonly Probe[]): s
   return `the primary is ${primary}, ${probes.length} ${probes.length === 1 ? 'member' : 'members'} up${mode}`;
 }
 
-/** The most severe first. A past failover is not a problem. */
+/** The most severe first. A past failover or restore is not a problem. */
 function problemsOf(view: ClusterView | undefined, probes: readonly Probe[], reports: readonly Report[]): Finding[] {
   const outage = noPrimarySummary({ probes, view, leaderSilentMs: 0 });
   const { roster } = reports.map(({ ledger }) => ledger).reduce(mergeLedgers, EMPTY_LEDGER);
   const all: readonly Finding[] = [
     ...reports
       .flatMap(({ findings }) => findings)
-      .filter(({ alert }) => !FROM_PROBES.has(alert) && alert !== 'failover' && !(view && FROM_ETCD.has(alert))),
+      .filter(
+        ({ alert }) =>
+          !FROM_PROBES.has(alert) && alert !== 'failover' && alert !== 'restored' && !(view && FROM_ETCD.has(alert)),
+      ),
     ...(view
       ? membersVerdict(view, roster, reports[0]?.replicaLagBytes ?? sharedSettings(view).replicaLagBytes).findings
       : []),

@@ -58,7 +58,7 @@ export function isDue({ kind, subject: { alert }, sinceMs }: Change, delays: Del
   const plannedMs = delays.isSwitchingOver === true ? SWITCHOVER_DELAY_MS : 0;
   if (alert === 'no_primary') return kind === 'resolve' || lastedMs >= Math.max(delays.noPrimaryDelayMs, plannedMs);
   if (alert === 'multiple_primaries' && kind === 'fire') return lastedMs >= delays.noPrimaryDelayMs;
-  return lastedMs >= (alert === 'failover' ? FAILOVER_DELAY_MS : delays.delayMs);
+  return lastedMs >= (alert === 'failover' || alert === 'restored' ? FAILOVER_DELAY_MS : delays.delayMs);
 }
 
 /**
