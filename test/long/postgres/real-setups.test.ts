@@ -122,7 +122,7 @@ describe('users’ programs', () => {
 
   test('the roles are created even if post_bootstrap locks the agent out', async () => {
     const member = await bench.member('locked', {
-      postBootstrap: shell(`psql -Xw "$1" -c 'ALTER ROLE postgres NOLOGIN'`, 'post'),
+      postBootstrap: shell(`psql -Xw "$2" -c 'ALTER ROLE postgres NOLOGIN'`, 'post'),
     });
     await member.done({ kind: 'bootstrap', settings: SETTINGS }, { withinMs: 60_000 });
     await member.done({ kind: 'startPrimary', settings: SETTINGS });

@@ -3,10 +3,12 @@ import { LONG_LEASE, ownCluster, startMembers } from '../../support/cluster-fixt
 import { PASSWORDS, until } from '../../support/kornak-cluster.ts';
 
 test("the slot for a subscriber's first copy is kept until the copy has finished", async () => {
-  const dcs = { kornak: LONG_LEASE, ignore_slots: [{ name: 'feed' }] };
-  const [publisher] = await startMembers(
-    await ownCluster({ members: ['a'], dcs, parameters: { wal_level: 'logical' } }),
-  );
+  const dcs = {
+    kornak: LONG_LEASE,
+    ignore_slots: [{ name: 'feed' }],
+    postgresql: { parameters: { wal_level: 'logical' } },
+  };
+  const [publisher] = await startMembers(await ownCluster({ members: ['a'], dcs }));
   const [subscriber] = await startMembers(await ownCluster({ members: ['reports'], scope: 'reports', dcs }));
   const slots = async (pattern: string): Promise<number> =>
     (await publisher.sql('select from pg_replication_slots where slot_name ~ $1 and not active', [pattern])).length;
