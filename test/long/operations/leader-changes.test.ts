@@ -36,7 +36,9 @@ async function records(): Promise<OperationRecord[]> {
 async function recordsOf(action: () => Promise<unknown>): Promise<OperationRecord[]> {
   await until('the leader has a synchronous standby', async () => {
     const { leader, sync_standby: standby } = JSON.parse((await cluster.storeValue('sync')) ?? '{}');
-    return leader === (await cluster.storeValue('leader')) && Boolean(standby);
+    if (leader !== (await cluster.storeValue('leader')) || !standby) return false;
+    // In strict mode, /sync names the old primary before it has started again.
+    return (await cluster.member(standby).api('/replica?replication_state=streaming')).status === 200;
   });
   const before = (await records()).length;
   await action();
