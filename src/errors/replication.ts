@@ -228,6 +228,11 @@ export const REPLICATION_ERRORS = {
     message: 'recovery_min_apply_delay is delaying WAL replay',
     hint: 'no action is needed if the delay is intended; PostgreSQL reconnects only after it has replayed the WAL that it has',
   }),
+  unreadableWalBarsPromotion: defineError({
+    code: 'KN8317',
+    message: 'not acquiring the leader lock: replay cannot read the last {size} of WAL that this replica received',
+    hint: 'start the last leader or another member that has this WAL, or run "kornakctl failover --candidate NAME" to accept the loss; do not restart this replica, which would hide the damage',
+  }),
 
   // Repair and slots
   divergenceHeld: defineError({

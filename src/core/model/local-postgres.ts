@@ -137,6 +137,8 @@ export interface StandbyStatus {
   readonly replayedAt: string | null;
   readonly replayPaused: boolean;
   readonly replayStall?: ReplayStall | undefined;
+  /** Replay has given up before a record that was received completely. A promotion would end at replayedLsn. */
+  readonly hasUnreadableWal?: true;
   /** Replay has reached the end of the WAL on disk since this start, so receivedLsn is exact. */
   readonly replayedAll: boolean;
   /** A walreceiver process exists, whether it is connecting, streaming or waiting. */

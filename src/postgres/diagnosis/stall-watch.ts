@@ -7,7 +7,7 @@ import { deadlineIn } from '../../system/deadline.ts';
 import { inEffect, readSettings } from '../conf/read-settings.ts';
 import { confPathOf, type PostgresOptions } from '../options.ts';
 import { upstreamFromConninfo } from '../sql/conninfo.ts';
-import { nextRecordAt, recordEnd, segmentName, segmentSize } from '../wal/wal-segments.ts';
+import { hasReceivedRecord, segmentName, segmentSize } from '../wal/wal-segments.ts';
 import { probeUpstream, type WalNeed } from './upstream-probe.ts';
 
 /** A WAL receiver that is only reconnecting is back within this time. */
@@ -103,13 +103,11 @@ function damageOrLogged(damage: Damage | undefined, logged: ServerTrouble | unde
 
 /** Replay is asking for WAL that has already been received. Never throws. */
 async function damageOf({ dataDir }: PostgresOptions, { position, replayedLsn }: WalNeed): Promise<Damage | undefined> {
-  if (replayedLsn === undefined || replayedLsn >= position.lsn) return undefined;
-  const walDir = join(dataDir, 'pg_wal');
-  const bytes = await segmentSize(walDir).catch(() => undefined);
-  if (bytes === undefined) return undefined;
-  const end = await recordEnd(walDir, position.timeline, nextRecordAt(replayedLsn, bytes));
+  if (replayedLsn === undefined) return undefined;
+  const isCertain = await hasReceivedRecord(join(dataDir, 'pg_wal'), replayedLsn, position);
+  if (isCertain === undefined) return undefined;
   const text = `replay cannot read the record at ${lsnToText(replayedLsn)}, although WAL was received up to ${lsnToText(position.lsn)}`;
-  return { trouble: { kind: 'walDamaged', text }, isCertain: end === undefined || end <= position.lsn };
+  return { trouble: { kind: 'walDamaged', text }, isCertain };
 }
 
 function progressOf(standby: StandbyStatus | undefined, control: ControlData): string {

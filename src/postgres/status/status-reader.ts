@@ -13,10 +13,11 @@ import { StandingConnection } from '../sql/standing-connection.ts';
 import type { ServerAccess } from './server-access.ts';
 import { type HeldWal, StandbyTimeline } from './standby-timeline.ts';
 import { StartupParameters } from './startup-parameters.ts';
-import { looksForTimelines } from '../control/startup-process.ts';
+import { looksForTimelines, wakeStartup } from '../control/startup-process.ts';
 import { activityOf, type StatusAnswer, statusAnswerFromText } from './status-answer.ts';
 import { replayStallOf } from './replay-conflicts.ts';
 import { STATUS_QUERY } from './status-query.ts';
+import { UnreadableWal } from './unreadable-wal.ts';
 import { WalsendersRead } from './walsenders-read.ts';
 
 /** Wait events of a startup process that has replayed all local WAL and is waiting for more. */
@@ -30,6 +31,7 @@ export class StatusReader {
   readonly #checkpointer: CheckpointerRead;
   readonly #walsenders = new WalsendersRead();
   readonly #timeline: StandbyTimeline;
+  readonly #unreadable: UnreadableWal;
   #server: string | undefined;
   /** From the last status. A primary has no WAL receiver to look for. */
   #isPrimary = false;
@@ -45,6 +47,7 @@ export class StatusReader {
     this.#receivers = receivers;
     this.#standing = new StandingConnection(place, onLost);
     this.#timeline = new StandbyTimeline(options.dataDir, place);
+    this.#unreadable = new UnreadableWal(options.dataDir);
   }
 
   /** Throws SqlFailure if the server is unreachable or does not respond in time. */
@@ -59,7 +62,10 @@ export class StatusReader {
     this.#waitsForWal = WAITS_FOR_MORE.has(activityOf(answer, 'startup')?.waitsFor ?? '');
     if (!answer.standby) return { ...this.#primary(await this.#afterProof(answer, postmaster, deadline)), startup };
     const receiverRuns = this.#receivers.isRunning(postmaster) || hadReceiver;
-    return { ...(await this.#standby(answer, deadline)), receiverRuns, startup };
+    const standby = await this.#standby(answer, deadline);
+    const wake = (): void => wakeStartup(postmaster);
+    const hasUnreadableWal = await this.#unreadable.check(standby, activityOf(answer, 'startup'), wake);
+    return { ...standby, receiverRuns, startup, ...(hasUnreadableWal && { hasUnreadableWal }) };
   }
 
   /** Whether replay had run out of WAL at the last read. */

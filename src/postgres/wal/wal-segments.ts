@@ -1,6 +1,6 @@
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { lsn, type Lsn } from '../../core/model/lsn.ts';
+import { lsn, type Lsn, type WalPosition } from '../../core/model/lsn.ts';
 
 /** Part of one timeline: from `begin` up to, not including, `end`. */
 export interface WalRange {
@@ -58,8 +58,22 @@ export async function recordEnd(walDir: string, timeline: number, at: Lsn): Prom
   }
 }
 
+/** Whether the record after `replayed` should be complete on disk. Undefined if no WAL follows, or pg_wal cannot be listed. */
+export async function hasReceivedRecord(
+  walDir: string,
+  replayed: Lsn,
+  received: WalPosition,
+): Promise<boolean | undefined> {
+  if (replayed >= received.lsn) return undefined;
+  const bytes = await segmentSize(walDir).catch(() => undefined);
+  if (bytes === undefined) return undefined;
+  const at = nextRecordAt(replayed, bytes);
+  const end = await recordEnd(walDir, received.timeline, at);
+  return end === undefined ? at < received.lsn : end <= received.lsn;
+}
+
 /** Where the record after one that ends at `end` begins. */
-export function nextRecordAt(end: Lsn, segmentBytes: bigint): Lsn {
+function nextRecordAt(end: Lsn, segmentBytes: bigint): Lsn {
   if (end % PAGE_BYTES !== 0n) return end;
   return lsn(end + (end % segmentBytes === 0n ? LONG_HEADER_BYTES : SHORT_HEADER_BYTES));
 }

@@ -86,7 +86,7 @@ test('in strict mode, commits resume although a query blocked the only standby o
   expect(await blocked.log()).toContain('terminated session');
 });
 
-test('a synchronous standby with a hole in its received WAL fetches it again, without a new clone', async () => {
+async function pairWithHole() {
   const cluster = await ownCluster({ members: ['a', 'b'], dcs: { ...DCS, synchronous_mode: true } });
   const { leader, replica } = await startPair(cluster);
   await cluster.synchronous();
@@ -101,11 +101,24 @@ test('a synchronous standby with a hole in its received WAL fetches it again, wi
   await segment.close();
   const logged = (await replica.log()).length;
   await endQuery();
+  return { cluster, leader, replica, logged };
+}
 
+test('a synchronous standby with a hole in its received WAL fetches it again, without a new clone', async () => {
+  const { cluster, replica, logged } = await pairWithHole();
   const rows = () => replica.sql('SELECT count(*)::int FROM orders');
   await expect.poll(rows, { timeout: 40_000, interval: 500 }).toEqual([{ count: 40_000 }]);
   const log = (await replica.log()).slice(logged);
   expect(log).toContain('KN8315');
   expect(log).not.toContain('member.cloned');
   await cluster.synchronous();
+});
+
+test('a synchronous standby with a hole is not promoted when the primary dies', async () => {
+  const { leader, replica } = await pairWithHole();
+  const retries = "SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryRetrieveRetryInterval'";
+  await until('replay has reached the hole', async () => (await replica.sql(retries)).length > 0);
+  await leader.killNode();
+  await expect.poll(() => replica.log(), { timeout: 45_000, interval: 500 }).toContain('KN8317');
+  expect(await replica.sql('SELECT pg_is_in_recovery() AS standby')).toEqual([{ standby: true }]);
 });

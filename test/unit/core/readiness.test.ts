@@ -9,6 +9,7 @@ import type { Readiness, ReplayStall } from '../../../src/core/model/readiness.t
 import { seen } from '../../../src/core/model/seen.ts';
 import {
   at,
+  configKey,
   held,
   leaderKey,
   member,
@@ -21,6 +22,7 @@ import {
   RELEASED,
   sender,
   standby,
+  syncOf,
   view,
   voteOf,
 } from '../../support/core-builders.ts';
@@ -200,5 +202,29 @@ describe('an election', () => {
     const votes = [vote('c', BLOCKED), vote('e', READY)];
     expect(winners(votes, [member('c'), patroniMember('d'), member('e')])).toEqual(['c']);
     expect(winners([...votes, vote('d', undefined, 900)])).toEqual(['e']);
+  });
+});
+
+describe('a standby that cannot read the WAL that it received', () => {
+  const postgres = standby({ replayedLsn: at(900), hasUnreadableWal: true });
+  const sync = { value: syncOf('b', ['a']), revision: 30 };
+  const elect = (more: Partial<ClusterView>): Decision => {
+    const cluster = view({ members: [member('a')], votes: [vote('a')], status: STATUS, ...more });
+    return decide(observation({ postgres, vacancy: RELEASED, cluster }), memory({ candidateSinceMs: NOW_MS - 5_000 }));
+  };
+
+  test('votes with all that it acknowledged, so that no member with less can count its vote', () => {
+    expect(elect({ sync, votes: [] }).plan.steps).toMatchObject([{ position: { lsn: at(1000) }, readiness: BLOCKED }]);
+  });
+
+  test('leads a synchronous cluster only by manual failover', () => {
+    const asked = (value: FailoverRequest): string => elect({ sync, failover: { value, revision: 60 } }).rule;
+    expect(elect({ sync })).toMatchObject({ rule: 'V60', problem: { code: 'KN8317' }, plan: { steps: [] } });
+    expect([asked({ leader: 'b', candidate: 'a' }), asked({ candidate: 'a' })]).toEqual(['V60', 'V80']);
+  });
+
+  test('leads an asynchronous cluster only if its readable WAL is within maximum_lag_on_failover', () => {
+    const rules = [99, 100].map((bytes) => elect({ config: configKey({ maximum_lag_on_failover: bytes }) }).rule);
+    expect(rules).toEqual(['V60', 'V80']);
   });
 });

@@ -20,6 +20,7 @@ import { positionOf, vacant, type Vacant } from './vacant.ts';
 import { betterOff, storageBarsStart, unfitOf } from '../server/unfit.ts';
 import { lastLeaseMs } from '../lease/lease-length.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 
 /** A key that vanished while nothing watched its lease may have expired too. With votes, the cause does not matter. */
 const GONE = { released: 'was released', expired: 'has expired', vanished: 'is gone' } as const;
@@ -96,8 +97,9 @@ function vote(ctx: Context): Ruling | undefined {
     return undefined;
   const term = it.view.term.revision;
   // The vote is not updated as replay advances: each write would fail the takeover that counts it.
-  const { receivedLsn, replayedLsn, replayStall } = it.standby;
-  const readiness = { backlogBytes: Number(receivedLsn - replayedLsn), isStalled: replayStall !== undefined };
+  const { receivedLsn, replayedLsn, replayStall, hasUnreadableWal = false } = it.standby;
+  const isStalled = hasUnreadableWal || replayStall !== undefined;
+  const readiness = { backlogBytes: Number(receivedLsn - replayedLsn), isStalled };
   return {
     why: `leader election: stopped receiving WAL; voting with position ${positionToText(position)}`,
     steps: [{ kind: 'putVote', term, position, readiness }],
@@ -202,6 +204,24 @@ function awaitNamed(ctx: Context): Ruling | undefined {
   };
 }
 
+/** The vote keeps the received position. A lower one would let a member without the acknowledged commits win. */
+function unreadableWal(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it?.standby.hasUnreadableWal !== true || mayLoseUnreplayed(ctx, it)) return undefined;
+  if (it.waitedMs < LIMITS.voteWaitMs)
+    return { why: 'waiting for replay to read the WAL that was received', level: 'DEBUG', wakeInMs: LIMITS.paceMs };
+  const size = sizeText(it.standby.receivedLsn - it.standby.replayedLsn);
+  const problem = REPLICATION_ERRORS.unreadableWalBarsPromotion({ size });
+  return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+function mayLoseUnreplayed({ me, config }: Context, { view, standby }: Vacant): boolean {
+  const request = view.failover.value;
+  if (request?.candidate === me) return request.leader === undefined;
+  const behind = bytesBehind(view, { timeline: standby.timeline, lsn: standby.replayedLsn });
+  return unionOf(view).length === 0 && behind <= BigInt(config.maximumLagOnFailoverBytes);
+}
+
 function standAside(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined) return undefined;
@@ -241,5 +261,9 @@ export const VACANT_RULES: readonly Rule[] = [
     match: unguardedLeader,
   },
   { id: 'V50', title: 'wait until the lease of a vanished leader has expired', match: waitOutDeadline },
-  { id: 'V60', title: 'leave the leader lock to a requested or healthier member', match: standAside },
+  {
+    id: 'V60',
+    title: 'leave the leader lock to a requested or healthier member',
+    match: (ctx) => unreadableWal(ctx) ?? standAside(ctx),
+  },
 ];
