@@ -32,6 +32,8 @@ export interface Options {
   readonly disksLostEveryMs?: number;
   /** Mean time between restores. Absent: none. */
   readonly restoresEveryMs?: number;
+  /** Mean time between the steps of a restore. */
+  readonly restoreStepMs?: number;
   readonly divergence: 'keep' | 'hold';
   readonly isFailsafe: boolean;
   readonly maximumLagBytes: number;

@@ -67,7 +67,7 @@ class Restore {
   }
 
   private async run(agent: MemberAgent): Promise<void> {
-    const { keys, trace } = this.cluster;
+    const { keys, trace, options } = this.cluster;
     this.vacancy = undefined;
     while (this.step !== 'done') {
       const before: Step = this.step;
@@ -75,7 +75,7 @@ class Restore {
       const view = read.kind === 'ok' ? decodeCluster(read.keyValues, read.revision, keys) : undefined;
       this.step = (view && (await this.steps(agent, { view, keys, request: this.request })[before]())) ?? before;
       if (this.step !== before) trace.note('OPERAT', () => `restore on ${this.member.name}: ${this.step}`);
-      await pause(clockOf(agent.process), this.chance.wait(STEP_MS));
+      await pause(clockOf(agent.process), this.chance.wait(options.restoreStepMs ?? STEP_MS));
     }
   }
 

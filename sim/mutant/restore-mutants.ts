@@ -17,7 +17,14 @@ function seeing(change: (record: RestoreRecord, me: string) => RestoreRecord): N
 export const startedWhileStopped: Mutant = {
   name: 'started-while-stopped',
   without: 'keeping the other members stopped while one exchanges its data',
-  options: (options) => ({ ...options, restoresEveryMs: 30_000 }),
+  options: (options) => ({
+    ...options,
+    restoresEveryMs: 30_000,
+    restoreStepMs: 8_000,
+    isSynchronous: false,
+    isFailsafe: false,
+    memberCount: 3,
+  }),
   decide: seeing(({ run, restored }, me) => ({
     run: run?.phase === 'switching' && run.member !== me ? undefined : run,
     restored,
@@ -27,7 +34,12 @@ export const startedWhileStopped: Mutant = {
 export const replacedDataLeads: Mutant = {
   name: 'replaced-data-leads',
   without: 'the ban on leading with data from before a restore',
-  options: (options) => ({ ...withFaults(options, {}), restoresEveryMs: 30_000, leaderBias: 0.9 }),
+  options: (options) => ({
+    ...withFaults(options, { 'agent-kill': 3, failover: 3 }),
+    restoresEveryMs: 5_000,
+    leaderBias: 0.9,
+    isSynchronous: false,
+  }),
   decide: seeing(({ run, restored }, me) => ({
     run,
     restored: restored && restored.member !== me ? { ...restored, timeline: 0 } : restored,
