@@ -34,7 +34,7 @@ const CLUSTER_CHANGES: Kinds = [...RESTORES, 'rolling restart', 'rotation', 'set
 
 /** No kind on the left runs together with a kind on the right, whichever starts first. */
 const EXCLUSIONS: readonly (readonly [Kinds, Kinds])[] = [
-  [['expire'], ['restore', 'inspect', 'remote restore', 'drill', 'clone']],
+  [['expire'], [...RESTORES, 'inspect', 'remote restore', 'drill', 'clone']],
   [REPOSITORY_JOBS, REPOSITORY_JOBS],
   [CLUSTER_CHANGES, CLUSTER_CHANGES],
   [['switchover'], ['switchover', 'rolling restart', 'rotation']],

@@ -92,7 +92,7 @@ export const RESTORE_ERRORS = {
   timeDiscarded: defineError({
     code: 'KN0224',
     message:
-      'at {target} the cluster was on timeline {timeline}, but a restore discarded its changes from {since} to {until}, so timeline {followed} lacks them',
+      'at {target} the cluster was on timeline {timeline}, but its changes from {since} to {until} were discarded, so timeline {followed} lacks them',
     hint: 'for the data as it was at that time, add --timeline {timeline}; to leave those changes out, name timeline {followed} instead',
   }),
   limitTooLow: defineError({

@@ -6,6 +6,7 @@ import type { TaskRecord } from '../../core/model/task.ts';
 import { resumedBy } from '../../core/operations/kinds.ts';
 import type { OperationRecord } from '../../core/operations/record.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
+import { deadlineIn, isOver } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { FeatureContext } from '../feature.ts';
 import { type Host, hostOf, QUEUE_MS, readView } from './host.ts';
@@ -84,8 +85,10 @@ export class Restorer {
     running?.cancel.abort();
     if (running !== undefined) this.#running = undefined;
     // The record of a member that has just died still counts as running.
-    const patience = running === undefined && { waitMs: OWNER_TTL_MS + 2_000, waitsFor: isRestore };
-    return this.#run('undo', { requestedBy, ...patience }, async (host, operation) => {
+    const grace = deadlineIn(this.#context.clock, OWNER_TTL_MS + 2_000);
+    const waitsFor = (blocker: OperationRecord): boolean =>
+      this.#endsByItself(blocker) || (isRestore(blocker) && !isOver(grace));
+    return this.#run('undo', { requestedBy, waitsFor }, async (host, operation) => {
       await running?.ended;
       const isRolledBack =
         action === 'abort' && before !== undefined && (await readRecord(host, 'journal')) === undefined;

@@ -96,3 +96,18 @@ test.skipIf(loopDisksRefused() !== undefined)(
     expect(await valueAt({ host: socketDir, port }, 'table orders')).toBe('1');
   },
 );
+
+test("a base backup with another archive than the cluster's own is restored as a separate copy", async () => {
+  const server = await LoneServer.start();
+  await server.takeBaseBackup();
+  const systemId = await server.sql('select system_identifier as value from pg_control_system()');
+  const [original, copy] = [
+    server.restoreHost({ archive_command: server.archiveCommand }, systemId),
+    server.restoreHost({}, systemId),
+  ];
+  const request = { target, ...server.source };
+
+  expect(await survey(original, request)).toMatchObject({ isSeparate: false });
+  expect(await survey(copy, request)).toMatchObject({ isSeparate: true });
+  expect(await survey(copy, { ...request, take_over_archive: true })).toMatchObject({ isSeparate: false });
+});

@@ -95,12 +95,15 @@ test("kept data that is behind the last leader is refused, unless the archive ha
   await leader.sql('create table orders as select 1 as value');
   await leader.pgCtl('stop');
   const [, lsn] = /Latest checkpoint location: +(\S+)/.exec(await leader.run('pg_controldata', leader.dataDir)) ?? [];
-  const undone = { leader_position: { member: 'b', timeline: 1, lsn, is_final: true } } as LastSwitch;
+  const undone = { timeline: 2, leader_position: { member: 'b', timeline: 1, lsn, is_final: true } } as LastSwitch;
   const host = leader.restoreHost();
 
   await expect(prepare(host, { undone })).rejects.toMatchObject({ problem: { code: 'KN0226' } });
 
-  await prepare(host, { undone: { ...undone, wal_archive: leader.source.wal_archive } });
+  const first = await prepare(host, { undone: { ...undone, wal_archive: leader.source.wal_archive } });
+  // An undo that is rolled back after its promotion can be repeated.
+  await first.promote(2);
+  await prepare(host, { undone });
   expect(await valueAt({ host: host.context.dir, port: 1 }, 'table orders')).toBe('1');
 });
 
@@ -118,4 +121,17 @@ test.skipIf(process.getuid?.() !== 0)('a link named postgresql.auto.conf is not 
   expect(readFileSync(secret, 'utf8')).toBe('only for root\n');
   rmSync(secret);
   expect(existsSync(`${dir}/postgresql.auto.conf`)).toBe(false);
+});
+
+test('a PostgreSQL that would delete a newer tablespace does not start recovery', async () => {
+  const dir = scratchDirectory('space');
+  const server = await LoneServer.start();
+  await server.takeBaseBackup();
+  await server.sql(`create tablespace space location '${dir}/space'`);
+  for (const name of ['initdb', 'pg_controldata']) symlinkSync(`${binDirOf(15)}/${name}`, `${dir}/${name}`);
+  writeFileSync(`${dir}/postgres`, '#!/bin/sh\necho "postgres (PostgreSQL) 13.4"\n', { mode: 0o755 });
+  const host = { ...server.restoreHost(), binaries: { dir, majorVersion: 15 } };
+  await expect(prepare(host, { request: { target: LATEST, ...server.source } })).rejects.toMatchObject({
+    problem: { code: 'KN0219' },
+  });
 });

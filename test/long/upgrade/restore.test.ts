@@ -2,7 +2,7 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { PACKAGE_ROOT } from '../../../src/system/package-root.ts';
+import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { ctl, now, orderCount, restore, scratchDirectory, withBaseBackup } from '../../support/restores.ts';
 import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';

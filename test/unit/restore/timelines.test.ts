@@ -39,12 +39,17 @@ test.each([
   [BY_TIME, '13:00:01', 'kept'],
   [BY_NAME, '10:30:00', 'perhaps 1'],
   [BY_NAME, '11:30:00', '1'],
-  [FAILOVER, '11:30:00', 'kept'],
+  [FAILOVER, '11:30:00', '1'],
   [FAILOVER, '12:30:00', '2'],
 ])('after a fork "%s", the timeline to advise for %s is: %s', (reason, time, expected) => {
   const found = discardedAt(catalog(reason), 4, iso(time));
   const advice = /--timeline (\d+)/.exec(found?.problem.hint ?? '')?.[1] ?? 'kept';
   expect(found?.ifBeyond === undefined ? advice : `perhaps ${advice}`).toBe(expected);
+});
+
+test('a time before a failover that left no WAL behind is accepted', () => {
+  const segments = new Map([stored(1, 4n, '09:00'), stored(1, 5n, '11:00')]);
+  expect(discardedAt({ ...catalog(FAILOVER), segments }, 4, iso('11:30:00'))).toBeUndefined();
 });
 
 test('the timeline that was current is accepted', () => {

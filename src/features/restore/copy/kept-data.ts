@@ -8,6 +8,7 @@ import { repositorySource } from '../source/repository.ts';
 import { copyCommand } from '../source/wal-directory.ts';
 import type { LastSwitch, LeaderPosition } from '../status.ts';
 import type { CopyServer } from './copy-server.ts';
+import { isPromoted } from './promote.ts';
 import { recover, type Recovery } from './recover.ts';
 
 const PAGE_HEADER_BYTES_MAX = 40n;
@@ -36,6 +37,8 @@ export async function recoverKeptData(
     onSegment: () => undefined,
     placeTablespace,
   };
+  // An earlier attempt has checked and promoted this data, and was then rolled back.
+  if (undone !== undefined && (await isPromoted(server, undone.timeline))) return recover(server, own);
   const position = undone?.leader_position ?? undefined;
   if (position === undefined) return recover(server, { ...own, ...(await withoutPosition(server, undone)) });
   const { name: member } = server.host.context;

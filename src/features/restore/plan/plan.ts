@@ -80,7 +80,7 @@ function timelineNote({ problem, ifBeyond }: Discarded, { timeline }: RestoreReq
 }
 
 /** The original's primary knows the names. A restore must not depend on its answer. */
-async function sideEffectNotes(host: Host, { origin, isSeparate }: Survey): Promise<readonly string[]> {
+async function sideEffectNotes(host: Host, { view, origin, isSeparate }: Survey): Promise<readonly string[]> {
   const primary = runningPrimary(origin);
   const call = { feature: 'restore', path: '/replication', budgetMs: ASK_MS } as const;
   const replication = primary && (await callFeature<Replication>(host.context, primary, call).catch(() => undefined));
@@ -91,9 +91,13 @@ async function sideEffectNotes(host: Host, { origin, isSeparate }: Survey): Prom
     librariesIn(await memberSetting(host, name)),
     librariesIn(typeof setting === 'string' ? setting : ''),
   ];
+  const turnedOff = separationNotes(replication, schedulersAmong([...ours, ...theirs]));
   const missing = theirs.filter((library) => !ours.includes(library)).join(', ');
   return [
-    ...separationNotes(replication, schedulersAmong([...ours, ...theirs])),
+    ...turnedOff,
+    ...(turnedOff.length > 0 && origin === view
+      ? ['If this cluster is the original and not a copy, --take-over-archive turns nothing off.']
+      : []),
     ...(missing === ''
       ? []
       : [`The original preloads ${missing}. Its extensions fail here unless ${name} has the same.`]),

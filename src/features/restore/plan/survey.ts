@@ -59,7 +59,7 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   if (!isOwn) assertOwnBackup(catalog, view, request, scope);
   // A copy keeps the system identifier, so neither pgBackRest nor Kornak can tell a rehearsal from the loss of the original.
   const takesOverArchive = request.inspect !== true && !isOwn && (await checkTakeover(host, request, source, catalog));
-  const isSeparate = cluster !== scope || (!isOwn && request.take_over_archive !== true);
+  const isSeparate = cluster !== scope || !isOriginal(request, source, isOwn);
   const discarded = checkTimeline(catalog, timeline, request);
   const liveLsn = primary && (primary.data.xlogLocation ?? 0n) + catalog.segmentBytes;
   const nowMs = Date.parse(clock.wallAt());
@@ -70,6 +70,11 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   await assertFits(host, route, tablespaces.length > 0);
   const hasFallback = others.length > 0;
   return { ...wal, view, origin, source, route, hasFallback, tablespaces, takesOverArchive, isSeparate, discarded };
+}
+
+/** A copy that is refreshed from its original's base backup has the same system identifier, but not the same archive. */
+function isOriginal(request: RestoreRequest, source: BackupSource, isSameSystem: boolean): boolean {
+  return request.take_over_archive === true || (isSameSystem && source.isOwnArchive);
 }
 
 function assertSameVersion(

@@ -1,5 +1,6 @@
 // Works out which timeline was current at a time. Along any other, recovery to that time succeeds with the data of another moment.
-import type { Lsn } from '../../../core/model/lsn.ts';
+import type { HistoryEntry } from '../../../core/model/cluster.ts';
+import { type Lsn, lsnToText } from '../../../core/model/lsn.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { WalPath } from '../../backup/archive/coverage.ts';
@@ -35,14 +36,26 @@ export function discardedAt(catalog: Catalog, followed: number, time: string): D
       until: endMs === undefined ? 'its end' : textOf(endMs),
     });
   const fork = history.find((entry) => entry.timeline === timeline);
-  if (fork === undefined) return { problem: problemFrom(textOf(startMs)) };
-  if (NO_TARGET.test(fork.reason)) return undefined;
+  return fork === undefined ? { problem: problemFrom(textOf(startMs)) } : afterFork(catalog, fork, time, problemFrom);
+}
+
+/** For a time on an ancestor of the followed timeline, which left it at `fork`. */
+function afterFork(
+  catalog: Catalog,
+  fork: HistoryEntry,
+  time: string,
+  problemFrom: (since: string) => Problem,
+): Discarded | undefined {
+  const path = new WalPath({ timeline: fork.timeline, history: [] }, catalog.segmentBytes);
+  const storedMs = (after: number): number | undefined =>
+    catalog.segments.get(path.nameOf(path.numberAt(fork.lsn) + after));
+  // Without a target, only further segments show that changes were left behind, as by --latest from an archive that lagged.
+  if (NO_TARGET.test(fork.reason) && storedMs(1) === undefined) return undefined;
   const first = firstDiscarded(fork.reason);
   if (first !== undefined)
     return microseconds(time) < microseconds(first) ? undefined : { problem: problemFrom(textOf(Date.parse(first))) };
-  const problem = problemFrom(`the target of that restore (${fork.reason})`);
-  const path = new WalPath({ timeline, history: [] }, catalog.segmentBytes);
-  const forkStoredMs = catalog.segments.get(path.nameOf(path.numberAt(fork.lsn))) ?? Infinity;
+  const problem = problemFrom(`${lsnToText(fork.lsn)} (${fork.reason})`);
+  const forkStoredMs = storedMs(0) ?? Infinity;
   return Date.parse(time) > forkStoredMs ? { problem } : { problem, ifBeyond: fork.lsn };
 }
 
