@@ -13,7 +13,8 @@ const USAGE = `usage: kornak gate --socket PATH --write-port PORT [OPTION]...
 
 Makes the proxy ports of this machine refuse new connections while HAProxy is down
 or has had no usable server for 10 s, so that clients try their next host.
-It needs nftables and CAP_NET_ADMIN.
+It needs nftables and CAP_NET_ADMIN. A port closes on all addresses, so never
+give a number that PostgreSQL or another service on this machine also uses.
 
   --socket PATH      a "stats socket" of HAProxy; level user is enough
   --write-port PORT  HAProxy's port for the primary
