@@ -4,15 +4,20 @@ import { backupJson, backupsReady, breakArchiving, HAS_PGBACKREST, writeSegments
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { expectEvent } from '../../support/events.ts';
 import { until } from '../../support/kornak-cluster.ts';
+import { createShop, realisticParameters } from '../../support/realistic-database.ts';
 
 describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
   test('a backup from a replica stays restorable after a failover that left WAL unarchived', async () => {
     const cluster = await ownCluster({
       members: ['a', 'b'],
-      dcs: { kornak: LONG_LEASE, postgresql: { parameters: { wal_keep_size: '16MB', min_wal_size: '32MB' } } },
+      dcs: {
+        kornak: LONG_LEASE,
+        postgresql: { parameters: { ...realisticParameters(), wal_keep_size: '16MB', min_wal_size: '32MB' } },
+      },
     });
     await bootstrapWithBackups(cluster, { drill: { sql: 'select count(*) = 6 from marks' } });
     const { leader, replica } = await startPair(cluster);
+    await createShop(leader);
     await backupsReady(leader);
     const { backup, ...created } = await backupJson(leader, 'create');
     expect(created).toMatchObject({ ok: true, member: replica.name, notes: [] });
