@@ -2,11 +2,12 @@
 import { readFile } from 'node:fs/promises';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { shellCommand } from '../../system/shell-quote.ts';
 import type { DumpFile } from './dump-file.ts';
 import { newTableName, restoredName } from './names.ts';
 import { scriptFilter, splitContents } from './scheduler.ts';
 import { countRows, isIndex, partsOf, qualified, type Relation, renameTable } from './table.ts';
-import { commandText, type Task, type Tools } from './tools.ts';
+import type { Task, Tools } from './tools.ts';
 
 /** Loads a part of a dump into a database. `args` are for pg_restore. */
 type Load = (database: string, ...args: readonly string[]) => Promise<void>;
@@ -15,8 +16,8 @@ export interface OpenDump {
   readonly format: DumpFile['format'];
   /** Everything except pg_cron. */
   readonly load: Load;
-  /** Undefined if the dump has no pg_cron. */
-  readonly scheduler?: { readonly load: Load; readonly dependents: readonly string[] };
+  /** Undefined if the dump has no pg_cron. The command prints its SQL. */
+  readonly scheduler?: { readonly command: readonly string[]; readonly dependents: readonly string[] };
 }
 
 export interface TableWish {
@@ -57,13 +58,10 @@ async function openArchive(tools: Tools, { path, format }: DumpFile): Promise<Op
       );
   const split = splitContents(await list('--verbose'), await list('--schema=cron'));
   if (split === undefined) return { format, load: loader() };
-  const only = async (part: 'scheduler' | 'rest'): Promise<Load> =>
-    loader(`--use-list=${await tools.write(part, split[part])}`);
-  return {
-    format,
-    load: await only('rest'),
-    scheduler: { load: await only('scheduler'), dependents: split.dependents },
-  };
+  const only = async (part: 'scheduler' | 'rest'): Promise<string> =>
+    `--use-list=${await tools.write(part, split[part])}`;
+  const command = [tools.program('pg_restore'), '--file=-', await only('scheduler'), path];
+  return { format, load: loader(await only('rest')), scheduler: { command, dependents: split.dependents } };
 }
 
 function openScript(tools: Tools, { path, format, isDump, hasScheduler }: DumpFile): OpenDump {
@@ -72,17 +70,33 @@ function openScript(tools: Tools, { path, format, isDump, hasScheduler }: DumpFi
   const loader =
     (writer: readonly string[]): Load =>
     (database) =>
-      runScript(tools, database, commandText(writer), prefix);
+      runScript(tools, database, shellCommand(...writer), prefix);
   const read = ['gzip', '--decompress', '--stdout', '--force', path];
   if (hasScheduler !== true) return { format, load: loader(read) };
-  const only = (part: 'scheduler' | 'rest'): Load =>
-    loader(['bash', '-o', 'pipefail', '-c', `${commandText(read)} | ${commandText(scriptFilter(part))}`]);
-  return { format, load: only('rest'), scheduler: { load: only('scheduler'), dependents: [] } };
+  const only = (part: 'scheduler' | 'rest'): readonly string[] => [
+    'bash',
+    '-o',
+    'pipefail',
+    '-c',
+    `${shellCommand(...read)} | ${shellCommand(...scriptFilter(part))}`,
+  ];
+  return { format, load: loader(only('rest')), scheduler: { command: only('scheduler'), dependents: [] } };
+}
+
+/** In one transaction, so that pg_cron never sees a job that is to be inactive. */
+export function loadScheduler(
+  tools: Tools,
+  command: readonly string[],
+  database: string,
+  runsJobs: boolean,
+): Promise<void> {
+  const end = runsJobs ? 'COMMIT;' : 'UPDATE cron.job SET active = false; COMMIT;';
+  return runScript(tools, database, `echo 'BEGIN;' && ${shellCommand(...command)} && echo '${end}'`, NO_TRIGGERS);
 }
 
 /** Runs the output of a shell command in psql. If that command fails, psql gets a statement that fails too. */
 function runScript(tools: Tools, database: string, writer: string, prefix: readonly string[] = []): Promise<void> {
-  const psql = commandText(tools.command('psql', database, ...PSQL, '--file=-'));
+  const psql = shellCommand(...tools.command('psql', database, ...PSQL, '--file=-'));
   return run(
     tools,
     [...prefix, 'sh', '-c', `{ ${writer} || echo '; the dump could not be read;'; } | ${psql}`],
@@ -130,7 +144,7 @@ export async function loadTable(
     ['printf', '%s\\n', `SET client_encoding = UTF8;\nLOCK TABLE ONLY ${qualified(copy)}; COMMIT;`],
   ];
   await task.confirm();
-  await runScript(tools, database, script.map(commandText).join(' && '));
+  await runScript(tools, database, script.map((words) => shellCommand(...words)).join(' && '));
   return { table: String(name), rows };
 }
 

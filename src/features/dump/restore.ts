@@ -8,7 +8,7 @@ import { Refusal } from '../../system/refusal.ts';
 import type { Query } from '../feature.ts';
 import { listDumps, ROLES } from './directory.ts';
 import { checkedFile, type DumpFile } from './dump-file.ts';
-import { loadTable, type OpenDump, openDump } from './load.ts';
+import { loadScheduler, loadTable, type OpenDump, openDump } from './load.ts';
 import { restoredName } from './names.ts';
 import type { DumpRestoreRequest } from './request.ts';
 import { createMissingRoles } from './roles.ts';
@@ -57,7 +57,7 @@ export async function restoreDump(context: Context, request: DumpRestoreRequest,
       const rows = await tools.sql(scratch, countRows);
       await task.passPointOfNoReturn();
       await tools.sql(undefined, (query) => query(`ALTER DATABASE ${scratch} RENAME TO ${identifier(database)}`));
-      return { ...result, table: null, rows, notes: await restoreScheduler(tools, dump, database) };
+      return { ...result, table: null, rows, notes: await restoreScheduler(tools, dump, database, source) };
     } catch (error) {
       throw error instanceof Refusal
         ? withRoleHint(error)
@@ -69,7 +69,12 @@ export async function restoreDump(context: Context, request: DumpRestoreRequest,
 }
 
 /** Returns what the operator needs to know about it. */
-async function restoreScheduler(tools: Tools, { scheduler }: OpenDump, database: string): Promise<readonly string[]> {
+async function restoreScheduler(
+  tools: Tools,
+  { scheduler }: OpenDump,
+  database: string,
+  source: Source,
+): Promise<readonly string[]> {
   if (scheduler === undefined) return [];
   try {
     const [row] = await tools.sql(undefined, (query) =>
@@ -80,8 +85,14 @@ async function restoreScheduler(tools: Tools, { scheduler }: OpenDump, database:
         `left out pg_cron and the schema cron with its jobs, because cron.database_name is not "${database}"`,
         ...scheduler.dependents.map((object) => `left out ${object}, which needs pg_cron`),
       ];
-    await scheduler.load(database, '--single-transaction');
-    return ['restored pg_cron; its jobs run on their schedules again'];
+    // A file may be from another cluster, on which its jobs would act.
+    const isOwn = source.dumped !== undefined;
+    await loadScheduler(tools, scheduler.command, database, isOwn);
+    return [
+      isOwn
+        ? 'restored pg_cron; its jobs run on their schedules again'
+        : 'restored pg_cron with every job inactive; check nodename and nodeport in cron.job, then set active',
+    ];
   } catch (error) {
     throw new Refusal(DUMP_ERRORS.schedulerFailed({ database, detail: reasonOf(error) }));
   }

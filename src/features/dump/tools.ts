@@ -14,7 +14,6 @@ import { withToolLogin } from '../../postgres/sql/tool-login.ts';
 import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { programFailure, type ProgramResult, type ProgramRun } from '../../system/run-program.ts';
-import { shellQuote } from '../../system/shell-quote.ts';
 import { ensureDirectory, writeFileIfChanged } from '../../system/write-file.ts';
 import { type DiskWatch, withDiskWatch } from '../backup/disk-watch.ts';
 import { runAttached } from '../backup/pgbackrest/run.ts';
@@ -42,10 +41,6 @@ interface Job {
   readonly signal: AbortSignal;
   /** The directories whose disks the programs fill. */
   readonly fills: readonly string[];
-}
-
-export function commandText(command: readonly string[]): string {
-  return command.map(shellQuote).join(' ');
 }
 
 /** Also takes the lock of Kornak 0.2, which ignores operation records and would delete the unfinished work of others. */

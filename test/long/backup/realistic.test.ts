@@ -79,6 +79,8 @@ describe.each([
       await until('production has the new price', async () => (await inShop(primary, 'table prices')).length === 11);
       await expectContents(copy, before);
 
+      // A dump has no rows of a materialized view, so its restore refreshes it.
+      await inShop(primary, 'refresh materialized view totals');
       const dumped = await contentsOf(primary);
       await ctl(primary, 'dump', 'create');
       await withQuery({ ...primary.target, database: SHOP }, dropSubscriptions);

@@ -48,6 +48,10 @@ describe.each([15, 18])('PostgreSQL %i', (version) => {
 
       const { rows } = await restore({ as: SHOP });
 
+      if ('cron.job' in before) {
+        const paused = await inShop(server, 'update cron.job set active = true where not active returning jobid');
+        expect(paused).toHaveLength(format === 'plain' ? 1 : 0);
+      }
       expect(await contentsOf(server)).toEqual({ ...before, subscriptions: [] });
       expect(rows).toBeGreaterThan(1900);
     },
