@@ -1,8 +1,12 @@
+import { standbyMarkerOf } from '../../config/features/backup-commands.ts';
+import type { Member } from '../../core/model/cluster.ts';
 import type { RuntimeApi } from '../../ports/runtime-api.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
+import { reasonOf } from '../../postgres/job-failure.ts';
 import type { PostgresOptions } from '../../postgres/options.ts';
 import { localPlace } from '../../postgres/sql/sql-places.ts';
+import { writeFileIfChanged } from '../../system/write-file.ts';
 import { featureHostProgram } from '../own-programs.ts';
 import type { Place } from '../prepare.ts';
 import type { LiveConfig } from '../settings/live-config.ts';
@@ -26,6 +30,7 @@ export function composeFeatures(
 ): FeatureHost {
   const { dataDir, stateDir, binDir, runAs } = place;
   const addresses = new ServerAddresses();
+  const markStandby = standbyMarker(place, log);
   return new FeatureHost({
     program: featureHostProgram,
     labels: { scope: live.now.scope, name: live.now.name },
@@ -45,8 +50,25 @@ export function composeFeatures(
       return { status, server: { host, port } };
     },
     onReload: () => runtimeApi().reload(),
-    onCycle: () => addresses.note(runtimeApi().snapshot()?.lastCluster?.view.members ?? [], clock.bootMs()),
+    onCycle() {
+      const members = runtimeApi().snapshot()?.lastCluster?.view.members ?? [];
+      addresses.note(members, clock.bootMs());
+      markStandby(members);
+    },
     log,
     clock,
   });
+}
+
+/** Writes the marker once, in the background. */
+function standbyMarker({ stateDir, runAs: owner }: Place, log: Log): (members: readonly Member[]) => void {
+  const path = standbyMarkerOf(stateDir);
+  let isMarked = false;
+  return (members) => {
+    if (isMarked || !members.some(({ data }) => data.role === 'standby_leader')) return;
+    isMarked = true;
+    writeFileIfChanged({ path, mode: 0o600, owner }, '').catch((error: unknown) =>
+      log.log('WARNING', `could not write ${path}: ${reasonOf(error)}`),
+    );
+  };
 }

@@ -9,6 +9,11 @@ export function backupDirOf(stateDir: string): string {
   return `${stateDir}/features/backup`;
 }
 
+/** An empty file that the agent leaves in a standby cluster, because backups may be turned on only after the promotion. */
+export function standbyMarkerOf(stateDir: string): string {
+  return `${stateDir}/was-standby-cluster`;
+}
+
 /** PostgreSQL treats the exit code of a missing command as fatal, so each command tests for its script first. */
 export function archivingCommands(dir: string): Readonly<Record<'archive_command' | 'restore_command', string>> {
   const run = (name: string): string => {

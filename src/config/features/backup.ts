@@ -115,7 +115,8 @@ export const BACKUP_SETTINGS = plainSection({
   keepWalBytes: size({
     key: 'keep_unarchived_wal',
     default: '4GB',
-    description: 'How much unarchived WAL a replica keeps, so that it can archive it after a failover.',
+    description:
+      'How much unarchived WAL a replica keeps, so that it can archive it after a failover. It also limits what a promoted standby cluster holds.',
   }),
   queueMaxBytes: size({
     key: 'archive_queue_max',
@@ -150,4 +151,9 @@ export type BackupSettings = ReturnType<typeof BACKUP_SETTINGS.decode>;
 
 export function hasRepository({ repository: { path, s3 } }: BackupSettings): boolean {
   return path !== undefined || s3.bucket !== undefined || s3.endpoint !== undefined;
+}
+
+/** How much WAL is held where 0, which only turns off a replica's slot, would make a gap certain. */
+export function heldWalBytes({ keepWalBytes }: Pick<BackupSettings, 'keepWalBytes'>): number {
+  return keepWalBytes > 0 ? keepWalBytes : 4 * 2 ** 30;
 }

@@ -200,6 +200,11 @@ export const BACKUP_ERRORS = {
     message: 'cluster {cluster} has no leader',
     hint: 'run "kornakctl list" to see the members; "kornakctl backup list" works without a leader',
   }),
+  retentionOverdue: defineError({
+    code: 'KN0151',
+    message: 'the retention is not being applied: {detail}',
+    hint: 'run "kornakctl backup expire", which names the cause or the operation in the way; the repository grows meanwhile',
+  }),
 
   // Scratch copies and drills.
   noSpace: defineError({

@@ -96,6 +96,12 @@ export const ALERTS = {
     about: 'cluster',
     hint: 'run "kornakctl backup status", then take a backup',
   },
+  expiry_failing: {
+    title: 'backups not expiring',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'run "kornakctl backup expire" to see the cause',
+  },
   drill_failed: {
     title: 'restore drill failed',
     severity: 'warning',

@@ -13,7 +13,7 @@ interface Records {
     readonly damaged?: readonly string[];
     /** Backups that a drill could not restore. */
     readonly unrestorable?: readonly string[];
-    /** The newest backup when the retention was last applied; empty if it is due for the first time. */
+    /** The retention is due once there is a later backup than this one. */
     readonly expired_after?: string;
     /** Why the retention could not be applied. */
     readonly expiry_problem?: Problem | undefined;

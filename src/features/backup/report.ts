@@ -8,6 +8,7 @@ import { gapToText } from './archive/coverage.ts';
 import { possibleLeaders } from './member/announcer.ts';
 import type { BackupContext } from './member/setup.ts';
 import { SCHEDULES } from './operations/automatic.ts';
+import { retentionProblem } from './operations/expire.ts';
 import { runningJobs, type Service } from './operations/start.ts';
 import { recordAt } from './records.ts';
 import type { BackupStatus, MemberReadiness } from './status.ts';
@@ -64,14 +65,10 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
     ...(watcher.inspection?.awaited?.problems ?? []),
     uncovered.length > 0 ? BACKUP_ERRORS.walMissing({ detail: uncovered.join('; ') }) : undefined,
     isWithoutBackup ? BACKUP_ERRORS.noBackup() : undefined,
-    ...Object.entries({
-      backup: attempt,
-      verification: verify,
-      drill,
-      expiry: { problem: setup.state.expiry_problem },
-    }).map(
+    ...Object.entries({ backup: attempt, verification: verify, drill }).map(
       ([kind, run]) => run?.problem && { ...run.problem, message: `the last ${kind} failed: ${run.problem.message}` },
     ),
+    retentionProblem(service, Date.now()),
     ...memberProblems(setup.context, members),
   ].filter(isDefined);
 }

@@ -31,6 +31,12 @@ export async function startService(context: BackupContext, member: LocalMember):
     removeScratch(setup).catch(() => undefined),
     setup.deadline(SERVER_MS),
   );
+  // Before the script for archive_command is written. The next run reports a failure.
+  await within(
+    setup.writeHoldFile().catch(() => undefined),
+    setup.deadline(SERVER_MS),
+  );
+  context.repeat(QUICK_MS, () => setup.writeHoldFile());
   repeat(QUICK_MS, () => setup.repository().catch(() => undefined));
   repeat(QUICK_MS, () => serveClone(setup));
   repeat(SERVER_MS, async () => {
@@ -40,7 +46,6 @@ export async function startService(context: BackupContext, member: LocalMember):
   repeat(QUICK_MS, () => watcher.inspectIfDue());
   repeat(QUICK_MS, () => keepUnarchivedWal(setup, () => watcher.keepsWal));
   repeat(QUICK_MS, () => answerWanted(setup, (files) => watcher.supply(files)));
-  repeat(QUICK_MS, () => setup.writeHoldFile());
   repeat(QUICK_MS, () => reviewHold({ setup, watcher }));
   repeat(QUICK_MS, () => automatic.run());
   context.repeat(QUICK_MS, () => withdrawStaleDelegation(setup));

@@ -101,6 +101,7 @@ const CASES: readonly (readonly [string, Series, readonly string[]])[] = [
   repeated('archiving_failing', 'ArchivingFailing', 'a'),
   repeated('archive_held', 'ArchiveHeld'),
   repeated('backup_too_old', 'BackupTooOld'),
+  repeated('expiry_failing', 'ExpiryFailing'),
   repeated('drill_failed', 'DrillFailed'),
   repeated('certificate_expiring', 'CertificateExpiring', 'b'),
 ];

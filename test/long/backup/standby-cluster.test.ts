@@ -55,6 +55,25 @@ describe.skipIf(!HAS_PGBACKREST)('a promoted standby cluster', () => {
     expect(await repositoryFiles(source, /\/backup\/demo\//)).toEqual(backups);
   });
 
+  test('also holds its WAL if backups are turned on only after the promotion', async () => {
+    const { cluster: source, leader } = await withRepository({ members: ['a'] });
+    const dcs = { kornak: LONG_LEASE, standby_cluster: { host: '127.0.0.1', port: leader.port } };
+    const standby = (await ownCluster({ members: ['s'], dcs })).member('s');
+    standby.start();
+    await until('it is the standby leader', async () => (await standby.api('/standby-leader')).status === 200, 60_000);
+    await ctl(standby, 'promote-cluster', '--force');
+
+    await ctl(standby, 'edit-config', '--force', '-s', `kornak.backup.repository.path=${repositoryOf(source)}`);
+    await until('a restart is pending', async () => (await standby.api('/patroni')).json['pending_restart'] === true);
+    await ctl(standby, 'restart', 'demo', '--force');
+
+    await writeSegments(standby, 1);
+    await until('it reports the hold', async () => (await backupStatus(standby)).problems[0]?.code === 'KN0113');
+    expect(await repositoryFiles(source, /\/archive\/demo\/.*\/00000002/)).toEqual([]);
+    expect(await backupJson(standby, 'take-over', '--force')).toMatchObject({ was_held: true });
+    expect(await backupJson(standby, 'create')).toMatchObject({ ok: true });
+  });
+
   test('continues the archive with --take-over-archive', async () => {
     const { leader, standby } = await withStandby();
     await leader.shutDown();

@@ -128,8 +128,9 @@ export class ScriptedMember {
     const superuser = { username: 'postgres', password: new Redacted('unused') };
     return {
       dataDir: this.dir,
+      stateDir: this.dir,
       config: () => ({ postgresql: { database: 'postgres', superuser } }),
-      status: () => ({ isPrimary: this.isPrimary }),
+      status: () => ({ isPrimary: this.isPrimary, isLeader: this.isPrimary }),
       server: () => ({ host: this.dir, port: 5432 }),
       sql: () => Promise.resolve([{ name: 'pg2', lag: '0' }]),
     } as unknown as LocalMember;

@@ -3,7 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { ApiReply } from '../../../src/api/client.ts';
-import { fill } from '../../../src/features/backup/archive/fill.ts';
+import { standbyMarkerOf } from '../../../src/config/features/backup-commands.ts';
+import { fill, pushHeldFiles } from '../../../src/features/backup/archive/fill.ts';
 import { reviewHold, takeOverArchive } from '../../../src/features/backup/archive/takeover.ts';
 import type { ServerFacts } from '../../../src/features/backup/member/server-facts.ts';
 import { checkProgram } from '../../../src/features/backup/pgbackrest/run.ts';
@@ -38,10 +39,21 @@ async function archive(pg1: ScriptedMember, waiting: number): Promise<number | n
 describe('filling a gap', () => {
   test('asks a replica until it has no more, and then never again', async () => {
     const [pg1, lacking] = [new ScriptedMember(), new Map<string, ReadonlySet<string>>()];
+    await putRecord(pg1.setup.context.keys, 'members/pg2', { problem: null, answers_wanted: true });
     const answers = [MISSING.slice(0, 1), MISSING.slice(1, 2), []].map(supplies);
     pg1.reply = () => answers.shift() ?? { kind: 'answered', status: 403, body: '' };
     expect(await fill(pg1.setup, FACTS, MISSING, lacking)).toEqual({ filled: MISSING.slice(0, 2), unanswered: [] });
     expect(await fill(pg1.setup, FACTS, MISSING.slice(2), lacking)).toEqual({ filled: [], unanswered: [] });
+  });
+
+  test('a restarted replica does not deny having a segment that it has yet to replay', async () => {
+    const [pg1, name, header] = [new ScriptedMember(), segment(1, 9), Buffer.alloc(16)];
+    header.writeBigUInt64LE(at(9, 0), 8);
+    writeFileSync(`${pg1.dir}/pg_wal/${name}`, header);
+    pg1.on('archive-push', 'true');
+    const push = (facts: Partial<ServerFacts>) => pushHeldFiles(pg1.setup, { ...FACTS, ...facts }, [name]);
+    await expect(push({ isReplayingOwnWal: true })).rejects.toMatchObject({ problem: { code: 'KN0110' } });
+    expect([await push({}), await push({ position: at(10) })]).toEqual([[], [name]]);
   });
 
   test.each([
@@ -102,6 +114,16 @@ describe('a promoted standby cluster', () => {
     await eventually('the stanza has been checked', () => setup.holdProblem?.code !== 'KN0110');
     return pg1;
   }
+
+  test.each([true, false])(
+    'holds its WAL if backups are turned on only afterwards (on the leader: %s)',
+    async (isPrimary) => {
+      const pg1 = Object.assign(new ScriptedMember({ keep_unarchived_wal: 0 }), { isPrimary });
+      writeFileSync(standbyMarkerOf(pg1.dir), '');
+      expect([await archive(pg1, 1), await archive(pg1, 2)]).toEqual([1, 1]);
+      expect(pg1.setup.context.keys.get('standby') !== undefined).toBe(isPrimary);
+    },
+  );
 
   test.each([
     ['a new stanza', {}],

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { OWNER_TTL_MS } from '../../../src/client/record/record-store.ts';
 import { Automatic } from '../../../src/features/backup/operations/automatic.ts';
 import { type BackupRequest, runBackup, takeBackup } from '../../../src/features/backup/operations/backup.ts';
-import { expireOnRequest, isExpiryDue } from '../../../src/features/backup/operations/expire.ts';
+import { expireOnRequest, isExpiryDue, retentionProblem } from '../../../src/features/backup/operations/expire.ts';
 import { runAutomatically, startOnReplica, startOnRequest } from '../../../src/features/backup/operations/start.ts';
 import { verify } from '../../../src/features/backup/operations/verify.ts';
 import { putRecord } from '../../../src/features/backup/records.ts';
@@ -143,6 +143,7 @@ describe('expiry', () => {
     pg1.view = { ...pg1.view, members: [member('pg2', { state: 'creating replica' })] };
     expect(await backUp(pg1)).toMatchObject({ ok: true, expired: [] });
     expect([pg1.calls('expire'), isExpiryDue(pg1)]).toEqual([[], false]);
+    expect([23, 25].map((hours) => retentionProblem(pg1, hours * 3_600_000)?.code)).toEqual([undefined, 'KN0151']);
     pg1.view = { ...pg1.view, members: [member('pg2')] };
     expect(isExpiryDue(pg1)).toBe(true);
   });
@@ -158,12 +159,12 @@ describe('expiry', () => {
     const automatic = new Automatic(pg1);
     await automatic.run();
     await automatic.run();
-    expect([pg1.setup.state.expiry_problem?.code, pg1.calls('expire').length]).toEqual(['KN0141', 2]);
+    expect([retentionProblem(pg1, 0)?.code, pg1.calls('expire').length]).toEqual(['KN0151', 2]);
     pg1.on('expire', 'true');
     await (
       await startExpiry(pg1)
     ).result;
-    expect(pg1.setup.state.expiry_problem).toBeUndefined();
+    expect(retentionProblem(pg1, Date.now())).toBeUndefined();
   });
 
   test('stops if it cannot renew its record, because a restore could then start', async () => {

@@ -274,6 +274,14 @@ describe('backups', () => {
     ['no backup', {}, ['backup_too_old/']],
     ['the first backup in progress', { running: { kind: 'backup', member: 'a', task: '1' } }, []],
     ['a repository that has not been read yet', { listing: null }, []],
+    [
+      'a held archive and an overdue expiry',
+      {
+        last_backup: backup('2030-01-10T00:00:00Z'),
+        problems: (['KN0113', 'KN0151'] as const).map((code) => ({ code, message: 'why', hint: '' })),
+      },
+      ['archive_held/', 'expiry_failing/'],
+    ],
     ['a failed drill', { last_backup: backup('2030-01-10T00:00:00Z'), last_drill: failed }, ['drill_failed/']],
   ])('%s', (_, status, expected) => {
     expect(keysOf(backupsVerdict({ ...none, ...status }, times))).toEqual(expected);

@@ -8,6 +8,7 @@ type Backups = Pick<BackupStatus, 'listing' | 'last_backup' | 'last_attempt' | '
 export const NO_BACKUP_ALERTS: Verdict = combined([
   clusterVerdict('archive_held', undefined),
   clusterVerdict('backup_too_old', undefined),
+  clusterVerdict('expiry_failing', undefined),
   clusterVerdict('drill_failed', undefined),
 ]);
 
@@ -22,13 +23,12 @@ export interface BackupTimes {
 }
 
 export function backupsVerdict(status: Backups, times: BackupTimes): Verdict {
+  const reported = (code: string): string | undefined => status.problems.find((it) => it.code === code)?.message;
   const drill = status.last_drill;
   const failure = `the drill on ${drill?.member} at ${drill?.finished_at} failed: ${drill?.problem?.message ?? 'no reason was recorded'}`;
   return combined([
-    clusterVerdict(
-      'archive_held',
-      status.problems.find(({ code }) => code === BACKUP_ERRORS.archiveHeld.code)?.message,
-    ),
+    clusterVerdict('archive_held', reported(BACKUP_ERRORS.archiveHeld.code)),
+    clusterVerdict('expiry_failing', reported(BACKUP_ERRORS.retentionOverdue.code)),
     ageVerdict(status, times),
     clusterVerdict('drill_failed', drill?.ok === false ? failure : undefined),
   ]);

@@ -67,7 +67,11 @@ export async function fill(
     // An answer covers only what the replica could archive in time, so it is asked until it has no more.
     for (let files = rest(); files.some((name) => lacking.get(member.name)?.has(name) !== true); files = rest()) {
       for (const name of await ask(setup, member, files)) filled.add(name);
-      if (rest().length === files.length) lacking.set(member.name, new Set(files));
+      if (rest().length < files.length) continue;
+      // Kornak 0.2 also leaves out the files that it has not replayed yet.
+      if (recordAt(setup.context.keys, `members/${member.name}`)?.answers_wanted)
+        lacking.set(member.name, new Set(files));
+      return;
     }
   };
   const unanswered: Problem[] = [];
@@ -144,7 +148,12 @@ export async function pushHeldFiles(
   const present = new Set(await readdir(walDir));
   const pushed: string[] = [];
   for (const name of names.filter((each) => present.has(each))) {
-    if (!name.endsWith('.history') && !(await isComplete(walDir, name, facts))) continue;
+    const state = name.endsWith('.history') ? 'complete' : await segmentState(walDir, name, facts);
+    if (state === 'ahead' && facts.isReplayingOwnWal && pushed.length === 0)
+      throw new KornakError(
+        BACKUP_ERRORS.notReady({ member: setup.context.name, detail: `it has not replayed ${name} yet` }),
+      );
+    if (state !== 'complete') continue;
     // With archive-push-queue-max, pgBackRest could drop the file and report success.
     const args = ['--no-archive-async', '--reset-archive-push-queue-max', IMPATIENT, join(walDir, name)];
     await runPgBackRest(await setup.repository(), { command: 'archive-push', args, deadline: setup.deadline(PUSH_MS) });
@@ -155,14 +164,19 @@ export async function pushHeldFiles(
 }
 
 /** A recycled file has a new name and its old content. The first page header (xlp_pageaddr) tells them apart. */
-async function isComplete(walDir: string, name: string, { segmentBytes, position }: ServerFacts): Promise<boolean> {
+async function segmentState(
+  walDir: string,
+  name: string,
+  { segmentBytes, position }: ServerFacts,
+): Promise<'recycled' | 'ahead' | 'complete'> {
   const path = new WalPath({ timeline: 1, history: [] }, segmentBytes);
   const start = path.startOf(path.numberOf(name));
-  const file = start + segmentBytes > position ? undefined : await open(join(walDir, name));
+  const file = await open(join(walDir, name));
   try {
-    const header = await file?.read({ buffer: Buffer.alloc(16), position: 0 });
-    return header?.buffer.readBigUInt64LE(8) === start;
+    const header = await file.read({ buffer: Buffer.alloc(16), position: 0 });
+    if (header.buffer.readBigUInt64LE(8) !== start) return 'recycled';
+    return start + segmentBytes > position ? 'ahead' : 'complete';
   } finally {
-    await file?.close();
+    await file.close();
   }
 }

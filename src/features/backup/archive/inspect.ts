@@ -1,4 +1,5 @@
 // One look at the repository. On the primary, it also creates the stanza and fills gaps in the archive.
+import { heldWalBytes } from '../../../config/features/backup.ts';
 import type { Lsn } from '../../../core/model/lsn.ts';
 import { lastRestore } from '../../../core/model/restore.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
@@ -103,7 +104,12 @@ async function fillGaps(
   const text = `archived ${filled.length} missing WAL files, from ${filled[0]} to ${filled.at(-1)}`;
   if (filled.length > 0) setup.context.publish({ kind: 'archive.filled', text, evidence: { files: filled.length } });
   const catalog = filled.length === 0 ? before : await read(setup, facts);
-  const first = missing.find((name) => !name.endsWith('.history') && !catalog.archived.has(name));
+  const path = new WalPath(catalog, facts.segmentBytes);
+  // No member holds older WAL, so waiting for it would only take disk space.
+  const oldest = path.numberAt(facts.position - BigInt(heldWalBytes(setup.context.settings())));
+  const first = missing.find(
+    (name) => !name.endsWith('.history') && !catalog.archived.has(name) && path.numberOf(name) >= oldest,
+  );
   // A replica whose repository is not the primary's reports files that did not arrive.
   const lost = filled.filter((name) => !catalog.archived.has(name)).slice(0, 1);
   const problems = [
@@ -111,7 +117,6 @@ async function fillGaps(
     ...lost.map((name) => BACKUP_ERRORS.walMissing({ detail: `${name}, which a replica has archived elsewhere` })),
   ];
   if (first === undefined || problems.length === 0) return { catalog };
-  const path = new WalPath(catalog, facts.segmentBytes);
   return { catalog, awaited: { fromLsn: path.startOf(path.numberOf(first)), problems } };
 }
 

@@ -21,6 +21,8 @@ import { inspect, type Inspection } from './inspect.ts';
 const INSPECT_EVERY_MS = { primary: 60_000, replica: 300_000, failing: 5_000 };
 /** Listing a large archive may take no more than this share of the time. */
 const INSPECT_SHARE = 1 / 50;
+/** For this long after a promotion, a replica that has not answered is asked again soon. */
+const URGENT_MS = 600_000;
 const ARCHIVE_MS = 30_000;
 /** Well within the time that the primary waits for an answer. */
 const SUPPLY_MS = 20_000;
@@ -28,8 +30,8 @@ const POLL_MS = 100;
 const ARCHIVER_RETRY_MS = 5_000;
 const SQL_MS = 5_000;
 
-function pauseAfter({ awaited, archivedLsn }: Inspection, tookMs: number): number {
-  if (awaited !== undefined) return Math.max(INSPECT_EVERY_MS.failing, tookMs);
+function pauseAfter({ awaited, archivedLsn }: Inspection, tookMs: number, primaryForMs: number): number {
+  if (awaited !== undefined && primaryForMs < URGENT_MS) return Math.max(INSPECT_EVERY_MS.failing, tookMs);
   return Math.max(INSPECT_EVERY_MS[archivedLsn === undefined ? 'replica' : 'primary'], tookMs / INSPECT_SHARE);
 }
 
@@ -165,7 +167,7 @@ export class Watcher {
       });
       const hadFailed = this.#repositoryProblem !== undefined || this.#described !== target;
       [this.inspection, this.#repositoryProblem, this.#described] = [inspection, undefined, target];
-      pauseMs = pauseAfter(inspection, clock.bootMs() - startedAtMs);
+      pauseMs = pauseAfter(inspection, clock.bootMs() - startedAtMs, startedAtMs - promotedAtMs);
       if (hadFailed && progress?.status.failing === true) await this.#wakeArchiver();
       return inspection;
     } catch (error) {

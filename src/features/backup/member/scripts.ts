@@ -1,6 +1,6 @@
 // The shell scripts that PostgreSQL and the agent run. They work while the agent and the feature host are down. Pure.
 import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
-import type { BackupSettings } from '../../../config/features/backup.ts';
+import { type BackupSettings, heldWalBytes } from '../../../config/features/backup.ts';
 import { shellQuote } from '../../../system/shell-quote.ts';
 import { configArguments, type Repository } from '../pgbackrest/repository.ts';
 
@@ -33,7 +33,7 @@ if [ "$1" = archive-push ]; then
   file=$2
   [ ${limits.queueMaxBytes} = 0 ] || drop_beyond ${limits.queueMaxBytes} archive_queue_max
   if [ -f ${shellQuote(`${place.dir}/${HOLD}`)} ]; then
-    drop_beyond ${limits.keepWalBytes} keep_unarchived_wal
+    drop_beyond ${heldWalBytes(limits)} keep_unarchived_wal
     drop_beyond $(($(stat -f -c '%a * %S' "$file"))) 'the free disk space'
     echo 'kornak: not archiving, because the stanza may belong to another cluster; run "kornakctl backup status"' >&2
     exit 1

@@ -14,6 +14,8 @@ export interface ServerFacts {
   readonly segmentBytes: bigint;
   /** The flush position of a primary, or of a standby's WAL. */
   readonly position: Lsn;
+  /** A standby that has not streamed since its start may have WAL beyond `position`. */
+  readonly isReplayingOwnWal: boolean;
   /** Undefined on a standby. */
   readonly timeline: number | undefined;
   /** As configured. PostgreSQL shows archive_command as `(disabled)` while archive_mode is off. */
@@ -36,6 +38,7 @@ const FACTS = `SELECT (SELECT system_identifier::text FROM pg_control_system()) 
   CASE WHEN pg_is_in_recovery() THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
     ELSE pg_current_wal_flush_lsn() END::text AS position,
   CASE WHEN NOT pg_is_in_recovery() THEN pg_walfile_name(pg_current_wal_flush_lsn()) END AS segment,
+  pg_is_in_recovery() AND pg_last_wal_receive_lsn() IS NULL AS is_replaying,
   current_setting('archive_mode') AS archive_mode,
   (SELECT json_object_agg(lower(name), json_build_object('value', setting, 'file', sourcefile) ORDER BY seqno) FROM pg_file_settings
     WHERE lower(name) IN ('archive_command', 'archive_library', 'archive_mode', 'restore_command')) AS settings,
@@ -48,6 +51,7 @@ interface Row {
   readonly segment_bytes: string;
   readonly position: string | null;
   readonly segment: string | null;
+  readonly is_replaying: boolean;
   readonly archive_mode: string;
   readonly settings: ServerFacts['settings'] | null;
   readonly failed_count: string;
@@ -63,6 +67,7 @@ export async function readServerFacts(member: LocalMember): Promise<ServerFacts>
     segmentBytes: BigInt(row.segment_bytes),
     position: lsnFromText(row.position ?? '') ?? LSN_ZERO,
     timeline: row.segment === null ? undefined : Number.parseInt(row.segment.slice(0, 8), 16),
+    isReplayingOwnWal: row.is_replaying,
     settings: row.settings ?? {},
     archiveMode: row.archive_mode,
     archiver: {

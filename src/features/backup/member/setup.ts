@@ -1,7 +1,7 @@
 // Keeps this member's pgBackRest files in line with the settings.
 import { join } from 'node:path';
-import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
-import { type BackupSettings, hasRepository } from '../../../config/features/backup.ts';
+import { BACKUP_SCRIPTS, standbyMarkerOf } from '../../../config/features/backup-commands.ts';
+import { type BackupSettings, hasRepository, heldWalBytes } from '../../../config/features/backup.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -11,13 +11,13 @@ import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { defaultPassword, withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
 import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
-import { removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+import { exists, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import { type ConfigInput, locationOf, stanzaOf } from '../pgbackrest/config.ts';
 import { type Repository, writeRepository } from '../pgbackrest/repository.ts';
 import { checkProgram } from '../pgbackrest/run.ts';
-import { recordAt, type RepositoryState, stateOf } from '../records.ts';
+import { putRecord, recordAt, type RepositoryState, stateOf } from '../records.ts';
 import { HOLD, restoreWalScript, wrapperScript } from './scripts.ts';
 
 export type BackupContext = FeatureContext<'backup'>;
@@ -35,6 +35,8 @@ export class Setup {
   problem: Problem | undefined;
   /** Increases when the settings have changed. */
   revision = 0;
+  /** The agent's marker exists, and the leader has not stored it in etcd yet. */
+  #isMarked = false;
 
   constructor(context: BackupContext, member: LocalMember) {
     this.context = context;
@@ -63,16 +65,30 @@ export class Setup {
   get holdProblem(): Problem | undefined {
     const { keys, name, scope } = this.context;
     const [standby, settings] = [recordAt(keys, 'standby'), this.context.settings()];
-    if (standby === undefined) return undefined;
-    return standby.held_timeline === undefined
+    if (standby === undefined && !this.#isMarked) return undefined;
+    return standby?.held_timeline === undefined
       ? BACKUP_ERRORS.notReady({ member: name, detail: 'the stanza has not been checked since the promotion' })
-      : BACKUP_ERRORS.archiveHeld({ stanza: stanzaOf(settings, scope), limit: sizeText(settings.keepWalBytes) });
+      : BACKUP_ERRORS.archiveHeld({ stanza: stanzaOf(settings, scope), limit: sizeText(heldWalBytes(settings)) });
   }
 
   /** archive_command obeys this file, because it also runs while etcd or the feature host is down. */
   async writeHoldFile(): Promise<void> {
-    if (!this.context.cluster().isCurrent) return;
-    await (this.holdProblem === undefined ? removeFile(join(this.context.dir, HOLD)) : this.put(HOLD, ''));
+    const { isCurrent } = this.context.cluster();
+    this.#isMarked = await exists(standbyMarkerOf(this.member.stateDir));
+    if (this.holdProblem !== undefined) await this.put(HOLD, '');
+    else if (isCurrent) await removeFile(join(this.context.dir, HOLD));
+    if (this.#isMarked && isCurrent) await this.#storeMarker();
+  }
+
+  async #storeMarker(): Promise<void> {
+    const { keys } = this.context;
+    // The marker is outdated if the cluster has archived since.
+    if ((recordAt(keys, 'standby') ?? recordAt(keys, 'archive')) === undefined) {
+      if (this.member.status()?.isLeader !== true) return;
+      await putRecord(keys, 'standby', {});
+    }
+    await removeFile(standbyMarkerOf(this.member.stateDir));
+    this.#isMarked = false;
   }
 
   deadline(budgetMs: number, signal = this.context.signal): Deadline {

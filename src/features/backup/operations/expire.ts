@@ -3,6 +3,7 @@ import { OperationConflict } from '../../../client/record/operation.ts';
 import { isUnfinished, operationText } from '../../../core/operations/record.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { logFailure, problemOf } from '../../host/problem-of.ts';
 import type { BackupContext } from '../member/setup.ts';
 import { checkProgram, isAtLeast, runPgBackRest } from '../pgbackrest/run.ts';
@@ -21,6 +22,7 @@ export interface ExpireResult {
   readonly dry_run: boolean;
 }
 
+const OVERDUE_MS = 86_400_000;
 const LABEL = /\d{8}-\d{6}F(?:_\d{8}-\d{6}[DI])?/g;
 
 export async function expireOnRequest(operation: Operation, request: ExpireRequest): Promise<ExpireResult> {
@@ -37,9 +39,11 @@ export async function expireOnRequest(operation: Operation, request: ExpireReque
 
 /** Never fails the backup. If it cannot run now, it adds a note, and the expiry stays due. */
 export async function expireAfterBackup(operation: Operation, notes: string[]): Promise<readonly string[]> {
-  const { setup, deadline } = operation;
+  const { setup, watcher, deadline } = operation;
+  const previous = watcher.inspection?.coverage.backups.at(-2)?.label ?? '';
   try {
-    if (setup.state.expired_after === undefined) await changeState(setup.context.keys, setup.id, { expired_after: '' });
+    if (setup.state.expired_after === undefined)
+      await changeState(setup.context.keys, setup.id, { expired_after: previous });
     operation.task.progress({ phase: 'expiring old backups' });
     return await operation.task.child({ kind: 'expire', withoutEtcd: 'stop' }, (task) => {
       const signal = AbortSignal.any([deadline.signal, task.signal]);
@@ -62,6 +66,15 @@ export function isExpiryDue({ setup: { context, state }, watcher }: Service): bo
   if (newest?.state !== 'ok' || newest.label <= (state.expired_after ?? newest.label)) return false;
   const isRead = context.operations.list().some((other) => isUnfinished(other) && other.excludes.includes('expire'));
   return !isRead && cloningMember(context) === undefined && expiryRefusal(backups, undefined) === undefined;
+}
+
+/** The last expiry has failed, or one has been waiting for a day. */
+export function retentionProblem({ setup: { state }, watcher }: Service, nowMs: number): Problem | undefined {
+  if (state.expiry_problem !== undefined)
+    return BACKUP_ERRORS.retentionOverdue({ detail: state.expiry_problem.message });
+  const next = watcher.inspection?.coverage.backups.find(({ label }) => label > (state.expired_after ?? label));
+  if (next === undefined || nowMs - Date.parse(next.finished_at) < OVERDUE_MS) return undefined;
+  return BACKUP_ERRORS.retentionOverdue({ detail: `it has been due since backup ${next.label}` });
 }
 
 /** A clone has no operation record on Kornak 0.2, or while its feature host is down. */
