@@ -10,6 +10,8 @@ export interface SlotInput {
   readonly wanted: WantedSlots;
   readonly actual: readonly Slot[];
   readonly ignored: readonly SlotMatcher[];
+  /** The slot names of the current members. */
+  readonly memberSlots?: ReadonlySet<string>;
   readonly isPrimary: boolean;
   /** A standby with `sync_replication_slots` on. */
   readonly syncsSlots?: boolean;
@@ -66,11 +68,17 @@ export function reasonToDrop(input: SlotInput, slot: Slot): string | undefined {
     const isStale = !input.isPrimary && slot.kind === 'logical' && slot.isSynced === false;
     return isStale ? 'it is a failover slot from an earlier term, which PostgreSQL cannot synchronize' : undefined;
   }
-  if (isIgnored(slot, input.ignored)) return undefined;
+  if (isProtected(input, slot)) return undefined;
   const wanted = input.wanted.slots.get(slot.name);
   if (wanted === undefined) return isUnmanaged(input, slot) ? undefined : 'it is no longer needed';
   if (slot.kind !== wanted.kind) return `it is ${slot.kind} but should be ${wanted.kind}`;
   return wanted.kind === 'physical' ? reasonToRemake(slot, wanted) : reasonToRedefine(input, slot, wanted);
+}
+
+/** A takeover ignores the slot of a standby that may join later. From then on it needs a member's upkeep, or it would retain WAL forever. */
+function isProtected({ ignored, memberSlots, wanted }: SlotInput, slot: Slot): boolean {
+  const isMemberSlot = slot.kind === 'physical' && memberSlots?.has(slot.name) === true && wanted.slots.has(slot.name);
+  return !isMemberSlot && isIgnored(slot, ignored);
 }
 
 function isUnmanaged(input: SlotInput, slot: Slot): boolean {

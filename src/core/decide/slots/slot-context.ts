@@ -66,6 +66,7 @@ export function slotInputOf(ctx: Context, keepsAll: boolean): SlotInput | undefi
     wanted: wantedSlots(slotContextOf(ctx)),
     actual: server.slots,
     ignored: ctx.config.ignoreSlots,
+    memberSlots: new Set(ctx.view.members.map(({ name }) => slotNameOf(name))),
     isPrimary: server.kind === 'primary',
     syncsSlots: ctx.standby?.syncsSlots === true,
     keepsAll: keepsAll || ctx.paused || hasUnlistedSlots(ctx),

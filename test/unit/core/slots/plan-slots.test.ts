@@ -49,6 +49,7 @@ const subscribed = {
   wanted: [{ ...logical('feed'), position: undefined }],
   actual: [decoding('feed'), decoding(TABLE_SYNC)],
 };
+const ignoredWithXmin = { wanted: [physical('b')], actual: [actual('b', { hasXmin: true })], ignored: [{ name: 'b' }] };
 const onStandby = { isPrimary: false } as const;
 
 describe('creating and dropping slots', () => {
@@ -69,6 +70,8 @@ describe('creating and dropping slots', () => {
       { actual: [decoding('feed', { active: true }), decoding(TABLE_SYNC)], ...onStandby },
       [],
     ],
+    ['an ignored slot may hold back vacuum', ignoredWithXmin, []],
+    ["but not once it has become a member's", { ...ignoredWithXmin, memberSlots: new Set(['b']) }, ['dropSlot b']],
     ['an active slot is kept', { actual: [actual('x', { active: true })] }, []],
     [
       'with use_slots off, only leftover member slots are dropped',
