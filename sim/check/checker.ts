@@ -233,7 +233,7 @@ export class Checker implements Witness {
     const isOfCluster = [...this.hosts.values()].some(
       (each) => each !== host && each.disk.files?.systemId === systemId,
     );
-    if (!isOfCluster || systemId === this.stop.replacedSystemId) return;
+    if (!isOfCluster || this.stop.formerSystemIds.includes(systemId ?? '')) return;
     const isRecorded = host.disk.records.some(({ end }) => contains(end, at));
     if (!isRecorded)
       this.fail('I7', `${host.name} discards its WAL at ${walEndToText(at)} without a divergence record`);

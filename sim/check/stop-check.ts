@@ -1,12 +1,12 @@
 import { decodeRestore } from '../../src/core/layout/restore-key.ts';
-import type { RestoreRun } from '../../src/core/model/restore.ts';
+import { formerSystemIds, type RestoreRun } from '../../src/core/model/restore.ts';
 import { contains, type WalEnd } from '../database/wal.ts';
 import type { PgHost } from '../database/world.ts';
 
 /** Checks I10: a cluster that an operation has stopped accepts no write, and after a commit only the new data does. */
 export class StopCheck {
-  /** The system identifier of data that another cluster's backup has replaced. */
-  replacedSystemId: string | undefined;
+  /** The system identifiers of data that another cluster's backup has replaced. */
+  formerSystemIds: readonly string[] = [];
   private run: RestoreRun | undefined;
   private committed: WalEnd | undefined;
 
@@ -15,7 +15,7 @@ export class StopCheck {
     const before = this.run;
     const record = decodeRestore(value).value;
     this.run = record?.run;
-    this.replacedSystemId = record?.restored?.replacedSystemId;
+    this.formerSystemIds = formerSystemIds(record?.restored);
     const host =
       this.run?.phase === 'starting' && before?.phase !== 'starting' ? hosts.get(this.run.member) : undefined;
     this.committed = host?.disk.files?.log ?? this.committed;

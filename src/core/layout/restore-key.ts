@@ -2,7 +2,7 @@ import { isRecord } from '../model/json-record.ts';
 import { RESTORE_PHASES, type Restored, type RestoreRecord, type RestoreRun } from '../model/restore.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
-import { fieldOf, recordFromJson, textField, timelineFrom } from './fields.ts';
+import { fieldOf, isList, recordFromJson, textField, timelineFrom } from './fields.ts';
 
 /** A later version may add fields, so the version is not compared. */
 export function decodeRestore(text: string): Decoded<RestoreRecord | undefined> {
@@ -20,6 +20,7 @@ export function encodeRestore({ run, restored }: RestoreRecord): string {
       system_id: restored.systemId,
       timeline: restored.timeline,
       replaced_system_id: restored.replacedSystemId,
+      earlier_system_ids: restored.earlierSystemIds?.length === 0 ? undefined : restored.earlierSystemIds,
     },
   });
 }
@@ -37,10 +38,12 @@ function restoredFrom(value: unknown): Restored | undefined {
   if (!isRecord(value)) return undefined;
   const [systemId, timeline] = [textField(value, 'system_id'), timelineFrom(fieldOf(value, 'timeline'))];
   if (systemId === undefined || timeline === undefined) return undefined;
+  const earlier = fieldOf(value, 'earlier_system_ids');
   return {
     member: textField(value, 'member'),
     systemId,
     timeline,
     replacedSystemId: textField(value, 'replaced_system_id'),
+    ...(isList(earlier) && { earlierSystemIds: earlier.filter((id) => typeof id === 'string') }),
   };
 }

@@ -29,6 +29,15 @@ export interface Restored {
   readonly timeline: number;
   /** The cluster's system identifier before it was restored from another cluster's backup. */
   readonly replacedSystemId?: string | undefined;
+  /** Those before that one, newest first. A member may have been away for several restores. */
+  readonly earlierSystemIds?: readonly string[] | undefined;
+}
+
+/** The system identifiers that the cluster had before its restores, newest first. */
+export function formerSystemIds(restored: Restored | undefined): readonly string[] {
+  return restored?.replacedSystemId === undefined
+    ? []
+    : [restored.replacedSystemId, ...(restored.earlierSystemIds ?? [])];
 }
 
 /** The key `kornak/restore`. */

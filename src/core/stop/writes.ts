@@ -6,7 +6,13 @@ import type { Keys } from '../layout/keys.ts';
 import { encodeTerm } from '../layout/own-keys.ts';
 import { encodeRestore } from '../layout/restore-key.ts';
 import type { ClusterView } from '../model/cluster.ts';
-import { lastRestore, type RestorePhase, type RestoreRecord, unfinishedRestore } from '../model/restore.ts';
+import {
+  formerSystemIds,
+  lastRestore,
+  type RestorePhase,
+  type RestoreRecord,
+  unfinishedRestore,
+} from '../model/restore.ts';
 import { type Requester, whyNotReady, whyNotStoppable } from './obstacles.ts';
 
 export interface StopRequest extends Requester {
@@ -39,6 +45,7 @@ export interface StopState {
   readonly request: StopRequest;
 }
 
+const FORMER_IDS_MAX = 16;
 const NONE: StopWrite = { kind: 'none' };
 
 /** Reserves the right to stop the cluster. If it takes over from an operation that had stopped it, the cluster stays stopped. */
@@ -80,9 +87,11 @@ export function commitData(state: StopState, { systemId, timeline }: NewData): S
   const { view, keys, request } = state;
   if (isCommitted(view, { systemId, timeline })) return NONE;
   const { member } = request;
-  const before = view.initialize.value ?? '';
-  const replacedSystemId = before === '' || before === systemId ? lastRestore(view)?.replacedSystemId : before;
-  const record = { ...inPhase(state, 'starting'), restored: { member, systemId, timeline, replacedSystemId } };
+  const [replacedSystemId, ...earlierSystemIds] = [view.initialize.value ?? '', ...formerSystemIds(lastRestore(view))]
+    .filter((id) => id !== '' && id !== systemId)
+    .slice(0, FORMER_IDS_MAX);
+  const restored = { member, systemId, timeline, replacedSystemId, earlierSystemIds };
+  const record = { ...inPhase(state, 'starting'), restored };
   const outdated = [keys.sync, keys.last, keys.status, keys.optime, keys.failover, keys.failsafe, keys.bootstrap];
   const success: Txn['success'] = [
     { kind: 'put', key: keys.initialize, value: systemId },

@@ -18,6 +18,7 @@ test.each([
     seed: 26,
     found: 'the checkers protected commits of a former primary after a manual failover that accepted data loss',
   },
+  { seed: 67, found: "a member that missed two restores from other clusters' backups refused to start" },
   { seed: 465, found: 'a fenced primary was restarted under its lease although another member held the lock' },
   { seed: 140, found: 'WAL was discarded based on a divergence record that predated further streaming' },
 ])('seed $seed: $found', async ({ seed }) => {

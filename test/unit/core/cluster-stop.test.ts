@@ -3,9 +3,9 @@ import { whyNoPrimary } from '../../../src/core/explain/no-primary.ts';
 import { keysFor } from '../../../src/core/layout/keys.ts';
 import { decodeRestore, encodeRestore } from '../../../src/core/layout/restore-key.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
-import type { RestoreRun } from '../../../src/core/model/restore.ts';
+import { formerSystemIds, type RestoreRun } from '../../../src/core/model/restore.ts';
 import { awaitedForStop, whyNotStoppable } from '../../../src/core/stop/obstacles.ts';
-import { requestStop } from '../../../src/core/stop/writes.ts';
+import { commitData, requestStop } from '../../../src/core/stop/writes.ts';
 import { configKey, member, view } from '../../support/core-builders.ts';
 
 const able = (name: string, ...can: string[]) => member(name, { kornak: { protocol: 1, can: ['restore', ...can] } });
@@ -55,4 +55,18 @@ test.each([
 ])('a leader that reported its stop at revision %i, after %i ms, has stopped: %s', (modRevision, vacantMs, has) => {
   const members = [{ ...member('b', { state: 'stopped' }), modRevision }];
   expect(awaitedForStop(cluster({ members }), { member: 'a', isStoppedHere: true, vacantMs }) === undefined).toBe(has);
+});
+
+test.each([
+  ['4', ['3', '2', '1']],
+  ['3', ['2', '1']],
+  ['1', ['3', '2']],
+])('committing system identifier %s after 1, 2 and 3 marks %j as replaced', (systemId, expected) => {
+  const request = { id: 'r1', member: 'a' };
+  const restored = { systemId: '3', timeline: 5, replacedSystemId: '2', earlierSystemIds: ['1'] };
+  const restore = { value: { run: { ...request, phase: 'switching' }, restored }, revision: 10 } as const;
+  const stopped = cluster({ restore, initialize: { value: '3', revision: 1 } });
+  const write = commitData({ view: stopped, keys: keysFor('service', 'shop'), request }, { systemId, timeline: 6 });
+  const [put] = write.kind === 'write' ? write.txn.success : [];
+  expect(formerSystemIds(decodeRestore(put?.kind === 'put' ? put.value : '').value?.restored)).toEqual(expected);
 });

@@ -2,6 +2,7 @@
 import { HA_ERRORS } from '../../../errors/ha.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import {
+  formerSystemIds,
   lastRestore,
   predatesRestore,
   type RestoreRun,
@@ -98,8 +99,8 @@ function takeKey(ctx: Context): Ruling | undefined {
 
 /** The cluster was restored from another cluster's backup, so this member's data cannot be rewound. */
 function replaceData(ctx: Context): Ruling | undefined {
-  const replaced = ctx.view && lastRestore(ctx.view)?.replacedSystemId;
-  if (replaced === undefined || replaced !== localSystemId(ctx) || ctx.paused) return undefined;
+  const replaced = formerSystemIds(ctx.view && lastRestore(ctx.view));
+  if (!replaced.some((id) => id === localSystemId(ctx)) || ctx.paused) return undefined;
   const why = 'the cluster was restored from the backup of another cluster';
   if (ctx.obs.postgres.postmaster !== undefined) {
     const steps = [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why })];
