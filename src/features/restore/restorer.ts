@@ -69,7 +69,9 @@ export class Restorer {
   start(request: RestoreRequest, requestedBy: string | undefined): Promise<TaskRecord> {
     const about = { requestedBy, detail: `to ${targetText(request.target)}` };
     return request.inspect === true
-      ? this.#run('inspect', about, (host, { progress }) => inspect(host, request, progress))
+      ? this.#run('inspect', { ...about, withoutEtcd: 'continue' }, (host, { progress }) =>
+          inspect(host, request, progress),
+        )
       : this.#run('restore', about, (host, operation) => startRestore(host, request, operation));
   }
 

@@ -37,6 +37,8 @@ async function begin(
 ): Promise<RestoreOutcome> {
   const journal = { ...fresh, hadPrimary: host.member.status()?.leader !== undefined };
   const earlier = await readRecord(host, 'journal');
+  // A request that no record names would count as a running restore of version 0.2.0.
+  await operation.confirm({ data: { run: journal.id } });
   await host.context.clusterStop({ id: journal.id }).announce(earlier?.id === undoes ? undefined : earlier?.id);
   await discardAbandoned(host, earlier);
   await writeRecord(host, 'journal', journal);
