@@ -80,7 +80,7 @@ function predecessorOf(kind: OperationKind, others: readonly StoredOperation[]):
 /** By revision, because the clocks of the machines that wrote the records may differ. */
 function expiredHistory(others: readonly StoredOperation[]): readonly RecordChange[] {
   return others
-    .filter((other) => other.revision > 0 && !isUnfinished(currentRecord(other)))
+    .filter((other) => other.revision > 0 && other.isAnnounced !== true && !isUnfinished(currentRecord(other)))
     .toSorted((a, b) => b.revision - a.revision)
     .slice(HISTORY_MAX - 1)
     .slice(-DELETIONS_MAX)

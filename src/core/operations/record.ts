@@ -7,6 +7,7 @@ import { type Keys, nameBelow } from '../layout/keys.ts';
 import { oneLine } from '../layout/one-line.ts';
 import { decodeRestore } from '../layout/restore-key.ts';
 import type { JsonRecord } from '../model/json-record.ts';
+import type { RestoreRun } from '../model/restore.ts';
 import type { TaskProgress, TaskRecord } from '../model/task.ts';
 import { excludedBy, resumedBy } from './kinds.ts';
 
@@ -38,6 +39,8 @@ export interface StoredOperation {
   /** 0 for a restore that has no record. */
   readonly revision: number;
   readonly hasOwner: boolean;
+  /** `kornak/restore` still has its entry, which would count as a running restore of Kornak 0.2 without this record. */
+  readonly isAnnounced?: boolean;
 }
 
 export interface OperationKeys {
@@ -64,14 +67,18 @@ const REQUIRED_TEXTS = ['kind', 'member', 'state', 'started_at', 'requested_by']
 export function decodeOperations(stored: readonly StoredKey[], keys: Keys): readonly StoredOperation[] {
   const { records, owners } = operationKeys(keys);
   const owned = new Set(stored.map(({ key }) => nameBelow(owners, key)));
+  const run = decodeRestore(stored.find(({ key }) => key === keys.restore)?.value ?? '').value?.run;
   const found = stored.flatMap(({ key, value, modRevision }) => {
     const id = nameBelow(records, key);
     const record = id === undefined ? undefined : recordFromJson(value);
-    return record === undefined || !isValid(record) || record.id !== id
-      ? []
-      : [{ record, revision: modRevision, hasOwner: owned.has(id) }];
+    if (record === undefined || !isValid(record) || record.id !== id) return [];
+    const isAnnounced = run !== undefined && record.data?.['run'] === run.id;
+    return [{ record, revision: modRevision, hasOwner: owned.has(id), isAnnounced }];
   });
-  return [...unrecordedRestore(stored, keys, found), ...found.toSorted((a, b) => (a.record.id < b.record.id ? 1 : -1))];
+  return [
+    ...unrecordedRestore(run, stored, keys, found),
+    ...found.toSorted((a, b) => (a.record.id < b.record.id ? 1 : -1)),
+  ];
 }
 
 function isValid(fields: JsonRecord): fields is JsonRecord & OperationRecord {
@@ -84,14 +91,14 @@ function isValid(fields: JsonRecord): fields is JsonRecord & OperationRecord {
 
 /** Kornak 0.2 announces a restore only in `kornak/restore`. A recorded restore names its entry there in `data.run`. */
 function unrecordedRestore(
+  run: RestoreRun | undefined,
   stored: readonly StoredKey[],
   keys: Keys,
   recorded: readonly StoredOperation[],
 ): readonly StoredOperation[] {
-  const run = decodeRestore(stored.find(({ key }) => key === keys.restore)?.value ?? '').value?.run;
   if (run === undefined) return [];
-  const coversRun = ({ record, hasOwner }: StoredOperation): boolean =>
-    resumedBy('restore').includes(record.kind) && (hasOwner || record.data?.['run'] === run.id);
+  const coversRun = ({ record, hasOwner, isAnnounced }: StoredOperation): boolean =>
+    resumedBy('restore').includes(record.kind) && (hasOwner || isAnnounced === true);
   if (recorded.some(coversRun)) return [];
   const record: OperationRecord = {
     version: 1,
