@@ -14,6 +14,8 @@ import type { Operations } from './operations.ts';
 
 /** After this long without a line, each side takes the other for dead. */
 const SILENCE_MS = 60_000;
+/** A local holder gets these together with the other side. If it died too, its record would block the next run until the lease expires. */
+const TERMINAL_SIGNALS = ['SIGINT', 'SIGHUP'] as const;
 
 const PROBLEM = z.object({ code: z.templateLiteral(['KN', z.number()]), message: z.string(), hint: z.string() });
 const PROGRESS = z.object({ phase: z.string(), fraction: z.number().optional() });
@@ -75,7 +77,13 @@ export async function holdRecord(
     gone.abort();
     operation.signal.throwIfAborted();
   };
-  answer({ problem: await failureOf(operations.run({ ...request, signal: gone.signal }, serve)) });
+  const ignore = (): void => undefined;
+  for (const name of TERMINAL_SIGNALS) process.on(name, ignore);
+  try {
+    answer({ problem: await failureOf(operations.run({ ...request, signal: gone.signal }, serve)) });
+  } finally {
+    for (const name of TERMINAL_SIGNALS) process.off(name, ignore);
+  }
   input.destroy();
 }
 
