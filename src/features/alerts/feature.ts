@@ -25,6 +25,9 @@ const route = routesOf<Alerting>();
 const silenceRoute = routesOf<Alerting>(({ message }) =>
   refused(400, ALERTS_ERRORS.invalidSilence({ detail: message })),
 );
+const forgetRoute = routesOf<Alerting>(({ detail }) =>
+  refused(409, ALERTS_ERRORS.cannotForget({ name: '""', detail })),
+);
 
 export const alertsFeature: Feature<'alerts', Alerting> = {
   name: 'alerts',
@@ -68,7 +71,7 @@ export const alertsFeature: Feature<'alerts', Alerting> = {
       handle: ({ body }, alerting) => silence(body, alerting),
     }),
     { method: 'DELETE', path: '/silences/:id', doc: 'Ends a silence.', handle: endSilence },
-    route({
+    forgetRoute({
       method: 'POST',
       path: '/forget',
       doc: 'Stops expecting the removed `member` to return.',
