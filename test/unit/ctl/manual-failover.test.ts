@@ -199,6 +199,12 @@ test('the request is written to etcd if the REST API is unreachable', async () =
   ]);
 });
 
+test('a request in etcd that the cluster drops is not blamed on the REST API alone', async () => {
+  const open = session({ api: () => ({ kind: 'unreachable', why: 'refused' }) }, BATMAN);
+  await manualFailover('switchover', FORCED, open);
+  expect(open.terminal.talkLines.join()).toContain(CTL_ERRORS.leaderUnchanged.code);
+});
+
 test('a completed switchover succeeds even if etcd is unreachable afterwards', async () => {
   const open = session({ etcdDownFrom: 2 });
   expect(await manualFailover('switchover', FORCED, open)).toBe(0);

@@ -126,6 +126,7 @@ function reportFailure(action: LeaderAction, error: LeaderNotChanged, session: S
     reply,
     session.terminal,
   );
-  if (problem.code !== CTL_ERRORS.leaderUnchanged.code) session.terminal.talk(formatProblem(problem));
+  if (reply.kind !== 'answered' || problem.code !== CTL_ERRORS.leaderUnchanged.code)
+    session.terminal.talk(formatProblem(problem));
   return refusedExit(session);
 }
