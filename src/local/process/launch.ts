@@ -1,7 +1,8 @@
 // Starts every long-running program of the lab: etcd, agents and load generators.
 import { spawn } from 'node:child_process';
-import { accessSync, closeSync, constants, openSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { closeSync, openSync } from 'node:fs';
+import { join } from 'node:path';
+import { isExecutable, pathDirs } from '../../system/executable.ts';
 import { identify, type ProcessId } from './processes.ts';
 
 export interface LaunchOptions {
@@ -59,15 +60,7 @@ export function launch({ command, logFile, env, orphanSignal }: LaunchOptions): 
 
 /** Looks a program up in PATH. */
 export function findProgram(name: string): string | undefined {
-  const dirs = (process.env['PATH'] ?? '').split(delimiter).filter((dir) => dir.startsWith('/'));
-  return dirs.map((dir) => join(dir, name)).find(isExecutable);
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  return pathDirs()
+    .map((dir) => join(dir, name))
+    .find(isExecutable);
 }

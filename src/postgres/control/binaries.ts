@@ -1,8 +1,9 @@
-import { accessSync, constants, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { Deadline } from '../../system/deadline.ts';
+import { isExecutable, pathDirs } from '../../system/executable.ts';
 import { type PostgresOptions, programIn } from '../options.ts';
 import { askProgram } from '../../system/run-program.ts';
 import { withHint } from '../problems.ts';
@@ -68,21 +69,15 @@ function binDirCandidates(): readonly string[] {
     const numberIn = (entry: string): number => Number(/[\d.]+/.exec(entry)?.[0] ?? 0);
     return found.toSorted((a, b) => numberIn(b) - numberIn(a)).map((entry) => join(parent, entry, 'bin'));
   };
-  const path = (process.env['PATH'] ?? '').split(':').filter((entry) => entry.startsWith('/'));
-  return [...versions('/usr/lib/postgresql', /^\d+(\.\d+)?$/), ...versions('/usr', /^pgsql-\d+(\.\d+)?$/), ...path];
+  return [
+    ...versions('/usr/lib/postgresql', /^\d+(\.\d+)?$/),
+    ...versions('/usr', /^pgsql-\d+(\.\d+)?$/),
+    ...pathDirs(),
+  ];
 }
 
 function hasServer(dir: string): boolean {
   return isExecutable(join(dir, 'postgres'));
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 function listOf(dir: string): readonly string[] {
