@@ -1,8 +1,9 @@
 // Records who requested each change. Rate limits keep clients from filling etcd, and denied clients from filling the log.
+import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { compactJson } from '../../core/layout/compact-json.ts';
-import type { AuditEntry } from '../../core/model/audit-entry.ts';
+import type { AuditedRequest, AuditEntry } from '../../core/model/audit-entry.ts';
 import { changedPaths } from '../../core/settings/changed-paths.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import type { Log } from '../../ports/log.ts';
@@ -44,21 +45,22 @@ export class Audit {
     if (endpoint.method === 'GET' || endpoint.isForMembers === true) return () => undefined;
     const actor = actorOf(message, this.#parts.user());
     const what = plain(`${endpoint.method} ${request.path} ${bodySummary(endpoint, request)}`);
+    const audited = { id: randomBytes(4).toString('hex'), route: `${endpoint.method} ${endpoint.path}` };
     // Record a slow request at once, so that it precedes the events it causes and is on record if the agent crashes.
-    if (endpoint.isPatient === true && endpoint.isFeature !== true) this.#record('request.asked', what, actor);
+    if (endpoint.isPatient === true && endpoint.isFeature !== true) this.#record('request.asked', what, actor, audited);
     return ({ status, contentType, body = '' }) => {
       const reply = contentType === 'text/html' ? body : '';
-      this.#record('request.answered', `${what}: ${plain(`${status} ${reply}`)}`, actor);
+      this.#record('request.answered', `${what}: ${plain(`${status} ${reply}`)}`, actor, audited);
     };
   }
 
-  #record(kind: AuditEntry['kind'], text: string, actor: AuditEntry['evidence']): void {
+  #record(kind: AuditEntry['kind'], text: string, actor: AuditEntry['evidence'], request: AuditedRequest): void {
     const { name: member, log, keep } = this.#parts;
     log.log('INFO', text, { event: kind, ...actor });
     const suppressed = this.#writes.take(performance.now());
     if (suppressed === undefined) return;
     const evidence = suppressed === 0 ? actor : { ...actor, only_in_the_log: String(suppressed) };
-    keep({ kind, member, wallAt: new Date().toISOString(), text, evidence });
+    keep({ kind, member, wallAt: new Date().toISOString(), text, request, evidence });
   }
 }
 

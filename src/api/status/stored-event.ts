@@ -28,5 +28,12 @@ function eventFrom(value: unknown): StoredEvent | undefined {
     evidence: isRecord(evidence) ? evidence : {},
     code: textField(value, 'code'),
     hint: textField(value, 'hint'),
+    ...requestFrom(value['request']),
   };
+}
+
+function requestFrom(value: unknown): Pick<StoredEvent, 'request'> {
+  if (!isRecord(value)) return {};
+  const [id, route] = [textField(value, 'id'), textField(value, 'route')];
+  return id === undefined || route === undefined ? {} : { request: { id, route } };
 }

@@ -1,5 +1,6 @@
 // A leader change as a sequence of moments, each with the member and the clock that recorded it. Moments that no member
 // recorded are left out, never guessed.
+import type { AuditedRequest } from '../model/audit-entry.ts';
 import { fieldOf } from '../layout/fields.ts';
 import type { JsonRecord } from '../model/json-record.ts';
 
@@ -14,6 +15,7 @@ export interface StoredEvent {
   readonly evidence: JsonRecord;
   readonly code?: string | undefined;
   readonly hint?: string | undefined;
+  readonly request?: AuditedRequest;
 }
 
 /**

@@ -34,7 +34,22 @@ test('every recorded leader change is listed once, newest first', () => {
   expect(timelineOf(events).changes.map(({ at }) => at)).toEqual([END + 3_600_000, END]);
 });
 
-test('a request is marked as answered only by its own response', () => {
+test('requests are paired and attributed by their fields, whatever their text', () => {
+  const audited = (kind: string, atMs: number, id: string) => ({
+    ...request(kind, atMs, kind),
+    request: { id, route: 'POST /failover' },
+  });
+  const requests = [
+    audited('request.asked', END - 5_000, 'a'),
+    audited('request.asked', END - 4_000, 'b'),
+    audited('request.answered', END + 1, 'a'),
+  ];
+  const { entries, changes } = timelineOf(storedEventsOf([failoverEvents(END), requests]));
+  expect(entries.filter(({ isAnswered }) => isAnswered).map(({ at }) => at)).toEqual([END - 5_000]);
+  expect(changes[0]?.actor).toBe('alice (dashboard)');
+});
+
+test('a request that Kornak 0.2 stored is marked as answered only by its own response', () => {
   const requests = [
     request('request.asked', END, 'POST /restart {}'),
     request('request.asked', END + 1, 'POST /restart {}'),

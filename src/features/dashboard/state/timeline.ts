@@ -16,6 +16,7 @@ const ENTRIES_MAX = 300;
 const CHANGES_MAX = 20;
 /** How long before a leader change a request may have caused it. */
 const REQUEST_MS = 60_000;
+const LEADER_ROUTES = ['POST /switchover', 'POST /failover'];
 
 const CRITICAL = /^leader\.lost$|\.(crashed|fenced|unfenced|failed|unfit)$/;
 const WARNING = /^(leader\.suspected|failsafe\.began|cluster\.paused)$|\.(blocked|refused|clash|unready|healing)$/;
@@ -40,11 +41,21 @@ export function timelineOf(events: readonly StoredEvent[]): Timeline {
   return { entries: entries.toReversed(), changes: leaderChanges(events) };
 }
 
-/** The text of a response starts with that of its request. */
-function isAnswered({ kind, member, text }: StoredEvent, later: readonly StoredEvent[]): boolean {
-  if (kind !== 'request.asked') return false;
-  const next = later.find((event) => isRequest(event) && event.member === member && event.text.startsWith(text));
+function isAnswered(asked: StoredEvent, later: readonly StoredEvent[]): boolean {
+  if (asked.kind !== 'request.asked') return false;
+  const next = later.find((event) => isRequest(event) && event.member === asked.member && isSameRequest(asked, event));
   return next?.kind === 'request.answered';
+}
+
+/** Kornak 0.2 and older stored no `request`. There, the text of a response starts with that of its request. */
+function isSameRequest({ request, text }: StoredEvent, other: StoredEvent): boolean {
+  if (request !== undefined) return other.request?.id === request.id;
+  return other.request === undefined && other.text.startsWith(text);
+}
+
+/** Kornak 0.2 and older stored the route only as the start of the text. */
+function asksForLeaderChange({ request, text }: StoredEvent): boolean {
+  return LEADER_ROUTES.some((route) => (request === undefined ? text.startsWith(route) : request.route === route));
 }
 
 function isRequest({ kind }: StoredEvent): boolean {
@@ -121,10 +132,7 @@ function changeOf(change: RoleChange, events: readonly StoredEvent[]): LeaderCha
 function requestBehind(takenMs: number, startMs: number, events: readonly StoredEvent[]): StoredEvent | undefined {
   const last = events.findLast(
     (event) =>
-      isRequest(event) &&
-      /^POST \/(switchover|failover)\b/.test(event.text) &&
-      event.wallMs <= takenMs &&
-      event.wallMs >= startMs - REQUEST_MS,
+      isRequest(event) && asksForLeaderChange(event) && event.wallMs <= takenMs && event.wallMs >= startMs - REQUEST_MS,
   );
   return last?.kind === 'request.asked' ? last : undefined;
 }
