@@ -7,6 +7,7 @@ import { errorCode } from '../config/checks/observed.ts';
 import { slotNameOf } from '../core/layout/slot-name.ts';
 import type { ClusterView, Member } from '../core/model/cluster.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
+import type { Client } from '../client/client.ts';
 import { callFeature } from '../client/feature-client.ts';
 import type { Session } from '../ctl/session.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
@@ -31,29 +32,47 @@ export type SecretChannel = <Body>(path: string, body: JsonRecord) => Promise<Bo
 const CHANGE_MS = 65_000;
 const READ_MS = 30_000;
 
-export function getAdmin<Body>(session: Session, member: Member, path: string): Promise<Body> {
-  return callFeature<Body>(session, member, { feature: 'admin', path, budgetMs: READ_MS });
+export function getAdmin<Body>(client: Client, member: Member, path: string): Promise<Body> {
+  return callFeature<Body>(client, member, { feature: 'admin', path, budgetMs: READ_MS });
 }
 
-export function postAdmin<Body>(session: Session, member: Member, path: string, body: JsonRecord = {}): Promise<Body> {
-  return callFeature<Body>(session, member, { feature: 'admin', method: 'POST', path, body, budgetMs: CHANGE_MS });
+export function postAdmin<Body>(client: Client, member: Member, path: string, body: JsonRecord = {}): Promise<Body> {
+  return callFeature<Body>(client, member, { feature: 'admin', method: 'POST', path, body, budgetMs: CHANGE_MS });
 }
 
-export async function reach(session: Session, member: Member): Promise<ReachedMember> {
-  return { member, status: await getAdmin<AdminStatus>(session, member, '/status') };
+export async function reach(client: Client, member: Member): Promise<ReachedMember> {
+  return { member, status: await getAdmin<AdminStatus>(client, member, '/status') };
 }
 
-/** Asks all members at once. Returns the answers, and prints why the other members gave none. */
-export async function askMembers<Answer>(
+interface Answers<Answer> {
+  readonly answers: readonly Answer[];
+  readonly silent: readonly string[];
+}
+
+export function warnOn(terminal: Session['terminal']): (error: Refusal) => void {
+  return ({ message }) => terminal.talk(`Warning: ${message}`);
+}
+
+/** Like `collectAnswers`, and prints the errors as warnings. */
+export function askMembers<Answer>(
   members: readonly Member[],
   ask: (member: Member) => Promise<Answer>,
   { terminal }: Session,
-): Promise<{ readonly answers: readonly Answer[]; readonly silent: readonly string[] }> {
+): Promise<Answers<Answer>> {
+  return collectAnswers(members, ask, warnOn(terminal));
+}
+
+/** Asks all members at once. Returns the answers, and reports why the other members gave none. */
+export async function collectAnswers<Answer>(
+  members: readonly Member[],
+  ask: (member: Member) => Promise<Answer>,
+  onError: (error: Refusal) => void,
+): Promise<Answers<Answer>> {
   const results = await Promise.allSettled(members.map(ask));
   const refusals = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []));
   for (const error of refusals) {
     if (!(error instanceof Refusal)) throw error;
-    terminal.talk(`Warning: ${error.message}`);
+    onError(error);
   }
   return {
     answers: results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
@@ -76,14 +95,14 @@ export function leaderOf(cluster: string, { members, leader }: ClusterView): Mem
 }
 
 /** Undefined unless the member's REST API uses both TLS and authentication. */
-export function remoteChannel(session: Session, { member, status }: ReachedMember): SecretChannel | undefined {
+export function remoteChannel(client: Client, { member, status }: ReachedMember): SecretChannel | undefined {
   const isTls = httpUrlFrom(member.data.apiUrl ?? '')?.protocol === 'https:';
-  return isTls && status.accepts_secrets ? (path, body) => postAdmin(session, member, path, body) : undefined;
+  return isTls && status.accepts_secrets ? (path, body) => postAdmin(client, member, path, body) : undefined;
 }
 
 /** Undefined unless the member runs on this machine, and this user may enter its state directory. */
 export async function localChannel(
-  session: Session,
+  client: Client,
   { member, status: { inbox } }: ReachedMember,
 ): Promise<SecretChannel | undefined> {
   if (!inbox.dir.endsWith('/features/admin') || (await readText(join(inbox.dir, MARKER_FILE))) !== inbox.marker)
@@ -95,7 +114,7 @@ export async function localChannel(
     const file = inboxFile(inbox.dir, id);
     try {
       await writing(file, () => writeFileIfChanged({ path: file, mode: 0o600, owner }, JSON.stringify(body)));
-      return await postAdmin(session, member, path, { inbox: id });
+      return await postAdmin(client, member, path, { inbox: id });
     } finally {
       await rm(file, { force: true });
     }
