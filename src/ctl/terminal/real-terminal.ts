@@ -14,6 +14,7 @@ const INVALID_ANSWERS_MAX = 10;
 
 /** stdin may be a pipe, because scripts answer prompts that way. */
 export class RealTerminal implements Terminal {
+  readonly isOutputTerminal = process.stdout.isTTY;
   #lines: AsyncIterator<string> | undefined;
   #reader: Interface | undefined;
   #isOutputClosed = false;

@@ -4,6 +4,8 @@ import { KornakError } from '../../errors/kornak-error.ts';
 export interface Terminal {
   /** The reader of stdout has closed the pipe. */
   readonly isOutputClosed: boolean;
+  /** stdout is a terminal, and not a pipe or a file. */
+  readonly isOutputTerminal: boolean;
   out(line: string): void;
   /** Prints a table that shows the user what the command acts on. `--json` omits it. */
   table(text: string): void;

@@ -31,6 +31,7 @@ export class FakeTerminal implements Terminal {
   editedText: string | undefined;
   cleared = 0;
   isOutputClosed = false;
+  isOutputTerminal = true;
   /** Ends an endless command. */
   sleepsLeft = 1_000;
   nowMs = new Date(2026, 10, 23, 6, 38, 49, 683).getTime();

@@ -19,10 +19,11 @@ beforeEach(() => {
   for (const [name, value] of Object.entries(BATMAN)) rig.store.write(rig.keys.prefix + name, value);
 });
 
-async function ctl(line: string) {
+async function ctl(line: string, isOutputTerminal = true) {
   const dcs = { ...etcdDcs(rig.store, 'service'), operations: () => rig.process('laptop').operations };
   const session = { ...aSession({ scope: 'batman', answers: ['n'] }), dcs };
   const { terminal } = session;
+  terminal.isOutputTerminal = isOutputTerminal;
   const codes: number[] = [];
   ctlProgram({ terminal, ownVersion: () => '', open: () => Promise.resolve(session), done: (code) => codes.push(code) })
     .parseAsync(line.split(' '), { from: 'user' })
@@ -51,6 +52,12 @@ test.each(['operations', 'operations batman', 'operations show', 'list', 'doctor
     expect(out).not.toContain('\u001b[2J');
   },
 );
+
+test('an operation does not change what a script reads from "list"', async () => {
+  const { out } = await ctl('list', false);
+  const id = await startRestore();
+  expect(await ctl('list', false)).toEqual({ code: 0, out, err: expect.stringContaining(id) });
+});
 
 test('cancel asks first, takes the short id, and waits for the owner', async () => {
   const id = await startRestore();

@@ -44,8 +44,13 @@ async function shown(
     ? [formatProblem(await noSuchCluster(cluster, session))]
     : [...noPrimaryLines(cluster, view), ...(await causeLines(reading, session))];
   // An error belongs on stderr, except in a watch, which would clear it from the screen.
-  if (format === 'pretty' && (!isAbsent || everyMs > 0))
-    return [members, ...operationLines(reading.operations?.()), ...notes].join('\n');
+  if (format === 'pretty' && (!isAbsent || everyMs > 0)) {
+    const operations = operationLines(reading.operations?.());
+    if (session.terminal.isOutputTerminal) return [members, ...operations, ...notes].join('\n');
+    // Scripts search the table for a member's name or state, which these lines may contain too.
+    for (const line of operations) session.terminal.talk(line);
+    return [members, ...notes].join('\n');
+  }
   for (const line of notes) session.terminal.talk(line);
   return members;
 }
