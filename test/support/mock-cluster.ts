@@ -48,6 +48,7 @@ export class MockCluster {
   readonly audit: string[] = [];
   readonly errors: unknown[] = [];
   readonly #rig = new OperationsRig();
+  readonly store = this.#rig.store;
   readonly operations = new Operations(this.#rig.store, this.#rig.keys, PROCESS_CLOCK, {
     member: 'pg3',
     requestedBy: 'kornakctl (bob@laptop)',

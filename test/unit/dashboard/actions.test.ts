@@ -127,3 +127,12 @@ test('a configuration change keeps a masked secret, and never shows it', async (
   expect(JSON.stringify([planned, done])).not.toContain('hunter2');
   await expect(run(action)).rejects.toMatchObject({ problem: { code: DASHBOARD_ERRORS.configChanged.code } });
 });
+
+test('a replica can be reinitialized while etcd refuses writes', async () => {
+  const cluster = new MockCluster();
+  cluster.store.txn = () => Promise.resolve({ kind: 'notDone', why: 'database space exceeded' });
+  cluster.routes['POST /reinitialize'] = () => 'reinitialize started';
+  cluster.routes['GET /kornak/explain'] = () => ({ events: [{ kind: 'member.cloned' }] });
+  const { run } = await operationsOn(cluster);
+  expect(await run({ kind: 'reinitialize', member: 'pg3' })).toMatchObject({ state: 'succeeded' });
+});

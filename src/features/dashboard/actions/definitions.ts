@@ -129,14 +129,18 @@ function reinitialize(name: string, facts: ActionFacts): PlannedAction {
       ],
       warnings: isLast ? [`${name} is the only replica that can take over now.`] : [],
     }),
-    run: recorded(facts, { kind: 'reinitialize', detail: name }, async (operation, observer) => {
-      await operation.passPointOfNoReturn();
-      for (const member of plan.members) {
-        const { kind, reply } = await startReinit(member, plan, client);
-        if (kind !== 'started') throw failedRequest(name, reply);
-      }
-      await completedCopies(plan.members, COPY_WITHIN_MS, client, observer).next();
-    }),
+    run: recorded(
+      facts,
+      { kind: 'reinitialize', detail: name, withoutEtcd: 'continue' },
+      async (operation, observer) => {
+        await operation.passPointOfNoReturn();
+        for (const member of plan.members) {
+          const { kind, reply } = await startReinit(member, plan, client);
+          if (kind !== 'started') throw failedRequest(name, reply);
+        }
+        await completedCopies(plan.members, COPY_WITHIN_MS, client, observer).next();
+      },
+    ),
   };
 }
 
