@@ -75,8 +75,6 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   onChange(listener: () => void): void;
   /** Runs `work` now, and again `intervalMs` after each run ends, until the feature stops. A failure is logged once while it repeats. */
   repeat(intervalMs: number, work: () => void | Promise<void>): void;
-  /** Keeps an otherwise idle host running until `work` has ended, and logs its failure. */
-  inBackground(work: Promise<unknown>): void;
   /** Aborted when the feature stops. */
   readonly signal: AbortSignal;
   /** Runs when the feature stops. The host waits 3 s at most. It does not run if the host is killed. */

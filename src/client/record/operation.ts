@@ -17,8 +17,11 @@ export interface OperationRequest extends Candidate {
   /**
    * What to do while etcd is unreachable. wait, the default: it cannot start or confirm a step, but the current step continues.
    * stop: also abort before others may take it for dead. continue: start and run regardless, and write the record when possible.
+   * If its kind excludes others, it first tries for a few seconds.
    */
   readonly withoutEtcd?: 'wait' | 'stop' | 'continue' | undefined;
+  /** Only a task of this member. It has no record in etcd, excludes nothing and is never excluded. */
+  readonly isLocal?: boolean | undefined;
   /** The process is stopping. Aborts the operation even past its point of no return, and leaves it `interrupted`. */
   readonly signal?: AbortSignal | undefined;
   /** Called after every change of the record. */

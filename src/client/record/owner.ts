@@ -27,7 +27,8 @@ import {
 import { type Lease, type RecordStore, RecordUnavailable } from './record-store.ts';
 
 const TICK_MS = 1_000;
-const PATIENCE_MS = { start: 3_000, confirm: 30_000, end: 5_000 };
+/** `start` is longer than the timeout of one request, so that a second one is sent. */
+const PATIENCE_MS = { start: 3_500, confirm: 30_000, end: 5_000 };
 /** etcd keeps every old value until it is compacted, so progress is written less often as the operation gets older. */
 const PROGRESS = { shareOfAge: 1 / 60, intervalMaxMs: 10_000 };
 /** The time that the work has to stop before its lease expires. */
@@ -79,7 +80,7 @@ export class Owner implements RunningOperation {
       parent,
       state: 'running',
       started_at: startedAt,
-      excludes: excludedBy(kind),
+      excludes: request.isLocal === true ? [] : excludedBy(kind),
       data,
     };
   }
@@ -87,8 +88,10 @@ export class Owner implements RunningOperation {
   /** Resolves once the operation is admitted or queued. */
   async start<Result>(work: Work<Result>): Promise<StartedOperation<Result>> {
     this.#onAbort(this.#request.signal, (reason) => this.#interrupt(reason));
+    // One failed request must not bypass exclusion.
+    const optionalMs = this.#record.excludes.length > 0 ? PATIENCE_MS.start : 0;
     try {
-      await this.#persist(PATIENCE_MS.start, () => this.#tryAdmission());
+      await this.#persist(PATIENCE_MS.start, () => this.#tryAdmission(), optionalMs);
     } catch (error) {
       await this.#release();
       throw error;
@@ -288,10 +291,11 @@ export class Owner implements RunningOperation {
     if (this.#lease !== undefined) await this.#store.revoke(this.#lease);
   }
 
-  /** Runs one exchange with etcd at a time. */
-  async #persist(patienceMs: number, attempt: () => Promise<boolean>): Promise<void> {
+  /** Runs one exchange with etcd at a time. An operation that can continue without etcd waits only for `optionalMs`. */
+  async #persist(patienceMs: number, attempt: () => Promise<boolean>, optionalMs = 0): Promise<void> {
+    if (this.#request.isLocal === true) return;
     const isOptional = this.#request.withoutEtcd === 'continue' && this.#record.is_queued !== true;
-    const done = this.#writes.then(() => this.#store.retry(isOptional ? 0 : patienceMs, attempt));
+    const done = this.#writes.then(() => this.#store.retry(isOptional ? optionalMs : patienceMs, attempt));
     this.#writes = done.catch(() => undefined);
     await done.catch((error: unknown) => {
       if (!isOptional || !(error instanceof RecordUnavailable)) throw error;

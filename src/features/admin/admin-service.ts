@@ -76,15 +76,15 @@ export class AdminService {
   }
 
   /** Lets this member switch by itself if kornakctl is interrupted after the primary has changed the passwords. */
-  followRotation(): void {
+  async followRotation(): Promise<void> {
     if (this.#isFollowing) return;
-    const { clock, dir, signal } = this.context;
+    const { operations, clock, dir } = this.context;
     const step = async (): Promise<true | undefined> => {
       const record = await readRotation(dir);
       return record === undefined || record.phase === 'done' || (await this.rotation.follow(record)) || undefined;
     };
     this.#isFollowing = true;
-    this.context.inBackground(
+    await operations.start({ kind: 'rotation', isLocal: true }, ({ signal }) =>
       poll(() => this.exclusively(step), FOLLOW_EVERY_MS, deadlineIn(clock, FOLLOW_MS, signal)).finally(() => {
         this.#isFollowing = false;
       }),

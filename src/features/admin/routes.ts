@@ -100,7 +100,7 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
     async handle({ body: { rotation, dry_run: isDryRun } }, admin) {
       if (isDryRun) return ok({ is_current: await admin.exclusively(() => admin.rotation.check(rotation)) });
       await admin.exclusively(() => admin.rotation.stage(rotation));
-      admin.followRotation();
+      await admin.followRotation();
       return ok({});
     },
   }),
@@ -109,7 +109,7 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
     path: '/rotation/:id/commit',
     doc: 'On the primary: gives the roles the stored passwords.',
     async handle({ params: { id = '' } }, admin) {
-      admin.followRotation();
+      await admin.followRotation();
       await admin.exclusively(() => admin.rotation.commit(id));
       admin.context.publish({ kind: 'admin.passwords', text: `changed the agents' passwords (rotation ${id})` });
       return ok({});
@@ -121,7 +121,7 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
     doc: 'Makes the agent use the stored passwords.',
     async handle({ params: { id = '' } }, admin) {
       const status = await admin.exclusively(() => admin.rotation.activate(id));
-      if (status.phase !== 'done') admin.followRotation();
+      if (status.phase !== 'done') await admin.followRotation();
       return ok(status);
     },
   },

@@ -9,6 +9,7 @@ import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
+import { Refusal } from '../../system/refusal.ts';
 import type { Feature, FeatureMetric } from '../feature.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
@@ -81,14 +82,21 @@ export const dumpFeature: Feature<'dump', Context> = {
   },
 };
 
+/** If another one is running or etcd is unreachable, the caller gets a task that fails. Clients of Kornak 0.2 rely on that. */
 async function start(context: Context, request: OperationRequest, work: Work): Promise<StartedOperation> {
   try {
     return await context.operations.start(request, work);
   } catch (error) {
-    if (!(error instanceof OperationConflict) || error.blocker.kind !== request.kind) throw error;
-    const activity = request.kind === 'dump' ? 'creation' : 'restore';
-    throw new KornakError(DUMP_ERRORS.busy({ activity, other: operationText(error.blocker) }));
+    if (!(error instanceof Refusal)) throw error;
+    const problem = startProblem(request.kind, error);
+    if (request.kind === 'dump') context.publish({ kind: 'dump.failed', text: problem.message, problem });
+    return context.operations.start({ ...request, isLocal: true }, () => Promise.reject(new KornakError(problem)));
   }
+}
+
+function startProblem(kind: string, error: Refusal): Problem {
+  if (!(error instanceof OperationConflict) || error.blocker.kind !== kind) return error.problem;
+  return DUMP_ERRORS.busy({ activity: kind === 'dump' ? 'creation' : 'restore', other: operationText(error.blocker) });
 }
 
 function startDump(

@@ -62,7 +62,6 @@ export class RunningFeature {
   readonly #failures = new WeakMap<object, string>();
   readonly #operations: HostedOperations;
   #state: unknown;
-  #backgroundCount = 0;
 
   constructor(feature: Feature, shared: Shared) {
     const { name } = feature;
@@ -78,7 +77,7 @@ export class RunningFeature {
   }
 
   get isBusy(): boolean {
-    return this.#operations.isBusy || this.#backgroundCount > 0;
+    return this.#operations.isBusy;
   }
 
   /** If it rejects, call `stop`. */
@@ -142,7 +141,6 @@ export class RunningFeature {
       onChange: (listener) => void this.#listeners.push(listener),
       onStop: (cleanUp) => void this.#cleanUps.push(cleanUp),
       repeat: (intervalMs, work) => void this.#repeat(intervalMs, work),
-      inBackground: (work) => void this.#inBackground(work),
       signal: this.#stopped.signal,
       keys: featureKeys({ store, feed, clock, root, held: this.#held }),
       operations: this.#operations,
@@ -168,12 +166,6 @@ export class RunningFeature {
       await this.#guarded(work);
       await pause(intervalMs, deadlineIn(this.#shared.clock, intervalMs, signal));
     }
-  }
-
-  async #inBackground(work: Promise<unknown>): Promise<void> {
-    this.#backgroundCount += 1;
-    await work.catch((error: unknown) => logFailure(this.#log, this.#feature.name, error));
-    this.#backgroundCount -= 1;
   }
 
   async #guarded(work: () => void | Promise<void>): Promise<void> {

@@ -13,9 +13,11 @@ import { isVerifierOf } from '../../../src/features/admin/roles/scram.ts';
 import { ADMIN_ROUTES } from '../../../src/features/admin/routes.ts';
 import { readRotation } from '../../../src/features/admin/secrets/rotation-file.ts';
 import type { Query, SqlOptions } from '../../../src/features/feature.ts';
+import { HostedOperations } from '../../../src/features/host/feature-operations.ts';
 import { matchRoute } from '../../../src/features/host/routes.ts';
 import { SqlFailure } from '../../../src/postgres/sql/sql-connection.ts';
 import { rotate, type RotateFlags } from '../../../src/setup/secrets/rotate.ts';
+import { OperationsRig } from '../../support/operations-rig.ts';
 import { aSession } from '../ctl/a-session.ts';
 
 export const OLD = 'old password';
@@ -28,6 +30,8 @@ export class RotatingMember {
   isReloading = true;
   isReadOnly = false;
   readonly admin: AdminService;
+  readonly operations: HostedOperations;
+  readonly #stopped = new AbortController();
   #config: LocalConfig;
   #reloaded: Promise<unknown> = Promise.resolve();
   #nowMs = 0;
@@ -48,7 +52,11 @@ export class RotatingMember {
     };
     await writeFile(join(dir, 'kornak.yml'), JSON.stringify(file));
     const member = new RotatingMember(dir, (await readMemberFiles(name, [join(dir, 'kornak.yml')])).config, isPrimary);
-    onTestFinished(() => member.admin.exclusively(() => rm(dir, { recursive: true })));
+    onTestFinished(async () => {
+      member.#stopped.abort();
+      await member.operations.allEnded();
+      await member.admin.exclusively(() => rm(dir, { recursive: true }));
+    });
     return member;
   }
 
@@ -70,7 +78,19 @@ export class RotatingMember {
           : Promise.reject(new SqlFailure('password authentication failed', '28P01')),
     };
     const clock = { bootMs: () => this.#nowMs, after: (ms: number, fire: () => void) => this.#after(ms, fire) };
-    const inBackground = (work: Promise<unknown>) => void Promise.allSettled([work]);
+    const { signal } = this.#stopped;
+    const place = {
+      feature: 'admin',
+      dir: join(dir, 'tasks'),
+      owner: undefined,
+      log: { log: () => undefined },
+      signal,
+    };
+    this.operations = new HostedOperations({
+      ...place,
+      operations: new OperationsRig().process(name).operations,
+      watched: () => [],
+    });
     const context = {
       name,
       scope,
@@ -78,7 +98,7 @@ export class RotatingMember {
       member,
       clock,
       signal: new AbortController().signal,
-      inBackground,
+      operations: this.operations,
       publish: () => undefined,
     };
     this.admin = new AdminService(context as unknown as AdminContext, 'marker');
@@ -151,5 +171,5 @@ export async function rotationCluster() {
     };
     return rotate('shop', { skip: [], force: true, ...flags }, { ...session, callApi });
   };
-  return { pg1, pg2, keys, run, operations: session.dcs.operations('shop') };
+  return { pg1, pg2, keys, run, terminal: session.terminal, operations: session.dcs.operations('shop') };
 }

@@ -130,3 +130,20 @@ test('it does not start during a rolling restart', async () => {
   await expect(refused).rejects.toMatchObject(failure(OPERATION_ERRORS.excluded));
   await expectPasswords('old');
 });
+
+test('an interrupted rotation is a task of each member, and the command reports every step', async () => {
+  await expect(cluster.run({}, losing('request', 'pg2 activate'))).rejects.toMatchObject(INCOMPLETE);
+  for (const { operations } of [cluster.pg1, cluster.pg2])
+    expect(operations.tasks()[0]).toMatchObject({ kind: 'rotation' });
+  const id = (await cluster.operations.list())[0]?.detail;
+  await expectResumed();
+  await expectResumed();
+  expect(cluster.terminal.outLines.filter((line) => !line.endsWith('uses the new passwords'))).toEqual([
+    '1. Store new passwords for postgres (superuser), replicator (replication) on pg1, pg2',
+    '2. Change them in PostgreSQL on pg1, in one transaction',
+    "3. Write them to each member's configuration or password files, and reload its agent",
+    `Resume rotation ${id} of the passwords for superuser, replication`,
+    `Success: rotation ${id} is complete`,
+    'Not changed: no rotation is in progress',
+  ]);
+});

@@ -3,8 +3,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { JsonRecord } from '../../../src/core/model/json-record.ts';
 import { operationsOf } from '../../../src/core/operations/record.ts';
+import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
 import { HostedOperations } from '../../../src/features/host/feature-operations.ts';
+import { matchRoute } from '../../../src/features/host/routes.ts';
+import { FEATURES } from '../../../src/features/registry.ts';
 import { OperationsRig } from '../../support/operations-rig.ts';
 import { observeSurface, type Surface } from './observe-surface.ts';
 import { released } from './released.ts';
@@ -29,7 +33,7 @@ async function upgradedMember() {
     const place = { feature: 'backup', dir, owner: undefined, log: { log: vi.fn() }, signal: stop.signal };
     const host = new HostedOperations({ ...place, operations: link.operations, watched });
     await host.load();
-    return { host, link, stop };
+    return { host, link, stop, rig };
   };
 }
 
@@ -57,13 +61,64 @@ test.each([
   ['cancelled', 'KN0012'],
   ['interrupted', 'KN0011'],
 ])('without etcd, a task is still reported as %s with %s', async (state, code) => {
-  const { host, link, stop } = await (await upgradedMember())();
+  const { host, link, stop, rig } = await (await upgradedMember())();
   link.isConnected = false;
-  const { record } = await host.start({ kind: 'inspect', withoutEtcd: 'continue' }, ({ signal }) =>
+  const starting = host.start({ kind: 'inspect', withoutEtcd: 'continue' }, ({ signal }) =>
     once(signal, 'never', { signal }),
   );
+  const [{ record }] = await Promise.all([starting, rig.advance(5_000)]);
   if (state === 'cancelled') host.cancel(record().id, 'alice');
   else stop.abort();
   await host.allEnded();
   expect(host.task(record().id)).toMatchObject({ state, problem: { code } });
+});
+
+const dumpContext = (operations: HostedOperations) => ({
+  operations,
+  scope: 'shop',
+  settings: () => ({ path: '/dumps' }),
+  publish: vi.fn(),
+});
+
+async function post(feature: 'dump' | 'alerts', path: string, body: JsonRecord, state: object) {
+  const request = { feature, method: 'POST', path, body, query: {}, isAuthenticated: false, isTls: false } as const;
+  const found = matchRoute((await FEATURES[feature]()).routes, request);
+  return found?.route.handle(found.request, state);
+}
+
+test.each([
+  ['dump', '/dumps', {}],
+  ['dump restore', '/restore', { dump: 'latest', database: 'shop' }],
+] as const)('a second %s is accepted, and its task fails', async (kind, path, body) => {
+  const { host, rig } = await (await upgradedMember())();
+  await rig.process('pg2').operations.start({ kind }, ({ signal }) => once(signal, 'abort'));
+  expect(await post('dump', path, body, dumpContext(host))).toMatchObject({
+    status: 202,
+    body: { kind, state: 'running' },
+  });
+  await host.allEnded();
+  expect(host.tasks().filter((task) => task.kind === kind)).toMatchObject([
+    { state: 'failed', problem: { code: 'KN0304' } },
+  ]);
+  expect(host.list()).toMatchObject([{ member: 'pg2', state: 'running' }]);
+});
+
+test('a dump is accepted without etcd, and its task fails', async () => {
+  const { host, link, rig } = await (await upgradedMember())();
+  link.isConnected = false;
+  const reply = post('dump', '/dumps', {}, dumpContext(host));
+  await vi.waitUntil(() => host.isBusy, { timeout: 10_000 });
+  await rig.advance(5_000);
+  expect(await reply).toMatchObject({ status: 202 });
+  await host.allEnded();
+  expect(host.tasks().find(({ kind }) => kind === 'dump')?.problem?.code).toBe(HOST_ERRORS.etcdUnreachable.code);
+});
+
+test('a test notification for the channel null is sent to every channel', async () => {
+  const outboxes = ['mail', 'pager'].map((name) => ({ channel: { name }, test: () => name }));
+  const alerting = { outboxes, context: { clock: new OperationsRig().clock }, sender: {} };
+  expect(await post('alerts', '/test', { channel: null }, alerting)).toEqual({
+    status: 200,
+    body: { results: ['mail', 'pager'] },
+  });
 });

@@ -161,9 +161,30 @@ describe('an owner without etcd', () => {
     expect([operation.signal.aborted, (await stored(id))?.state]).toEqual([true, 'running']);
   });
 
+  test.each(['setup', 'rotation', 'switchover'] as const)(
+    'does not bypass exclusion in a short outage: %s',
+    async (kind) => {
+      const { id } = await hold(pg2, { kind: 'rolling restart' });
+      pg1.isConnected = false;
+      const outcome = runOnce(pg1, { kind, withoutEtcd: 'continue' }).catch((error: unknown) => error);
+      await rig.advance(3_000);
+      pg1.isConnected = true;
+      await rig.advance(1_000);
+      expect(await outcome).toMatchObject({ blocker: { id } });
+    },
+  );
+
+  test('does not delay a pause', async () => {
+    pg1.isConnected = false;
+    expect(await runOnce(pg1, { kind: 'pause', withoutEtcd: 'continue' })).toBe('done');
+  });
+
   test('can start if it has asked to, and registers later', async () => {
     pg1.isConnected = false;
-    const { id, operation } = await hold(pg1, { kind: 'inspect', withoutEtcd: 'continue' });
+    const [{ id, operation }] = await Promise.all([
+      hold(pg1, { kind: 'inspect', withoutEtcd: 'continue' }),
+      rig.advance(5_000),
+    ]);
     await operation.confirm();
     pg1.isConnected = true;
     await rig.advance(1_200);
