@@ -9,7 +9,7 @@ import { workingDirectory } from '../../../src/system/process-table.ts';
 import { killFeatureHost, useSmallSegments } from '../../support/backups.ts';
 import { LONG_LEASE, shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
-import { directoryUntil, now, orderCount, takeBaseBackup } from '../../support/restores.ts';
+import { ctl, directoryUntil, now, orderCount, takeBaseBackup } from '../../support/restores.ts';
 
 type Action = '--resume' | '--undo';
 
@@ -156,4 +156,17 @@ describe.each(Object.keys(PHASES).map((phase, index) => [phase, index] as const)
     expect(String(await cluster.storeValue('kornak/restore'))).not.toContain('"phase"');
     expect(readdirSync(leader.dir).filter((name) => name.startsWith('data.restore-'))).toEqual([]);
   });
+});
+
+test('a restore prints its progress without a terminal, and can be cancelled as an operation', async () => {
+  const leader = await cluster.healthy();
+  const tool = await restoreUntil('replay', leader);
+  await until('the phase is printed', () => readFileSync(`${gates}/kornakctl.log`, 'utf8').includes('replaying WAL'));
+
+  const [running] = JSON.parse(await ctl(leader, 'operations', 'list', '--json')) as readonly TaskRecord[];
+  await ctl(leader, 'operations', 'cancel', running?.id ?? '', '--force');
+
+  await until('the restore has ended', () => tool.exitCode !== undefined);
+  expect([tool.exitCode, await orderCount(leader)]).toEqual([1, 10]);
+  expect(readdirSync(leader.dir).filter((name) => name.startsWith('data.restore-'))).toEqual([]);
 });

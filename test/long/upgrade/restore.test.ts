@@ -43,10 +43,8 @@ test.skipIf(!historyHasRelease('0.2.0'))(
     await restore(leader, '--resume');
     await cluster.healthy();
     expect(await counts()).toEqual([1000, 1000]);
-    const { stderr } = await leader.ctl('restore', '--undo', '--force');
-    expect(await counts(), stderr).toEqual([10, 10]);
-    // Progress appears without a terminal.
-    expect(stderr).toMatch(/replaying WAL|stopping the cluster|starting the primary|rebuilding/);
+    await restore(leader, '--undo');
+    expect(await counts()).toEqual([10, 10]);
     expect(await ctl(leader, 'operations')).toMatch(/undo.*succeeded/);
   },
 );

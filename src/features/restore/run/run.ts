@@ -65,7 +65,7 @@ export class Run {
     await this.#stop.release();
     await writeRecord(this.#host, 'journal', undefined);
     const { id, request, stopped = null, notes } = this.#journal;
-    const text = `${request === undefined ? 'the restore was undone' : `the cluster was restored to ${targetText(request.target)}`}, and is on timeline ${promoted.timeline}`;
+    const text = `${request === undefined ? 'the cluster was returned to its data from before the restore' : `the cluster was restored to ${targetText(request.target)}`}, and is on timeline ${promoted.timeline}`;
     context.publish({ kind: 'restore.finished', text, evidence: { id, stopped } });
     const outcome = request === undefined ? 'undone' : 'restored';
     return {
