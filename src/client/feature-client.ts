@@ -23,6 +23,8 @@ export interface FeatureCall {
 /** The feature host may have to start first. */
 const BUDGET_MS = 15_000;
 const POLL_FIRST_MS = 50;
+/** The pause grows slowly, so that it adds little to the time of a short task. */
+const POLL_STEP_MS = 1;
 const POLL_MAX_MS = 400;
 /** How long a member may be unreachable while its task is being followed. */
 const SILENCE_MS = 60_000;
@@ -66,7 +68,11 @@ export async function awaitTask<Result>(
   let task = started;
   let heardAtMs = observer.now().getTime();
   try {
-    for (let pauseMs = POLL_FIRST_MS; task.state === 'running'; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
+    for (
+      let pauseMs = POLL_FIRST_MS;
+      task.state === 'running';
+      pauseMs = Math.min(pauseMs + POLL_STEP_MS, POLL_MAX_MS)
+    ) {
       showProgress(observer, task);
       await observer.sleep(pauseMs);
       const now = await readTask(client, member, feature, task.id);

@@ -45,13 +45,16 @@ export async function readCatalog(
   const info = chooseDatabase(await readInfo(repository, deadline));
   const path = `archive/${repository.stanza}/${info.archiveId}`;
   const args = ['--recurse', '--output=json', IMPATIENT, path];
-  const archived = archivedFromJson(await runPgBackRest(repository, { command: 'repo-ls', args, deadline }));
+  const [files, dirs] = await Promise.all([
+    runPgBackRest(repository, { command: 'repo-ls', args, deadline }),
+    runPgBackRest(repository, { command: 'repo-ls', args: [`backup/${repository.stanza}`], deadline }),
+  ]);
+  const archived = archivedFromJson(files);
   const target = timeline ?? newestTimeline(archived);
   const name = historyFileName(target);
   const history: readonly HistoryEntry[] = archived.has(name)
     ? historyFromText(await runPgBackRest(repository, { command: 'repo-get', args: [`${path}/${name}`], deadline }))
     : [];
-  const dirs = await runPgBackRest(repository, { command: 'repo-ls', args: [`backup/${repository.stanza}`], deadline });
   const deleted = info.backups.map(({ label }) => label).filter((label) => !dirs.split('\n').includes(label));
   return { ...info, archived, deleted, timeline: target, history };
 }

@@ -100,15 +100,15 @@ export class CopyServer {
     return control;
   }
 
-  /** Does not wait until it accepts connections. The server outlives the feature host, except in a drill. */
-  async start(parameters: Parameters): Promise<void> {
+  /** Does not wait until it accepts connections. The server outlives the feature host, except in a drill. `recorded` replaces the settings in pg_control. */
+  async start(parameters: Parameters, recorded?: Parameters): Promise<void> {
     const { runAs } = this.host.member;
     this.#socketDir = await createSocketDirectory(this.host, this.dir);
     const all = {
       ...isolationSettings(this.host),
       ...(await originLimits(this.host, this.dir)),
       ...(await this.#localSettings()),
-      ...(await this.control()).parameters,
+      ...(recorded ?? (await this.control()).parameters),
       ...parameters,
     };
     const args = ['-D', this.dir, ...Object.entries(all).map(([name, value]) => `--${name}=${value}`)];

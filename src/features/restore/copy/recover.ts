@@ -66,7 +66,7 @@ export async function recover(server: CopyServer, recovery: Recovery): Promise<s
   for (let starts = 1; starts <= STARTS_MAX; starts += 1) {
     await prepareStart(server, recovery);
     await lockTablespaces(server);
-    await server.start({ ...parameters, ...libraries, ...recoveryParameters(recovery) });
+    await server.start({ ...libraries, ...recoveryParameters(recovery) }, parameters);
     const stopPoint = await awaitStop(server, recovery);
     server.host.signal.throwIfAborted();
     const needed = neverLower(parameters, (await server.control()).parameters);

@@ -1,4 +1,6 @@
 // Gives the agent's roles their configured passwords. If those changed after the target, the agent and the replicas would be locked out.
+import { recordFromJson } from '../../../core/layout/fields.ts';
+import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { roleStatements } from '../../../postgres/bootstrap/create-roles.ts';
 import type { Login } from '../../../postgres/options.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
@@ -15,21 +17,25 @@ const UNOBSERVED = [
 
 export async function resetRoles(server: CopyServer): Promise<void> {
   const { superuser, replication, rewind } = server.host.member.config().postgresql;
+  const names = [superuser, replication, rewind].map((login) => literal(login?.username ?? '')).join();
+  const { stored } = await server.sql(
+    `SELECT json_object_agg(rolname, rolpassword)::text AS stored FROM pg_authid WHERE rolname IN (${names})`,
+  );
+  const verifiers = recordFromJson(String(stored)) ?? {};
   const logins = {
-    superuser: await withoutCurrentPassword(server, superuser),
-    replication: await withoutCurrentPassword(server, replication),
-    rewind: rewind && (await withoutCurrentPassword(server, rewind)),
+    superuser: withoutCurrentPassword(verifiers, superuser),
+    replication: withoutCurrentPassword(verifiers, replication),
+    rewind: rewind && withoutCurrentPassword(verifiers, rewind),
   };
   await server.sql(...UNOBSERVED, ...roleStatements(logins, 'all'));
 }
 
 /** Setting the same password again changes its salt. PgBouncer could then no longer log in for the clients that it already has. */
-async function withoutCurrentPassword(server: CopyServer, login: Login): Promise<Login> {
+function withoutCurrentPassword(verifiers: JsonRecord, login: Login): Login {
   const { username, password } = login;
   if (password === undefined) return login;
-  const row = await server.sql(`SELECT rolpassword FROM pg_catalog.pg_authid WHERE rolname = ${literal(username)}`);
   try {
-    return isVerifierOf(String(row['rolpassword']), password.reveal()) ? { username } : login;
+    return isVerifierOf(String(verifiers[username]), password.reveal()) ? { username } : login;
   } catch (error) {
     // Only PostgreSQL can normalize this password.
     if (error instanceof Refusal) return login;

@@ -7,7 +7,7 @@ import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BULK_MS, type Host, readView, within } from '../host.ts';
 
-const POLL_MS = 100;
+const POLL_MS = 50;
 /** The longest time in which no member reaches a new state or position, unless one is being cloned. */
 const STALL_MS = 600_000;
 /** Further clones of one member do not count as progress. */
