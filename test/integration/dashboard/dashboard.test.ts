@@ -62,7 +62,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard in Chromium', () =
     const candidate = await page.getByLabel('New primary').inputValue();
     await page.getByRole('button', { name: 'Switch over' }).click();
     const dialog = page.getByRole('dialog');
-    await dialog.getByText(`Promote ${candidate}.`).waitFor();
+    await dialog.getByText(`Promote ${candidate} once`).waitFor();
     await inspect(page, 'cluster-plan');
     expect((await cluster.primary()).name).toBe(leader.name);
 
