@@ -384,6 +384,24 @@ describe('handing over', () => {
       more: { postgres: shut, peers: has('c') },
       mem: stopped,
       rule: 'S08',
+      steps: ['applySettings', 'writeSync'],
+    },
+    {
+      name: 'before the quorum is lowered, the stopped server is configured for it, in case it is started by hand',
+      request,
+      cluster: { sync: { value: syncOf('a', ['b', 'c'], 1), revision: 30 } },
+      more: { postgres: shut, peers: has('b', 'c') },
+      mem: { ...stopped, syncNamesSet: 'ANY 1 (b,c)' },
+      rule: 'S08',
+      steps: ['applySettings', 'writeSync'],
+    },
+    {
+      name: 'that is tried only once, so that a full disk cannot prevent the handover',
+      request,
+      cluster: { sync: { value: syncOf('a', ['b', 'c'], 1), revision: 30 } },
+      more: { postgres: shut, peers: has('b', 'c') },
+      mem: { ...stopped, syncNamesSet: '2 (b,c)' },
+      rule: 'S08',
       steps: ['writeSync'],
     },
     {
@@ -520,7 +538,9 @@ describe('handing over', () => {
       more: { postgres: shut, peers: has('b', 'c') },
       mem: stopped,
     });
-    expect(plan.steps).toMatchObject([{ kind: 'writeSync', value: { leader: 'a', voters: ['b', 'c'], quorum: 0 } }]);
+    expect(plan.steps.slice(1)).toMatchObject([
+      { kind: 'writeSync', value: { leader: 'a', voters: ['b', 'c'], quorum: 0 } },
+    ]);
   });
 
   test('a member without all WAL is not listed in /sync', () => {
@@ -532,7 +552,7 @@ describe('handing over', () => {
       more: { postgres: shut, peers: has('c') },
       mem: stopped,
     });
-    expect(plan.steps).toMatchObject([{ value: { voters: ['c'] } }]);
+    expect(plan.steps).toMatchObject([{ settings: { syncNames: '2 (b,c)' } }, { value: { voters: ['c'] } }]);
   });
 
   test('after the release, the old leader waits only while another member could lead', () => {

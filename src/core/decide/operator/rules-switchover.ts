@@ -1,12 +1,14 @@
 import type { FailoverRequest } from '../../model/cluster.ts';
+import type { SyncState } from '../../model/cluster.ts';
 import { type Lsn, lsnToText } from '../../model/lsn.ts';
 import type { Switchover } from '../../model/memory/operator.ts';
 import type { PeerStatus } from '../../model/observation.ts';
 import { REPLAY_WAIT_MS } from '../../model/readiness.ts';
 import { known } from '../../model/seen.ts';
+import { namesToRestartWith } from '../../sync/first-names.ts';
 import { type Asked, asked, serves } from './asked.ts';
 import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../context.ts';
-import { memberOf, settingsGiven, settingsWith, startJob } from '../context.ts';
+import { memberOf, settingsGiven, settingsWith, startJob, syncManner } from '../context.ts';
 import { dueOf } from './due.ts';
 import { LIMITS } from '../limits.ts';
 import { plannedStop } from '../server/planned-stop.ts';
@@ -194,11 +196,24 @@ function listSuccessors(ctx: Context): Ruling | undefined {
   const voters = possibleSuccessors(ctx, candidate).filter(
     (name) => receivedBeyond(ctx, name, shutdownLsn) !== undefined,
   );
+  const listed = { leader: ctx.me, voters, quorum: 0 };
+  const { steps, memory } = configureFor(ctx, listed);
   return {
     why: `switchover: listing the members that have all WAL (${voters.join(', ')}) in /sync`,
-    steps: [{ kind: 'writeSync', term: it.held.term, value: { leader: ctx.me, voters, quorum: 0 }, revision }],
+    steps: [...steps, { kind: 'writeSync', term: it.held.term, value: listed, revision }],
+    memory,
     wakeInMs: LIMITS.paceMs,
   };
+}
+
+/**
+ * An operator may start the stopped server by hand in maintenance mode, and its commits must then wait for the listed members.
+ * The write is tried only once, because a leader also hands over when its disk accepts no writes.
+ */
+function configureFor(ctx: Context, listed: SyncState): Required<Pick<Ruling, 'steps' | 'memory'>> {
+  const names = namesToRestartWith(listed, syncNamesOfTerm(ctx), syncManner(ctx));
+  if (names === ctx.mem.syncNamesSet || isStandbyClusterTerm(ctx)) return { steps: [], memory: {} };
+  return { steps: [{ kind: 'applySettings', settings: settingsWith(ctx, names) }], memory: { syncNamesSet: names } };
 }
 
 /** The candidate has the shutdown checkpoint, so releasing the leader lock loses nothing. */
