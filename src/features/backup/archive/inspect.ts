@@ -125,7 +125,8 @@ async function createStanza(setup: Setup): Promise<void> {
   const env = await setup.loginEnvironment();
   await runPgBackRest(repository, {
     command: 'stanza-create',
-    args: [IMPATIENT],
+    // With the usual lock, an asynchronous archive-push that is just starting would exit, and the archiver would wait a minute for it.
+    args: [IMPATIENT, `--lock-path=${repository.dir}/lock.stanza-create`],
     env,
     deadline: setup.deadline(READ_MS),
   });
