@@ -87,6 +87,7 @@ const SMTP = {
   username: text({ key: 'username', aliases: ['user'], description: 'The user name for authentication.' }),
   password: oneLineSecret({ key: 'password', description: 'The password for authentication.' }),
   tls: oneOf('auto', 'starttls', 'implicit', 'none')({ key: 'tls', default: 'auto', description: 'Encryption.' }),
+  helo: hostName({ key: 'helo', description: 'The name with which the member greets the mail server.' }),
   caFile,
 };
 

@@ -133,6 +133,18 @@ describe('SMTP', () => {
     expect(mail?.body).toContain(SHOWN);
   });
 
+  test('the server is greeted with a qualified name, or with helo', async () => {
+    const names: string[] = [];
+    const onMailFrom = (_: unknown, session: { hostNameAppearsAs: string }, done: () => void) => {
+      names.push(session.hostNameAppearsAs);
+      done();
+    };
+    const smtp = smtpSettings(await closing(startSmtpReceiver({ onMailFrom })));
+    await send({ smtp });
+    await send({ smtp: { ...smtp, helo: 'db.example.org' } });
+    expect(names).toEqual([expect.stringMatching(/\.[a-z]/), 'db.example.org']);
+  });
+
   test('a wrong password is reported and not shown', async () => {
     const smtp = await closing(startSmtpReceiver());
     const { isDelivered, error } = await send({ smtp: { ...smtpSettings(smtp), password: 'wr0ng-one' } });

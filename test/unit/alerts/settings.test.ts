@@ -3,7 +3,7 @@ import { ALERTS_SETTINGS } from '../../../src/config/features/alerts.ts';
 import { featureRefusals } from '../../../src/config/features/feature-settings.ts';
 import { formatFinding } from '../../../src/config/finding.ts';
 import type { Report } from '../../../src/config/report.ts';
-import { tlsOptionsOf } from '../../../src/features/alerts/channels/smtp.ts';
+import { greetingName, tlsOptionsOf } from '../../../src/features/alerts/channels/smtp.ts';
 import { alertSettings } from '../../support/alert-builders.ts';
 
 const URL = 'https://example.com/s3cret';
@@ -76,4 +76,13 @@ test.each([
   const [channel] = alertSettings({ channels: [{ smtp: { ...SMTP, ...written } }] }).channels;
   const options = channel?.type === 'smtp' ? tlsOptionsOf(channel.target) : undefined;
   expect(options).toEqual({ secure: false, requireTLS: false, ignoreTLS: false, ...expected });
+});
+
+test.each([
+  ['pg1.example.org', 'kornak@example.com', 'pg1.example.org'],
+  ['pg1', 'Kornak <kornak@example.com>', 'example.com'],
+  ['localhost.localdomain', 'kornak@пример.example', 'xn--e1afmkfd.example'],
+  ['pg1', 'root@localhost', 'pg1'],
+])('host %s with the sender %s greets the mail server as %s', (host, from, expected) => {
+  expect(greetingName(host, from)).toBe(expected);
 });

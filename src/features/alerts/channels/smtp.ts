@@ -1,5 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { hostname } from 'node:os';
+import { domainToASCII } from 'node:url';
 import type { ChannelTarget } from '../../../config/features/alert-channels.ts';
 import { secureContextOf } from './http.ts';
 import { type Notification, subjectOf, textOf } from './notification.ts';
@@ -21,6 +23,12 @@ export function tlsOptionsOf({ tls, host, port, password }: Pick<Smtp, 'tls' | '
   return { secure, ignoreTLS, requireTLS: !secure && !ignoreTLS && (tls === 'starttls' || password !== undefined) };
 }
 
+/** The name in EHLO. Strict relays refuse one that is not fully qualified, so the sender's domain stands in for it. */
+export function greetingName(hostName: string, from: string): string {
+  const names = [hostName, /@([^\s@>]+)[^@]*$/.exec(from)?.[1] ?? ''].map((name) => domainToASCII(name));
+  return names.find((name) => /\.[a-z]/.test(name) && !/^localhost\.|\.local(domain)?$/.test(name)) ?? hostName;
+}
+
 /** Rejects if the message should be sent again. Returns a warning if some recipients were refused for good. */
 export async function sendMail(
   smtp: Smtp,
@@ -36,7 +44,8 @@ export async function sendMail(
   try {
     await once(connection, 'connect');
     const auth = user === undefined ? {} : { auth: { user, pass: password?.reveal() ?? '' } };
-    const transport = createTransport({ host, port, connection, tls, ...security, ...auth });
+    const name = smtp.helo ?? greetingName(hostname(), from);
+    const transport = createTransport({ name, host, port, connection, tls, ...security, ...auth });
     const { id, status } = notification;
     const { rejectedErrors = [] } = await transport.sendMail({
       from,
