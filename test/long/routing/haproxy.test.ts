@@ -119,6 +119,21 @@ describe.skipIf(NEEDS_PROXIES[0])('HAProxy', () => {
     await until('it is up to date', async () => (await driver.sync()).writesTo === 'c d');
   });
 
+  test.each([
+    [
+      'a name that did not resolve at the start',
+      /server a 127\.0\.0\.1(\S+)/g,
+      'server a later.invalid$1 init-addr none',
+    ],
+    ['only another port for the check', /(server a .* port) \d+/g, '$1 1'],
+  ])('corrects a server with %s', async (_, from, to) => {
+    const { driver, reaches, writePort, truth } = await setUp((text) => text.replaceAll(from, to));
+    expect(await codeOf(driver)).toBeOneOf([undefined, 'KN0444']);
+    await reaches(writePort, 'a');
+    truth.primary = 'b';
+    await reaches(writePort, 'b');
+  });
+
   test.runIf(process.getuid?.() === 0)('a socket without permission is reported', async () => {
     const { driver } = await setUp();
     expect(await asNobody(() => codeOf(driver))).toBe('KN0441');

@@ -82,12 +82,12 @@ export class HaproxyDriver implements ProxyDriver {
   }
 
   async #updateMembers(situation: Situation): Promise<void> {
-    const moves = moveCommands(situation);
-    if (moves.length > 0) await this.#change('updated the address of a member in HAProxy', moves);
+    const options = async (): Promise<string> => (await readServerOptions(this.#settings.socket)) ?? CHECK_OPTIONS;
+    if (moveCommands(situation).length > 0)
+      await this.#change('updated the address of a member in HAProxy', moveCommands(situation, await options()));
     for (const missing of missingServers(situation)) {
-      const options = (await readServerOptions(this.#settings.socket)) ?? CHECK_OPTIONS;
       const text = `added member ${missing.member.name} to HAProxy backend ${missing.backend}`;
-      await this.#change(text, addCommands(missing, options));
+      await this.#change(text, addCommands(missing, await options()));
     }
     for (const server of this.#expiredServers(situation))
       await this.#change(`removed server ${pathOf(server)} from HAProxy`, removeCommands(server));

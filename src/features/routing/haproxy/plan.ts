@@ -3,7 +3,7 @@
 import type { HostPort } from '../../../config/values/address.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type RoutedMember, runningPrimary } from '../members.ts';
-import { BACKENDS, serverArguments, serverName } from './config.ts';
+import { BACKENDS, CHECK_OPTIONS, serverArguments, serverName } from './config.ts';
 import type { Server } from './runtime-socket.ts';
 
 export interface Situation {
@@ -106,14 +106,19 @@ export function removeCommands(server: Server): readonly string[] {
   return [`set server ${path} state maint`, `shutdown sessions server ${path}`, `del server ${path}`];
 }
 
-/** For members that have come back at another address. */
-export function moveCommands(situation: Situation): readonly string[] {
+/** For members that have come back at another address. `options` are those of a server that has to be added again. */
+export function moveCommands(situation: Situation, options = CHECK_OPTIONS): readonly string[] {
   return situation.servers.flatMap((server) => {
     const member = memberOf(server, situation);
     const target = member && resolved(member, situation);
     if (member === undefined || target === undefined) return [];
     const { resolve } = situation;
     if (isAt(server.address, member.postgres, resolve) && isAt(server.checkAddress, member.api, resolve)) return [];
+    // HAProxy cannot give an address to a server that started without one. A new server would not be in maintenance mode.
+    if (server.address.host === '-')
+      return server.isDisabled
+        ? []
+        : [...removeCommands(server), ...addCommands({ ...server, member: target }, options)];
     return [
       `set server ${pathOf(server)} addr ${target.postgres.host} port ${target.postgres.port}`,
       `set server ${pathOf(server)} check-addr ${target.api.host} port ${target.api.port}`,

@@ -15,6 +15,13 @@ interface ServerLine {
   readonly options: readonly string[];
 }
 
+/** An `http-check expect` line. */
+interface Expectation {
+  readonly part: 'status' | 'body' | 'other';
+  readonly pattern: string;
+  readonly isNegated: boolean;
+}
+
 const POSTGRES_PORT = 5432;
 const API_PORT = 8008;
 const DETECTION_MAX_MS = 6_000;
@@ -85,11 +92,27 @@ function whyReplicasPass(backend: Proxy, path: string | undefined): string | und
     return asksForRole(backend)
       ? undefined
       : `backend ${backend.name} checks only that a server is alive, not its role`;
+  const expectations = all(backend, 'http-check', 'expect').map(expectationOf);
+  if (expectations.some(rejectsReplicaBody)) return undefined;
   if (!WRITE_PATH.test(path)) return `backend ${backend.name} checks ${path}, which replicas pass`;
-  const accepts503 = all(backend, 'http-check', 'expect').some(
-    ({ words }) => words[2] === 'status' && /\b503\b/.test(words[3] ?? ''),
+  // An expectation replaces the default, which is a status of 2xx or 3xx.
+  if (expectations.length > 0 && expectations.every(({ part }) => part === 'body'))
+    return `backend ${backend.name} checks neither the status nor the role in the response`;
+  const accepts503 = expectations.some(
+    ({ part, isNegated, pattern }) => part === 'status' && !isNegated && /\b503\b/.test(pattern),
   );
   return accepts503 ? `backend ${backend.name} accepts status 503, which replicas return` : undefined;
+}
+
+function expectationOf({ words }: Directive): Expectation {
+  const [before, match = '', pattern = ''] = words.slice(-3);
+  const part = /^!?r?string/.test(match) ? 'body' : /^!?r?status$/.test(match) ? 'status' : 'other';
+  return { part, pattern, isNegated: before === '!' || match.startsWith('!') };
+}
+
+function rejectsReplicaBody({ part, isNegated, pattern }: Expectation): boolean {
+  if (part !== 'body') return false;
+  return pattern.includes('replica') ? isNegated : !isNegated && /primary|master|standby_leader/.test(pattern);
 }
 
 /** A script, or a conversation that the user has written, may well test the role. */

@@ -21,7 +21,8 @@ export interface Server {
 const TIMEOUT_MS = 2_000;
 const REPLY_MAX = 16 * 1024 * 1024;
 /** Commands that succeed print nothing, or one of these. */
-const SUCCESS = /^(|New server registered\.|Server deleted\.|(IP changed|no need to change|port changed).*)$/;
+const SUCCESS =
+  /^(|New server registered\.|Server deleted\.|(IP changed|no need to change|nothing changed|port changed).*)$/;
 /** Values in the output of "show servers state". */
 const [OP_STOPPED, ADMIN_FORCED_MAINT, ADMIN_FORCED_DRAIN] = ['0', 0x01, 0x08];
 /** By srv_check_status; all other values are failures. srv_check_result is of no use, because each new check clears it. */
