@@ -58,6 +58,11 @@ const pgbouncerCommand: CommandDefinition = (program, parts) => {
     )
     .option('--pool-size <count>', 'server connections for each database and user (default: 20)', count)
     .option('--max-connections <count>', 'limit on client connections (default: 1000)', count)
+    .option(
+      '--pgbouncer-version <version>',
+      'the version that will read the file (default: the one installed here)',
+      version,
+    )
     .option('--cert-file <path>', 'require TLS from clients, with this certificate')
     .option('--key-file <path>', 'key of that certificate')
     .addOption(
@@ -104,6 +109,11 @@ function routingCommand(program: Command, parts: ProgramParts): void {
 }
 
 export const ROUTING_COMMANDS: readonly CommandDefinition[] = [haproxyCommand, pgbouncerCommand, routingCommand];
+
+function version(text: string): string {
+  if (/^\d+(\.\d+){1,2}$/.test(text)) return text;
+  throw new InvalidArgumentError('It must be a version such as 1.22.');
+}
 
 function wholeNumber(text: string, max: number): number {
   if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text);

@@ -65,10 +65,12 @@ export function pgbouncerFiles(blueprint: Blueprint): readonly ManagedFile[] {
     serverCaFile: PATHS.authority,
     settings: { auth_type: 'hba', auth_hba_file: PATHS.pgbouncerHba },
   });
+  // The method md5 still uses SCRAM for a password that is stored that way.
+  const method = spec.postgres.pgHba.some((line) => /\s(md5|password)(\s|$)/.test(line)) ? 'md5' : 'scram-sha-256';
   const access = [
     `# ${GENERATED}`,
     'local all all scram-sha-256',
-    ...clientNetworks(blueprint).map((network) => `hostssl all all ${network} scram-sha-256`),
+    ...clientNetworks(blueprint).map((network) => `hostssl all all ${network} ${method}`),
   ];
   const reloads = [UNITS.pgbouncer];
   return [

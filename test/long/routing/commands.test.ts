@@ -19,11 +19,17 @@ test('applications log in with their own passwords and TLS, in old and new datab
   writeFileSync(serverKey, readFileSync(keyFile), { mode: 0o600 });
   giveTo(findServerOwner(), serverKey);
   const parameters = { ssl: 'on', ssl_cert_file: certFile, ssl_key_file: serverKey };
-  const cluster = await ownCluster({ members: ['a'], dcs: { kornak: LONG_LEASE }, parameters });
+  const cluster = await ownCluster({
+    members: ['a'],
+    dcs: { kornak: LONG_LEASE },
+    parameters,
+    firstHbaLines: ['host all veteran all md5'],
+  });
   const [primary] = await startMembers(cluster);
   await primary.sql(
     "create role app login password 'secret'; create role expired login password 'secret' valid until '2000-01-01'",
   );
+  await primary.sql("set password_encryption = md5; create role veteran login password 'secret'");
   await primary.sql('create database "old db"');
   await primary.sql('revoke connect on database "old db" from public; grant connect on database "old db" to app');
   const proxies = await ownProxies(cluster);
@@ -62,6 +68,8 @@ test('applications log in with their own passwords and TLS, in old and new datab
   };
   expect([await usesTls('write', 'app', 'new'), await usesTls('pgbouncer', 'app', 'new')]).toEqual([true, true]);
   expect(await usesTls('pgbouncer', 'app', 'old db')).toBe(true);
+  expect(await usesTls('pgbouncer', 'veteran', 'new')).toBe(true);
+  await expect(usesTls('pgbouncer', 'veteran', 'new', 'wrong')).rejects.toThrow('authentication failed');
   await expect(usesTls('pgbouncer', 'app', 'new', 'wrong')).rejects.toThrow('authentication failed');
   await expect(usesTls('pgbouncer', 'expired', 'new')).rejects.toThrow(/no such user|authentication failed/);
 });

@@ -56,3 +56,14 @@ test('repointing changes only the hosts and ports of databases', () => {
     text: `[databases]\n; app = host=x\n"my db" = host=new port=2 connect_query='set host=''x'''\n* =host=new port=2\n[users]\nu = pool_mode=session\n`,
   });
 });
+
+test.each([
+  [undefined, false],
+  ['1.9.0', false],
+  ['1.20.1', false],
+  ['1.21', true],
+  ['1.22.0-1build4', true],
+  ['2.0.0', true],
+])('PgBouncer %s gets the setting for prepared statements: %s', (version, expected) => {
+  expect(/^max_prepared_statements = 200$/m.test(pgbouncerConfig({ scope: 'demo', version }))).toBe(expected);
+});

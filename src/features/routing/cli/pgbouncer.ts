@@ -1,17 +1,29 @@
 import { writeFile } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
+import { deadlineIn } from '../../../system/deadline.ts';
+import { isExecutable, pathDirs } from '../../../system/executable.ts';
+import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { askProgram } from '../../../system/run-program.ts';
 import { exists } from '../../../system/write-file.ts';
 import { type RoutedMember, routedMembers, runningPrimary } from '../members.ts';
-import { databasesSection, PGBOUNCER_DEFAULTS, pgbouncerConfig, type PgbouncerOptions } from '../pgbouncer/config.ts';
+import {
+  databasesSection,
+  PGBOUNCER_DEFAULTS,
+  pgbouncerConfig,
+  type PgbouncerOptions,
+  supportsPreparedStatements,
+} from '../pgbouncer/config.ts';
 import { type AuthFlags, createAuth } from './create-auth.ts';
 
-export interface PgbouncerFlags extends Omit<PgbouncerOptions, 'scope' | 'upstream' | 'clientTls'>, AuthFlags {
+export interface PgbouncerFlags
+  extends Omit<PgbouncerOptions, 'scope' | 'version' | 'upstream' | 'clientTls'>, AuthFlags {
+  readonly pgbouncerVersion?: string;
   readonly haproxyHost?: string;
   readonly haproxyPort?: number;
   readonly certFile?: string;
@@ -28,8 +40,9 @@ export async function generatePgbouncer(
   const scope = namedCluster(cluster, session);
   const authFile = resolve(flags.authFile ?? PGBOUNCER_DEFAULTS.authFile);
   const databasesFile = flags.databasesFile === undefined ? undefined : resolve(flags.databasesFile);
+  const version = flags.pgbouncerVersion ?? (await installedVersion());
   // Invalid options are refused before anything is changed.
-  const config = pgbouncerConfig({ ...optionsOf(flags), scope, authFile, databasesFile });
+  const config = pgbouncerConfig({ ...optionsOf(flags), scope, version, authFile, databasesFile });
   const { view } = await readExisting(scope, session);
   if (flags.createAuth === true) await createAuth(primaryOf(scope, view), authFile, flags, session.terminal);
   else session.terminal.talk('Note: clients can log in only after this command has been run with --create-auth');
@@ -41,8 +54,26 @@ export async function generatePgbouncer(
     );
     session.terminal.talk(`Created ${databasesFile}; name it in kornak.routing.pgbouncer.databases_file`);
   }
+  if (!supportsPreparedStatements(version)) {
+    const reason =
+      version === undefined ? 'PgBouncer was not found here, so add --pgbouncer-version' : `this is ${version}`;
+    session.terminal.talk(`Note: named prepared statements need PgBouncer 1.21 or later; ${reason}`);
+  }
   session.terminal.out(config.trimEnd());
   return 0;
+}
+
+/** Debian installs it in /usr/sbin, which only root has on PATH. */
+async function installedVersion(): Promise<string | undefined> {
+  const program = [...pathDirs(), '/usr/sbin'].map((dir) => join(dir, 'pgbouncer')).find(isExecutable);
+  if (program === undefined) return undefined;
+  const output = await askProgram({
+    program,
+    args: ['--version'],
+    runAs: undefined,
+    deadline: deadlineIn(PROCESS_CLOCK, 5_000),
+  });
+  return /^PgBouncer (\S+)/.exec(output ?? '')?.[1];
 }
 
 function optionsOf(flags: PgbouncerFlags): Omit<PgbouncerOptions, 'scope'> {

@@ -11,6 +11,8 @@ export const SSL_MODES = ['disable', 'prefer', 'require', 'verify-ca', 'verify-f
 
 export interface PgbouncerOptions {
   readonly scope: string;
+  /** Such as 1.22.0. Without it, the file has only settings that every supported version accepts. */
+  readonly version?: string | undefined;
   /** HAProxy's write port. Not used with `databasesFile`. */
   readonly upstream?: HostPort | undefined;
   /** Includes this file instead of listing the databases. Write it with `databasesSection`. */
@@ -42,6 +44,13 @@ export const PGBOUNCER_DEFAULTS = {
   maxConnections: 1000,
 } as const;
 
+const PREPARED_STATEMENTS_SINCE = '1.21';
+
+/** Named prepared statements, in transaction mode. */
+export function supportsPreparedStatements(version: string | undefined): boolean {
+  return version !== undefined && version.localeCompare(PREPARED_STATEMENTS_SINCE, 'en', { numeric: true }) >= 0;
+}
+
 /** Throws Refusal if an option is invalid. */
 export function pgbouncerConfig(options: PgbouncerOptions): string {
   const { scope, databasesFile, upstream = PGBOUNCER_DEFAULTS.upstream } = options;
@@ -51,15 +60,20 @@ export function pgbouncerConfig(options: PgbouncerOptions): string {
     ...tlsSettings(options),
     ...options.settings,
   };
+  const prepares = supportsPreparedStatements(options.version);
+  const advice = [
+    '; Prepared statements need PgBouncer 1.21 or later. Before 1.24, also set:',
+    '; max_prepared_statements = 200',
+  ];
   return [
-    `; PgBouncer 1.18 or later for the Kornak cluster ${JSON.stringify(scope)}.\n`,
+    `; PgBouncer ${prepares ? PREPARED_STATEMENTS_SINCE : '1.18'} or later for the Kornak cluster ${JSON.stringify(scope)}.\n`,
     databasesFile === undefined
       ? databasesSection(upstream)
       : `%include ${plainWord('databases file', databasesFile)}\n`,
     '[pgbouncer]',
     ...Object.entries(settings).map(([name, value]) => `${name} = ${value}`.trimEnd()),
-    '; Prepared statements need PgBouncer 1.21 or later. Before 1.24, also set:',
-    '; max_prepared_statements = 200\n',
+    ...(prepares ? [] : advice),
+    '',
   ].join('\n');
 }
 
@@ -89,7 +103,8 @@ function listenSettings(options: PgbouncerOptions): Settings {
     listen_addr: bind,
     listen_port: options.port ?? PGBOUNCER_DEFAULTS.port,
     unix_socket_dir: socketDir && plainWord('socket directory', socketDir),
-    auth_type: 'scram-sha-256',
+    // As in PostgreSQL, this uses SCRAM for every user whose password is stored that way.
+    auth_type: 'md5',
     auth_file: plainWord('authentication file', options.authFile ?? PGBOUNCER_DEFAULTS.authFile),
     auth_user: AUTH_USER,
     auth_query: AUTH_QUERY,
@@ -97,11 +112,12 @@ function listenSettings(options: PgbouncerOptions): Settings {
   };
 }
 
-function poolSettings({ poolSize, maxConnections }: PgbouncerOptions): Settings {
+function poolSettings({ poolSize, maxConnections, version }: PgbouncerOptions): Settings {
   return {
     pool_mode: 'transaction',
     default_pool_size: poolSize ?? PGBOUNCER_DEFAULTS.poolSize,
     max_client_conn: maxConnections ?? PGBOUNCER_DEFAULTS.maxConnections,
+    ...(supportsPreparedStatements(version) && { max_prepared_statements: 200 }),
     ignore_startup_parameters: 'extra_float_digits',
     // After one failed connection, PgBouncer makes no other for this long. The default is 15 s.
     server_login_retry: 0.1,

@@ -68,7 +68,7 @@ export class AdminConsole {
 
   /** Resolves when all transactions have ended, or with false if it was already paused. `close` ends the wait, not the pause. */
   pause(): Promise<boolean> {
-    return succeedsUnless(/already suspended\/paused/, this.#send('PAUSE'));
+    return succeedsUnless(/already (suspended\/)?paused/, this.#send('PAUSE'));
   }
 
   /** False if it was not paused. */
