@@ -15,17 +15,16 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
-import { copyLicenses, copyrightText } from './package/copyright.mjs';
-import { addNodeRuntime, NODE_PREFIX, NODE_PROGRAM } from './package/node-runtime.mjs';
+import { copyrightText } from './package/copyright.mjs';
+import { addArchiveRuntime, addCondaRuntime, NODE_PROGRAM } from './package/node-runtime.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const build = join(root, 'build');
 const HOME = 'usr/lib/kornak';
 const DOC = 'usr/share/doc/kornak';
-const TOOLS = {
-  'dpkg-deb': 'dpkg',
-  strip: 'binutils',
-  micromamba: 'micromamba, which fetches Node.js from conda-forge',
+const TOOLS = { 'dpkg-deb': 'dpkg', strip: 'binutils' };
+const CONDA_TOOLS = {
+  micromamba: 'it, or download an archive from nodejs.org and run "npm run package -- --node ARCHIVE"',
 };
 const COMPLETIONS = {
   bash: 'usr/share/bash-completion/completions/kornakctl',
@@ -48,7 +47,7 @@ function pathsBelow(dir) {
   return output('find', ['.', '-mindepth', '1', '-printf', '%P\\0'], dir).split('\0').slice(0, -1).toSorted();
 }
 
-function addProgram(stage) {
+function addProgram(stage, cpu) {
   const home = join(stage, HOME);
   for (const name of [
     'bin',
@@ -62,7 +61,17 @@ function addProgram(stage) {
     cpSync(join(root, name), join(home, name), { recursive: true });
   output(
     'npm',
-    ['ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--no-bin-links', '--prefix', home],
+    [
+      'ci',
+      '--omit=dev',
+      '--ignore-scripts',
+      '--no-audit',
+      '--no-fund',
+      '--no-bin-links',
+      `--cpu=${cpu}`,
+      '--prefix',
+      home,
+    ],
     home,
   );
   for (const path of ['package-lock.json', 'dist/lab', 'dist/sim'])
@@ -71,7 +80,7 @@ function addProgram(stage) {
     if (UNUSED.test(`/${path}`) || /koffi-.*musl|musl_[^/]+$/.test(path))
       rmSync(join(home, path), { recursive: true, force: true });
   for (const path of pathsBelow(home))
-    if (path.endsWith('.node')) output('strip', ['--strip-unneeded', join(home, path)]);
+    if (path.endsWith('.node') && cpu === process.arch) output('strip', ['--strip-unneeded', join(home, path)]);
   for (const name of readdirSync(join(home, 'bin'))) {
     const path = join(home, 'bin', name);
     put(path, readFileSync(path, 'utf8').replace(/^#!.*/, `#!${NODE_PROGRAM}`));
@@ -134,16 +143,26 @@ function addControl(stage, values) {
   }
 }
 
+function requireTools(tools) {
+  const missing = Object.keys(tools).find((tool) => spawnSync(tool, ['--version']).error !== undefined);
+  if (missing !== undefined) throw new Error(`${missing} is not on PATH; install ${tools[missing]}`);
+}
+
 async function main() {
   const { values } = parseArgs({
-    options: { version: { type: 'string' }, out: { type: 'string' }, fast: { type: 'boolean' } },
+    options: {
+      version: { type: 'string' },
+      out: { type: 'string' },
+      node: { type: 'string' },
+      fast: { type: 'boolean' },
+    },
   });
-  const missing = Object.keys(TOOLS).find((tool) => spawnSync(tool, ['--version']).error !== undefined);
-  if (missing !== undefined) throw new Error(`${missing} is not on PATH; install ${TOOLS[missing]}`);
+  // npm runs scripts in the package's root, and says where it was called.
+  const archive = values.node && resolve(process.env.INIT_CWD ?? '.', values.node);
+  requireTools(archive ? TOOLS : { ...TOOLS, ...CONDA_TOOLS });
   process.umask(0o022);
   const release = {
     version: values.version ?? JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version,
-    architecture: output('dpkg', ['--print-architecture']).trim(),
     maintainer: `${process.env.DEBFULLNAME ?? 'Kornak maintainers'} <${process.env.DEBEMAIL ?? 'maintainers@kornak.invalid'}>`,
     date: new Date(Number(process.env.SOURCE_DATE_EPOCH) * 1000 || Date.now()),
   };
@@ -152,13 +171,12 @@ async function main() {
   for (const dir of [build, out]) mkdirSync(dir, { recursive: true });
   const stage = mkdtempSync(join(build, 'package-'));
   try {
-    addProgram(stage);
-    const runtime = addNodeRuntime(stage, join(build, 'node-runtime'));
-    copyLicenses(runtime, join(stage, NODE_PREFIX, 'licenses'));
+    const runtime = archive ? addArchiveRuntime(stage, archive) : addCondaRuntime(stage, join(build, 'node-runtime'));
+    addProgram(stage, runtime.cpu);
     put(join(stage, DOC, 'copyright'), copyrightText(root, runtime));
     await addDocumentation(stage, release);
-    addControl(stage, release);
-    const file = join(out, `kornak_${release.version}_${release.architecture}.deb`);
+    addControl(stage, { ...release, ...runtime });
+    const file = join(out, `kornak_${release.version}_${runtime.architecture}.deb`);
     // Debian 12's lintian rejects zstd.
     output('dpkg-deb', ['--root-owner-group', ...(values.fast ? ['-Zgzip', '-z1'] : ['-Zxz']), '--build', stage, file]);
     console.log(file);

@@ -1,5 +1,5 @@
-// The package's copyright file, and the license texts of the bundled runtime.
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+// The package's copyright file.
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export function copyrightText(root, runtime) {
@@ -9,9 +9,9 @@ export function copyrightText(root, runtime) {
     .map(([path, { version, license }]) => ({ name: path.split('node_modules/').at(-1), version, license }));
   const list = (items) => items.map(({ name, version, license }) => `  ${name} ${version}: ${license}`).join('\n');
   return `${readFileSync(join(root, 'LICENSE'), 'utf8')}
-The runtime in /usr/lib/kornak/node comes from conda-forge. Its license texts are in /usr/lib/kornak/node/licenses.
+The runtime in /usr/lib/kornak/node comes from ${runtime.origin}. Its license texts are in /usr/lib/kornak/node/licenses.
 
-${list(runtime)}
+${list(runtime.components)}
 
 The libraries in /usr/lib/kornak/node_modules come from npm, and include their license texts.
 
@@ -20,11 +20,4 @@ ${list(modules)}
 On Debian, the full texts of the Apache License and the GNU General Public License are in
 /usr/share/common-licenses/Apache-2.0 and /usr/share/common-licenses/GPL-3.
 `;
-}
-
-export function copyLicenses(runtime, target) {
-  for (const { name, extracted_package_dir: dir } of runtime) {
-    const licenses = join(dir, 'info/licenses');
-    if (existsSync(licenses)) cpSync(licenses, join(target, name), { recursive: true });
-  }
 }

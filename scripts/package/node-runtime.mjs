@@ -1,14 +1,55 @@
-// Copies conda-forge's Node.js 24 and the libraries that it loads into the package.
+// Copies Node.js into the package, from conda-forge or from an official archive. Both ways return the runtime's origin,
+// architecture, Debian dependencies and components.
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 
 export const NODE_PREFIX = '/usr/lib/kornak/node';
 /** Its own name tells it apart from the host's Node.js in a process list. */
 export const NODE_PROGRAM = `${NODE_PREFIX}/bin/kornak-node`;
 
-/** Downloads it into `cache` once. Returns the conda packages whose files were copied, with their licenses. */
-export function addNodeRuntime(stage, cache) {
+const LIBC = 'libc6 (>= 2.28)';
+const ARCHIVE_PROGRAM = /^(node-v((\d+)\.\d+\.\d+)-linux-(x64|arm64))\/bin\/node$/m;
+const ARCHITECTURES = { x64: 'amd64', arm64: 'arm64' };
+const MAJOR_VERSIONS = { min: 20, max: 24 };
+
+/** Nothing from the archive is run, so it may be for another architecture. */
+export function addArchiveRuntime(stage, archive) {
+  const tar = (...args) =>
+    execFileSync('tar', ['-f', archive, ...args], { encoding: 'utf8', maxBuffer: 1e8, stdio: 'pipe' });
+  const { min, max } = MAJOR_VERSIONS;
+  const [program, dir, version, major, cpu] = ARCHIVE_PROGRAM.exec(tar('-t')) ?? [];
+  if (program === undefined || Number(major) < min || Number(major) > max)
+    throw new Error(
+      `${archive} is not an archive of Node.js ${min} to ${max} for Linux; get node-vVERSION-linux-x64.tar.xz or its arm64 version from nodejs.org`,
+    );
+  const target = join(stage, NODE_PREFIX);
+  for (const each of ['bin', 'licenses/nodejs']) mkdirSync(join(target, each), { recursive: true });
+  tar('-x', '--no-same-owner', '-C', target, program, `${dir}/LICENSE`);
+  renameSync(join(target, program), join(stage, NODE_PROGRAM));
+  renameSync(join(target, dir, 'LICENSE'), join(target, 'licenses/nodejs/LICENSE'));
+  rmSync(join(target, dir), { recursive: true });
+  return {
+    origin: 'the Node.js project',
+    cpu,
+    architecture: ARCHITECTURES[cpu],
+    libraries: `${LIBC}, libstdc++6`,
+    components: [{ name: 'nodejs', version, license: 'MIT' }],
+  };
+}
+
+/** Downloads Node.js 24 into `cache` once, and copies it with the libraries that it loads. */
+export function addCondaRuntime(stage, cache) {
   // OpenSSL and ICU have the prefix compiled in, so it is rewritten to where the package installs them.
   if (!existsSync(join(cache, 'bin/node')))
     execFileSync(
@@ -27,7 +68,13 @@ export function addNodeRuntime(stage, cache) {
   // Trust what the host trusts.
   symlinkSync('/etc/ssl/certs/ca-certificates.crt', join(target, 'ssl/cert.pem'));
   symlinkSync('/etc/ssl/certs', join(target, 'ssl/certs'));
-  return condaPackages(cache).filter((it) => it.files.some((file) => files.includes(file)));
+  const components = condaPackages(cache).filter((it) => it.files.some((file) => files.includes(file)));
+  for (const { name, extracted_package_dir: dir } of components) {
+    const licenses = join(dir, 'info/licenses');
+    if (existsSync(licenses)) cpSync(licenses, join(target, 'licenses', name), { recursive: true });
+  }
+  const architecture = execFileSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).trim();
+  return { origin: 'conda-forge', cpu: process.arch, architecture, libraries: LIBC, components };
 }
 
 function librariesOf(prefix) {

@@ -38,7 +38,8 @@ export function showPlan(options: ShowOptions, terminal: Terminal): Promise<numb
 }
 
 export function apply(options: ApplyOptions, terminal: Terminal): Promise<number> {
-  return withPlan(options, terminal, async (prepared, shellFor) => {
+  const builds = options.force === true ? 'always' : 'ask';
+  return withPlan({ ...options, builds }, terminal, async (prepared, shellFor) => {
     const { plan, base, observation, secretsDir } = prepared;
     const hasSteps = plan.stages.length > 0;
     await approve(prepared, options, terminal);

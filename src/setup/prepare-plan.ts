@@ -1,8 +1,4 @@
 // The part that `plan` and `apply` share: observe, check and plan.
-import { existsSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { ownVersion } from '../client/own-version.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { formatProblem, type Problem } from '../errors/problem.ts';
@@ -13,6 +9,7 @@ import { knownHosts, readSecrets, type Secrets, secretsDirOf } from './credentia
 import type { HostProbe, Observation, ObservedHost } from './observe/facts.ts';
 import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from './observe/observe.ts';
 import { neededPorts, probeHost } from './observe/probe.ts';
+import { findPackageFile, offerBuild, packageName, type PackageOptions } from './package-file.ts';
 import { missingPackages } from './plan/install-steps.ts';
 import { makePlan, type PlanInput } from './plan/make-plan.ts';
 import { identityProblems, postgresVersion, preflightProblems } from './plan/preflight.ts';
@@ -23,11 +20,9 @@ import { checkConfigs } from './render/check-configs.ts';
 import { finalBlueprint, KORNAK_PACKAGE } from './render/host-setup.ts';
 import { smallestHardware } from './tune/propose.ts';
 
-export interface PlanOptions {
-  readonly file: string;
+export interface PlanOptions extends PackageOptions {
   /** The name of this machine in the file. */
   readonly local?: string | undefined;
-  readonly package?: string | undefined;
 }
 
 export interface Prepared extends Pick<PlanInput, 'observation' | 'base'> {
@@ -35,7 +30,7 @@ export interface Prepared extends Pick<PlanInput, 'observation' | 'base'> {
   readonly secretsDir: string;
 }
 
-/** Changes nothing, here or on a host. Throws Refusal if a check fails. */
+/** Changes nothing on a host. Throws Refusal if a check fails. */
 export async function preparePlan(options: PlanOptions, observer: Observer, terminal: Terminal): Promise<Prepared> {
   const { spec } = observer;
   const secretsDir = secretsDirOf(options.file, spec.name);
@@ -76,7 +71,8 @@ export async function preparePlan(options: PlanOptions, observer: Observer, term
   };
   const probes = new Map(valuesOf<readonly [string, HostProbe]>(probed));
   const lacking = hosts.find((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE));
-  const found = lacking && findPackageFile(options, lacking);
+  if (lacking) await offerBuild(options, lacking.facts.architecture, terminal);
+  const found = lacking && packageFor(lacking, options);
   refuse([...preflightProblems({ spec, fixed, observation, probes }), ...(isProblem(found) ? [found] : [])], terminal);
   const withFacts = transitionOf(spec, observation).hosts.map((host) => ({
     ...host,
@@ -104,16 +100,10 @@ function targetsOf({ local }: PlanOptions, { hosts }: ClusterSpec, stored: Secre
   return hosts.slice(index, index + 1);
 }
 
-/** Looks beside the cluster file, in the current directory, and where `npm run package` puts it. */
-function findPackageFile(options: PlanOptions, host: ObservedHost): string | Problem {
-  const name = `kornak_${ownVersion()}_${host.facts.architecture}.deb`;
-  const dirs = [dirname(options.file), '.', fileURLToPath(new URL('../../build', import.meta.url))];
-  const path = (options.package === undefined ? dirs.map((dir) => join(dir, name)) : [options.package]).find(
-    existsSync,
-  );
-  return path === undefined
-    ? SETUP_ERRORS.noPackageFile({ host: hostLabel(host), name: options.package ?? name })
-    : resolve(path);
+function packageFor(host: ObservedHost, options: PlanOptions): string | Problem {
+  const { architecture } = host.facts;
+  const name = options.package ?? packageName(architecture);
+  return findPackageFile(options, architecture) ?? SETUP_ERRORS.noPackageFile({ host: hostLabel(host), name });
 }
 
 function isProblem(value: unknown): value is Problem {

@@ -135,6 +135,11 @@ export const SETUP_ERRORS = {
     message: 'Kornak is not installed on {host}, and {name} was not found',
     hint: 'put that file beside the cluster file, or name it with --package; "npm run package" builds it',
   }),
+  packageNotBuilt: defineError({
+    code: 'KN0899',
+    message: 'could not build {name}: {detail}',
+    hint: 'run "npm run package" in the clone to see all of its output, or name a package with --package',
+  }),
   versionUnknown: defineError({
     code: 'KN0827',
     message: 'cannot choose a PostgreSQL version, because the nodes run {systems}',

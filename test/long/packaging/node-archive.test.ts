@@ -1,0 +1,41 @@
+// `npm run package -- --node ARCHIVE`. The archives have the official layout, and a script that starts this Node.js.
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { packageRoot } from '../../../src/system/package-root.ts';
+import { shellQuote } from '../../../src/system/shell-quote.ts';
+
+const timeout = 300_000;
+
+async function unpackedFrom(name: string) {
+  const dir = mkdtempSync(join(tmpdir(), 'kornak-package-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const run = async (program: string, ...args: string[]) =>
+    (await promisify(execFile)(program, args, { cwd: dir, timeout })).stdout.trim();
+  mkdirSync(join(dir, name, 'bin'), { recursive: true });
+  writeFileSync(join(dir, name, 'bin/node'), `#!/bin/sh\nexec ${shellQuote(process.execPath)} "$@"\n`);
+  writeFileSync(join(dir, name, 'LICENSE'), 'MIT');
+  await run('tar', '-cJf', 'node.tar.xz', name);
+  const script = join(packageRoot(), 'scripts/package.mjs');
+  const output = await run(process.execPath, script, '--fast', '--out', dir, '--node', join(dir, 'node.tar.xz'));
+  const file = output.split('\n').at(-1) ?? '';
+  await run('dpkg-deb', '-x', file, 'root');
+  return { run, file, home: join(dir, 'root/usr/lib/kornak') };
+}
+
+test.each([
+  ['x64', 'amd64'],
+  ['arm64', 'arm64'],
+])('an archive for %s gives a package for %s', { timeout }, async (cpu, architecture) => {
+  const { run, file, home } = await unpackedFrom(`node-v24.11.0-linux-${cpu}`);
+  expect(await run('dpkg-deb', '-f', file, 'Architecture')).toBe(architecture);
+  expect(readdirSync(join(home, 'node_modules/@koromix'))).toEqual([`koffi-linux-${cpu}`]);
+  expect(await run(join(home, 'node/bin/kornak-node'), join(home, 'bin/kornak'), '--version')).toMatch(/^kornak \d/);
+});
+
+test.each(['node-v18.20.0-linux-x64', 'node-v24.11.0-darwin-arm64'])('%s is refused', { timeout }, async (name) => {
+  await expect(unpackedFrom(name)).rejects.toThrow('is not an archive of Node.js 20 to 24');
+});
