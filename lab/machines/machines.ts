@@ -1,132 +1,144 @@
-// Bare Debian machines for the installer. Each has its own network, mounts, processes and host name, and runs sshd. Their
-// network has no route out, and all that they write goes to overlays in the workspace.
+// A room of Debian machines on a private network with no route out. Several rooms can use the same addresses at once.
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Workspace } from '../cluster/workspace.ts';
-import { type NamespaceHost, namespacesMissing, Network } from '../network/namespaces.ts';
-import { PACKAGE_ROOT } from '../../src/local/paths.ts';
-import { launch } from '../../src/local/process/launch.ts';
-import { run, runChecked, type RunResult } from '../../src/local/process/run.ts';
-import { until } from '../../src/local/wait.ts';
-import { BOOT_SCRIPT } from './boot-script.ts';
-import { buildLabPackage } from './lab-package.ts';
+import { namespacesMissing, Network } from '../network/namespaces.ts';
+import { cgroupRoot } from '../process/process-group.ts';
+import { findProgram } from '../../src/local/process/launch.ts';
+import { runChecked } from '../../src/local/process/run.ts';
+import { type Debian, type Image, imageOf, INDEX_REPOSITORY, RELEASES, selectedDebian } from './images.ts';
+import { Machine, REPOSITORY, SHARED } from './machine.ts';
+import { buildLabPackage, LAB_PACKAGE_BINDS, repack } from './packages.ts';
 
-const PROGRAMS = [
-  '/usr/sbin/sshd',
-  '/usr/bin/ssh',
-  '/usr/bin/sudo',
-  '/usr/bin/etcdctl',
-  '/usr/sbin/haproxy',
-  '/usr/sbin/pgbouncer',
-  '/usr/bin/pgbackrest',
-  '/usr/sbin/nft',
-];
+/** A package of this checkout, as the machines see it. It is in no repository. */
+export const LAB_PACKAGE = `${SHARED}/kornak.deb`;
+
+export interface RoomOptions {
+  readonly debian?: Debian;
+  /** These machines have only a minimal Debian. The others also have PostgreSQL, etcd, pgBackRest and the proxies, all turned off. */
+  readonly bare?: readonly string[];
+}
 
 /** Returns why machines cannot be created here, or undefined if they can. */
 export function machinesMissing(): string | undefined {
-  const missing = PROGRAMS.filter((program) => !existsSync(program));
+  const programs = ['systemd-nspawn', 'debootstrap', 'apt-ftparchive', 'ssh-keygen', 'pgrep'];
+  const missing = programs.filter((program) => findProgram(program) === undefined);
   if (missing.length > 0) return `not installed: ${missing.join(', ')}`;
   if (!readFileSync('/proc/filesystems', 'utf8').includes('overlay')) return 'the kernel has no overlay file system';
+  if (cgroupRoot() === undefined) return 'cannot create a version 2 cgroup';
   return namespacesMissing();
 }
 
-export class Machine {
-  readonly host: NamespaceHost;
-  /** A command prefix that runs a program on this machine as root. */
-  readonly enter: readonly string[];
-
-  constructor(host: NamespaceHost, holderPid: number) {
-    const namespaces = `/proc/${holderPid}/ns`;
-    const shared = ['net', 'uts', 'ipc'].map((kind) => `--${kind}=${namespaces}/${kind}`);
-    const own = [`--mount=${namespaces}/mnt`, `--pid=${namespaces}/pid_for_children`];
-    this.host = host;
-    this.enter = ['nsenter', ...shared, ...own, 'env', '-i', 'HOME=/root', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin'];
-  }
-
-  /** Runs a script as root. A failure is reported in `code`. */
-  try(script: string, input = '', onStderr?: (text: string) => void): Promise<RunResult> {
-    return run([...this.enter, 'bash', '-c', `cd; ${script}`], { input, onStderr, timeoutMs: 600_000 });
-  }
-
-  /** Like `try`, but a failure rejects. Returns the standard output. */
-  async run(script: string, input = ''): Promise<string> {
-    const { code, stdout, stderr } = await this.try(`set -e; ${script}`, input);
-    if (code !== 0)
-      throw new Error(`"${script}" exited with code ${code} on ${this.host.address}:\n${stdout}${stderr}`);
-    return stdout.trim();
-  }
-
-  /** Ends every process at once, like a power failure. */
-  powerOff(): Promise<void> {
-    return this.host.group.kill();
-  }
+/** ops is 10.0.0.5, and pg1 to pg9 are 10.0.0.11 to 10.0.0.19. */
+export function machineAddress(name: string): string {
+  if (name === 'ops') return '10.0.0.5';
+  if (!/^pg[1-9]$/.test(name)) throw new Error(`a machine is named ops or pg1 to pg9, not "${name}"`);
+  return `10.0.0.1${name.slice(2)}`;
 }
 
 export class MachineRoom {
+  readonly machines: readonly Machine[];
+  /** The major version of PostgreSQL that this release of Debian has. */
+  readonly postgresVersion: number;
+  /** Where this computer has the machines' `SHARED` directory. */
+  readonly sharedDir: string;
   readonly #workspace: Workspace;
-  readonly #network: Network;
-  readonly #machines = new Map<string, Machine>();
+  readonly #image: Image;
 
-  /**
-   * The addresses must be in one /24. On every machine, root can log in to all others as `admin`, who may use sudo. The
-   * package /run/lab/shared/kornak.deb runs this checkout.
-   */
-  static async create(addresses: readonly string[]): Promise<MachineRoom> {
+  /** Boots the machines. On each, root can log in to all others as `admin`, who may use sudo. All share /mnt/backups. */
+  static async create(names: readonly string[], options: RoomOptions = {}): Promise<MachineRoom> {
+    const { debian = selectedDebian(), bare = [] } = options;
+    const image = await imageOf(debian);
     const workspace = await Workspace.create(true);
-    const shared = join(workspace.dir, 'shared');
-    await mkdir(shared);
-    for (const key of ['host_key', 'user_key'])
-      await runChecked(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(shared, key)]);
-    await writeFile(join(shared, 'boot.sh'), BOOT_SCRIPT);
-    await buildLabPackage(shared);
-    const room = new MachineRoom(workspace, await Network.create(workspace.name, addresses));
-    await Promise.all(addresses.map((address) => room.reinstall(address)));
-    return room;
+    const { dir } = workspace;
+    const binds = [
+      `--bind=${dir}/shared:${SHARED}`,
+      `--bind=${dir}/backups:/mnt/backups`,
+      `--bind-ro=${image.repository}:${REPOSITORY}`,
+      ...LAB_PACKAGE_BINDS,
+    ];
+    try {
+      const network = await Network.create(workspace.name, names.map(machineAddress));
+      const machines = network.hosts.map((host, index) => {
+        const name = names[index] ?? '';
+        const layers = bare.includes(name) ? [image.base] : [image.servers, image.base];
+        return new Machine({ name, network, host, dir, layers, binds });
+      });
+      const room = new MachineRoom(workspace, image, machines, debian);
+      await room.#open();
+      return room;
+    } catch (error) {
+      await workspace.remove();
+      throw error;
+    }
   }
 
-  private constructor(workspace: Workspace, network: Network) {
+  private constructor(workspace: Workspace, image: Image, machines: readonly Machine[], debian: Debian) {
+    this.machines = machines;
+    this.postgresVersion = RELEASES[debian].postgres;
+    this.sharedDir = join(workspace.dir, 'shared');
     this.#workspace = workspace;
-    this.#network = network;
+    this.#image = image;
   }
 
-  at(address: string): Machine {
-    const machine = this.#machines.get(address);
-    if (machine === undefined) throw new Error(`no machine has the address ${address}`);
+  at(name: string): Machine {
+    const machine = this.machines.find((each) => each.name === name);
+    if (machine === undefined) throw new Error(`the room has no machine named ${name}`);
     return machine;
   }
 
-  /** Boots the machine with empty disks. */
-  async reinstall(address: string): Promise<Machine> {
-    const host = this.#network.hosts.find((each) => each.address === address);
-    if (host === undefined) throw new Error(`the network has no address ${address}`);
-    await host.group.kill();
-    const disk = join(this.#workspace.dir, `${address}-${Date.now()}`);
-    await mkdir(disk);
-    const shared = join(this.#workspace.dir, 'shared');
-    const isolate = ['unshare', '--mount', '--uts', '--ipc', '--pid', '--fork', '--kill-child', '--mount-proc'];
-    const boot = ['bash', join(shared, 'boot.sh'), disk, shared, PACKAGE_ROOT, process.execPath, address];
-    const logFile = join(disk, 'boot.log');
-    const holder = launch({ command: [...host.launchPrefix, ...isolate, ...boot], logFile, orphanSignal: 'KILL' });
-    const log = (): string => readFileSync(logFile, 'utf8');
-    await until(`${address} has booted`, () => holder.exitCode !== undefined || log().includes('booted'), 60_000);
-    if (holder.exitCode !== undefined) throw new Error(`${address} did not boot: ${log()}`);
-    this.#machines.set(address, new Machine(host, holder.id.pid));
-    return this.at(address);
+  /** Builds this checkout under another version, outside the repository. Returns the file's path on the machines. */
+  async buildKornak(version: string): Promise<string> {
+    await buildLabPackage(join(this.sharedDir, `kornak_${version}.deb`), version);
+    return `${SHARED}/kornak_${version}.deb`;
   }
 
-  /** The last lines of every service's log, on the machines that are running. */
-  async logs(): Promise<string> {
-    const read = async ([address, machine]: [string, Machine]): Promise<string> =>
-      `${address}:\n${(await machine.try('tail -n 12 /var/log/*.service.log')).stdout}`;
-    return (await Promise.all([...this.#machines].map(read))).join('\n');
+  /**
+   * Adds a higher version of a Debian package, or of kornak, to the repository, and returns that version. `edit` is a script that runs in
+   * the unpacked package. The machines see it after `apt-get update`.
+   */
+  async publishNewer(name: string, { suffix = '+lab1', edit = '' } = {}): Promise<string> {
+    const source = join(name === 'kornak' ? this.sharedDir : this.#image.repository, `${name}.deb`);
+    if (!existsSync(source)) throw new Error(`the lab's repository has no package ${name}`);
+    const version = await repack(source, join(this.sharedDir, 'packages', `${name}${suffix}.deb`), suffix, edit);
+    await this.#indexPackages();
+    return version;
   }
 
-  setCable(address: string, isPlugged: boolean): Promise<void> {
-    return this.#network.setCable(this.at(address).host, isPlugged);
+  /** The last lines of each running machine's journal and of its servers' log files. */
+  async logs(lines = 25): Promise<string> {
+    const script = `journalctl --quiet --output=short-precise | grep -vE ' (sshd|sshd-session|sudo|runuser)\\[' | tail -n ${lines}
+      find /var/log/{postgresql,kornak*} /var/lib/postgresql -name '*.log' ! -name '*-main.log' -exec tail -v -n ${lines} {} +`;
+    const read = async (machine: Machine): Promise<string> =>
+      `===== ${machine.name} =====\n${(await machine.try(script)).stdout}`;
+    return (await Promise.all(this.machines.map(read))).join('\n');
   }
 
-  remove(): Promise<void> {
-    return this.#workspace.remove();
+  /** With `logFile`, first saves all logs there. A janitor process removes a room whose owner was killed. */
+  async remove(logFile?: string): Promise<void> {
+    if (logFile !== undefined) {
+      await mkdir(dirname(logFile), { recursive: true });
+      await writeFile(logFile, await this.logs(20_000));
+    }
+    await Promise.all(this.machines.map((machine) => machine.cut()));
+    await this.#workspace.remove();
+  }
+
+  async #open(): Promise<void> {
+    const { dir } = this.#workspace;
+    await runChecked(['install', '-d', join(this.sharedDir, 'packages'), join(dir, 'backups')]);
+    for (const key of ['host_key', 'user_key'])
+      await runChecked(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(dir, key)]);
+    await this.#indexPackages();
+    await Promise.all([
+      buildLabPackage(join(this.sharedDir, 'kornak.deb')),
+      ...this.machines.map((machine) => machine.boot()),
+    ]);
+  }
+
+  async #indexPackages(): Promise<void> {
+    const dir = join(this.sharedDir, 'packages');
+    await runChecked(['flock', dir, 'sh', '-ec', `cd "$0"; ${INDEX_REPOSITORY}`, dir]);
   }
 }

@@ -65,8 +65,15 @@ export class Network {
 
   /** Unplugs a host at the switch, or plugs it in. Its packets are lost silently. */
   async setCable(host: Host, isPlugged: boolean): Promise<void> {
-    const index = this.hosts.findIndex((each) => each === host);
-    await ip('-n', this.#switch, 'link', 'set', `p${index}`, isPlugged ? 'up' : 'down');
+    await ip('-n', this.#switch, 'link', 'set', this.#portOf(host), isPlugged ? 'up' : 'down');
+  }
+
+  /** Like a reboot, ends a host's processes and drops its sockets, firewall rules and added addresses. For isolated networks. */
+  async reset(host: NamespaceHost): Promise<void> {
+    await ip('-n', this.#switch, 'link', 'del', this.#portOf(host));
+    await host.group.reset();
+    await ip('netns', 'del', host.namespace);
+    await this.#connect(host);
   }
 
   /** Takes a host's own interface down or up. Unlike an unplugged cable, this gives its programs errors. */
@@ -100,15 +107,24 @@ export class Network {
     await ip('netns', 'add', this.#switch);
     await ip('-n', this.#switch, 'link', 'add', 'br0', 'type', 'bridge');
     await ip('-n', this.#switch, 'link', 'set', 'br0', 'up');
-    for (const [index, { namespace, address }] of this.hosts.entries()) {
-      const port = `p${index}`;
-      await ip('netns', 'add', namespace);
-      await ip('-n', namespace, 'link', 'set', 'lo', 'up');
-      await ip('link', 'add', 'eth0', 'netns', namespace, 'type', 'veth', 'peer', 'name', port, 'netns', this.#switch);
-      await ip('-n', this.#switch, 'link', 'set', port, 'master', 'br0', 'up');
-      await ip('-n', namespace, 'addr', 'add', `${address}/24`, 'dev', 'eth0');
-      await ip('-n', namespace, 'link', 'set', 'eth0', 'up');
-    }
+    for (const host of this.hosts) await this.#connect(host);
+  }
+
+  /** The hardware address is fixed, so that the other hosts' ARP caches stay valid after a reset. */
+  async #connect(host: NamespaceHost): Promise<void> {
+    const { namespace, address } = host;
+    const port = this.#portOf(host);
+    const mac = `02:00:00:00:00:${(this.hosts.indexOf(host) + 1).toString(16)}`;
+    await ip('netns', 'add', namespace);
+    await ip('-n', namespace, 'link', 'set', 'lo', 'up');
+    await ip('link', 'add', 'eth0', 'netns', namespace, 'type', 'veth', 'peer', 'name', port, 'netns', this.#switch);
+    await ip('-n', this.#switch, 'link', 'set', port, 'master', 'br0', 'up');
+    await ip('-n', namespace, 'addr', 'add', `${address}/24`, 'dev', 'eth0');
+    await ip('-n', namespace, 'link', 'set', 'eth0', 'address', mac, 'up');
+  }
+
+  #portOf(host: Host): string {
+    return `p${this.hosts.findIndex((each) => each === host)}`;
   }
 }
 

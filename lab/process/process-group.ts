@@ -1,6 +1,6 @@
 // All processes of one network namespace, frozen, thawed or killed together. Uses a cgroup where the kernel allows it,
 // and otherwise signals each process.
-import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '../../src/local/wait.ts';
 import { signalPid } from '../../src/local/process/processes.ts';
@@ -20,6 +20,12 @@ export function cgroupRoot(): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+function removeCgroup(dir: string): void {
+  for (const entry of readdirSync(dir, { withFileTypes: true }))
+    if (entry.isDirectory()) removeCgroup(join(dir, entry.name));
+  rmdirSync(dir);
 }
 
 export class ProcessGroup {
@@ -66,9 +72,16 @@ export class ProcessGroup {
     const dir = this.#dir;
     if (dir === undefined) return;
     await until(`${dir} is removed`, () => {
-      if (existsSync(dir)) rmdirSync(dir);
+      if (existsSync(dir)) removeCgroup(dir);
       return true;
     });
+  }
+
+  /** Kills the processes, and drops the cgroups and settings that they made. */
+  async reset(): Promise<void> {
+    await this.kill();
+    await this.remove();
+    if (this.#dir !== undefined) mkdirSync(this.#dir);
   }
 
   /** Repeats the lookup to catch processes that were forked in the meantime. */

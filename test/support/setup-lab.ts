@@ -1,11 +1,17 @@
-// An operator's machine beside bare hosts, for tests of `kornakctl setup`.
-import { type Machine, MachineRoom } from '../../lab/machines/machines.ts';
+// An operator's machine beside the hosts pg1, pg2 and so on, for tests of `kornakctl setup`.
+import { join } from 'node:path';
+import type { Machine } from '../../lab/machines/machine.ts';
+import { LAB_PACKAGE, machineAddress, MachineRoom, type RoomOptions } from '../../lab/machines/machines.ts';
+import { PACKAGE_ROOT } from '../../src/local/paths.ts';
 import type { RunResult } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
 
-export const LAB_PACKAGE = '/run/lab/shared/kornak.deb';
 const IS_VERBOSE = process.env['KORNAK_TEST_VERBOSE'] !== undefined;
-const OPERATOR = '10.20.0.5';
+
+export interface SetupLabOptions extends RoomOptions {
+  /** The nodes that start with Kornak's package. By default, all that are not bare. */
+  readonly withKornak?: readonly number[];
+}
 
 export interface MemberRow {
   readonly Member: string;
@@ -13,38 +19,56 @@ export interface MemberRow {
   readonly State: string;
 }
 
-/** patroni-1 has the address 10.20.0.10. */
+/** pg1 has the address 10.0.0.11. */
 export function addressOf(node: number): string {
-  return `10.20.0.${9 + node}`;
+  return machineAddress(`pg${node}`);
 }
 
 export function clusterFile(nodes: readonly number[], more = ''): string {
-  return `cluster: saleor-cluster\nnodes: {${nodes.map((node) => `patroni-${node}: ${addressOf(node)}`).join(', ')}}\n${more}`;
+  return `cluster: shop\nnodes: {${nodes.map((node) => `pg${node}: ${addressOf(node)}`).join(', ')}}\n${more}`;
+}
+
+/** Boots `count` hosts and applies `file`, which stays on the operator's machine as cluster.yml. */
+export async function installCluster(
+  file = clusterFile([1, 2, 3]),
+  count = 3,
+  options: SetupLabOptions = {},
+): Promise<{ readonly lab: SetupLab; readonly client: Client; readonly output: string }> {
+  const lab = await SetupLab.create(count, options);
+  try {
+    const output = await lab.apply(file);
+    return { lab, client: lab.client(output), output };
+  } catch (error) {
+    await lab.remove();
+    throw error;
+  }
 }
 
 export class SetupLab {
   readonly room: MachineRoom;
   readonly operator: Machine;
 
-  /** Only the operator's machine and those in `withKornak` have the package. */
-  static async create(count: number, withKornak: readonly number[]): Promise<SetupLab> {
-    const room = await MachineRoom.create([
-      OPERATOR,
-      ...Array.from({ length: count }, (_, index) => addressOf(index + 1)),
-    ]);
-    await Promise.all(
-      [OPERATOR, ...withKornak.map(addressOf)].map((address) => room.at(address).run(`dpkg -i ${LAB_PACKAGE}`)),
-    );
+  static async create(count: number, options: SetupLabOptions = {}): Promise<SetupLab> {
+    const names = Array.from({ length: count }, (_, index) => `pg${index + 1}`);
+    const room = await MachineRoom.create(['ops', ...names], options);
+    const withKornak =
+      options.withKornak?.map((node) => `pg${node}`) ?? names.filter((name) => options.bare?.includes(name) !== true);
+    await Promise.all(['ops', ...withKornak].map((name) => room.at(name).run(`dpkg -i ${LAB_PACKAGE}`)));
     return new SetupLab(room);
   }
 
   private constructor(room: MachineRoom) {
     this.room = room;
-    this.operator = room.at(OPERATOR);
+    this.operator = room.at('ops');
   }
 
   node(node: number): Machine {
-    return this.room.at(addressOf(node));
+    return this.room.at(`pg${node}`);
+  }
+
+  /** Saves the machines' logs in build/results/machines/ first. */
+  remove(): Promise<void> {
+    return this.room.remove(join(PACKAGE_ROOT, 'build/results/machines', `${new Date().toISOString()}.log`));
   }
 
   plan(file: string): Promise<RunResult> {
@@ -153,6 +177,6 @@ export class Client {
   }
 
   #psql(prefix = ''): string {
-    return `PGPASSWORD=$(cat ${this.#passwordFile}) ${prefix} /usr/lib/postgresql/15/bin/psql -XAtqw -v ON_ERROR_STOP=1 "${this.url}"`;
+    return `PGPASSWORD=$(cat ${this.#passwordFile}) ${prefix} /usr/lib/postgresql/*/bin/psql -XAtqw -v ON_ERROR_STOP=1 "${this.url}"`;
   }
 }

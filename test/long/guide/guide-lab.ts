@@ -1,25 +1,19 @@
 // The machines that docs/guide.md asks the reader to have.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Machine, MachineRoom } from '../../../lab/machines/machines.ts';
+import { LAB_PACKAGE, machineAddress, MachineRoom } from '../../../lab/machines/machines.ts';
+import { LAB_NODE } from '../../../lab/machines/packages.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { until } from '../../../src/local/wait.ts';
 import { type GuideStep, QUESTION } from '../../support/guide.ts';
-import { LAB_PACKAGE, type MemberRow } from '../../support/setup-lab.ts';
+import type { MemberRow } from '../../support/setup-lab.ts';
 
-const NODES = { pg1: '10.0.0.11', pg2: '10.0.0.12', pg3: '10.0.0.13' };
-const HOSTS: Readonly<Record<string, string>> = { ops: '10.0.0.5', ...NODES };
-
-/** Stands in for NFS. */
-const MOUNT_BACKUPS = `install -d /run/lab/shared/backups
-mount -t tmpfs -o mode=755 empty /mnt
-mkdir /mnt/backups
-mount --bind /run/lab/shared/backups /mnt/backups`;
+const MACHINES = ['ops', 'pg1', 'pg2', 'pg3'];
 
 const WEBHOOK_RECEIVER = `require('node:http').createServer(async (request, response) => {
   console.log(await require('node:stream/consumers').text(request));
   response.end();
-}).listen(9000, '${HOSTS['ops']}')`;
+}).listen(9000, '${machineAddress('ops')}')`;
 
 export interface Outcome {
   readonly code: number;
@@ -31,12 +25,11 @@ export class GuideLab {
   readonly room: MachineRoom;
 
   static async create(): Promise<GuideLab> {
-    const lab = new GuideLab(await MachineRoom.create(Object.values(HOSTS)));
-    for (const name of Object.keys(NODES)) await lab.#machine(name).run(MOUNT_BACKUPS);
+    const lab = new GuideLab(await MachineRoom.create(MACHINES, { bare: MACHINES }));
     const { version } = JSON.parse(readFileSync(join(PACKAGE_ROOT, 'package.json'), 'utf8')) as { version: string };
-    await lab.#machine('ops').run(
+    await lab.room.at('ops').run(
       `cp ${LAB_PACKAGE} kornak_${version}_$(dpkg --print-architecture).deb; cat > /tmp/receiver.cjs
-      /run/lab/node /tmp/receiver.cjs </dev/null >/tmp/notifications 2>/dev/null &`,
+      ${LAB_NODE} /tmp/receiver.cjs </dev/null >/tmp/notifications 2>/dev/null &`,
       WEBHOOK_RECEIVER,
     );
     return lab;
@@ -48,7 +41,7 @@ export class GuideLab {
 
   /** Variables last from one command to the next, as in a login shell. */
   async run({ host, command, input, options }: GuideStep): Promise<Outcome> {
-    const machine = this.#machine(host === 'primary' ? await this.#primary() : host);
+    const machine = this.room.at(host === 'primary' ? await this.#primary() : host);
     const line = options.interrupt === undefined ? command : `timeout --preserve-status --signal=INT 3 ${command}`;
     const { code, stdout } = await machine.try(
       `exec 2>&1; touch /tmp/variables; . /tmp/variables; trap 'export -p > /tmp/variables' EXIT; set -a -o pipefail\n${line}`,
@@ -72,18 +65,14 @@ export class GuideLab {
 
   /** What the webhook has received, such as `member_down firing`. */
   async notifications(): Promise<readonly string[]> {
-    const lines = (await this.#machine('ops').run('cat /tmp/notifications')).split('\n').filter(Boolean);
+    const lines = (await this.room.at('ops').run('cat /tmp/notifications')).split('\n').filter(Boolean);
     return lines
       .map((line) => JSON.parse(line) as { alert: string; status: string })
       .map(({ alert, status }) => `${alert} ${status}`);
   }
 
-  #machine(name: string): Machine {
-    return this.room.at(HOSTS[name] ?? name);
-  }
-
   async #members(): Promise<readonly MemberRow[]> {
-    return JSON.parse(await this.#machine('pg1').run('kornakctl list --json')) as readonly MemberRow[];
+    return JSON.parse(await this.room.at('pg1').run('kornakctl list --json')) as readonly MemberRow[];
   }
 
   async #primary(): Promise<string> {

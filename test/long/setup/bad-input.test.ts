@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
-import { addressOf, clusterFile, SetupLab } from '../../support/setup-lab.ts';
+import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
 describe.skipIf(machinesMissing())('hosts that are not ready', { retry: 0 }, () => {
   let lab: SetupLab;
 
   beforeAll(async () => {
-    lab = await SetupLab.create(3, []);
+    lab = await SetupLab.create(3, { withKornak: [] });
   });
-  afterAll(() => lab.room.remove());
+  afterAll(() => lab.remove());
 
   async function refusal(): Promise<string> {
     const { code, stderr } = await lab.tryApply(clusterFile([1, 2, 3]));
@@ -19,14 +19,14 @@ describe.skipIf(machinesMissing())('hosts that are not ready', { retry: 0 }, () 
   }
 
   it('names an unreachable node and one without sudo', async () => {
-    await lab.room.setCable(addressOf(2), false);
+    await lab.node(2).setCable(false);
     await lab.node(3).run('cp /etc/sudoers /tmp; echo "admin ALL=(ALL) ALL" > /etc/sudoers');
 
     const errors = await refusal();
 
-    expect(errors).toMatch(/KN0811: .*patroni-2/);
-    expect(errors).toMatch(/KN0812: .*patroni-3/);
-    await lab.room.setCable(addressOf(2), true);
+    expect(errors).toMatch(/KN0811: .*pg2/);
+    expect(errors).toMatch(/KN0812: .*pg3/);
+    await lab.node(2).setCable(true);
     await lab.node(3).run('cp /tmp/sudoers /etc');
   });
 
@@ -34,24 +34,24 @@ describe.skipIf(machinesMissing())('hosts that are not ready', { retry: 0 }, () 
     await lab
       .node(1)
       .run(`mv /etc/os-release /tmp; printf 'ID=rocky\\nPRETTY_NAME="Rocky Linux 9"\\n' > /etc/os-release`);
-    expect(await refusal()).toMatch(/KN0813: patroni-1 .*Rocky Linux 9.*\n.*setup render/);
+    expect(await refusal()).toMatch(/KN0813: pg1 .*Rocky Linux 9.*\n.*setup render/);
     await lab.node(1).run('mv /tmp/os-release /etc');
   });
 
   it('names a port in use, a blocked port, foreign data and a stock cluster that has tables', async () => {
     await lab.node(1).run(`/usr/sbin/sshd -p 5000 -o PidFile=none
-      pg_ctlcluster --skip-systemctl-redirect 15 main start; runuser -u postgres -- psql -c 'CREATE TABLE kept ()'`);
-    await lab.node(2).run('cp -a /var/lib/postgresql/15/{main,saleor-cluster}');
+      pg_ctlcluster ${lab.room.postgresVersion} main start; runuser -u postgres -- psql -c 'CREATE TABLE kept ()'`);
+    await lab.node(2).run('cd /var/lib/postgresql/*/; cp -a main shop');
     await lab
       .node(3)
       .run('nft -f -', 'table inet other { chain input { type filter hook input priority 0; tcp dport 2380 drop; }; }');
 
     const errors = await refusal();
 
-    expect(errors).toMatch(/KN0816: port 5000 on patroni-1 .* sshd/);
-    expect(errors).toMatch(/KN0817: postgresql@15-main.service on patroni-1 .* tables/);
-    expect(errors).toMatch(/KN0821: .* on patroni-2 .* another PostgreSQL cluster/);
-    expect(errors).toMatch(/KN0820: patroni-1 .* cannot reach patroni-3 .* 2380/);
+    expect(errors).toMatch(/KN0816: port 5000 on pg1 .* sshd/);
+    expect(errors).toMatch(/KN0817: postgresql@\d+-main.service on pg1 .* tables/);
+    expect(errors).toMatch(/KN0821: .* on pg2 .* another PostgreSQL cluster/);
+    expect(errors).toMatch(/KN0820: pg1 .* cannot reach pg3 .* 2380/);
     expect(await lab.node(1).run('pg_lsclusters -h')).toContain('online');
   });
 });

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { until } from '../../../src/local/wait.ts';
-import { addressOf, type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
+import { addressOf, type Client, installCluster, type SetupLab } from '../../support/setup-lab.ts';
 
 const NODES = [1, 2, 3];
 const WRITE = 'CREATE TEMP TABLE t () ON COMMIT DROP';
@@ -14,10 +14,9 @@ describe.skipIf(machinesMissing())('clients with a list of hosts', { retry: 0, t
   let client: Client;
 
   beforeAll(async () => {
-    lab = await SetupLab.create(3, NODES);
-    client = lab.client(await lab.apply(clusterFile(NODES)));
+    ({ lab, client } = await installCluster());
   }, 600_000);
-  afterAll(() => lab.room.remove());
+  afterAll(() => lab.remove());
 
   const onAll = (script: string) => Promise.all(NODES.map((node) => lab.node(node).run(script)));
   /** A script that prints the ports of a node that accept no connection. */

@@ -6,8 +6,8 @@ import { until } from '../../../src/local/wait.ts';
 import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
 const HOSTS = `
-etcd: {hosts: {patroni-1: 10.20.0.10, patroni-2: 10.20.0.11, witness: 10.20.0.12}}
-proxy: {hosts: {witness: 10.20.0.12}}
+etcd: {hosts: {pg1: 10.0.0.11, pg2: 10.0.0.12, witness: 10.0.0.13}}
+proxy: {hosts: {witness: 10.0.0.13}}
 databases: {"магазин's": {owner: shop}}
 users: {reports: {database: "магазин's", access: read-only}}
 `;
@@ -15,7 +15,7 @@ users: {reports: {database: "магазин's", access: read-only}}
 const postgresql = (parameters = ''): string => `postgresql: {data_dir: /var/opt/data, parameters: {${parameters}}}`;
 const FIRST = HOSTS + postgresql();
 const SECOND = `${HOSTS}${postgresql('max_connections: 210, work_mem: 5MB')}
-backup: {repository: {path: /run/lab/shared/backups}, passphrase: {secret: passphrase}}
+backup: {repository: {path: /mnt/backups}, passphrase: {secret: passphrase}}
 alerts: {channels: [{webhook: {url: {secret: hook}}}]}
 `;
 const THIRD = SECOND.replace('proxy: {', 'proxy: {names: [db.example.com], ');
@@ -28,20 +28,20 @@ describe.skipIf(machinesMissing())(
     let client: Client;
 
     beforeAll(async () => {
-      lab = await SetupLab.create(3, [1, 2, 3]);
+      lab = await SetupLab.create(3);
     });
-    afterAll(() => lab.room.remove());
+    afterAll(() => lab.remove());
 
     it('names the node whose SSH connection drops, and continues on the next run', async () => {
       const interrupted = lab.tryApply(clusterFile([1, 2], FIRST));
-      await until('the agent starts', () => lab.node(2).run('ls /var/log/kornak.service.log'), 120_000);
-      // The machine has its own process table, so these are only its listener and its sessions.
-      await lab.node(2).run('kill $(ps -C sshd -o pid=)');
+      await until('the agent starts', () => lab.node(2).run('systemctl is-enabled kornak'), 120_000);
+      // The machine has its own process table, so these are only its own sessions.
+      await lab.node(2).run('systemctl stop ssh; kill $(ps -C sshd,sshd-session -o pid=)');
       const { code, stderr } = await interrupted;
       expect(code).toBe(1);
-      expect(stderr).toMatch(/KN0841: .*patroni-2/);
+      expect(stderr).toMatch(/KN0841: .*pg2/);
 
-      await lab.node(2).run('/usr/sbin/sshd');
+      await lab.node(2).run('systemctl start ssh');
       client = lab.client(await lab.apply(clusterFile([1, 2], FIRST)));
 
       expect(await client.sql('SELECT session_user, current_database()')).toBe("shop|магазин's");
@@ -49,8 +49,8 @@ describe.skipIf(machinesMissing())(
     });
 
     it('adds backups and alerts, and restarts one node at a time for a parameter', async () => {
-      await lab.operator.run(`install -d -o postgres /run/lab/shared/backups; cd saleor-cluster.secrets
-      echo 'not in the plan' > passphrase; echo http://10.20.0.5:9/not-in-the-plan > hook`);
+      await lab.operator.run(`install -d -o postgres /mnt/backups; cd shop.secrets
+      echo 'not in the plan' > passphrase; echo http://10.0.0.5:9/not-in-the-plan > hook`);
 
       const output = await lab.apply(clusterFile([1, 2], SECOND));
 
@@ -71,17 +71,17 @@ describe.skipIf(machinesMissing())(
 
       expect(output).not.toContain('restart');
       for (const port of [5000, 6432]) {
-        const verify = `-CAfile saleor-cluster.secrets/ca.crt -verify_hostname db.example.com -verify_return_error`;
+        const verify = `-CAfile shop.secrets/ca.crt -verify_hostname db.example.com -verify_return_error`;
         await until(`port ${port} has the new name`, () =>
-          lab.operator.run(`openssl s_client -starttls postgres -connect 10.20.0.12:${port} ${verify}`),
+          lab.operator.run(`openssl s_client -starttls postgres -connect 10.0.0.13:${port} ${verify}`),
         );
       }
     });
 
     it('creates a database while the first node is a replica that does not have it yet', async () => {
       const onFirstNode = (sql: string) => lab.node(1).run('cd /; runuser -u postgres -- psql -XAtq', sql);
-      if ((await lab.leader(1)) === 1) await lab.node(1).run('kornakctl switchover --candidate patroni-2 --force');
-      await until('patroni-1 streams', async () => (await lab.members(1))[0]?.State === 'streaming', 60_000);
+      if ((await lab.leader(1)) === 1) await lab.node(1).run('kornakctl switchover --candidate pg2 --force');
+      await until('pg1 streams', async () => (await lab.members(1))[0]?.State === 'streaming', 60_000);
       await onFirstNode("ALTER SYSTEM SET recovery_min_apply_delay = '1h'; SELECT pg_reload_conf()");
       const hasOrders = async () => (await onFirstNode("SELECT 1 FROM pg_database WHERE datname = 'orders'")) === '1';
 
@@ -89,15 +89,15 @@ describe.skipIf(machinesMissing())(
 
       expect(await hasOrders()).toBe(false);
       await onFirstNode('ALTER SYSTEM RESET recovery_min_apply_delay; SELECT pg_reload_conf()');
-      await until('patroni-1 has the database', hasOrders);
+      await until('pg1 has the database', hasOrders);
     });
 
     it('closes both proxies to a client outside allowed_clients, with --local', async () => {
-      const file = clusterFile([1, 2], `${SECOND}allowed_clients: [10.20.0.128/25]`);
-      await lab.operator.run('rm writing; cp -a saleor-cluster.secrets /run/lab/shared');
+      const file = clusterFile([1, 2], `${SECOND}allowed_clients: [10.0.0.128/25]`);
+      await lab.operator.run('rm writing; cp -a shop.secrets /srv/lab');
       await lab
         .node(3)
-        .run('cd /run/lab/shared; cat > cluster.yml; kornakctl setup apply cluster.yml --local witness --force', file);
+        .run('cd /srv/lab; cat > cluster.yml; kornakctl setup apply cluster.yml --local witness --force', file);
 
       await expect(client.sql('SELECT 1')).rejects.toThrow(/login rejected|no authentication method/);
       await expect(client.onPort(5000).sql('SELECT 1')).rejects.toThrow(/closed the connection|reset by peer/);

@@ -5,7 +5,7 @@ import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { until } from '../../../src/local/wait.ts';
 import { addressOf, type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
-const namesOf = (nodes: readonly number[]): readonly string[] => nodes.map((node) => `patroni-${node}`);
+const namesOf = (nodes: readonly number[]): readonly string[] => nodes.map((node) => `pg${node}`);
 
 describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0, timeout: 600_000 }, () => {
   let lab: SetupLab;
@@ -14,9 +14,9 @@ describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0,
   const survivor = (): number => (lost === 2 ? 3 : 2);
 
   beforeAll(async () => {
-    lab = await SetupLab.create(4, [1, 2, 3]);
+    lab = await SetupLab.create(4, { withKornak: [1, 2, 3] });
   });
-  afterAll(() => lab.room.remove());
+  afterAll(() => lab.remove());
 
   async function expectCluster(nodes: readonly number[], etcd: readonly number[]): Promise<void> {
     const [node = 0] = nodes;
@@ -29,7 +29,7 @@ describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0,
   it('applies the plan that was shown, passes doctor and takes writes through both proxies over TLS', async () => {
     const file = clusterFile([1, 2, 3]);
     // Installing the packages starts these.
-    await lab.node(1).run('systemctl start etcd pgbouncer; pg_ctlcluster --skip-systemctl-redirect 15 main start');
+    await lab.node(1).run(`systemctl start etcd pgbouncer postgresql@${lab.room.postgresVersion}-main`);
     const { stdout: plan } = await lab.plan(file);
     const startMs = performance.now();
     const output = await lab.apply(file, `--plan ${/^Plan (\w+)/m.exec(plan)?.[1]}`);
@@ -38,12 +38,12 @@ describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0,
 
     expect(output).toContain(plan);
     expect(await lab.node(2).try('kornakctl doctor')).toMatchObject({ code: 0 });
-    expect(await lab.node(2).run('kornakctl logs --source agent --member patroni-3')).toContain('INFO');
+    expect(await lab.node(2).run('kornakctl logs --source agent --member pg3')).toContain('INFO');
     const settings = `SELECT current_setting('data_checksums'), current_setting('synchronous_standby_names') <> '', pg_is_in_recovery()`;
     expect(client.url).toContain('sslmode=verify-full');
     expect(await client.onPort(5000).sql(settings)).toBe('on|t|f');
     expect(await client.onPort(5001).sql('SELECT pg_is_in_recovery()')).toBe('t');
-    expect(await lab.node(1).run('pg_lsclusters -h; ls /var/lib/postgresql/15/main')).toMatch(
+    expect(await lab.node(1).run('pg_lsclusters -h; ls /var/lib/postgresql/*/main')).toMatch(
       /main +5432 +down[^]*PG_VERSION/,
     );
     for (const password of (await lab.operator.run('cat *.secrets/*.password *.secrets/users/*')).split('\n'))
@@ -53,14 +53,18 @@ describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0,
 
   it('changes nothing the second time', async () => {
     const snapshot = () =>
-      lab.node(1).run(`find /etc/kornak /run/systemd/system/*.json -type f -printf '%p %i %T@\\n'`);
+      lab
+        .node(1)
+        .run(
+          `find /etc/kornak -type f -printf '%p %i %T@\\n'; systemctl show --property=InvocationID 'kornak*' | sort`,
+        );
     const before = await snapshot();
     expect(await lab.apply(clusterFile([1, 2, 3]))).toMatch(/^Nothing to change/);
     expect(await snapshot()).toBe(before);
   });
 
   it('adds a fourth node, which lacks the package, under load', async () => {
-    // With this tag, the next test can switch over to patroni-1.
+    // With this tag, the next test can switch over to pg1.
     const tagged = `{address: ${addressOf(1)}, tags: {sync_priority: 2}}`;
     await lab.apply(clusterFile([1, 2, 3, 4], 'firewall: true').replace(addressOf(1), tagged));
     await expectCluster([1, 2, 3, 4], [1, 2, 3]);
@@ -69,15 +73,15 @@ describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0,
 
   it('removes the first node while it is the primary, and keeps its data', async () => {
     const file = clusterFile([2, 3, 4], 'firewall: true');
-    await until('patroni-1 is the primary', async () => {
+    await until('pg1 is the primary', async () => {
       if ((await lab.leader(1)) === 1) return true;
-      return void (await lab.node(1).run('kornakctl --strict-exit switchover --force --candidate patroni-1'));
+      return void (await lab.node(1).run('kornakctl --strict-exit switchover --force --candidate pg1'));
     });
 
     client = lab.client(await lab.apply(file));
 
     await expectCluster([2, 3, 4], [2, 3, 4]);
-    expect(await lab.node(1).run('ls /var/lib/postgresql/15/saleor-cluster')).toContain('PG_VERSION');
+    expect(await lab.node(1).run('ls /var/lib/postgresql/*/shop')).toContain('PG_VERSION');
     expect(await lab.node(1).run('find /etc/kornak -type f; ss -Hltn "sport != :22"')).toBe('');
     expect(
       await lab.node(2).run('cat /etc/kornak/{kornak.yml,router.yml,haproxy.cfg}; nft list ruleset'),
@@ -87,7 +91,7 @@ describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0,
 
   it('fails over when the primary loses power', async () => {
     lost = await lab.leader(2);
-    await lab.node(lost).powerOff();
+    await lab.node(lost).cut();
     await client.acknowledges();
     expect(await client.lost()).toEqual([]);
     expect(await lab.leader(survivor())).not.toBe(lost);
@@ -98,14 +102,14 @@ describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0,
     const { stdout } = await node.try('kornakctl show-config; kornakctl doctor; kornakctl routing status');
     const { alerts, pending } = JSON.parse(await node.run('kornakctl alerts list --json')) as AlertsStatus;
 
-    expect(stdout).toContain(`patroni-${lost}`);
-    expect(stdout).not.toMatch(/^member_slots_ttl|patroni.1/m);
-    expect([...alerts, ...pending].map(({ member }) => member)).not.toContain('patroni-1');
-    expect(await client.sql('SELECT slot_name FROM pg_replication_slots')).not.toContain('patroni_1');
+    expect(stdout).toContain(`pg${lost}`);
+    expect(stdout).not.toMatch(/^member_slots_ttl|pg1/m);
+    expect([...alerts, ...pending].map(({ member }) => member)).not.toContain('pg1');
+    expect(await client.sql('SELECT slot_name FROM pg_replication_slots')).not.toContain('pg1');
   });
 
   it('rebuilds the lost machine under its old name', async () => {
-    await lab.room.reinstall(addressOf(lost));
+    await lab.node(lost).wipe();
     await lab.apply(clusterFile([2, 3, 4], 'firewall: true'));
 
     await expectCluster([2, 3, 4], [2, 3, 4]);

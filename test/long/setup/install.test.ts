@@ -8,8 +8,8 @@ describe('kornakctl setup', () => {
   }) => {
     const missing = machinesMissing();
     if (missing !== undefined) skip(missing);
-    const lab = await SetupLab.create(1, []);
-    onTestFinished(() => lab.room.remove());
+    const lab = await SetupLab.create(1, { bare: ['pg1'] });
+    onTestFinished(() => lab.remove());
     const file = clusterFile([1]);
 
     const client = lab.client(await lab.apply(file));

@@ -1,0 +1,50 @@
+// Debian packages that the lab builds within a test.
+import { PACKAGE_ROOT } from '../../src/local/paths.ts';
+import { runChecked } from '../../src/local/process/run.ts';
+
+/** Where every machine has this computer's Node.js. It must be a build that needs no libraries of its own, such as the official one. */
+export const LAB_NODE = '/opt/lab/node';
+const LAB_MODULES = '/opt/lab/node_modules';
+
+export const LAB_PACKAGE_BINDS = [
+  `--bind-ro=${process.execPath}:${LAB_NODE}`,
+  `--bind-ro=${PACKAGE_ROOT}/node_modules:${LAB_MODULES}`,
+];
+
+const STAGE_KORNAK = String.raw`home=usr/lib/kornak
+mkdir -p $home/node/bin usr/bin lib/systemd
+(cd "$checkout"; tar -c --exclude={'*.ts','*.map','*.tsbuildinfo',dist/lab,dist/sim} \
+  bin dist docs/operate/alerts.md package.json *.schema.json) | tar -x -C $home
+ln -s ${LAB_NODE} $home/node/bin/kornak-node
+ln -s ${LAB_MODULES} $home/node_modules
+sed -i "1s|^#!.*|#!/$home/node/bin/kornak-node|" $home/bin/*
+ln -s ../lib/kornak/bin/{kornak,kornakctl} usr/bin
+cp -r "$checkout/packaging/systemd" lib/systemd/system
+install -D -m 644 "$checkout/packaging/needrestart.conf" etc/needrestart/conf.d/kornak.conf
+cp -r "$checkout/packaging/debian" DEBIAN
+chmod -R a+rX,go-w .; chmod 755 DEBIAN/p*
+[ -n "$version" ] || version=$(sed -n 's/^  "version": "\(.*\)",/\1/p' $home/package.json)
+sed -i "s/^  \"version\": .*/  \"version\": \"$version\",/" $home/package.json
+sed -i "s/@VERSION@/$version/; s/@ARCHITECTURE@/$(dpkg --print-architecture)/; s/@MAINTAINER@/The lab/; /@SIZE@/d" DEBIAN/control`;
+
+/**
+ * Packs the built checkout with the real units, dependencies and maintainer scripts. Unlike `npm run package`, it links to Node.js and
+ * the npm packages instead of copying them, and leaves out the documentation.
+ */
+export async function buildLabPackage(file: string, version = ''): Promise<void> {
+  await pack(file, STAGE_KORNAK, { checkout: PACKAGE_ROOT, version });
+}
+
+/** Copies a package with `suffix` added to its version, and returns the new version. */
+export function repack(source: string, file: string, suffix: string, edit: string): Promise<string> {
+  const stage = `dpkg-deb --raw-extract "$source" .; sed -i "/^Version:/s/\\$/$suffix/" DEBIAN/control\n${edit}`;
+  return pack(file, stage, { source, suffix });
+}
+
+/** `stage` fills the working directory. Returns the package's version. */
+async function pack(file: string, stage: string, env: Readonly<Record<string, string>>): Promise<string> {
+  const script = `umask 022; mkdir "$0.stage"; (cd "$0.stage"; ${stage}\n) >&2
+    dpkg-deb --root-owner-group -Znone --build "$0.stage" "$0.new" >&2
+    mv "$0.new" "$0"; rm -r "$0.stage"; dpkg-deb --field "$0" Version`;
+  return (await runChecked(['bash', '--norc', '-euo', 'pipefail', '-c', script, file], { env })).trim();
+}
