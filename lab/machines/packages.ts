@@ -25,7 +25,8 @@ cp -r "$checkout/packaging/debian" DEBIAN
 chmod -R a+rX,go-w .; chmod 755 DEBIAN/p*
 [ -n "$version" ] || version=$(sed -n 's/^  "version": "\(.*\)",/\1/p' $home/package.json)
 sed -i "s/^  \"version\": .*/  \"version\": \"$version\",/" $home/package.json
-sed -i "s/@VERSION@/$version/; s/@ARCHITECTURE@/$(dpkg --print-architecture)/; s/@MAINTAINER@/The lab/; /@SIZE@/d" DEBIAN/control`;
+sed -i "s/@VERSION@/$version/; s/@ARCHITECTURE@/$(dpkg --print-architecture)/; s/@MAINTAINER@/The lab/
+  s/@LIBRARIES@/libc6/; /@SIZE@/d" DEBIAN/control`;
 
 /**
  * Packs the built checkout with the real units, dependencies and maintainer scripts. Unlike `npm run package`, it links to Node.js and
