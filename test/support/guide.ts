@@ -61,6 +61,7 @@ function parseStep(part: string, options: Options): GuideStep {
 
 /** What differs between two correct runs. Any member can be the primary. */
 const VARYING: readonly (readonly [RegExp, string])[] = [
+  [/\/postgresql\/\d+\//g, '/postgresql/VERSION/'],
   [/\bpg[123]\b/g, 'MEMBER'],
   [/\b10\.0\.0\.1[123]\b/g, 'ADDRESS'],
   [/\b\d{8}[-T]?\d{6}\w*/g, 'LABEL'],

@@ -29,6 +29,7 @@ export class GuideLab {
     const { version } = JSON.parse(readFileSync(join(PACKAGE_ROOT, 'package.json'), 'utf8')) as { version: string };
     await lab.room.at('ops').run(
       `cp ${LAB_PACKAGE} kornak_${version}_$(dpkg --print-architecture).deb; cat > /tmp/receiver.cjs
+      apt-get -qq install postgresql-client-${lab.room.postgresVersion}
       ${LAB_NODE} /tmp/receiver.cjs </dev/null >/tmp/notifications 2>/dev/null &`,
       WEBHOOK_RECEIVER,
     );
