@@ -134,6 +134,8 @@ export interface SqlOptions {
   readonly timeoutMs: number;
   /** Defaults to `postgresql.database`. */
   readonly database?: string;
+  /** Takes one of `max_wal_senders` instead of one of `max_connections`. Statements then cannot have parameters. */
+  readonly asWalSender?: boolean;
   /** Replaces the superuser's configured password. */
   readonly password?: Redacted<string>;
   readonly signal?: AbortSignal;

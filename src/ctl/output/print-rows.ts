@@ -1,5 +1,6 @@
 import { spacedJson } from '../../core/layout/compact-json.ts';
 import { oneLine } from '../../core/layout/one-line.ts';
+import { csvText } from './csv.ts';
 import type { Format } from './format.ts';
 import { type Column, prettyTable } from './pretty-table.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
@@ -29,6 +30,7 @@ export function printedRows(format: Format, { columns, names, rows, title }: Row
       title,
     );
   const keys = names ?? columns.map((column) => column.title);
+  if (format === 'csv') return csvText([keys, ...rows.map((row) => row.map(({ tsv }) => tsv))]);
   if (format === 'tsv')
     return [keys, ...rows.map((row) => row.map(({ tsv }) => oneLine(tsv)))]
       .map((line) => line.join(delimiter))

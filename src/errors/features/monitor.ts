@@ -1,4 +1,4 @@
-// KN06xx: stats, doctor and logs.
+// KN06xx: stats, sessions, doctor and logs.
 import { defineError } from '../problem.ts';
 
 export const MONITOR_ERRORS = {
@@ -71,5 +71,45 @@ export const MONITOR_ERRORS = {
     code: 'KN0614',
     message: 'shared_preload_libraries was changed in the cluster configuration, but has not been applied on {members}',
     hint: 'run "kornakctl doctor" to see whether the setting was rejected, and then run the command again',
+  }),
+  noSuchSession: defineError({
+    code: 'KN0630',
+    message: 'session {pid} does not exist on {member}, or has another start time',
+    hint: 'run "kornakctl sessions" again; the session may have ended, or be on another member',
+  }),
+  serverProcess: defineError({
+    code: 'KN0631',
+    message: 'process {pid} on {member} is not a client session: its type is {type}',
+    hint: 'only client sessions and autovacuum workers can be cancelled or ended',
+  }),
+  preparedTransaction: defineError({
+    code: 'KN0632',
+    message: 'pid 0 stands for prepared transactions, which have no session',
+    hint: 'find it in pg_prepared_xacts, and run COMMIT PREPARED or ROLLBACK PREPARED in its database',
+  }),
+  waitsForStandby: defineError({
+    code: 'KN0633',
+    message: 'the commit of session {pid} on {member} waits for a synchronous standby; nothing was changed',
+    hint: 'repair the standby, or pass --allow-unreplicated to release a commit that a failover can lose',
+  }),
+  noRunningQuery: defineError({
+    code: 'KN0634',
+    message: 'session {pid} on {member} runs no query that could be cancelled',
+    hint: 'to release its locks, end it with "kornakctl sessions end"',
+  }),
+  sessionChanged: defineError({
+    code: 'KN0635',
+    message: 'session {pid} on {member} no longer does what was shown; nothing was changed',
+    hint: 'run "kornakctl sessions" again',
+  }),
+  signalUnconfirmed: defineError({
+    code: 'KN0636',
+    message: 'cannot confirm that session {pid} on {member} has stopped: {detail}',
+    hint: 'check with "kornakctl sessions"; do not use kill -9, because PostgreSQL then ends all sessions',
+  }),
+  signalDeclined: defineError({
+    code: 'KN0637',
+    message: 'the action on session {pid} was not confirmed; nothing was changed',
+    hint: 'answer y, or pass --force',
   }),
 };

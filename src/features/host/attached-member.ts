@@ -59,10 +59,18 @@ export class AttachedMember implements LocalMember {
     return this.#state.server;
   }
 
-  sql<T>({ timeoutMs, database, password, signal }: SqlOptions, work: (query: Query) => Promise<T>): Promise<T> {
+  sql<T>(
+    { timeoutMs, database, password, signal, asWalSender }: SqlOptions,
+    work: (query: Query) => Promise<T>,
+  ): Promise<T> {
     const { postgresql } = this.#config;
     const login = { ...postgresql.superuser, password: password ?? postgresql.superuser.password };
-    const place = { ...this.#state.server, database: database ?? postgresql.database, login };
+    const place = {
+      ...this.#state.server,
+      database: database ?? postgresql.database,
+      login,
+      ...(asWalSender === true && { replication: 'database' as const }),
+    };
     const deadline = deadlineIn(PROCESS_CLOCK, timeoutMs, signal);
     return withConnection(place, 'features', deadline, async (connection) => {
       // The server then ends a statement that this side has given up on.

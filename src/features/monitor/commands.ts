@@ -5,7 +5,9 @@ import { addWatchOptions, collect, type WatchFlags, watchIntervalMs } from '../.
 import type { DoctorOptions } from './cli/show-doctor.ts';
 import { LINES_MAX, LOG_SOURCES } from './logs/logs.ts';
 import type { LogsOptions } from './cli/show-logs.ts';
+import type { SessionsOptions, SignalOptions } from './cli/show-sessions.ts';
 import type { StatsOptions } from './cli/show-stats.ts';
+import { DEFAULT_SESSIONS, SESSION_ACTIONS } from './sessions/sessions.ts';
 import { DEFAULT_LIMIT, LIMIT_MAX, QUERY_SORTS, STATS_VIEWS, type StatsView, TABLE_SORTS } from './stats/stats.ts';
 import { withPlainErrors } from './text.ts';
 
@@ -23,11 +25,7 @@ const UNIT_MS: Readonly<Record<string, number>> = { s: 1e3, m: 6e4, min: 6e4, h:
 const statsCommand: CommandDefinition = (program, parts) => {
   const stats = program.command('stats').description("Show PostgreSQL's statistics");
   for (const view of STATS_VIEWS) {
-    const command = addWatchOptions(stats.command(`${view} [cluster]`))
-      .description(VIEWS[view])
-      .option('-m, --member <name>', 'ask this member instead of the leader')
-      .option('--json', 'print a JSON object; with --watch, one per line')
-      .addOption(memberUrlOption());
+    const command = addOutputOptions(stats.command(`${view} [cluster]`).description(VIEWS[view]));
     addViewOptions(command, view);
     command.action(
       withSession(
@@ -43,6 +41,57 @@ const statsCommand: CommandDefinition = (program, parts) => {
   }
 };
 
+const sessionsCommand: CommandDefinition = (program, parts) => {
+  const sessions = program.command('sessions').description('Show who blocks whom, cancel a query or end a session');
+  addOutputOptions(sessions.command('list [cluster]', { isDefault: true }))
+    .description('Show the working sessions, each below the one that blocks it')
+    .option('--all', "include idle sessions and Kornak's own")
+    .option('--database <name>', 'show only this database, and all sessions that block others')
+    .option('-n, --limit <count>', 'number of rows', countUpTo(LIMIT_MAX), DEFAULT_SESSIONS)
+    .option('--wide', 'do not shorten queries')
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined, flags: SessionsOptions & WatchFlags) => {
+        const { showSessions } = await import('./cli/show-sessions.ts');
+        return showSessions({ ...flags, cluster, everyMs: watchIntervalMs(flags) }, session);
+      }),
+    );
+  for (const action of SESSION_ACTIONS)
+    sessions
+      .command(`${action} [cluster]`)
+      .description(
+        action === 'cancel'
+          ? 'Cancel the running query of a session'
+          : 'Disconnect a session, and roll back its transaction',
+      )
+      .requiredOption('--pid <pid>', 'process ID of the session', parsePid)
+      .option('--started <time>', 'act only if the session has this start time, as in started_at of "sessions --json"')
+      .option('-m, --member <name>', 'the member that has the session; the default is the leader')
+      .option('--force', 'do not ask for confirmation')
+      .option('--allow-unreplicated', 'with --force: act even on a commit that waits for a synchronous standby')
+      .addOption(memberUrlOption())
+      .action(
+        withSession(program, parts, async (session, cluster: string | undefined, flags: SignalOptions) => {
+          const { signalSession } = await import('./cli/show-sessions.ts');
+          return withPlainErrors(signalSession({ ...flags, cluster, action }, session));
+        }),
+      );
+};
+
+function parsePid(text: string): number {
+  if (/^\d{1,9}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('It must be a process ID from "kornakctl sessions".');
+}
+
+function addOutputOptions(command: Command): Command {
+  return addWatchOptions(command)
+    .option('-m, --member <name>', 'ask this member instead of the leader')
+    .addOption(
+      new Option('-f, --format <format>', 'output format').choices(['pretty', 'csv', 'json']).default('pretty'),
+    )
+    .option('--json', 'print a JSON object; with --watch, one per line')
+    .addOption(memberUrlOption());
+}
+
 function addViewOptions(command: Command, view: StatsView): void {
   if (view === 'replication' || view === 'wal' || view === 'slots') return;
   command
@@ -53,9 +102,11 @@ function addViewOptions(command: Command, view: StatsView): void {
   if (view === 'queries' || view === 'tables')
     command.addOption(new Option('--sort <order>', 'order of the rows').choices(sorts).default(sorts[0]));
   if (view === 'queries')
-    command.addOption(
-      new Option('--enable', 'set up pg_stat_statements on all members').conflicts(['watch', 'W', 'member']),
-    );
+    command
+      .option('--all', "include Kornak's own queries")
+      .addOption(
+        new Option('--enable', 'set up pg_stat_statements on all members').conflicts(['watch', 'W', 'member']),
+      );
 }
 
 const doctorCommand: CommandDefinition = (program, { open, terminal, done }) => {
@@ -105,7 +156,12 @@ const logsCommand: CommandDefinition = (program, parts) => {
     );
 };
 
-export const MONITOR_COMMANDS: readonly CommandDefinition[] = [doctorCommand, logsCommand, statsCommand];
+export const MONITOR_COMMANDS: readonly CommandDefinition[] = [
+  doctorCommand,
+  logsCommand,
+  statsCommand,
+  sessionsCommand,
+];
 
 export function memberUrlOption(): Option {
   return new Option(

@@ -8,9 +8,10 @@ import { inspectMember } from './doctor/inspect-member.ts';
 import { collectMemberFacts } from './facts/collect.ts';
 import { collectLogs } from './logs/collect-logs.ts';
 import { LogSources } from './logs/sources.ts';
-import { LOGS_QUERY, STATS_QUERY } from './requests.ts';
+import { LOGS_QUERY, SESSIONS_QUERY, SIGNAL_BODY, SIGNAL_QUERY, STATS_QUERY } from './requests.ts';
 import { secretsIn, withoutSecretText, withoutSecretValues } from './secrets.ts';
-import { collectStats, serverOf } from './stats/collect-stats.ts';
+import { listSessions, signalSession } from './sessions/local-sessions.ts';
+import { collectStats, databasesOf, serverOf } from './stats/collect-stats.ts';
 import { type MemberStatements, createStatementsExtension, statementsState } from './stats/statements.ts';
 
 interface Monitor {
@@ -48,9 +49,35 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
     route({
       method: 'GET',
       path: '/stats/:view',
-      doc: 'Statistics of this member: replication, wal, slots, connections, queries, tables or locks. Parameters: limit, sort, database.',
+      doc: 'Statistics of this member: replication, wal, slots, connections, queries, tables or locks. Parameters: limit, sort, database, all.',
       query: STATS_QUERY,
       handle: onMember(({ member }, query) => collectStats(member, query.view, query)),
+    }),
+    route({
+      method: 'GET',
+      path: '/databases',
+      doc: 'The names of the databases that accept connections, without templates.',
+      handle: onMember(({ member }) => databasesOf(serverOf(member), undefined)),
+    }),
+    route({
+      method: 'GET',
+      path: '/sessions',
+      doc: "This member's sessions, in the order of the blocking tree. Parameters: limit, pid, database, all.",
+      query: SESSIONS_QUERY,
+      handle: onMember(({ member }, query) => listSessions(member, query)),
+    }),
+    routesOf<Monitor | undefined>()({
+      method: 'POST',
+      path: '/sessions/:pid/:action',
+      doc: "Cancels the query of a session (`cancel`) or ends it (`end`), if `started_at` is the session's start time.",
+      query: SIGNAL_QUERY,
+      body: SIGNAL_BODY,
+      async handle({ query, body, caller = 'unknown' }, monitor) {
+        if (monitor === undefined) throw new KornakError(MONITOR_ERRORS.noLocalMember());
+        return ok(
+          await signalSession(monitor.member, { ...query, ...body, caller }, (event) => monitor.context.publish(event)),
+        );
+      },
     }),
     route({
       method: 'GET',

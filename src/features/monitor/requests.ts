@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { DEFAULT_LINES, LINES_MAX, LOG_SOURCES } from './logs/logs.ts';
+import { SESSION_ACTIONS } from './sessions/sessions.ts';
 import { LIMIT_MAX, QUERY_SORTS, STATS_VIEWS, type StatsView, TABLE_SORTS } from './stats/stats.ts';
 
 const SORTS: Partial<Record<StatsView, readonly string[]>> = { queries: QUERY_SORTS, tables: TABLE_SORTS };
@@ -30,12 +31,33 @@ const TIME_MS = parameter('a time such as 2026-05-01T03:00:00Z', (text) =>
   /^\d{4}-\d\d-\d\dT/.test(text) && !Number.isNaN(Date.parse(text)) ? Date.parse(text) : undefined,
 );
 
+const FLAG = parameter('true or false', (text) => (['true', 'false'].includes(text) ? text === 'true' : undefined));
+const PID = parameter('a process ID', (text) => (/^\d{1,9}$/.test(text) ? Number(text) : undefined));
+const START = z.iso.datetime({
+  precision: 6,
+  error: 'a time from the list of sessions, such as 2026-05-01T03:00:00.123456Z',
+});
+
+export const SESSIONS_QUERY = z.object({
+  limit: count(LIMIT_MAX).optional(),
+  pid: PID.optional(),
+  database: z.string().optional(),
+  all: FLAG.optional(),
+});
+export const SIGNAL_QUERY = z.object({ pid: PID, action: z.enum(SESSION_ACTIONS, oneOf(SESSION_ACTIONS)) });
+export const SIGNAL_BODY = z.strictObject({
+  started_at: START,
+  query_started_at: START.optional(),
+  allow_unreplicated: z.boolean().optional(),
+});
+
 export const STATS_QUERY = z
   .object({
     view: z.enum(STATS_VIEWS, oneOf(STATS_VIEWS)),
     limit: count(LIMIT_MAX).optional(),
     sort: z.string().optional(),
     database: z.string().optional(),
+    all: FLAG.optional(),
   })
   .superRefine(({ view, sort }, context) => {
     const sorts = SORTS[view];

@@ -10,6 +10,12 @@ export function plain(text: string): string {
   return oneLine(text).replaceAll(DIRECTION_MARKS, escaped);
 }
 
+/** Without line breaks and indentation, and at most `max` characters long. */
+export function shortened(text: string, max: number): string {
+  const characters = Array.from(text.replaceAll(/[ \t\r\n]+/g, ' ').trim());
+  return characters.length <= max ? characters.join('') : `${characters.slice(0, max - 3).join('')}...`;
+}
+
 /** JSON.stringify leaves some characters that a terminal interprets. Escaping them does not change the value. */
 export function plainJson(value: unknown): string {
   return JSON.stringify(value)

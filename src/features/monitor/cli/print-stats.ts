@@ -1,19 +1,31 @@
-// Turns statistics into tables for a terminal.
+// Turns statistics into tables for a terminal or a spreadsheet.
 import { durationText, sizeText } from '../../../core/model/units.ts';
+import { csvText } from '../../../ctl/output/csv.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import type { ArchiverFacts, ReceiverFacts } from '../facts/member-facts.ts';
-import { plain } from '../text.ts';
-import type { Stats, StatsView } from '../stats/stats.ts';
+import { plain, shortened } from '../text.ts';
+import { liveRows, tableNotes } from '../stats/notes.ts';
+import type { Stats, StatsView, TableRow } from '../stats/stats.ts';
 
 type Value = string | number | null;
 /** A title, the cell of a row, and optionally how a number is shown. Numbers are aligned to the right. */
 type Column<Row> = readonly [title: string, value: (row: Row) => Value, format?: (value: number) => string];
 
+/** `short` shortens queries to fit a line. `csv` has numbers without units. */
+export type Style = 'short' | 'wide' | 'csv';
+/** A line of text or a table. */
+export type Block = string | ((style: Style) => string);
+
 const QUERY_CHARS = 60;
+const UNITS = new Map<unknown, string>([
+  [sizeText, ' (bytes)'],
+  [secondsText, ' (s)'],
+  [durationText, ' (ms)'],
+]);
 
 const PRINTERS: {
-  readonly [View in StatsView]: (stats: Stats<View>, query: (text: string | null) => Value) => readonly string[];
+  readonly [View in StatsView]: (stats: Stats<View>, style: Style) => readonly Block[];
 } = {
   replication: ({ member, receiver, rows }) => [
     ...(receiver === null ? [] : [receiverLine(member, receiver)]),
@@ -56,7 +68,7 @@ const PRINTERS: {
       ['xmin age', (row) => row.xmin_age],
     ]),
   ],
-  connections: (stats, query) => [
+  connections: (stats, style) => [
     `${stats.total} of ${stats.max_connections} connections: ${stats.active} active (${stats.waiting_for_lock} waiting for a lock), ${stats.idle_in_transaction} idle in transaction, ${stats.idle} idle`,
     table(`Connections to ${stats.member}`, stats.rows, [
       ['PID', (row) => row.pid],
@@ -66,10 +78,10 @@ const PRINTERS: {
       ['State', (row) => row.state],
       ['Waits for', (row) => (row.state === 'active' ? row.wait_event : null)],
       ['Transaction', (row) => row.transaction_seconds, secondsText],
-      ['Query', (row) => query(row.query)],
+      ['Query', (row) => queryCell(row.query, style)],
     ]),
   ],
-  queries: ({ member, rows }, query) => [
+  queries: ({ member, rows, own_count: ownCount = 0 }, style) => [
     table(`Queries on ${member}`, rows, [
       ['Database', (row) => row.database],
       ['Calls', (row) => row.calls],
@@ -77,15 +89,16 @@ const PRINTERS: {
       ['Total', (row) => row.total_ms, durationText],
       ['Rows', (row) => row.rows],
       ['Cache hits', (row) => row.cache_hit_percent, (percent) => `${percent}%`],
-      ['Query', (row) => query(row.query)],
+      ['Query', (row) => queryCell(row.query, style)],
     ]),
+    ...(ownCount > 0 ? [`Left out ${ownCount} of Kornak's own queries; --all includes them.`] : []),
   ],
-  tables: ({ member, rows, table_count: count, skipped }) => [
-    table(`Tables on ${member} (${rows.length} of ${count})`, rows, [
+  tables: (stats, style) => [
+    table<TableRow>(`Tables on ${stats.member} (${stats.rows.length} of ${stats.table_count})`, stats.rows, [
       ['Database', (row) => row.database],
       ['Table', (row) => `${row.schema}.${row.table}`],
       ['Size', (row) => row.total_bytes ?? 'locked', sizeText],
-      ['Live rows', (row) => row.live_rows],
+      ...liveRowColumns(style),
       ['Dead rows', (row) => row.dead_rows],
       ['Inserted', (row) => row.inserted],
       ['Updated', (row) => row.updated],
@@ -93,9 +106,9 @@ const PRINTERS: {
       ['Seq scans', (row) => row.seq_scans],
       ['Last vacuum', (row) => time(row.last_vacuum_at)],
     ]),
-    ...skipped.map(({ database, reason }) => plain(`Database ${database} was skipped: ${reason}`)),
+    ...tableNotes(stats),
   ],
-  locks: ({ member, rows, waiting_count: count }, query) => [
+  locks: ({ member, rows, waiting_count: count }, style) => [
     table(`Lock waits on ${member} (${count} waiting)`, rows, [
       ['PID', (row) => row.pid],
       ['Blocked by', (row) => row.blocked_by.join(', ')],
@@ -104,22 +117,44 @@ const PRINTERS: {
       ['State', (row) => row.state],
       ['Waits for', (row) => (row.mode === null ? null : `${row.mode} on ${row.target}`)],
       ['Transaction', (row) => row.transaction_seconds, secondsText],
-      ['Query', (row) => query(row.query)],
+      ['Query', (row) => queryCell(row.query, style)],
     ]),
   ],
 };
 
-/** Queries are shortened to fit a line, unless `isWide`. */
-export function statsLines<View extends StatsView>(stats: Stats<View>, isWide: boolean): readonly string[] {
-  const query = (text: string | null): string => {
-    const characters = Array.from((text ?? '').replaceAll(/[ \t\r\n]+/g, ' ').trim());
-    const isShort = isWide || characters.length <= QUERY_CHARS;
-    return isShort ? characters.join('') : `${characters.slice(0, QUERY_CHARS - 3).join('')}...`;
-  };
-  return PRINTERS[stats.view](stats, query);
+export function statsBlocks<View extends StatsView>(stats: Stats<View>, style: Style): readonly Block[] {
+  return PRINTERS[stats.view](stats, style);
 }
 
-function table<Row>(title: string, rows: readonly Row[], columns: readonly Column<Row>[]): string {
+/** CSV has only the tables. */
+export function blockLines(blocks: readonly Block[], style: Style): readonly string[] {
+  return blocks
+    .filter((block) => style !== 'csv' || typeof block !== 'string')
+    .map((block) => (typeof block === 'string' ? plain(block) : block(style)));
+}
+
+export function queryCell(text: string | null, style: Style): string {
+  return shortened(text ?? '', style === 'short' ? QUERY_CHARS : Infinity);
+}
+
+function liveRowColumns(style: Style): readonly Column<TableRow>[] {
+  if (style === 'csv')
+    return [
+      ['Live rows', (row) => row.live_rows],
+      ['Live rows source', (row) => row.live_rows_source ?? 'counter'],
+    ];
+  return [['Live rows', liveRows]];
+}
+
+export function table<Row>(title: string, rows: readonly Row[], columns: readonly Column<Row>[]): Block {
+  return (style) => {
+    if (style !== 'csv') return drawnTable(title, rows, columns);
+    const names = columns.map(([name, , format]) => name + (UNITS.get(format) ?? ''));
+    return csvText([names, ...rows.map((row) => columns.map(([, valueOf]) => plain(String(valueOf(row) ?? ''))))]);
+  };
+}
+
+function drawnTable<Row>(title: string, rows: readonly Row[], columns: readonly Column<Row>[]): string {
   if (rows.length === 0) return plain(`${title}: none`);
   const heads = columns.map(([name, value]) => ({
     title: name,
@@ -155,6 +190,6 @@ function archiverRows(archiver: ArchiverFacts): Readonly<Record<string, Value>> 
   };
 }
 
-function secondsText(seconds: number): string {
+export function secondsText(seconds: number): string {
   return durationText(seconds * 1000);
 }

@@ -6,44 +6,74 @@ import { watched } from '../../../ctl/terminal/watched.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { findMembers, type FoundMembers, memberNamed, requireMembers } from '../find-members.ts';
-import { plainJson, withPlainErrors } from '../text.ts';
-import { statsLines } from './print-stats.ts';
+import { plain, plainJson, withPlainErrors } from '../text.ts';
+import { type Block, blockLines, statsBlocks, type Style } from './print-stats.ts';
 import type { Stats, StatsView } from '../stats/stats.ts';
 
-export interface StatsOptions {
-  readonly view: StatsView;
+export interface MemberChoice {
   readonly cluster: string | undefined;
-  readonly everyMs: number | undefined;
   /** Defaults to the leader. */
   readonly member?: string;
   readonly memberUrl: readonly string[];
-  readonly database?: string;
-  readonly limit?: number;
-  readonly sort?: string;
+}
+
+export interface ViewOptions extends MemberChoice {
+  readonly everyMs: number | undefined;
+  readonly format: 'pretty' | 'csv' | 'json';
   readonly wide?: boolean;
   readonly json?: boolean;
 }
 
+export interface StatsOptions extends ViewOptions {
+  readonly view: StatsView;
+  readonly database?: string;
+  readonly limit?: number;
+  readonly sort?: string;
+  readonly all?: true;
+}
+
+export function showStats(options: StatsOptions, session: Session): Promise<number> {
+  const { view, database, limit, sort, all } = options;
+  const path = withParameters(`/stats/${view}`, { database, limit, sort, all: all && 'true' });
+  return showView(
+    options,
+    session,
+    (member) => callFeature<Stats>(session, member, { feature: 'monitor', path }),
+    statsBlocks<StatsView>,
+  );
+}
+
 /** Each round of a watch looks for the leader again, so it follows a failover. */
-export async function showStats(options: StatsOptions, session: Session): Promise<number> {
-  const { view, database, limit, sort, json = false, wide = false } = options;
-  const cluster = namedCluster(options.cluster, session);
-  const path = withParameters(`/stats/${view}`, { database, limit, sort });
+export async function showView<Data>(
+  options: ViewOptions & { readonly view: string },
+  session: Session,
+  read: (member: Member) => Promise<Data>,
+  blocksOf: (data: Data, style: Style) => readonly Block[],
+): Promise<number> {
+  const { view, json = false, wide = false } = options;
+  const format = json ? 'json' : options.format;
+  const style = format === 'csv' ? format : wide ? 'wide' : 'short';
   let isFirst = true;
   const show = async (): Promise<readonly string[]> => {
-    const found = await findMembers(cluster, session, options.memberUrl);
-    const member = options.member === undefined ? leaderOf(found) : memberNamed(found, options.member);
-    const stats = await callFeature<Stats>(session, member, { feature: 'monitor', path });
+    const data = await read(await chosenMember(options, session));
     isFirst = false;
-    return json ? [plainJson(stats)] : statsLines(stats, wide);
+    if (format === 'json') return [plainJson(data)];
+    const blocks = blocksOf(data, style);
+    for (const block of blocks) if (style === 'csv' && typeof block === 'string') session.terminal.talk(plain(block));
+    return blockLines(blocks, style);
   };
   // A watch prints later errors on stdout, where a program expects JSON.
   const asJson = (error: unknown): readonly string[] => {
-    if (!json || isFirst || !(error instanceof Refusal)) throw error;
+    if (format !== 'json' || isFirst || !(error instanceof Refusal)) throw error;
     return [plainJson({ view, error: error.problem })];
   };
-  await watched(options.everyMs, session.terminal, () => withPlainErrors(show()).catch(asJson), !json);
+  await watched(options.everyMs, session.terminal, () => withPlainErrors(show()).catch(asJson), format === 'pretty');
   return 0;
+}
+
+export async function chosenMember({ cluster, member, memberUrl }: MemberChoice, session: Session): Promise<Member> {
+  const found = await findMembers(namedCluster(cluster, session), session, memberUrl);
+  return member === undefined ? leaderOf(found) : memberNamed(found, member);
 }
 
 export function leaderOf(found: FoundMembers): Member {

@@ -55,8 +55,7 @@ export function lockStats(query: Query, { limit, database }: StatsRequest): Prom
 export async function relationNames(query: Query, oids: readonly number[]): Promise<ReadonlyMap<number, string>> {
   const rows = await query(
     `select c.oid::text, format('%I.%I', nspname, relname) as name
-     from pg_class c join pg_namespace n on n.oid = relnamespace where c.oid = any($1::oid[])`,
-    [oids],
+     from pg_class c join pg_namespace n on n.oid = relnamespace where c.oid = any('{${oids.join(',')}}'::oid[])`,
   );
   return new Map(rows.map(({ oid, name }) => [Number(oid), String(name)]));
 }

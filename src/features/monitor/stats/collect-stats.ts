@@ -1,24 +1,35 @@
 // Answers a stats request on the local member. Every request has its own connections and one time limit.
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { isTooManyConnections } from '../../../postgres/sql/sql-connection.ts';
 import type { LocalMember, Query } from '../../feature.ts';
 import { ARCHIVER, RECEIVER, REPLICATION, SLOTS, WAL_END } from '../facts/postgres-facts.ts';
 import type { StatsQuery } from '../requests.ts';
 import { errorText, jsonRows, selectRow, selectRows } from '../query.ts';
 import { secretsIn, withoutSecretText } from '../secrets.ts';
 import { connectionStats, lockStats, relationNames } from './activity.ts';
-import { statementRows } from './statements.ts';
+import { statementStats } from './statements.ts';
 import { DEFAULT_LIMIT, QUERY_SORTS, type Stats, type StatsData, type StatsRequest } from './stats.ts';
 import { type StatsView, TABLE_SORTS } from './stats.ts';
 import { type DatabaseTables, databaseTables, topTables } from './tables.ts';
 
 interface Server {
   readonly name: string;
-  /** Uses what is left of the request's time. */
-  readonly sql: <T>(work: (query: Query) => Promise<T>, database?: string) => Promise<T>;
+  /** Uses what is left of the request's time, and at most `limitMs`. */
+  readonly sql: <T>(work: (query: Query) => Promise<T>, database?: string, limitMs?: number) => Promise<T>;
+  readonly leftMs: () => number;
+}
+
+interface ServerOptions {
+  /** Connects as a WAL sender if even the superuser's reserved connections are taken. */
+  readonly mayUseWalSender?: boolean;
 }
 
 const TIMEOUT_MS = 10_000;
+/** For what a response can do without: the sizes of the databases, and the names of locked tables. */
+const OPTIONAL_MS = 2_500;
+/** Too short to read another database. */
+const LAST_MS = 20;
 /**
  * A statistics query must not queue behind a migration, or appear among the slow queries. An SQL_ASCII server would refuse to send
  * query text that is not valid UTF-8.
@@ -46,7 +57,7 @@ const COLLECTORS: {
   connections: ({ sql }, request) => sql((query) => connectionStats(query, request)),
   queries: ({ sql, name }, request) => {
     const sort = QUERY_SORTS.find((each) => each === request.sort) ?? QUERY_SORTS[0];
-    return sql(async (query) => ({ rows: await statementRows(query, name, sort, request) }));
+    return sql((query) => statementStats(query, name, sort, request));
   },
   tables,
   locks,
@@ -56,36 +67,43 @@ const COLLECTORS: {
 export async function collectStats<View extends StatsView>(
   member: LocalMember,
   view: View,
-  { limit = DEFAULT_LIMIT, sort, database }: StatsQuery,
+  { limit = DEFAULT_LIMIT, sort, database, all = false }: StatsQuery,
 ): Promise<Stats<View>> {
   const server = serverOf(member);
-  const request = { limit, sort, database };
+  const request = { limit, sort, database, all };
   if (database !== undefined) await databasesOf(server, database);
   const data = withMaskedQueries(await COLLECTORS[view](server, request), secretsIn(member.config()));
   return { view, member: server.name, taken_at: new Date().toISOString(), ...data };
 }
 
 /** The time limit starts with this call. */
-export function serverOf(member: LocalMember): Server {
+export function serverOf(member: LocalMember, { mayUseWalSender = false }: ServerOptions = {}): Server {
   const { name } = member.config();
   const endMs = performance.now() + TIMEOUT_MS;
-  const sql: Server['sql'] = async (work, database) => {
-    const timeoutMs = Math.ceil(endMs - performance.now());
-    try {
+  const leftMs = (): number => Math.ceil(endMs - performance.now());
+  const sql: Server['sql'] = async (work, database, limitMs = Infinity) => {
+    const attempt = async (asWalSender: boolean) => {
+      const timeoutMs = Math.min(leftMs(), limitMs);
       if (timeoutMs <= 0) throw new Error(`the request took longer than ${TIMEOUT_MS / 1000} s`);
-      return await member.sql({ timeoutMs, ...(database !== undefined && { database }) }, async (query) => {
+      return member.sql({ timeoutMs, asWalSender, ...(database !== undefined && { database }) }, async (query) => {
         await query(SESSION_SETTINGS);
         return work(query);
       });
+    };
+    try {
+      return await attempt(false).catch((error: unknown) => {
+        if (mayUseWalSender && isTooManyConnections(error)) return attempt(true);
+        throw error;
+      });
     } catch (error) {
-      if (error instanceof KornakError && error.problem.code === MONITOR_ERRORS.statementsOff.code) throw error;
+      if (error instanceof KornakError) throw error;
       throw new KornakError(MONITOR_ERRORS.queryFailed({ member: name, detail: errorText(error) }), { cause: error });
     }
   };
-  return { name, sql };
+  return { name, sql, leftMs };
 }
 
-function withMaskedQueries<Data extends object>(data: Data, secrets: readonly string[]): Data {
+export function withMaskedQueries<Data extends object>(data: Data, secrets: readonly string[]): Data {
   if (!('rows' in data)) return data;
   const rows = (data.rows as readonly { readonly query?: string | null }[]).map((row) =>
     typeof row.query === 'string' ? { ...row, query: withoutSecretText(row.query, secrets) } : row,
@@ -94,7 +112,7 @@ function withMaskedQueries<Data extends object>(data: Data, secrets: readonly st
 }
 
 /** All databases that are not templates, or only `wanted`. Throws if `wanted` does not exist. */
-async function databasesOf({ sql }: Server, wanted: string | undefined): Promise<readonly string[]> {
+export async function databasesOf({ sql }: Server, wanted: string | undefined): Promise<readonly string[]> {
   const all = await sql((query) =>
     selectRows<{ name: string; is_template: boolean }>(
       query,
@@ -107,6 +125,16 @@ async function databasesOf({ sql }: Server, wanted: string | undefined): Promise
   throw new KornakError(MONITOR_ERRORS.noSuchDatabase({ database: wanted, databases: names.join(', ') }));
 }
 
+/** If measuring the databases takes too long, the number of blocks that each has accessed stands in for its size. */
+async function largestDatabasesFirst({ sql }: Server): Promise<readonly string[]> {
+  const by = (size: string) => (query: Query) =>
+    query(`select datname from pg_database where datallowconn and not datistemplate order by ${size}(oid) desc, 1`);
+  const rows = await sql(by('pg_database_size'), undefined, OPTIONAL_MS).catch(() =>
+    sql(by('pg_stat_get_db_blocks_fetched')),
+  );
+  return rows.map(({ datname }) => String(datname));
+}
+
 /** Reads one database at a time, so that it takes only one of the server's connections. */
 async function tables(
   server: Server,
@@ -114,30 +142,50 @@ async function tables(
 ): Promise<StatsData['tables']> {
   const sort = TABLE_SORTS.find((each) => each === request.sort) ?? TABLE_SORTS[0];
   let found: DatabaseTables = { table_count: 0, rows: [] };
-  const skipped: { database: string; reason: string }[] = [];
-  const databases = await databasesOf(server, wanted);
+  const skipped: StatsData['tables']['skipped'][number][] = [];
+  const databases = wanted === undefined ? await largestDatabasesFirst(server) : [wanted];
   for (const database of databases) {
     try {
       const { table_count: count, rows } = await server.sql((query) => databaseTables(query, sort, limit), database);
       found = { table_count: found.table_count + count, rows: topTables([...found.rows, ...rows], sort, limit) };
     } catch (error) {
-      if (databases.length === 1) throw error;
-      skipped.push({ database, reason: errorText(error instanceof Error ? error.cause : error) });
+      if (skipped.length === databases.length - 1) throw error;
+      skipped.push({
+        database,
+        reason: errorText(error instanceof Error ? error.cause : error),
+        is_out_of_time: server.leftMs() < LAST_MS,
+      });
     }
   }
-  return { ...found, skipped };
+  return { ...found, database_count: databases.length, skipped };
 }
 
-async function locks({ sql }: Server, request: StatsRequest): Promise<StatsData['locks']> {
-  const { waiting_count: count, rows } = await sql((query) => lockStats(query, request));
-  const names = new Map<string | null, ReadonlyMap<number, string> | undefined>();
-  for (const { database, relation } of rows) {
-    if (database === null || relation === null || names.has(database)) continue;
-    const oids = rows.flatMap((row) => (row.database === database ? (row.relation ?? []) : []));
-    names.set(database, await sql((query) => relationNames(query, oids), database).catch(() => undefined));
-  }
+async function locks(server: Server, request: StatsRequest): Promise<StatsData['locks']> {
+  const { waiting_count: count, rows } = await server.sql((query) => lockStats(query, request));
+  const targetOf = await relationNamer(server, rows);
   const named = rows.map(({ relation, ...row }) =>
-    relation === null ? row : { ...row, target: `${row.target} ${names.get(row.database)?.get(relation) ?? relation}` },
+    relation === null ? row : { ...row, target: targetOf({ ...row, relation }) },
   );
   return { waiting_count: count, rows: named };
+}
+
+interface LockTarget {
+  readonly database: string | null;
+  readonly target: string | null;
+  readonly relation: number | null;
+}
+
+/** Returns a function that adds the relation's name to one of these targets, or its OID if the name cannot be read. */
+export async function relationNamer(
+  { sql }: Server,
+  targets: readonly LockTarget[],
+): Promise<(lock: LockTarget) => string> {
+  const names = new Map<string | null, ReadonlyMap<number, string> | undefined>();
+  for (const { database, relation } of targets) {
+    if (database === null || relation === null || names.has(database)) continue;
+    const oids = targets.flatMap((row) => (row.database === database ? (row.relation ?? []) : []));
+    names.set(database, await sql((query) => relationNames(query, oids), database, OPTIONAL_MS).catch(() => undefined));
+  }
+  return ({ database, target, relation }) =>
+    relation === null ? (target ?? '') : `${target} ${names.get(database)?.get(relation) ?? relation}`;
 }

@@ -2,8 +2,8 @@
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Query } from '../../feature.ts';
-import { selectRow, selectRows } from '../query.ts';
-import type { QUERY_SORTS, QueryRow, StatsRequest } from './stats.ts';
+import { jsonRows, selectRow } from '../query.ts';
+import type { QUERY_SORTS, StatsData, StatsRequest } from './stats.ts';
 
 /** The response of `GET /kornak/monitor/statements`. */
 export interface MemberStatements extends StatementsState {
@@ -49,12 +49,19 @@ export async function createStatementsExtension(query: Query): Promise<void> {
 const ORDERS = { mean: 'mean_ms', total: 'total_ms', calls: 'calls', rows: 'rows' } as const;
 const QUERY_CHARS_MAX = 4_000;
 
-export async function statementRows(
+/**
+ * pg_stat_statements records no application name. Kornak's statements, and pgBackRest's, are those of the agent's superuser that
+ * concern the server itself.
+ */
+const IS_OWN = `(rolname = session_user and query ~*
+  '[[:<:]](pg_(?!sleep|notify|temp|(try_)?advisory)|current_setting|set_config)|^(set|show|checkpoint|select [$]1$)') is true`;
+
+export async function statementStats(
   query: Query,
   member: string,
   sort: (typeof QUERY_SORTS)[number],
-  { limit, database }: StatsRequest,
-): Promise<readonly QueryRow[]> {
+  { limit, database, all }: StatsRequest,
+): Promise<StatsData['queries']> {
   const state = await statementsState(query);
   if (!state.is_loaded || state.schema === null)
     throw new KornakError(MONITOR_ERRORS.statementsOff({ member, detail: whyOff(state) }));
@@ -65,9 +72,14 @@ export async function statementRows(
       ${time('total')}, ${time('mean')}, ${time('max')}, rows,
       round(100.0 * shared_blks_hit / nullif(shared_blks_hit + shared_blks_read, 0), 1) as cache_hit_percent,
       left(query, ${QUERY_CHARS_MAX}) as query
-    from ${state.schema}.pg_stat_statements left join pg_database d on d.oid = dbid left join pg_roles r on r.oid = userid
-    where $2::text is null or datname = $2 order by ${ORDERS[sort]} desc limit $1`;
-  return selectRows(query, select, [limit, database ?? null]);
+    from recorded where not is_hidden order by ${ORDERS[sort]} desc limit $1`;
+  const counted = `
+    with recorded as materialized (
+      select s.*, datname, rolname, not $3 and ${IS_OWN} as is_hidden
+      from ${state.schema}.pg_stat_statements s left join pg_database d on d.oid = dbid left join pg_roles r on r.oid = userid
+      where $2::text is null or datname = $2)
+    select (select count(*) from recorded where is_hidden) as own_count, ${jsonRows(select)} as rows`;
+  return selectRow(query, counted, [limit, database ?? null, all]);
 }
 
 function whyOff({ is_loaded: isLoaded, preload }: StatementsState): string {

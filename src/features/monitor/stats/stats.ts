@@ -17,6 +17,8 @@ export interface StatsRequest {
   readonly sort: string | undefined;
   /** For connections, queries, tables and locks. The default is all databases. */
   readonly database: string | undefined;
+  /** For queries: includes Kornak's own. */
+  readonly all: boolean;
 }
 
 export type Stats<View extends StatsView = StatsView> = {
@@ -27,16 +29,26 @@ export type Stats<View extends StatsView = StatsView> = {
   } & StatsData[Each];
 }[View];
 
+/** Kornak 0.2 does not send the optional fields. */
 export interface StatsData {
   readonly replication: { readonly receiver: ReceiverFacts | null; readonly rows: readonly ReplicationRow[] };
   readonly wal: WalStats;
   readonly slots: { readonly rows: readonly SlotRow[] };
   readonly connections: ConnectionCounts & { readonly rows: readonly SessionRow[] };
-  readonly queries: { readonly rows: readonly QueryRow[] };
+  readonly queries: {
+    /** How many of Kornak's own statements were left out. */
+    readonly own_count?: number;
+    readonly rows: readonly QueryRow[];
+  };
   readonly tables: {
     readonly table_count: number;
+    readonly database_count?: number;
     /** Databases that could not be read. */
-    readonly skipped: readonly { readonly database: string; readonly reason: string }[];
+    readonly skipped: readonly {
+      readonly database: string;
+      readonly reason: string;
+      readonly is_out_of_time?: boolean;
+    }[];
     readonly rows: readonly TableRow[];
   };
   readonly locks: { readonly waiting_count: number; readonly rows: readonly LockRow[] };
@@ -98,6 +110,8 @@ export interface TableRow {
   /** With indexes and TOAST. Null while the table is locked exclusively. */
   readonly total_bytes: number | null;
   readonly live_rows: number;
+  /** The counters are neither replicated nor restored. `estimate` is the planner's, and `unknown` means that it has none. */
+  readonly live_rows_source?: 'counter' | 'estimate' | 'unknown';
   readonly dead_rows: number;
   readonly inserted: number;
   readonly updated: number;

@@ -4,10 +4,17 @@ import type { TABLE_SORTS, TableRow } from './stats.ts';
 
 export type TableSort = (typeof TABLE_SORTS)[number];
 
+/** The counter is unreliable on a standby, and on a primary until it has vacuumed or analyzed the table. */
+const IS_ESTIMATE = `c.reltuples > 0 and (pg_is_in_recovery()
+  or pg_stat_get_live_tuples(c.oid) + pg_stat_get_dead_tuples(c.oid) + pg_stat_get_tuples_deleted(c.oid) = 0
+  or c.reltuples > pg_stat_get_tuples_inserted(c.oid) and pg_stat_get_vacuum_count(c.oid) + pg_stat_get_autovacuum_count(c.oid)
+    + pg_stat_get_analyze_count(c.oid) + pg_stat_get_autoanalyze_count(c.oid) = 0)`;
+const LIVE_ROWS = `case when ${IS_ESTIMATE} then c.reltuples::bigint else pg_stat_get_live_tuples(c.oid) end`;
+
 /** For each order: the SQL that ranks the rows of one database, and the same value in a result row. */
 const RANKS: Readonly<Record<TableSort, { readonly sql: string; readonly of: (row: TableRow) => number }>> = {
   dead: { sql: 'pg_stat_get_dead_tuples(c.oid)', of: (row) => row.dead_rows },
-  live: { sql: 'pg_stat_get_live_tuples(c.oid)', of: (row) => row.live_rows },
+  live: { sql: LIVE_ROWS, of: (row) => row.live_rows },
   scans: { sql: 'pg_stat_get_numscans(c.oid)', of: (row) => row.seq_scans },
   writes: {
     sql: 'pg_stat_get_tuples_inserted(c.oid) + pg_stat_get_tuples_updated(c.oid) + pg_stat_get_tuples_deleted(c.oid)',
@@ -32,7 +39,7 @@ const USER_TABLES = `pg_class c join pg_namespace n on n.oid = c.relnamespace
 function tablesSql(rank: string): string {
   return `
     with chosen as materialized (
-      select c.oid, c.reltoastrelid, nspname, relname from ${USER_TABLES} order by ${rank} desc, nspname, relname limit $1),
+      select c.oid, c.reltoastrelid, c.reltuples, nspname, relname from ${USER_TABLES} order by ${rank} desc, nspname, relname limit $1),
     locked as materialized (
       select coalesce(i.indrelid, l.relation) as oid from pg_locks l left join pg_index i on i.indexrelid = l.relation
       where l.mode = 'AccessExclusiveLock' and l.relation is not null
@@ -41,13 +48,17 @@ function tablesSql(rank: string): string {
       select current_database() as database, nspname as schema, relname as table,
         case when oid not in (select oid from locked) and reltoastrelid not in (select oid from locked)
           then pg_total_relation_size(oid) end as total_bytes,
-        pg_stat_get_live_tuples(oid) as live_rows, pg_stat_get_dead_tuples(oid) as dead_rows,
+        case when ${IS_ESTIMATE} then 'estimate'
+          when pg_stat_get_live_tuples(oid) + pg_stat_get_tuples_inserted(oid) + pg_stat_get_analyze_count(oid) > 0 then 'counter'
+          when oid in (select oid from locked) then 'unknown'
+          when reltuples <= 0 and pg_relation_size(oid) > 0 then 'unknown' else 'counter' end as live_rows_source,
+        ${LIVE_ROWS} as live_rows, pg_stat_get_dead_tuples(oid) as dead_rows,
         pg_stat_get_tuples_inserted(oid) as inserted, pg_stat_get_tuples_updated(oid) as updated,
         pg_stat_get_tuples_deleted(oid) as deleted, pg_stat_get_numscans(oid) as seq_scans,
-        (select coalesce(sum(pg_stat_get_numscans(indexrelid)), 0) from pg_index where indrelid = chosen.oid) as index_scans,
+        (select coalesce(sum(pg_stat_get_numscans(indexrelid)), 0) from pg_index where indrelid = c.oid) as index_scans,
         greatest(pg_stat_get_last_vacuum_time(oid), pg_stat_get_last_autovacuum_time(oid)) as last_vacuum_at,
         greatest(pg_stat_get_last_analyze_time(oid), pg_stat_get_last_autoanalyze_time(oid)) as last_analyze_at
-      from chosen`)} as rows`;
+      from chosen c`)} as rows`;
 }
 
 export interface DatabaseTables {
