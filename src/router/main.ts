@@ -25,7 +25,7 @@ send alerts and serve the dashboard. The file needs scope, etcd3 and a section
 below kornak: routing, alerts or dashboard.
 
 Signals: TERM and INT stop the router. HUP reloads the sections below kornak.
-Exit codes: 0 stopped, 1 refused to start, 2 invalid usage.
+Exit codes: 0 stopped, 1 refused to start, 2 invalid usage, 70 internal error.
 `;
 
 export function main(args: readonly string[]): Promise<number> {

@@ -23,7 +23,7 @@ give a number that PostgreSQL or another service on this machine also uses.
   --pause-file PATH  the router's pgbouncer.pause_file; no port closes during a pause
 
 Signals: TERM and INT open all ports and stop the gate.
-Exit codes: 0 stopped, 1 failed, 2 invalid usage.
+Exit codes: 0 stopped, 1 failed, 2 invalid usage, 70 internal error.
 `;
 
 export function main(args: readonly string[]): Promise<number> {
