@@ -47,9 +47,12 @@ export function waitMember(runner: StepRunner): Promise<void> {
   return runner.until(STALLED_MS, check, UNITS.agent);
 }
 
+/** An attempt can pause all clients, so each candidate gets one, and another only if it has become synchronous since. */
 export function switchover(runner: StepRunner, candidates: readonly string[]): Promise<void> {
   const { name } = runner.host;
-  let attempts = 0;
+  const tried = new Set<string>();
+  const keyOf = (member: MemberState): string => `${member.name} ${member.role}`;
+  let last: { readonly why: string; readonly atMs: number } | undefined;
   return runner.until(HANDOVER_MS, async () => {
     const members = await readMembers(runner);
     const leader = leaderOf(members);
@@ -57,10 +60,18 @@ export function switchover(runner: StepRunner, candidates: readonly string[]): P
     const streaming = members.filter((member) => candidates.includes(member.name) && isServing(member));
     const synchronous = streaming.filter(({ role }) => role.endsWith(' Standby'));
     const choices = synchronous.length > 0 ? synchronous : streaming;
-    // The cluster refuses a candidate that is not safe to promote, so take turns.
-    const candidate = choices[attempts++ % choices.length];
-    if (candidate === undefined) return `none of ${candidates.join(', ')} is streaming`;
-    return (await runner.try(kornakctl('switchover', '--leader', name, '--candidate', candidate.name, '--force'))).why;
+    const candidate = choices.find((member) => !tried.has(keyOf(member)));
+    if (candidate !== undefined) {
+      tried.add(keyOf(candidate));
+      const { why } = await runner.try(
+        kornakctl('switchover', '--leader', name, '--candidate', candidate.name, '--force'),
+      );
+      last = { why, atMs: performance.now() };
+      return why;
+    }
+    if (last === undefined) return `none of ${candidates.join(', ')} is streaming`;
+    const mayBecomeSynchronous = synchronous.length === 0 && performance.now() - last.atMs < NOTICED_MS;
+    return mayBecomeSynchronous ? last.why : runner.fail(last.why);
   });
 }
 
