@@ -8,6 +8,12 @@ export const SETUP_ERRORS = {
     message: 'the cluster file {path} is invalid:{detail}',
     hint: 'correct these lines; "kornakctl setup init" writes a file that shows every section',
   }),
+  otherUserId: defineError({
+    code: 'KN0846',
+    message:
+      '{host} could not write to the backup repository {path}: postgres has the user ID {uid} on other nodes, but {reason}',
+    hint: 'on that host, give {uid} to postgres or leave it free, with "usermod --uid" and chown; or let the share map all users to one',
+  }),
   cannotAccess: defineError({
     code: 'KN0802',
     message: 'cannot use {path}: {detail}',

@@ -1,5 +1,5 @@
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
-import { disableStockScript } from '../observe/stock-services.ts';
+import { disableStockScript, maskStockScript } from '../observe/stock-services.ts';
 import { stepTitle } from '../plan/plan-text.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
 import { UNITS } from '../render/layout.ts';
@@ -7,6 +7,7 @@ import { createDatabase, createUser, grantPoolerAccess } from './access-actions.
 import * as cluster from './cluster-actions.ts';
 import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
 import {
+  accountScript,
   checkParameters,
   dataDirectoryScript,
   filesScript,
@@ -28,6 +29,8 @@ type Executors = {
 const EXECUTORS: Executors = {
   install: (runner, { packages, packageFile }) => install(runner, packages, packageFile),
   disableStock: (runner, { unit }) => runner.change(disableStockScript(unit)),
+  maskStock: (runner, { units }) => runner.change(maskStockScript(units)),
+  createAccount: (runner, { uid, gid }) => runner.change(accountScript(uid, gid)),
   checkParameters,
   dataDirectory: (runner, { path }) => runner.change(dataDirectoryScript(path)),
   repositoryDirectory: (runner, { path }) => runner.change(repositoryDirectoryScript(path)),

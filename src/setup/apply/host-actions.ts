@@ -6,6 +6,7 @@ import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { linesOf, sha256 } from '../observe/host-facts.ts';
+import { unmaskStockScript } from '../observe/stock-services.ts';
 import { misspelledParameters } from '../plan/preflight.ts';
 import type { FileChange } from '../plan/step.ts';
 import { SERVICES } from '../remote/services.ts';
@@ -71,6 +72,12 @@ export async function checkParameters(runner: StepRunner): Promise<void> {
   const { stdout } = await runner.try(`${binDir(fixed['postgresql.version'])}/postgres --describe-config | cut -f 1`);
   const [problem] = misspelledParameters(runner.host, spec, linesOf(stdout.toLowerCase()));
   if (problem !== undefined) throw new Refusal(problem);
+}
+
+/** Debian's package accepts an existing account, and creates its home directory. */
+export function accountScript(uid: number, gid: number | undefined): string {
+  return `getent group postgres || groupadd --system ${gid === undefined ? '' : `--gid ${gid}`} postgres
+    useradd --system --uid ${uid} --gid postgres --home-dir /var/lib/postgresql --shell /bin/bash --comment PostgreSQL postgres`;
 }
 
 /** A restore renames the data directory, so postgres gets the parent if that is new. An existing parent keeps its owner. */
@@ -139,7 +146,7 @@ export function restartScript(unit: Unit): string {
 }
 
 export function stopScript(unit: Unit): string {
-  return [SERVICES.stop(unit), SERVICES.disable(unit), clearPending(unit)].join('\n');
+  return [SERVICES.stop(unit), SERVICES.disable(unit), unmaskStockScript(unit), clearPending(unit)].join('\n');
 }
 
 /**

@@ -1,6 +1,7 @@
 // The cluster that a cluster file describes, with defaults applied.
+import { textField } from '../../core/layout/fields.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import type { GroupAccess } from '../../features/admin/roles/plan-database.ts';
 import type { Workload } from '../tune/propose.ts';
 
@@ -87,6 +88,12 @@ export const SYSTEM_ROLES = { superuser: 'postgres', replication: 'replicator', 
 
 export function hostsWith(role: Role, hosts: readonly Host[]): readonly Host[] {
   return hosts.filter(({ roles }) => roles.includes(role));
+}
+
+/** The directory for backups that all nodes share. */
+export function repositoryPath({ backup }: ClusterSpec): string | undefined {
+  const repository = backup?.['repository'];
+  return isRecord(repository) ? textField(repository, 'path') : undefined;
 }
 
 export function isSameHost(a: Host, b: Host): boolean {

@@ -28,6 +28,17 @@ export interface StockService {
   readonly isOn: boolean;
   /** Why it must be left alone. Undefined if it is unused. */
   readonly use: string | undefined;
+  /** It is masked, or has an administrator's own unit file. */
+  readonly isOverridden?: boolean;
+}
+
+export interface Accounts {
+  /** Names by their number. */
+  readonly users: ReadonlyMap<number, string>;
+  readonly groups: ReadonlyMap<number, string>;
+  /** The owner of the directory in backup.repository.path. */
+  readonly repositoryUid: number | undefined;
+  readonly canWriteRepository: boolean;
 }
 
 export interface HostFacts {
@@ -49,6 +60,9 @@ export interface HostFacts {
   /** Only those that are not empty. */
   readonly dataDirs: readonly DataDirectory[];
   readonly hasEtcdData: boolean;
+  /** The kernel lacks rules of the firewall's file, or has others, whatever the state of its unit. */
+  readonly hasFirewallDrift?: boolean;
+  readonly accounts?: Accounts;
   /** The context of each parameter, such as `postmaster`. Empty until PostgreSQL is installed. */
   readonly parameters: ReadonlyMap<string, string>;
 }

@@ -1,11 +1,11 @@
 // One read-only script that describes a host, and the parser for its output.
 import { createHash } from 'node:crypto';
 import { shellQuote } from '../../system/shell-quote.ts';
-import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
+import { type ClusterSpec, repositoryPath } from '../cluster-file/cluster-spec.ts';
 import { parseServiceStates, SERVICES } from '../remote/services.ts';
 import { CONFIG_DIR, defaultDataDir, PATHS, UNIT_DIR, UNITS } from '../render/layout.ts';
 import { parseManifest } from '../render/manifest.ts';
-import type { DataDirectory, ExistingFile, HostFacts } from './facts.ts';
+import type { Accounts, DataDirectory, ExistingFile, HostFacts } from './facts.ts';
 import { parseStock, STOCK_SCRIPT, STOCK_UNITS } from './stock-services.ts';
 
 /** Runs each script, and labels its output. A script that fails leaves its section empty or incomplete. */
@@ -25,7 +25,8 @@ export function linesOf(text: string): readonly string[] {
   return text.split('\n').filter((line) => line !== '');
 }
 
-export function factsScript({ name, postgres }: ClusterSpec): string {
+export function factsScript(spec: ClusterSpec): string {
+  const { name, postgres } = spec;
   const explicit = postgres.dataDir === undefined ? '' : shellQuote(postgres.dataDir);
   const recorded = String.raw`$(sed -n 's/.*"postgresql.data_dir": "\([^"]*\)".*/\1/p' ${PATHS.manifest} 2>/dev/null)`;
   return sectionsScript({
@@ -45,9 +46,14 @@ export function factsScript({ name, postgres }: ClusterSpec): string {
     listeners: 'ss -Hltnp',
     services: SERVICES.states([...Object.values(UNITS), ...Object.values(STOCK_UNITS)]),
     stock: STOCK_SCRIPT,
-    files: `find ${CONFIG_DIR} ${UNIT_DIR}/kornak-*.service ${UNIT_DIR}/kornak-*.service.d -type f -size -512k -printf '%u %m %p\\n' 2>/dev/null |
+    files: `find ${CONFIG_DIR} ${UNIT_DIR}/kornak-*.service ${UNIT_DIR}/*.service.d/kornak-*.conf -type f -size -512k -printf '%u %m %p\\n' 2>/dev/null |
       while read -r owner mode path; do echo "$owner $mode :$(base64 -w0 < "$path") $path"; done`,
     pending: `ls ${PATHS.pending} 2>/dev/null`,
+    firewallDrift: `[ ! -e ${PATHS.firewall} ] ||
+      [ "$(nft list table inet kornak | grep -c dport)" = "$(grep -c dport ${PATHS.firewall})" ] || echo yes`,
+    users: '{ cat /etc/passwd; getent passwd postgres; } | cut -d: -f1,3',
+    groups: '{ cat /etc/group; getent group postgres; } | cut -d: -f1,3',
+    repository: repositoryScript(repositoryPath(spec)),
     // The control file starts with the system identifier.
     dataDirs: `for dir in ${defaultDataDir('*', name)} ${explicit} ${recorded}; do
       [ -n "$(ls -A "$dir" 2>/dev/null)" ] || continue
@@ -58,6 +64,13 @@ export function factsScript({ name, postgres }: ClusterSpec): string {
     parameters: `newest=$(ls -v /usr/lib/postgresql/${postgres.version ?? '*'}/bin/postgres 2>/dev/null | tail -n 1)
       [ -z "$newest" ] || "$newest" --describe-config | cut -f 1,2`,
   });
+}
+
+/** A share can hang. */
+function repositoryScript(path: string | undefined): string {
+  if (path === undefined) return ':';
+  const script = `stat -Lc %u "$0" && runuser -u postgres -- test -w "$0/archive" -o ! -e "$0/archive" -a -w "$0" && echo writable`;
+  return `timeout -s KILL 5 sh -c ${shellQuote(script)} ${shellQuote(path)}`;
 }
 
 export function parseFacts(output: string): HostFacts {
@@ -85,8 +98,22 @@ export function parseFacts(output: string): HostFacts {
     manifest: parseManifest(files.get(PATHS.manifest)?.content ?? ''),
     pending: lines('pending'),
     dataDirs: lines('dataDirs').map(parseDataDir),
+    hasFirewallDrift: section('firewallDrift') === 'yes',
+    accounts: parseAccounts(lines),
     hasEtcdData: section('etcdData') !== '',
     parameters: new Map([...pairs('parameters')].map(([parameter, context]) => [parameter.toLowerCase(), context])),
+  };
+}
+
+function parseAccounts(lines: (section: string) => readonly string[]): Accounts {
+  const names = (section: string) =>
+    new Map(lines(section).map((line) => [Number(line.split(':')[1]), line.replace(/:.*/, '')]));
+  const [owner, access] = lines('repository');
+  return {
+    users: names('users'),
+    groups: names('groups'),
+    repositoryUid: owner === undefined ? undefined : Number(owner),
+    canWriteRepository: access === 'writable',
   };
 }
 

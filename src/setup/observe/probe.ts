@@ -40,7 +40,8 @@ export async function probeHost(
   packages: readonly string[],
 ): Promise<ProbeResult> {
   const sentMs = Date.now();
-  const clock = await shell.run('date +%s%3N', PROBE_MS);
+  // From bash itself, because the implementations of date disagree about fractions of a second.
+  const clock = await shell.run('echo "$EPOCHREALTIME"', PROBE_MS);
   const receivedMs = Date.now();
   if (clock.kind !== 'exited') return clock;
   const connections = ports.map(
@@ -58,7 +59,7 @@ export async function probeHost(
   if (result.kind !== 'exited') return result;
   const section = parseSections(result.stdout);
   const candidates = section('candidates').matchAll(/^(\S+):\n.*\n +Candidate: ([^(\s]+)$/gm);
-  const remoteMs = Number(clock.stdout);
+  const remoteMs = Math.floor(Number(clock.stdout) * 1000);
   return {
     clockOffsetMs: [remoteMs - receivedMs, remoteMs - sentMs],
     blocked: ports.filter(({ address, port }) => linesOf(section('blocked')).includes(`${address} ${port}`)),

@@ -1,6 +1,7 @@
 // Debian's packages start their own PostgreSQL cluster, etcd and proxies. Setup turns them off only if nobody uses them.
 import { shellQuote } from '../../system/shell-quote.ts';
 import { SERVICES, type ServiceState } from '../remote/services.ts';
+import { UNIT_DIR, UNITS } from '../render/layout.ts';
 import type { StockService } from './facts.ts';
 
 /** Defines `stock_use UNIT`, which prints why the service is in use, or nothing. When in doubt, it is in use. */
@@ -49,6 +50,12 @@ export const STOCK_UNITS = {
   haproxy: 'haproxy.service',
   pgbouncer: 'pgbouncer.service',
 } as const;
+/** Our units, each with the stock service that it replaces. */
+export const REPLACEMENTS = [
+  { role: 'etcd', own: UNITS.etcd, stock: STOCK_UNITS.etcd },
+  { role: 'proxy', own: UNITS.haproxy, stock: STOCK_UNITS.haproxy },
+  { role: 'proxy', own: UNITS.pgbouncer, stock: STOCK_UNITS.pgbouncer },
+] as const;
 const STOCK_PORTS: Readonly<Record<string, readonly number[]>> = {
   [STOCK_UNITS.etcd]: [2379, 2380],
   [STOCK_UNITS.pgbouncer]: [6432],
@@ -60,7 +67,9 @@ export function stockClusterUnit(version: number | string): string {
 
 /** Prints a line for each stock service. `parseStock` reads them. */
 export const STOCK_SCRIPT = String.raw`${STOCK_USE}
-for unit in ${Object.values(STOCK_UNITS).join(' ')}; do echo "$unit|||$(stock_use "$unit" 2>&1)"; done
+for unit in ${Object.values(STOCK_UNITS).join(' ')}; do
+  echo "$unit|||$(stock_use "$unit" 2>&1)|$([ ! -e "${UNIT_DIR}/$unit" ] || echo overridden)"
+done
 if command -v pg_lsclusters >/dev/null; then
   pg_lsclusters -h | while read -r version name port status _; do
     [ "$name" = main ] || continue
@@ -75,10 +84,17 @@ export function parseStock(
   services: ReadonlyMap<string, ServiceState>,
 ): readonly StockService[] {
   return lines.map((line) => {
-    const [unit = '', port = '', on = '', use = ''] = line.split('|');
+    const [unit = '', port = '', on = '', use = '', overridden] = line.split('|');
     const ports = port === '' ? (STOCK_PORTS[unit] ?? []) : [Number(port)];
     const { isRunning = on === 'yes', isEnabled = on === 'auto' } = services.get(unit) ?? {};
-    return { unit, ports, isRunning, isOn: isRunning || isEnabled, use: use === '' ? undefined : use };
+    return {
+      unit,
+      ports,
+      isRunning,
+      isOn: isRunning || isEnabled,
+      use: use === '' ? undefined : use,
+      isOverridden: overridden === 'overridden',
+    };
   });
 }
 
@@ -101,4 +117,17 @@ export function disableStockScript(unit: string): string {
         ]),
     SERVICES.rereadUnits,
   ].join('\n');
+}
+
+/** An alias for our unit would be worse than a mask: an upgrade of the package would then restart it, on all hosts at once. */
+export function maskStockScript(units: readonly string[]): string {
+  const masks = units.map((unit) => `[ -e ${UNIT_DIR}/${unit} ] || ln -sf /dev/null ${UNIT_DIR}/${unit}`);
+  return [...masks, SERVICES.rereadUnits].join('\n');
+}
+
+/** For a host that loses one of our units. The stock service stays disabled. */
+export function unmaskStockScript(unit: string): string {
+  const stock = REPLACEMENTS.find(({ own }) => own === unit)?.stock;
+  if (stock === undefined) return ':';
+  return `if [ ${UNIT_DIR}/${stock} -ef /dev/null ]; then rm ${UNIT_DIR}/${stock}; ${SERVICES.rereadUnits}; fi`;
 }

@@ -31,6 +31,7 @@ export class HostModel {
     this.#running = new Set(services.filter(([, state]) => state.isRunning).map(([unit]) => unit));
     this.#enabled = new Set(services.filter(([, state]) => state.isEnabled).map(([unit]) => unit));
     this.#pending = new Set(facts.pending);
+    if (facts.hasFirewallDrift === true) this.#pending.add(`${UNITS.firewall}.reload`);
     this.#owned = facts.manifest === undefined ? [] : [PATHS.manifest, ...facts.manifest.files];
   }
 

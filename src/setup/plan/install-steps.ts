@@ -1,9 +1,7 @@
 // Packages, the stock services that come with them, and the place for the data.
-import { textField } from '../../core/layout/fields.ts';
-import { isRecord } from '../../core/model/json-record.ts';
-import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
+import { type ClusterSpec, repositoryPath } from '../cluster-file/cluster-spec.ts';
 import { isRunning, type ObservedHost, type StockService } from '../observe/facts.ts';
-import { STOCK_UNITS, stockClusterUnit } from '../observe/stock-services.ts';
+import { REPLACEMENTS, STOCK_UNITS, stockClusterUnit } from '../observe/stock-services.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { KORNAK_PACKAGE, packagesOf } from '../render/host-setup.ts';
 import { UNITS } from '../render/layout.ts';
@@ -47,14 +45,25 @@ export function installActions(
   const { dataDir, parameters } = spec.postgres;
   const needsCheck = missing.includes(`postgresql-${version}`) && Object.keys(parameters).length > 0;
   const isNewNode = host.roles.includes('database') && !isRunning(host.facts, UNITS.agent);
-  const repository = spec.backup?.['repository'];
-  const backupDir = isRecord(repository) ? textField(repository, 'path') : undefined;
+  const backupDir = repositoryPath(spec);
   return [
     ...(missing.length === 0 ? [] : [install]),
     ...[...stock].map((unit) => ({ kind: 'disableStock', unit }) as const),
+    ...maskActions(host, spec, stock),
     // The default directory is in the home of postgres.
     ...(isNewNode && dataDir !== undefined ? [{ kind: 'dataDirectory', path: dataDir } as const] : []),
     ...(isNewNode && backupDir !== undefined ? [{ kind: 'repositoryDirectory', path: backupDir } as const] : []),
     ...(needsCheck ? [{ kind: 'checkParameters' } as const] : []),
   ];
+}
+
+/** Otherwise `systemctl restart etcd` would appear to work, and start an idle server. One that could run beside ours is left to its user. */
+function maskActions(host: ObservedHost, spec: ClusterSpec, disabled: ReadonlySet<string>): readonly Action[] {
+  const ours = portsOf(host, spec).map(({ port }) => port);
+  const units = host.facts.stock
+    .filter(({ unit }) => REPLACEMENTS.some(({ role, stock }) => stock === unit && host.roles.includes(role)))
+    .filter(({ unit, isOn, isOverridden }) => isOverridden === false && (!isOn || disabled.has(unit)))
+    .filter(({ use, ports }) => use === undefined || ports.some((port) => ours.includes(port)))
+    .map(({ unit }) => unit);
+  return units.length === 0 ? [] : [{ kind: 'maskStock', units }];
 }

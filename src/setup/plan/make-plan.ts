@@ -9,7 +9,9 @@ import { type Unit, UNITS } from '../render/layout.ts';
 import { accessActions, cleanupActions, settingsActions } from './cluster-steps.ts';
 import { EtcdModel } from './etcd-model.ts';
 import { HostModel } from './host-model.ts';
+import { hostNotes } from './host-notes.ts';
 import { installActions } from './install-steps.ts';
+import { accountActions } from './postgres-account.ts';
 import type { Plan, Stage, Step } from './step.ts';
 import { checkOneHost, checkTransition, type Transition, transitionOf } from './transition.ts';
 
@@ -140,7 +142,9 @@ class Planner {
     const { observation, base, packageFile } = this.#input;
     const steps = observation.hosts.flatMap((host) => {
       const actions = installActions(host, base.spec, base.fixed['postgresql.version'], packageFile);
-      return actions.map((action) => this.#modelOf(host)?.step(action) ?? { ...action, host });
+      return [...accountActions(host, observation), ...actions].map(
+        (action) => this.#modelOf(host)?.step(action) ?? { ...action, host },
+      );
     });
     this.#add({ title: 'Install packages', isParallel: !this.#transition.isLive, steps });
   }
@@ -380,6 +384,10 @@ class Planner {
       this.#notes.push(
         `The Kornak package on ${withoutGate.join(', ')} has no ${UNITS.gate}. Upgrade it, and apply the file again.`,
       );
-    return { stages: this.#stages, isComplete, notes: this.#notes };
+    return {
+      stages: this.#stages,
+      isComplete,
+      notes: [...this.#notes, ...hostNotes(this.#input.observation.hosts, this.#stages)],
+    };
   }
 }

@@ -17,6 +17,8 @@ const TITLES: Titles = {
   install: ({ packages, packageFile }) =>
     `install ${[...packages, ...(packageFile === undefined ? [] : [basename(packageFile)])].join(', ')}`,
   disableStock: ({ unit }) => `stop and disable the unused ${unit}`,
+  maskStock: ({ units }) => `mask ${units.join(', ')}; use ${units.map((unit) => `kornak-${unit}`).join(', ')} instead`,
+  createAccount: ({ uid }) => `create the account postgres with the user ID ${uid}`,
   checkParameters: () => 'check the names in postgresql.parameters',
   dataDirectory: ({ path }) => `let postgres create ${path} and ${stateDirOf(path)}`,
   repositoryDirectory: ({ path }) => `give ${path} to postgres, if it is empty and belongs to root`,

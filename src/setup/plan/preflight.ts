@@ -18,6 +18,7 @@ import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import { missingPackages, rivalServices } from './install-steps.ts';
+import { accountProblems } from './postgres-account.ts';
 
 const GIB = 2 ** 30;
 const CLOCK_SKEW_MAX_MS = 2_000;
@@ -101,6 +102,7 @@ export function preflightProblems(preflight: Preflight): readonly Problem[] {
   if (changed.length > 0) return changed;
   const ofHosts = observation.hosts.flatMap((host) => [
     ...stockProblems(host, spec),
+    ...accountProblems(host, spec, observation),
     ...portProblems(host, spec, fixed),
     ...spaceProblems(host, preflight),
     ...dataProblems(host, preflight),

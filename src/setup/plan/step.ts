@@ -15,6 +15,9 @@ export interface FileChange {
 export type Action =
   | { readonly kind: 'install'; readonly packages: readonly string[]; readonly packageFile: string | undefined }
   | { readonly kind: 'disableStock'; readonly unit: string }
+  | { readonly kind: 'maskStock'; readonly units: readonly string[] }
+  /** The user and the group postgres. Without `gid`, the group gets any free number. */
+  | { readonly kind: 'createAccount'; readonly uid: number; readonly gid: number | undefined }
   /** Repeats a check that needs PostgreSQL to be installed. */
   | { readonly kind: 'checkParameters' }
   | { readonly kind: 'dataDirectory'; readonly path: string }

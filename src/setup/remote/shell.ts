@@ -93,7 +93,9 @@ function rootShell(commandLine: (command: string) => readonly string[]): Omit<Sh
 
 /** bash reads a function to its end before it runs it, so a script that is cut short does nothing. */
 function complete(script: string): string {
-  return `set -eu -o pipefail; export LC_ALL=C.UTF-8 PATH=${PATH}; cd /; umask 022\nmain() {\n${script}\n}\nmain </dev/null\n`;
+  // With --local, the operator's variables would conflict with our flags, or lead a client to another cluster.
+  const unset = 'unset "${!ETCD@}" "${!PG@}" "${!PATRONI@}" DCS_URL';
+  return `set -eu -o pipefail; ${unset}; export LC_ALL=C.UTF-8 PATH=${PATH}; cd /; umask 022\nmain() {\n${script}\n}\nmain </dev/null\n`;
 }
 
 function exchange(

@@ -10,6 +10,7 @@ import { initialConfig } from './dynamic-config.ts';
 import { binDir, passwordPath, PATHS, SECRETS_DIR, SYSTEM_PASSWORDS, TLS_DIR, type Unit, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, privateFile } from './managed-file.ts';
 import { HAPROXY_SOCKET, PGBOUNCER_SOCKET_DIR } from './proxy-files.ts';
+import { dropIn, sandbox } from './unit-file.ts';
 
 /** The agent and the router read this section only when they start. */
 const ETCD_SECTION = /^etcd3:\n(?: .*\n)*/m;
@@ -49,10 +50,15 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
     reloads: [UNITS.agent],
     isInitial: true as const,
   }));
-  return [...passwords, { ...yamlFile(PATHS.member, config, UNITS.agent), secretKeys }];
+  const volume = dropIn(UNITS.agent, 'volume', [
+    '[Unit]',
+    '# Without its volume, the agent would find no data, and clone the database onto the root disk.',
+    `RequiresMountsFor=${blueprint.fixed['postgresql.data_dir']}`,
+  ]);
+  return [...passwords, volume, { ...yamlFile(PATHS.member, config, UNITS.agent), secretKeys }];
 }
 
-export function routerFile(host: Host, blueprint: Blueprint): ManagedFile {
+export function routerFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const routing = {
     haproxy: { socket: HAPROXY_SOCKET },
     pgbouncer: {
@@ -68,7 +74,10 @@ export function routerFile(host: Host, blueprint: Blueprint): ManagedFile {
     ctl: { cacert: PATHS.authority },
     kornak: { routing },
   };
-  return yamlFile(PATHS.router, config, UNITS.router);
+  return [
+    yamlFile(PATHS.router, config, UNITS.router),
+    { ...sandbox(UNITS.router), restarts: { units: [UNITS.router] } },
+  ];
 }
 
 /** The credentials for an existing etcd. */

@@ -1,11 +1,12 @@
 import { BACKUP_SETTINGS } from '../../config/features/backup.ts';
+import { PROBE_RULES } from '../../system/firewall-probe.ts';
 import { type ClusterSpec, type Host, PORTS, type Role } from '../cluster-file/cluster-spec.ts';
 import { firewallText } from '../firewall/formats.ts';
 import { firewallRules, type Service } from '../firewall/rules.ts';
 import type { Blueprint } from './blueprint.ts';
 import { PATHS, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
-import { unitFile } from './unit-file.ts';
+import { dropIn, unitFile } from './unit-file.ts';
 
 export interface ServicePort {
   readonly service: Service;
@@ -55,15 +56,15 @@ export function firewallFiles(host: Host, { spec, hosts }: Blueprint): readonly 
     `ExecReload=${load}`,
     'ExecStop=-/usr/sbin/nft delete table inet kornak',
   ];
-  // nftables.service flushes all tables when it starts or reloads.
-  const order = [
-    'After=nftables.service',
-    'PartOf=nftables.service',
-    'ReloadPropagatedFrom=nftables.service',
-    `Before=${UNITS.etcd} ${UNITS.agent} ${UNITS.haproxy} ${UNITS.pgbouncer}`,
-  ];
+  const restore = `-/bin/sh -c '! systemctl --quiet is-active ${UNITS.firewall} || ${load}'`;
+  const order = ['After=nftables.service', `Before=${UNITS.etcd} ${UNITS.agent} ${UNITS.haproxy} ${UNITS.pgbouncer}`];
   return [
-    { ...publicFile(PATHS.firewall, `# ${GENERATED}\n${text.join('')}`), reloads: [UNITS.firewall] },
+    { ...publicFile(PATHS.firewall, `# ${GENERATED}\n${text.join('')}${PROBE_RULES}`), reloads: [UNITS.firewall] },
     unitFile(UNITS.firewall, 'Firewall rules for Kornak', service, order),
+    dropIn('nftables.service', 'firewall', [
+      '[Service]',
+      '# This service flushes all tables when it starts, reloads or stops. The gate restores its own table.',
+      ...['ExecStartPost', 'ExecReload', 'ExecStopPost'].map((key) => `${key}=${restore}`),
+    ]),
   ];
 }

@@ -1,7 +1,7 @@
 // Turns a blueprint into one host's packages, files and services.
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { certificatesOf } from '../credentials/complete-secrets.ts';
-import { agentFiles, etcdAccessFiles, routerFile } from './agent-files.ts';
+import { agentFiles, etcdAccessFiles, routerFiles } from './agent-files.ts';
 import { type Blueprint, runsGate } from './blueprint.ts';
 import { statedKeys } from './dynamic-config.ts';
 import { etcdFiles } from './etcd-files.ts';
@@ -49,7 +49,9 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
     ...(isNode || isProxy ? [authority, ...etcdAccessFiles(blueprint)] : []),
     ...(host.roles.includes('etcd') ? etcdFiles(host, blueprint) : []),
     ...(isNode ? agentFiles(host, blueprint) : []),
-    ...(isProxy ? [...haproxyFiles(host, blueprint), ...pgbouncerFiles(blueprint), routerFile(host, blueprint)] : []),
+    ...(isProxy
+      ? [...haproxyFiles(host, blueprint), ...pgbouncerFiles(blueprint), ...routerFiles(host, blueprint)]
+      : []),
     ...(runsGate(host, blueprint) ? gateFiles(blueprint) : []),
     ...(spec.firewall === undefined ? [] : firewallFiles(host, blueprint)),
   ];

@@ -1,4 +1,5 @@
 // Where setup puts things on a host.
+import { FIREWALL_FILE } from '../../system/firewall-probe.ts';
 
 export const CONFIG_DIR = '/etc/kornak';
 export const UNIT_DIR = '/etc/systemd/system';
@@ -18,7 +19,7 @@ export const PATHS = {
   gate: `${CONFIG_DIR}/gate.env`,
   /** kornak-router.service creates its directory. */
   pauseRecord: '/run/kornak-router/pause.json',
-  firewall: `${CONFIG_DIR}/firewall.nft`,
+  firewall: FIREWALL_FILE,
   authority: `${TLS_DIR}/ca.crt`,
   etcd: `${ETCD_DIR}/etcd.env`,
   /** etcd reads the initial cluster only at its first start, so a later change of members restarts nothing. */

@@ -5,9 +5,9 @@ import { authFileLine, pgbouncerConfig } from '../../features/routing/pgbouncer/
 import { type Host, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
 import { type Blueprint, clientNetworks, runsGate } from './blueprint.ts';
-import { PATHS, TLS_DIR, UNIT_DIR, UNITS } from './layout.ts';
+import { PATHS, TLS_DIR, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, privateFile, publicFile } from './managed-file.ts';
-import { KEEP_RUNNING, unitFile } from './unit-file.ts';
+import { dropIn, KEEP_RUNNING, sandbox, unitFile } from './unit-file.ts';
 
 export const HAPROXY_SOCKET = '/run/kornak-haproxy/admin.sock';
 export const PGBOUNCER_SOCKET_DIR = '/var/run/postgresql';
@@ -40,6 +40,10 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
   const command = `/usr/sbin/haproxy -Ws -f ${PATHS.haproxy}`;
   return [
     { ...publicFile(PATHS.haproxy, `# ${GENERATED}\n${restricted}`), reloads: [UNITS.haproxy] },
+    sandbox(UNITS.haproxy, [
+      '# The master process sets up the sockets and the limits, and controls workers that run as haproxy.',
+      'CapabilityBoundingSet=CAP_CHOWN CAP_KILL CAP_SETGID CAP_SETUID CAP_SYS_RESOURCE',
+    ]),
     unitFile(UNITS.haproxy, 'HAProxy for Kornak', [
       'Type=notify',
       'RuntimeDirectory=kornak-haproxy',
@@ -81,6 +85,7 @@ export function pgbouncerFiles(blueprint: Blueprint): readonly ManagedFile[] {
       reloads,
       restarts: { units: reloads, part: /^listen_port.*/m },
     },
+    sandbox(UNITS.pgbouncer, ['MemoryDenyWriteExecute=yes', 'ReadWritePaths=/run/postgresql']),
     unitFile(UNITS.pgbouncer, 'PgBouncer for Kornak', [
       'Type=notify',
       'User=postgres',
@@ -98,9 +103,7 @@ export function gateFiles({ spec: { proxy } }: Blueprint): readonly ManagedFile[
   const ports = `--write-port ${proxy.writePort} --read-port ${proxy.readPort} --pool-port ${proxy.poolPort}`;
   const options = `--socket ${STATUS_SOCKET} ${ports} --pause-file ${PATHS.pauseRecord}`;
   const table = 'kornak_pgbouncer_stop';
-  // A drop-in, because a change of the unit itself would restart PgBouncer.
-  const dropIn = [
-    `# ${GENERATED}`,
+  const onStop = [
     '[Service]',
     '# PgBouncer can accept clients while it stops, and then disconnects them. Send them to their next host instead.',
     `ExecStop=-+/usr/sbin/nft -f ${PATHS.pgbouncerStop}`,
@@ -111,6 +114,6 @@ export function gateFiles({ spec: { proxy } }: Blueprint): readonly ManagedFile[
   return [
     { ...publicFile(PATHS.gate, `# ${GENERATED}\nGATE_OPTIONS="${options}"\n`), restarts: { units: [UNITS.gate] } },
     publicFile(PATHS.pgbouncerStop, `# ${GENERATED}\n${refusalRules(table, [proxy.poolPort], PGBOUNCER_STOP_S + 2)}`),
-    publicFile(`${UNIT_DIR}/${UNITS.pgbouncer}.d/kornak-gate.conf`, `${dropIn.join('\n')}\n`),
+    dropIn(UNITS.pgbouncer, 'gate', onStop),
   ];
 }

@@ -20,3 +20,38 @@ export function unitFile(
 export const AFTER_NETWORK: readonly string[] = ['Wants=network-online.target', 'After=network-online.target'];
 
 export const KEEP_RUNNING = ['Restart=on-failure', 'RestartSec=3s', 'LimitNOFILE=65536'] as const;
+
+/** Unlike a change of the unit itself, a drop-in restarts nothing. */
+export function dropIn(unit: string, name: string, lines: readonly string[]): ManagedFile {
+  return publicFile(`${UNIT_DIR}/${unit}.d/kornak-${name}.conf`, [`# ${GENERATED}`, ...lines, ''].join('\n'));
+}
+
+/** Never add RemoveIPC: for a service that runs as postgres, it would delete PostgreSQL's shared memory. */
+const SANDBOX = [
+  'NoNewPrivileges=yes',
+  'CapabilityBoundingSet=',
+  'ProtectSystem=strict',
+  'ProtectHome=yes',
+  'PrivateTmp=yes',
+  'PrivateDevices=yes',
+  'ProtectProc=invisible',
+  'ProtectClock=yes',
+  'ProtectControlGroups=yes',
+  'ProtectHostname=yes',
+  'ProtectKernelLogs=yes',
+  'ProtectKernelModules=yes',
+  'ProtectKernelTunables=yes',
+  'RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK',
+  'RestrictNamespaces=yes',
+  'RestrictRealtime=yes',
+  'RestrictSUIDSGID=yes',
+  'LockPersonality=yes',
+  'SystemCallArchitectures=native',
+  'SystemCallFilter=@system-service',
+  'SystemCallErrorNumber=EPERM',
+];
+
+/** The service can write only to its unit's own directories. It takes effect at the next start. */
+export function sandbox(unit: Unit, more: readonly string[] = []): ManagedFile {
+  return dropIn(unit, 'sandbox', ['[Service]', ...SANDBOX, ...more]);
+}

@@ -1,0 +1,31 @@
+// What the user should know about the hosts, and cannot see from a plan's steps.
+import { isSameHost } from '../cluster-file/cluster-spec.ts';
+import { isRunning, type ObservedHost } from '../observe/facts.ts';
+import { type Unit, UNITS } from '../render/layout.ts';
+import { sandbox } from '../render/unit-file.ts';
+import type { Stage } from './step.ts';
+
+export function* hostNotes(hosts: readonly ObservedHost[], stages: readonly Stage[]): Generator<string> {
+  const names = (matches: (host: ObservedHost) => boolean): string =>
+    hosts
+      .filter(matches)
+      .map(({ name }) => name)
+      .join(', ');
+  const exposed = names(({ facts }) => facts.hasFirewallDrift === true && isRunning(facts, UNITS.firewall));
+  if (exposed !== '') yield `Another program had removed or changed the firewall rules on ${exposed}.`;
+  for (const unit of Object.values(UNITS)) {
+    const waiting = names((host) => awaitsSandbox(host, unit, stages));
+    if (waiting !== '')
+      yield `The sandbox of ${unit} on ${waiting} takes effect at its next start. Setup does not restart it, because that ends its connections.`;
+  }
+}
+
+function awaitsSandbox(host: ObservedHost, unit: Unit, stages: readonly Stage[]): boolean {
+  const own = stages.flatMap(({ steps }) => steps).filter((step) => isSameHost(step.host, host));
+  const changes = own.flatMap((step) => (step.kind === 'files' ? step.changes : []));
+  return (
+    isRunning(host.facts, unit) &&
+    changes.some(({ after }) => after?.path === sandbox(unit).path) &&
+    !own.some((step) => (step.kind === 'restart' || step.kind === 'stop') && step.unit === unit)
+  );
+}
