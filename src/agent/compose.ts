@@ -33,6 +33,7 @@ import type { FeatureHost } from './features/feature-host.ts';
 import { GuardClient } from './guard/guard-client.ts';
 import { HttpPeers } from './http-peers.ts';
 import type { AgentLog } from './log/agent-log.ts';
+import { keepRotatingServerLog } from './log/rotate-server-log.ts';
 import { contractVersion } from './member-version.ts';
 import { checkName } from './name-check.ts';
 import { storedConfig } from './open-store.ts';
@@ -219,6 +220,7 @@ async function checkBeforeStart(
   const { live, store, clock, log } = initial;
   void followMembers({ store, etcd: live.now.etcd, clock, log: log.of('dcs'), isOver });
   void watchEtcdSpace({ store, ownKey: keysBelow(live.now.storePrefix).events, log: log.of('dcs'), isOver });
+  void keepRotatingServerLog(initial.place.stateDir, log.of('postgresql'), isOver);
   await refuseWithoutWatchdog(live.now);
   const found = await ports.postgres.observe(firstLookMs);
   refuseLogin(found);

@@ -10,7 +10,7 @@ import { JobFailure } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
 import { isAlive, isSameProcess, readProcess } from '../../system/process-table.ts';
 import { ProcessWatch } from '../../system/process-watch.ts';
-import { prepareServerLog, serverLogPath } from '../status/server-log.ts';
+import { logSize, serverLogPath } from '../status/server-log.ts';
 
 /** How often an adopted postmaster is checked. A lost connection usually reveals its exit sooner. */
 const WATCH_EVERY_MS = 200;
@@ -78,7 +78,7 @@ export class Postmaster {
    */
   async start(program: string, args: readonly string[], cancelled: AbortSignal): Promise<StartedServer> {
     const logPath = await serverLogPath(this.#options);
-    const logOffset = await prepareServerLog(logPath);
+    const logOffset = await logSize(logPath);
     if (cancelled.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
     const variables = await stalePidVariables(this.#options.dataDir);
     const log = await open(logPath, 'a', 0o600);

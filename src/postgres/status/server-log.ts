@@ -1,12 +1,10 @@
-import { mkdir, rename, stat } from 'node:fs/promises';
+import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { collectorFile, readRange } from '../diagnosis/log-files.ts';
 import { messagesIn } from '../diagnosis/log-messages.ts';
 import type { PostgresOptions } from '../options.ts';
 import { lastLines } from '../../system/run-program.ts';
 
-/** At startup a larger log is rotated, replacing the previous old log. */
-const LOG_BYTES_MAX = 32 * 1024 * 1024;
 const QUOTED_LINES = 10;
 
 /** The server's output goes to a file, so that the server can outlive the agent. */
@@ -15,29 +13,24 @@ export async function serverLogPath(options: PostgresOptions): Promise<string> {
   return join(options.stateDir, 'postgres.log');
 }
 
-/** Rotates a large log, and returns the offset at which the output of this start begins. */
-export async function prepareServerLog(path: string): Promise<number> {
-  const size = await sizeOf(path);
-  if (size <= LOG_BYTES_MAX) return size;
-  await rename(path, `${path}.1`);
-  return 0;
-}
-
 /** Quotes the end of what a failed start logged, both to stderr and through the logging collector. */
 export async function startupLog(
   dataDir: string,
   { logPath, logOffset }: { readonly logPath: string; readonly logOffset: number },
 ): Promise<string> {
-  const stderr = await readRange(logPath, logOffset, await sizeOf(logPath));
+  const size = await logSize(logPath);
+  // A log that has shrunk was rotated.
+  const stderr = await readRange(logPath, size < logOffset ? 0 : logOffset, size);
   const quoted = `${logPath} says:\n${lastLines(stderr, QUOTED_LINES)}`;
   const file = await collectorFile(dataDir);
   if (file === undefined) return quoted;
-  const messages = messagesIn(await readRange(file.path, 0, await sizeOf(file.path)), file.format);
+  const messages = messagesIn(await readRange(file.path, 0, await logSize(file.path)), file.format);
   const lines = messages.slice(-QUOTED_LINES).map(({ severity, text }) => `${severity}:  ${text}`);
   return `${quoted}\n${file.path} ends with:\n${lines.join('\n')}`;
 }
 
-async function sizeOf(path: string): Promise<number> {
+/** 0 if the file cannot be read. */
+export async function logSize(path: string): Promise<number> {
   try {
     return (await stat(path)).size;
   } catch {
