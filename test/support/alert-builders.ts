@@ -1,7 +1,9 @@
 import { featureSettingsOf } from '../../src/config/features/feature-settings.ts';
 import type { FeatureSettings } from '../../src/config/features/index.ts';
 import type { ClusterView } from '../../src/core/model/cluster.ts';
-import type { Probe } from '../../src/features/alerts/conditions/primary.ts';
+import type { Facts } from '../../src/features/alerts/conditions/facts.ts';
+import { type Verdict, verdictOf } from '../../src/features/alerts/conditions/finding.ts';
+import type { Probe } from '../../src/features/alerts/probe.ts';
 import { EMPTY_LEDGER, type Incident, type Ledger } from '../../src/features/alerts/ledger/ledger.ts';
 import { at, leaderKey, member, view } from './core-builders.ts';
 
@@ -10,6 +12,14 @@ export function alertSettings(alerts: object = {}): FeatureSettings['alerts'] {
   const decoded = featureSettingsOf({ local: { kornak: { alerts } }, shared: {} }, 'alerts');
   if ('errors' in decoded) throw new Error(decoded.errors.join('\n'));
   return decoded.settings;
+}
+
+export const NOW_MS = Date.parse('2030-01-10T00:00:00Z');
+
+/** Evaluates the whole catalog, with these settings of `kornak.alerts`. */
+export function verdictFor(facts: Partial<Facts>, alerts: object = {}): Verdict {
+  const settings = alertSettings(alerts);
+  return verdictOf({ nowMs: NOW_MS, limits: () => settings, ...facts });
 }
 
 export function incident(more: Partial<Incident> = {}): Incident {

@@ -7,7 +7,7 @@ import { Heartbeat } from './channels/heartbeat.ts';
 import type { Sender } from './channels/notification.ts';
 import { Outbox, type OutboxParts } from './channels/outbox.ts';
 import { Collector } from './collector.ts';
-import { combined, type Finding, UNKNOWN } from './conditions/finding.ts';
+import { type Finding, type Verdict, verdictOf } from './conditions/finding.ts';
 import { type Ledger, mergeLedgers, pruned } from './ledger/ledger.ts';
 import type { LedgerFile } from './ledger/ledger-file.ts';
 import { withQueued } from './ledger/queue.ts';
@@ -32,7 +32,7 @@ export class Alerting {
   readonly #observer: Observer;
   #outboxes: readonly Outbox[] = [];
   #channelSettings: unknown;
-  #observation: Observation = { verdict: UNKNOWN, unreachable: [] };
+  #observation: Observation = { facts: {}, unreachable: [] };
   #pending: readonly Change[] = [];
   #round: Promise<void> | undefined;
   #isNew = true;
@@ -65,7 +65,7 @@ export class Alerting {
 
   /** The problems that this member sees now, whether or not they have fired. */
   get findings(): readonly Finding[] {
-    return [...this.#observation.verdict.findings, ...this.collector.verdict.findings];
+    return this.#verdict().findings;
   }
 
   /** Nothing is about to fire, to resolve or to be sent. */
@@ -152,9 +152,18 @@ export class Alerting {
     void this.#file.save();
   }
 
+  #verdict(): Verdict {
+    const settings = this.context.settings();
+    return verdictOf({
+      ...this.collector.readings,
+      ...this.#observation.facts,
+      nowMs: this.wallMs,
+      limits: () => settings,
+    });
+  }
+
   #dueChanges(observedMs: number): readonly Change[] {
-    const verdict = combined([this.#observation.verdict, this.collector.verdict]);
-    this.#pending = pendingChanges(this.ledger, verdict, this.#pending, observedMs);
+    this.#pending = pendingChanges(this.ledger, this.#verdict(), this.#pending, observedMs);
     if (this.#pending.length === 0) return [];
     const { context } = this;
     const isSwitchingOver = context.operations

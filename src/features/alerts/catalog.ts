@@ -1,122 +1,28 @@
-// The fixed set of alerts. Their names appear in notifications, metrics and silences, and are the anchors of the runbook.
+// The catalog of conditions, from which the alerts, doctor, check, the dashboard and the Prometheus rules are derived. The names appear
+// in notifications, metrics and silences, and are the anchors of the runbook.
+import { BACKUP_CONDITIONS } from './conditions/backups.ts';
+import { type Condition, SEVERITIES, type Severity } from './conditions/condition.ts';
+import { ETCD_CONDITIONS } from './conditions/etcd.ts';
+import { EVENT_CONDITIONS } from './conditions/events.ts';
+import { MEMBER_CONDITIONS } from './conditions/members.ts';
+import { PRIMARY_CONDITIONS } from './conditions/primary.ts';
+import { RESOURCE_CONDITIONS } from './conditions/resources.ts';
 
-export const SEVERITIES = ['info', 'warning', 'critical'] as const;
-export type Severity = (typeof SEVERITIES)[number];
+export type { Severity };
 
-interface AlertInfo {
-  readonly title: string;
-  readonly severity: Severity;
-  readonly about: 'cluster' | 'member';
-  /** The first thing to do. */
-  readonly hint: string;
-}
+/** Doctor keeps this order within a severity, so causes come before their effects. */
+const CONDITIONS = {
+  ...ETCD_CONDITIONS,
+  ...PRIMARY_CONDITIONS,
+  ...EVENT_CONDITIONS,
+  ...MEMBER_CONDITIONS,
+  ...RESOURCE_CONDITIONS,
+  ...BACKUP_CONDITIONS,
+};
 
-export const ALERTS = {
-  no_primary: {
-    title: 'no primary',
-    severity: 'critical',
-    about: 'cluster',
-    hint: 'run "kornakctl list" to see what prevents a failover',
-  },
-  multiple_primaries: {
-    title: 'more than one primary',
-    severity: 'critical',
-    about: 'cluster',
-    hint: 'keep clients away from the member without the leader lock, then run "kornakctl doctor"',
-  },
-  failover: {
-    title: 'failover happened',
-    severity: 'info',
-    about: 'cluster',
-    hint: 'run "kornakctl explain" to see the cause',
-  },
-  restored: {
-    title: 'cluster restored',
-    severity: 'info',
-    about: 'cluster',
-    hint: 'check the data, then run "kornakctl backup create"',
-  },
-  member_down: {
-    title: 'member down',
-    severity: 'warning',
-    about: 'member',
-    hint: 'start the member, or run "kornakctl alerts forget MEMBER" if it was removed on purpose',
-  },
-  replica_lagging: {
-    title: 'replica lagging',
-    severity: 'warning',
-    about: 'member',
-    hint: 'run "kornakctl stats replication" and "kornakctl doctor"',
-  },
-  sync_degraded: {
-    title: 'synchronous replication degraded',
-    severity: 'warning',
-    about: 'cluster',
-    hint: 'run "kornakctl list", and bring back the missing replicas',
-  },
-  etcd_unreachable: {
-    title: 'etcd unreachable',
-    severity: 'critical',
-    about: 'cluster',
-    hint: 'restore the etcd quorum; no failover is possible without it',
-  },
-  etcd_quota: {
-    title: 'etcd near its quota',
-    severity: 'warning',
-    about: 'cluster',
-    hint: 'compact and defragment etcd; "kornakctl doctor" prints the commands',
-  },
-  slot_retention: {
-    title: 'slot retaining too much WAL',
-    severity: 'warning',
-    about: 'member',
-    hint: 'run "kornakctl stats slots", then start the consumer or drop the slot',
-  },
-  disk_filling: {
-    title: 'disk filling',
-    severity: 'warning',
-    about: 'member',
-    hint: 'run "kornakctl stats wal" and free space, but never delete files in pg_wal',
-  },
-  archiving_failing: {
-    title: 'archiving failing',
-    severity: 'critical',
-    about: 'member',
-    hint: 'run "kornakctl logs" to see the error of archive_command',
-  },
-  archive_held: {
-    title: 'archiving on hold',
-    severity: 'critical',
-    about: 'cluster',
-    hint: 'run "kornakctl backup take-over" if the source is stopped, or else "kornakctl edit-config -s kornak.backup.stanza=NEW_NAME"',
-  },
-  backup_too_old: {
-    title: 'backup too old',
-    severity: 'warning',
-    about: 'cluster',
-    hint: 'run "kornakctl backup status", then take a backup',
-  },
-  expiry_failing: {
-    title: 'backups not expiring',
-    severity: 'warning',
-    about: 'cluster',
-    hint: 'run "kornakctl backup expire" to see the cause',
-  },
-  drill_failed: {
-    title: 'restore drill failed',
-    severity: 'warning',
-    about: 'cluster',
-    hint: 'run "kornakctl backup status" to see the error',
-  },
-  certificate_expiring: {
-    title: 'certificate expiring',
-    severity: 'warning',
-    about: 'member',
-    hint: 'renew the certificate, then run "kornakctl reload CLUSTER"',
-  },
-} as const satisfies Readonly<Record<string, AlertInfo>>;
+export type AlertName = keyof typeof CONDITIONS;
 
-export type AlertName = keyof typeof ALERTS;
+export const ALERTS: Readonly<Record<AlertName, Condition>> = CONDITIONS;
 
 export const ALERT_NAMES = Object.keys(ALERTS) as readonly AlertName[];
 

@@ -5,15 +5,13 @@ import type { BackupStatus } from '../backup/status.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 import { type EtcdProbe, memberEtcdProbe } from '../monitor/etcd/etcd-probe.ts';
 import { collectMemberFacts } from '../monitor/facts/collect.ts';
-import { backupsVerdict, NO_BACKUP_ALERTS } from './conditions/backups.ts';
-import { combined, UNKNOWN, type Verdict } from './conditions/finding.ts';
-import { quotaVerdict, resourcesVerdict } from './conditions/resources.ts';
+import type { Readings } from './conditions/facts.ts';
 
 const REQUEST_MS = 4_000;
 
 export class Collector {
   readonly #context: FeatureContext<'alerts'>;
-  #verdict = UNKNOWN;
+  #readings: Readings = {};
   #lastMs = -Infinity;
   #settings: unknown;
   #backupsSinceMs: number | undefined;
@@ -26,8 +24,8 @@ export class Collector {
     context.onStop(() => this.#etcd?.probe.close());
   }
 
-  get verdict(): Verdict {
-    return this.#verdict;
+  get readings(): Readings {
+    return this.#readings;
   }
 
   /** Collects again if the last reading is older than `ageMaxMs`, or the settings have changed. Never rejects. */
@@ -46,36 +44,39 @@ export class Collector {
 
   async #collect(member: LocalMember): Promise<void> {
     const status = member.status();
-    const readings = await Promise.allSettled([
-      collectMemberFacts(member).then((facts) => resourcesVerdict(facts, this.#context.settings())),
+    const readings = await Promise.allSettled<Readings>([
+      collectMemberFacts(member).then((facts) => ({ members: [facts] })),
       // A full etcd may leave the cluster without a leader.
-      status?.isLeader === true || status?.leader === undefined ? this.#quota(member) : UNKNOWN,
-      status?.isPrimary === true ? this.#backups() : UNKNOWN,
+      status?.isLeader === true || status?.leader === undefined ? this.#quota(member) : {},
+      status?.isPrimary === true ? this.#backups() : {},
     ]);
-    this.#verdict = combined(readings.map((reading) => (reading.status === 'fulfilled' ? reading.value : UNKNOWN)));
+    this.#readings = readings.reduce<Readings>(
+      (all, each) => (each.status === 'fulfilled' ? { ...all, ...each.value } : all),
+      {},
+    );
   }
 
-  async #quota(member: LocalMember): Promise<Verdict> {
+  async #quota(member: LocalMember): Promise<Readings> {
     const config = member.config();
     if (this.#etcd?.config !== config) {
       this.#etcd?.probe.close();
       this.#etcd = undefined;
       this.#etcd = { config, probe: await memberEtcdProbe(config, this.#context.clock) };
     }
-    return quotaVerdict(await this.#etcd.probe.health(REQUEST_MS), this.#context.settings().etcdQuotaPercent);
+    return { etcd: await this.#etcd.probe.health(REQUEST_MS) };
   }
 
-  #backupsOff(): Verdict {
+  #backupsOff(): Readings {
     this.#backupsSinceMs = undefined;
-    return NO_BACKUP_ALERTS;
+    return { backup: 'off' };
   }
 
-  async #backups(): Promise<Verdict> {
+  async #backups(): Promise<Readings> {
     const context = this.#context;
     // A request would start the backup feature, which then runs for as long as this process does.
     if (!isFeatureConfigured(context.sources(), 'backup')) return this.#backupsOff();
     const self = context.cluster().view?.members.find(({ name }) => name === context.name);
-    if (self === undefined) return UNKNOWN;
+    if (self === undefined) return {};
     const status = await callFeature<BackupStatus>(context, self, {
       feature: 'backup',
       path: '/status',
@@ -83,10 +84,6 @@ export class Collector {
     });
     if (!status.configured) return this.#backupsOff();
     this.#backupsSinceMs ??= context.clock.bootMs();
-    return backupsVerdict(status, {
-      nowMs: Date.parse(context.clock.wallAt()),
-      ageMaxMs: context.settings().backupAgeMs,
-      configuredForMs: context.clock.bootMs() - this.#backupsSinceMs,
-    });
+    return { backup: status, backupsOnForMs: context.clock.bootMs() - this.#backupsSinceMs };
   }
 }

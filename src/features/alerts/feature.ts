@@ -8,7 +8,7 @@ import { ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { Alerting } from './alerting.ts';
 import { testNotification } from './channels/notification.ts';
-import { missingMembers } from './conditions/members.ts';
+import { missingMembers } from './topology.ts';
 import { metricsOf, silenceStatus, statusOf } from './current-status.ts';
 import { LedgerFile } from './ledger/ledger-file.ts';
 import { withoutMember } from './ledger/roster.ts';

@@ -1,25 +1,16 @@
-// Gathers what this member can see, and turns it into a verdict.
+// Gathers what this member can see in every round.
 import { storedEventsOf } from '../../api/status/stored-event.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { FeatureContext } from '../feature.ts';
-import { failoverVerdict } from './conditions/failover.ts';
-import { restoredVerdict } from './conditions/restored.ts';
-import { clusterVerdict, combined, UNKNOWN, type Verdict } from './conditions/finding.ts';
-import { membersVerdict } from './conditions/members.ts';
-import {
-  type Address,
-  hasOtherClaim,
-  multiplePrimariesVerdict,
-  noPrimarySummary,
-  type Probe,
-  probeMember,
-} from './conditions/primary.ts';
+import type { Facts } from './conditions/facts.ts';
 import type { Ledger } from './ledger/ledger.ts';
 import { addressesOf } from './ledger/roster.ts';
 import { isActive } from './ledger/transitions.ts';
+import { type Address, hasOtherClaim, type Probe, probeMember } from './probe.ts';
+import { topologyOf } from './topology.ts';
 
 export interface Observation {
-  readonly verdict: Verdict;
+  readonly facts: Omit<Facts, 'nowMs' | 'limits'>;
   /** The members that have just failed to answer. */
   readonly unreachable: readonly string[];
 }
@@ -47,13 +38,18 @@ export class Observer {
     const view = currentView(this.#context);
     const { name: self, member } = this.#context;
     const reachesEtcd = member?.status()?.isEtcdReachable ?? view !== undefined;
+    // A cluster that is being created has no primary yet.
+    const isUnknown = view === undefined ? probes.length === 0 : ledger.systemId === '';
+    const events = () => storedEventsOf(this.#context.cluster().journals());
     return {
-      verdict: combined([
-        this.#primaryVerdict(ledger, probes, view),
-        multiplePrimariesVerdict(probes),
-        clusterVerdict('etcd_unreachable', reachesEtcd ? undefined : `${self} cannot reach etcd`),
-        ...(view === undefined ? [] : this.#fromEtcd(ledger, view)),
-      ]),
+      facts: {
+        view,
+        topology: view && topologyOf(view, ledger.roster),
+        probes: isUnknown ? undefined : probes,
+        leaderSilentMs: this.#leaderSilentMs(probes, view),
+        withoutEtcd: reachesEtcd ? [] : [self],
+        recent: { events, windowMs: this.#context.settings().failoverWindowMs },
+      },
       unreachable: probes.filter(({ isReachable }) => !isReachable).map(({ name }) => name),
     };
   }
@@ -86,25 +82,13 @@ export class Observer {
     return probes.toSorted((a, b) => a.name.localeCompare(b.name));
   }
 
-  #primaryVerdict({ systemId }: Ledger, probes: readonly Probe[], view: ClusterView | undefined): Verdict {
+  #leaderSilentMs(probes: readonly Probe[], view: ClusterView | undefined): number {
     const nowMs = this.#context.clock.bootMs();
     const leader = view?.leader;
     if (leader === undefined || probes.some(({ name, isReachable }) => isReachable && name === leader.name))
       this.#silentLeader = undefined;
     else if (this.#silentLeader?.term !== leader.term) this.#silentLeader = { term: leader.term, sinceMs: nowMs };
-    if (probes.length === 0 && view === undefined) return UNKNOWN;
-    // A cluster that is being created has no primary yet.
-    if (systemId === '' && view !== undefined) return UNKNOWN;
-    const leaderSilentMs = nowMs - (this.#silentLeader?.sinceMs ?? nowMs);
-    return clusterVerdict('no_primary', noPrimarySummary({ probes, view, leaderSilentMs }));
-  }
-
-  #fromEtcd({ roster }: Ledger, view: ClusterView): readonly Verdict[] {
-    const { replicaLagBytes, failoverWindowMs: windowMs } = this.#context.settings();
-    const nowMs = Date.parse(this.#context.clock.wallAt());
-    const events = () => storedEventsOf(this.#context.cluster().journals());
-    const recent = { view, events, nowMs, windowMs };
-    return [membersVerdict(view, roster, replicaLagBytes), failoverVerdict(recent), restoredVerdict(recent)];
+    return nowMs - (this.#silentLeader?.sinceMs ?? nowMs);
   }
 }
 

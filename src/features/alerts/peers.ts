@@ -1,5 +1,5 @@
 import type { FeatureContext } from '../feature.ts';
-import type { Address } from './conditions/primary.ts';
+import type { Address } from './probe.ts';
 import type { Ledger } from './ledger/ledger.ts';
 import { addressesOf } from './ledger/roster.ts';
 import { fetchReport, type Report, type ReportQuery } from './report.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Finding } from '../../../src/features/alerts/conditions/finding.ts';
-import { type Probe, probeMember } from '../../../src/features/alerts/conditions/primary.ts';
+import { type Probe, probeMember } from '../../../src/features/alerts/probe.ts';
 import { checkLine, checkResult, type MemberAnswer } from '../../../src/features/alerts/cli/check-result.ts';
 import type { Located } from '../../../src/features/alerts/cli/find-members.ts';
 import { healthyView, ledger, probe } from '../../support/alert-builders.ts';

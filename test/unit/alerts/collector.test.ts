@@ -3,6 +3,7 @@ import { Collector } from '../../../src/features/alerts/collector.ts';
 import { sharedSettings } from '../../../src/features/alerts/shared-settings.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
 import { memberAt } from '../../../src/features/monitor/find-members.ts';
+import { verdictFor } from '../../support/alert-builders.ts';
 
 const EMPTY = { repository: '/backups', stanza: 'c', encrypted: false, backups: [], restorable: [], gaps: [] };
 
@@ -25,7 +26,7 @@ function primary() {
   return async (now: Partial<typeof world>): Promise<readonly string[]> => {
     Object.assign(world, now);
     await collector.refresh(0);
-    return collector.verdict.findings.map(({ alert }) => alert);
+    return verdictFor(collector.readings).findings.map(({ alert }) => alert);
   };
 }
 

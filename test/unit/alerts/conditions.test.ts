@@ -1,29 +1,23 @@
 import { describe, expect, test } from 'vitest';
 import type { StoredEvent } from '../../../src/core/explain/failover-chain.ts';
 import type { ClusterView, MemberData } from '../../../src/core/model/cluster.ts';
-import { backupsVerdict } from '../../../src/features/alerts/conditions/backups.ts';
-import { failoverVerdict } from '../../../src/features/alerts/conditions/failover.ts';
+import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
+import type { Facts } from '../../../src/features/alerts/conditions/facts.ts';
 import { keyOf, type Verdict } from '../../../src/features/alerts/conditions/finding.ts';
-import { membersVerdict } from '../../../src/features/alerts/conditions/members.ts';
-import {
-  hasOtherClaim,
-  multiplePrimariesVerdict,
-  noPrimarySummary,
-  probeMember,
-} from '../../../src/features/alerts/conditions/primary.ts';
-import { quotaVerdict, resourcesVerdict } from '../../../src/features/alerts/conditions/resources.ts';
+import { hasOtherClaim, probeMember } from '../../../src/features/alerts/probe.ts';
+import { topologyOf } from '../../../src/features/alerts/topology.ts';
+import { emptyStatus } from '../../../src/features/backup/report.ts';
 import type { KnownMember } from '../../../src/features/alerts/ledger/ledger.ts';
-import type { BackupEntry, RunRecord } from '../../../src/features/backup/status.ts';
+import type { BackupEntry, BackupStatus, RunRecord } from '../../../src/features/backup/status.ts';
 import type { MemberFacts } from '../../../src/features/monitor/facts/member-facts.ts';
-import { alertSettings, healthyView, probe } from '../../support/alert-builders.ts';
+import { healthyView, NOW_MS, probe, verdictFor } from '../../support/alert-builders.ts';
 import { at, configKey, member, patroniMember, syncOf } from '../../support/core-builders.ts';
 
 const keysOf = ({ findings }: Verdict): string[] => findings.map(keyOf);
-const NOW_MS = Date.parse('2030-01-10T00:00:00Z');
 
 describe('members', () => {
   const verdict = (view: Partial<ClusterView>, roster: KnownMember[] = []): Verdict =>
-    membersVerdict(healthyView(view), roster, 100);
+    verdictFor({ view: healthyView(view), topology: topologyOf(healthyView(view), roster) }, { replica_lag: 100 });
   const withB = (data: Partial<MemberData>, make = member): Partial<ClusterView> => ({
     members: [
       member('a', { role: 'primary' }),
@@ -34,23 +28,6 @@ describe('members', () => {
   const sync = (config: object, voters: string[], quorum = 0): Partial<ClusterView> => ({
     config: configKey({ synchronous_mode: true, ...config }),
     sync: { value: syncOf('a', voters, quorum), revision: 1 },
-  });
-
-  test.each([
-    ['preparing', false],
-    ['stopping', true],
-    ['starting', true],
-  ] as const)('alerts name a restore in the phase %s as their cause: %s', (phase, isNamed) => {
-    const restore = { value: { run: { id: '1', member: 'a', phase }, restored: undefined }, revision: 1 };
-    const { findings } = verdict({ ...withB({ state: 'starting' }), ...sync({}, []), restore });
-    expect(findings.map(({ summary }) => summary.includes('a is restoring the cluster'))).toEqual([isNamed, isNamed]);
-  });
-
-  test('alerts do not name a restore whose member is gone', () => {
-    const run = { id: '1', member: 'gone', phase: 'starting' } as const;
-    const restore = { value: { run, restored: undefined }, revision: 1 };
-    const { findings } = verdict({ ...withB({ state: 'crashed' }), restore });
-    expect(findings.map(({ summary }) => summary.includes('restoring'))).toEqual([false]);
   });
 
   test.each<[string, Partial<ClusterView>, string[]]>([
@@ -124,14 +101,14 @@ describe('more than one primary', () => {
   const subject = { alert: 'multiple_primaries', member: '' } as const;
 
   test('names the member that holds the leader lock', () => {
-    expect(multiplePrimariesVerdict([leader, probe('b', { isWritable: true }), probe('c')]).findings).toEqual([
+    expect(verdictFor({ probes: [leader, probe('b', { isWritable: true }), probe('c')] }).findings).toEqual([
       { ...subject, summary: 'a and b run as primaries; a holds the leader lock' },
     ]);
   });
 
   test('is resolved only when every member answers', () => {
-    expect(multiplePrimariesVerdict([leader, probe('b')]).covers(subject)).toBe(true);
-    expect(multiplePrimariesVerdict([leader, probe('b', { isReachable: false })]).covers(subject)).toBe(false);
+    expect(verdictFor({ probes: [leader, probe('b')] }).covers(subject)).toBe(true);
+    expect(verdictFor({ probes: [leader, probe('b', { isReachable: false })] }).covers(subject)).toBe(false);
   });
 
   test.each<[Partial<MemberData>, boolean]>([
@@ -145,6 +122,8 @@ describe('more than one primary', () => {
 });
 
 describe('no primary', () => {
+  const noPrimarySummary = (facts: Partial<Facts>) =>
+    verdictFor(facts).findings.find(({ alert }) => alert === 'no_primary')?.summary;
   const probes = [probe('a', { isReachable: false, isStreaming: false }), probe('b')];
 
   test.each([
@@ -189,11 +168,10 @@ describe('failover', () => {
   const switchover = [event('switchover.started', 'b', 2000), event('leader.released', 'b', 1000), ...promotion];
   const history = [{ timeline: 1, lsn: at(5), reason: '', at: new Date(NOW_MS).toISOString(), newLeader: 'a' }];
   const findings = (events: StoredEvent[], afterMs = 0) =>
-    failoverVerdict({
+    verdictFor({
       view: healthyView({ history: { value: history, revision: 1 } }),
-      events: () => events,
+      recent: { events: () => events, windowMs: 60_000 },
       nowMs: NOW_MS + afterMs,
-      windowMs: 60_000,
     }).findings;
 
   test('fires until the end of its window', () => {
@@ -224,13 +202,13 @@ describe('resources', () => {
   });
 
   test('disks and certificates are checked while PostgreSQL is down, and nothing that needs it is resolved', () => {
-    const verdict = resourcesVerdict(facts(150, '2030-01-09T00:00:00Z'), alertSettings());
+    const verdict = verdictFor({ members: [facts(150, '2030-01-09T00:00:00Z')] });
     expect(verdict.findings.map(({ summary }) => summary)).toEqual([
       'the file system of /data is 85% full, with 150 bytes free',
       '/a.crt (restapi.certfile) expired at 2030-01-09T00:00:00Z',
     ]);
     expect(verdict.covers({ alert: 'archiving_failing', member: 'a' })).toBe(false);
-    expect(keysOf(resourcesVerdict(facts(151, '2030-01-24T00:00:00Z'), alertSettings()))).toEqual([]);
+    expect(keysOf(verdictFor({ members: [facts(151, '2030-01-24T00:00:00Z')] }))).toEqual([]);
   });
 
   test.each([
@@ -241,36 +219,30 @@ describe('resources', () => {
     const isResolved = (paths: string[]): boolean => {
       const unreadable = { disks: [], certificates: [], [kind]: paths };
       const given = { ...facts(900, '2031-01-01T00:00:00Z'), postgres, unreadable };
-      return resourcesVerdict(given, alertSettings()).covers({ alert, member: 'a' });
+      return verdictFor({ members: [given] }).covers({ alert, member: 'a' });
     };
     expect([isResolved([]), isResolved(['/other'])]).toEqual([true, false]);
   });
 
   test("etcd's NOSPACE alarm fires whatever its size, and an unknown size resolves nothing", () => {
     const health = { has_quorum: true, endpoints: [], member_count: 1, alarms: [] };
-    expect(keysOf(quotaVerdict({ ...health, alarms: ['NOSPACE'] }, 80))).toEqual(['etcd_quota/']);
-    expect(quotaVerdict(health, 80).covers({ alert: 'etcd_quota', member: '' })).toBe(false);
+    expect(keysOf(verdictFor({ etcd: { ...health, alarms: ['NOSPACE'] } }))).toEqual(['etcd_quota/']);
+    expect(verdictFor({ etcd: health }).covers({ alert: 'etcd_quota', member: '' })).toBe(false);
   });
 });
 
 describe('backups', () => {
-  type Status = Parameters<typeof backupsVerdict>[0];
   const listing = { repository: '', stanza: '', encrypted: false, backups: [], restorable: [], gaps: [] };
   const backup = (finishedAt: string): BackupEntry => ({ label: 'F', finished_at: finishedAt }) as BackupEntry;
   const failed: RunRecord = { ok: false, member: 'a', started_at: '', finished_at: '', duration_ms: 1 };
-  const times = { nowMs: NOW_MS, ageMaxMs: 86_400_000, configuredForMs: 300_000 };
-  const none: Status = {
-    listing,
-    last_backup: null,
-    last_attempt: null,
-    last_drill: null,
-    running: null,
-    problems: [],
-  };
+  const alertsOf = (status: Partial<BackupStatus>, backupsOnForMs: number): string[] =>
+    keysOf(verdictFor({ backup: { ...emptyStatus('a'), listing, ...status }, backupsOnForMs }, { backup_age: '24h' }));
+  const unready = { listing: null, problems: [BACKUP_ERRORS.restartPending({ scope: 'c', member: 'a' })] };
 
-  test.each<[string, Partial<Status>, string[]]>([
+  test.each<[string, Partial<BackupStatus>, string[]]>([
     ['a recent backup', { last_backup: backup('2030-01-09T00:00:00Z') }, []],
     ['an old backup', { last_backup: backup('2030-01-08T23:59:59Z') }, ['backup_too_old/']],
+    ['a restart that is still pending', unready, ['backup_too_old/']],
     ['no backup', {}, ['backup_too_old/']],
     ['the first backup in progress', { running: { kind: 'backup', member: 'a', task: '1' } }, []],
     ['a repository that has not been read yet', { listing: null }, []],
@@ -284,14 +256,15 @@ describe('backups', () => {
     ],
     ['a failed drill', { last_backup: backup('2030-01-10T00:00:00Z'), last_drill: failed }, ['drill_failed/']],
   ])('%s', (_, status, expected) => {
-    expect(keysOf(backupsVerdict({ ...none, ...status }, times))).toEqual(expected);
+    expect(alertsOf(status, 300_000)).toEqual(expected);
   });
 
-  test.each<[string, Partial<Status>, string[]]>([
+  test.each<[string, Partial<BackupStatus>, string[]]>([
+    ['the restart is awaited', unready, []],
     ['the first backup is awaited', {}, []],
     ['a failed first backup is reported at once', { last_attempt: failed }, ['backup_too_old/']],
     ['unusable backups are reported at once', { listing: { ...listing, backups: [backup('')] } }, ['backup_too_old/']],
   ])('just after backups were turned on, %s', (_, status, expected) => {
-    expect(keysOf(backupsVerdict({ ...none, ...status }, { ...times, configuredForMs: 60_000 }))).toEqual(expected);
+    expect(alertsOf(status, 60_000)).toEqual(expected);
   });
 });

@@ -1,11 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  clusterVerdict,
-  type Finding,
-  UNKNOWN,
-  type Verdict,
-} from '../../../src/features/alerts/conditions/finding.ts';
+import type { Finding, Verdict } from '../../../src/features/alerts/conditions/finding.ts';
 import { DELIVERY_MS, LEDGER, type Ledger, mergeLedgers, pruned } from '../../../src/features/alerts/ledger/ledger.ts';
 import { queueOf, withQueued, withSent } from '../../../src/features/alerts/ledger/queue.ts';
 import { FORGOTTEN_MS, withoutMember, withView } from '../../../src/features/alerts/ledger/roster.ts';
@@ -18,6 +13,15 @@ import {
   withChange,
 } from '../../../src/features/alerts/ledger/transitions.ts';
 import { healthyView, incident, ledger } from '../../support/alert-builders.ts';
+
+const UNKNOWN: Verdict = { findings: [], covers: () => false };
+
+function clusterVerdict(alert: Finding['alert'], summary: string | undefined): Verdict {
+  return {
+    findings: summary === undefined ? [] : [{ alert, member: '', summary }],
+    covers: (subject) => subject.alert === alert,
+  };
+}
 
 const DOWN = clusterVerdict('no_primary', 'down');
 const UP = clusterVerdict('no_primary', undefined);
@@ -149,7 +153,7 @@ describe('silences', () => {
   });
 
   test.each([
-    [{ alert: 'no-primary', seconds: 60 }, 'must be all or one of no_primary'],
+    [{ alert: 'no-primary', seconds: 60 }, 'must be all or one of '],
     [{ alert: 'all', seconds: 1e9 }, 'between 1 second and 90 days'],
     [{ alert: 'all', seconds: '60' }, 'between 1 second and 90 days'],
     [{ alert: 'no_primary', seconds: 60, member: 'a' }, 'is about the cluster'],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { storedEventsOf } from '../../../src/api/status/stored-event.ts';
-import { restoredVerdict } from '../../../src/features/alerts/conditions/restored.ts';
+import { verdictFor } from '../../support/alert-builders.ts';
 import { SYSTEM_ID, view } from '../../support/core-builders.ts';
 
 const event = (kind: string, time: string) => ({
@@ -21,11 +21,10 @@ test.each([
   ['12:05:00', []],
 ])('at %s, the restores to report are %j', (time, expected) => {
   const restore = { value: { run: undefined, restored: { systemId: SYSTEM_ID, timeline: 2 } }, revision: 1 };
-  const { findings } = restoredVerdict({
+  const { findings } = verdictFor({
     view: view({ restore }),
-    events: () => storedEventsOf([JOURNAL]),
+    recent: { events: () => storedEventsOf([JOURNAL]), windowMs: 300_000 },
     nowMs: Date.parse(`2024-01-16T${time}Z`),
-    windowMs: 300_000,
   });
   expect(findings.map(({ summary }) => summary)).toEqual(expected);
 });

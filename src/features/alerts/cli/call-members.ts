@@ -5,7 +5,7 @@ import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { Address } from '../conditions/primary.ts';
+import type { Address } from '../probe.ts';
 import { findMembers } from './find-members.ts';
 
 export type Answer<Body> = { readonly member: string } & ({ readonly body: Body } | { readonly problem: Problem });

@@ -3,14 +3,14 @@ import { shownMembers } from '../../../api/status/cluster-document.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type AlertName, ALERTS } from '../catalog.ts';
-import { type Finding, keyOf } from '../conditions/finding.ts';
-import { membersVerdict } from '../conditions/members.ts';
-import { multiplePrimariesVerdict, noPrimarySummary, primariesOf, type Probe } from '../conditions/primary.ts';
+import { type Finding, keyOf, verdictOf } from '../conditions/finding.ts';
 import { listText } from '../conditions/wording.ts';
 import { EMPTY_LEDGER, mergeLedgers } from '../ledger/ledger.ts';
 import { rankOf } from '../ledger/queue.ts';
+import { primariesOf, type Probe } from '../probe.ts';
 import type { fetchReport, Report } from '../report.ts';
 import { sharedSettings } from '../shared-settings.ts';
+import { topologyOf } from '../topology.ts';
 import type { Located } from './find-members.ts';
 
 /** The position is the exit code. */
@@ -28,10 +28,7 @@ export interface MemberAnswer {
   readonly report: Awaited<ReturnType<typeof fetchReport>>;
 }
 
-/** The command reads etcd itself, so its view of these is newer than the members'. */
-const FROM_ETCD: ReadonlySet<AlertName> = new Set(['member_down', 'replica_lagging', 'sync_degraded']);
-/** The command has just asked every member for its role. */
-const FROM_PROBES: ReadonlySet<AlertName> = new Set(['no_primary', 'multiple_primaries']);
+const MOST_URGENT: ReadonlySet<AlertName> = new Set(['no_primary', 'multiple_primaries']);
 
 export function checkResult(cluster: string, located: Located, answers: readonly MemberAnswer[]): CheckResult {
   const { view } = located;
@@ -75,18 +72,25 @@ function healthyText(view: ClusterView | undefined, probes: readonly Probe[]): s
 
 /** The most severe first. A past failover or restore is not a problem. */
 function problemsOf(view: ClusterView | undefined, probes: readonly Probe[], reports: readonly Report[]): Finding[] {
-  const outage = noPrimarySummary({ probes, view, leaderSilentMs: 0 });
   const { roster } = reports.map(({ ledger }) => ledger).reduce(mergeLedgers, EMPTY_LEDGER);
+  const shared = sharedSettings(view);
+  const limits = { ...shared, replicaLagBytes: reports[0]?.replicaLagBytes ?? shared.replicaLagBytes };
+  const own = verdictOf({
+    nowMs: Date.now(),
+    limits: () => limits,
+    view,
+    probes,
+    topology: view && topologyOf(view, roster),
+  });
+  // The command's own reading is newer than the members'. But only they can find a primary whose agent has left the cluster.
+  const hasMissing = roster.some(({ name, isForgotten }) => !isForgotten && !probes.some((each) => each.name === name));
+  const isDecided = (finding: Finding): boolean =>
+    own.covers(finding) && !(finding.alert === 'multiple_primaries' && hasMissing);
   const all: readonly Finding[] = [
     ...reports
       .flatMap(({ findings }) => findings)
-      .filter(
-        ({ alert }) =>
-          !FROM_PROBES.has(alert) && alert !== 'failover' && alert !== 'restored' && !(view && FROM_ETCD.has(alert)),
-      ),
-    ...(view
-      ? membersVerdict(view, roster, reports[0]?.replicaLagBytes ?? sharedSettings(view).replicaLagBytes).findings
-      : []),
+      .filter((each) => ALERTS[each.alert].severity !== 'info' && !isDecided(each)),
+    ...own.findings,
     ...probes
       .filter(({ isReachable }) => !isReachable)
       .map(({ name, detail }): Finding => ({
@@ -94,10 +98,8 @@ function problemsOf(view: ClusterView | undefined, probes: readonly Probe[], rep
         member: name,
         summary: `its agent does not answer: ${detail}`,
       })),
-    ...multiplePrimariesVerdict(probes).findings,
-    ...(outage === undefined ? [] : [{ alert: 'no_primary', member: '', summary: outage } as const]),
   ];
-  const urgency = (finding: Finding): number => rankOf(finding) + Number(FROM_PROBES.has(finding.alert));
+  const urgency = (finding: Finding): number => rankOf(finding) + Number(MOST_URGENT.has(finding.alert));
   return [...new Map(all.map((finding) => [keyOf(finding), finding])).values()].toSorted(
     (a, b) => urgency(b) - urgency(a),
   );

@@ -3,7 +3,7 @@ import { namedCluster } from '../../../client/read-cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { type Address, probeMember } from '../conditions/primary.ts';
+import { type Address, probeMember } from '../probe.ts';
 import { fetchReport } from '../report.ts';
 import { CHECK_STATES, checkLine, type CheckResult, checkResult, type MemberAnswer } from './check-result.ts';
 import { findMembers } from './find-members.ts';

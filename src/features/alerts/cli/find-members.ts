@@ -4,7 +4,7 @@ import type { Session } from '../../../ctl/session.ts';
 import { deadlineIn, within } from '../../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { Address } from '../conditions/primary.ts';
+import type { Address } from '../probe.ts';
 import { addressesOf } from '../ledger/roster.ts';
 import { fetchReport } from '../report.ts';
 

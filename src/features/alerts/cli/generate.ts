@@ -10,7 +10,7 @@ import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readIfPresent, writeFileIfChanged } from '../../../system/write-file.ts';
-import { missingMembers } from '../conditions/members.ts';
+import { missingMembers } from '../topology.ts';
 import { sharedSettings } from '../shared-settings.ts';
 import { dashboards } from '../prometheus/dashboards.ts';
 import { ruleFile, type RuleSettings } from '../prometheus/rules.ts';

@@ -1,54 +1,84 @@
+// Backups. Their feature diagnoses them, and the primary reads its status.
 import { durationText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { BackupStatus } from '../../backup/status.ts';
-import { clusterVerdict, combined, UNKNOWN, type Verdict } from './finding.ts';
+import { backupAdvice, backupAgeAdvice } from '../../monitor/doctor/checks/services.ts';
+import { type Condition, type Conditions, type Symptoms, wholeCluster } from './condition.ts';
+import type { Facts } from './facts.ts';
 
-type Backups = Pick<BackupStatus, 'listing' | 'last_backup' | 'last_attempt' | 'last_drill' | 'running' | 'problems'>;
+export const BACKUP_CONDITIONS = {
+  archive_held: {
+    title: 'archiving on hold',
+    severity: 'critical',
+    about: 'cluster',
+    hint: 'run "kornakctl backup take-over" if the source is stopped, or else "kornakctl edit-config -s kornak.backup.stanza=NEW_NAME"',
+    detect: reported(BACKUP_ERRORS.archiveHeld.code),
+  },
+  backup_too_old: {
+    title: 'backup too old',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'run "kornakctl backup status", then take a backup',
+    detect: ofBackups(tooOld),
+  },
+  expiry_failing: {
+    title: 'backups not expiring',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'run "kornakctl backup expire" to see the cause',
+    detect: reported(BACKUP_ERRORS.retentionOverdue.code),
+  },
+  drill_failed: {
+    title: 'restore drill failed',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'run "kornakctl backup status" to see the error',
+    detect: ofBackups(failedDrill),
+  },
+} satisfies Conditions;
 
-export const NO_BACKUP_ALERTS: Verdict = combined([
-  clusterVerdict('archive_held', undefined),
-  clusterVerdict('backup_too_old', undefined),
-  clusterVerdict('expiry_failing', undefined),
-  clusterVerdict('drill_failed', undefined),
-]);
-
-/** The first backup starts by itself about a minute after backups are turned on. */
+/** Time to restart the members for archive_mode. The first backup starts by itself about a minute after that. */
 const FIRST_BACKUP_WAIT_MS = 300_000;
 
-export interface BackupTimes {
-  readonly nowMs: number;
-  readonly ageMaxMs: number;
-  /** How long this process has known that backups are turned on. */
-  readonly configuredForMs: number;
+function ofBackups(find: (status: BackupStatus, facts: Facts) => Symptoms): Condition['detect'] {
+  return wholeCluster((facts) => (facts.backup === 'off' ? [] : facts.backup && find(facts.backup, facts)));
 }
 
-export function backupsVerdict(status: Backups, times: BackupTimes): Verdict {
-  const reported = (code: string): string | undefined => status.problems.find((it) => it.code === code)?.message;
-  const drill = status.last_drill;
-  const failure = `the drill on ${drill?.member} at ${drill?.finished_at} failed: ${drill?.problem?.message ?? 'no reason was recorded'}`;
-  return combined([
-    clusterVerdict('archive_held', reported(BACKUP_ERRORS.archiveHeld.code)),
-    clusterVerdict('expiry_failing', reported(BACKUP_ERRORS.retentionOverdue.code)),
-    ageVerdict(status, times),
-    clusterVerdict('drill_failed', drill?.ok === false ? failure : undefined),
-  ]);
+function reported(code: string): Condition['detect'] {
+  return ofBackups(({ problems }) => {
+    const problem = problems.find((each) => each.code === code);
+    return problem === undefined ? [] : [{ summary: problem.message, advice: backupAdvice(code) }];
+  });
 }
 
-function awaitsFirst({ listing, last_attempt: attempt }: Backups, { ageMaxMs, configuredForMs }: BackupTimes): boolean {
-  const isNew = attempt === null && listing?.backups.length === 0;
-  return isNew && configuredForMs < Math.min(FIRST_BACKUP_WAIT_MS, ageMaxMs);
+function failedDrill({ last_drill: drill }: BackupStatus): Symptoms {
+  if (drill?.ok !== false) return [];
+  const summary = `the drill on ${drill.member} at ${drill.finished_at} failed: ${drill.problem?.message ?? 'no reason was recorded'}`;
+  return [{ summary, advice: backupAdvice(drill.problem?.code) }];
 }
 
-function ageVerdict(status: Backups, times: BackupTimes): Verdict {
-  const { nowMs, ageMaxMs } = times;
-  const { listing, last_backup: backup, last_attempt: attempt, running, problems } = status;
-  const problem = attempt?.problem ?? (listing === null ? problems[0] : undefined);
-  const cause = problem === undefined ? '' : `: ${problem.message}`;
-  if (backup === null) {
-    const isStarting = problem === undefined && (listing === null || running !== null || awaitsFirst(status, times));
-    return isStarting ? UNKNOWN : clusterVerdict('backup_too_old', `no usable backup is known${cause}`);
-  }
-  const ageMs = nowMs - Date.parse(backup.finished_at);
+/** Backups have just been turned on, and none has been tried. */
+function isInGracePeriod(
+  { listing, last_attempt: attempt }: BackupStatus,
+  { limits, backupsOnForMs = 0 }: Facts,
+): boolean {
+  const isNew = attempt === null && (listing === null || listing.backups.length === 0);
+  return isNew && backupsOnForMs < Math.min(FIRST_BACKUP_WAIT_MS, limits().backupAgeMs);
+}
+
+function tooOld(status: BackupStatus, facts: Facts): Symptoms {
+  const { last_backup: backup, last_attempt: attempt } = status;
+  if (backup === null) return isInGracePeriod(status, facts) ? undefined : withoutBackup(status);
+  const ageMs = facts.nowMs - Date.parse(backup.finished_at);
+  if (ageMs <= facts.limits().backupAgeMs) return [];
+  const cause = attempt?.problem === undefined ? '' : `: ${attempt.problem.message}`;
   const summary = `the newest usable backup, ${backup.label}, is ${durationText(ageMs)} old${cause}`;
-  return clusterVerdict('backup_too_old', ageMs > ageMaxMs ? summary : undefined);
+  return [{ summary, advice: (evidence) => backupAgeAdvice(backup, evidence) }];
+}
+
+function withoutBackup({ listing, last_attempt: attempt, running, problems }: BackupStatus): Symptoms {
+  const problem = attempt?.problem ?? (listing === null ? problems[0] : undefined);
+  if (problem === undefined && (listing === null || running !== null)) return undefined;
+  const summary = `no usable backup is known${problem === undefined ? '' : `: ${problem.message}`}`;
+  return [{ summary, advice: backupAdvice((problem ?? BACKUP_ERRORS.noBackup).code) }];
 }

@@ -1,4 +1,7 @@
-import type { AlertName } from '../catalog.ts';
+// Evaluates the catalog.
+import { ALERT_NAMES, type AlertName, ALERTS } from '../catalog.ts';
+import type { Facts } from './facts.ts';
+import { listText } from './wording.ts';
 
 /** What an alert is about. Each subject has at most one active alert. */
 export interface Subject {
@@ -10,7 +13,6 @@ export interface Subject {
 /** A problem that exists right now. It becomes an alert if it lasts. */
 export interface Finding extends Subject {
   readonly summary: string;
-  /** Identifies an event. Each event fires once, even if the alert of the previous one is still active. */
   readonly event?: string | undefined;
 }
 
@@ -21,27 +23,24 @@ export interface Verdict {
   readonly covers: (subject: Subject) => boolean;
 }
 
-export const UNKNOWN: Verdict = { findings: [], covers: () => false };
-
 export function keyOf({ alert, member }: Subject): string {
   return `${alert}/${member}`;
 }
 
-/** The verdict on one subject. `summary` is undefined if there is no problem. */
-export function verdictOn(subject: Subject, summary: string | undefined): Verdict {
+export function verdictOf(facts: Facts): Verdict {
+  const results = ALERT_NAMES.flatMap((alert) => ALERTS[alert].detect(facts).map((each) => ({ alert, ...each })));
   return {
-    findings: summary === undefined ? [] : [{ ...subject, summary }],
-    covers: (other) => keyOf(other) === keyOf(subject),
+    findings: results.flatMap(({ alert, member, symptoms }) => {
+      const summary = listText(symptoms.map((each) => each.summary));
+      const event = symptoms[0]?.event;
+      return summary === undefined ? [] : [{ alert, member, summary, ...(event !== undefined && { event }) }];
+    }),
+    covers: (subject) => isRemoved(subject.member, facts) || results.some((each) => keyOf(each) === keyOf(subject)),
   };
 }
 
-export function clusterVerdict(alert: AlertName, summary: string | undefined): Verdict {
-  return verdictOn({ alert, member: '' }, summary);
-}
-
-export function combined(verdicts: readonly Verdict[]): Verdict {
-  return {
-    findings: verdicts.flatMap(({ findings }) => findings),
-    covers: (subject) => verdicts.some(({ covers }) => covers(subject)),
-  };
+/** All alerts of a member end when it no longer belongs to the cluster. */
+function isRemoved(member: string, { topology }: Facts): boolean {
+  if (member === '' || topology === undefined) return false;
+  return !topology.missing.includes(member) && !topology.members.some(({ name }) => name === member);
 }

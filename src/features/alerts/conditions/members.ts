@@ -1,115 +1,87 @@
-// The alerts that follow from the members' keys in etcd.
-import { slotNameOf } from '../../../core/layout/slot-name.ts';
-import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import { sizeText } from '../../../core/model/units.ts';
+// Every member is up, and every replica streams, keeps up, and protects commits as configured.
 import { flagOf } from '../../../core/model/tags.ts';
-import { mayDelayReplay } from '../../monitor/thresholds.ts';
-import type { KnownMember } from '../ledger/ledger.ts';
-import { clusterVerdict, combined, UNKNOWN, type Verdict, verdictOn } from './finding.ts';
+import { sizeText } from '../../../core/model/units.ts';
+import { missingAdvice, serverAdvice } from '../../monitor/doctor/checks/leadership.ts';
+import { brokenAdvice, lagAdvice, synchronousAdvice } from '../../monitor/doctor/checks/replication.ts';
+import { isBeingCreated, type MemberState } from '../topology.ts';
+import { assessed, type Assessment, type Conditions, type Symptoms, wholeCluster } from './condition.ts';
+import type { Facts } from './facts.ts';
 
-/** A member that is still being created has never been up. */
-const NOT_DOWN: ReadonlySet<string> = new Set([
-  'running',
-  'creating replica',
-  'initializing new cluster',
-  'running custom bootstrap script',
-  'starting after custom bootstrap',
-]);
+export const MEMBER_CONDITIONS = {
+  member_down: {
+    title: 'member down',
+    severity: 'warning',
+    about: 'member',
+    hint: 'start the member, or run "kornakctl alerts forget MEMBER" if it was removed on purpose',
+    detect: membersDown,
+  },
+  sync_degraded: {
+    title: 'synchronous replication degraded',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'run "kornakctl list", and bring back the missing replicas',
+    detect: wholeCluster(syncDegraded),
+  },
+  replica_lagging: {
+    title: 'replica lagging',
+    severity: 'warning',
+    about: 'member',
+    hint: 'run "kornakctl stats replication" and "kornakctl doctor"',
+    detect: (facts) => (facts.topology?.members ?? []).flatMap((each) => assessed(each.name, lagging(each, facts))),
+  },
+} satisfies Conditions;
 
-export function isInitialized({ initialize }: ClusterView): boolean {
-  return (initialize.value ?? '') !== '';
-}
-
-export function membersVerdict(view: ClusterView, roster: readonly KnownMember[], lagBytesMax: number): Verdict {
-  if (!isInitialized(view)) return UNKNOWN;
-  const missing = missingMembers(view, roster);
-  const isForgotten = ({ name, data }: Member): boolean =>
-    data.state !== 'running' && roster.some((known) => known.name === name && known.isForgotten);
-  const members = view.members.filter((member) => !isForgotten(member));
-  const present = members.map(({ name }) => name);
-  const removed: Verdict = {
-    findings: [],
-    covers: ({ member }) => member !== '' && !present.includes(member) && !missing.includes(member),
-  };
-  const verdict = combined([
-    removed,
-    ...missing.map((member) =>
-      verdictOn({ alert: 'member_down', member }, `${member} is no longer registered in etcd`),
-    ),
-    ...members.flatMap((member) => [stateVerdict(member), lagVerdict(member, view, BigInt(lagBytesMax))]),
-    syncVerdict(view),
-  ]);
-  return withRestoreNote(verdict, view);
-}
-
-/** A restore stops and rebuilds every member. The alerts still fire, because it may have got stuck. */
-function withRestoreNote(verdict: Verdict, { restore, members }: ClusterView): Verdict {
-  const run = restore?.value?.run;
-  if (run === undefined || run.phase === 'preparing') return verdict;
-  // The record outlasts a member that died during its restore.
-  if (!members.some(({ name }) => name === run.member)) return verdict;
-  const note = `${run.member} is restoring the cluster, which restarts every member`;
-  return { ...verdict, findings: verdict.findings.map((each) => ({ ...each, summary: `${each.summary} (${note})` })) };
-}
-
-/** The key of a dead member expires. The leader keeps its slot for a while, which names members that the roster lacks. */
-export function missingMembers({ members, status }: ClusterView, roster: readonly KnownMember[]): readonly string[] {
-  const absent = roster.filter(({ name }) => !members.some((member) => slotNameOf(member.name) === slotNameOf(name)));
-  const knownSlots = new Set([...members, ...roster].map(({ name }) => slotNameOf(name)));
+function membersDown({ topology }: Facts): readonly Assessment[] {
+  const { missing = [], members = [] } = topology ?? {};
   return [
-    ...absent.filter(({ isForgotten }) => !isForgotten).map(({ name }) => name),
-    ...status.retainSlots.filter((slot) => !knownSlots.has(slot)),
+    ...missing.flatMap((name) =>
+      assessed(name, [
+        { summary: `${name} is no longer registered in etcd`, advice: (evidence) => missingAdvice(name, evidence) },
+      ]),
+    ),
+    ...members.flatMap((member) => assessed(member.name, serverDown(member))),
   ];
 }
 
-function stateVerdict({ name, data: { state } }: Member): Verdict {
-  const summary = NOT_DOWN.has(state) ? undefined : `PostgreSQL on ${name} is not running; its state is "${state}"`;
-  return verdictOn({ alert: 'member_down', member: name }, summary);
+function serverDown({ name, state }: MemberState): Symptoms {
+  if (state === 'running' || isBeingCreated(state)) return [];
+  const summary = `PostgreSQL on ${name} is not running; its state is "${state}"`;
+  return [{ summary, advice: (evidence) => serverAdvice(name, evidence) }];
 }
 
-function lagVerdict({ name, data }: Member, view: ClusterView, bytesMax: bigint): Verdict {
-  const { leader, status } = view;
-  const subject = { alert: 'replica_lagging', member: name } as const;
-  if (!shouldStream(name, data, view)) return verdictOn(subject, undefined);
-  if (leader === undefined || data.state !== 'running') return UNKNOWN;
-  const stalled = notStreaming(data);
-  if (stalled !== undefined) return verdictOn(subject, `${name} ${stalled}`);
-  if (leader.name === name) return verdictOn(subject, undefined);
-  const position = relevantPosition(data);
-  if (position === undefined || status.optime === undefined) return UNKNOWN;
-  const lag = status.optime - position;
-  const summary = `${name} is ${sizeText(lag)} behind ${leader.name} (threshold ${sizeText(bytesMax)})`;
-  return verdictOn(subject, lag > bytesMax ? summary : undefined);
+function lagging(member: MemberState, facts: Facts): Symptoms {
+  const { name, state, isStreaming, cause, lagBytes } = member;
+  const leader = facts.topology?.leader;
+  if (!shouldStream(member, facts)) return [];
+  if (leader === undefined || state !== 'running') return undefined;
+  if (isStreaming === false) {
+    const summary = `${name} is not streaming WAL${cause === undefined ? '' : `: ${cause}`}`;
+    return [{ summary, advice: (evidence) => brokenAdvice(member, evidence) }];
+  }
+  if (leader === name) return [];
+  if (lagBytes === undefined) return undefined;
+  const bytesMax = facts.limits(name).replicaLagBytes;
+  if (lagBytes <= bytesMax) return [];
+  const summary = `${name} is ${sizeText(lagBytes)} behind ${leader} (threshold ${sizeText(bytesMax)})`;
+  return [{ summary, advice: (evidence) => lagAdvice(name, lagBytes, evidence) }];
 }
 
 /** A standby leader without a `host` gets its WAL only from an archive, as a member that is tagged `nostream` does. */
-function shouldStream(name: string, { role, tags }: Member['data'], { leader, config }: ClusterView): boolean {
-  if (flagOf(tags?.['nostream']) === true) return false;
-  if (leader?.name !== name) return true;
-  return role === 'standby_leader' && config.value?.standbyCluster?.host !== undefined;
+function shouldStream({ name, role, tags }: MemberState, { topology, view }: Facts): boolean {
+  if (flagOf(tags?.['nostream']) === true || role === 'primary') return false;
+  if (topology?.leader !== name) return true;
+  return role === 'standby_leader' && view?.config.value?.standbyCluster?.host !== undefined;
 }
 
-/** Older Patroni versions do not publish a replication state. */
-function notStreaming({ replicationState, kornak }: Member['data']): string | undefined {
-  if (replicationState === 'streaming' || (kornak ?? replicationState) === undefined) return undefined;
-  return `is not streaming WAL${kornak?.healing === undefined ? '' : `: ${kornak.healing.why}`}`;
-}
-
-function relevantPosition({ tags, receiveLsn, replayLsn, xlogLocation }: Member['data']): bigint | undefined {
-  return (mayDelayReplay(tags) ? receiveLsn : replayLsn) ?? xlogLocation;
-}
-
-function syncVerdict({ config: { value: config }, leader, sync, members }: ClusterView): Verdict {
-  if (config?.synchronousMode === 'off') return clusterVerdict('sync_degraded', undefined);
-  if (config === undefined || leader === undefined) return UNKNOWN;
-  const { voters, quorum } = sync.value;
-  // Strict mode keeps the name of a dead or disconnected standby in /sync.
-  const streaming = members
-    .filter(({ name }) => voters.some((voter) => voter.toLowerCase() === name.toLowerCase()))
-    .filter(({ data }) => data.state === 'running' && notStreaming(data) === undefined);
-  const count = Math.min(streaming.length, Math.max(0, voters.length - quorum));
-  if (count >= config.synchronousNodeCount) return clusterVerdict('sync_degraded', undefined);
-  const effect = config.synchronousModeStrict ? 'commits are blocked' : 'commits are stored only on the primary';
-  const summary = `${leader.name} has ${count} of ${config.synchronousNodeCount} synchronous standbys`;
-  return clusterVerdict('sync_degraded', count === 0 ? `${summary}; ${effect}` : summary);
+function syncDegraded({ view, topology }: Facts): Symptoms {
+  const config = view?.config.value;
+  if (config === undefined || topology === undefined) return undefined;
+  const { synchronousMode, synchronousNodeCount: wanted, synchronousModeStrict: isStrict } = config;
+  const { leader, synchronousCount: count } = topology;
+  if (synchronousMode === 'off') return [];
+  if (leader === undefined || count === undefined) return undefined;
+  if (count >= wanted) return [];
+  const effect = isStrict ? 'commits are blocked' : 'commits are stored only on the primary';
+  const summary = `${leader} has ${count} of ${wanted} synchronous standbys${count === 0 ? `; ${effect}` : ''}`;
+  return [{ summary, advice: (evidence) => synchronousAdvice(wanted, isStrict, evidence) }];
 }

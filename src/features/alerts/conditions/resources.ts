@@ -1,74 +1,91 @@
-// The alerts about a member's disks, slots, archiver and certificates, and about etcd's quota.
-import type { FeatureSettings } from '../../../config/features/index.ts';
+// A member's disks, slots, archiver and certificates.
 import { durationText, sizeText } from '../../../core/model/units.ts';
-import { type EtcdHealth, quotaUsed } from '../../monitor/etcd/etcd-health.ts';
-import type {
-  ArchiverFacts,
-  CertificateFacts,
-  DiskFacts,
-  MemberFacts,
-  SlotRow,
-} from '../../monitor/facts/member-facts.ts';
-import { isArchiverStalled, usedPercent } from '../../monitor/thresholds.ts';
-import type { AlertName } from '../catalog.ts';
-import { clusterVerdict, combined, UNKNOWN, type Verdict, verdictOn } from './finding.ts';
-import { listText } from './wording.ts';
+import { certificateFinding } from '../../monitor/doctor/checks/security.ts';
+import { archiverAdvice, diskAdvice, slotAdvice } from '../../monitor/doctor/checks/storage.ts';
+import type { MemberFacts } from '../../monitor/facts/member-facts.ts';
+import { isArchiverStalled, type Thresholds, usedPercent } from '../../monitor/thresholds.ts';
+import { type Conditions, eachMember, type Symptom, type Symptoms } from './condition.ts';
 
-type Settings = FeatureSettings['alerts'];
+export const RESOURCE_CONDITIONS = {
+  disk_filling: {
+    title: 'disk filling',
+    severity: 'warning',
+    about: 'member',
+    hint: 'run "kornakctl stats wal" and free space, but never delete files in pg_wal',
+    isNeverHeld: true,
+    detect: eachMember(fullDisks),
+  },
+  slot_retention: {
+    title: 'slot retaining too much WAL',
+    severity: 'warning',
+    about: 'member',
+    hint: 'run "kornakctl stats slots", then start the consumer or drop the slot',
+    detect: eachMember(retainingSlots),
+  },
+  archiving_failing: {
+    title: 'archiving failing',
+    severity: 'critical',
+    about: 'member',
+    hint: 'run "kornakctl logs" to see the error of archive_command',
+    detect: eachMember(failingArchiver),
+  },
+  certificate_expiring: {
+    title: 'certificate expiring',
+    severity: 'warning',
+    about: 'member',
+    hint: 'renew the certificate, then run "kornakctl reload CLUSTER"',
+    detect: eachMember(expiringCertificates),
+  },
+} satisfies Conditions;
 
-export function resourcesVerdict(facts: MemberFacts, settings: Settings): Verdict {
-  const { member, disks, certificates, postgres, clock_ms: nowMs } = facts;
-  const on = (alert: AlertName, problems: readonly string[], isComplete: boolean): Verdict =>
-    isComplete || problems.length > 0 ? verdictOn({ alert, member }, listText(problems)) : UNKNOWN;
-  const isRead = (kind: 'disks' | 'certificates'): boolean => (facts.unreadable?.[kind] ?? []).length === 0;
-  const isUp = postgres !== null;
-  const full = disks.flatMap((disk) => diskProblem(disk, settings.diskUsedPercent));
-  const expiring = certificates.flatMap((each) => certificateProblem(each, nowMs, settings.certificateExpiryMs));
-  const retaining = (postgres?.slots ?? []).flatMap((slot) => slotProblem(slot, settings.slotRetentionBytes));
-  return combined([
-    on('disk_filling', full, disks.length > 0 && isRead('disks')),
-    // Only a running server names its own certificate.
-    on('certificate_expiring', expiring, isUp && isRead('certificates')),
-    on('slot_retention', retaining, isUp),
-    on('archiving_failing', isUp ? archiverProblem(postgres.archiver) : [], isUp),
-  ]);
+function fullDisks(own: MemberFacts, limits: Thresholds): Symptoms {
+  const full = own.disks.filter((disk) => usedPercent(disk) >= limits.diskUsedPercent);
+  const isComplete = own.disks.length > 0 && (own.unreadable?.disks ?? []).length === 0;
+  if (full.length === 0 && !isComplete) return undefined;
+  return full.map((disk) => ({
+    summary: `the file system of ${disk.path} is ${usedPercent(disk)}% full, with ${sizeText(disk.free_bytes)} free`,
+    advice: (evidence) => diskAdvice(disk, own, evidence),
+  }));
 }
 
-function diskProblem(disk: DiskFacts, percentMax: number): readonly string[] {
-  const { path, free_bytes: free } = disk;
-  const percent = usedPercent(disk);
-  return percent >= percentMax ? [`the file system of ${path} is ${percent}% full, with ${sizeText(free)} free`] : [];
+function retainingSlots(own: MemberFacts, limits: Thresholds): Symptoms {
+  return own.postgres?.slots
+    .filter((slot) => (slot.retained_bytes ?? 0) > limits.slotRetentionBytes)
+    .map((slot) => ({
+      summary: `${slot.is_active ? 'active' : 'inactive'} slot ${slot.name} retains ${sizeText(slot.retained_bytes ?? 0)} of WAL`,
+      advice: (evidence) => slotAdvice(slot, own, evidence),
+    }));
 }
 
-function certificateProblem(
-  { setting, path, expires_at: at }: CertificateFacts,
-  nowMs: number,
-  minMs: number,
-): string[] {
-  const leftMs = Date.parse(at) - nowMs;
-  const when = leftMs > 0 ? `expires in ${durationText(leftMs)}, at ${at}` : `expired at ${at}`;
-  return leftMs < minMs ? [`${path} (${setting}) ${when}`] : [];
+function failingArchiver({ member, postgres }: MemberFacts): Symptoms {
+  if (postgres === null) return undefined;
+  const { archiver } = postgres;
+  if (!archiver.is_failing && !isArchiverStalled(archiver)) return [];
+  const problem = archiver.is_failing
+    ? `archiving of ${archiver.last_failed_wal ?? 'WAL'} failed`
+    : `WAL has been waiting for the archiver for ${durationText((archiver.oldest_waiting_seconds ?? 0) * 1000)}`;
+  return [
+    {
+      summary: `${problem}; WAL files waiting: ${archiver.waiting_files}`,
+      advice: ({ cluster }) => archiverAdvice(archiver, member, cluster),
+    },
+  ];
 }
 
-function slotProblem({ name, is_active: isActive, retained_bytes: bytes }: SlotRow, bytesMax: number): string[] {
-  if (bytes === null || bytes <= bytesMax) return [];
-  return [`${isActive ? 'active' : 'inactive'} slot ${name} retains ${sizeText(bytes)} of WAL`];
-}
-
-function archiverProblem(archiver: ArchiverFacts): readonly string[] {
-  const waitedMs = (archiver.oldest_waiting_seconds ?? 0) * 1000;
-  const waiting = `WAL files waiting: ${archiver.waiting_files}`;
-  if (archiver.is_failing) return [`archiving of ${archiver.last_failed_wal ?? 'WAL'} failed; ${waiting}`];
-  return isArchiverStalled(archiver)
-    ? [`WAL has been waiting for the archiver for ${durationText(waitedMs)}; ${waiting}`]
-    : [];
-}
-
-export function quotaVerdict(health: EtcdHealth, percentMax: number): Verdict {
-  if (health.alarms.includes('NOSPACE'))
-    return clusterVerdict('etcd_quota', 'etcd has exceeded its quota and refuses writes (alarm NOSPACE)');
-  const used = quotaUsed(health);
-  if (used === undefined) return UNKNOWN;
-  const percent = Math.floor(100 * used);
-  return clusterVerdict('etcd_quota', percent >= percentMax ? `etcd uses ${percent}% of its quota` : undefined);
+function expiringCertificates(own: MemberFacts, limits: Thresholds): Symptoms {
+  const expiring = own.certificates.flatMap((certificate): readonly Symptom[] => {
+    const { setting, path, expires_at: at } = certificate;
+    const leftMs = Date.parse(at) - own.clock_ms;
+    if (!(leftMs < limits.certificateExpiryMs)) return [];
+    const place = `${path} (${setting})`;
+    return [
+      {
+        summary: `${place} ${leftMs > 0 ? `expires in ${durationText(leftMs)}, at ${at}` : `expired at ${at}`}`,
+        advice: (evidence) => certificateFinding(certificate, own.member, place, evidence),
+      },
+    ];
+  });
+  // Only a running server names its own certificate.
+  const isComplete = own.postgres !== null && (own.unreadable?.certificates ?? []).length === 0;
+  return isComplete || expiring.length > 0 ? expiring : undefined;
 }

@@ -1,21 +1,25 @@
-import { withCluster } from './checks/check.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { ALERT_NAMES, ALERTS } from '../../alerts/catalog.ts';
+import { ctl, sentence, withCluster } from './checks/check.ts';
 import { CONSISTENCY_CHECKS } from './checks/consistency.ts';
 import { ETCD_CHECKS } from './checks/etcd.ts';
 import { LEADERSHIP_CHECKS } from './checks/leadership.ts';
 import { operationsInProgress } from './checks/operations.ts';
-import { REPLICATION_CHECKS } from './checks/replication.ts';
+import { pausedReplay } from './checks/replication.ts';
 import { SECURITY_CHECKS } from './checks/security.ts';
 import { SERVICE_CHECKS } from './checks/services.ts';
 import { STORAGE_CHECKS } from './checks/storage.ts';
 import type { Evidence } from './evidence.ts';
+import { factsOf } from './facts-of.ts';
 import { type DoctorReport, type Finding, OLDER, SEVERITIES } from './report.ts';
 
 /** Findings of equal severity keep this order, which puts causes before their effects. */
 const CHECKS = [
   ETCD_CHECKS,
   operationsInProgress,
+  catalogFindings,
   LEADERSHIP_CHECKS,
-  REPLICATION_CHECKS,
+  pausedReplay,
   STORAGE_CHECKS,
   SERVICE_CHECKS,
   CONSISTENCY_CHECKS,
@@ -23,9 +27,10 @@ const CHECKS = [
 ].flat();
 
 export function diagnose(evidence: Evidence): DoctorReport {
-  const found = CHECKS.flatMap((check) => check(evidence)).toSorted(
-    (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity),
-  );
+  // Some of doctor's own checks are wider than a condition, and repeat its finding.
+  const found = CHECKS.flatMap((check) => check(evidence))
+    .filter((finding, at, all) => all.findIndex((other) => isDeepStrictEqual(other, finding)) === at)
+    .toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
   const findings = found.every(({ severity }) => severity === 'notice') ? [...failedChecks(evidence), ...found] : found;
   const worst = findings[0]?.severity ?? 'notice';
   const unknown = {
@@ -40,6 +45,25 @@ export function diagnose(evidence: Evidence): DoctorReport {
     findings: findings.map((finding) => ({ ...finding, fix: withCluster(finding.fix, evidence.cluster) })),
     skipped: [...(evidence.hasAllMembers ? [] : [unknown]), ...evidence.skipped],
   };
+}
+
+function catalogFindings(evidence: Evidence): readonly Finding[] {
+  const facts = factsOf(evidence);
+  return ALERT_NAMES.flatMap((name) => {
+    const { severity, hint, detect } = ALERTS[name];
+    return detect(facts).flatMap(({ member, symptoms }) =>
+      symptoms.map(({ summary, advice }) => ({
+        id: name.replaceAll('_', '-'),
+        severity: severity === 'info' ? 'notice' : severity,
+        member: member === '' ? null : member,
+        summary,
+        evidence: [],
+        fix: sentence(hint),
+        commands: [ctl('alerts', 'runbook', name)],
+        ...advice?.(evidence),
+      })),
+    );
+  });
 }
 
 /** Keeps an incomplete run from being reported as a healthy cluster. */

@@ -7,6 +7,7 @@ import type { BackupStatus } from '../../backup/status.ts';
 import type { RoutingStatus } from '../../routing/status.ts';
 import type { EtcdHealth } from '../etcd/etcd-health.ts';
 import type { Expiry } from '../facts/certificates.ts';
+import type { MemberFacts } from '../facts/member-facts.ts';
 import type { Thresholds } from '../thresholds.ts';
 import type { Inspection } from './inspection.ts';
 import type { Skipped } from './report.ts';
@@ -84,6 +85,16 @@ export interface ServedCertificate extends Expiry {
   readonly member: string | null;
 }
 
+export function memberIn({ members }: Evidence, name: string): MemberEvidence | undefined {
+  return members.find((member) => member.name === name);
+}
+
+export function allFacts({ members }: Evidence): readonly MemberFacts[] {
+  return members.flatMap(({ name, inspection }) =>
+    inspection === undefined ? [] : [{ ...inspection.facts, member: name }],
+  );
+}
+
 export function isPrimary({ status }: MemberEvidence): boolean {
   return status?.state === 'running' && status.role === 'primary';
 }
@@ -98,5 +109,9 @@ export function runningLeader({ members, leader }: Evidence): MemberEvidence | u
 
 /** The alert thresholds of a member, by default those of the leader, which evaluates the alerts about etcd and backups. */
 export function thresholdsOf({ members, leader, view }: Evidence, member?: string | null): Thresholds {
-  return members.find(({ name }) => name === (member ?? leader))?.inspection?.thresholds ?? sharedSettings(view);
+  // An older member does not report the newer thresholds.
+  return {
+    ...sharedSettings(view),
+    ...members.find(({ name }) => name === (member ?? leader))?.inspection?.thresholds,
+  };
 }

@@ -4,6 +4,9 @@ import type { Finding } from '../report.ts';
 
 export type Check = (evidence: Evidence) => readonly Finding[];
 
+/** Doctor's details on a condition from the catalog. */
+export type Advice = Partial<Finding>;
+
 export function ctl(...words: readonly string[]): string {
   return shellCommand('kornakctl', ...words);
 }

@@ -1,10 +1,10 @@
 // etcd: quorum, latency, quota and compaction.
 import { sizeText } from '../../../../core/model/units.ts';
 import { shellCommand } from '../../../../system/shell-quote.ts';
-import { type EndpointHealth, type EtcdHealth, quotaUsed } from '../../etcd/etcd-health.ts';
-import { type Evidence, thresholdsOf } from '../evidence.ts';
+import type { EndpointHealth, EtcdHealth } from '../../etcd/etcd-health.ts';
+import { type Evidence, memberIn } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Check, logsCommand, restartEtcd } from './check.ts';
+import { type Advice, type Check, logsCommand, restartEtcd } from './check.ts';
 
 const SLOW_MS = 200;
 const QUOTA_CRITICAL_PERCENT = 95;
@@ -85,6 +85,7 @@ function latency(etcd: EtcdHealth): Finding | undefined {
 /** Members may be at different revisions, and a revision that one has not reached cannot be compacted. */
 function compactCommands(etcd: EtcdHealth): readonly string[] {
   const endpoints = healthy(etcd);
+  if (endpoints.length === 0) return [];
   const revision = Math.min(...endpoints.map((each) => each.revision ?? 1));
   const isCompacted = endpoints.some((each) => (each.compact_revision ?? 0) >= revision);
   return [
@@ -93,19 +94,12 @@ function compactCommands(etcd: EtcdHealth): readonly string[] {
   ];
 }
 
-function quota(etcd: EtcdHealth, percentMax: number): Finding | undefined {
-  const percent = Math.floor(100 * (quotaUsed(etcd) ?? 0));
+export function quotaAdvice(etcd: EtcdHealth, percent: number): Advice {
   const isFull = etcd.alarms.includes('NOSPACE');
-  if (!isFull && percent < percentMax) return undefined;
   return {
-    id: 'etcd-quota',
     severity: isFull || percent >= QUOTA_CRITICAL_PERCENT ? 'critical' : 'warning',
-    member: null,
-    summary: isFull
-      ? 'etcd is full and refuses writes, so no failover is possible'
-      : `etcd has used ${percent}% of its quota`,
     evidence: [
-      ...(isFull ? ['the NOSPACE alarm is raised'] : []),
+      ...(isFull ? ['the NOSPACE alarm is raised, so no failover is possible'] : []),
       ...healthy(etcd).flatMap(({ url, size_bytes: bytes, quota_bytes: limit }) =>
         bytes === null
           ? []
@@ -151,31 +145,19 @@ function corruption(etcd: EtcdHealth): Finding | undefined {
 
 const etcdItself: Check = (evidence) => {
   const { etcd } = evidence;
-  const findings =
-    etcd?.has_quorum === true
-      ? [
-          quota(etcd, thresholdsOf(evidence).etcdQuotaPercent),
-          membersDown(etcd, evidence),
-          latency(etcd),
-          compaction(etcd),
-        ]
-      : [];
+  const findings = etcd?.has_quorum === true ? [membersDown(etcd, evidence), latency(etcd), compaction(etcd)] : [];
   return [etcd && corruption(etcd), outage(evidence), ...findings].filter((finding) => finding !== undefined);
 };
 
-const membersCutOff: Check = ({ cluster, view, members, leader }) =>
-  (view === undefined ? [] : members).flatMap(({ name, explanation }) =>
-    explanation?.etcdError === undefined
-      ? []
-      : {
-          id: 'member-without-etcd',
-          severity: name === leader ? 'critical' : 'warning',
-          member: name,
-          summary: `${name} cannot reach etcd`,
-          evidence: [explanation.etcdError],
-          fix: `Repair the network from ${name} to etcd, or correct the etcd3 section of its file and restart its agent.`,
-          commands: [`${logsCommand(cluster, name)} --source agent`],
-        },
-  );
+export function withoutEtcdAdvice(name: string, evidence: Evidence): Advice {
+  return {
+    id: 'member-without-etcd',
+    severity: name === evidence.leader ? 'critical' : 'warning',
+    member: name,
+    evidence: [memberIn(evidence, name)?.explanation?.etcdError ?? 'no reason was reported'],
+    fix: `Repair the network from ${name} to etcd, or correct the etcd3 section of its file.`,
+    commands: [`${logsCommand(evidence.cluster, name)} --source agent`],
+  };
+}
 
-export const ETCD_CHECKS: readonly Check[] = [etcdItself, membersCutOff];
+export const ETCD_CHECKS: readonly Check[] = [etcdItself];

@@ -3,9 +3,10 @@ import { whyNoPrimary } from '../../../../core/explain/no-primary.ts';
 import { slotNameOf } from '../../../../core/layout/slot-name.ts';
 import { sizeText } from '../../../../core/model/units.ts';
 import { shellCommand } from '../../../../system/shell-quote.ts';
-import { type Evidence, isPrimary, type MemberEvidence, runningLeader } from '../evidence.ts';
+import { isBeingCreated } from '../../../alerts/topology.ts';
+import { type Evidence, isPrimary, type MemberEvidence, memberIn, runningLeader } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Check, ctl, logsCommand, sentence } from './check.ts';
+import { type Advice, type Check, ctl, logsCommand, sentence } from './check.ts';
 
 const START_AGENT = shellCommand('systemctl', 'restart', 'kornak');
 
@@ -13,18 +14,14 @@ function isPaused({ view, members }: Evidence): boolean {
   return view?.config.value?.paused ?? members.some(({ status }) => status?.isPaused);
 }
 
-function unmanagedPrimaries({ members }: Evidence): ReadonlyMap<string, string> {
-  const reported = members.flatMap(({ inspection }) => inspection?.unmanaged_primaries ?? []);
-  const isSilent = (name: string): boolean => members.every((each) => each.name !== name || each.status === undefined);
-  return new Map(reported.filter(({ member }) => isSilent(member)).map(({ member, address }) => [member, address]));
-}
-
-const multiplePrimaries: Check = (evidence) => {
+/** `unmanaged` has the addresses of the primaries whose agent does not answer. */
+export function multiplePrimariesAdvice(
+  names: readonly string[],
+  unmanaged: ReadonlyMap<string, string>,
+  evidence: Evidence,
+): Advice {
   const { cluster, leader } = evidence;
   const managed = evidence.members.filter(isPrimary);
-  const unmanaged = unmanagedPrimaries(evidence);
-  const names = [...managed.map(({ name }) => name), ...unmanaged.keys()].toSorted();
-  if (names.length < 2) return [];
   const extra = names.filter((name) => name !== leader);
   const lock = (name: string): string => (name === leader ? 'holds the leader lock' : 'does not hold the leader lock');
   const needsResume = isPaused(evidence);
@@ -40,59 +37,44 @@ const multiplePrimaries: Check = (evidence) => {
       ? 'End maintenance mode, so that the agents demote the extra primary.'
       : 'A running agent demotes the extra primary by itself.',
   ];
-  return [
-    {
-      id: 'multiple-primaries',
-      severity: 'critical',
-      member: null,
-      summary: `${names.length} members accept writes: ${names.join(', ')}`,
-      evidence: [
-        ...managed.map(
-          ({ name, status }) => `${name} is a primary on timeline ${status?.timeline ?? '?'} and ${lock(name)}`,
-        ),
-        ...[...unmanaged].map(
-          ([name, address]) => `${name} is a primary at ${address}, ${lock(name)}, and its agent does not answer`,
-        ),
-      ],
-      fix: steps.join(' '),
-      commands: [
-        ...(unmanaged.size > 0 ? [START_AGENT] : []),
-        ...(needsResume ? [ctl('resume', cluster)] : []),
-        ctl('divergence', 'list', cluster),
-      ],
-    },
-  ];
-};
+  return {
+    summary: `${names.length} members accept writes: ${names.join(', ')}`,
+    evidence: [
+      ...managed.map(
+        ({ name, status }) => `${name} is a primary on timeline ${status?.timeline ?? '?'} and ${lock(name)}`,
+      ),
+      ...[...unmanaged].map(
+        ([name, address]) => `${name} is a primary at ${address}, ${lock(name)}, and its agent does not answer`,
+      ),
+    ],
+    fix: steps.join(' '),
+    commands: [
+      ...(unmanaged.size > 0 ? [START_AGENT] : []),
+      ...(needsResume ? [ctl('resume', cluster)] : []),
+      ctl('divergence', 'list', cluster),
+    ],
+  };
+}
 
-const noPrimary: Check = (evidence) => {
-  const { cluster, view, members, leader } = evidence;
-  if (runningLeader(evidence) !== undefined || members.some(isPrimary)) return [];
+export function noPrimaryAdvice({ cluster, view, members, leader }: Evidence): Advice {
   const outage = view && whyNoPrimary(view);
-  // A leader that does not answer may still be serving. It is reported as unreachable.
-  const isLeaderSilent = members.some(({ name, status }) => name === leader && status === undefined);
-  if (outage === undefined && (isLeaderSilent || !evidence.hasAllMembers)) return [];
   const hint =
     outage?.hint ??
     (view === undefined
       ? 'restore etcd first, because no leader can be elected without it'
       : `read the log of ${leader ?? 'the members'}`);
-  return [
-    {
-      id: 'no-primary',
-      severity: 'critical',
-      member: null,
-      summary: `the cluster has no primary${outage === undefined ? '' : `: ${outage.reason}`}`,
-      evidence: members.map(({ name, status, explanation }) =>
-        status === undefined
-          ? `${name} does not answer`
-          : `${name} is ${status.state} (${status.role})${explanation ? `: ${explanation.why}` : ''}`,
-      ),
-      fix: sentence(hint),
-      // The commands in the hint are a choice for the operator, and some can lose data.
-      commands: [ctl('explain', cluster)],
-    },
-  ];
-};
+  return {
+    summary: `the cluster has no primary${outage === undefined ? '' : `: ${outage.reason}`}`,
+    evidence: members.map(({ name, status, explanation }) =>
+      status === undefined
+        ? `${name} does not answer`
+        : `${name} is ${status.state} (${status.role})${explanation ? `: ${explanation.why}` : ''}`,
+    ),
+    fix: sentence(hint),
+    // The commands in the hint are a choice for the operator, and some can lose data.
+    commands: [ctl('explain', cluster)],
+  };
+}
 
 const unreachableMembers: Check = ({ members, leader }) =>
   members
@@ -124,31 +106,28 @@ export function missingMembers({ view }: Evidence): readonly string[] {
     .map((slot) => names.find((name) => name !== undefined && slotNameOf(name) === slot) ?? slot);
 }
 
-const absentMembers: Check = (evidence) =>
-  missingMembers(evidence).map((name) => {
-    const slot = runningLeader(evidence)?.inspection?.facts.postgres?.slots.find(
-      (each) => each.name === slotNameOf(name),
-    );
-    return {
-      id: 'member-missing',
-      severity: 'warning',
-      member: name,
-      summary: `member ${name} has left the cluster`,
-      evidence: [
-        'its key in etcd has expired, so its agent is stopped or cannot reach etcd',
-        ...(slot === undefined
-          ? []
-          : [`its replication slot retains ${sizeText(slot.retained_bytes ?? 0)} of WAL on the leader`]),
-      ],
-      fix: `Start the agent on ${name}. If the member was removed on purpose, this clears when member_slots_ttl has passed.`,
-      commands: [START_AGENT],
-    };
-  });
+export function missingAdvice(name: string, evidence: Evidence): Advice {
+  const slot = runningLeader(evidence)?.inspection?.facts.postgres?.slots.find(
+    (each) => each.name === slotNameOf(name),
+  );
+  return {
+    id: 'member-missing',
+    evidence: [
+      'its key in etcd has expired, so its agent is stopped or cannot reach etcd',
+      ...(slot === undefined
+        ? []
+        : [`its replication slot retains ${sizeText(slot.retained_bytes ?? 0)} of WAL on the leader`]),
+    ],
+    fix: `Start the agent on ${name}. If the member was removed on purpose, this clears when member_slots_ttl has passed.`,
+    commands: [START_AGENT],
+  };
+}
 
-/** Undefined if the server is healthy, or if the member did not answer. */
+/** The problems of a server that raise no alert. */
 function conditionOf({ key, status, inspection }: MemberEvidence): string | undefined {
   if (status === undefined) return undefined;
-  if (status.state !== 'running') return `is not running (state: ${status.state})`;
+  if (isBeingCreated(status.state)) return `is not running yet (state: ${status.state})`;
+  if (status.state !== 'running') return undefined;
   if (key.kornak?.unfit !== undefined) return `is unhealthy: ${key.kornak.unfit}`;
   return inspection?.facts.postgres === null ? 'does not answer queries' : undefined;
 }
@@ -163,23 +142,28 @@ function serverFix({ name, status, explanation }: MemberEvidence, cluster: strin
   return { fix: sentence(hint), commands: [logsCommand(cluster, name)] };
 }
 
-const serversDown: Check = ({ cluster, leader, members }) =>
-  members.flatMap((member) => {
-    const { name, explanation, inspection } = member;
+function serverFinding(member: MemberEvidence, { cluster, leader }: Evidence): Omit<Finding, 'summary'> {
+  const { name, status, explanation, inspection } = member;
+  const details = [explanation?.repair?.why ?? explanation?.why, inspection?.facts.postgres_error];
+  return {
+    id: 'postgres-down',
+    severity: name === leader ? 'critical' : 'warning',
+    member: name,
+    evidence: [`its agent reports the role ${status?.role}`, ...details.filter((text) => typeof text === 'string')],
+    ...serverFix(member, cluster),
+  };
+}
+
+export function serverAdvice(name: string, evidence: Evidence): Advice {
+  const member = memberIn(evidence, name);
+  return member === undefined ? {} : serverFinding(member, evidence);
+}
+
+const unusableServers: Check = (evidence) =>
+  evidence.members.flatMap((member) => {
     const condition = conditionOf(member);
     if (condition === undefined) return [];
-    const details = [explanation?.repair?.why ?? explanation?.why, inspection?.facts.postgres_error];
-    return {
-      id: 'postgres-down',
-      severity: name === leader ? 'critical' : 'warning',
-      member: name,
-      summary: `PostgreSQL on ${name} ${condition}`,
-      evidence: [
-        `its agent reports the role ${member.status?.role}`,
-        ...details.filter((text) => typeof text === 'string'),
-      ],
-      ...serverFix(member, cluster),
-    };
+    return { ...serverFinding(member, evidence), summary: `PostgreSQL on ${member.name} ${condition}` };
   });
 
 const maintenanceMode: Check = (evidence) =>
@@ -197,11 +181,4 @@ const maintenanceMode: Check = (evidence) =>
       ]
     : [];
 
-export const LEADERSHIP_CHECKS: readonly Check[] = [
-  multiplePrimaries,
-  noPrimary,
-  unreachableMembers,
-  absentMembers,
-  serversDown,
-  maintenanceMode,
-];
+export const LEADERSHIP_CHECKS: readonly Check[] = [unreachableMembers, unusableServers, maintenanceMode];

@@ -1,10 +1,10 @@
-// Every replica streams, keeps up, and protects commits as configured.
-import { flagOf } from '../../../../core/model/tags.ts';
+// Replication as the members report it, and how to repair it.
 import { sizeText } from '../../../../core/model/units.ts';
+import type { MemberState } from '../../../alerts/topology.ts';
 import { mayDelayReplay } from '../../thresholds.ts';
-import { type Evidence, type MemberEvidence, runningLeader, type StatusDocument, thresholdsOf } from '../evidence.ts';
+import { type Evidence, type MemberEvidence, runningLeader, type StatusDocument } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Check, ctl, logsCommand, sentence, sqlFix } from './check.ts';
+import { type Advice, type Check, ctl, logsCommand, sentence, sqlFix } from './check.ts';
 
 type Standby = MemberEvidence & { readonly status: StatusDocument };
 
@@ -25,9 +25,25 @@ function isStreaming({ name, status, inspection, explanation }: Standby, { membe
   return status.role === 'replica' && members.every((member) => member.status !== undefined) ? false : undefined;
 }
 
-function needsStreaming({ status }: Standby, { view }: Evidence): boolean {
-  if (flagOf(status.tags['nostream']) === true) return false;
-  return status.role !== 'standby_leader' || view?.config.value?.standbyCluster?.host !== undefined;
+/** Only the members that answered. */
+export function memberStates(evidence: Evidence): readonly MemberState[] {
+  return evidence.members.flatMap(({ name, status }) => {
+    if (status === undefined) return [];
+    const standby = standbyNamed(name, evidence);
+    const { state, role, tags } = status;
+    return {
+      name,
+      state,
+      role,
+      tags,
+      isStreaming: standby && isStreaming(standby, evidence),
+      lagBytes: standby && lagOf(standby, evidence),
+    };
+  });
+}
+
+function standbyNamed(name: string, evidence: Evidence): Standby | undefined {
+  return standbys(evidence).find((each) => each.name === name);
 }
 
 function causeOf({ name, explanation }: Standby): string {
@@ -48,14 +64,12 @@ function repairFix({ name, explanation }: Standby, cluster: string): Pick<Findin
   return { fix: `${hint} After changing a member's file, reload it.`, commands: [logs, ctl('reload', cluster)] };
 }
 
-function broken(standby: Standby, evidence: Evidence): Finding | undefined {
-  if (!needsStreaming(standby, evidence) || isStreaming(standby, evidence) !== false) return undefined;
-  const lag = lagOf(standby, evidence);
+export function brokenAdvice({ name, lagBytes: lag }: MemberState, evidence: Evidence): Advice {
+  const standby = standbyNamed(name, evidence);
+  if (standby === undefined) return {};
   return {
     id: 'replication-broken',
     severity: standbys(evidence).some((each) => isStreaming(each, evidence) !== false) ? 'warning' : 'critical',
-    member: standby.name,
-    summary: `${standby.name} is not streaming WAL`,
     evidence: [causeOf(standby), ...(lag === undefined ? [] : [`it is ${sizeText(lag)} behind the leader`])],
     ...repairFix(standby, evidence.cluster),
   };
@@ -85,18 +99,14 @@ function paused(standby: Standby, evidence: Evidence): Finding | undefined {
   };
 }
 
-function lagging(standby: Standby, evidence: Evidence): Finding | undefined {
-  const { cluster } = evidence;
-  const { name, status } = standby;
-  const lag = lagOf(standby, evidence) ?? 0;
-  const limit = thresholdsOf(evidence, name).replicaLagBytes;
-  if (lag <= limit || !needsStreaming(standby, evidence)) return undefined;
+export function lagAdvice(name: string, lag: number, evidence: Evidence): Advice {
+  const standby = standbyNamed(name, evidence);
+  return standby === undefined ? {} : (paused(standby, evidence) ?? slowReplicaAdvice(standby, lag, evidence.cluster));
+}
+
+function slowReplicaAdvice({ name, status }: Standby, lag: number, cluster: string): Advice {
   const unreplayed = Math.min(lag, Math.max(0, (status.receivedLsn ?? 0) - (status.lsn ?? 0)));
   return {
-    id: 'replica-lagging',
-    severity: 'warning',
-    member: name,
-    summary: `${name} is ${sizeText(lag)} behind the leader`,
     evidence: [`${sizeText(lag - unreplayed)} has not been received, and ${sizeText(unreplayed)} waits to be replayed`],
     fix:
       unreplayed > lag / 2
@@ -106,41 +116,25 @@ function lagging(standby: Standby, evidence: Evidence): Finding | undefined {
   };
 }
 
-/** Without a leader, no replica can stream, and that says nothing about the replicas. */
-const replicas: Check = (evidence) =>
-  runningLeader(evidence) === undefined
-    ? []
-    : standbys(evidence).flatMap(
-        (each) => broken(each, evidence) ?? paused(each, evidence) ?? lagging(each, evidence) ?? [],
-      );
+/** Undefined without a running primary. */
+export function synchronousStandbys(evidence: Evidence): readonly string[] | undefined {
+  const status = runningLeader(evidence)?.status;
+  if (status?.role !== 'primary') return undefined;
+  return status.senders.filter(({ syncState }) => ['sync', 'quorum'].includes(syncState)).map(({ name }) => name);
+}
 
-const synchronousReplication: Check = (evidence) => {
-  const config = evidence.view?.config.value;
-  const leader = runningLeader(evidence);
-  if (config === undefined || config.synchronousMode === 'off' || leader?.status?.role !== 'primary') return [];
-  const names = leader.status.senders
-    .filter(({ syncState }) => ['sync', 'quorum'].includes(syncState))
-    .map(({ name }) => name);
-  const { synchronousNodeCount: wanted, synchronousModeStrict: isStrict } = config;
-  if (names.length >= wanted) return [];
-  const effect = isStrict ? 'commits are blocked' : 'commits are not replicated synchronously';
-  return [
-    {
-      id: 'sync-degraded',
-      severity: names.length === 0 ? 'critical' : 'warning',
-      member: null,
-      summary:
-        names.length === 0
-          ? `there is no synchronous standby, so ${effect}`
-          : `only ${names.length} of ${wanted} synchronous standbys are connected`,
-      evidence: [
-        `synchronous_node_count is ${wanted}, and synchronous_mode_strict is ${isStrict}`,
-        `synchronous standbys of ${leader.name}: ${names.join(', ') || 'none'}`,
-      ],
-      fix: 'Start or repair the replicas, and check that they are not tagged nosync. If the cluster has too few, lower synchronous_node_count.',
-      commands: [ctl('list', evidence.cluster)],
-    },
-  ];
-};
+export function synchronousAdvice(wanted: number, isStrict: boolean, evidence: Evidence): Advice {
+  const names = synchronousStandbys(evidence) ?? [];
+  return {
+    severity: names.length === 0 ? 'critical' : 'warning',
+    evidence: [
+      `synchronous_node_count is ${wanted}, and synchronous_mode_strict is ${isStrict}`,
+      `synchronous standbys: ${names.join(', ') || 'none'}`,
+    ],
+    fix: 'Start or repair the replicas, and check that they are not tagged nosync. If the cluster has too few, lower synchronous_node_count.',
+    commands: [ctl('list', evidence.cluster)],
+  };
+}
 
-export const REPLICATION_CHECKS: readonly Check[] = [synchronousReplication, replicas];
+export const pausedReplay: Check = (evidence) =>
+  runningLeader(evidence) === undefined ? [] : standbys(evidence).flatMap((each) => paused(each, evidence) ?? []);

@@ -1,5 +1,6 @@
 // Certificates, the REST API and pg_hba.conf.
 import { durationText } from '../../../../core/model/units.ts';
+import type { Expiry } from '../../facts/certificates.ts';
 import { type Evidence, thresholdsOf } from '../evidence.ts';
 import type { HbaRule, Inspection } from '../inspection.ts';
 import type { Finding } from '../report.ts';
@@ -15,32 +16,38 @@ function inspected({ members }: Evidence): readonly Inspected[] {
   return members.flatMap(({ name, inspection }) => (inspection === undefined ? [] : [{ ...inspection, name }]));
 }
 
-const certificates: Check = (evidence) => {
-  const inFiles = inspected(evidence).flatMap(({ name, facts }) =>
-    facts.certificates.map((each) => ({ ...each, member: name, place: `${each.path} (${each.setting})` })),
-  );
-  // A server keeps presenting an old certificate until it is reloaded.
-  const served = evidence.certificates
-    .filter(({ member, expires_at: at }) => !inFiles.some((each) => each.member === member && each.expires_at === at))
-    .map((each) => ({ ...each, place: `presented by ${each.url}` }));
-  return [...inFiles, ...served].flatMap(({ member, place, subject, expires_at: at }) => {
-    const leftMs = Date.parse(at) - evidence.nowMs;
-    if (!(leftMs < thresholdsOf(evidence, member).certificateExpiryMs)) return [];
-    const span = durationText(Math.abs(leftMs));
-    return {
-      id: 'certificate-expiring',
-      severity: leftMs < EXPIRY_CRITICAL_MS ? 'critical' : 'warning',
-      member,
-      summary: `a certificate of ${member ?? 'etcd'} ${leftMs > 0 ? `expires in ${span}` : `expired ${span} ago`}`,
-      evidence: [place, `${subject || 'it'} is valid until ${at}`],
-      fix:
-        member === null
-          ? "Replace the certificate on etcd's host, and restart etcd there."
-          : `Replace the certificate on ${member}, and reload the member.`,
-      commands: [member === null ? restartEtcd(evidence) : ctl('reload', evidence.cluster, member)],
-    };
+/** `member` is null for etcd. */
+export function certificateFinding(
+  { subject, expires_at: at }: Expiry,
+  member: string | null,
+  place: string,
+  evidence: Evidence,
+): Finding {
+  const leftMs = Date.parse(at) - evidence.nowMs;
+  const span = durationText(Math.abs(leftMs));
+  return {
+    id: 'certificate-expiring',
+    severity: leftMs < EXPIRY_CRITICAL_MS ? 'critical' : 'warning',
+    member,
+    summary: `a certificate of ${member ?? 'etcd'} ${leftMs > 0 ? `expires in ${span}` : `expired ${span} ago`}`,
+    evidence: [place, `${subject || 'it'} is valid until ${at}`],
+    fix:
+      member === null
+        ? "Replace the certificate on etcd's host, and restart etcd there."
+        : `Replace the certificate on ${member}, and reload the member.`,
+    commands: [member === null ? restartEtcd(evidence) : ctl('reload', evidence.cluster, member)],
+  };
+}
+
+/** A server keeps presenting an old certificate until it is reloaded. The catalog covers those in the members' files. */
+const servedCertificates: Check = (evidence) =>
+  evidence.certificates.flatMap((served) => {
+    const { member, url, expires_at: at } = served;
+    const inFiles = inspected(evidence).find(({ name }) => name === member)?.facts.certificates ?? [];
+    const isExpiring = Date.parse(at) - evidence.nowMs < thresholdsOf(evidence, member).certificateExpiryMs;
+    if (!isExpiring || inFiles.some((each) => each.expires_at === at)) return [];
+    return certificateFinding(served, member, `presented by ${url}`, evidence);
   });
-};
 
 const openApi: Check = (evidence) => {
   const open = inspected(evidence).filter(({ api }) => !api.is_authenticated);
@@ -157,4 +164,4 @@ const hba: Check = (evidence) =>
     };
   });
 
-export const SECURITY_CHECKS: readonly Check[] = [certificates, openApi, hba, unverifiedPeers];
+export const SECURITY_CHECKS: readonly Check[] = [servedCertificates, openApi, hba, unverifiedPeers];

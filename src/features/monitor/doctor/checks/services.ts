@@ -1,10 +1,12 @@
 // Proxies and backups. Their features diagnose them, and doctor passes that on.
 import { durationText } from '../../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../../errors/features/backup.ts';
+import type { Problem } from '../../../../errors/problem.ts';
+import type { BackupEntry } from '../../../backup/status.ts';
 import type { ProxyStatus } from '../../../routing/status.ts';
-import { isPrimary, thresholdsOf } from '../evidence.ts';
+import { type Evidence, isPrimary, thresholdsOf } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Check, commandsIn, ctl, sentence } from './check.ts';
+import { type Advice, type Check, commandsIn, ctl, sentence } from './check.ts';
 
 const NAMES = { haproxy: 'HAProxy', pgbouncer: 'PgBouncer' } as const;
 
@@ -67,54 +69,57 @@ const FIRST_BACKUP = {
   hint: 'wait for the schedule to take it, or run "kornakctl backup create"',
 };
 
-const backups: Check = ({ backup, cluster, members }) => {
-  const isArchivingReported = members.some(
+function awaitsFirstBackup({ backup }: Evidence): boolean {
+  return backup?.last_attempt === null && backup.listing?.backups.length === 0;
+}
+
+function backupFinding(problem: Problem, evidence: Evidence): Finding {
+  const { backup, cluster } = evidence;
+  const { code } = problem;
+  // Every new cluster is in this state for a minute.
+  const isExpected = code === BACKUP_ERRORS.noBackup.code && awaitsFirstBackup(evidence);
+  const { message, hint } = isExpected ? FIRST_BACKUP : problem;
+  return {
+    id: 'backup-problem',
+    severity: CRITICAL.has(code) && !isExpected ? 'critical' : 'warning',
+    member: null,
+    summary: `backups: ${message}`,
+    evidence: [
+      `${backup?.member} reports ${code}`,
+      `last usable backup: ${backup?.last_backup?.finished_at ?? 'none'}`,
+    ],
+    fix: sentence(hint),
+    commands: [...(HAS_STEPS.has(code) ? commandsIn(hint, cluster) : []), ctl('backup', 'status', cluster)],
+  };
+}
+
+/** For a condition that the backup feature reports as a problem with this code. */
+export function backupAdvice(code: string | undefined): (evidence: Evidence) => Advice {
+  return (evidence) => {
+    const problem = evidence.backup?.problems.find((each) => each.code === code);
+    return problem === undefined ? { id: 'backup-problem' } : backupFinding(problem, evidence);
+  };
+}
+
+export function backupAgeAdvice({ label, finished_at: at }: BackupEntry, evidence: Evidence): Advice {
+  return {
+    id: 'backup-old',
+    evidence: [
+      `${label} finished at ${at}`,
+      `kornak.alerts.backup_age is ${durationText(thresholdsOf(evidence).backupAgeMs)}`,
+    ],
+    fix: 'Take a backup now, and check kornak.backup.schedule.',
+    commands: [ctl('backup', 'create', evidence.cluster)],
+  };
+}
+
+const backups: Check = (evidence) => {
+  const isArchivingReported = evidence.members.some(
     (member) => isPrimary(member) && member.inspection?.facts.postgres?.archiver.is_failing,
   );
-  // Every new cluster is in this state for a minute.
-  const awaitsFirstBackup = backup?.last_attempt === null && backup.listing?.backups.length === 0;
-  return (backup?.problems ?? [])
+  return (evidence.backup?.problems ?? [])
     .filter(({ code }) => code !== BACKUP_ERRORS.archivingFails.code || !isArchivingReported)
-    .map((problem) => {
-      const isExpected = awaitsFirstBackup && problem.code === BACKUP_ERRORS.noBackup.code;
-      return isExpected
-        ? { ...problem, ...FIRST_BACKUP, isCritical: false }
-        : { ...problem, isCritical: CRITICAL.has(problem.code) };
-    })
-    .map(({ code, message, hint, isCritical }) => ({
-      id: 'backup-problem',
-      severity: isCritical ? 'critical' : 'warning',
-      member: null,
-      summary: `backups: ${message}`,
-      evidence: [
-        `${backup?.member} reports ${code}`,
-        `last usable backup: ${backup?.last_backup?.finished_at ?? 'none'}`,
-      ],
-      fix: sentence(hint),
-      commands: [...(HAS_STEPS.has(code) ? commandsIn(hint, cluster) : []), ctl('backup', 'status', cluster)],
-    }));
+    .map((problem) => backupFinding(problem, evidence));
 };
 
-const backupAge: Check = (evidence) => {
-  const { backup, cluster, nowMs } = evidence;
-  const last = backup?.last_backup;
-  const limitMs = thresholdsOf(evidence).backupAgeMs;
-  const ageMs = last ? nowMs - Date.parse(last.finished_at) : 0;
-  if (!last || ageMs <= limitMs) return [];
-  return [
-    {
-      id: 'backup-old',
-      severity: 'warning',
-      member: null,
-      summary: `the last usable backup is ${durationText(ageMs)} old`,
-      evidence: [
-        `${last.label} finished at ${last.finished_at}`,
-        `kornak.alerts.backup_age is ${durationText(limitMs)}`,
-      ],
-      fix: 'Take a backup now, and check kornak.backup.schedule.',
-      commands: [ctl('backup', 'create', cluster)],
-    },
-  ];
-};
-
-export const SERVICE_CHECKS: readonly Check[] = [proxies, backups, backupAge];
+export const SERVICE_CHECKS: readonly Check[] = [proxies, backups];

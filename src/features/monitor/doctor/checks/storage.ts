@@ -2,11 +2,11 @@
 import { slotNameOf } from '../../../../core/layout/slot-name.ts';
 import { isRecord } from '../../../../core/model/json-record.ts';
 import { durationText, sizeText } from '../../../../core/model/units.ts';
-import type { DiskFacts, MemberFacts, SlotRow } from '../../facts/member-facts.ts';
-import { isArchiverStalled, usedPercent } from '../../thresholds.ts';
-import { type Evidence, runningLeader, thresholdsOf } from '../evidence.ts';
+import type { ArchiverFacts, DiskFacts, MemberFacts, SlotRow } from '../../facts/member-facts.ts';
+import { usedPercent } from '../../thresholds.ts';
+import { allFacts, type Evidence, runningLeader, thresholdsOf } from '../evidence.ts';
 import type { Finding, Severity } from '../report.ts';
-import { type Check, ctl, editCommand, logsCommand, sqlFix } from './check.ts';
+import { type Advice, type Check, ctl, editCommand, logsCommand, sqlFix } from './check.ts';
 import { missingMembers } from './leadership.ts';
 
 const DISK_CRITICAL_PERCENT = 95;
@@ -14,22 +14,13 @@ const DISK_CRITICAL_PERCENT = 95;
 const RETAINED_BYTES_MIN = 16 * 1024 * 1024;
 const XMIN_AGE_MAX = 10_000_000;
 
-function allFacts({ members }: Evidence): readonly MemberFacts[] {
-  return members.flatMap(({ name, inspection }) =>
-    inspection === undefined ? [] : [{ ...inspection.facts, member: name }],
-  );
-}
-
-function diskFinding(disk: DiskFacts, { member, postgres }: MemberFacts, evidence: Evidence): Finding | undefined {
-  const { cluster } = evidence;
+export function diskAdvice(disk: DiskFacts, { member, postgres }: MemberFacts, { cluster }: Evidence): Advice {
   const percent = usedPercent(disk);
-  if (percent < thresholdsOf(evidence, member).diskUsedPercent) return undefined;
   const retained = disk.uses.includes('wal') ? (postgres?.slots[0]?.retained_bytes ?? 0) : 0;
   const holdsData = disk.uses.some((use) => use !== 'log' && use !== 'state');
   return {
     id: 'disk-space',
     severity: percent >= DISK_CRITICAL_PERCENT && holdsData ? 'critical' : 'warning',
-    member,
     summary: `a disk of ${member} is ${percent}% full`,
     evidence: [
       `${disk.path} (${disk.uses.join(', ')}) has ${sizeText(disk.free_bytes)} free of ${sizeText(disk.total_bytes)}`,
@@ -93,16 +84,18 @@ function abandonedSlot(slot: SlotRow, facts: MemberFacts, evidence: Evidence): F
   };
 }
 
-function retainingSlot(slot: SlotRow, facts: MemberFacts, evidence: Evidence): Finding | undefined {
+function isAbandoned(slot: SlotRow, facts: MemberFacts, evidence: Evidence): boolean {
+  return !slot.is_active && expectedSlots(facts, evidence)?.has(slot.name) === false;
+}
+
+export function slotAdvice(slot: SlotRow, facts: MemberFacts, evidence: Evidence): Advice {
+  if (isAbandoned(slot, facts, evidence)) return abandonedSlot(slot, facts, evidence);
   const { member } = facts;
   const { name, type, is_active: isActive, retained_bytes: bytes } = slot;
   const bytesMax = thresholdsOf(evidence, member).slotRetentionBytes;
-  if (bytes === null || bytes <= bytesMax) return undefined;
   return {
-    id: 'slot-retention',
     severity: slotSeverity(slot, facts, bytesMax),
-    member,
-    summary: `replication slot ${name} on ${member} retains ${sizeText(bytes)} of WAL`,
+    summary: `replication slot ${name} on ${member} retains ${sizeText(bytes ?? 0)} of WAL`,
     evidence: [
       `it is an ${isActive ? 'active' : 'inactive'} ${type} slot`,
       `kornak.alerts.slot_retention is ${sizeText(bytesMax)}`,
@@ -112,24 +105,19 @@ function retainingSlot(slot: SlotRow, facts: MemberFacts, evidence: Evidence): F
   };
 }
 
-const slots: Check = (evidence) =>
-  allFacts(evidence).flatMap((facts) => {
-    const expected = expectedSlots(facts, evidence);
-    const isAbandoned = (slot: SlotRow): boolean => !slot.is_active && expected?.has(slot.name) === false;
-    return (facts.postgres?.slots ?? [])
-      .filter((slot) => slot.retained_bytes !== null || slot.wal_status === 'lost')
-      .flatMap((slot) => (isAbandoned(slot) ? abandonedSlot : retainingSlot)(slot, facts, evidence) ?? []);
-  });
+/** Also those that retain too little for an alert. */
+const abandonedSlots: Check = (evidence) =>
+  allFacts(evidence).flatMap((facts) =>
+    (facts.postgres?.slots ?? [])
+      .filter(
+        (slot) => (slot.retained_bytes !== null || slot.wal_status === 'lost') && isAbandoned(slot, facts, evidence),
+      )
+      .map((slot) => abandonedSlot(slot, facts, evidence)),
+  );
 
-function archiverFinding({ member, postgres }: MemberFacts, cluster: string): Finding | undefined {
-  if (postgres === null) return undefined;
-  const { archiver } = postgres;
+export function archiverAdvice(archiver: ArchiverFacts, member: string, cluster: string): Advice {
   const waitedSeconds = archiver.oldest_waiting_seconds ?? 0;
-  if (!archiver.is_failing && !isArchiverStalled(archiver)) return undefined;
   return {
-    id: 'archiving-failing',
-    severity: 'critical',
-    member,
     summary: `WAL archiving is ${archiver.is_failing ? 'failing' : 'not keeping up'} on ${member}`,
     evidence: [
       `${archiver.waiting_files} files are waiting, the oldest for ${durationText(waitedSeconds * 1000)}`,
@@ -157,10 +145,4 @@ const inspectionCopies: Check = ({ cluster, members }) =>
     ];
   });
 
-export const STORAGE_CHECKS: readonly Check[] = [
-  (evidence) =>
-    allFacts(evidence).flatMap((facts) => facts.disks.flatMap((disk) => diskFinding(disk, facts, evidence) ?? [])),
-  inspectionCopies,
-  slots,
-  (evidence) => allFacts(evidence).flatMap((facts) => archiverFinding(facts, evidence.cluster) ?? []),
-];
+export const STORAGE_CHECKS: readonly Check[] = [inspectionCopies, abandonedSlots];

@@ -1,0 +1,57 @@
+// Asks a member for its role. A leader lock outlives its holder and etcd may be down, so etcd alone cannot show who is the primary.
+import { type CallApi, withPath } from '../../api/client.ts';
+import { recordFromJson, textField } from '../../core/layout/fields.ts';
+import type { MemberData } from '../../core/model/cluster.ts';
+
+export interface Address {
+  readonly name: string;
+  readonly apiUrl: string;
+}
+
+export interface Probe {
+  readonly name: string;
+  /** The leader of a standby cluster counts as its primary. */
+  readonly isPrimary: boolean;
+  /** Its PostgreSQL accepts writes, with or without the leader lock. */
+  readonly isWritable: boolean;
+  readonly isReachable: boolean;
+  /** It receives WAL from another server. */
+  readonly isStreaming: boolean;
+  /** The role and state, or why there was no answer. */
+  readonly detail: string;
+}
+
+const PRIMARY_ROLES: ReadonlySet<string> = new Set(['primary', 'master', 'standby_leader']);
+
+/** Never rejects. Patroni answers the same request. */
+export async function probeMember({ name, apiUrl }: Address, callApi: CallApi, budgetMs: number): Promise<Probe> {
+  const reply = await callApi({ method: 'GET', url: withPath(apiUrl, '/leader') ?? apiUrl, budgetMs });
+  if (reply.kind !== 'answered')
+    return { name, isPrimary: false, isWritable: false, isReachable: false, isStreaming: false, detail: reply.why };
+  const status = recordFromJson(reply.body) ?? {};
+  const [role = '', state = `HTTP ${reply.status}`] = [textField(status, 'role'), textField(status, 'state')];
+  return {
+    name,
+    // A primary that is too busy to answer its agent has the state "unknown".
+    isPrimary: reply.status === 200 && PRIMARY_ROLES.has(role) && (state === 'running' || state === 'unknown'),
+    isWritable: (role === 'primary' || role === 'master') && state === 'running',
+    isReachable: true,
+    isStreaming: textField(status, 'replication_state') === 'streaming',
+    detail: `${role} ${state}`.trim(),
+  };
+}
+
+interface Claim {
+  readonly name: string;
+  readonly data: Pick<MemberData, 'role' | 'state'>;
+}
+
+/** The leader, and every other member that accepts writes. */
+export function primariesOf(probes: readonly Probe[]): readonly string[] {
+  return probes.filter(({ isPrimary, isWritable }) => isPrimary || isWritable).map(({ name }) => name);
+}
+
+/** Whether a member other than `leader` reports itself as a running primary. Its key may be out of date, so it must be asked. */
+export function hasOtherClaim(members: readonly Claim[], leader: string): boolean {
+  return members.some(({ name, data }) => name !== leader && data.state === 'running' && PRIMARY_ROLES.has(data.role));
+}
