@@ -81,6 +81,11 @@ export const ADMIN_ERRORS = {
     message: 'a password cannot be sent to {name}, because its REST API does not use both TLS and authentication',
     hint: 'run the same command on {name}, as the user of its agent: {command}',
   }),
+  authorityExpiring: defineError({
+    code: 'KN0729',
+    message: 'the CA expires on {date}, and its certificates cannot be renewed beyond that day',
+    hint: 'replace it before then: run "kornakctl setup replace-ca" if setup installed the cluster, or follow docs/operate/certificates.md',
+  }),
   unusableAuthority: defineError({
     code: 'KN0720',
     message: 'the CA cannot issue certificates: {reason}',

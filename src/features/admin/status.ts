@@ -62,6 +62,8 @@ export interface InstalledCertificate {
   readonly certificate: string;
   /** The addresses under which other members reach the services. */
   readonly hosts: readonly string[];
+  /** When its CA expires, if the member has that CA. */
+  readonly ca_expires_at?: string | undefined;
   /** What is wrong with it. */
   readonly defect: string | undefined;
   /** Why the agent cannot replace it. */

@@ -32,13 +32,26 @@ export async function readInventory(view: ClusterView, skip: readonly string[], 
     session,
   );
   const entries = answers.flatMap((answer) => answer.entries);
-  const fingerprint = ({ certificate }: Entry): string | undefined => certificatesIn(certificate)[0]?.fingerprint256;
-  const known = entries.map(fingerprint);
   return {
-    entries: [...entries, ...(await etcdEntries(view, session)).filter((entry) => !known.includes(fingerprint(entry)))],
+    entries: withEtcdServers(entries, await etcdEntries(view, session)),
     reached: answers.map(({ agent }) => agent),
     missing: [...silent, ...absentMembers(view)].filter((name) => !skip.includes(name)),
   };
+}
+
+/** An agent knows the files of the etcd server on its machine, but only etcd knows the addresses that they must cover. */
+export function withEtcdServers(reported: readonly Entry[], servers: readonly Entry[]): readonly Entry[] {
+  const completed = reported.map((entry) => {
+    const same = servers.filter((server) => isSameCertificate(server, entry));
+    const own = (entry.services.includes('etcd-server') ? servers : same).filter(({ owner }) => owner === entry.owner);
+    const hosts = (own.length === 0 && same.length === 1 ? same : own).flatMap((server) => server.hosts);
+    return { ...entry, hosts: [...new Set([...entry.hosts, ...hosts])] };
+  });
+  return [...completed, ...servers.filter((server) => !reported.some((entry) => isSameCertificate(server, entry)))];
+}
+
+export function isSameCertificate(a: Pick<Entry, 'certificate'>, b: Pick<Entry, 'certificate'>): boolean {
+  return certificatesIn(a.certificate)[0]?.fingerprint256 === certificatesIn(b.certificate)[0]?.fingerprint256;
 }
 
 export function daysLeft({ certificate }: Pick<Entry, 'certificate'>, now: Date): number | undefined {
@@ -49,7 +62,7 @@ export function daysLeft({ certificate }: Pick<Entry, 'certificate'>, now: Date)
 async function etcdEntries({ members }: ClusterView, session: Session): Promise<readonly Entry[]> {
   const material = readTls(session.etcd?.options.tls);
   const secureContext = material.kind === 'ok' ? material.context : undefined;
-  const found = ((await etcdHosts(session)) ?? []).map(async ({ name, clients }) => {
+  const found = ((await etcdHosts(session)) ?? []).map(async ({ name, clients, peers }) => {
     const endpoint = clients.find(({ isTls }) => isTls);
     if (endpoint === undefined) return [];
     const served = await servedCertificate({ ...endpoint, secureContext });
@@ -57,7 +70,10 @@ async function etcdEntries({ members }: ClusterView, session: Session): Promise<
     const owner =
       members.find((member) => member.name === name) ??
       members.find((member) => hostsOfMember(member).includes(endpoint.host));
-    const hosts = [endpoint.host];
+    // The peer port may have a certificate of its own.
+    const covered = served === undefined ? [] : summaryOf(served).hosts;
+    const others = [...clients, ...peers].map(({ host }) => host).filter((host) => covered.includes(host));
+    const hosts = [...new Set([endpoint.host, ...others])];
     const entry = {
       owner: owner?.name ?? name,
       agent: undefined,

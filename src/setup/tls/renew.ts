@@ -1,5 +1,5 @@
 // kornakctl tls renew. Every member checks its new certificates before any member installs one.
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { oneLine } from '../../core/layout/one-line.ts';
 import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import type { Session } from '../../ctl/session.ts';
@@ -8,9 +8,15 @@ import { certificatesIn, summaryOf } from '../../features/admin/tls/certificates
 import { Refusal } from '../../system/refusal.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
 import { ctlOn, isConfirmed, type ReachedMember, remoteChannel } from '../admin-client.ts';
-import { tlsDirectory, writePair } from './directory.ts';
-import { readInventory } from './inventory.ts';
-import { givenReplacements, issuedReplacements, type Replacement, type SelectionFlags } from './replacements.ts';
+import { readPair, tlsDirectory, writePair } from './directory.ts';
+import { type Entry, readInventory } from './inventory.ts';
+import {
+  expiringAuthority,
+  givenReplacements,
+  issuedReplacements,
+  type Replacement,
+  type SelectionFlags,
+} from './replacements.ts';
 
 export interface RenewFlags extends SelectionFlags {
   readonly from?: string;
@@ -27,6 +33,7 @@ export async function renew(named: string | undefined, flags: RenewFlags, sessio
     flags.from === undefined
       ? await issuedReplacements(entries, tlsDirectory(cluster, flags.dir), flags, terminal)
       : await givenReplacements(entries, resolve(flags.from), terminal.now());
+  await checkAuthorities(entries, replacements, tlsDirectory(cluster, flags.from ?? flags.dir), session);
   if (replacements.length === 0) {
     terminal.out(
       `Not changed: ${entries.length === 0 ? 'the cluster uses no certificate' : 'no certificate needs to be replaced'}`,
@@ -40,6 +47,20 @@ export async function renew(named: string | undefined, flags: RenewFlags, sessio
   if (flags.from === undefined) for (const { path, pair } of replacements) await writePair(path, pair);
   await installAll(replacements, { cluster, reached }, session);
   return 0;
+}
+
+/** Throws Refusal if a CA is about to expire and there is nothing else to do. */
+async function checkAuthorities(
+  entries: readonly Entry[],
+  replacements: readonly Replacement[],
+  dir: string,
+  { terminal }: Session,
+): Promise<void> {
+  const authority = await readPair(join(dir, 'ca'));
+  const problem = expiringAuthority(entries, replacements, authority?.certificate ?? '', terminal.now());
+  if (problem === undefined) return;
+  if (replacements.length === 0) throw new Refusal(problem);
+  terminal.talk(`Warning: ${problem.message}; ${problem.hint}`);
 }
 
 /** Prints the steps for the certificates that no agent can install, and then throws Refusal. */

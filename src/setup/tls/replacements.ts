@@ -2,10 +2,13 @@
 import { join } from 'node:path';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
+import type { Problem } from '../../errors/problem.ts';
 import {
+  authorityExpiry,
   certificateDefect,
   certificatesIn,
   checkAuthority,
+  isDueForRenewal,
   type KeyPair,
   summaryOf,
   validityDefect,
@@ -13,7 +16,8 @@ import {
 import { Refusal } from '../../system/refusal.ts';
 import { isFrom, issueCertificate } from './authority.ts';
 import { extraHosts, type IssuingFlags, pairPath, readPair } from './directory.ts';
-import { daysLeft, type Entry } from './inventory.ts';
+import { daysLeft, type Entry, isSameCertificate } from './inventory.ts';
+import { LOOPBACK_HOSTS } from './member-certificates.ts';
 
 export interface SelectionFlags extends IssuingFlags {
   readonly all?: boolean;
@@ -78,18 +82,47 @@ export async function givenReplacements(
       const path = pairPath(dir, entry.owner, service);
       const pair = await readPair(path);
       if (pair === undefined) continue;
-      const reason = certificateDefect(pair, { hosts: entry.hosts, authorities: undefined, now });
+      const reason =
+        certificateDefect(pair, { hosts: entry.hosts, authorities: undefined, now }) ??
+        otherHostDefect(entry, pair, now);
       if (reason !== undefined)
         throw new Refusal(ADMIN_ERRORS.certificateRefused({ name: entry.owner, service, reason }));
       found.push({ entry, pair, path, reason: `from ${path}.crt` });
       break;
     }
   if (found.length === 0) throw new Refusal(ADMIN_ERRORS.noCertificates({ dir }));
-  return found.filter(({ entry, pair }) => entry.defect !== undefined || !isSame(entry.certificate, pair.certificate));
+  return found.filter(({ entry, pair }) => entry.defect !== undefined || !isSameCertificate(entry, pair));
 }
 
-function isSame(a: string, b: string): boolean {
-  return certificatesIn(a)[0]?.fingerprint256 === certificatesIn(b)[0]?.fingerprint256;
+/** For a certificate whose addresses are unknown, such as that of an etcd server that is down. A client's may have no names. */
+function otherHostDefect({ hosts, certificate, services }: Entry, pair: KeyPair, now: Date): string | undefined {
+  const namesIn = (pem: string): readonly string[] =>
+    certificatesIn(pem)
+      .slice(0, 1)
+      .flatMap((each) => summaryOf(each).hosts)
+      .filter((host) => !LOOPBACK_HOSTS.includes(host));
+  const [current, [offered]] = [namesIn(certificate), certificatesIn(pair.certificate)];
+  const isClient = namesIn(pair.certificate).length === 0 && !services.includes('etcd-server');
+  if (hosts.length > 0 || offered === undefined || isClient) return undefined;
+  return current.some((host) => validityDefect(offered, [host], now) === undefined)
+    ? undefined
+    : validityDefect(offered, current, now);
+}
+
+/** Names the first CA that is about to expire, among those in use after the replacements. `authority` is the one on this machine. */
+export function expiringAuthority(
+  entries: readonly Entry[],
+  replacements: readonly Replacement[],
+  authority: string,
+  now: Date,
+): Problem | undefined {
+  const ends = entries.flatMap((entry) => {
+    const { certificate } = replacements.find((each) => each.entry === entry)?.pair ?? entry;
+    const keepsIssuer = certificatesIn(certificate)[0]?.issuer === certificatesIn(entry.certificate)[0]?.issuer;
+    return (keepsIssuer ? entry.ca_expires_at : undefined) ?? authorityExpiry(certificate, authority) ?? [];
+  });
+  const first = ends.toSorted().find((end) => isDueForRenewal(end, now));
+  return first === undefined ? undefined : ADMIN_ERRORS.authorityExpiring({ date: first.slice(0, 10) });
 }
 
 function reasonFor(entry: Entry, hosts: readonly string[], { authority, flags, now }: Issuing): string | undefined {

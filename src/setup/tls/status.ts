@@ -15,8 +15,11 @@ export async function status(named: string | undefined, format: Format, session:
   const { view } = await readExisting(namedCluster(named, session), session);
   const { entries, reached, missing } = await readInventory(view, [], session);
   const now = terminal.now();
-  const problemOf = (entry: Entry): string | undefined =>
-    entry.defect ?? ((daysLeft(entry, now) ?? 0) < WARNING_DAYS ? 'it expires soon' : undefined);
+  const problemOf = (entry: Entry): string | undefined => {
+    const isCaExpiring = Date.parse(entry.ca_expires_at ?? '') - now.getTime() < WARNING_DAYS * 86_400_000;
+    if (entry.defect !== undefined || isCaExpiring) return entry.defect ?? 'its CA expires soon';
+    return (daysLeft(entry, now) ?? 0) < WARNING_DAYS ? 'it expires soon' : undefined;
+  };
   const used = entries.map((entry) => {
     const [summary] = certificatesIn(entry.certificate).map(summaryOf);
     const details = [summary?.issuer, summary?.expiresAt.slice(0, 10), daysLeft(entry, now)];

@@ -31,6 +31,26 @@ export interface Expectation {
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 const CHAIN_LENGTH_MAX = 8;
 
+export const RENEW_BEFORE_MS = 90 * 86_400_000;
+
+export function isDueForRenewal(expiresAt: string, now: Date): boolean {
+  return Date.parse(expiresAt) - now.getTime() < RENEW_BEFORE_MS;
+}
+
+/** When the first CA above a certificate expires, in ISO 8601 format. Undefined if neither text has its issuer. */
+export function authorityExpiry(certificate: string, authorities: string): string | undefined {
+  const [leaf, ...intermediates] = certificatesIn(certificate);
+  // A renewed CA may be listed beside its older certificate.
+  const known = [...intermediates, ...certificatesIn(authorities)].toSorted(
+    (a, b) => Date.parse(b.validTo) - Date.parse(a.validTo),
+  );
+  const chain = new Set(leaf === undefined ? [] : [leaf]);
+  for (const child of chain)
+    chain.add(known.find((each) => child.checkIssued(each) && child.verify(each.publicKey)) ?? child);
+  const issuers = [...chain].filter((each) => each.fingerprint256 !== leaf?.fingerprint256);
+  return issuers.map((each) => summaryOf(each).expiresAt).toSorted()[0];
+}
+
 /** Empty if the text has no certificate, or a damaged one. */
 export function certificatesIn(pem: string): readonly X509Certificate[] {
   try {

@@ -6,7 +6,7 @@ import { type AdminContext, readMemberFiles } from '../admin-member.ts';
 import { readText } from '../hardware.ts';
 import { replaceFiles, whyNotReplaceable } from '../replace-files.ts';
 import type { InstalledCertificate } from '../status.ts';
-import { certificateDefect, certificatesIn, type KeyPair } from './certificates.ts';
+import { authorityExpiry, certificateDefect, certificatesIn, type KeyPair } from './certificates.ts';
 import { servedCertificate } from './served.ts';
 import { type Slot, slotsOf } from './slots.ts';
 
@@ -26,6 +26,7 @@ export async function installedCertificates(context: AdminContext): Promise<read
       const pair = { certificate: certificate ?? '', key: key ?? '' };
       const unreadable = certificate === undefined ? certFile : key === undefined ? keyFile : undefined;
       const defect = unreadable === undefined ? await defectOf(pair, group) : `the agent cannot read ${unreadable}`;
+      const authorities = await Promise.all(group.flatMap(({ caFile }) => caFile ?? []).map(readText));
       return {
         services: group.map(({ service }) => service),
         certfile: certFile,
@@ -33,6 +34,7 @@ export async function installedCertificates(context: AdminContext): Promise<read
         // The file may contain the key too.
         certificate: certificatesIn(pair.certificate).join(''),
         hosts: hostsOf(group),
+        ca_expires_at: authorityExpiry(pair.certificate, authorities.join('\n')),
         defect: defect ?? ((await isServed(pair, group)) ? undefined : 'the server has not loaded it'),
         blocker: await blockerOf(group),
       };
