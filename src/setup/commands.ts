@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
 import type { CommandDefinition } from '../ctl/command-definition.ts';
 import type { ApplyOptions } from './plan-and-apply.ts';
+import { addPlanOptions } from './plan-options.ts';
+import type { ReplaceCaOptions } from './replace-ca.ts';
 
 type Flags = Omit<ApplyOptions, 'file'>;
 
@@ -12,6 +14,23 @@ function withPlanOptions(command: Command): Command {
       'the Kornak package for hosts that lack it (default: kornak_VERSION_ARCH.deb beside the file)',
     )
     .option('--verbose', 'also show the contents of new files');
+}
+
+function addReplaceCa(
+  setup: Command,
+  { terminal, done }: Pick<Parameters<CommandDefinition>[1], 'terminal' | 'done'>,
+): void {
+  addPlanOptions(setup.command('replace-ca <file>'))
+    .description('Make all hosts trust a new CA; then, with --finish, replace the certificates without an outage')
+    .option('--finish', 'all clients have the new ca.crt: install the new certificates, and stop trusting the old CA')
+    .option('--ca-cert <file>', 'use your own CA instead of creating one')
+    .option('--ca-key <file>', 'the unencrypted key of your CA')
+    .action(async (file: string, flags: Omit<ReplaceCaOptions, 'file'>) => {
+      if ((flags.caCert === undefined) !== (flags.caKey === undefined))
+        setup.error('error: --ca-cert and --ca-key must be used together', { exitCode: 2 });
+      const { replaceCa } = await import('./replace-ca.ts');
+      done(await replaceCa({ ...flags, file }, terminal));
+    });
 }
 
 const setupCommand: CommandDefinition = (program, { terminal, done }) => {
@@ -38,6 +57,7 @@ const setupCommand: CommandDefinition = (program, { terminal, done }) => {
       const { apply } = await import('./plan-and-apply.ts');
       done(await apply({ ...flags, file }, terminal));
     });
+  addReplaceCa(setup, { terminal, done });
   setup
     .command('render <file>')
     .description("Write every host's files into a directory, without contacting a host")

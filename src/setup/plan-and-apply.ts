@@ -10,7 +10,7 @@ import { executePlan } from './apply/execute-plan.ts';
 import { recorded } from './apply/recorded.ts';
 import { type Host, hostLabel, hostsWith } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
-import { userPasswordName } from './credentials/complete-secrets.ts';
+import { authorityNotes, userPasswordName } from './credentials/complete-secrets.ts';
 import { saveKnownHosts, saveSecrets } from './credentials/directory.ts';
 import { kornakctl } from './observe/live-cluster.ts';
 import { accessProblem } from './observe/observe.ts';
@@ -33,6 +33,7 @@ const DOCTOR = { timeoutMs: 60_000, attempts: 4, pauseMs: 2_000, warningExitCode
 export function showPlan(options: ShowOptions, terminal: Terminal): Promise<number> {
   return withPlan(options, terminal, (prepared) => {
     print(prepared, options, terminal);
+    warnAboutAuthority(prepared, terminal);
     return Promise.resolve(0);
   });
 }
@@ -43,15 +44,8 @@ export function apply(options: ApplyOptions, terminal: Terminal): Promise<number
     const { plan, base, observation, secretsDir } = prepared;
     const hasSteps = plan.stages.length > 0;
     await approve(prepared, options, terminal);
-    await saveSecrets(secretsDir, base.secrets);
-    const nodes = hostsWith('database', [
-      ...base.spec.hosts,
-      ...observation.leaving.filter(({ facts }) => facts !== undefined),
-    ]);
-    const context = { ...base, shellFor, nodes, warn: (text: string) => terminal.talk(`Warning: ${text}`) };
-    const reachable = [...observation.hosts, ...observation.leaving].filter(({ facts }) => facts !== undefined);
-    const holder = reachable.find(({ name }) => observation.cluster?.members.some((member) => member.name === name));
-    await recorded(plan, holder, context, (operation) => executePlan(plan, context, terminal, operation));
+    await carryOut(prepared, shellFor, terminal);
+    warnAboutAuthority(prepared, terminal);
     for (const note of hasSteps ? plan.notes : []) terminal.talk(`Note: ${note}`);
     const [node] = hostsWith('database', observation.hosts);
     if (!plan.isComplete || node === undefined) return 0;
@@ -61,6 +55,26 @@ export function apply(options: ApplyOptions, terminal: Terminal): Promise<number
     if (!isHealthy) throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));
     return 0;
   });
+}
+
+export async function carryOut(
+  { plan, base, observation, secretsDir }: Prepared,
+  shellFor: ShellFor,
+  terminal: Terminal,
+): Promise<void> {
+  await saveSecrets(secretsDir, base.secrets);
+  const nodes = hostsWith('database', [
+    ...base.spec.hosts,
+    ...observation.leaving.filter(({ facts }) => facts !== undefined),
+  ]);
+  const context = { ...base, shellFor, nodes, warn: (text: string) => terminal.talk(`Warning: ${text}`) };
+  const reachable = [...observation.hosts, ...observation.leaving].filter(({ facts }) => facts !== undefined);
+  const holder = reachable.find(({ name }) => observation.cluster?.members.some((member) => member.name === name));
+  await recorded(plan, holder, context, (operation) => executePlan(plan, context, terminal, operation));
+}
+
+function warnAboutAuthority({ base, secretsDir }: Prepared, terminal: Terminal): void {
+  for (const note of authorityNotes(base.secrets, secretsDir, terminal.now())) terminal.talk(`Warning: ${note}`);
 }
 
 async function approve(prepared: Prepared, options: ApplyOptions, terminal: Terminal): Promise<void> {

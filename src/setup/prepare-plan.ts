@@ -23,6 +23,8 @@ import { smallestHardware } from './tune/propose.ts';
 export interface PlanOptions extends PackageOptions {
   /** The name of this machine in the file. */
   readonly local?: string | undefined;
+  /** Files that count as if they were in the secrets directory. */
+  readonly unsaved?: Secrets;
 }
 
 export interface Prepared extends Pick<PlanInput, 'observation' | 'base'> {
@@ -34,7 +36,7 @@ export interface Prepared extends Pick<PlanInput, 'observation' | 'base'> {
 export async function preparePlan(options: PlanOptions, observer: Observer, terminal: Terminal): Promise<Prepared> {
   const { spec } = observer;
   const secretsDir = secretsDirOf(options.file, spec.name);
-  const stored = await readSecrets(secretsDir);
+  const stored = new Map([...(await readSecrets(secretsDir)), ...(options.unsaved ?? [])]);
   const valuesOf = <Value>(results: readonly (Value | Problem)[]): readonly Value[] => {
     refuse(results.filter(isProblem), terminal);
     return results as readonly Value[];

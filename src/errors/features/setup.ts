@@ -19,6 +19,26 @@ export const SETUP_ERRORS = {
     message: 'cannot use {path}: {detail}',
     hint: 'check the path and its permissions',
   }),
+  noReplacement: defineError({
+    code: 'KN0847',
+    message: 'no replacement of the CA is in progress',
+    hint: 'to begin one, run the command without --finish',
+  }),
+  otherReplacement: defineError({
+    code: 'KN0848',
+    message: 'the CA is already being replaced by a different one',
+    hint: 'complete that with --finish, and then begin another replacement',
+  }),
+  notReadyForCa: defineError({
+    code: 'KN0849',
+    message: 'cannot replace the CA while these hosts are down, joining or leaving: {names}',
+    hint: 'run "kornakctl setup apply" first, and then this command again',
+  }),
+  certificateNotServed: defineError({
+    code: 'KN0850',
+    message: 'the old CA stays trusted, because the new {service} certificate of {name} is not confirmed: {status}',
+    hint: 'check "kornakctl tls status" on that node, reload its agent, and run the same command again',
+  }),
   outputExists: defineError({
     code: 'KN0803',
     message: '{path} already exists',

@@ -2,7 +2,15 @@
 import { secretFromText } from '../../config/sources/secret-files.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { checkPassword, generatePassword } from '../../features/admin/roles/scram.ts';
-import { certificateDefect, checkAuthority, type KeyPair } from '../../features/admin/tls/certificates.ts';
+import {
+  certificateDefect,
+  certificatesIn,
+  checkAuthority,
+  isDueForRenewal,
+  type KeyPair,
+  RENEW_BEFORE_MS,
+  summaryOf,
+} from '../../features/admin/tls/certificates.ts';
 import { passwordInAuthFile } from '../../features/routing/pgbouncer/config.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
@@ -11,6 +19,7 @@ import type { HostFacts } from '../observe/facts.ts';
 import { ETCD_DIR, passwordPath, PATHS, SYSTEM_PASSWORDS, TLS_DIR } from '../render/layout.ts';
 import { createAuthority } from '../tls/authority.ts';
 import { issueServiceCertificate, type TlsService } from '../tls/member-certificates.ts';
+import { type Authorities, authoritiesDuring, replacementIn } from './ca-replacement.ts';
 import type { Secrets } from './directory.ts';
 
 type KnownHost = Host & { readonly facts?: HostFacts | undefined };
@@ -22,8 +31,6 @@ export interface HostCertificate {
   readonly service: TlsService;
   readonly owner: 'postgres' | 'etcd';
 }
-
-const RENEW_BEFORE_MS = 90 * 86_400_000;
 
 export function userPasswordName(user: string): string {
   return `users/${user.replaceAll(/[^\p{L}\p{N}_-]/gu, (character) => `%${Buffer.from(character).toString('hex')}`)}.password`;
@@ -75,8 +82,8 @@ export async function completeSecrets(request: SecretsRequest): Promise<Secrets>
   const { spec, stored, hosts } = request;
   const secrets = new Map(stored);
   checkNamedSecrets(request);
-  const authority = await authorityOf(request);
-  secrets.set('ca.crt', authority.certificate).set('ca.key', authority.key);
+  const { issuer, published } = await authoritiesOf(request);
+  secrets.set('ca.crt', published.certificate).set('ca.key', published.key);
   for (const name of SYSTEM_PASSWORDS) {
     const used = new Set(hosts.flatMap(({ facts }) => ownFile(facts, passwordPath(name)) ?? []).map(secretFromText));
     if (used.size > 1) throw new Refusal(SETUP_ERRORS.passwordsDiffer({ path: passwordPath(name) }));
@@ -91,7 +98,7 @@ export async function completeSecrets(request: SecretsRequest): Promise<Secrets>
   }
   for (const host of hosts)
     for (const certificate of certificatesOf(host, spec)) {
-      const pair = await certificateFor(host, certificate, authority, request);
+      const pair = await certificateFor(host, certificate, issuer, request);
       secrets.set(`${certificate.name}.crt`, pair.certificate).set(`${certificate.name}.key`, pair.key);
     }
   return secrets;
@@ -111,17 +118,39 @@ function checkNamedSecrets({ spec, stored, dir }: SecretsRequest): void {
   for (const name of [password, cacert, cert, key]) if (name !== undefined) require(name);
 }
 
-async function authorityOf({ spec, stored, hosts, dir, now }: SecretsRequest): Promise<KeyPair> {
+async function authoritiesOf({ spec, stored, hosts, dir, now }: SecretsRequest): Promise<Authorities> {
   const certificate = stored.get('ca.crt');
+  const own =
+    certificate === undefined
+      ? await createAuthority(spec.name, now)
+      : { certificate, key: stored.get('ca.key') ?? '' };
+  const replacement = replacementIn(stored, dir);
+  const authorities: Authorities =
+    replacement === undefined ? { issuer: own, published: own } : authoritiesDuring(replacement);
+  const expected = [authorities.published.certificate, authorities.earlier].map((text) => text?.trim());
   for (const host of hosts) {
     const trusted = ownFile(host.facts, PATHS.authority) ?? ownFile(host.facts, `${ETCD_DIR}/ca.crt`);
-    if (trusted !== undefined && trusted.trim() !== certificate?.trim())
+    if (trusted !== undefined && !expected.includes(trusted.trim()))
       throw new Refusal(SETUP_ERRORS.otherAuthority({ host: hostLabel(host), dir }));
   }
-  if (certificate === undefined) return createAuthority(spec.name, now);
-  const authority = { certificate, key: stored.get('ca.key') ?? '' };
-  checkAuthority(authority, now);
-  return authority;
+  checkAuthority(authorities.issuer, now);
+  return authorities;
+}
+
+/** What the user has to do about the CA. */
+export function authorityNotes(secrets: Secrets, dir: string, now: Date): readonly string[] {
+  if (replacementIn(secrets, dir) !== undefined)
+    return [
+      `The CA is being replaced. When all clients have ${dir}/ca.crt, run "kornakctl setup replace-ca --finish" with this file.`,
+    ];
+  return certificatesIn(secrets.get('ca.crt') ?? '')
+    .slice(0, 1)
+    .map(summaryOf)
+    .filter(({ expiresAt }) => isDueForRenewal(expiresAt, now))
+    .map(
+      ({ expiresAt }) =>
+        `The CA expires on ${expiresAt.slice(0, 10)}, and all certificates with it. Run "kornakctl setup replace-ca" before then.`,
+    );
 }
 
 async function certificateFor(

@@ -96,7 +96,7 @@ export function parseMemberStates(output: string): readonly MemberState[] | unde
   }));
 }
 
-function jsonOf(text: string): unknown {
+export function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

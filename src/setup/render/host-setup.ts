@@ -43,7 +43,12 @@ export function unitsOf(host: Host, blueprint: Blueprint): readonly Unit[] {
 export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
   const { spec, fixed, secrets } = blueprint;
   const [isNode, isProxy] = [host.roles.includes('database'), host.roles.includes('proxy')];
-  const authority: ManagedFile = { ...publicFile(PATHS.authority, secrets.get('ca.crt') ?? ''), shown: 'path' };
+  const authority: ManagedFile = {
+    ...publicFile(PATHS.authority, secrets.get('ca.crt') ?? ''),
+    shown: 'path',
+    reloads: [UNITS.agent, UNITS.haproxy, UNITS.pgbouncer],
+    restarts: { units: [UNITS.agent, UNITS.router] },
+  };
   const files = [
     ...certificateFiles(host, blueprint),
     ...(isNode || isProxy ? [authority, ...etcdAccessFiles(blueprint)] : []),

@@ -1,0 +1,53 @@
+// The record of a replacement of the CA. While one is in progress, ca.crt and ca.key are derived from this one file, so that an
+// interruption cannot leave them mismatched, and any `apply` completes the current phase.
+import { z } from 'zod';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import type { KeyPair } from '../../features/admin/tls/certificates.ts';
+import { Refusal } from '../../system/refusal.ts';
+import type { Secrets } from './directory.ts';
+
+const FILE = 'ca-replacement.json';
+const PAIR = z.object({ certificate: z.string(), key: z.string() });
+
+/** Trust both CAs, issue certificates from the new one, and retire the old one. A phase begins only after all hosts have the one before. */
+export const PHASES = ['trust', 'issue', 'retire'] as const;
+export type Phase = (typeof PHASES)[number];
+
+const RECORD = z.object({ version: z.literal(1), phase: z.enum([...PHASES, 'done']), previous: PAIR, next: PAIR });
+
+export interface CaReplacement {
+  readonly phase: Phase;
+  readonly previous: KeyPair;
+  readonly next: KeyPair;
+}
+
+export interface Authorities {
+  readonly issuer: KeyPair;
+  /** ca.crt, which hosts and clients trust, and the key of its first certificate. */
+  readonly published: KeyPair;
+  /** What a host trusts until it gets `published`. */
+  readonly earlier?: string;
+}
+
+/** Undefined unless one is in progress. Throws Refusal if the record is unreadable. */
+export function replacementIn(secrets: Secrets, dir: string): CaReplacement | undefined {
+  const text = secrets.get(FILE);
+  if (text === undefined) return undefined;
+  const { data } = RECORD.safeParse(recordFromJson(text));
+  if (data === undefined)
+    throw new Refusal(
+      SETUP_ERRORS.cannotAccess({ path: `${dir}/${FILE}`, detail: 'it is damaged, or from a newer version' }),
+    );
+  return data.phase === 'done' ? undefined : { phase: data.phase, previous: data.previous, next: data.next };
+}
+
+export function replacementRecord({ previous, next }: CaReplacement, phase: Phase | 'done'): Secrets {
+  return new Map([[FILE, `${JSON.stringify({ version: 1, phase, previous, next }, null, 2)}\n`]]);
+}
+
+export function authoritiesDuring({ phase, previous, next }: CaReplacement): Authorities {
+  const both = { certificate: `${previous.certificate.trim()}\n${next.certificate}`, key: previous.key };
+  if (phase === 'trust') return { issuer: previous, published: both, earlier: previous.certificate };
+  return { issuer: next, published: phase === 'issue' ? both : next, earlier: both.certificate };
+}

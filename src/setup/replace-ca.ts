@@ -1,0 +1,165 @@
+// `kornakctl setup replace-ca`. Each phase is an ordinary plan, made with other certificates.
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import type { Terminal } from '../ctl/terminal/terminal.ts';
+import { ADMIN_ERRORS } from '../errors/features/admin.ts';
+import { SETUP_ERRORS } from '../errors/features/setup.ts';
+import {
+  certificateDefect,
+  certificatesIn,
+  checkAuthority,
+  type KeyPair,
+  RENEW_BEFORE_MS,
+} from '../features/admin/tls/certificates.ts';
+import { Refusal } from '../system/refusal.ts';
+import { shellQuote } from '../system/shell-quote.ts';
+import { hostsWith } from './cluster-file/cluster-spec.ts';
+import { readClusterFile } from './cluster-file/read-cluster-file.ts';
+import {
+  type CaReplacement,
+  type Phase,
+  PHASES,
+  replacementIn,
+  replacementRecord,
+} from './credentials/ca-replacement.ts';
+import { accessing, readSecrets, saveSecrets, type Secrets, secretsDirOf } from './credentials/directory.ts';
+import { isReady } from './observe/facts.ts';
+import { jsonOf, kornakctl } from './observe/live-cluster.ts';
+import type { Observer } from './observe/observe.ts';
+import { carryOut } from './plan-and-apply.ts';
+import type { PlanFlags } from './plan-options.ts';
+import { planLines } from './plan/plan-text.ts';
+import { type Prepared, preparePlan } from './prepare-plan.ts';
+import { withConnections } from './remote/connections.ts';
+import { createAuthority, issueCertificate } from './tls/authority.ts';
+
+export interface ReplaceCaOptions extends PlanFlags {
+  readonly file: string;
+  readonly finish?: boolean;
+  readonly caCert?: string;
+  readonly caKey?: string;
+}
+
+interface Run {
+  readonly options: ReplaceCaOptions;
+  readonly replacement: CaReplacement;
+  readonly observer: Observer;
+  readonly terminal: Terminal;
+}
+
+const TITLES: Readonly<Record<Phase, string>> = {
+  trust: 'trust the new CA beside the old one',
+  issue: 'install certificates from the new CA; clients that do not trust it can no longer connect',
+  retire: 'stop trusting the old CA',
+};
+const STATUS_MS = 60_000;
+const TLS_STATUS = z.array(z.object({ host: z.string(), services: z.array(z.string()), status: z.string() }));
+
+export async function replaceCa(options: ReplaceCaOptions, terminal: Terminal): Promise<number> {
+  const spec = await readClusterFile(options.file);
+  const dir = secretsDirOf(options.file, spec.name);
+  const stored = await readSecrets(dir);
+  const replacement = await chooseReplacement(options, { cluster: spec.name, dir, stored }, terminal.now());
+  const phases = options.finish === true ? PHASES.slice(PHASES.indexOf(replacement.phase)) : [replacement.phase];
+  const isApplied = await withConnections(spec.ssh, false, async (shellFor) => {
+    for (const phase of phases)
+      if (!(await runPhase(phase, { options, replacement, observer: { spec, shellFor }, terminal }))) return false;
+    return true;
+  });
+  if (!isApplied) return 0;
+  const bundle = shellQuote(join(dir, 'ca.crt'));
+  if (phases.at(-1) === 'retire') {
+    await saveSecrets(dir, replacementRecord(replacement, 'done'));
+    terminal.out(
+      `The CA is replaced. ${bundle} now has only the new one. Give it to the clients, and back up ${shellQuote(dir)} again.`,
+    );
+  } else {
+    terminal.out(`All hosts trust both CAs. Give ${bundle}, which has both, to every client. Then run:`);
+    terminal.out(`  kornakctl setup replace-ca ${shellQuote(options.file)} --finish`);
+  }
+  return 0;
+}
+
+/** The one in progress, or a new one. */
+export async function chooseReplacement(
+  options: ReplaceCaOptions,
+  { cluster, dir, stored }: { readonly cluster: string; readonly dir: string; readonly stored: Secrets },
+  now: Date,
+): Promise<CaReplacement> {
+  const current = replacementIn(stored, dir);
+  const given = await givenAuthority(options, now);
+  if (current !== undefined) {
+    if (given !== undefined && given.certificate !== current.next.certificate)
+      throw new Refusal(SETUP_ERRORS.otherReplacement());
+    return current;
+  }
+  if (options.finish === true) throw new Refusal(SETUP_ERRORS.noReplacement());
+  const previous = { certificate: stored.get('ca.crt') ?? '', key: stored.get('ca.key') ?? '' };
+  if (previous.certificate === '')
+    throw new Refusal(SETUP_ERRORS.cannotAccess({ path: dir, detail: 'it has no ca.crt' }));
+  const next = given ?? (await createAuthority(cluster, now));
+  if (checkAuthority(previous, now)[0].publicKey.equals(checkAuthority(next, now)[0].publicKey))
+    throw new Refusal(ADMIN_ERRORS.unusableAuthority({ reason: 'it has the same key as the current CA' }));
+  return { phase: 'trust', previous, next };
+}
+
+/** Tries it out, because the first real certificate is issued only in the second phase. */
+async function givenAuthority({ caCert, caKey }: ReplaceCaOptions, now: Date): Promise<KeyPair | undefined> {
+  if (caCert === undefined || caKey === undefined) return undefined;
+  const read = (path: string): Promise<string> => accessing(path, () => readFile(path, 'utf8'));
+  // The certificate's file may hold the key too, which must not reach the hosts.
+  const authority = { certificate: certificatesIn(await read(caCert)).join(''), key: await read(caKey) };
+  const sample = await issueCertificate(authority, { commonName: 'sample', hosts: [] }, now);
+  const later = new Date(now.getTime() + RENEW_BEFORE_MS);
+  if (certificateDefect(sample, { hosts: [], authorities: authority.certificate, now: later }) === undefined)
+    return authority;
+  const reason = 'it must be valid for 90 more days, and its file must include its issuers up to the root';
+  throw new Refusal(ADMIN_ERRORS.unusableAuthority({ reason }));
+}
+
+/** Returns false if it only showed the plan. */
+async function runPhase(phase: Phase, { options, replacement, observer, terminal }: Run): Promise<boolean> {
+  const record = replacementRecord(replacement, phase);
+  const prepared = await preparePlan({ file: options.file, unsaved: record }, observer, terminal);
+  checkReady(prepared);
+  if (phase === 'retire' && replacement.phase !== phase) await checkServed(observer);
+  const { plan, secretsDir } = prepared;
+  const hasSteps = plan.stages.length > 0;
+  terminal.out(
+    `Phase ${PHASES.indexOf(phase) + 1} of ${PHASES.length}: ${TITLES[phase]}${hasSteps ? '' : ' (complete)'}`,
+  );
+  for (const line of planLines(plan, false)) terminal.out(line);
+  if (options.dryRun === true) return !hasSteps && phase !== 'retire';
+  if (hasSteps && options.force !== true && !(await terminal.confirm('Apply this plan?')))
+    throw new Refusal(SETUP_ERRORS.declined());
+  await saveSecrets(secretsDir, record);
+  await carryOut(prepared, observer.shellFor, terminal);
+  return true;
+}
+
+/** A host that missed a phase would be locked out by the next one. */
+function checkReady({ plan, observation: { hosts, leaving, cluster } }: Prepared): void {
+  const unready = [
+    ...hostsWith('database', hosts).filter(
+      ({ name }) => !plan.isComplete || !cluster?.members.some((each) => each.name === name && isReady(each)),
+    ),
+    ...hosts.filter(({ facts }) => facts.manifest === undefined),
+    ...leaving,
+  ];
+  const names = [...new Set(unready.map(({ name }) => name))].join(', ');
+  if (names !== '') throw new Refusal(SETUP_ERRORS.notReadyForCa({ names }));
+}
+
+/** A reload can fail without an error, so this asks which certificates the servers present. */
+async function checkServed({ spec, shellFor }: Observer): Promise<void> {
+  const nodes = hostsWith('database', spec.hosts);
+  const result = nodes[0] && (await shellFor(nodes[0]).run(kornakctl('tls', 'status', '--json'), STATUS_MS));
+  const rows = result?.kind === 'exited' ? TLS_STATUS.safeParse(jsonOf(result.stdout)).data : [];
+  for (const { name } of nodes)
+    for (const service of ['postgresql', 'restapi']) {
+      const { status = 'it did not answer' } =
+        rows?.find((row) => row.host === name && row.services.includes(service)) ?? {};
+      if (status !== 'ok') throw new Refusal(SETUP_ERRORS.certificateNotServed({ name, service, status }));
+    }
+}
