@@ -1,3 +1,4 @@
+import { callMember, documentOf } from '../../../client/call-member.ts';
 import { countField, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import type { Member } from '../../../core/model/cluster.ts';
@@ -34,7 +35,14 @@ export async function version(
   const { view } = await readOrWarn(cluster, session);
   const asked = view.members.filter(({ name }) => members.length === 0 || members.includes(name));
   const versions = await Promise.all(
-    asked.map(async (member) => `${member.name}: ${await versionsOf(member, session)}`),
+    asked.map(async (member) => {
+      // Scripts may parse the lines of patronictl.
+      const [common, kornak] = await Promise.all([
+        versionsOf(member, session),
+        called === 'patronictl' ? undefined : kornakVersionOf(member, session),
+      ]);
+      return `${member.name}: ${common}${kornak === undefined ? '' : ` Kornak ${kornak}`}`;
+    }),
   );
   for (const line of ['', ...versions]) opening.terminal.out(line);
   return 0;
@@ -48,4 +56,14 @@ async function versionsOf({ data }: Member, { callApi }: Session): Promise<strin
   const agent = isRecord(document['patroni']) ? textField(document['patroni'], 'version') : undefined;
   const server = countField(document, 'server_version');
   return `Patroni ${agent ?? 'unknown'} PostgreSQL ${server === undefined ? 'unknown' : serverVersion(server)}`;
+}
+
+/** The status has only the Patroni version that Kornak is compatible with. Undefined for Patroni, or without access. */
+async function kornakVersionOf(member: Member, session: Session): Promise<string | undefined> {
+  const reply = await callMember(
+    member,
+    { method: 'GET', path: '/kornak/monitor/inspection', budgetMs: 2 * BUDGET_MS },
+    session,
+  );
+  return textField(documentOf(reply), 'agent_version');
 }
