@@ -138,7 +138,7 @@ function connectionLines({ base: { spec }, secretsDir }: Prepared): readonly str
     `The password is in ${shellQuote(passwordFile)}.`,
     ...(proxies.length > 0
       ? [
-          `Port ${port} pools transactions. Use ${writePort} for sessions on the primary, and ${readPort} for the replicas.`,
+          `Port ${port} pools ${spec.proxy.pgbouncer['pool_mode'] ?? 'transaction'}s. Use ${writePort} for sessions on the primary, and ${readPort} for the replicas.`,
         ]
       : []),
     'To manage the cluster, run kornakctl as root on any of its nodes. Start with "kornakctl list".',

@@ -14,11 +14,13 @@ export interface DashboardUser {
 export const DASHBOARD_PORT = 8009;
 
 /** The name is sent in an HTTP header to reach the audit. */
-const userName = kind({ types: ['text'] }, (value) => {
+export function parseUserName(value: unknown): string {
   const name = parseAnyText(value);
   if (/^[\w.@-]{1,64}$/.test(name)) return name;
   throw new InvalidValue('must be 1 to 64 ASCII letters, digits, dots, dashes, underscores or @ signs');
-});
+}
+
+const userName = kind({ types: ['text'] }, parseUserName);
 
 const passwordHash = kind({ types: ['text'] }, (value) => {
   const hash = typeof value === 'string' ? passwordHashFrom(value.trim()) : undefined;

@@ -2,6 +2,7 @@ import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { disableStockScript, maskStockScript } from '../observe/stock-services.ts';
 import { stepTitle } from '../plan/plan-text.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
+import { watchdogScript } from '../render/agent-files.ts';
 import { UNITS } from '../render/layout.ts';
 import { createDatabase, createUser, grantPoolerAccess } from './access-actions.ts';
 import * as cluster from './cluster-actions.ts';
@@ -12,6 +13,7 @@ import {
   dataDirectoryScript,
   filesScript,
   install,
+  pgbouncerTrialScript,
   repositoryDirectoryScript,
   reloadScript,
   replaceAgent,
@@ -32,6 +34,8 @@ const EXECUTORS: Executors = {
   maskStock: (runner, { units }) => runner.change(maskStockScript(units)),
   createAccount: (runner, { uid, gid }) => runner.change(accountScript(uid, gid)),
   checkParameters,
+  checkPgbouncer: (runner) => runner.change(pgbouncerTrialScript(runner.context.spec.proxy.pgbouncer)),
+  watchdogDevice: (runner, { device }) => runner.change(watchdogScript(device)),
   dataDirectory: (runner, { path }) => runner.change(dataDirectoryScript(path)),
   repositoryDirectory: (runner, { path }) => runner.change(repositoryDirectoryScript(path)),
   files: (runner, { changes, pending }) => runner.change(filesScript(changes, pending)),

@@ -1,6 +1,7 @@
 // Packages, files and services.
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { settingLines } from '../../features/routing/pgbouncer/config.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -72,6 +73,16 @@ export async function checkParameters(runner: StepRunner): Promise<void> {
   const { stdout } = await runner.try(`${binDir(fixed['postgresql.version'])}/postgres --describe-config | cut -f 1`);
   const [problem] = misspelledParameters(runner.host, spec, linesOf(stdout.toLowerCase()));
   if (problem !== undefined) throw new Refusal(problem);
+}
+
+/** PgBouncer cannot check a file, so this starts one that has only a private socket. */
+export function pgbouncerTrialScript(settings: Readonly<Record<string, string>>): string {
+  const config = ['[pgbouncer]', 'auth_type = any', ...settingLines(settings), 'unix_socket_dir = '].join('\n');
+  return `dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT
+    { ${printText(config)}; echo "$dir"; } > "$dir/trial.ini"; chown postgres "$dir"
+    timeout 20 pgbouncer --user postgres "$dir/trial.ini" & trial=$!
+    until [ -S "$dir/.s.PGSQL.6432" ]; do kill -0 $trial 2>/dev/null || exit 1; sleep 0.1; done
+    kill $trial; wait $trial || :`;
 }
 
 /** Debian's package accepts an existing account, and creates its home directory. */

@@ -2,6 +2,7 @@
 import { textField } from '../../core/layout/fields.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import type { WatchdogMode } from '../../core/model/watchdog.ts';
 import type { GroupAccess } from '../../features/admin/roles/plan-database.ts';
 import type { Workload } from '../tune/propose.ts';
 
@@ -52,6 +53,7 @@ export interface ProxySpec {
   readonly readPort: number;
   readonly poolPort: number;
   readonly statsPort: number;
+  readonly pgbouncer: Readonly<Record<string, string>>;
   readonly hasGate: boolean;
   /** Further names or addresses under which clients reach the proxies. */
   readonly names: readonly string[];
@@ -61,6 +63,13 @@ export interface UserSpec {
   readonly name: string;
   readonly database: string;
   readonly access: GroupAccess;
+}
+
+export interface DashboardSpec {
+  readonly port: number;
+  /** `password` names a file in the secrets directory. */
+  readonly users: readonly { readonly name: string; readonly role: string; readonly password: string }[];
+  readonly hostNames: readonly string[];
 }
 
 export interface ClusterSpec {
@@ -77,6 +86,11 @@ export interface ClusterSpec {
   /** As in a member's file, with `{secret: NAME}` in place of each secret. */
   readonly backup: JsonRecord | undefined;
   readonly alerts: JsonRecord | undefined;
+  readonly dashboard: DashboardSpec | undefined;
+  readonly watchdog:
+    | { readonly mode: WatchdogMode; readonly device: string; readonly safetyMarginS: number }
+    | undefined;
+  readonly log: JsonRecord | undefined;
   readonly firewall: { readonly admins: readonly string[] } | undefined;
   readonly ssh: SshSettings;
 }

@@ -15,6 +15,7 @@ import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
 import { isHost } from '../../features/routing/members.ts';
 import { PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
 import { nodeTags } from './node-tags.ts';
+import { DASHBOARD_SECTION, LOG_SECTION, PGBOUNCER_SECTION, WATCHDOG_SECTION } from './service-sections.ts';
 import {
   type Collection,
   decodeNamed,
@@ -23,6 +24,7 @@ import {
   listOf,
   type Named,
   nameKind,
+  parseHostName,
   parseName,
   parseNetwork,
   parseSqlName,
@@ -34,17 +36,11 @@ import {
 const port = (key: string, fallback: number, description: string): LocalSetting<number> =>
   integer({ key, default: fallback, min: 1024, max: 65_535, description });
 
-const hostName = (value: unknown): string => {
-  const name = parseText(value);
-  if (!isHost(name)) throw new InvalidValue('must be a host name or an IP address');
-  return name;
-};
-
 const HOST = plainSection({
   address: ipAddress({ key: 'address', isRequired: true, example: '10.20.0.10', description: 'Its IP address.' }),
   sshHost: kind(
     { types: ['text'] },
-    hostName,
+    parseHostName,
   )({
     key: 'ssh_host',
     description: 'The name or address for SSH, if it differs.',
@@ -142,12 +138,13 @@ const PROXY = plainSection({
   readPort: port('read_port', HAPROXY_DEFAULTS.readPort, "HAProxy's port for the replicas."),
   poolPort: port('pool_port', PGBOUNCER_DEFAULTS.port, 'The port of PgBouncer.'),
   statsPort: port('stats_port', HAPROXY_DEFAULTS.statsPort, "HAProxy's statistics page, on the loopback address."),
+  pgbouncer: PGBOUNCER_SECTION,
   hasGate: flag({
     key: 'gate',
     default: true,
     description: 'Refuse new connections, with nftables, on a proxy port that leads nowhere.',
   }),
-  names: listOf(hostName)({
+  names: listOf(parseHostName)({
     key: 'names',
     default: [],
     description: 'DNS names and virtual addresses to add to the certificates.',
@@ -220,6 +217,9 @@ export const CLUSTER_FILE = plainSection({
   proxy: PROXY({ key: 'proxy', default: {}, description: 'HAProxy and PgBouncer.' }),
   backup: featureSection(BACKUP_SETTINGS, "As kornak.backup in a member's file. Write each secret as {secret: NAME}."),
   alerts: featureSection(ALERTS_SETTINGS, "As kornak.alerts in a member's file. Write each secret as {secret: NAME}."),
+  dashboard: DASHBOARD_SECTION,
+  watchdog: WATCHDOG_SECTION,
+  log: LOG_SECTION,
   firewall: FIREWALL({ key: 'firewall', description: 'The firewall. It is off without this section.' }),
   ssh: SSH({ key: 'ssh', default: {}, description: 'How to reach the hosts. The defaults come from ~/.ssh/config.' }),
 })({ key: '', isRequired: true, description: 'A Kornak cluster, for kornakctl setup.' });

@@ -1,11 +1,19 @@
-// The sections `backup` and `alerts`, in which `{secret: NAME}` stands for a file in the secrets directory.
+// The sections of the features, in which `{secret: NAME}` stands for a file in the secrets directory.
 import { refuse, type Report } from '../../config/report.ts';
 import type { LocalSetting } from '../../config/settings/declaration.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { isSecretPath, masked } from '../../core/settings/mask.ts';
+import type { ClusterSpec } from './cluster-spec.ts';
 import { secretNameIn } from './value-kinds.ts';
 
 const CREDENTIAL_HEADER = /auth|cookie|credential|key|signature/i;
+
+/** As below `kornak` in a member's file. `listen` is the dashboard's address on that member. */
+export function featureSections({ backup, alerts, dashboard }: ClusterSpec, listen?: string): JsonRecord {
+  if (dashboard === undefined) return { backup, alerts };
+  const users = dashboard.users.map(({ name, role, password }) => ({ name, role, password: { secret: password } }));
+  return { backup, alerts, dashboard: { listen, users, host_names: dashboard.hostNames } };
+}
 
 /** Replaces each `{secret: NAME}`. */
 export function withSecrets(

@@ -11,6 +11,7 @@ import { readConfigPath } from '../../config/sources/read-config-path.ts';
 import type { YamlFile } from '../../config/yaml/yaml-file.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
+import { integerFromText } from '../../core/settings/quantity.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { groupName, GROUPS } from '../../features/admin/roles/plan-database.ts';
@@ -30,6 +31,9 @@ const OWN_PARAMETERS =
   /^(listen_addresses|port|cluster_name|data_directory|unix_socket_directories|ssl|ssl_(cert|key|ca)_file)$/;
 /** Installing PostgreSQL creates a cluster in /var/lib/postgresql/VERSION/main, after the hosts have been checked for data. */
 const OVERLAPS_STOCK_CLUSTER = /^\/var\/lib(\/postgresql(\/\d+(\/main(\/.*)?)?)?)?$/;
+/** Every built-in parameter with such a name takes a number. */
+const NUMERIC_PARAMETERS =
+  /^((max|min|tcp|bgwriter|checkpoint|log_min_duration)_\w+|\w+_(age|after|buffers|concurrency|cost|delay|factor|fraction|interval|limit|mem|memory|multiplier|naptime|rate|size|statistics_target|temp_files|threshold|timeout|workers))$/i;
 const FINDINGS_SHOWN = 20;
 
 export async function readClusterFile(path: string): Promise<ClusterSpec> {
@@ -97,7 +101,7 @@ function reportUnknownKeys(value: unknown, info: LocalInfo & { item?: LocalInfo 
 }
 
 function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): ClusterSpec {
-  const { name, postgres, proxy, users, backup, alerts, firewall, ssh } = file;
+  const { name, postgres, proxy, users, backup, alerts, dashboard, watchdog, log, firewall, ssh } = file;
   const local = (path: string | undefined) => (path === undefined || path.startsWith('~') ? path : resolve(dir, path));
   return {
     name,
@@ -105,6 +109,9 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     proxy,
     backup,
     alerts,
+    dashboard,
+    watchdog,
+    log,
     postgres: { ...postgres, pgHba: postgres.pgHba ?? [] },
     databases: file.databases.map((database) => database.name),
     users: [
@@ -165,9 +172,22 @@ function* parameterMistakes({ postgres }: ClusterSpec): Generator<Mistake> {
     if (OWN_PARAMETERS.test(key)) yield [path, 'is set by Kornak on each node', 'remove it'];
     else if (typeof value === 'object')
       yield [path, 'must be text, a number or a boolean', 'write a list as one text with commas'];
+    else if (problem === undefined && isInvalidNumber(key, value))
+      yield [
+        path,
+        'is not a number, or has an unknown unit',
+        'write it like 2.5GB; the units are B, kB, MB, GB, TB, us, ms, s, min, h and d',
+      ];
     // After the semicolon, the reason says what the agent would use instead.
     else if (problem !== undefined) yield [path, problem.reason.replace(/;.*/, ''), 'correct or remove it'];
   }
+}
+
+/** There may be no PostgreSQL to ask, so this goes by the name. Of any other parameter, it only refuses a size or time with a comma. */
+function isInvalidNumber(name: string, value: unknown): boolean {
+  if (!NUMERIC_PARAMETERS.test(name))
+    return typeof value === 'string' && /^\d+,\d+ *([kMGT]?B|[um]?s|min|h|d)$/.test(value);
+  return (integerFromText(value, 'B') ?? integerFromText(value, 'us')) === undefined;
 }
 
 function* hbaMistakes({ postgres }: ClusterSpec): Generator<Mistake> {
@@ -177,7 +197,7 @@ function* hbaMistakes({ postgres }: ClusterSpec): Generator<Mistake> {
   }
 }
 
-function* postgresMistakes({ name, postgres, proxy }: ClusterSpec): Generator<Mistake> {
+function* postgresMistakes({ name, postgres, proxy, dashboard }: ClusterSpec): Generator<Mistake> {
   if (name === 'main' && postgres.dataDir === undefined)
     yield [
       ['cluster'],
@@ -197,6 +217,7 @@ function* postgresMistakes({ name, postgres, proxy }: ClusterSpec): Generator<Mi
     proxy.readPort,
     proxy.poolPort,
     proxy.statsPort,
+    ...(dashboard === undefined ? [] : [dashboard.port]),
   ];
   const repeated = ports.find((port, index) => ports.indexOf(port) !== index);
   if (repeated !== undefined) yield [['proxy'], `port ${repeated} is used twice`, 'give each service its own port'];

@@ -55,6 +55,7 @@ nodes:
 #  write_port: 5000
 #  read_port: 5001
 #  pool_port: 6432
+#  pgbouncer: { default_pool_size: 20, max_client_conn: 1000 }
 
 # {secret: NAME} stands for the contents of the file my-cluster.secrets/NAME beside this file.
 #backup:
@@ -68,6 +69,19 @@ nodes:
 #alerts:
 #  channels:
 #    - slack: { url: { secret: slack-url } }
+
+# Served by every node on port 8009. Create the secret with "kornakctl hash-password".
+#dashboard:
+#  users:
+#    alice: { role: operator, password: { secret: alice.hash } }
+
+# Resets a primary's machine if it cannot be stopped in time. Setup loads softdog where there is no device.
+#watchdog:
+#  mode: automatic # or required
+
+#log:
+#  level: INFO
+#  type: plain # or json
 
 # Opens the cluster's ports only to its own hosts, allowed_clients and admins. SSH and other ports are left alone.
 #firewall:

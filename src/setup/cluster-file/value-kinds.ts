@@ -11,6 +11,7 @@ import {
 } from '../../config/settings/declaration.ts';
 import { parseMap, parseText } from '../../config/settings/kinds.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isHost } from '../../features/routing/members.ts';
 
 /** A setting whose keys or items the user chooses. */
 export interface Collection<Value> extends LocalSetting<Value> {
@@ -31,6 +32,12 @@ export function parseName(value: unknown): string {
 export function parseSqlName(value: unknown): string {
   const name = parseText(value);
   if (Buffer.byteLength(name) > 63) throw new InvalidValue('must not be longer than 63 bytes');
+  return name;
+}
+
+export function parseHostName(value: unknown): string {
+  const name = parseText(value);
+  if (!isHost(name)) throw new InvalidValue('must be a host name or an IP address');
   return name;
 }
 

@@ -14,7 +14,7 @@ import {
 import { passwordInAuthFile } from '../../features/routing/pgbouncer/config.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
-import { withSecrets } from '../cluster-file/feature-sections.ts';
+import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
 import type { HostFacts } from '../observe/facts.ts';
 import { ETCD_DIR, passwordPath, PATHS, SYSTEM_PASSWORDS, TLS_DIR } from '../render/layout.ts';
 import { createAuthority } from '../tls/authority.ts';
@@ -113,7 +113,7 @@ function checkNamedSecrets({ spec, stored, dir }: SecretsRequest): void {
     if (secretLine(stored, name) === '') throw new Refusal(SETUP_ERRORS.secretMissing({ name, dir }));
     return name;
   };
-  withSecrets({ backup: spec.backup, alerts: spec.alerts }, require);
+  withSecrets(featureSections(spec), require);
   const { password, cacert, cert, key } = spec.existingEtcd ?? {};
   for (const name of [password, cacert, cert, key]) if (name !== undefined) require(name);
 }
@@ -161,7 +161,11 @@ async function certificateFor(
 ): Promise<KeyPair> {
   // HAProxy passes TLS through, so clients see PostgreSQL's certificate at the proxy's address.
   const proxies = [...hostsWith('proxy', hosts).map(({ address }) => address), ...spec.proxy.names];
-  const names = [host.address, ...(service === 'postgresql' ? proxies : [])];
+  const names = [
+    host.address,
+    ...(service === 'postgresql' ? proxies : []),
+    ...((service === 'restapi' ? spec.dashboard?.hostNames : undefined) ?? []),
+  ];
   const candidates = [
     { certificate: ownFile(host.facts, `${path}.crt`) ?? '', key: ownFile(host.facts, `${path}.key`) ?? '' },
     { certificate: stored.get(`${name}.crt`) ?? '', key: stored.get(`${name}.key`) ?? '' },

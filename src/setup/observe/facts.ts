@@ -63,6 +63,8 @@ export interface HostFacts {
   /** The kernel lacks rules of the firewall's file, or has others, whatever the state of its unit. */
   readonly hasFirewallDrift?: boolean;
   readonly accounts?: Accounts;
+  /** The watchdog devices that belong to postgres. */
+  readonly watchdogs?: readonly string[];
   /** The context of each parameter, such as `postmaster`. Empty until PostgreSQL is installed. */
   readonly parameters: ReadonlyMap<string, string>;
 }

@@ -51,6 +51,7 @@ export function factsScript(spec: ClusterSpec): string {
     pending: `ls ${PATHS.pending} 2>/dev/null`,
     firewallDrift: `[ ! -e ${PATHS.firewall} ] ||
       [ "$(nft list table inet kornak | grep -c dport)" = "$(grep -c dport ${PATHS.firewall})" ] || echo yes`,
+    watchdogs: `find /dev -maxdepth 1 -name 'watchdog*' -user postgres`,
     users: '{ cat /etc/passwd; getent passwd postgres; } | cut -d: -f1,3',
     groups: '{ cat /etc/group; getent group postgres; } | cut -d: -f1,3',
     repository: repositoryScript(repositoryPath(spec)),
@@ -99,6 +100,7 @@ export function parseFacts(output: string): HostFacts {
     pending: lines('pending'),
     dataDirs: lines('dataDirs').map(parseDataDir),
     hasFirewallDrift: section('firewallDrift') === 'yes',
+    watchdogs: lines('watchdogs'),
     accounts: parseAccounts(lines),
     hasEtcdData: section('etcdData') !== '',
     parameters: new Map([...pairs('parameters')].map(([parameter, context]) => [parameter.toLowerCase(), context])),

@@ -1,10 +1,11 @@
 // Packages, the stock services that come with them, and the place for the data.
+import { settingLines } from '../../features/routing/pgbouncer/config.ts';
 import { type ClusterSpec, repositoryPath } from '../cluster-file/cluster-spec.ts';
 import { isRunning, type ObservedHost, type StockService } from '../observe/facts.ts';
 import { REPLACEMENTS, STOCK_UNITS, stockClusterUnit } from '../observe/stock-services.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { KORNAK_PACKAGE, packagesOf } from '../render/host-setup.ts';
-import { UNITS } from '../render/layout.ts';
+import { PATHS, UNITS } from '../render/layout.ts';
 import type { Action } from './step.ts';
 
 export function missingPackages(host: ObservedHost, spec: ClusterSpec, version: number): readonly string[] {
@@ -54,6 +55,7 @@ export function installActions(
     ...(isNewNode && dataDir !== undefined ? [{ kind: 'dataDirectory', path: dataDir } as const] : []),
     ...(isNewNode && backupDir !== undefined ? [{ kind: 'repositoryDirectory', path: backupDir } as const] : []),
     ...(needsCheck ? [{ kind: 'checkParameters' } as const] : []),
+    ...trialActions(host, spec),
   ];
 }
 
@@ -66,4 +68,14 @@ function maskActions(host: ObservedHost, spec: ClusterSpec, disabled: ReadonlySe
     .filter(({ use, ports }) => use === undefined || ports.some((port) => ours.includes(port)))
     .map(({ unit }) => unit);
   return units.length === 0 ? [] : [{ kind: 'maskStock', units }];
+}
+
+/** These must succeed before any file changes. A primary steps down without a required watchdog, and PgBouncer reloads a bad file silently. */
+function* trialActions({ roles, facts }: ObservedHost, { watchdog, proxy }: ClusterSpec): Generator<Action> {
+  const { mode = 'off', device = '' } = watchdog ?? {};
+  if (roles.includes('database') && mode !== 'off' && !facts.watchdogs?.includes(device))
+    yield { kind: 'watchdogDevice', device };
+  const current = facts.files.get(PATHS.pgbouncer)?.content.split('\n') ?? [];
+  if (roles.includes('proxy') && settingLines(proxy.pgbouncer).some((line) => !current.includes(line)))
+    yield { kind: 'checkPgbouncer' };
 }

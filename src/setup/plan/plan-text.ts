@@ -20,6 +20,9 @@ const TITLES: Titles = {
   maskStock: ({ units }) => `mask ${units.join(', ')}; use ${units.map((unit) => `kornak-${unit}`).join(', ')} instead`,
   createAccount: ({ uid }) => `create the account postgres with the user ID ${uid}`,
   checkParameters: () => 'check the names in postgresql.parameters',
+  checkPgbouncer: () => 'try the settings in proxy.pgbouncer',
+  watchdogDevice: ({ device }) =>
+    `give ${device} to postgres${device === '/dev/watchdog' ? ', and load softdog if it is missing' : ''}`,
   dataDirectory: ({ path }) => `let postgres create ${path} and ${stateDirOf(path)}`,
   repositoryDirectory: ({ path }) => `give ${path} to postgres, if it is empty and belongs to root`,
   files: ({ changes }) =>

@@ -35,6 +35,7 @@ const RELEASE_VERSIONS: Readonly<Record<string, number>> = {
 /** The unit that may hold each port, and the names of its program. */
 const LISTENERS: Partial<Record<Service, readonly [unit: string, program: RegExp]>> = {
   restapi: [UNITS.agent, /./],
+  dashboard: [UNITS.agent, /^(node|kornak|MainThread)/],
   'etcd-client': [UNITS.etcd, /^etcd/],
   'etcd-peer': [UNITS.etcd, /^etcd/],
   pgbackrest: [UNITS.agent, /^pgbackrest/],

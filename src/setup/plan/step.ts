@@ -20,6 +20,8 @@ export type Action =
   | { readonly kind: 'createAccount'; readonly uid: number; readonly gid: number | undefined }
   /** Repeats a check that needs PostgreSQL to be installed. */
   | { readonly kind: 'checkParameters' }
+  | { readonly kind: 'checkPgbouncer' }
+  | { readonly kind: 'watchdogDevice'; readonly device: string }
   | { readonly kind: 'dataDirectory'; readonly path: string }
   | { readonly kind: 'repositoryDirectory'; readonly path: string }
   /** `pending` lists the markers of the reloads and restarts that the changes need. */

@@ -3,7 +3,7 @@ import { hostPortText } from '../../config/values/address.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { type Host, hostsWith, PORTS, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
-import { withSecrets } from '../cluster-file/feature-sections.ts';
+import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
 import { type Blueprint, clientNetworks, networkOf, runsGate } from './blueprint.ts';
 import { initialConfig } from './dynamic-config.ts';
@@ -19,15 +19,16 @@ const ETCD_SECRETS = ['password', 'cacert', 'cert', 'key'] as const;
 export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const { spec, secrets } = blueprint;
   const api = hostPortText({ host: host.address, port: PORTS.api });
+  const dashboard = spec.dashboard && hostPortText({ host: host.address, port: spec.dashboard.port });
   const secretKeys: string[] = [];
-  const features = withSecrets({ backup: spec.backup, alerts: spec.alerts }, (name, path) => {
+  const features = withSecrets(featureSections(spec, dashboard), (name, path) => {
     secretKeys.push(['kornak', ...path].join('.'));
     return secretLine(secrets, name);
   });
   const config = {
     scope: spec.name,
     name: host.name,
-    log: { dir: PATHS.agentLogs },
+    log: { ...spec.log, dir: PATHS.agentLogs },
     restapi: {
       listen: api,
       connect_address: api,
@@ -42,6 +43,11 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
       dcs: initialConfig(blueprint),
     },
     postgresql: postgresSection(host, blueprint),
+    watchdog: spec.watchdog && {
+      mode: spec.watchdog.mode,
+      device: spec.watchdog.device,
+      safety_margin: spec.watchdog.safetyMarginS,
+    },
     tags: host.tags,
     kornak: { verify_peers: true, ...features },
   };
@@ -50,12 +56,26 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
     reloads: [UNITS.agent],
     isInitial: true as const,
   }));
+  return [...passwords, ...agentDropIns(blueprint), { ...yamlFile(PATHS.member, config, UNITS.agent), secretKeys }];
+}
+
+function agentDropIns({ spec: { watchdog }, fixed }: Blueprint): readonly ManagedFile[] {
   const volume = dropIn(UNITS.agent, 'volume', [
     '[Unit]',
     '# Without its volume, the agent would find no data, and clone the database onto the root disk.',
-    `RequiresMountsFor=${blueprint.fixed['postgresql.data_dir']}`,
+    `RequiresMountsFor=${fixed['postgresql.data_dir']}`,
   ]);
-  return [...passwords, volume, { ...yamlFile(PATHS.member, config, UNITS.agent), secretKeys }];
+  if (watchdog === undefined || watchdog.mode === 'off') return [volume];
+  return [
+    volume,
+    dropIn(UNITS.agent, 'watchdog', ['[Service]', `ExecStartPre=-+/bin/sh -c '${watchdogScript(watchdog.device)}'`]),
+  ];
+}
+
+/** softdog is only for a machine without any watchdog. */
+export function watchdogScript(device: string): string {
+  const load = device === '/dev/watchdog' ? `test -e ${device} || { modprobe softdog; udevadm settle; }; ` : '';
+  return `${load}chown postgres ${device}`;
 }
 
 export function routerFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
@@ -71,6 +91,7 @@ export function routerFiles(host: Host, blueprint: Blueprint): readonly ManagedF
     scope: blueprint.spec.name,
     name: host.name,
     etcd3: etcdSection(blueprint),
+    log: blueprint.spec.log,
     ctl: { cacert: PATHS.authority },
     kornak: { routing },
   };

@@ -12,7 +12,7 @@ import { HIDDEN } from '../../core/settings/mask.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
-import { withSecrets } from '../cluster-file/feature-sections.ts';
+import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
 import type { Blueprint } from './blueprint.ts';
 import { hostSetup } from './host-setup.ts';
@@ -64,7 +64,7 @@ function withPasswords(
 function describe({ path, reason }: Finding, { spec, secrets }: Blueprint): string {
   const etcdPassword = spec.existingEtcd?.password;
   const names = path === 'etcd3.password' && etcdPassword !== undefined ? [etcdPassword] : [];
-  withSecrets({ kornak: { backup: spec.backup, alerts: spec.alerts } }, (name, at) => {
+  withSecrets({ kornak: featureSections(spec) }, (name, at) => {
     if (`${at.join('.')}.`.startsWith(`${path}.`)) names.push(name);
     return name;
   });

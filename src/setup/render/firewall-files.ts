@@ -14,12 +14,13 @@ export interface ServicePort {
 }
 
 /** The ports that the host listens on. pgBackRest does so only during a backup. */
-export function portsOf({ roles }: Host, { postgres, proxy, backup }: ClusterSpec): readonly ServicePort[] {
+export function portsOf({ roles }: Host, { postgres, proxy, backup, dashboard }: ClusterSpec): readonly ServicePort[] {
   const backupPort = Number(backup?.['port'] ?? BACKUP_SETTINGS.settings?.['port']?.default);
   const byRole: Readonly<Record<Role, readonly ServicePort[]>> = {
     database: [
       { service: 'postgresql', port: postgres.port },
       { service: 'restapi', port: PORTS.api },
+      ...(dashboard === undefined ? [] : [{ service: 'dashboard', port: dashboard.port } as const]),
       ...(backup === undefined ? [] : [{ service: 'pgbackrest', port: backupPort } as const]),
     ],
     etcd: [

@@ -67,7 +67,7 @@ export function pgbouncerFiles(blueprint: Blueprint): readonly ManagedFile[] {
     authFile: PATHS.pgbouncerUsers,
     clientTls: { certFile: `${TLS_DIR}/postgresql.crt`, keyFile: `${TLS_DIR}/postgresql.key` },
     serverCaFile: PATHS.authority,
-    settings: { auth_type: 'hba', auth_hba_file: PATHS.pgbouncerHba },
+    settings: { auth_type: 'hba', auth_hba_file: PATHS.pgbouncerHba, ...spec.proxy.pgbouncer },
   });
   // The method md5 still uses SCRAM for a password that is stored that way.
   const method = spec.postgres.pgHba.some((line) => /\s(md5|password)(\s|$)/.test(line)) ? 'md5' : 'scram-sha-256';

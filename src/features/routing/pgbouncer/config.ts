@@ -71,7 +71,7 @@ export function pgbouncerConfig(options: PgbouncerOptions): string {
       ? databasesSection(upstream)
       : `%include ${plainWord('databases file', databasesFile)}\n`,
     '[pgbouncer]',
-    ...Object.entries(settings).map(([name, value]) => `${name} = ${value}`.trimEnd()),
+    ...settingLines(settings),
     ...(prepares ? [] : advice),
     '',
   ].join('\n');
@@ -95,6 +95,10 @@ export function passwordInAuthFile(text: string): string | undefined {
 }
 
 type Settings = Readonly<Record<string, string | number>>;
+
+export function settingLines(settings: Settings): readonly string[] {
+  return Object.entries(settings).map(([name, value]) => `${name} = ${value}`.trimEnd());
+}
 
 function listenSettings(options: PgbouncerOptions): Settings {
   const { bind = PGBOUNCER_DEFAULTS.bind, socketDir = PGBOUNCER_DEFAULTS.socketDir } = options;
