@@ -83,6 +83,8 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   readonly callApi: CallApi;
   readonly dcs: ClusterAccess[Name];
   readonly keys: FeatureKeys;
+  /** The last known keys of another feature. Unlike a request, this does not start that feature. */
+  keysOf(feature: FeatureName): Pick<FeatureKeys, 'get' | 'list'>;
   readonly operations: FeatureOperations;
   /** The request with which this operation stops the whole cluster, and commits new data on this member. */
   clusterStop(operation: Omit<StopRequest, 'member'>): ClusterStop;

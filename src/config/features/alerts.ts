@@ -93,12 +93,58 @@ export const ALERTS_SETTINGS = plainSection({
     default: '14d',
     description: 'Remaining validity of a certificate below which `certificate_expiring` fires.',
   }),
+  connectionsUsedPercent: integer({
+    key: 'connections_used_percent',
+    default: 90,
+    min: 1,
+    max: 100,
+    description: 'Share of the connections for ordinary users at which `connections_high` fires.',
+  }),
+  lockQueueSessions: integer({
+    key: 'lock_queue_sessions',
+    default: 5,
+    min: 1,
+    description: 'Number of sessions that must wait for locks before `lock_queue` fires.',
+  }),
+  lockQueueAgeMs: duration({
+    key: 'lock_queue_age',
+    default: 30,
+    min: 1,
+    description: 'Age that the transaction that blocks them must have before `lock_queue` fires.',
+  }),
+  idleTransactionMs: duration({
+    key: 'idle_transaction',
+    default: '10min',
+    min: 1,
+    description:
+      'Time that a transaction may be idle or prepared before `idle_transaction` or `prepared_transaction` fires.',
+  }),
+  longTransactionMs: duration({
+    key: 'long_transaction',
+    default: '1h',
+    min: 1,
+    description: 'Age of a transaction on the primary above which `long_transaction` fires.',
+  }),
+  wraparoundAge: integer({
+    key: 'wraparound_age',
+    default: 1_000_000_000,
+    min: 1,
+    max: 2_000_000_000,
+    description: 'Age of the oldest transaction or multixact ID above which `wraparound` fires.',
+  }),
+  poolWaitMs: duration({
+    key: 'pool_wait',
+    default: 5,
+    min: 1,
+    description: 'Time that a client must have waited in PgBouncer before `pool_queue` fires.',
+  }),
   collectIntervalMs: duration({
     key: 'collect_interval',
     default: 30,
     min: 1,
     max: 3600,
-    description: "Time between two readings of disks, slots, the archiver, certificates, backups and etcd's quota.",
+    description:
+      "Time between two readings of sessions, disks, slots, the archiver, certificates, backups and etcd's quota.",
   }),
   runbookUrl: pageUrl({
     key: 'runbook_url',

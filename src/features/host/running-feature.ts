@@ -126,7 +126,8 @@ export class RunningFeature {
 
   #context(current: CurrentSettings): FeatureContext {
     const { scope, name, member, callApi, dcs, store, clock, feed, clusterKeys } = this.#shared;
-    const root = `${clusterKeys.features}/${this.#feature.name}/`;
+    const keysOf = (feature: FeatureName): FeatureContext['keys'] =>
+      featureKeys({ store, feed, clock, root: `${clusterKeys.features}/${feature}/`, held: this.#held });
     return {
       scope,
       name,
@@ -142,7 +143,8 @@ export class RunningFeature {
       onStop: (cleanUp) => void this.#cleanUps.push(cleanUp),
       repeat: (intervalMs, work) => void this.#repeat(intervalMs, work),
       signal: this.#stopped.signal,
-      keys: featureKeys({ store, feed, clock, root, held: this.#held }),
+      keys: keysOf(this.#feature.name),
+      keysOf,
       operations: this.#operations,
       clusterStop: (operation) => new ClusterStop(this.#stopParts(), { ...operation, member: name }),
       publish: (event) => this.#publish(event),

@@ -11,6 +11,13 @@ const NAMES = [
   'etcdQuotaPercent',
   'backupAgeMs',
   'certificateExpiryMs',
+  'connectionsUsedPercent',
+  'lockQueueSessions',
+  'lockQueueAgeMs',
+  'idleTransactionMs',
+  'longTransactionMs',
+  'wraparoundAge',
+  'poolWaitMs',
 ] as const;
 
 export type Thresholds = Pick<FeatureSettings['alerts'], (typeof NAMES)[number]>;

@@ -55,13 +55,18 @@ export const routingFeature: Feature<'routing', Routing> = {
     },
   ],
   metrics({ router }) {
-    const gauge = (name: string, help: string, holds: (report: ProxyReport) => boolean): FeatureMetric => ({
+    const gauge = (
+      name: string,
+      help: string,
+      read: (report: ProxyReport) => boolean | number | undefined,
+    ): FeatureMetric => ({
       name,
       type: 'gauge',
       help,
-      samples: router.workers.flatMap(({ identity, report }) =>
-        report === undefined ? [] : [{ value: Number(holds(report)), labels: { proxy: identity.kind } }],
-      ),
+      samples: router.workers.flatMap(({ identity, report }) => {
+        const value = report && read(report);
+        return value === undefined ? [] : [{ value: Number(value), labels: { proxy: identity.kind } }];
+      }),
     });
     return [
       gauge('kornak_routing_proxy_ok', '1 if the proxy on this machine is up to date.', (it) => !it.problem),
@@ -69,6 +74,11 @@ export const routingFeature: Feature<'routing', Routing> = {
         'kornak_routing_proxy_paused',
         '1 while it holds clients.',
         (it) => (it.hold?.state ?? 'failed') !== 'failed',
+      ),
+      gauge(
+        'kornak_routing_clients_waiting',
+        'Clients that wait in PgBouncer for a server connection.',
+        (it) => it.waiting,
       ),
     ];
   },

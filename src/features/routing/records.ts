@@ -72,6 +72,8 @@ function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefin
     readsFrom: Array.isArray(readsFrom) ? readsFrom.map(String) : undefined,
     isReady: value['isReady'] === true,
     upstream: textField(value, 'upstream'),
+    waiting: countField(value, 'waiting'),
+    longestWaitSeconds: countField(value, 'longestWaitSeconds'),
     hold: decodeAnswer(value['hold']),
     problem: decodeProblem(value['problem']),
   };

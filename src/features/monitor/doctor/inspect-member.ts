@@ -1,18 +1,15 @@
 // Answers an inspection request on the local member.
 import { realpath } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { withPath } from '../../../api/client.ts';
-import { addressOf } from '../../../api/status/cluster-document.ts';
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
 import { hostPortText } from '../../../config/values/address.ts';
 import { ownVersion } from '../../../client/own-version.ts';
-import { withConnection } from '../../../postgres/sql/sql-connection.ts';
-import { deadlineIn } from '../../../system/deadline.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { INSPECT_LABEL, parked } from '../../restore/copy/places.ts';
 import { collectMemberFacts } from '../facts/collect.ts';
+import { unmanagedPrimaries } from '../facts/unmanaged-primaries.ts';
 import { recordIn } from '../find-members.ts';
 import { ownUnit } from '../logs/journal.ts';
 import { jsonRows, selectRow } from '../query.ts';
@@ -24,8 +21,6 @@ import { hasSetupEtcd, otherServices, servicePlaces } from './other-services.ts'
 type Context = FeatureContext<'monitor'>;
 
 const SQL_MS = 2_500;
-const AGENT_MS = 1_000;
-const PEER_MS = 1_500;
 const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
   select line_number as line, type, database as databases, user_name as users, address, netmask, auth_method as method, error
   from pg_hba_file_rules`)} as rules`;
@@ -48,6 +43,7 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
     facts,
     thresholds: 'settings' in alerts ? thresholdsIn(alerts.settings) : null,
     agent_version: ownVersion(),
+    agent_unit: ownUnit(),
     config_file: member.configPaths[0] ?? "the agent's environment",
     superuser: superuserOf(context, config),
     api: apiProtection(config),
@@ -95,37 +91,4 @@ function hbaSource(context: Context, { postgresql }: LocalConfig, isReplica: boo
   const lines = postgresql.byRole[isReplica ? 'replica' : 'primary'].pgHba ?? postgresql.pgHba ?? [];
   if (lines.length === 0) return 'file';
   return isDeepStrictEqual(lines, context.cluster().view?.config.value?.pgHba) ? 'cluster' : 'member';
-}
-
-/** Connects only to addresses that a member has published, and only if its agent cannot be asked. */
-async function unmanagedPrimaries(context: Context, member: LocalMember): Promise<Inspection['unmanaged_primaries']> {
-  const { apiUrls = {}, connUrls = {} } = member.status() ?? {};
-  const marks = (context.cluster().view?.unguarded ?? []).map(({ name, connUrl }) => [name, connUrl] as const);
-  const others = [...new Map([...marks, ...Object.entries(connUrls)])].filter(([name]) => name !== context.name);
-  const found = others.map(async ([name, connUrl]) => {
-    const url = withPath(apiUrls[name] ?? '', '/liveness');
-    const reply = url === undefined ? undefined : await context.callApi({ method: 'GET', url, budgetMs: AGENT_MS });
-    const { host, port } = addressOf(connUrl);
-    if (reply?.kind === 'answered' || host === undefined || port === undefined) return [];
-    const isPrimary = await isPrimaryOfCluster(context, member, { host, port });
-    return isPrimary ? [{ member: name, address: hostPortText({ host, port }) }] : [];
-  });
-  return (await Promise.all(found)).flat();
-}
-
-/** Uses the replication login, which pg_hba.conf allows between members. The address may belong to another cluster by now. */
-function isPrimaryOfCluster(
-  context: Context,
-  member: LocalMember,
-  server: { host: string; port: number },
-): Promise<boolean> {
-  const { database, replication: login } = member.config().postgresql;
-  const deadline = deadlineIn(context.clock, PEER_MS);
-  return withConnection({ ...server, database, login, replication: 'true' }, 'doctor', deadline, async (connection) => {
-    const name = await connection.value('SHOW cluster_name', 'cluster_name', deadline);
-    return (
-      name === context.scope &&
-      (await connection.value('SHOW transaction_read_only', 'transaction_read_only', deadline)) === 'off'
-    );
-  }).catch(() => false);
 }

@@ -1,5 +1,6 @@
 // The response of `GET /kornak/monitor/inspection`: what doctor needs from one member. It costs more than the facts alone.
 import type { MemberFacts } from '../facts/member-facts.ts';
+import type { UnmanagedPrimary } from '../facts/unmanaged-primaries.ts';
 import type { Thresholds } from '../thresholds.ts';
 
 export interface Inspection {
@@ -7,6 +8,8 @@ export interface Inspection {
   /** From `kornak.alerts` as it applies to this member. Null while those settings are invalid. */
   readonly thresholds: Thresholds | null;
   readonly agent_version: string;
+  /** The systemd unit that runs the agent, if any. */
+  readonly agent_unit?: string | undefined;
   /** The member's configuration file, for use in messages. */
   readonly config_file: string;
   /** The login for fixes that run SQL. `password_file` is a path on the member's host. */
@@ -20,7 +23,7 @@ export interface Inspection {
   /** The directory that `restore --inspect` created, if it exists. */
   readonly inspection_copy: string | null;
   /** The members whose agent does not answer, but whose PostgreSQL is running as a primary. */
-  readonly unmanaged_primaries: readonly { readonly member: string; readonly address: string }[];
+  readonly unmanaged_primaries: readonly UnmanagedPrimary[];
 }
 
 export interface ApiProtection {

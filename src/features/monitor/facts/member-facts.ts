@@ -1,4 +1,7 @@
 // What one member knows about itself.
+import type { CollationFacts } from './collations.ts';
+import type { OutdatedProgram } from './programs.ts';
+import type { WorkloadFacts } from './workload.ts';
 
 export interface MemberFacts {
   readonly member: string;
@@ -11,6 +14,16 @@ export interface MemberFacts {
   /** Null if PostgreSQL did not answer. `postgres_error` then has the reason. */
   readonly postgres: PostgresFacts | null;
   readonly postgres_error: string | null;
+  /** Set if the reason is that this time limit ran out. */
+  readonly postgres_timeout_ms?: number;
+  /** PostgreSQL refused the login because it has no free connection. */
+  readonly is_full?: boolean;
+  /** Each is absent if it could not be read, and in Kornak 0.2. */
+  readonly workload?: WorkloadFacts | undefined;
+  readonly collations?: CollationFacts | undefined;
+  readonly outdated_programs?: readonly OutdatedProgram[] | undefined;
+  /** Why `workload` or `collations` is absent although PostgreSQL answered. */
+  readonly query_errors?: readonly string[];
 }
 
 /** One file system. */

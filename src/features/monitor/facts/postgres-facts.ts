@@ -23,7 +23,7 @@ export const REPLICATION = `
     ${seconds('write_lag')} as write_lag_seconds,
     ${seconds('flush_lag')} as flush_lag_seconds,
     ${seconds('replay_lag')} as replay_lag_seconds
-  from pg_stat_replication order by application_name`;
+  from pg_stat_replication where pid <> pg_backend_pid() order by application_name`;
 
 export const RECEIVER = `
   select status, sender_host, sender_port, slot_name,

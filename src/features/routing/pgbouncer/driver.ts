@@ -21,6 +21,10 @@ export interface PgbouncerSettings extends ConsoleLogin {
 /** How long an HAProxy without a router needs to find the primary: another member, or the same one after a restart. */
 const CHECKS_MS = { newLeader: 7_000, sameLeader: 1_000 };
 const RETRY_MS = 100;
+/** Each change of the queue is a write to etcd. */
+const QUEUE_INTERVAL_MS = 5_000;
+
+type Queue = Pick<ProxyReport, 'waiting' | 'longestWaitSeconds'>;
 
 export class PgbouncerDriver implements ProxyDriver {
   readonly identity: ProxyIdentity;
@@ -32,6 +36,8 @@ export class PgbouncerDriver implements ProxyDriver {
   /** The request that was last taken up. Undefined until the record of an earlier router has been read. */
   #lastHoldId: string | undefined;
   #primarySinceMs: number | undefined;
+  #queue: Queue = {};
+  #queueReadMs = -Infinity;
 
   constructor({ databasesFile, pauseFile, ...login }: PgbouncerSettings, context: DriverContext) {
     this.identity = { kind: 'pgbouncer', router: context.name, address: hostPortText(login) };
@@ -49,7 +55,8 @@ export class PgbouncerDriver implements ProxyDriver {
       const admin = await this.#console();
       const report = await this.#route(admin);
       const state = await this.#holdClients(admin, report);
-      return { ...report, hold: id === undefined || state === undefined ? undefined : { id, state } };
+      await this.#readQueue(admin, id !== undefined);
+      return { ...report, ...this.#queue, hold: id === undefined || state === undefined ? undefined : { id, state } };
     } catch (error) {
       const isHolding = id !== undefined && (this.#pause?.leftMs ?? 0) > 0;
       if (isHolding) this.#context.wake(RETRY_MS);
@@ -70,6 +77,14 @@ export class PgbouncerDriver implements ProxyDriver {
   async #console(): Promise<AdminConsole> {
     if (this.#admin?.isOpen !== true) this.#admin = await AdminConsole.open(this.#pauseOptions.login);
     return this.#admin;
+  }
+
+  /** Clients that a planned stop holds are not a queue, and neither are they just after it. */
+  async #readQueue(admin: AdminConsole, isHolding: boolean): Promise<void> {
+    const nowMs = this.#context.clock.bootMs();
+    if (!isHolding && nowMs - this.#queueReadMs < QUEUE_INTERVAL_MS) return;
+    this.#queue = isHolding ? {} : await readQueue(admin);
+    this.#queueReadMs = nowMs;
   }
 
   /** Continues the pause of a router that died. Returns the id of its request. */
@@ -177,4 +192,12 @@ async function readDatabases(admin: AdminConsole): Promise<ReadonlyMap<string, s
       typeof host === 'string' ? [[String(name), hostPortText({ host, port: Number(port) })] as const] : [],
     ),
   );
+}
+
+async function readQueue(admin: AdminConsole): Promise<Queue> {
+  const pools = await admin.query('SHOW POOLS');
+  return {
+    waiting: pools.reduce((sum, pool) => sum + Number(pool['cl_waiting']), 0),
+    longestWaitSeconds: pools.reduce((longest, pool) => Math.max(longest, Number(pool['maxwait'])), 0),
+  };
 }

@@ -1,0 +1,50 @@
+// Finds the members whose agent does not answer, but whose PostgreSQL is running as a primary.
+import { withPath } from '../../../api/client.ts';
+import { addressOf } from '../../../api/status/cluster-document.ts';
+import { hostPortText } from '../../../config/values/address.ts';
+import { withConnection } from '../../../postgres/sql/sql-connection.ts';
+import { deadlineIn } from '../../../system/deadline.ts';
+import type { FeatureContext, LocalMember } from '../../feature.ts';
+
+export interface UnmanagedPrimary {
+  readonly member: string;
+  readonly address: string;
+}
+
+type Context = Pick<FeatureContext, 'name' | 'scope' | 'cluster' | 'callApi' | 'clock'>;
+
+const AGENT_MS = 1_000;
+const PEER_MS = 1_500;
+
+/** Connects only to addresses that a member has published, and only if its agent cannot be asked. */
+export async function unmanagedPrimaries(context: Context, member: LocalMember): Promise<readonly UnmanagedPrimary[]> {
+  const { apiUrls = {}, connUrls = {} } = member.status() ?? {};
+  const marks = (context.cluster().view?.unguarded ?? []).map(({ name, connUrl }) => [name, connUrl] as const);
+  const others = [...new Map([...marks, ...Object.entries(connUrls)])].filter(([name]) => name !== context.name);
+  const found = others.map(async ([name, connUrl]) => {
+    const url = withPath(apiUrls[name] ?? '', '/liveness');
+    const reply = url === undefined ? undefined : await context.callApi({ method: 'GET', url, budgetMs: AGENT_MS });
+    const { host, port } = addressOf(connUrl);
+    if (reply?.kind === 'answered' || host === undefined || port === undefined) return [];
+    const isPrimary = await isPrimaryOfCluster(context, member, { host, port });
+    return isPrimary ? [{ member: name, address: hostPortText({ host, port }) }] : [];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/** Uses the replication login, which pg_hba.conf allows between members. The address may belong to another cluster by now. */
+function isPrimaryOfCluster(
+  context: Context,
+  member: LocalMember,
+  server: { host: string; port: number },
+): Promise<boolean> {
+  const { database, replication: login } = member.config().postgresql;
+  const deadline = deadlineIn(context.clock, PEER_MS);
+  return withConnection({ ...server, database, login, replication: 'true' }, 'doctor', deadline, async (connection) => {
+    const name = await connection.value('SHOW cluster_name', 'cluster_name', deadline);
+    return (
+      name === context.scope &&
+      (await connection.value('SHOW transaction_read_only', 'transaction_read_only', deadline)) === 'off'
+    );
+  }).catch(() => false);
+}

@@ -1,0 +1,177 @@
+// What applications do to a server: its connections, lock waits and open transactions, and how far vacuum is behind. The query reads
+// shared memory and two small catalogs. It returns no query text, because these facts end up in notifications.
+import type { Query } from '../../feature.ts';
+import { jsonRows, selectRow } from '../query.ts';
+import { seconds } from './postgres-facts.ts';
+
+export interface WorkloadFacts {
+  readonly connections: ConnectionFacts;
+  /** Null if no session has waited for a second. */
+  readonly lock_queue: LockQueue | null;
+  /** Both leave out vacuum, index builds, backups and dumps. */
+  readonly oldest_transaction: SessionFacts | null;
+  readonly longest_idle_transaction: SessionFacts | null;
+  readonly oldest_prepared: PreparedFacts | null;
+  readonly oldest_xid: DatabaseAge;
+  readonly oldest_multixact: DatabaseAge;
+  /** The owner of the oldest transaction ID that vacuum must keep. */
+  readonly vacuum_holder: VacuumHolder | null;
+  /** Most recent first. */
+  readonly checksum_failures: readonly ChecksumFailures[];
+}
+
+export interface ConnectionFacts {
+  /** `max_connections` without the reserved ones. */
+  readonly limit: number;
+  readonly used: number;
+  readonly idle: number;
+  readonly idle_in_transaction: number;
+  readonly waiting_for_lock: number;
+  readonly top_user: string | null;
+}
+
+export interface SessionFacts {
+  readonly pid: number;
+  readonly user: string | null;
+  readonly database: string | null;
+  readonly application: string | null;
+  /** For a background process, its type. */
+  readonly state: string;
+  readonly transaction_seconds: number | null;
+  readonly state_seconds: number | null;
+}
+
+export interface LockQueue {
+  readonly waiting: number;
+  /** How long the statement of the median waiter has run. */
+  readonly wait_seconds: number;
+  /** The session at the head of that waiter's queue. Null if it has just ended, or is a prepared transaction. */
+  readonly blocker: SessionFacts | null;
+  readonly is_blocker_prepared: boolean;
+}
+
+export interface PreparedFacts {
+  readonly gid: string;
+  readonly owner: string | null;
+  readonly database: string;
+  readonly seconds: number;
+  /** The number of all prepared transactions. */
+  readonly total: number;
+}
+
+export interface DatabaseAge {
+  readonly database: string;
+  readonly age: number;
+}
+
+export interface VacuumHolder {
+  readonly kind: 'session' | 'standby' | 'prepared transaction' | 'replication slot';
+  /** For a session, its pid. */
+  readonly name: string;
+  readonly age: number;
+}
+
+export interface ChecksumFailures {
+  /** Null for the shared catalogs. */
+  readonly database: string | null;
+  readonly count: number;
+  readonly seconds_ago: number;
+}
+
+function firstRow(select: string): string {
+  return `(select to_json(r) from (${select} limit 1) r)`;
+}
+
+const CONNECTIONS = `
+  select current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+      - coalesce(current_setting('reserved_connections', true)::int, 0) as limit,
+    count(*) as used,
+    count(*) filter (where state = 'idle') as idle,
+    count(*) filter (where state like 'idle in transaction%') as idle_in_transaction,
+    count(*) filter (where wait_event_type = 'Lock') as waiting_for_lock,
+    mode() within group (order by usename) as top_user
+  from activity where backend_type = 'client backend'`;
+
+const SESSIONS = `
+  select pid, usename as user, datname as database, nullif(application_name, '') as application,
+    coalesce(state, backend_type) as state,
+    ${seconds('now() - xact_start')} as transaction_seconds, ${seconds('now() - state_change')} as state_seconds
+  from activity`;
+
+const TRANSACTIONS = `${SESSIONS}
+  where backend_type = 'client backend' and xact_start is not null
+    and application_name !~ '^(pg_dump|pg_restore|pg_amcheck|pgBackRest|Kornak )'
+    and pid not in (select p.pid from unnest(array['VACUUM', 'CREATE INDEX']) command, pg_stat_get_progress_info(command) p)`;
+
+/** Applications wait for advisory locks on purpose, as when they elect a leader. */
+const WAITERS = `
+  select pid, query_start from activity
+  where backend_type = 'client backend' and wait_event_type = 'Lock' and wait_event <> 'advisory'
+    and query_start < now() - interval '1 second'`;
+
+/**
+ * pg_blocking_pids locks the lock manager, so only one chain of blockers is followed, for a few steps. It starts at the median waiter,
+ * which is most likely in the longest queue. A prepared transaction has the pid 0.
+ */
+const CHAIN = `
+  select pid, 0 as depth from median
+  union all
+  select blocker.pid, depth + 1 from chain, lateral (
+    select b.pid from unnest(pg_blocking_pids(chain.pid)) b (pid) left join activity a using (pid)
+    order by a.wait_event_type is not distinct from 'Lock', a.xact_start nulls first limit 1) blocker
+  where depth < 8`;
+
+const LOCK_QUEUE = `
+  select (select count(*) from waiters) as waiting, ${seconds('now() - query_start')} as wait_seconds,
+    ${firstRow(`${SESSIONS} where pid = (select pid from chain where depth > 0 order by depth desc limit 1)`)} as blocker,
+    exists (select from chain where pid = 0) as is_blocker_prepared
+  from median`;
+
+const PREPARED = `
+  select gid, owner, database, ${seconds('now() - prepared')} as seconds, count(*) over () as total
+  from pg_prepared_xacts order by prepared`;
+
+/** Every snapshot is as old as the oldest running transaction, so among equals the owner of the transaction ID comes first. */
+const VACUUM_HOLDER = `
+  select kind, name, age(id) as age from (
+    select 'prepared transaction' as kind, gid as name, transaction as id, 0 as rank from pg_prepared_xact()
+    union all select 'session', pid::text, backend_xid, 0 from activity
+    union all select 'session', pid::text, backend_xmin, 1 from activity
+      where backend_type <> 'walsender' and pid not in (select pid from pg_stat_get_progress_info('VACUUM'))
+    union all select 'standby', application_name, backend_xmin, 2 from activity where backend_type = 'walsender'
+    union all select 'replication slot', slot_name::text, unnest(array[s.xmin, catalog_xmin]), 2 from pg_get_replication_slots() s) holders
+  where id is not null order by age desc, rank`;
+
+/** An interrupted DROP DATABASE leaves the connection limit -2. Vacuum ignores such a database. */
+function oldestDatabase(age: string): string {
+  return firstRow(
+    `select datname as database, ${age} as age from pg_database where datconnlimit <> -2 order by 2 desc, 1`,
+  );
+}
+
+const CHECKSUM_FAILURES = `
+  select datname as database, checksum_failures as count, ${seconds('now() - checksum_last_failure')} as seconds_ago
+  from pg_stat_database where checksum_failures > 0 order by 3 limit 10`;
+
+const WORKLOAD = `
+  with recursive activity as materialized (
+    select pid, usename, datname, application_name, backend_type, state, wait_event_type, wait_event,
+      xact_start, query_start, state_change, backend_xid, backend_xmin
+    from pg_stat_activity where pid <> pg_backend_pid()),
+  waiters as (${WAITERS}),
+  median as (select * from waiters order by query_start offset (select count(*) / 2 from waiters) limit 1),
+  chain as (${CHAIN}),
+  transactions as (${TRANSACTIONS})
+  select ${firstRow(CONNECTIONS)} as connections,
+    ${firstRow(LOCK_QUEUE)} as lock_queue,
+    ${firstRow('select * from transactions order by transaction_seconds desc')} as oldest_transaction,
+    ${firstRow(`select * from transactions where state like 'idle in transaction%' order by state_seconds desc`)} as longest_idle_transaction,
+    ${firstRow(PREPARED)} as oldest_prepared,
+    ${oldestDatabase('age(datfrozenxid)')} as oldest_xid,
+    ${oldestDatabase('mxid_age(datminmxid)')} as oldest_multixact,
+    ${firstRow(VACUUM_HOLDER)} as vacuum_holder,
+    ${jsonRows(CHECKSUM_FAILURES)} as checksum_failures`;
+
+export function workloadFacts(query: Query): Promise<WorkloadFacts> {
+  return selectRow<WorkloadFacts>(query, WORKLOAD);
+}

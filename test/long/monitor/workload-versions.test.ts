@@ -1,0 +1,113 @@
+// The facts about sessions, vacuum and collations on every installed version of PostgreSQL.
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { serverFacts } from '../../../src/features/monitor/facts/collect.ts';
+import { until } from '../../../src/local/wait.ts';
+import { type SqlPlace, withConnection } from '../../../src/postgres/sql/sql-connection.ts';
+import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { deadlineIn } from '../../../src/system/deadline.ts';
+import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
+import { binDirOf } from '../../support/postgres-versions.ts';
+import { realClock } from '../../support/real-clock.ts';
+
+const settings = {
+  ...SETTINGS,
+  parameters: { ...SETTINGS.parameters, max_prepared_transactions: '2', autovacuum: 'off' },
+};
+const installed = [13, 14, 15, 16, 17, 18].filter((version) => binDirOf(version) !== undefined);
+
+describe.for(installed)('facts on PostgreSQL %i', (version) => {
+  let bench: PostgresBench;
+  let server: PostgresMember;
+
+  beforeAll(async () => {
+    bench = new PostgresBench();
+    server = await bench.member('a', { binDir: binDirOf(version) ?? '' });
+    await server.done({ kind: 'bootstrap', settings });
+    await server.done({ kind: 'startPrimary', settings });
+    await server.sql('create table t as select 1 as n');
+  });
+  afterAll(() => bench.close());
+
+  function facts(place: Partial<SqlPlace> = {}): ReturnType<typeof serverFacts> {
+    const deadline = deadlineIn(realClock, 20_000);
+    return withConnection({ ...localPlace(server.options), ...place }, 'test', deadline, (connection) =>
+      serverFacts((text, values = []) => connection.query({ text, values: [...values] }, deadline)),
+    );
+  }
+
+  /** Runs the statements in a session that lasts until the end of the test. */
+  async function session(sql: string): Promise<{ readonly pid: unknown; readonly done: Promise<unknown> }> {
+    const client = await server.connect();
+    client.on('error', () => undefined);
+    const pid = (await client.query<{ pid: number }>('select pg_backend_pid() as pid')).rows[0]?.pid;
+    onTestFinished(async () => {
+      await until('the session has ended', async () => {
+        const left = await server.sql(`select pg_terminate_backend(pid) from pg_stat_activity where pid = ${pid}`);
+        return left.length === 0;
+      });
+    });
+    return { pid, done: client.query(sql).catch((error: unknown) => error) };
+  }
+
+  const queueOf = (waiting: number) =>
+    until(`${waiting} sessions wait`, async () => {
+      const { workload } = await facts();
+      return workload?.lock_queue?.waiting === waiting ? workload : undefined;
+    });
+
+  it('finds nothing during a dump, also through a WAL sender', async () => {
+    await (
+      await session(`set application_name = 'pg_dump'; begin; select from t`)
+    ).done;
+    for (const place of [{}, { replication: 'database' }] as const)
+      expect(await facts(place)).toMatchObject({
+        query_errors: [],
+        postgres: { replication: [] },
+        collations: { mismatches: [] },
+        workload: { lock_queue: null, oldest_transaction: null, longest_idle_transaction: null, checksum_failures: [] },
+      });
+  });
+
+  it('follows a queue to its head, which also holds vacuum back', async () => {
+    const { pid, done } = await session('begin; update t set n = 2');
+    await done;
+    for (let count = 0; count < 4; count += 1) await session('update t set n = 3');
+    expect(await queueOf(4)).toMatchObject({
+      connections: { waiting_for_lock: 4, idle_in_transaction: 1 },
+      lock_queue: { blocker: { pid, state: 'idle in transaction' }, is_blocker_prepared: false },
+      oldest_transaction: { pid },
+      longest_idle_transaction: { pid },
+      vacuum_holder: { kind: 'session', name: String(pid) },
+    });
+  });
+
+  it('names a prepared transaction', async () => {
+    await (
+      await session(`begin; update t set n = 2; prepare transaction 'it''s'`)
+    ).done;
+    await session('update t set n = 3');
+    expect(await queueOf(1)).toMatchObject({
+      lock_queue: { blocker: null, is_blocker_prepared: true },
+      oldest_prepared: { gid: "it's", database: 'postgres', total: 1 },
+      vacuum_holder: { kind: 'prepared transaction', name: "it's" },
+    });
+    await server.sql(`rollback prepared 'it''s'`);
+  });
+
+  it('does not wait for a locked catalog', async () => {
+    await (
+      await session('begin; lock table pg_collation')
+    ).done;
+    expect(await facts()).toMatchObject({ postgres_error: null, collations: undefined });
+  });
+
+  it('finds a database whose indexes were built with another library', async () => {
+    // glibc reports its version for any locale name, so the locale need not be installed.
+    const recorded =
+      version >= 15
+        ? `update pg_database set datcollversion = '2.17' where datname = 'template1'`
+        : `update pg_collation set collname = 'xx_XX.utf8', collcollate = 'xx_XX.utf8', collversion = '2.17' where collname = 'ucs_basic'`;
+    await server.sql(`update pg_database set datcollate = 'xx_XX.UTF-8' where datname = 'template1'`, recorded);
+    expect((await facts()).collations?.mismatches).toMatchObject([{ database: 'template1', recorded: '2.17' }]);
+  });
+});
