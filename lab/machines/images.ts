@@ -1,9 +1,5 @@
 // The cached, read-only parts of the lab's machines: a Debian system, an apt repository, and a layer with the servers installed.
-import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
-import { runChecked } from '../../src/local/process/run.ts';
+import { cached, downloadScript, FIND_MIRROR } from '../debian/cache.ts';
 
 export const RELEASES = {
   12: { codename: 'bookworm', postgres: 15 },
@@ -19,8 +15,6 @@ export interface Image {
   readonly repository: string;
 }
 
-const CACHE = '/var/tmp/kornak-lab-images';
-const BUILD_MS = 1_800_000;
 const SERVERS = 'postgresql pgbackrest etcd-server etcd-client haproxy pgbouncer nftables procps ca-certificates';
 /** The repository has these too, but no image installs them. */
 const OPTIONAL = 'keepalived logrotate needrestart';
@@ -29,26 +23,11 @@ const OPTIONAL = 'keepalived logrotate needrestart';
 export const INDEX_REPOSITORY =
   'apt-ftparchive packages . > Packages; rm -f Release; index=$(apt-ftparchive release .); echo "$index" > Release';
 
-/** Uses the mirror from which this computer gets Debian. */
-const FIND_MIRROR = `mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' 'Identifier: Packages' | sed -n 1p)
-[ -n "$mirror" ] || { echo 'apt knows no Debian mirror; run "apt-get update"' >&2; exit 1; }`;
-
 const BUILD_BASE = `${FIND_MIRROR}
 debootstrap --include=openssh-server,dbus,libpam-systemd,sudo,curl "$codename" result "$mirror" >&2
 rm -f result/var/cache/apt/archives/*.deb result/var/lib/apt/lists/*_* result/etc/ssh/ssh_host_*`;
 
-/** This computer's apt downloads what the base lacks, with all of its state in the working directory. */
-const BUILD_REPOSITORY = `${FIND_MIRROR}
-mkdir -p lists/partial archives/partial
-echo "deb [signed-by=$base/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $codename main" > sources.list
-cat > apt.conf <<END
-Dir::Etc { SourceList "$PWD/sources.list"; SourceParts "-"; };
-Dir::State "$PWD" { Status "$base/var/lib/dpkg/status"; };
-Dir::Cache "$PWD";
-APT { Sandbox::User "root"; Install-Recommends "false"; };
-END
-apt-get -qq -c apt.conf update
-apt-get -qq -c apt.conf install --download-only --reinstall ${SERVERS} ${OPTIONAL}
+const BUILD_REPOSITORY = `${downloadScript(`${SERVERS} ${OPTIONAL}`, '$base', '$base/var/lib/dpkg/status')}
 for file in archives/*.deb; do mv "$file" "result/$(dpkg-deb --field "$file" Package).deb"; done
 cd result; ${INDEX_REPOSITORY}`;
 
@@ -79,21 +58,4 @@ export async function imageOf(debian: Debian): Promise<Image> {
   const repository = await cached(`${codename}-repository`, BUILD_REPOSITORY, { codename, base });
   const servers = await cached(`${codename}-servers`, BUILD_SERVERS, { base, repository });
   return { base, repository, servers };
-}
-
-/** `script` fills ./result. It runs again only if it or its variables change. Its mounts and processes end with it. */
-async function cached(name: string, script: string, env: Readonly<Record<string, string>>): Promise<string> {
-  const hash = createHash('sha256').update(JSON.stringify([script, env]));
-  const dir = join(CACHE, `${name}-${hash.digest('hex').slice(0, 8)}`);
-  if (existsSync(dir)) return dir;
-  await mkdir(CACHE, { recursive: true });
-  const build = `[ ! -e "$0" ] || exit 0
-    umask 022; rm -rf "$0.new"; mkdir -p "$0.new/result"; cd "$0.new"
-    unshare --mount --pid --fork --mount-proc bash --norc -euc "$1"
-    mv result "$0"; rm -rf "$0.new"`;
-  await runChecked(['flock', `${dir}.lock`, 'bash', '--norc', '-euc', build, dir, script], {
-    env,
-    timeoutMs: BUILD_MS,
-  });
-  return dir;
 }

@@ -1,4 +1,4 @@
-// The jobs of `npm run test:long`: every test file under test/long, and the programs listed here.
+// The jobs of `npm run test:long`: every test file under test/long, some of them again with other versions, and the programs listed here.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { program, root, vitest, withPath } from './step.mjs';
@@ -26,8 +26,30 @@ const PROGRAMS = [
   ...['calm', 'config', 'heavy', 'memory'].map((name) => script(`soak/${name}`, `soak:${name}`)),
 ];
 
+/** The tests that boot machines, which run Debian 12 by default. */
+const ON_MACHINES = /^(guide\/|setup\/|packaging\/systemd)/;
+/** The tests that depend on the version of etcd, a proxy or pgBackRest. */
+const VERSION_DEPENDENT = /^(backup|restore|routing|failsafe)\/|etcd/;
+const FASTER_VERSION_DEPENDENT = [
+  vitest('etcd/contract', '--project', 'contract', '--no-file-parallelism'),
+  ...['backup', 'restore', 'routing'].map((area) => vitest(`${area}/integration`, `test/integration/${area}/`)),
+];
+
+const onDebian13 = (job) => ({ ...job, name: `debian-13/${job.name}`, env: { KORNAK_TEST_DEBIAN: '13' } });
+const withNewerPrograms = (job) => ({
+  ...job,
+  name: `newer/${job.name}`,
+  command: ['node', 'dist/lab/debian/with-newer-programs.js', ...job.command],
+});
+
 export function longJobs() {
-  return [...testFiles(), ...PROGRAMS]
+  const files = testFiles();
+  const matching = (pattern) => files.filter(({ name }) => pattern.test(name));
+  const repeated = [
+    ...matching(ON_MACHINES).map(onDebian13),
+    ...[...matching(VERSION_DEPENDENT), ...FASTER_VERSION_DEPENDENT].map(withNewerPrograms),
+  ];
+  return [...files, ...repeated, ...PROGRAMS]
     .map((job) => (job.name.startsWith('sim/') ? withPath(process.env.SIM_NODE_BIN, job) : job))
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en'));
 }

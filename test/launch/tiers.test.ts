@@ -96,6 +96,11 @@ describe('npm run test:long', () => {
     expect(long(['--list', 'sample', 'mutants']).stdout).toBe('sample/a\nsample/b\nsim/mutants\n');
   });
 
+  test('repeats setup tests on Debian 13, and routing tests with newer programs', () => {
+    for (const area of ['setup', 'routing']) scratch.write(`test/long/${area}/one.test.ts`, '');
+    expect(long(['--list', '/one']).stdout).toBe('debian-13/setup/one\nnewer/routing/one\nrouting/one\nsetup/one\n');
+  });
+
   test('runs every matching job and exits with 1 if one fails', () => {
     const outcome = long(['sample'], { [A]: [1, 2], [B]: [4, 0] });
     expect(closing(outcome)).toEqual({ status: 1, last: '5 passed, 2 failed' });
