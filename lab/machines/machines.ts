@@ -1,10 +1,11 @@
 // A room of Debian machines on a private network with no route out. Several rooms can use the same addresses at once.
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { Workspace } from '../cluster/workspace.ts';
 import { namespacesMissing, Network } from '../network/namespaces.ts';
 import { cgroupRoot } from '../process/process-group.ts';
+import { PACKAGE_ROOT } from '../../src/local/paths.ts';
 import { findProgram } from '../../src/local/process/launch.ts';
 import { runChecked } from '../../src/local/process/run.ts';
 import { type Debian, type Image, imageOf, INDEX_REPOSITORY, RELEASES, selectedDebian } from './images.ts';
@@ -13,6 +14,7 @@ import { buildLabPackage, LAB_PACKAGE_BINDS, repack } from './packages.ts';
 
 /** A package of this checkout, as the machines see it. It is in no repository. */
 export const LAB_PACKAGE = `${SHARED}/kornak.deb`;
+const LOG_DIR = join(PACKAGE_ROOT, 'build/results/machines');
 
 export interface RoomOptions {
   readonly debian?: Debian;
@@ -115,12 +117,10 @@ export class MachineRoom {
     return (await Promise.all(this.machines.map(read))).join('\n');
   }
 
-  /** With `logFile`, first saves all logs there. A janitor process removes a room whose owner was killed. */
-  async remove(logFile?: string): Promise<void> {
-    if (logFile !== undefined) {
-      await mkdir(dirname(logFile), { recursive: true });
-      await writeFile(logFile, await this.logs(20_000));
-    }
+  /** First saves all logs in build/results/machines/. A janitor process removes a room whose owner was killed. */
+  async remove(): Promise<void> {
+    await mkdir(LOG_DIR, { recursive: true });
+    await writeFile(join(LOG_DIR, `${new Date().toISOString()}.log`), await this.logs(20_000));
     await Promise.all(this.machines.map((machine) => machine.cut()));
     await this.#workspace.remove();
   }

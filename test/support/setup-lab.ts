@@ -1,8 +1,6 @@
 // An operator's machine beside the hosts pg1, pg2 and so on, for tests of `kornakctl setup`.
-import { join } from 'node:path';
 import type { Machine } from '../../lab/machines/machine.ts';
 import { LAB_PACKAGE, machineAddress, MachineRoom, type RoomOptions } from '../../lab/machines/machines.ts';
-import { PACKAGE_ROOT } from '../../src/local/paths.ts';
 import type { RunResult } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
 
@@ -66,9 +64,8 @@ export class SetupLab {
     return this.room.at(`pg${node}`);
   }
 
-  /** Saves the machines' logs in build/results/machines/ first. */
   remove(): Promise<void> {
-    return this.room.remove(join(PACKAGE_ROOT, 'build/results/machines', `${new Date().toISOString()}.log`));
+    return this.room.remove();
   }
 
   plan(file: string): Promise<RunResult> {

@@ -35,7 +35,7 @@ describe.skipIf(machinesMissing())('the guide', { retry: 0, timeout: 600_000 }, 
       options.skip === undefined ? [] : [`  ${command}: ${options.skip}`],
     );
     console.log([`The output is in ${TRANSCRIPT}. Skipped:`, ...skipped].join('\n'));
-    await lab.room.remove(join(dirname(TRANSCRIPT), 'machines/guide.log'));
+    await lab.room.remove();
   });
 
   async function runStep(step: GuideStep): Promise<Outcome> {

@@ -1,50 +1,118 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+// The real package on one machine, with a hand-written configuration. The tests build on each other.
+import { basename } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type Machine, SHARED } from '../../../lab/machines/machine.ts';
+import { MachineRoom, machinesMissing } from '../../../lab/machines/machines.ts';
+import { repack } from '../../../lab/machines/packages.ts';
+import { run } from '../../../src/local/process/run.ts';
+import { until } from '../../../src/local/wait.ts';
 import { buildPackage, hasPrograms } from './build-package.ts';
-import { factsIn, runGuest } from './guest.ts';
 
-const canRun = process.getuid?.() === 0 && hasPrograms('qemu-system-x86_64', 'debootstrap', 'micromamba');
-const GUEST_MS = Number(process.env['KORNAK_TEST_GUEST_SECONDS'] ?? 3_000) * 1_000;
+const DATA = '/var/lib/postgresql/shop';
+const CONFIG = `scope: shop
+name: pg1
+kornak: { misspelled_to_cause_a_warning: true }
+restapi: { listen: '127.0.0.1:8008', connect_address: '127.0.0.1:8008' }
+etcd3: { host: '127.0.0.1:2379' }
+bootstrap:
+  dcs: { kornak: { leader_ttl: 30 } }
+postgresql:
+  listen: '127.0.0.1:5432'
+  connect_address: '127.0.0.1:5432'
+  data_dir: ${DATA}
+  authentication:
+    superuser: { username: postgres, password: lab-superuser }
+    replication: { username: replicator, password: lab-replicator }
+  parameters:
+    unix_socket_directories: /var/run/postgresql
+`;
 
-describe.skipIf(!canRun)('under systemd', { timeout: 2 * GUEST_MS, retry: 0 }, () => {
-  let dir: string;
-  let installed: string;
+describe.skipIf(machinesMissing() ?? !hasPrograms('micromamba'))('the package under systemd', { retry: 0 }, () => {
+  let room: MachineRoom;
+  let machine: Machine;
+  let packageFile: string;
 
-  beforeAll(async () => {
-    dir = await mkdtemp(join(tmpdir(), 'kornak-systemd-'));
-    installed = await buildPackage(dir, '0.1.0');
-  }, GUEST_MS);
-  afterAll(() => rm(dir, { recursive: true, force: true }));
+  const show = (property: string, unit = 'kornak') => machine.run(`systemctl show -P ${property} ${unit}`);
+  const sql = (text: string) => machine.run('cd /; runuser -u postgres -- psql -XAtq -v ON_ERROR_STOP=1', text);
+  const postmaster = () => machine.run(`head -n 1 ${DATA}/postmaster.pid`);
+  const untilPrimary = () => until('it is the primary', () => machine.run('curl -sf 127.0.0.1:8008/primary'), 90_000);
 
-  async function outputOf(script: string, files: readonly string[]): Promise<string> {
-    const scripts = [script, 'guest-helpers.sh'].map((name) => join(import.meta.dirname, name));
-    const output = await runGuest(await mkdtemp(join(dir, 'guest-')), [...scripts, ...files], GUEST_MS);
-    if (process.env['KORNAK_TEST_VERBOSE'] !== undefined) console.log(output);
-    return output;
+  async function expectOnlyAgentReplaced(script: string): Promise<void> {
+    const [agent, server] = [await show('MainPID'), await postmaster()];
+    await machine.run(script);
+    await until('a new agent runs', async () => !['0', agent].includes(await show('MainPID')));
+    await untilPrimary();
+    expect(await postmaster()).toBe(server);
   }
 
-  test('PostgreSQL survives a killed agent and a package upgrade', async () => {
-    const output = await outputOf('scenario.sh', [installed, await buildPackage(dir, '0.1.1')]);
+  beforeAll(async () => {
+    room = await MachineRoom.create(['pg1']);
+    machine = room.at('pg1');
+    packageFile = await buildPackage(room.sharedDir, '0.1.0');
+    await machine.run(`apt-get -qq install ${SHARED}/${basename(packageFile)}`);
+    await machine.run('mkdir /etc/kornak; cat > /etc/kornak/kornak.yml; systemctl enable --now etcd kornak', CONFIG);
+    await untilPrimary();
+    await sql('CREATE TABLE kept AS SELECT 42');
+  }, 1_800_000);
+  afterAll(() => room.remove());
 
-    expect(factsIn(output), `the guest printed:\n${output}`).toEqual({
-      host_has_node: 'no',
-      status: 'primary in guest, running, timeline 1, holds the leader lock',
-      alias: 'kornak.service',
-      agent_oom: '-900',
-      postgres_oom: '0',
-      patronictl_lists: 'yes',
-      journal_has_warnings: 'yes',
-      journal_shows_info_as_warning: 'no',
-      journal_follows_alias: 'no',
-      same_postmaster_after_kill: 'yes',
-      same_postmaster_after_upgrade: 'yes',
-      agent_runs_deleted_files: 'no',
-      row: '42',
-      postgres_runs_after_purge: 'no',
-      data_and_configuration_kept: 'yes',
-      links_left: 'no',
-    });
+  test('runs without a Node.js on the host, and reports its state', async () => {
+    expect(await machine.try('command -v node')).toMatchObject({ code: 1 });
+    await expect
+      .poll(() => show('StatusText'), { timeout: 30_000 })
+      .toBe('primary in shop, running, timeline 1, holds the leader lock');
+  });
+
+  test('protects the agent from the out-of-memory killer, but not PostgreSQL', async ({ skip }) => {
+    if ((await run(['choom', '--adjust=-900', 'true'])).code !== 0) skip('lowering a score needs CAP_SYS_RESOURCE');
+    const server = await postmaster();
+    expect(await machine.run(`cat /proc/${await show('MainPID')}/oom_score_adj`)).toBe('-900');
+    expect(await machine.run(`ps -o oomadj= --pid ${server} --ppid ${server} | sort -u`)).toBe('0');
+  });
+
+  test('logs with the priorities of the journal', async () => {
+    const warnings = await machine.run('journalctl --quiet --identifier=kornak --priority=warning');
+    expect(warnings).toContain('WARNING');
+    expect(warnings).not.toContain('INFO');
+  });
+
+  test("answers to Patroni's names", async () => {
+    expect(await show('Id', 'patroni')).toBe('kornak.service');
+    expect(await machine.run('patronictl list')).toContain('Leader');
+    await machine.run("echo '    work_mem: 7MB' >> /etc/kornak/kornak.yml; systemctl reload patroni");
+    await until('the setting is applied', async () => (await sql('SHOW work_mem')) === '7MB', 60_000);
+  });
+
+  test('keeps PostgreSQL running when the agent is killed', async () => {
+    await expectOnlyAgentReplaced(`kill -9 ${await show('MainPID')}`);
+    expect(await show('NRestarts')).toBe('1');
+  });
+
+  test('keeps PostgreSQL running during an upgrade', async () => {
+    await repack(packageFile, `${room.sharedDir}/newer.deb`, '+1', '');
+    await expectOnlyAgentReplaced(`dpkg -i ${SHARED}/newer.deb`);
+    expect(await machine.run(`readlink /proc/${await show('MainPID')}/exe`)).not.toContain('deleted');
+  });
+
+  test('starts after a reboot, and reads the journal once postgres may', async () => {
+    await machine.run('usermod --append --groups systemd-journal postgres');
+    await machine.reboot();
+    await untilPrimary();
+    expect(await sql('TABLE kept')).toBe('42');
+    expect(await machine.run('kornakctl logs --source agent')).toContain('misspelled_to_cause_a_warning');
+  });
+
+  test('starts after a power cut', async () => {
+    await machine.cut();
+    await machine.boot();
+    await untilPrimary();
+    expect(await sql('TABLE kept')).toBe('42');
+  });
+
+  test('stops PostgreSQL at a purge, and keeps the data and the configuration', async () => {
+    await machine.run('dpkg --purge kornak');
+    expect(await machine.run(`/usr/lib/postgresql/*/bin/pg_controldata ${DATA}`)).toMatch(/state: +shut down$/m);
+    expect(await machine.run('ls /etc/kornak')).toBe('kornak.yml');
+    expect(await machine.run('find /usr/bin /lib/systemd/system -name "patroni*"')).toBe('');
   });
 });
