@@ -38,7 +38,7 @@ export async function cached(name: string, script: string, env: Readonly<Record<
   await mkdir(CACHE, { recursive: true });
   const build = `[ ! -e "$0" ] || exit 0
     umask 022; rm -rf "$0.new"; mkdir -p "$0.new/result"; cd "$0.new"
-    unshare --mount --pid --fork --mount-proc bash --norc -euc "$1" "$0"
+    unshare --mount --pid --kill-child --mount-proc bash --norc -euc "$1" "$0"
     mv result "$0"; rm -rf "$0.new"`;
   await runChecked(['flock', `${dir}.lock`, 'bash', '--norc', '-euc', build, dir, script], {
     env,
