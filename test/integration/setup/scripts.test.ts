@@ -1,0 +1,82 @@
+// Setup's scripts in real bash, as far as they need no systemd. test/long/setup runs them all on machines.
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { Workspace } from '../../../lab/cluster/workspace.ts';
+import { namespacesMissing } from '../../../lab/network/namespaces.ts';
+import { run, type RunResult } from '../../../src/local/process/run.ts';
+import { filesScript } from '../../../src/setup/apply/host-actions.ts';
+import { factsScript, parseFacts } from '../../../src/setup/observe/host-facts.ts';
+import { localShell, printText } from '../../../src/setup/remote/shell.ts';
+import { PATHS } from '../../../src/setup/render/layout.ts';
+import { bareHosts, planFor, running, specOf, titlesOf, withFacts } from '../../unit/setup/fixtures.ts';
+
+const SPEC = specOf([1], 'firewall: true');
+/** /etc and /var/lib are overlays that last from one script to the next. No server of this computer can be reached. */
+const ISOLATE = `for dir in etc var/lib; do
+  mkdir -p "$0/$dir"/{upper,work}
+  mount -t overlay -o "lowerdir=/$dir,upperdir=$0/$dir/upper,workdir=$0/$dir/work" overlay /$dir
+done
+mount -t tmpfs run /run
+systemctl() { :; }
+eval "$(cat)"`;
+
+describe.skipIf(namespacesMissing())("a host's files", () => {
+  let workspace: Workspace;
+
+  const onHost = (input: string): Promise<RunResult> =>
+    run(['unshare', '--mount', '--net', 'bash', '--norc', '-euo', 'pipefail', '-c', ISOLATE, workspace.dir], { input });
+
+  async function observed() {
+    const { files, manifest } = parseFacts((await onHost(factsScript(SPEC))).stdout);
+    return withFacts(running(SPEC), 'n1', { files, manifest });
+  }
+
+  function writeFiles({ stages }: ReturnType<typeof planFor>): Promise<RunResult> {
+    const steps = stages.flatMap((stage) => stage.steps).filter((step) => step.kind === 'files');
+    return onHost(steps.map(({ changes, pending }) => filesScript(changes, pending)).join('\n'));
+  }
+
+  beforeEach(async () => {
+    workspace = await Workspace.create(true);
+    const { code, stderr } = await writeFiles(planFor(SPEC, bareHosts(SPEC)));
+    if (code !== 0) throw new Error(stderr);
+  });
+  afterEach(() => workspace.remove());
+
+  it('are read back as they were written, so that a second plan is empty', async () => {
+    expect(titlesOf(planFor(SPEC, await observed()))).toEqual([]);
+  });
+
+  it('are repaired after an edit, a deletion or a change of mode', async () => {
+    await onHost(`echo edited >> ${PATHS.haproxy}; rm ${PATHS.router}; chmod 666 ${PATHS.pgbouncerUsers}`);
+    const plan = planFor(SPEC, await observed());
+
+    expect(titlesOf(plan)).toContain('n1: write 3 files');
+    expect(await writeFiles(plan)).toMatchObject({ code: 0 });
+    expect(titlesOf(planFor(SPEC, await observed()))).toEqual([]);
+  });
+
+  it('all stay as they are if one has changed since the plan was made', async () => {
+    await onHost(`rm ${PATHS.member}; echo edited >> ${PATHS.haproxy}`);
+    const plan = planFor(SPEC, await observed());
+    await onHost(`echo again >> ${PATHS.haproxy}`);
+    const before = await observed();
+
+    expect(await writeFiles(plan)).toMatchObject({ code: 1, stderr: expect.stringContaining(PATHS.haproxy) as string });
+    expect(await observed()).toEqual(before);
+  });
+});
+
+describe.skipIf(process.getuid?.() !== 0)('a script', () => {
+  it('passes any text through unchanged', async () => {
+    const text = 'магазин\'s "$HOME" `id` %s\\\n';
+    expect(await localShell().run(printText(text), 60_000)).toMatchObject({ code: 0, stdout: text });
+  });
+
+  it('stops at a failure within a pipeline', async () => {
+    expect(await localShell().run('false | cat; echo reached', 60_000)).toMatchObject({ code: 1, stdout: '' });
+  });
+
+  it('has an unknown outcome after its time limit', async () => {
+    expect(await localShell().run('exec sleep 60', 100)).toMatchObject({ kind: 'disconnected' });
+  });
+});
