@@ -123,7 +123,7 @@ export class Proxies {
       this.#options.isDirect === true ? { 'databases-file': this.databasesFile } : { 'haproxy-port': write };
     const flags = { bind: LOOPBACK, port: pgbouncer, 'socket-dir': '', 'auth-file': this.authFile, ...route };
     const text = await this.#generate('pgbouncer', flags, '--create-auth');
-    // The lab's clients send empty `options` to override PGOPTIONS.
+    // The lab's clients send `options` to override PGOPTIONS, which PgBouncer 1.18 would reject.
     await writeFile(this.pgbouncer.file, `${text}ignore_startup_parameters = extra_float_digits,options\n`);
   }
 

@@ -23,10 +23,12 @@ export interface Session {
 
 const CONNECT_TIMEOUT_MS = 1_000;
 const POLL_MS = 20;
+/** Restates a default. pg would replace an empty value with PGOPTIONS, and newer versions of PgBouncer reject a blank one. */
+const OPTIONS = '-c standard_conforming_strings=on';
 
 /** Sets every option that a PG* variable in the shell could otherwise change. */
 export function newClient({ host, port, user, password }: SqlTarget, config: ClientConfig): Client {
-  const fixed = { database: 'postgres', ssl: false, options: ' ', connectionTimeoutMillis: CONNECT_TIMEOUT_MS };
+  const fixed = { database: 'postgres', ssl: false, options: OPTIONS, connectionTimeoutMillis: CONNECT_TIMEOUT_MS };
   // The failing query reports a broken connection. Without a listener, the event would end this process.
   return new Client({ host, port, user, password, ...fixed, ...config }).on('error', () => undefined);
 }
