@@ -11,6 +11,7 @@ import { listen, type Listener } from '../../src/features/dashboard/server/liste
 import type { QueryRow } from '../../src/features/monitor/stats/stats.ts';
 import type { RoutingStatus } from '../../src/features/routing/status.ts';
 import type { MockCluster } from './mock-cluster.ts';
+import { sessionList, sessionRow } from './session-rows.ts';
 
 export const MARKUP = '<img src=x onerror=alert(1)>';
 const HOUR_MS = 3_600_000;
@@ -78,14 +79,20 @@ export function failoverEvents(endMs: number): JsonRecord[] {
 }
 
 function samples(): readonly Sample[] {
-  return Array.from({ length: 355 }, (_, index) => {
+  return Array.from({ length: 8_600 }, (_, index) => {
     const load = 1 + Math.sin(index / 30) / 3 + Math.sin(index * 1.7) / 12;
     return {
-      at: Date.now() - (356 - index) * 10_000,
+      at: Date.now() - (8_601 - index) * 10_000,
       lagBytes: { pg2: 20_000 * load, pg3: 150_000 * load ** 5 },
       transactionsPerS: { pg1: 900 * load, pg2: 300 * load, pg3: 120 },
       connections: { pg1: Math.round(40 * load), pg2: 12, pg3: 7 },
       walBytesPerS: { pg1: 2_500_000 * load },
+      waits: { CPU: Math.round(4 * load), Lock: Math.round(load ** 9), IO: 2, LWLock: 0, SyncRep: 1, Other: 0 },
+      lockWaits: { pg1: Math.round(load ** 9) },
+      checkpointBytesPerS: { pg1: 900_000 * load },
+      cacheHitPercent: { pg1: 100 - 3 * load },
+      diskUsedPercent: { pg1: 61, pg2: 58, pg3: 40 },
+      poolQueue: { lb1: Math.round(load ** 7), lb2: 0 },
     };
   });
 }
@@ -185,6 +192,14 @@ export function withFeatures(cluster: MockCluster): MockCluster {
         query(`select '${MARKUP}'`, 0.31),
       ],
     }),
+    'GET /kornak/monitor/databases': () => ['postgres', 'shop'],
+    'GET /kornak/monitor/sessions': () =>
+      sessionList(
+        sessionRow(4711, [], { application: MARKUP, state: 'idle in transaction' }),
+        sessionRow(4802, [4711], { query: `select ${'price, '.repeat(60)}id from orders` }),
+        sessionRow(4810, [4802]),
+        sessionRow(4820, [], { waits_for_standby: true, query: 'commit' }),
+      ),
     'GET /kornak/config': () => [
       { key: 'loop_wait', value: 10, source: '/config' },
       {

@@ -13,6 +13,7 @@ import { ConfigurationPage } from './pages/configuration.tsx';
 import { EventsPage } from './pages/events.tsx';
 import { OverviewPage } from './pages/overview.tsx';
 import { PerformancePage } from './pages/performance.tsx';
+import { SessionsPage } from './pages/sessions.tsx';
 import type { SessionInfo } from './protocol.ts';
 import { toggleTheme, useTheme } from './theme.ts';
 
@@ -20,6 +21,7 @@ const PAGES = [
   { hash: '#/', title: 'Overview', Page: OverviewPage },
   { hash: '#/events', title: 'Events', Page: EventsPage },
   { hash: '#/performance', title: 'Performance', Page: PerformancePage },
+  { hash: '#/sessions', title: 'Sessions', Page: SessionsPage },
   { hash: '#/backups', title: 'Backups', Page: BackupsPage },
   { hash: '#/configuration', title: 'Configuration', Page: ConfigurationPage },
   { hash: '#/actions', title: 'Actions', Page: ActionsPage },

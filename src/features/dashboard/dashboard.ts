@@ -4,7 +4,7 @@ import type { Member } from '../../core/model/cluster.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { callMember, failedRequest, listedAnswer } from '../../client/call-member.ts';
-import { callFeature } from '../../client/feature-client.ts';
+import { callFeature, withParameters } from '../../client/feature-client.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
@@ -13,23 +13,31 @@ import { withoutSecretValues } from '../monitor/secrets.ts';
 import type { StatsData } from '../monitor/stats/stats.ts';
 import { Operations } from './actions/operations.ts';
 import { Hub } from './hub.ts';
-import type { ConfigDocument, EffectiveSetting, StatsTable, StatsTopic } from './protocol.ts';
+import type { ConfigDocument, DatabaseSessions, EffectiveSetting, Role, StatsTable, StatsTopic } from './protocol.ts';
 import type { DashboardSource } from './source.ts';
 import { ClusterMonitor, TICK_MS } from './state/cluster-monitor.ts';
 import { History, SAMPLE_MS } from './state/history.ts';
 import { valueText } from './state/members.ts';
 import { ReportPoller } from './state/report-poller.ts';
-import { collectCounters, earlierSamples } from './state/sampler.ts';
-import { statsTable } from './state/stats-tables.ts';
+import { collectCounters, earlierSamples, poolQueues } from './state/sampler.ts';
+import { shownSessions, statsTable } from './state/stats-tables.ts';
 
 const HEARTBEAT_MS = 2_000;
 /** A rate over a shorter time would be imprecise. */
 const SAMPLE_GAP_MS = 3_000;
 /** A page fetches the whole history once a minute, and these cover the time in between. */
 const RECENT_SAMPLES = 8;
+const SESSIONS_SHOWN = 100;
 const ASK_MS = 10_000;
 /** Pages share one answer for this long, so that more pages do not mean more queries. */
-const CACHE_MS = { settings: 1_000, locks: 5_000, queries: 15_000, tables: 60_000 } as const;
+const CACHE_MS = {
+  settings: 1_000,
+  sessions: 3_000,
+  locks: 5_000,
+  databases: 15_000,
+  queries: 15_000,
+  tables: 60_000,
+} as const;
 
 export class Dashboard {
   readonly source: DashboardSource;
@@ -51,6 +59,7 @@ export class Dashboard {
     this.#monitor = monitor;
     this.#reports = new ReportPoller(source, monitor, hub);
     const onEnd = (): void => {
+      this.#cache.clear();
       this.#reports.expire();
       void monitor.refresh();
     };
@@ -108,27 +117,41 @@ export class Dashboard {
     });
   }
 
-  stats(topic: StatsTopic, name: string): Promise<StatsTable> {
-    const path = `/stats/${topic}${topic === 'tables' ? '?sort=size' : ''}`;
-    return this.#shared(topic, name, async (member) => {
-      try {
-        return statsTable(
-          topic,
-          await callFeature<StatsData[StatsTopic]>(this.source, member, { feature: 'monitor', path }),
-        );
-      } catch (error) {
-        if (!(error instanceof Refusal) || error.problem.code !== MONITOR_ERRORS.statementsOff.code) throw error;
-        return { columns: [], rows: [], note: `${error.problem.message}; ${error.problem.hint}.` };
-      }
-    });
+  async stats(topic: StatsTopic, name: string, database: string | undefined, role: Role): Promise<StatsTable> {
+    const path = withParameters(`/stats/${topic}`, { sort: topic === 'tables' ? 'size' : undefined, database });
+    try {
+      return statsTable(topic, await this.#fromMonitor<StatsData[StatsTopic]>(topic, name, path), role);
+    } catch (error) {
+      if (!(error instanceof Refusal) || error.problem.code !== MONITOR_ERRORS.statementsOff.code) throw error;
+      return { columns: [], rows: [], note: `${error.problem.message}; ${error.problem.hint}.` };
+    }
   }
 
-  #shared<T>(topic: keyof typeof CACHE_MS, name: string, ask: (member: Member) => Promise<T>): Promise<T> {
+  databases(name: string): Promise<readonly string[]> {
+    return this.#fromMonitor('databases', name, '/databases');
+  }
+
+  async sessions(name: string, all: boolean, role: Role): Promise<DatabaseSessions> {
+    const path = withParameters('/sessions', { limit: SESSIONS_SHOWN, all: String(all) });
+    return shownSessions(await this.#fromMonitor('sessions', name, path), role);
+  }
+
+  #fromMonitor<T>(topic: keyof typeof CACHE_MS, name: string, path: string): Promise<T> {
+    return this.#shared(
+      topic,
+      name,
+      (member) => callFeature<T>(this.source, member, { feature: 'monitor', path }),
+      path,
+    );
+  }
+
+  #shared<T>(topic: keyof typeof CACHE_MS, name: string, ask: (member: Member) => Promise<T>, path = ''): Promise<T> {
     const member = this.#monitor.reachable().find((it) => it.name === name);
     if (member === undefined) return Promise.reject(new Refusal(DASHBOARD_ERRORS.noMemberAnswers({ name })));
-    const key = `${topic} ${name}`;
+    const key = `${topic} ${name} ${path}`;
+    for (const [each, { untilMs }] of this.#cache) if (performance.now() >= untilMs) this.#cache.delete(each);
     const cached = this.#cache.get(key);
-    if (cached !== undefined && performance.now() < cached.untilMs) return cached.answer as Promise<T>;
+    if (cached !== undefined) return cached.answer as Promise<T>;
     const answer = ask(member);
     const keep = (forMs: number) => (): unknown => this.#cache.set(key, { untilMs: performance.now() + forMs, answer });
     keep(Infinity)();
@@ -152,7 +175,7 @@ export class Dashboard {
     const monitor = this.#monitor;
     await monitor.refresh();
     const at = Date.now();
-    history.add(at, await collectCounters(source, monitor));
+    history.add(at, ...(await Promise.all([collectCounters(source, monitor), poolQueues(source, monitor)])));
     const others = monitor.reachable().filter(({ name }) => name !== source.name);
     if (!this.#isSeeded && others.length > 0) {
       this.#isSeeded = true;

@@ -2,8 +2,9 @@ import type { FeatureReply } from '../../core/model/feature-messages.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
+import { activityCounters } from './counters.ts';
 import type { MemberDashboard } from './member-dashboard.ts';
-import type { ActivityCounters, DashboardStatus } from './status.ts';
+import type { DashboardStatus } from './status.ts';
 
 interface State {
   readonly context: FeatureContext<'dashboard'>;
@@ -15,13 +16,7 @@ interface State {
 const RECONCILE_MS = 2_000;
 /** The dashboards of all members ask within this time, and share one query. */
 const SHARED_MS = 1_000;
-const SQL_MS = 3_000;
 const OFF: DashboardStatus = { url: null, login_required: false, problem: null };
-
-const COUNTERS = `select sum(xact_commit + xact_rollback)::float8 as transactions,
-  (select count(*)::int from pg_catalog.pg_stat_activity
-    where backend_type = 'client backend' and pid <> pg_catalog.pg_backend_pid()) as connections
-  from pg_catalog.pg_stat_database`;
 
 export const dashboardFeature: Feature<'dashboard', State> = {
   name: 'dashboard',
@@ -35,7 +30,7 @@ export const dashboardFeature: Feature<'dashboard', State> = {
     {
       method: 'GET',
       path: '/counters',
-      doc: "This member's transaction and connection counts, for the dashboard's charts.",
+      doc: "This member's activity counters, wait events and disk use, for the dashboard's charts.",
       handle(_, state) {
         if (state.counters === undefined || performance.now() - state.counters.atMs > SHARED_MS)
           state.counters = { atMs: performance.now(), reply: readCounters(state.context) };
@@ -46,7 +41,13 @@ export const dashboardFeature: Feature<'dashboard', State> = {
       method: 'GET',
       path: '/history',
       doc: "The last hour of the charts, as this member's dashboard has sampled it.",
-      handle: (_, { dashboard }) => ok(dashboard?.samples ?? []),
+      handle: (_, { dashboard }) => ok(dashboard?.history?.lastHour ?? []),
+    },
+    {
+      method: 'GET',
+      path: '/history/day',
+      doc: 'The last 24 hours of the charts. Samples older than an hour are merged.',
+      handle: (_, { dashboard }) => ok(dashboard?.history?.samples ?? []),
     },
   ],
   start(context) {
@@ -62,10 +63,8 @@ export const dashboardFeature: Feature<'dashboard', State> = {
 };
 
 async function readCounters({ member, name }: State['context']): Promise<FeatureReply> {
-  const [row] = (await member?.sql({ timeoutMs: SQL_MS }, (query) => query(COUNTERS)).catch(() => undefined)) ?? [];
-  if (row === undefined) return refused(503, DASHBOARD_ERRORS.noMemberAnswers({ name: `PostgreSQL on ${name}` }));
-  return ok({
-    transactions: Number(row.transactions),
-    connections: Number(row.connections),
-  } satisfies ActivityCounters);
+  const counters = member && (await activityCounters(member).catch(() => undefined));
+  return counters === undefined
+    ? refused(503, DASHBOARD_ERRORS.noMemberAnswers({ name: `PostgreSQL on ${name}` }))
+    : ok(counters);
 }

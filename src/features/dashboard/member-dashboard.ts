@@ -32,8 +32,8 @@ export class MemberDashboard {
     this.#context = context;
   }
 
-  get samples(): Dashboard['history']['samples'] {
-    return this.#dashboard?.history.samples ?? [];
+  get history(): Dashboard['history'] | undefined {
+    return this.#dashboard?.history;
   }
 
   status(): DashboardStatus {

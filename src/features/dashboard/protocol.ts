@@ -128,6 +128,8 @@ export interface Issue {
   readonly runbook?: string | undefined;
   readonly since?: number | undefined;
   readonly isSilenced?: boolean | undefined;
+  /** The kind of the planned operation that holds back its notification. */
+  readonly heldBy?: string | undefined;
 }
 
 export interface Proxy {
@@ -175,13 +177,65 @@ export interface Reports {
   readonly backups: Report<Backups>;
 }
 
-/** One point of the charts. The values are by member name. */
-export interface Sample {
+/** Values by member name. `waits` is by kind of wait, and `poolQueue` by PgBouncer's host. */
+export type Series = Readonly<Record<string, number>>;
+
+export type SampleField =
+  | 'lagBytes'
+  | 'transactionsPerS'
+  | 'connections'
+  | 'walBytesPerS'
+  | 'waits'
+  | 'lockWaits'
+  | 'checkpointBytesPerS'
+  | 'cacheHitPercent'
+  | 'diskUsedPercent'
+  | 'poolQueue';
+
+/** One point of the charts. */
+export interface Sample extends Readonly<Partial<Record<SampleField, Series>>> {
   readonly at: number;
-  readonly lagBytes: Readonly<Record<string, number>>;
-  readonly transactionsPerS: Readonly<Record<string, number>>;
-  readonly connections: Readonly<Record<string, number>>;
-  readonly walBytesPerS: Readonly<Record<string, number>>;
+  /** Set if it merges the samples of this period. */
+  readonly spanMs?: number;
+}
+
+/** A PostgreSQL session as the user saw it. An action is refused if that no longer holds. */
+export interface SessionTarget {
+  readonly member: string;
+  readonly pid: number;
+  readonly startedAt: string;
+  readonly queryStartedAt?: string | undefined;
+  readonly waitsForStandby: boolean;
+}
+
+export interface DatabaseSession {
+  readonly pid: number;
+  /** The application, or else the type of the process. */
+  readonly name: string;
+  /** User, database and client address. */
+  readonly origin: string;
+  /** In the blocking tree. */
+  readonly depth: number;
+  readonly blockingCount: number;
+  readonly blockedBy: readonly number[];
+  readonly state: string;
+  readonly stateMs: number | null;
+  readonly transactionMs: number | null;
+  readonly waitsFor: string | null;
+  /** Null for a viewer. */
+  readonly query: string | null;
+  /** Undefined if it cannot be ended. */
+  readonly target?: SessionTarget | undefined;
+}
+
+export interface DatabaseSessions {
+  readonly maxConnections: number;
+  readonly total: number;
+  readonly active: number;
+  readonly idleInTransaction: number;
+  readonly waitingForLock: number;
+  readonly omittedCount: number;
+  readonly rows: readonly DatabaseSession[];
 }
 
 export type StatsTopic = 'queries' | 'tables' | 'locks';
@@ -214,6 +268,7 @@ export type Action =
   | { readonly kind: 'pause' }
   | { readonly kind: 'resume' }
   | { readonly kind: 'backup'; readonly type: 'full' | 'diff' | 'incr' }
+  | ({ readonly kind: 'session'; readonly signal: 'cancel' | 'end' } & SessionTarget)
   | ({ readonly kind: 'edit-config' } & ConfigDocument);
 
 export interface Plan {
@@ -221,6 +276,8 @@ export interface Plan {
   readonly warnings: readonly string[];
   /** The kornakctl command that does the same. */
   readonly command: string;
+  /** The current or last query of the session that it acts on. */
+  readonly query?: string | undefined;
   /** For a configuration change. */
   readonly diff?: readonly string[] | undefined;
   readonly validation?: readonly string[] | undefined;

@@ -13,4 +13,11 @@ export interface ActivityCounters {
   /** Commits and rollbacks in all databases since the statistics were reset. */
   readonly transactions: number;
   readonly connections: number;
+  /** Active sessions by wait event type, with `CPU` for none and `SyncRep` apart. Kornak 0.2 lacks this and the following fields. */
+  readonly waits?: Readonly<Record<string, number>>;
+  readonly blocks_hit?: number;
+  readonly blocks_fetched?: number;
+  readonly checkpoint_bytes?: number;
+  /** Of the fullest file system that the member writes to. */
+  readonly disk_used_percent?: number;
 }

@@ -116,12 +116,41 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     await inspect(page, 'bare-Actions');
   });
 
+  test('explain a slow database, and warn before a waiting commit is released', async () => {
+    const cluster = withFeatures(new MockCluster());
+    const { page } = await visit(cluster);
+    const inspectBoth = async (name: string): Promise<void> => {
+      for (const size of [PHONE, DESKTOP]) {
+        await page.setViewportSize(size);
+        await expect.poll(() => page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(size.width);
+        await inspect(page, `slow-${size === PHONE ? 'phone' : 'desktop'}-${name}`);
+      }
+    };
+    await openPage(page, 'Performance');
+    await page.getByRole('button', { name: '24 hours' }).click();
+    await page.getByRole('img', { name: /Clients waiting in PgBouncer/ }).waitFor();
+    await page.getByLabel('Database').selectOption('shop');
+    await page.getByText('sum(l.price)').waitFor();
+    expect(cluster.calls.some(({ url }) => url.endsWith('/stats/queries?database=shop'))).toBe(true);
+    await inspectBoth('Performance');
+    await openPage(page, 'Sessions');
+    await inspectBoth('Sessions');
+    await page.getByRole('row', { name: /4820/ }).getByRole('button', { name: 'End…' }).click();
+    await page.getByRole('dialog').getByText('a failover can still lose').waitFor();
+    await inspect(page, 'slow-desktop-commit');
+    await page.keyboard.press('Escape');
+    cluster.members.pg1.state = 'stopped';
+    await openPage(page, 'Overview');
+    await page.locator('.node-critical', { hasText: 'HAProxy writes to pg1, which is stopped' }).first().waitFor();
+    await inspectBoth('Overview');
+  });
+
   test('render markup in queries, events and tags as text', async () => {
     const cluster = withFeatures(new MockCluster());
     cluster.events.push({ kind: 'job.failed', member: MARKUP, wallAt: new Date().toISOString(), text: MARKUP });
     cluster.members.pg2.data = { tags: { zone: MARKUP } };
     const { page } = await visit(cluster);
-    for (const title of ['Overview', 'Events', 'Performance'] as const) {
+    for (const title of ['Overview', 'Events', 'Performance', 'Sessions'] as const) {
       await openPage(page, title);
       await page.getByText(MARKUP).first().waitFor();
       expect(await page.locator('main img').count()).toBe(0);

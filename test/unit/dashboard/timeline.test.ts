@@ -86,5 +86,36 @@ test('the charts show rates, leave a gap when a counter is reset, and keep one h
   add(30, 5);
   expect(history.samples.map(({ transactionsPerS }) => transactionsPerS)).toEqual([{}, { pg1: 25 }, {}]);
   add(3_625, 5);
-  expect(history.samples.map(({ at }) => at / 1000)).toEqual([30, 3_625]);
+  expect(history.lastHour.map(({ at }) => at / 1000)).toEqual([30, 3_625]);
+});
+
+test('the history keeps a day in a bounded number of samples, with its peaks', () => {
+  const history = new History();
+  for (let step = 0; step < 25 * 360; step += 1) {
+    const counters = { transactions: step * 50, blocks_hit: step * 9, blocks_fetched: step * 10 };
+    const waits = { Lock: step === 1_000 ? 500 : 0, IPC: 1, Timeout: 1 };
+    history.add(step * 10_000, [{ name: 'pg1', lagBytes: undefined, walPosition: undefined, waits, ...counters }]);
+  }
+  const { samples } = history;
+  expect(samples.length).toBeLessThan(1_070);
+  expect(samples[0]?.at).toBe(3_600_000);
+  expect(samples.filter(({ lockWaits }) => lockWaits?.['pg1'] === 500)).toMatchObject([
+    { transactionsPerS: { pg1: 5 }, cacheHitPercent: { pg1: 90 }, waits: { Other: 2 } },
+  ]);
+});
+
+test.each([
+  [
+    'POST /kornak/admin/access change, confirmed: 200',
+    'pg1 accepted a request to plan or apply a change to a user or database',
+  ],
+  [
+    'POST /switchover {"leader":"pg2"}: 412 leader name does not match',
+    'pg1 refused a request to switch over: leader name does not match',
+  ],
+  ['PATCH /config ttl, pause: 503', 'pg1 could not complete a request to change the configuration (ttl, pause)'],
+  ['POST /reload: 202', 'pg1 accepted a request to reload the configuration'],
+  ['POST /unknown: 200', 'POST /unknown: 200'],
+])('the timeline words %s', (stored, shown) => {
+  expect(timelineOf(storedEventsOf([[request('request.answered', END, stored)]])).entries[0]?.text).toBe(shown);
 });

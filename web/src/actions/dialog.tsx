@@ -2,6 +2,7 @@
 import { type ComponentChildren, createContext } from 'preact';
 import { useContext, useEffect, useRef, useState } from 'preact/hooks';
 import { post, type Reply } from '../api.ts';
+import { QueryText } from '../components/query-text.tsx';
 import { FailureNotice, Loading, Notice } from '../components/status.tsx';
 import { sentence } from '../format.ts';
 import type { Live } from '../live.ts';
@@ -113,7 +114,7 @@ function ActionDialog({
         {started === undefined && (
           <button
             type="button"
-            class={action.kind === 'reinitialize' ? 'button danger' : 'button primary'}
+            class={['reinitialize', 'session'].includes(action.kind) ? 'button danger' : 'button primary'}
             disabled={!isRunnable(plan) || live.isStale}
             onClick={confirm}
           >
@@ -158,7 +159,7 @@ function Outcome({
 function PlanView({ plan }: { readonly plan: Reply<Plan> | undefined }) {
   if (plan === undefined) return <Loading text="Checking the cluster…" />;
   if (plan.failure !== undefined) return <FailureNotice failure={plan.failure} />;
-  const { steps, warnings, command, diff = [], validation = [], refusal } = plan.value;
+  const { steps, warnings, command, query, diff = [], validation = [], refusal } = plan.value;
   return (
     <>
       {refusal && <FailureNotice failure={refusal} />}
@@ -181,6 +182,7 @@ function PlanView({ plan }: { readonly plan: Reply<Plan> | undefined }) {
           ))}
         </ol>
       )}
+      {query && <QueryText text={query} />}
       <div>
         <p class="muted note">The same with kornakctl</p>
         <pre>{command}</pre>

@@ -1,44 +1,44 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import UPlot from 'uplot';
-import { clock, HOUR_MS, MINUTE_MS } from '../format.ts';
-import type { Sample } from '../protocol.ts';
+import { clock, MINUTE_MS } from '../format.ts';
+import type { Sample, SampleField } from '../protocol.ts';
 import { useTheme } from '../theme.ts';
 import { Card } from './layout.tsx';
 
 export interface Metric {
   readonly title: string;
-  readonly field: Exclude<keyof Sample, 'at'>;
+  readonly field: SampleField;
   readonly format: (value: number) => string;
-  readonly isBytes: boolean;
+  readonly unit?: 'bytes' | 'percent';
 }
 
 interface ChartProps {
   readonly metric: Metric;
   readonly samples: readonly Sample[];
-  /** All members. A member has the same line style in every chart. */
-  readonly members: readonly string[];
+  /** The lines. A name at the same position has the same style in every chart. */
+  readonly names: readonly string[];
 }
 
 const HEIGHT = 170;
 /** Samples that are further apart are not connected. */
 const GAP_MS = 35_000;
 const DASHES = [[], [6, 3], [2, 2], [9, 3, 2, 3]];
-const COLORS = 5;
-const TIME_STEPS = [1, 2, 5, 10, 15, 30].map((minutes) => minutes * MINUTE_MS);
+const COLORS = 6;
+const TIME_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720].map((minutes) => minutes * MINUTE_MS);
 const BYTE_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
-export function Chart({ metric, samples, members }: ChartProps) {
+export function Chart({ metric, samples, names }: ChartProps) {
   const { title, field, format } = metric;
   const container = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot>(null);
   const [cursorAt, setCursorAt] = useState<number>();
   const theme = useTheme();
-  const memberKey = members.join('\n');
-  const data = useMemo(() => dataOf(samples, field, members), [samples, field, memberKey]);
+  const nameKey = names.join('\n');
+  const data = useMemo(() => dataOf(samples, field, names), [samples, field, nameKey]);
   useEffect(() => {
     const element = container.current;
     if (element === null) return undefined;
-    const created = new UPlot(optionsOf(metric, members, element, setCursorAt), data, element);
+    const created = new UPlot(optionsOf(metric, names, element, setCursorAt), data, element);
     const observer = new ResizeObserver(() => created.setSize({ width: element.clientWidth, height: HEIGHT }));
     observer.observe(element);
     plot.current = created;
@@ -46,19 +46,19 @@ export function Chart({ metric, samples, members }: ChartProps) {
       observer.disconnect();
       created.destroy();
     };
-  }, [metric, memberKey, theme]);
+  }, [metric, nameKey, theme]);
   useEffect(() => plot.current?.setData(data), [data]);
 
   const shown = samples.find(({ at }) => at === cursorAt) ?? samples.at(-1);
-  const drawn = members.filter((name) => samples.some((sample) => Object.hasOwn(sample[field], name)));
-  const peak = Math.max(0, ...samples.flatMap((sample) => Object.values(sample[field])));
+  const drawn = names.filter((name) => samples.some((sample) => Object.hasOwn(sample[field] ?? {}, name)));
+  const peak = Math.max(0, ...samples.flatMap((sample) => Object.values(sample[field] ?? {})));
   return (
     <Card title={title} aside={shown && clock(shown.at)}>
       <div ref={container} class="chart" role="img" aria-label={`${title}. The highest value is ${format(peak)}.`} />
       <ul class="legend">
         {drawn.length === 0 && <li>No samples yet</li>}
         {drawn.map((name) => {
-          const [index, value] = [members.indexOf(name), shown?.[field][name]];
+          const [index, value] = [names.indexOf(name), shown?.[field]?.[name]];
           return (
             <li key={name}>
               <svg
@@ -78,22 +78,23 @@ export function Chart({ metric, samples, members }: ChartProps) {
   );
 }
 
-function dataOf(samples: readonly Sample[], field: Metric['field'], members: readonly string[]): UPlot.AlignedData {
-  const points = samples.flatMap(({ at, [field]: values }, index) => {
+function dataOf(samples: readonly Sample[], field: Metric['field'], names: readonly string[]): UPlot.AlignedData {
+  const points = samples.flatMap(({ at, [field]: values = {} }, index) => {
     const point = { at, values: new Map(Object.entries(values)) };
-    return at - (samples[index - 1]?.at ?? at) > GAP_MS
+    return at - (samples[index - 1]?.at ?? at) > GAP_MS + (samples[index - 1]?.spanMs ?? 0)
       ? [{ at: at - 1, values: new Map<string, number>() }, point]
       : [point];
   });
-  return [points.map(({ at }) => at), ...members.map((name) => points.map(({ values }) => values.get(name) ?? null))];
+  return [points.map(({ at }) => at), ...names.map((name) => points.map(({ values }) => values.get(name) ?? null))];
 }
 
 function optionsOf(
-  { format, isBytes }: Metric,
-  members: readonly string[],
+  { format, unit }: Metric,
+  names: readonly string[],
   element: HTMLElement,
   onCursor: (at: number | undefined) => void,
 ): UPlot.Options {
+  const isBytes = unit === 'bytes';
   const style = getComputedStyle(element);
   const color = (name: string): string => style.getPropertyValue(`--${name}`);
   const axis = {
@@ -111,7 +112,7 @@ function optionsOf(
     cursor: { y: false, drag: { x: false }, sync: { key: 'charts' } },
     scales: {
       x: { range: ({ data: [times] }) => timeRange(times[0], times[times.length - 1]) },
-      y: { range: (_plot, _min, max) => [0, Math.max(max * 1.1, isBytes ? 1024 : 4)] },
+      y: { range: (_plot, _min, max) => [0, unit === 'percent' ? 100 : Math.max(max * 1.1, isBytes ? 1024 : 4)] },
     },
     axes: [
       {
@@ -126,7 +127,7 @@ function optionsOf(
     ],
     series: [
       {},
-      ...members.map((label, index) => ({
+      ...names.map((label, index) => ({
         label,
         stroke: color(`series-${index % COLORS}`),
         width: 1.5,
@@ -138,7 +139,7 @@ function optionsOf(
   };
 }
 
-/** The last hour, or less while the history is still short. */
+/** All samples, and at least five minutes. */
 function timeRange(first: number | undefined, last = Date.now()): [number, number] {
-  return [last - Math.min(HOUR_MS, Math.max(5 * MINUTE_MS, last - (first ?? last))), last];
+  return [last - Math.max(5 * MINUTE_MS, last - (first ?? last)), last];
 }

@@ -59,10 +59,13 @@ export function Table({
   label,
   columns,
   rows,
+  keys,
 }: {
   readonly label: string;
   readonly columns: readonly Column[];
   readonly rows: readonly (readonly ComponentChildren[])[];
+  /** For rows that move, so that the focus moves with them. */
+  readonly keys?: readonly number[];
 }) {
   return (
     <div class="table" tabIndex={0} role="region" aria-label={label}>
@@ -77,8 +80,8 @@ export function Table({
           </tr>
         </thead>
         <tbody>
-          {rows.map((row) => (
-            <tr>
+          {rows.map((row, index) => (
+            <tr key={keys?.[index]}>
               {row.map((cell, at) => (
                 <td
                   class={columns[at]?.class}

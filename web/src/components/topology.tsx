@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { sizeText } from '../../../src/core/model/units.ts';
 import { capitalized, clock } from '../format.ts';
-import type { Level, MemberRow, Overview, ProxyHost } from '../protocol.ts';
+import type { Level, MemberRow, Overview, Proxy, ProxyHost } from '../protocol.ts';
 import { Icon, type IconName } from './icon.tsx';
 import { Status } from './status.tsx';
 
@@ -23,7 +23,11 @@ export function Topology({
       {proxies.length > 0 && (
         <ul class="proxies" aria-label="Proxies">
           {proxies.map((host) => (
-            <ProxyNode key={host.host} host={host} leader={leader?.name} />
+            <ProxyNode
+              key={host.host}
+              host={{ ...host, proxies: host.proxies.map((it) => withTargetState(it, overview)) }}
+              leader={leader?.name}
+            />
           ))}
         </ul>
       )}
@@ -40,6 +44,16 @@ export function Topology({
       <Followers all={followers} members={followers.filter((member) => isRoot(member, followers))} />
     </div>
   );
+}
+
+/** A proxy reports only where it points. Whether that leads anywhere is known from the members, and sooner. */
+function withTargetState(proxy: Proxy, { members, leader }: Overview): Proxy {
+  const { level, text, target = leader } = proxy;
+  if (level !== 'ok') return proxy;
+  const state = members.find(({ name }) => name === target)?.state ?? 'down';
+  if (state === 'running' && target === leader) return proxy;
+  const why = ['running', 'streaming'].includes(state) ? 'is not the leader' : `is ${state}`;
+  return { ...proxy, level: 'critical', text: `${text}, which ${proxy.target === undefined ? 'has no primary' : why}` };
 }
 
 function ProxyNode({

@@ -71,8 +71,8 @@ function Entries({ entries }: { readonly entries: readonly TimelineEntry[] }) {
   const list = useMemo(() => {
     const shown = entries
       .filter(FILTERS[filter])
-      .filter(({ text, kind, actor, code }) =>
-        `${text} ${kind} ${actor} ${code ?? ''}`.toLowerCase().includes(search.toLowerCase()),
+      .filter(({ text, kind, actor, code, facts }) =>
+        `${text} ${kind} ${actor} ${code ?? ''} ${facts.join(' ')}`.toLowerCase().includes(search.toLowerCase()),
       );
     if (shown.length === 0) return <Empty title="No matching events" />;
     return [...new Set(shown.map(({ at }) => longDay(at)))].map((date) => (

@@ -146,13 +146,14 @@ function Issues({
 }
 
 function IssueItem({ issue, now }: { readonly issue: Issue; readonly now: number }) {
-  const { level, title, evidence, fix, commands, runbook, since, isSilenced } = issue;
+  const { level, title, evidence, fix, commands, runbook, since, isSilenced, heldBy } = issue;
   return (
     <li class={level}>
       <Icon name={level} label={level} />
       <div>
         <p>
           <b>{heading(title)}</b> {isSilenced === true && <span class="tag">silenced</span>}{' '}
+          {heldBy !== undefined && <span class="tag">held during {heldBy}</span>}{' '}
           {since !== undefined && <span class="muted">{ago(since, now)}</span>}
         </p>
         {evidence.map((line) => (

@@ -13,6 +13,15 @@ const ACTION = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('pause') }),
   z.object({ kind: z.literal('resume') }),
   z.object({ kind: z.literal('backup'), type: z.enum(['full', 'diff', 'incr']) }),
+  z.object({
+    kind: z.literal('session'),
+    signal: z.enum(['cancel', 'end']),
+    member: NAME,
+    pid: z.int().min(1),
+    startedAt: NAME,
+    queryStartedAt: NAME.optional(),
+    waitsForStandby: z.boolean(),
+  }),
   z.object({ kind: z.literal('edit-config'), yaml: z.string(), revision: z.int() }),
 ]);
 

@@ -1,4 +1,5 @@
 // The dashboard's front end to the operations: how each plan is worded, and how it is run.
+import { randomUUID } from 'node:crypto';
 import { failedRequest } from '../../../client/call-member.ts';
 import type { Client, Observer } from '../../../client/client.ts';
 import { mapFromYaml } from '../../../client/config-text.ts';
@@ -27,9 +28,11 @@ import { masked } from '../../../core/settings/mask.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
+import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import type { Warning } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { BackupStatus, BackupType } from '../../backup/status.ts';
+import { planSignal, runSignal } from '../../monitor/sessions/signal.ts';
 import { shownProblem } from '../failure.ts';
 import type { Action, ConfigDocument, Overview, Plan } from '../protocol.ts';
 
@@ -57,6 +60,7 @@ export function planAction(action: Action, facts: ActionFacts): PlannedAction {
   if (action.kind === 'reinitialize') return reinitialize(action.member, facts);
   if (action.kind === 'backup') return backup(action.type, facts);
   if (action.kind === 'edit-config') return configChange(action, facts);
+  if (action.kind === 'session') return signalSession(action, facts);
   return pause(action.kind, facts);
 }
 
@@ -68,6 +72,10 @@ export function commandOf(action: Action, cluster: string): readonly string[] {
     return ['restart', cluster, '--rolling', ...(action.isPendingOnly ? ['--pending'] : [])];
   if (action.kind === 'reinitialize') return ['reinit', cluster, action.member, '--wait'];
   if (action.kind === 'backup') return ['backup', 'create', cluster, '--type', action.type];
+  if (action.kind === 'session') {
+    const { signal, member, pid, startedAt } = action;
+    return ['sessions', signal, cluster, '-m', member, '--pid', String(pid), '--started', startedAt];
+  }
   return action.kind === 'edit-config' ? ['edit-config', cluster] : [action.kind, cluster, '--wait'];
 }
 
@@ -253,6 +261,41 @@ function backup(type: BackupType, { cluster, view, client }: ActionFacts): Plann
         onChange?.({ ...task, detail: type, requested_by: requestedBy, excludes: [] });
       onTask(started);
       await awaitTask(client, { member, feature, started, onTask }, observer);
+    },
+  };
+}
+
+function signalSession(
+  { signal: action, member: name, pid, startedAt, queryStartedAt, waitsForStandby }: Action & { kind: 'session' },
+  { view, client }: ActionFacts,
+): PlannedAction {
+  const member = view.members.find((it) => it.name === name);
+  if (member === undefined) throw new Refusal(DASHBOARD_ERRORS.noMemberAnswers({ name }));
+  const target = { action, pid, started_at: startedAt, query_started_at: queryStartedAt };
+  return {
+    async preview() {
+      const { session, steps, warnings } = await planSignal(client, member, { ...target, allow_unreplicated: true });
+      // The action may release a waiting commit only if this plan warns of it.
+      if (session.waits_for_standby !== waitsForStandby)
+        throw new Refusal(MONITOR_ERRORS.sessionChanged({ pid, member: name }));
+      return { steps, warnings, query: session.query ?? undefined };
+    },
+    // Its record is not stored, so that it does not displace those of long operations. The member publishes an event.
+    async run({ observer, onChange, requestedBy = '' }) {
+      const began = observer.now().toISOString();
+      await runSignal(client, member, { ...target, allow_unreplicated: waitsForStandby });
+      onChange?.({
+        version: 1,
+        id: randomUUID(),
+        kind: action === 'cancel' ? 'cancel the query of session' : 'end session',
+        detail: `${pid} on ${name}`,
+        member: name,
+        state: 'succeeded',
+        started_at: began,
+        ended_at: observer.now().toISOString(),
+        requested_by: requestedBy,
+        excludes: [],
+      });
     },
   };
 }

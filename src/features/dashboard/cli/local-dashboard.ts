@@ -104,7 +104,7 @@ export function sessionSource(
           : {
               view: reading.view,
               isCurrent: true,
-              journals: () => [reading.events(), reading.audit()],
+              journals: () => [reading.events(), reading.audit(), reading.featureEvents?.() ?? []],
               operations: reading.operations,
             };
       return last;

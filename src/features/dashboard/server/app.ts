@@ -55,17 +55,7 @@ export function dashboardApp(parts: AppParts): Hono<Env> {
     const token = tokenOf(context);
     return openStream(context, () => sessions.visitor(token) !== undefined);
   });
-  app.get('/api/history', (context) => directJson(context, dashboard.history.samples));
-  app.get('/api/config', (context) => directJson(context, dashboard.configDocument()));
-  app.get('/api/settings', async (context) =>
-    directJson(context, await dashboard.settings(context.req.query('member') ?? '')),
-  );
-  app.get('/api/stats/:topic{queries|tables|locks}', async (context) =>
-    directJson(
-      context,
-      await dashboard.stats(context.req.param('topic') as StatsTopic, context.req.query('member') ?? ''),
-    ),
-  );
+  addReadRoutes(app, dashboard);
 
   app.post('/api/*', requireOperator);
   app.post('/api/plan', async (context) => {
@@ -85,6 +75,24 @@ export function dashboardApp(parts: AppParts): Hono<Env> {
     return context.json(failureOf(error), 500);
   });
   return app;
+}
+
+function addReadRoutes(app: Hono<Env>, dashboard: Dashboard): void {
+  const get = (path: string, read: (member: string, context: Context<Env>) => unknown): void =>
+    void app.get(`/api/${path}`, async (context) =>
+      directJson(context, await read(context.req.query('member') ?? '', context)),
+    );
+  get('history', () => dashboard.history.lastHour);
+  get('history/day', () => dashboard.history.samples);
+  get('config', () => dashboard.configDocument());
+  get('settings', (member) => dashboard.settings(member));
+  get('databases', (member) => dashboard.databases(member));
+  get('sessions', (member, { req, var: { visitor } }) =>
+    dashboard.sessions(member, req.query('all') === 'true', visitor.role),
+  );
+  get('stats/:topic{queries|tables|locks}', (member, { req, var: { visitor } }) =>
+    dashboard.stats(req.param('topic') as StatsTopic, member, req.query('database') || undefined, visitor.role),
+  );
 }
 
 /** Browsers share cookies between the ports of a host, so each dashboard uses its own name. */

@@ -1,44 +1,83 @@
-// The last hour of the charts, in memory.
-import type { Sample } from '../protocol.ts';
+// The last 24 hours of the charts, in memory. Samples older than an hour are merged, so there are about 1,050 in all.
+import type { Sample, SampleField, Series } from '../protocol.ts';
+import type { ActivityCounters } from '../status.ts';
 
 export const SAMPLE_MS = 10_000;
-const KEPT_MS = 3_600_000;
+const DETAILED_MS = 3_600_000;
+const KEPT_MS = 24 * DETAILED_MS;
+const MERGED_MS = 120_000;
 
 /** What one member reported at one time. The counters only grow, until PostgreSQL restarts. */
-export interface MemberCounters {
+export interface MemberCounters extends Partial<ActivityCounters> {
   readonly name: string;
   readonly lagBytes: number | undefined;
   /** Only on a primary. */
   readonly walPosition: number | undefined;
-  readonly transactions: number | undefined;
-  readonly connections: number | undefined;
 }
+
+type Counter = 'walPosition' | 'transactions' | 'checkpoint_bytes' | 'blocks_hit' | 'blocks_fetched';
+
+const peak = (values: readonly number[]): number => Math.max(...values);
+const mean = (values: readonly number[]): number => values.reduce((a, b) => a + b) / values.length;
+
+/** An average would hide a short queue. */
+const MERGERS: Readonly<Record<SampleField, typeof mean>> = {
+  lagBytes: peak,
+  connections: peak,
+  waits: peak,
+  lockWaits: peak,
+  poolQueue: peak,
+  diskUsedPercent: peak,
+  transactionsPerS: mean,
+  walBytesPerS: mean,
+  checkpointBytesPerS: mean,
+  cacheHitPercent: mean,
+};
+const WAIT_GROUPS = ['CPU', 'Lock', 'IO', 'LWLock', 'SyncRep', 'Other'];
 
 export class History {
   #samples: readonly Sample[] = [];
   #previous: { readonly at: number; readonly members: readonly MemberCounters[] } | undefined;
 
+  /** Oldest first. */
   get samples(): readonly Sample[] {
     return this.#samples;
   }
 
-  add(at: number, members: readonly MemberCounters[]): void {
+  get lastHour(): readonly Sample[] {
+    const since = (this.#samples.at(-1)?.at ?? 0) - DETAILED_MS;
+    return this.#samples.filter(({ at }) => at > since);
+  }
+
+  add(at: number, members: readonly MemberCounters[], poolQueue: Series = {}): void {
     const previous = this.#previous;
-    const rate = (counter: 'walPosition' | 'transactions') => (member: MemberCounters) => {
-      const [before, now] = [previous?.members.find(({ name }) => name === member.name)?.[counter], member[counter]];
-      if (previous === undefined || before === undefined || now === undefined || now < before) return undefined;
-      return at > previous.at ? Math.round(((now - before) * 10_000) / (at - previous.at)) / 10 : undefined;
+    // NaN stands for an unknown value.
+    const growth = (member: MemberCounters, counter: Counter): number => {
+      const before = previous?.members.find(({ name }) => name === member.name)?.[counter];
+      const difference = (member[counter] ?? Number.NaN) - (before ?? Number.NaN);
+      return difference < 0 ? Number.NaN : difference;
     };
+    const byMember = (valueOf: (member: MemberCounters) => number | undefined): Series =>
+      seriesOf(members.map((member) => [member.name, valueOf(member)]));
+    const seconds = Math.max(0, at - (previous?.at ?? at)) / 1000;
+    const rate = (counter: Counter): Series => byMember((member) => growth(member, counter) / seconds);
     const sample = {
       at,
-      lagBytes: byName(members, (member) => member.lagBytes),
-      connections: byName(members, (member) => member.connections),
-      transactionsPerS: byName(members, rate('transactions')),
-      walBytesPerS: byName(members, rate('walPosition')),
+      lagBytes: byMember((member) => member.lagBytes),
+      connections: byMember((member) => member.connections),
+      transactionsPerS: rate('transactions'),
+      walBytesPerS: rate('walPosition'),
+      checkpointBytesPerS: rate('checkpoint_bytes'),
+      cacheHitPercent: byMember((member) => (100 * growth(member, 'blocks_hit')) / growth(member, 'blocks_fetched')),
+      diskUsedPercent: byMember((member) => member.disk_used_percent),
+      lockWaits: byMember(({ waits }) => waits && (waits['Lock'] ?? 0)),
+      waits: groupedWaits(members),
+      poolQueue,
     };
     this.#previous = { at, members };
     // If the clock was set back, the later samples are dropped to keep the order.
-    this.#samples = [...this.#samples.filter((it) => it.at > at - KEPT_MS && it.at < at), sample];
+    const kept = this.#samples.filter((it) => it.at > at - KEPT_MS && it.at < at);
+    this.#samples = [...mergedBefore(periodOf(at - DETAILED_MS), kept), sample];
   }
 
   /** Adds another dashboard's samples from before this one started. */
@@ -48,14 +87,51 @@ export class History {
   }
 }
 
-function byName(
-  members: readonly MemberCounters[],
-  valueOf: (member: MemberCounters) => number | undefined,
-): Readonly<Record<string, number>> {
+function seriesOf(values: readonly (readonly [name: string, value: number | undefined])[]): Series {
   return Object.fromEntries(
-    members.flatMap((member) => {
-      const value = valueOf(member);
-      return value === undefined ? [] : [[member.name, value]];
-    }),
+    values.flatMap(([name, value = Number.NaN]) =>
+      Number.isFinite(value) ? [[name, Math.round(value * 10) / 10]] : [],
+    ),
   );
+}
+
+function groupedWaits(members: readonly MemberCounters[]): Series {
+  const reported = members.map(({ waits }) => waits).filter((waits) => waits !== undefined);
+  if (reported.length === 0) return {};
+  const totals = Object.fromEntries(WAIT_GROUPS.map((group) => [group, 0]));
+  for (const [type, count] of reported.flatMap((waits) => Object.entries(waits))) {
+    const group = WAIT_GROUPS.includes(type) ? type : 'Other';
+    totals[group] = (totals[group] ?? 0) + count;
+  }
+  return totals;
+}
+
+function periodOf(at: number): number {
+  return Math.floor(at / MERGED_MS) * MERGED_MS;
+}
+
+function mergedBefore(endAt: number, samples: readonly Sample[]): readonly Sample[] {
+  const isDue = ({ at, spanMs }: Sample): boolean => spanMs === undefined && at < endAt;
+  const due = samples.filter(isDue);
+  if (due.length === 0) return samples;
+  const periods = [...new Set(due.map(({ at }) => periodOf(at)))];
+  const merged = periods.map((at) =>
+    mergedSample(
+      at,
+      due.filter((sample) => periodOf(sample.at) === at),
+    ),
+  );
+  return [...samples.filter((sample) => !isDue(sample)), ...merged].toSorted((a, b) => a.at - b.at);
+}
+
+function mergedSample(at: number, samples: readonly Sample[]): Sample {
+  const fields = (Object.keys(MERGERS) as SampleField[]).map((field) => {
+    const all = samples.map((sample) => sample[field] ?? {});
+    const names = [...new Set(all.flatMap((series) => Object.keys(series)))];
+    return [
+      field,
+      seriesOf(names.map((name) => [name, MERGERS[field](all.flatMap((series) => series[name] ?? []))])),
+    ] as const;
+  });
+  return { ...Object.fromEntries(fields), at, spanMs: MERGED_MS };
 }

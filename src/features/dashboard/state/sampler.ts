@@ -1,7 +1,8 @@
 // Collects the points of the charts from all members.
 import type { Member } from '../../../core/model/cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';
-import type { Sample } from '../protocol.ts';
+import type { RoutingStatus } from '../../routing/status.ts';
+import type { Sample, Series } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
 import type { ActivityCounters } from '../status.ts';
 import type { ClusterMonitor } from './cluster-monitor.ts';
@@ -11,9 +12,14 @@ import { memberRows } from './members.ts';
 const BUDGET_MS = 4_000;
 
 /** A member that does not answer leaves a gap in the charts. */
-function ask<Body>(source: DashboardSource, member: Member | undefined, path: string): Promise<Body | undefined> {
+function ask<Body>(
+  source: DashboardSource,
+  member: Member | undefined,
+  path: string,
+  feature: 'dashboard' | 'routing' = 'dashboard',
+): Promise<Body | undefined> {
   if (member === undefined) return Promise.resolve(undefined);
-  return callFeature<Body>(source, member, { feature: 'dashboard', path, budgetMs: BUDGET_MS }).catch(() => undefined);
+  return callFeature<Body>(source, member, { feature, path, budgetMs: BUDGET_MS }).catch(() => undefined);
 }
 
 export function collectCounters(source: DashboardSource, monitor: ClusterMonitor): Promise<readonly MemberCounters[]> {
@@ -27,13 +33,29 @@ export function collectCounters(source: DashboardSource, monitor: ClusterMonitor
         '/counters',
       );
       const walPosition = location === undefined ? undefined : Number(location);
-      return { name, lagBytes, walPosition, transactions: counters?.transactions, connections: counters?.connections };
+      return { ...counters, name, lagBytes, walPosition };
     }),
   );
 }
 
-/** The longest history that a member's dashboard has. */
+/** The clients that wait in each PgBouncer. Every member has the answer in memory, so the leader is the last choice. */
+export async function poolQueues(source: DashboardSource, monitor: ClusterMonitor): Promise<Series> {
+  const members = monitor.reachable().filter(({ data }) => data.kornak !== undefined);
+  const member = members.find(({ name }) => name === source.name) ?? members.at(-1);
+  const { proxies = [] } = (await ask<RoutingStatus>(source, member, '/status', 'routing')) ?? {};
+  return Object.fromEntries(
+    proxies.flatMap((it) => (it.state === 'ok' && 'waiting' in it ? [[it.router, Number(it.waiting)]] : [])),
+  );
+}
+
+/** The longest history that a member's dashboard has. Kornak 0.2 keeps only an hour. */
 export async function earlierSamples(source: DashboardSource, members: readonly Member[]): Promise<readonly Sample[]> {
-  const histories = await Promise.all(members.map((member) => ask<readonly Sample[]>(source, member, '/history')));
+  const histories = await Promise.all(
+    members.map(
+      async (member) =>
+        (await ask<readonly Sample[]>(source, member, '/history/day')) ??
+        ask<readonly Sample[]>(source, member, '/history'),
+    ),
+  );
   return histories.map((samples) => samples ?? []).toSorted((a, b) => b.length - a.length)[0] ?? [];
 }

@@ -1,6 +1,8 @@
-// The tables of the Performance page, from the responses of `kornakctl stats`.
+// The tables of the Performance and Sessions pages, from the responses of `kornakctl stats` and `kornakctl sessions`.
+import { canBeSignalled, type SessionList, type TreeSession, waitText } from '../../monitor/sessions/sessions.ts';
+import { liveRows, tableNotes } from '../../monitor/stats/notes.ts';
 import type { StatsData } from '../../monitor/stats/stats.ts';
-import type { StatsTable, StatsTopic } from '../protocol.ts';
+import type { DatabaseSession, DatabaseSessions, Role, StatsTable, StatsTopic } from '../protocol.ts';
 
 type Column<Row> = readonly [
   title: string,
@@ -16,46 +18,95 @@ function table<Row>(rows: readonly Row[], columns: readonly Column<Row>[], note?
   };
 }
 
-export function statsTable<Topic extends StatsTopic>(topic: Topic, stats: StatsData[Topic]): StatsTable {
-  return TABLES[topic](stats);
+export function statsTable<Topic extends StatsTopic>(topic: Topic, stats: StatsData[Topic], role: Role): StatsTable {
+  return TABLES[topic](stats, role);
 }
 
-const TABLES: { readonly [Topic in StatsTopic]: (stats: StatsData[Topic]) => StatsTable } = {
-  queries: ({ rows }) =>
-    table(rows, [
-      ['Query', 'sql', (row) => row.query],
-      ['Database', 'text', (row) => row.database],
-      ['Mean', 'ms', (row) => row.mean_ms],
-      ['Slowest', 'ms', (row) => row.max_ms],
-      ['Calls', 'count', (row) => row.calls],
-      ['Total', 'ms', (row) => row.total_ms],
-      ['Cache hits', 'percent', (row) => row.cache_hit_percent],
-    ]),
-  tables: ({ rows, table_count: count, skipped }) =>
+const TABLES: { readonly [Topic in StatsTopic]: (stats: StatsData[Topic], role: Role) => StatsTable } = {
+  queries: ({ rows, own_count: ownCount = 0 }) =>
     table(
       rows,
+      [
+        ['Query', 'sql', (row) => row.query],
+        ['Database', 'text', (row) => row.database],
+        ['Mean', 'ms', (row) => row.mean_ms],
+        ['Slowest', 'ms', (row) => row.max_ms],
+        ['Calls', 'count', (row) => row.calls],
+        ['Total', 'ms', (row) => row.total_ms],
+        ['Cache hits', 'percent', (row) => row.cache_hit_percent],
+      ],
+      ownCount > 0 ? "Kornak's own queries are left out." : undefined,
+    ),
+  tables: (stats) =>
+    table(
+      stats.rows,
       [
         ['Table', 'sql', (row) => `${row.schema}.${row.table}`],
         ['Database', 'text', (row) => row.database],
         ['Size', 'bytes', (row) => row.total_bytes],
-        ['Live rows', 'count', (row) => row.live_rows],
+        ['Live rows', 'count', (row) => liveRows(row, (count) => count.toLocaleString('en'))],
         ['Dead rows', 'count', (row) => row.dead_rows],
         ['Sequential scans', 'count', (row) => row.seq_scans],
         ['Index scans', 'count', (row) => row.index_scans],
       ],
       [
-        ...(count > rows.length ? [`The ${rows.length} largest of ${count} tables.`] : []),
-        ...skipped.map(({ database, reason }) => `Database ${database} could not be read: ${reason}.`),
+        ...(stats.table_count > stats.rows.length
+          ? [`The ${stats.rows.length} largest of ${stats.table_count} tables.`]
+          : []),
+        ...tableNotes(stats),
       ].join(' '),
     ),
-  locks: ({ rows }) =>
+  locks: ({ rows }, role) =>
     table(rows, [
-      ['Query', 'sql', (row) => row.query],
+      ['Query', 'sql', (row) => runningQuery(row, role)],
       ['PID', 'text', (row) => String(row.pid)],
       ['Blocked by', 'text', (row) => row.blocked_by.join(', ') || null],
       ['Waits for', 'text', (row) => (row.mode === null ? null : `${row.mode} on ${row.target}`)],
       ['State', 'text', (row) => row.state],
       ['User', 'text', (row) => row.user],
-      ['Transaction age', 'ms', (row) => (row.transaction_seconds === null ? null : row.transaction_seconds * 1000)],
+      ['Transaction age', 'ms', (row) => milliseconds(row.transaction_seconds)],
     ]),
 };
+
+export function shownSessions(list: SessionList, role: Role): DatabaseSessions {
+  return {
+    maxConnections: list.max_connections,
+    total: list.total,
+    active: list.active,
+    idleInTransaction: list.idle_in_transaction,
+    waitingForLock: list.waiting_for_lock,
+    omittedCount: list.omitted_count,
+    rows: list.rows.map((row) => shownSession(row, list.member, role)),
+  };
+}
+
+function shownSession(row: TreeSession, member: string, role: Role): DatabaseSession {
+  const { pid, depth, started_at: startedAt, waits_for_standby: waitsForStandby } = row;
+  const queryStartedAt = row.query_started_at ?? undefined;
+  return {
+    pid,
+    depth,
+    name: row.application || row.backend_type,
+    origin: [row.user, row.database, row.client_addr].filter(Boolean).join(' · '),
+    blockingCount: row.blocking_count,
+    blockedBy: row.blocked_by,
+    state: row.state ?? 'running',
+    stateMs: milliseconds(row.state_seconds),
+    transactionMs: milliseconds(row.transaction_seconds),
+    waitsFor: waitText(row),
+    query: runningQuery(row, role),
+    target:
+      canBeSignalled(row) && startedAt !== null
+        ? { member, pid, startedAt, queryStartedAt, waitsForStandby }
+        : undefined,
+  };
+}
+
+/** Unlike in pg_stat_statements, the text of a running query has the application's values in it. */
+function runningQuery({ query }: { readonly query: string | null }, role: Role): string | null {
+  return role === 'operator' ? query : null;
+}
+
+function milliseconds(seconds: number | null): number | null {
+  return seconds === null ? null : seconds * 1000;
+}

@@ -11,6 +11,7 @@ import { withoutSecrets } from '../../../core/settings/hidden-secrets.ts';
 import { masked } from '../../../core/settings/mask.ts';
 import { factsOf } from '../../../client/event-text.ts';
 import type { LeaderChange, Level, Timeline, TimelineEntry } from '../protocol.ts';
+import { requestText } from './request-text.ts';
 
 const ENTRIES_MAX = 300;
 const CHANGES_MAX = 20;
@@ -64,15 +65,16 @@ function isRequest({ kind }: StoredEvent): boolean {
 
 function entryOf(event: StoredEvent): TimelineEntry {
   const { wallMs, kind, member, rule, text, evidence, code, hint } = event;
+  const worded = isRequest(event) ? requestText(member, masked(text)) : undefined;
   return {
     at: wallMs,
     kind,
     level: levelOf(event),
     member,
-    text: masked(text),
-    actor: isRequest(event) ? requesterOf(event) : member,
+    text: worded ?? masked(text),
+    actor: isRequest(event) ? requesterOf(event) : (textField(evidence, 'requested_by') ?? member),
     rule: rule === '?' ? undefined : rule,
-    facts: factsOf(withoutSecrets(evidence)),
+    facts: [...(worded === undefined ? [] : [masked(text)]), ...factsOf(withoutSecrets(evidence))],
     code,
     hint,
   };

@@ -1,0 +1,42 @@
+// What a member reports for the charts. It is read only when a dashboard asks, and takes no lock.
+import type { LocalMember } from '../feature.ts';
+import { diskFacts } from '../monitor/facts/disks.ts';
+import { selectRow } from '../monitor/query.ts';
+import type { ActivityCounters } from './status.ts';
+
+const SQL_MS = 3_000;
+
+/** Calls the functions behind the statistics views, because a new connection takes longer to plan those views than to read them. */
+function countersSql(serverVersion: number): string {
+  const written = serverVersion >= 170_000 ? 'checkpointer_buffers_written' : 'bgwriter_buf_written_checkpoints';
+  return `
+    select sum(pg_stat_get_db_xact_commit(oid) + pg_stat_get_db_xact_rollback(oid)) as transactions,
+      sum(pg_stat_get_db_blocks_hit(oid)) as blocks_hit, sum(pg_stat_get_db_blocks_fetched(oid)) as blocks_fetched,
+      pg_stat_get_${written}() * current_setting('block_size')::int as checkpoint_bytes,
+      array(select case when state <> 'active' then null when wait_event = 'SyncRep' then wait_event else coalesce(wait_event_type, 'CPU') end
+        from pg_stat_get_activity(null) where backend_type = 'client backend' and pid <> pg_backend_pid()) as sessions
+    from pg_database`;
+}
+
+type Row = Omit<ActivityCounters, 'connections'> & { readonly sessions: readonly (string | null)[] };
+
+export async function activityCounters(member: LocalMember): Promise<ActivityCounters> {
+  const [{ sessions, ...counters }, disks] = await Promise.all([
+    member.sql({ timeoutMs: SQL_MS }, async (query) => {
+      const [version] = await query('show server_version_num');
+      return selectRow<Row>(query, countersSql(Number(version?.['server_version_num'])));
+    }),
+    diskFacts(member.config()),
+  ]);
+  const waits: Record<string, number> = {};
+  for (const wait of sessions) if (wait !== null) waits[wait] = (waits[wait] ?? 0) + 1;
+  const used = disks
+    .filter((disk) => disk.total_bytes > 0)
+    .map((disk) => 100 - (100 * disk.free_bytes) / disk.total_bytes);
+  return {
+    ...counters,
+    connections: sessions.length,
+    waits,
+    ...(used.length > 0 && { disk_used_percent: Math.max(...used) }),
+  };
+}

@@ -1,0 +1,106 @@
+import { expect, it } from 'vitest';
+import { csvText } from '../../../src/ctl/output/csv.ts';
+import { shownSessions } from '../../../src/features/dashboard/state/stats-tables.ts';
+import { blockingTree, chosenSessions, type ServerSession } from '../../../src/features/monitor/sessions/sessions.ts';
+import { sessionList, sessionRow as row, STARTED_AT } from '../../support/session-rows.ts';
+import { runCtl } from '../ctl/run-ctl.ts';
+
+function shape(...sessions: readonly ServerSession[]): readonly string[] {
+  return blockingTree(sessions).map(({ pid, depth, blocking_count: count }) => `${' '.repeat(depth)}${pid}:${count}`);
+}
+
+async function ctl(
+  line: string,
+  more: Partial<ServerSession> = {},
+  answers: readonly string[] = [],
+  hasStopped = true,
+) {
+  const bodies = { list: sessionList(row(7, [], more), row(8, [7])), signal: { has_stopped: hasStopped } };
+  const { code, session } = await runCtl(line.split(' '), {
+    answers,
+    api: ({ method }) => ({
+      kind: 'answered',
+      status: 200,
+      feature: 'monitor',
+      body: JSON.stringify(method === 'GET' ? bodies.list : bodies.signal),
+    }),
+  });
+  const sent = session.calls.filter(({ method }) => method === 'POST').map(({ body }) => body);
+  return { code, sent, out: session.terminal.text, talk: session.terminal.talkLines.join('\n') };
+}
+
+it('shows each session once, in a queue, behind two holders and in a deadlock', () => {
+  expect(shape(row(9), row(4, [2, 3]), row(3, [2]), row(2, [1]), row(1))).toEqual([
+    '1:3',
+    ' 2:2',
+    '  4:0',
+    '  3:0',
+    '9:0',
+  ]);
+  expect(shape(row(1), row(2), row(3, [1, 2]))).toEqual(['1:1', ' 3:0', '2:1']);
+  expect(shape(row(1, [2]), row(2, [1]), row(3, [99]), row(4, [4]))).toEqual(['1:1', ' 2:0', '3:0', '4:0']);
+});
+
+it('keeps every blocker within the limit, even an idle one', () => {
+  const queue = Array.from({ length: 500 }, (_, index) => row(100 + index, [1]));
+  const tree = blockingTree([
+    row(1),
+    ...queue,
+    row(2, [], { state: 'idle' }),
+    row(3, [2]),
+    row(4, [], { state: 'idle' }),
+  ]);
+  expect(chosenSessions(tree, { limit: 3 })).toMatchObject({
+    rows: [{ pid: 1 }, { pid: 100 }, { pid: 2 }],
+    omitted_count: 500,
+  });
+});
+
+it('ends only the session that the operator has confirmed', async () => {
+  expect(await ctl('sessions end --pid 7', {}, ['y'])).toMatchObject({
+    code: 0,
+    sent: [{ started_at: STARTED_AT, allow_unreplicated: false }],
+  });
+  expect(await ctl('sessions end --pid 7', {}, ['n'])).toMatchObject({ code: 1, sent: [] });
+  expect(await ctl('sessions end --pid 7 --force --started 2020-01-01T00:00:00.000000Z')).toMatchObject({
+    code: 1,
+    sent: [],
+  });
+  expect(await ctl('sessions end --pid 7 --force', { backend_type: 'walsender' })).toMatchObject({ code: 1, sent: [] });
+  expect(await ctl('sessions end --pid 7;1')).toMatchObject({ code: 2, sent: [] });
+  expect(await ctl('sessions end --pid 7 --force', {}, [], false)).toMatchObject({ code: 1 });
+});
+
+it('releases a commit that waits for a standby only after a warning or with its own flag', async () => {
+  const [waits, allowed] = [{ waits_for_standby: true }, { code: 0, sent: [{ allow_unreplicated: true }] }];
+  expect(await ctl('sessions cancel --pid 7 --force', waits)).toMatchObject({ code: 1, sent: [] });
+  expect(await ctl('sessions cancel --pid 7 --force --allow-unreplicated', waits)).toMatchObject(allowed);
+  const asked = await ctl('sessions end --pid 7', waits, ['y']);
+  expect(asked).toMatchObject(allowed);
+  expect(asked.talk).toContain('synchronous standby');
+});
+
+it.each(['sessions', 'sessions --json', 'sessions -f csv', 'sessions end --pid 7 --force'])(
+  '%s prints no control characters',
+  async (line) => {
+    const text = 'x\u001B[2J\u009B\u202E';
+    const { out } = await ctl(line, { query: text, user: text, database: text });
+    expect(out).toContain(String.raw`x\u001b[2J`);
+    expect(out).not.toMatch(/[^\P{Cc}\n]|\u202E/u);
+  },
+);
+
+it('keeps formulas as text in CSV, and numbers as numbers', async () => {
+  expect(csvText([['=1', '+1', '-1+1', '@a', ' =1', '-- note', '-1.5', 'a,"b"']])).toBe(
+    `'=1,'+1,'-1+1,'@a,' =1,'-- note,-1.5,"a,""b"""`,
+  );
+  expect((await ctl('sessions -f csv', { application: '=A1', query: '@x' })).out.split('\n').slice(0, 2)).toEqual([
+    'PID,Blocked by,Blocks,Application,User,Database,State,For (s),Transaction (s),Waits for,Query',
+    "7,,1,'=A1,app,shop,active,42,42,,'@x",
+  ]);
+});
+
+it('shows running queries to operators only', () => {
+  expect(JSON.stringify(shownSessions(sessionList(row(1)), 'operator'))).toContain('ann@example.com');
+  expect(JSON.stringify(shownSessions(sessionList(row(1)), 'viewer'))).not.toContain('ann@example.com');
+});
