@@ -93,7 +93,6 @@ test('kornakctl ends a blocker while superusers have taken every connection', as
     return total === max;
   });
   const { stdout } = await cluster.ctl('sessions', 'shop', '-n', '4');
-  console.log(stdout);
   const advised = /kornakctl (sessions end .*)/.exec(stdout)?.[1]?.replaceAll("'", '').split(' ') ?? [];
   expect(await cluster.ctl(...advised, '--force')).toMatchObject({ code: 0 });
   await until('the queue is gone', async () => (await sessions()).waiting_for_lock === 0);

@@ -100,7 +100,7 @@ describe.for([13, 14, 15, 16, 17, 18].filter((version) => binDirOf(version) !== 
         synchronous_commit: 'local',
         max_prepared_transactions: '1',
       };
-      const { server, run, find, signal } = await start(version, parameters);
+      const { server, member, run, find, signal } = await start(version, parameters);
       await server.sql('create table orders ()');
       await server.sql(`begin; lock orders; prepare transaction 'forgotten'`);
       const reading = run('shop', 'select from orders');
@@ -158,24 +158,31 @@ describe.for([13, 14, 15, 16, 17, 18].filter((version) => binDirOf(version) !== 
       expect((await collectStats(member, 'queries', { database: 'template1' })).rows).toEqual([]);
     });
 
-    it('reads the largest of 200 databases first, and names those that it left out', { timeout: 400_000 }, async () => {
-      const { server, member } = await start(version);
-      const strategy = version >= 15 ? 'strategy file_copy' : '';
-      for (let number = 100; number < 299; number += 1) await server.sql(`create database tenant${number} ${strategy}`);
-      await server.sql('create table orders as select generate_series(1, 100000)', 'tenant298');
-      expect(await collectStats(member, 'tables', {})).toMatchObject({
-        database_count: 200,
-        rows: [{ table: 'orders' }],
-      });
+    // The databases take 1.5 GB, so two versions must do.
+    it.runIf(version === 15 || version === 18)(
+      'reads the largest of 200 databases first, and names those that it left out',
+      { timeout: 400_000 },
+      async () => {
+        const { server, member } = await start(version);
+        for (let number = 100; number < 299; number += 1)
+          await server.sql(`create database tenant${number} strategy file_copy`);
+        await server.sql('create table orders as select generate_series(1, 100000)', 'tenant298');
+        expect(await collectStats(member, 'tables', {})).toMatchObject({
+          database_count: 200,
+          rows: [{ table: 'orders' }],
+        });
 
-      // Each database takes so long that no machine reads them all.
-      const slow: LocalMember = {
-        ...member,
-        sql: (options, work) => member.sql(options, (query) => query('select pg_sleep(0.1)').then(() => work(query))),
-      };
-      const stats = await collectStats(slow, 'tables', {});
-      expect(stats.rows).toMatchObject([{ database: 'tenant298' }]);
-      expect(tableNotes(stats)).toEqual([expect.stringMatching(/^Read \d+ of 200 databases.*tenant\d+ and \d+ more/)]);
-    });
+        // Each database takes so long that no machine reads them all.
+        const slow: LocalMember = {
+          ...member,
+          sql: (options, work) => member.sql(options, (query) => query('select pg_sleep(0.1)').then(() => work(query))),
+        };
+        const stats = await collectStats(slow, 'tables', {});
+        expect(stats.rows).toMatchObject([{ database: 'tenant298' }]);
+        expect(tableNotes(stats)).toEqual([
+          expect.stringMatching(/^Read \d+ of 200 databases.*tenant\d+ and \d+ more/),
+        ]);
+      },
+    );
   },
 );

@@ -32,7 +32,7 @@ export interface SignalPlan {
 
 const UNREPLICATED = {
   cancel:
-    'This commit waits for a synchronous standby. Cancelling does not roll it back: the client is told that it succeeded, and a failover can still lose it.',
+    'This commit waits for a synchronous standby. Cancelling does not roll it back: the client sees it succeed, and a failover can still lose it.',
   end: 'This commit waits for a synchronous standby. Ending the session does not roll it back: other sessions then see its changes, and a failover can still lose them.',
 } as const;
 
