@@ -1,0 +1,4 @@
+kornak:
+  routing:
+    haproxy:
+      socket: /tmp/haproxy.sock

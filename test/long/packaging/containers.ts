@@ -1,0 +1,121 @@
+// Builds the image with buildah, and runs the compose file's services with runc on an isolated network.
+import { chownSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { parse } from 'yaml';
+import { imageOf, selectedDebian } from '../../../lab/machines/images.ts';
+import { Network } from '../../../lab/network/namespaces.ts';
+import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
+import { launch } from '../../../src/local/process/launch.ts';
+import { run, runChecked } from '../../../src/local/process/run.ts';
+import { buildPackage } from './build-package.ts';
+
+interface Service {
+  hostname: string;
+  command?: string[];
+  environment: Record<string, string>;
+  healthcheck?: { test: string[] };
+}
+interface ImageConfig {
+  User: string;
+  Env: string[];
+  Entrypoint: string[];
+  Cmd: string[];
+}
+
+const BUILD = `cd "$dir"
+buildah() { command buildah --root "$dir/storage" --runroot "$dir/run" --storage-driver overlay "$@"; }
+{ debian=$(buildah from scratch); root=$(buildah mount "$debian")
+  cp -a "$base/." "$root"; echo 'deb [trusted=yes] file:/mnt ./' > "$root/etc/apt/sources.list"
+  buildah commit -q --rm "$debian" localhost/debian
+  cd context
+  buildah build --isolation chroot --pull-never --volume "$repository:/mnt:ro" --build-arg BASE=localhost/debian \\
+    -f packaging/container/Containerfile -t localhost/kornak .
+} >&2
+cp -a "$(buildah mount "$(buildah from --pull-never localhost/kornak)")" "$dir/root"
+buildah inspect --type image localhost/kornak > "$dir/image.json"`;
+
+export async function buildImage(dir: string): Promise<void> {
+  for (const path of ['packaging/container', '.dockerignore'])
+    cpSync(join(PACKAGE_ROOT, path), join(dir, 'context', path), { recursive: true });
+  await buildPackage(join(dir, 'context/build'), '0.3.0');
+  const env = { dir, ...(await imageOf(selectedDebian())) };
+  await runChecked(['unshare', '--net', '--mount', 'bash', '--norc', '-euc', BUILD], { env, timeoutMs: 900_000 });
+}
+
+function composeServices(password: string): Service[] {
+  const text = readFileSync(join(PACKAGE_ROOT, 'packaging/container/compose.yaml'), 'utf8')
+    .replaceAll(/\$\{\w+:-([^}]*)\}/g, '$1')
+    .replaceAll(/\$\{\w+:\?[^}]*\}/g, password);
+  return Object.values((parse(text, { merge: true }) as { services: Record<string, Service> }).services);
+}
+
+const memory = (destination: string, uid: number) => ({
+  destination,
+  type: 'tmpfs',
+  source: 'tmpfs',
+  options: [`uid=${uid}`],
+});
+const bind = (source: string, destination: string) => ({ source, destination, options: ['bind'] });
+
+/** The image is read-only, so that all containers can share it. */
+function writeBundle(dir: string, { hostname, command, environment }: Service, namespace: string): string {
+  const { config } = (JSON.parse(readFileSync(join(dir, 'image.json'), 'utf8')) as { OCIv1: { config: ImageConfig } })
+    .OCIv1;
+  const [uid = 0, gid = 0] = config.User.split(':').map(Number);
+  const volume = join(dir, hostname, 'volume');
+  mkdirSync(volume, { recursive: true });
+  chownSync(volume, uid, gid);
+  const env = [...config.Env, ...Object.entries(environment).map((entry) => entry.join('='))];
+  const spec = {
+    ociVersion: '1.0.2',
+    hostname,
+    root: { path: join(dir, 'root'), readonly: true },
+    process: {
+      user: { uid, gid },
+      cwd: '/',
+      env,
+      args: [...config.Entrypoint, ...(command ?? config.Cmd)],
+      capabilities: {},
+    },
+    mounts: [
+      { destination: '/proc', type: 'proc', source: 'proc' },
+      ...['/dev', '/dev/shm', '/tmp', '/run/postgresql'].map((path) => memory(path, uid)),
+      bind(volume, '/var/lib/postgresql'),
+      bind(join(dir, 'hosts'), '/etc/hosts'),
+    ],
+    linux: {
+      namespaces: [
+        ...['pid', 'ipc', 'uts', 'mount'].map((type) => ({ type })),
+        { type: 'network', path: `/run/netns/${namespace}` },
+      ],
+    },
+  };
+  writeFileSync(join(dir, hostname, 'config.json'), JSON.stringify(spec));
+  return join(dir, hostname);
+}
+
+/** Every required variable of the compose file gets `password`. The containers end with the test. */
+export async function composeProject(dir: string, password: string) {
+  const services = composeServices(password);
+  const addresses = services.map((_, index) => `10.0.0.${10 + index}`);
+  const project = `kornak-compose-${process.pid}`;
+  const network = await Network.create(project, addresses);
+  onTestFinished(() => network.remove());
+  const names = services.map(({ hostname }, index) => `${addresses[index]} ${hostname}\n`);
+  writeFileSync(join(dir, 'hosts'), `127.0.0.1 localhost\n${names.join('')}`);
+  return services.map((service, index) => {
+    const [id, logFile] = [`${project}-${service.hostname}`, join(dir, `${service.hostname}.log`)];
+    onTestFinished(async () => void (await run(['runc', 'delete', '--force', id])));
+    const bundle = writeBundle(dir, service, network.hosts[index]?.namespace ?? '');
+    const start = () => launch({ command: ['runc', 'run', '--bundle', bundle, id], logFile, orphanSignal: 'TERM' });
+    let program = start();
+    return {
+      ...service,
+      log: () => readFileSync(logFile, 'utf8'),
+      exec: (...command: string[]) => run(['runc', 'exec', id, ...command]),
+      start: () => void (program = start()),
+      kill: (signal: string) => runChecked(['runc', 'kill', id, signal]).then(() => program.ended),
+    };
+  });
+}
