@@ -3,6 +3,7 @@ import type { CommandDefinition } from '../ctl/command-definition.ts';
 import type { ApplyOptions } from './plan-and-apply.ts';
 import { addPlanOptions } from './plan-options.ts';
 import type { ReplaceCaOptions } from './replace-ca.ts';
+import type { UpdateOptions } from './update/update.ts';
 
 type Flags = Omit<ApplyOptions, 'file'>;
 
@@ -33,6 +34,18 @@ function addReplaceCa(
     });
 }
 
+function withUpdateOptions(command: Command): Command {
+  return addPlanOptions(command)
+    .option('--reboot', 'also reboot each host')
+    .option('--only <programs>', 'a list such as kornak,postgresql,etcd,haproxy,pgbouncer,keepalived,pgbackrest')
+    .option(
+      '--package <deb>',
+      'the new Kornak package; repeat it for each architecture (default: as for apply, or from apt)',
+      (path: string, others: readonly string[] | undefined) => [...(others ?? []), path],
+    )
+    .option('--allow-downtime', 'also update a host that no other can replace, such as a single node');
+}
+
 const setupCommand: CommandDefinition = (program, { terminal, done }) => {
   const setup = program.command('setup').description('Install and change a whole cluster from one file');
   setup
@@ -58,6 +71,12 @@ const setupCommand: CommandDefinition = (program, { terminal, done }) => {
       done(await apply({ ...flags, file }, terminal));
     });
   addReplaceCa(setup, { terminal, done });
+  withUpdateOptions(setup.command('update <file>'))
+    .description('Install new versions of the programs, one host at a time')
+    .action(async (file: string, flags: UpdateOptions) => {
+      const { update } = await import('./update/update.ts');
+      done(await update(file, flags, terminal));
+    });
   setup
     .command('render <file>')
     .description("Write every host's files into a directory, without contacting a host")

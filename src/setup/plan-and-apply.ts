@@ -4,11 +4,12 @@ import { hostPortText } from '../config/values/address.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { KornakError } from '../errors/kornak-error.ts';
+import { supportsPreparedStatements } from '../features/routing/pgbouncer/config.ts';
 import { Refusal } from '../system/refusal.ts';
 import { shellQuote } from '../system/shell-quote.ts';
 import { executePlan } from './apply/execute-plan.ts';
 import { recorded } from './apply/recorded.ts';
-import { type Host, hostLabel, hostsWith } from './cluster-file/cluster-spec.ts';
+import { type Host, hostLabel, hostsWith, type ProxySpec } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
 import { authorityNotes, userPasswordName } from './credentials/complete-secrets.ts';
 import { saveKnownHosts, saveSecrets } from './credentials/directory.ts';
@@ -50,8 +51,8 @@ export function apply(options: ApplyOptions, terminal: Terminal): Promise<number
     const [node] = hostsWith('database', observation.hosts);
     if (!plan.isComplete || node === undefined) return 0;
     await saveKnownHosts(secretsDir, base.spec.hosts);
-    const isHealthy = await runDoctor(node, hasSteps ? DOCTOR.attempts : 1, shellFor, terminal);
-    for (const line of connectionLines(prepared)) terminal.out(line);
+    const isHealthy = await runDoctor(node, hasSteps, shellFor, terminal);
+    for (const line of [...connectionLines(prepared), ...poolerLines(prepared)]) terminal.out(line);
     if (!isHealthy) throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));
     return 0;
   });
@@ -108,12 +109,17 @@ function print({ plan, base }: Prepared, { verbose }: ShowOptions, terminal: Ter
 }
 
 /** A cluster that has just changed may need a moment, for example to choose its synchronous standby. Warnings count as healthy. */
-async function runDoctor(node: Host, attempts: number, shellFor: ShellFor, terminal: Terminal): Promise<boolean> {
+export async function runDoctor(
+  node: Host,
+  hasChanged: boolean,
+  shellFor: ShellFor,
+  terminal: Terminal,
+): Promise<boolean> {
   terminal.progress('running kornakctl doctor');
   for (let attempt = 1; ; attempt += 1) {
     const result = await shellFor(node).run(`${kornakctl('doctor')} 2>&1`, DOCTOR.timeoutMs);
     if (result.kind !== 'exited') throw new KornakError(accessProblem(node, result));
-    if (result.code === 0 || attempt === attempts) {
+    if (result.code === 0 || !hasChanged || attempt === DOCTOR.attempts) {
       terminal.out(`\n${result.stdout.trimEnd()}`);
       return result.code <= DOCTOR.warningExitCode;
     }
@@ -121,12 +127,30 @@ async function runDoctor(node: Host, attempts: number, shellFor: ShellFor, termi
   }
 }
 
+function entryPoints(hosts: readonly Host[], { virtualIp }: ProxySpec): readonly string[] {
+  return virtualIp === undefined ? hosts.map(({ address }) => address) : [virtualIp];
+}
+
+function poolerLines({ base: { spec, versions } }: Prepared): readonly string[] {
+  const { poolPort, writePort } = spec.proxy;
+  return hostsWith('proxy', spec.hosts)
+    .flatMap(({ name }) => versions?.get(name)?.get('pgbouncer') ?? [])
+    .filter((version) => !supportsPreparedStatements(version))
+    .slice(0, 1)
+    .map(
+      (version) =>
+        `Note: PgBouncer ${version} on port ${poolPort} does not support named prepared statements. Turn them off in the driver, use port ${writePort}, or install PgBouncer 1.21 or later.`,
+    );
+}
+
 function connectionLines({ base: { spec }, secretsDir }: Prepared): readonly string[] {
   const { name = 'postgres', database = 'postgres' } = spec.users[0] ?? {};
   const proxies = hostsWith('proxy', spec.hosts);
   const hosts = proxies.length > 0 ? proxies : hostsWith('database', spec.hosts);
   const port = proxies.length > 0 ? spec.proxy.poolPort : spec.postgres.port;
-  const addresses = hosts.map(({ address }) => hostPortText({ host: address, port })).join(',');
+  const addresses = entryPoints(hosts, spec.proxy)
+    .map((host) => hostPortText({ host, port }))
+    .join(',');
   const rootCertificate = encodeURIComponent(join(secretsDir, 'ca.crt')).replaceAll('%2F', '/');
   const query = `sslmode=verify-full&sslrootcert=${rootCertificate}&connect_timeout=3${proxies.length > 0 ? '' : '&target_session_attrs=read-write'}`;
   const passwordFile = join(secretsDir, spec.users.length > 0 ? userPasswordName(name) : 'superuser.password');

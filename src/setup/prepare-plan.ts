@@ -9,12 +9,14 @@ import { knownHosts, readSecrets, type Secrets, secretsDirOf } from './credentia
 import type { HostProbe, Observation, ObservedHost } from './observe/facts.ts';
 import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from './observe/observe.ts';
 import { neededPorts, probeHost } from './observe/probe.ts';
+import { virtualIpProblems } from './observe/virtual-ip.ts';
 import { findPackageFile, offerBuild, packageName, type PackageOptions } from './package-file.ts';
 import { missingPackages } from './plan/install-steps.ts';
 import { makePlan, type PlanInput } from './plan/make-plan.ts';
 import { identityProblems, postgresVersion, preflightProblems } from './plan/preflight.ts';
 import type { Plan } from './plan/step.ts';
 import { transitionOf } from './plan/transition.ts';
+import { programVersions } from './plan/versions.ts';
 import { fixedSettings } from './render/blueprint.ts';
 import { checkConfigs } from './render/check-configs.ts';
 import { finalBlueprint, KORNAK_PACKAGE } from './render/host-setup.ts';
@@ -56,14 +58,7 @@ export async function preparePlan(options: PlanOptions, observer: Observer, term
   );
   const [version = 0] = valuesOf<number>([postgresVersion(spec, { hosts, leaving })]);
   const fixed = fixedSettings(spec, version);
-  const probe = async (host: ObservedHost): Promise<readonly [string, HostProbe] | Problem> => {
-    const result = await probeHost(
-      observer.shellFor(host),
-      neededPorts(host, hosts, spec),
-      missingPackages(host, spec, version),
-    );
-    return 'kind' in result ? accessProblem(host, result) : [host.address, result];
-  };
+  const probe = (host: ObservedHost) => probeOf(host, hosts, version, observer);
   const [live, ...probed] = await Promise.all([readCluster([...hosts, ...leaving], observer), ...hosts.map(probe)]);
   const observation = {
     hosts,
@@ -75,14 +70,22 @@ export async function preparePlan(options: PlanOptions, observer: Observer, term
   const lacking = hosts.find((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE));
   if (lacking) await offerBuild(options, lacking.facts.architecture, terminal);
   const found = lacking && packageFor(lacking, options);
-  refuse([...preflightProblems({ spec, fixed, observation, probes }), ...(isProblem(found) ? [found] : [])], terminal);
+  refuse(
+    [
+      ...preflightProblems({ spec, fixed, observation, probes }),
+      ...(await virtualIpProblems(observation, observer)),
+      ...(isProblem(found) ? [found] : []),
+    ],
+    terminal,
+  );
   const withFacts = transitionOf(spec, observation).hosts.map((host) => ({
     ...host,
     facts: [...hosts, ...leaving].find((each) => isSameHost(each, host))?.facts,
   }));
   const secrets = await completeSecrets({ spec, dir: secretsDir, stored, hosts: withFacts, now: new Date() });
   const nodes = hosts.filter(({ roles }) => roles.includes('database')).map(({ facts }) => facts.hardware);
-  const base = { spec, fixed, secrets, hardware: nodes.length === 0 ? undefined : smallestHardware(nodes) };
+  const versions = new Map(withFacts.map((host) => [host.name, programVersions(host, probes.get(host.address))]));
+  const base = { spec, fixed, secrets, versions, hardware: nodes.length === 0 ? undefined : smallestHardware(nodes) };
   checkConfigs(finalBlueprint(base));
   return {
     observation,
@@ -90,6 +93,16 @@ export async function preparePlan(options: PlanOptions, observer: Observer, term
     secretsDir,
     plan: makePlan({ observation, base, packageFile: isProblem(found) ? undefined : found }),
   };
+}
+
+async function probeOf(
+  host: ObservedHost,
+  hosts: readonly ObservedHost[],
+  version: number,
+  { spec, shellFor }: Observer,
+): Promise<readonly [string, HostProbe] | Problem> {
+  const result = await probeHost(shellFor(host), neededPorts(host, hosts, spec), missingPackages(host, spec, version));
+  return 'kind' in result ? accessProblem(host, result) : [host.address, result];
 }
 
 function targetsOf({ local }: PlanOptions, { hosts }: ClusterSpec, stored: Secrets, dir: string): readonly Host[] {

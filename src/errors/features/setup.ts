@@ -182,6 +182,21 @@ export const SETUP_ERRORS = {
     message: '{host} cannot connect to any member of the existing etcd: {endpoints}',
     hint: 'check etcd.existing.hosts, that etcd is running, and the firewalls between them',
   }),
+  programTooOld: defineError({
+    code: 'KN0870',
+    message: '{host} needs {name} {oldest} or later{purpose}, but has only {found}',
+    hint: 'install a newer version there (apt.postgresql.org has pgBackRest and PgBouncer), or {alternative}',
+  }),
+  virtualIpInUse: defineError({
+    code: 'KN0871',
+    message: 'the virtual IP {address} is in use by {holder}',
+    hint: 'choose a free address for proxy.virtual_ip, or stop the service that holds this one',
+  }),
+  virtualIpOffLink: defineError({
+    code: 'KN0872',
+    message: '{host} has no interface on the network of the virtual IP {address}',
+    hint: 'choose an address in a subnet that all proxy.hosts share',
+  }),
 
   // Changes that are refused.
   quorumAtRisk: defineError({
@@ -266,5 +281,47 @@ export const SETUP_ERRORS = {
     code: 'KN0843',
     message: 'the plan was applied, but "kornakctl doctor" on {host} reports a critical problem or could not run',
     hint: 'follow the advice above',
+  }),
+
+  // Updates.
+  notApplied: defineError({
+    code: 'KN0880',
+    message: '{host} is not set up with the hosts and services in the cluster file',
+    hint: 'run "kornakctl setup apply" first',
+  }),
+  notReady: defineError({
+    code: 'KN0881',
+    message: 'cannot update {host} now: {reason}',
+    hint: 'repair the cluster, and run the command again; "kornakctl doctor" on a node shows what is wrong, and "kornakctl setup apply" starts stopped services',
+  }),
+  needsDowntime: defineError({
+    code: 'KN0882',
+    message: 'updating {host} would interrupt the service: {reason}',
+    hint: 'add a host that can take its place, or accept the interruption with --allow-downtime',
+  }),
+  noCommonVersion: defineError({
+    code: 'KN0883',
+    message: 'no version of {name} can be installed on all hosts without a downgrade: {detail}',
+    hint: 'give all hosts the same apt repositories, name a Kornak package for each architecture with --package, or leave the program out with --only',
+  }),
+  etcdJump: defineError({
+    code: 'KN0884',
+    message: 'etcd cannot be updated from {from} to {to} in one step',
+    hint: 'update to {needed} or a later release of that series first, by pinning it in apt; or leave etcd out with --only',
+  }),
+  badPackageFile: defineError({
+    code: 'KN0885',
+    message: 'cannot install {path}: {reason}',
+    hint: 'give --package a Kornak package for the architecture of the hosts; setup does not downgrade',
+  }),
+  unknownProgram: defineError({
+    code: 'KN0886',
+    message: 'setup does not update a program named {name}',
+    hint: 'give --only one or more of {names}, separated by commas',
+  }),
+  updateDeclined: defineError({
+    code: 'KN0887',
+    message: 'the cluster was not updated',
+    hint: 'answer y, or pass --force to skip the prompt',
   }),
 };

@@ -18,7 +18,7 @@ const STALLED_MS = 300_000;
 const HANDOVER_MS = 120_000;
 const NOTICED_MS = 20_000;
 /** A shutdown checkpoint can take an hour. */
-const STOP_MS = 3_800_000;
+export const STOP_MS = 3_800_000;
 
 async function readMembers(runner: StepRunner): Promise<readonly MemberState[]> {
   return parseMemberStates((await runner.try(LIST_MEMBERS)).stdout) ?? [];

@@ -30,6 +30,23 @@ export function waitEtcd(runner: StepRunner): Promise<void> {
   );
 }
 
+/** If etcd's leader stops before it has handed over, no lease is renewed until the election ends. */
+export function moveEtcdLeader(runner: StepRunner): Promise<void> {
+  const { host } = runner;
+  return runner.until(CHANGE_MS, async () => {
+    const status = await runner.try(etcdctl([host.address], 'endpoint', 'status', '--write-out=fields'));
+    const [own, leader] = ['MemberID', 'Leader'].map(
+      (name) => new RegExp(`^"${name}" : (.+)$`, 'm').exec(status.stdout)?.[1],
+    );
+    if (own === undefined || own !== leader) return undefined;
+    const voters = (await readMembers(runner, [host]))?.filter(({ isLearner }) => !isLearner) ?? [];
+    if (voters.length === 1) return undefined;
+    const successor = voters.find(({ address, isHealthy }) => address !== host.address && isHealthy);
+    if (successor === undefined) return 'no other member of etcd is healthy';
+    return (await runner.try(etcdctl([host.address], 'move-leader', successor.id))).why;
+  });
+}
+
 export async function restartEtcd(runner: StepRunner): Promise<void> {
   await runner.until(CHANGE_MS, async () => {
     const members = await readMembers(runner, [runner.host]);

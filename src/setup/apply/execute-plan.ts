@@ -4,6 +4,7 @@ import { stepTitle } from '../plan/plan-text.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
 import { watchdogScript } from '../render/agent-files.ts';
 import { UNITS } from '../render/layout.ts';
+import { UPDATE_EXECUTORS } from '../update/actions.ts';
 import { createDatabase, createUser, grantPoolerAccess } from './access-actions.ts';
 import * as cluster from './cluster-actions.ts';
 import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
@@ -28,7 +29,13 @@ type Executors = {
   readonly [Kind in Action['kind']]: (runner: StepRunner, step: Step & { readonly kind: Kind }) => Promise<unknown>;
 };
 
+interface PlanPart extends Plan {
+  /** The steps of the entire plan, if these are only some of its stages. */
+  readonly count?: { readonly finished: number; readonly total: number };
+}
+
 const EXECUTORS: Executors = {
+  ...UPDATE_EXECUTORS,
   install: (runner, { packages, packageFile }) => install(runner, packages, packageFile),
   disableStock: (runner, { unit }) => runner.change(disableStockScript(unit)),
   maskStock: (runner, { units }) => runner.change(maskStockScript(units)),
@@ -65,15 +72,15 @@ const EXECUTORS: Executors = {
 
 /** Stops at the first failure, or when it is cancelled. Steps that are running on other hosts finish first, unless they only wait. */
 export async function executePlan(
-  { stages }: Plan,
+  { stages, count }: PlanPart,
   context: ApplyContext,
   terminal: Terminal,
   operation: SetupOperation,
 ): Promise<void> {
-  const total = stages.flatMap(({ steps }) => steps).length;
+  const total = count?.total ?? stages.flatMap(({ steps }) => steps).length;
   const running = new Map<Step, string>();
   const failure = new AbortController();
-  let finished = 0;
+  let finished = count?.finished ?? 0;
   operation.signal.addEventListener('abort', () => failure.abort(operation.signal.reason));
   const showProgress = (): void => {
     const phase = [...running]

@@ -28,6 +28,8 @@ import type { StepRunner } from './step-runner.ts';
 
 const INSTALL_MS = 1_800_000;
 const UPLOADED = '/var/cache/kornak-setup.deb';
+const UNATTENDED = 'DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1';
+const APT = `${UNATTENDED} apt-get -q -y -o DPkg::Lock::Timeout=300`;
 const APT_LOG = '/var/log/kornak-setup-apt.log';
 const APT_REPORT_MS = 3_000;
 /** What apt did last, without the addresses of the repositories. */
@@ -52,15 +54,27 @@ export async function install(
     if (!isOk) await runner.fail(why);
     script.push(`echo '${sha256(await readFile(packageFile))}  ${UPLOADED}' | sha256sum --check --quiet`);
   }
-  const apt = 'DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get -q -y -o DPkg::Lock::Timeout=300';
-  // Without an answer to its question about an edited configuration file, dpkg would fail.
-  const options = '--no-install-recommends --no-remove -o Dpkg::Options::=--force-confold';
-  const names = shellCommand(...packages, ...(packageFile === undefined ? [] : [UPLOADED]));
-  script.push(
-    `${apt} update >${APT_LOG} 2>&1 || :`,
-    `${apt} install ${options} ${names} >>${APT_LOG} 2>&1 || { tail -n 8 ${APT_LOG} >&2; exit 1; }`,
+  await runApt(runner, [
+    ...script,
+    `${APT} update >${APT_LOG} 2>&1 || :`,
+    installScript([...packages, ...(packageFile === undefined ? [] : [UPLOADED])]),
     `rm -f ${UPLOADED}`,
-  );
+  ]);
+}
+
+/** This also shows that apt can resolve the dependencies. */
+export function download(runner: StepRunner, packages: readonly string[]): Promise<void> {
+  return runApt(runner, [installScript(['--download-only', ...packages])]);
+}
+
+/** apt refuses to run after dpkg was interrupted. dpkg would fail without an answer to its question about an edited configuration file. */
+function installScript(args: readonly string[]): string {
+  const options = '--no-install-recommends --no-remove -o Dpkg::Options::=--force-confold';
+  return `[ -z "$(ls /var/lib/dpkg/updates)" ] || ${UNATTENDED} dpkg --configure --pending --force-confold >>${APT_LOG} 2>&1 || :
+    ${APT} install ${options} ${shellCommand(...args)} >>${APT_LOG} 2>&1 || { tail -n 8 ${APT_LOG} >&2; exit 1; }`;
+}
+
+async function runApt(runner: StepRunner, script: readonly string[]): Promise<void> {
   const installing = runner.change(script.join('\n'), INSTALL_MS).then(() => true);
   while ((await within(installing, deadlineIn(PROCESS_CLOCK, APT_REPORT_MS))) === undefined) {
     const result = await runner.context.shellFor(runner.host).run(APT_STATUS, APT_REPORT_MS);

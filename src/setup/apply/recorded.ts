@@ -1,4 +1,4 @@
-// The operation record of `setup apply`. The installer reaches the cluster only over SSH, so a node holds the record for it.
+// The operation record of `setup`. The installer reaches the cluster only over SSH, so a node holds the record for it.
 import { operatorIdentity } from '../../client/operator-identity.ts';
 import type { RunningOperation } from '../../client/record/operation.ts';
 import { operationProblem } from '../../client/record/owner.ts';
@@ -24,6 +24,12 @@ export interface SetupOperation extends Pick<RunningOperation, 'signal' | 'progr
 
 type Work = (operation: SetupOperation) => Promise<void>;
 
+interface RecordRequest extends Pick<ApplyContext, 'shellFor' | 'warn'> {
+  readonly detail?: string;
+  /** False for routine work, which waits for other operations even if it restarts etcd. */
+  readonly mayRepair?: boolean;
+}
+
 interface Held {
   readonly id: string;
   readonly node: Host;
@@ -43,14 +49,16 @@ const UNRECORDED: SetupOperation = {
 export async function recorded(
   plan: Plan,
   node: Host | undefined,
-  { shellFor, warn }: Pick<ApplyContext, 'shellFor' | 'warn'>,
+  { shellFor, warn, detail, mayRepair = true }: RecordRequest,
   work: Work,
 ): Promise<void> {
   if (node === undefined || plan.stages.length === 0) return work(UNRECORDED);
   // Every other operation needs etcd in order to finish, so only an operator can stop its repair.
-  const isRepair = plan.stages.some(({ steps }) => steps.some(changesEtcd));
+  const isRepair = mayRepair && plan.stages.some(({ steps }) => steps.some(changesEtcd));
   const isBinding = ({ code }: Problem): boolean => !isRepair || code === HOST_ERRORS.taskCancelled.code;
-  const pipes = shellFor(node).open(kornakctl('operations', 'hold-setup', operatorIdentity()));
+  const pipes = shellFor(node).open(
+    kornakctl('operations', 'hold-setup', operatorIdentity(), ...(detail ? [detail] : [])),
+  );
   try {
     const holder = new RemoteHolder(pipes);
     const { id, problem } = (await holder.greeting) ?? {};

@@ -55,6 +55,7 @@ export interface ProxySpec {
   readonly statsPort: number;
   readonly pgbouncer: Readonly<Record<string, string>>;
   readonly hasGate: boolean;
+  readonly virtualIp: string | undefined;
   /** Further names or addresses under which clients reach the proxies. */
   readonly names: readonly string[];
 }

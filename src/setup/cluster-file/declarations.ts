@@ -144,10 +144,15 @@ const PROXY = plainSection({
     default: true,
     description: 'Refuse new connections, with nftables, on a proxy port that leads nowhere.',
   }),
+  virtualIp: ipAddress({
+    key: 'virtual_ip',
+    example: '10.0.0.100',
+    description: 'A free address that keepalived keeps on a proxy host with a route to the primary.',
+  }),
   names: listOf(parseHostName)({
     key: 'names',
     default: [],
-    description: 'DNS names and virtual addresses to add to the certificates.',
+    description: 'Further DNS names and addresses to add to the certificates.',
   }),
 });
 

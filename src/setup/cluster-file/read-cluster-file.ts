@@ -72,7 +72,7 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
       remedy: 'add repository.path or repository.s3',
     });
   checkFeatureSection(ALERTS_SETTINGS, spec.alerts, report);
-  const checks = [databaseMistakes, userMistakes, postgresMistakes, parameterMistakes, hbaMistakes];
+  const checks = [databaseMistakes, userMistakes, postgresMistakes, parameterMistakes, hbaMistakes, virtualIpMistakes];
   for (const [where, reason, remedy] of checks.flatMap((mistakesIn) => [...mistakesIn(spec)]))
     refuse(report, 'invalidValue', { path: where, reason, remedy });
   check();
@@ -188,6 +188,17 @@ function isInvalidNumber(name: string, value: unknown): boolean {
   if (!NUMERIC_PARAMETERS.test(name))
     return typeof value === 'string' && /^\d+,\d+ *([kMGT]?B|[um]?s|min|h|d)$/.test(value);
   return (integerFromText(value, 'B') ?? integerFromText(value, 'us')) === undefined;
+}
+
+function* virtualIpMistakes({ hosts, proxy: { virtualIp } }: ClusterSpec): Generator<Mistake> {
+  if (virtualIp === undefined) return;
+  const path = ['proxy', 'virtual_ip'];
+  const owner = hosts.find(({ address }) => address === virtualIp);
+  const proxies = hosts.filter(({ roles }) => roles.includes('proxy'));
+  if (owner !== undefined) yield [path, `is the address of ${owner.name}`, 'choose a free address'];
+  if (proxies.length < 2) yield [path, 'needs at least two proxy hosts', 'add hosts to proxy.hosts, or remove the key'];
+  if (proxies.some(({ address }) => isIPv4(address) !== isIPv4(virtualIp)))
+    yield [path, 'has another IP version than a proxy host', 'use either IPv4 or IPv6 for all of them'];
 }
 
 function* hbaMistakes({ postgres }: ClusterSpec): Generator<Mistake> {

@@ -51,6 +51,7 @@ nodes:
 # HAProxy and PgBouncer run on every node. "hosts: []" turns them off.
 #proxy:
 #  hosts: { proxy-1: 10.20.0.30, proxy-2: 10.20.0.31 }
+#  virtual_ip: 10.20.0.100 # one address for all clients, moved by keepalived
 #  names: [db.example.com]
 #  write_port: 5000
 #  read_port: 5001

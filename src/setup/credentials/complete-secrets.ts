@@ -160,7 +160,9 @@ async function certificateFor(
   { spec, stored, hosts, now }: SecretsRequest,
 ): Promise<KeyPair> {
   // HAProxy passes TLS through, so clients see PostgreSQL's certificate at the proxy's address.
-  const proxies = [...hostsWith('proxy', hosts).map(({ address }) => address), ...spec.proxy.names];
+  const proxies = [...hostsWith('proxy', hosts).map(({ address }) => address), ...spec.proxy.names].concat(
+    spec.proxy.virtualIp ?? [],
+  );
   const names = [
     host.address,
     ...(service === 'postgresql' ? proxies : []),

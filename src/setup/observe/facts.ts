@@ -75,7 +75,7 @@ export interface HostProbe {
   readonly clockOffsetMs: readonly [low: number, high: number];
   /** Without `mustListen`, a refused connection counts as success. */
   readonly blocked: readonly { readonly address: string; readonly port: number; readonly mustListen: boolean }[];
-  /** The version that apt would install, for each missing package. Undefined if apt has no package lists yet. */
+  /** The version that apt would install, for each missing package. Undefined if apt cannot get its package lists. */
   readonly candidates: ReadonlyMap<string, string> | undefined;
 }
 

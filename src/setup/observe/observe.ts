@@ -3,7 +3,7 @@ import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
 import type { ShellFor } from '../remote/connections.ts';
-import type { ShellResult } from '../remote/shell.ts';
+import type { Shell, ShellResult } from '../remote/shell.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
 import { mergeHosts } from '../render/manifest.ts';
 import { membersScript, parseMembers } from './etcd-members.ts';
@@ -49,23 +49,28 @@ export async function readLeaving(host: Host, observer: Observer): Promise<Leavi
   return { ...host, facts: isOurs ? facts : undefined };
 }
 
+/** The output of a script, which is empty if the host cannot be reached. */
+export async function answerOf(shell: Shell, script: string): Promise<string> {
+  const result = await shell.run(script, READ_MS);
+  return result.kind === 'exited' ? result.stdout : '';
+}
+
 /** Asks one host after another, until one has an answer. */
+export async function firstAnswer<Asked, Answer>(
+  hosts: readonly Asked[],
+  ask: (host: Asked) => Promise<Answer | undefined>,
+): Promise<Answer | undefined> {
+  for (const host of hosts) {
+    const answer = await ask(host);
+    if (answer !== undefined) return answer;
+  }
+  return undefined;
+}
+
 export async function readCluster(
   seen: readonly (Host & { readonly facts: HostFacts | undefined })[],
   { spec, shellFor }: Observer,
 ): Promise<Pick<Observation, 'etcd' | 'cluster'>> {
-  const firstAnswer = async <Answer>(
-    hosts: typeof seen,
-    script: (host: (typeof seen)[number]) => string,
-    parse: (output: string) => Answer | undefined,
-  ): Promise<Answer | undefined> => {
-    for (const host of hosts) {
-      const result = await shellFor(host).run(script(host), READ_MS);
-      const answer = result.kind === 'exited' ? parse(result.stdout) : undefined;
-      if (answer !== undefined) return answer;
-    }
-    return undefined;
-  };
   const configured = seen.filter(
     ({ facts }) => facts?.files.has(PATHS.member) === true && facts.manifest !== undefined,
   );
@@ -73,14 +78,12 @@ export async function readCluster(
   const [etcd, cluster] = await Promise.all([
     firstAnswer(
       seen.filter(({ facts }) => isRunning(facts, UNITS.etcd)),
-      ({ address }) => membersScript([address]),
-      parseMembers,
+      async (host) => parseMembers(await answerOf(shellFor(host), membersScript([host.address]))),
     ),
-    firstAnswer(
-      configured,
-      ({ facts }) => (facts?.manifest === undefined ? ':' : clusterScript(members, facts.manifest.fixed)),
-      parseCluster,
-    ),
+    firstAnswer(configured, async (host) => {
+      const fixed = host.facts?.manifest?.fixed;
+      return fixed && parseCluster(await answerOf(shellFor(host), clusterScript(members, fixed)));
+    }),
   ]);
   return { etcd, cluster };
 }

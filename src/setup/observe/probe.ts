@@ -51,8 +51,7 @@ export async function probeHost(
   const result = await shell.run(
     sectionsScript({
       blocked: `${connections.join('\n')}\nwait`,
-      lists: 'ls /var/lib/apt/lists | grep _Packages',
-      candidates: packages.length === 0 ? ':' : shellCommand('apt-cache', 'policy', ...packages),
+      candidates: packages.length === 0 ? ':' : policyScript(packages),
     }),
     PROBE_MS,
   );
@@ -64,8 +63,19 @@ export async function probeHost(
     clockOffsetMs: [remoteMs - receivedMs, remoteMs - sentMs],
     blocked: ports.filter(({ address, port }) => linesOf(section('blocked')).includes(`${address} ${port}`)),
     candidates:
-      section('lists') === ''
+      section('candidates') === ''
         ? undefined
         : new Map([...candidates].map(([, name = '', version = '']) => [name, version])),
   };
+}
+
+/** A new machine may have no package lists. A plan changes nothing, so they go to a temporary directory. Prints nothing without lists. */
+function policyScript(packages: readonly string[]): string {
+  return `lists=/var/lib/apt/lists; options=()
+    if ! compgen -G "$lists/*_Packages*" >/dev/null; then
+      lists=$(mktemp -d) || exit; trap 'rm -r "$lists"' EXIT; chmod 755 "$lists"
+      options=(-o "Dir::State::Lists=$lists" -o "Dir::Cache=$lists")
+      timeout 45 apt-get -qq "\${options[@]}" -o APT::Update::Error-Mode=any update >&2 || exit
+    fi
+    compgen -G "$lists/*_Packages*" && apt-cache "\${options[@]}" policy ${shellCommand(...packages)}`;
 }

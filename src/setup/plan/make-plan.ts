@@ -17,7 +17,7 @@ import { checkOneHost, checkTransition, type Transition, transitionOf } from './
 
 export interface PlanInput {
   readonly observation: Observation;
-  readonly base: Pick<Blueprint, 'spec' | 'fixed' | 'secrets' | 'hardware'>;
+  readonly base: Pick<Blueprint, 'spec' | 'fixed' | 'secrets' | 'hardware' | 'versions'>;
   /** For hosts that lack Kornak. */
   readonly packageFile: string | undefined;
 }
@@ -230,6 +230,7 @@ class Planner {
     const { firewall, proxy } = this.#final.spec;
     return [
       ...(firewall === undefined ? model.stop(UNITS.firewall) : []),
+      ...(proxy.virtualIp === undefined ? model.stop(UNITS.keepalived) : []),
       ...(!proxy.hasGate && this.#surplus(model).includes(UNITS.gate) ? model.stop(UNITS.gate) : []),
     ];
   }
@@ -331,7 +332,7 @@ class Planner {
       ...(candidates !== undefined && surplus.includes(UNITS.agent)
         ? [model.step({ kind: 'switchover', candidates })]
         : []),
-      ...stop(UNITS.router, UNITS.pgbouncer, UNITS.haproxy, UNITS.gate, UNITS.agent),
+      ...stop(UNITS.keepalived, UNITS.router, UNITS.pgbouncer, UNITS.haproxy, UNITS.gate, UNITS.agent),
       ...(etcdHost === undefined ? [] : [{ kind: 'deleteMemberKey', host: etcdHost, name: model.host.name } as const]),
       ...(leavesEtcd ? (this.#etcd?.remove(model.host) ?? []) : []),
       ...stop(UNITS.etcd, UNITS.firewall),

@@ -9,11 +9,13 @@ import { unifiedDiff } from '../../client/unified-diff.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { sha256 } from '../observe/host-facts.ts';
 import { stateDirOf, UNITS } from '../render/layout.ts';
+import { UPDATE_TITLES } from '../update/steps.ts';
 import type { Action, FileChange, Plan, Step } from './step.ts';
 
 type Titles = { readonly [Kind in Action['kind']]: (step: Step & { readonly kind: Kind }) => string };
 
 const TITLES: Titles = {
+  ...UPDATE_TITLES,
   install: ({ packages, packageFile }) =>
     `install ${[...packages, ...(packageFile === undefined ? [] : [basename(packageFile)])].join(', ')}`,
   disableStock: ({ unit }) => `stop and disable the unused ${unit}`,

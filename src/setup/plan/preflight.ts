@@ -19,6 +19,7 @@ import { PATHS, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import { missingPackages, rivalServices } from './install-steps.ts';
 import { accountProblems } from './postgres-account.ts';
+import { versionProblems } from './versions.ts';
 
 const GIB = 2 ** 30;
 const CLOCK_SKEW_MAX_MS = 2_000;
@@ -109,6 +110,7 @@ export function preflightProblems(preflight: Preflight): readonly Problem[] {
     ...dataProblems(host, preflight),
     ...etcdDataProblems(host, observation),
     ...packageProblems(host, preflight),
+    ...versionProblems(host, preflight.probes.get(host.address), spec, fixed['postgresql.version']),
     ...networkProblems(host, preflight),
   ]);
   return [...ofHosts, ...clockProblems(preflight), ...parameterProblems(preflight)];

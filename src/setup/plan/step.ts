@@ -4,6 +4,7 @@ import type { Host, UserSpec } from '../cluster-file/cluster-spec.ts';
 import type { ExistingFile } from '../observe/facts.ts';
 import type { Unit } from '../render/layout.ts';
 import type { ManagedFile } from '../render/managed-file.ts';
+import type { UpdateAction } from '../update/steps.ts';
 
 export interface FileChange {
   readonly path: string;
@@ -13,6 +14,7 @@ export interface FileChange {
 }
 
 export type Action =
+  | UpdateAction
   | { readonly kind: 'install'; readonly packages: readonly string[]; readonly packageFile: string | undefined }
   | { readonly kind: 'disableStock'; readonly unit: string }
   | { readonly kind: 'maskStock'; readonly units: readonly string[] }

@@ -17,6 +17,8 @@ export interface Blueprint {
   /** The smallest node's. Undefined leaves PostgreSQL untuned. */
   readonly hardware: Hardware | undefined;
   readonly dynamicKeys: readonly (readonly string[])[];
+  /** The programs' versions, by host name and package. They are unknown if no host is contacted. */
+  readonly versions?: ReadonlyMap<string, ReadonlyMap<string, string>>;
   /** The names of the hosts whose Kornak package is too old to have the gate. */
   readonly withoutGate?: readonly string[];
 }
@@ -34,12 +36,14 @@ export function fixedSettings({ name, postgres, existingEtcd }: ClusterSpec, ver
   };
 }
 
-export function networkOf({ address }: Host): string {
+export function networkOf({ address }: Pick<Host, 'address'>): string {
   return `${address}/${isIPv6(address) ? 128 : 32}`;
 }
 
 /** The networks that may connect to PostgreSQL and the proxies. */
 export function clientNetworks({ spec, hosts }: Blueprint): readonly string[] {
   const own = hosts.filter(({ roles }) => roles.includes('database') || roles.includes('proxy'));
-  return [...new Set(['127.0.0.1/32', ...own.map(networkOf), ...spec.clients])];
+  // A client on the host that has the virtual IP connects from that address.
+  const virtual = spec.proxy.virtualIp === undefined ? [] : [{ address: spec.proxy.virtualIp }];
+  return [...new Set(['127.0.0.1/32', ...[...own, ...virtual].map(networkOf), ...spec.clients])];
 }

@@ -6,6 +6,7 @@ import { type Blueprint, runsGate } from './blueprint.ts';
 import { statedKeys } from './dynamic-config.ts';
 import { etcdFiles } from './etcd-files.ts';
 import { firewallFiles } from './firewall-files.ts';
+import { keepalivedFiles } from './keepalived-files.ts';
 import { PATHS, type Unit, UNITS } from './layout.ts';
 import { type HostSetup, type ManagedFile, privateFile, publicFile } from './managed-file.ts';
 import { type Manifest, recordedHosts } from './manifest.ts';
@@ -14,7 +15,9 @@ import { gateFiles, haproxyFiles, pgbouncerFiles } from './proxy-files.ts';
 export const KORNAK_PACKAGE = 'kornak';
 
 /** The cluster as the file describes it, with no change in progress. */
-export function finalBlueprint(base: Pick<Blueprint, 'spec' | 'fixed' | 'secrets' | 'hardware'>): Blueprint {
+export function finalBlueprint(
+  base: Pick<Blueprint, 'spec' | 'fixed' | 'secrets' | 'hardware' | 'versions'>,
+): Blueprint {
   const { hosts } = base.spec;
   return { ...base, hosts, etcdHosts: hostsWith('etcd', hosts), dynamicKeys: statedKeys(base.spec) };
 }
@@ -23,7 +26,13 @@ export function packagesOf({ roles }: Host, spec: ClusterSpec, version: number):
   const byRole = {
     database: [KORNAK_PACKAGE, `postgresql-${version}`, 'pgbackrest'],
     etcd: ['etcd-server', 'etcd-client'],
-    proxy: [KORNAK_PACKAGE, 'haproxy', 'pgbouncer', ...(spec.proxy.hasGate ? ['nftables'] : [])],
+    proxy: [
+      KORNAK_PACKAGE,
+      'haproxy',
+      'pgbouncer',
+      ...(spec.proxy.hasGate ? ['nftables'] : []),
+      ...(spec.proxy.virtualIp === undefined ? [] : ['keepalived', 'nftables']),
+    ],
   };
   return [...new Set([...roles.flatMap((role) => byRole[role]), ...(spec.firewall === undefined ? [] : ['nftables'])])];
 }
@@ -36,6 +45,7 @@ export function unitsOf(host: Host, blueprint: Blueprint): readonly Unit[] {
     ...(roles.includes('database') ? [UNITS.agent] : []),
     ...(roles.includes('proxy') ? [UNITS.haproxy, UNITS.pgbouncer, UNITS.router] : []),
     ...(runsGate(host, blueprint) ? [UNITS.gate] : []),
+    ...(roles.includes('proxy') && spec.proxy.virtualIp !== undefined ? [UNITS.keepalived] : []),
   ];
 }
 
@@ -55,9 +65,10 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
     ...(host.roles.includes('etcd') ? etcdFiles(host, blueprint) : []),
     ...(isNode ? agentFiles(host, blueprint) : []),
     ...(isProxy
-      ? [...haproxyFiles(host, blueprint), ...pgbouncerFiles(blueprint), ...routerFiles(host, blueprint)]
+      ? [...haproxyFiles(host, blueprint), ...pgbouncerFiles(host, blueprint), ...routerFiles(host, blueprint)]
       : []),
     ...(runsGate(host, blueprint) ? gateFiles(blueprint) : []),
+    ...keepalivedFiles(host, blueprint),
     ...(spec.firewall === undefined ? [] : firewallFiles(host, blueprint)),
   ];
   const manifest: Manifest = {

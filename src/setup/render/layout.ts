@@ -17,6 +17,8 @@ export const PATHS = {
   pgbouncerUsers: `${SECRETS_DIR}/pgbouncer-users.txt`,
   pgbouncerStop: `${CONFIG_DIR}/pgbouncer-stop.nft`,
   gate: `${CONFIG_DIR}/gate.env`,
+  keepalived: `${CONFIG_DIR}/keepalived.conf`,
+  virtualIpScript: `${CONFIG_DIR}/virtual-ip.sh`,
   /** kornak-router.service creates its directory. */
   pauseRecord: '/run/kornak-router/pause.json',
   firewall: FIREWALL_FILE,
@@ -40,6 +42,7 @@ export const UNITS = {
   pgbouncer: 'kornak-pgbouncer.service',
   router: 'kornak-router.service',
   gate: 'kornak-gate.service',
+  keepalived: 'kornak-keepalived.service',
 } as const;
 
 export type Unit = (typeof UNITS)[keyof typeof UNITS];

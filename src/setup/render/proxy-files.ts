@@ -57,10 +57,11 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
   ];
 }
 
-export function pgbouncerFiles(blueprint: Blueprint): readonly ManagedFile[] {
+export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const { spec, secrets } = blueprint;
   const config = pgbouncerConfig({
     scope: spec.name,
+    version: blueprint.versions?.get(host.name)?.get('pgbouncer'),
     upstream: { host: '127.0.0.1', port: spec.proxy.writePort },
     port: spec.proxy.poolPort,
     socketDir: PGBOUNCER_SOCKET_DIR,

@@ -32,14 +32,14 @@ export const operationsCommand: CommandDefinition = (program, parts) => {
     .description('Stop an operation, and wait until it has stopped')
     .option('--abandon', 'let other operations run although this one has stopped halfway; nothing is undone')
     .option('--force', 'do not ask for confirmation');
-  operations.command('hold-setup <caller>', { hidden: true }).action(
-    withSession(program, parts, async (session, caller: string) => {
+  operations.command('hold-setup <caller> [detail]', { hidden: true }).action(
+    withSession(program, parts, async (session, caller: string, detail: string | undefined) => {
       const [{ holdRecord }, { namedCluster }] = await Promise.all([
         import('../../../client/record/remote-owner.ts'),
         import('../../../client/read-cluster.ts'),
       ]);
       const records = session.dcs.operations(namedCluster(undefined, session));
-      const request = { kind: 'setup', requestedBy: caller, withoutEtcd: 'continue' } as const;
+      const request = { kind: 'setup', detail, requestedBy: caller, withoutEtcd: 'continue' } as const;
       await holdRecord(records, request, { input: process.stdin, output: process.stdout });
       return 0;
     }),

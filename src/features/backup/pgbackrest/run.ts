@@ -85,6 +85,11 @@ export function isAtLeast(version: string, needed: string): boolean {
   return version.localeCompare(needed, 'en', { numeric: true }) >= 0;
 }
 
+/** The oldest pgBackRest that Kornak can use with this major version of PostgreSQL. */
+export function pgBackRestNeededFor(majorVersion: number | undefined): string {
+  return VERSION_FOR_POSTGRESQL[majorVersion ?? 0] ?? VERSION_MIN;
+}
+
 /** Returns pgBackRest's version. Throws KornakError if it is missing, or too old for this major version of PostgreSQL. */
 export async function checkProgram(
   { program, runAs }: Pick<Repository, 'program' | 'runAs'>,
@@ -94,9 +99,8 @@ export async function checkProgram(
   const { stdout, stderr } = await runAttached({ program, args: ['version'], runAs, deadline });
   const found = /^pgBackRest (\d+\.\d+\S*)/.exec(stdout)?.[1];
   if (found === undefined) throw new KornakError(notRunnable(program, stderr));
-  const forServer = VERSION_FOR_POSTGRESQL[majorVersion ?? 0];
-  const needed = forServer ?? VERSION_MIN;
+  const needed = pgBackRestNeededFor(majorVersion);
   if (isAtLeast(found, needed)) return found;
-  const purpose = forServer === undefined ? '' : ` for PostgreSQL ${majorVersion}`;
+  const purpose = needed === VERSION_MIN ? '' : ` for PostgreSQL ${majorVersion}`;
   throw new KornakError(BACKUP_ERRORS.programTooOld({ found, needed, purpose }));
 }

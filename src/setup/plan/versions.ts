@@ -1,0 +1,61 @@
+// The versions of the programs that setup installs, and the oldest ones that work.
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { isAtLeast, pgBackRestNeededFor } from '../../features/backup/pgbackrest/run.ts';
+import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';
+import { type HostProbe, isRunning, type LeavingHost, type ObservedHost } from '../observe/facts.ts';
+import { packagesOf } from '../render/host-setup.ts';
+import { PATHS, UNITS } from '../render/layout.ts';
+
+interface Requirement {
+  readonly name: string;
+  readonly oldest: string;
+  readonly purpose?: string;
+  /** What the cluster file can do without the program. */
+  readonly alternative: string;
+  readonly isInUse: boolean;
+}
+
+/** 2.2.7 for the package version 1:2.2.7-1+b2. */
+export function upstreamVersion(version: string): string {
+  return /^(?:\d+:)?(\d+(?:\.\d+)*)/.exec(version)?.[1] ?? version;
+}
+
+/** The version of each program that is installed, or that apt would install, by the name of its package. */
+export function programVersions({ facts }: LeavingHost, probe: HostProbe | undefined): ReadonlyMap<string, string> {
+  const packages = [...(probe?.candidates ?? []), ...(facts?.packages ?? [])];
+  return new Map(packages.map(([name, version]) => [name, upstreamVersion(version)]));
+}
+
+/** A program that the cluster already uses is no reason to refuse a change, which may be a repair. */
+export function* versionProblems(
+  host: ObservedHost,
+  probe: HostProbe | undefined,
+  spec: ClusterSpec,
+  major: number,
+): Generator<Problem> {
+  const versions = programVersions(host, probe);
+  const needed = packagesOf(host, spec, major);
+  for (const { name, oldest, purpose = '', alternative, isInUse } of requirements(host, spec, major)) {
+    const found = versions.get(name);
+    if (needed.includes(name) && !isInUse && found !== undefined && !isAtLeast(found, oldest))
+      yield SETUP_ERRORS.programTooOld({ host: hostLabel(host), name, oldest, purpose, found, alternative });
+  }
+}
+
+function requirements({ facts }: ObservedHost, { backup }: ClusterSpec, major: number): readonly Requirement[] {
+  const alternative = 'choose other proxy.hosts';
+  const pgbackrest = {
+    name: 'pgbackrest',
+    oldest: pgBackRestNeededFor(major),
+    purpose: ` to back up PostgreSQL ${major}`,
+    alternative: 'remove the backup section',
+    isInUse: /^ {2}backup:/m.test(facts.files.get(PATHS.member)?.content ?? ''),
+  };
+  return [
+    { name: 'haproxy', oldest: '2.6', alternative, isInUse: isRunning(facts, UNITS.haproxy) },
+    { name: 'pgbouncer', oldest: '1.18', alternative, isInUse: isRunning(facts, UNITS.pgbouncer) },
+    { name: 'keepalived', oldest: '2.2', alternative, isInUse: isRunning(facts, UNITS.keepalived) },
+    ...(backup === undefined ? [] : [pgbackrest]),
+  ];
+}

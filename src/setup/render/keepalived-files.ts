@@ -1,0 +1,161 @@
+// The virtual IP. Every proxy host with a route to the primary has the same high priority, and every other the same low one. VRRP takes
+// the address from a running host only for a strictly higher priority, so it moves only to gain a route, and never moves back.
+import { isIPv6 } from 'node:net';
+import { BACKENDS } from '../../features/routing/haproxy/config.ts';
+import { type Host, hostsWith, isSameHost, type ProxySpec } from '../cluster-file/cluster-spec.ts';
+import { type Blueprint, networkOf } from './blueprint.ts';
+import { PATHS, UNITS } from './layout.ts';
+import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
+import { AFTER_NETWORK, sandbox, unitFile } from './unit-file.ts';
+
+const RUN_DIR = '/run/kornak-keepalived';
+const INTERFACES = `${RUN_DIR}/interfaces.conf`;
+const TABLE = 'inet kornak_virtual_ip';
+const HELPER = `/bin/bash ${PATHS.virtualIpScript}`;
+
+/**
+ * Defines the bash function `has_route`. It needs no privilege, and neither etcd, the router nor the gate. The gate leaves the loopback
+ * address open. Columns 18 and 37 of HAProxy's statistics are a server's state and its last check.
+ */
+export function routeFunction({ statsPort, poolPort }: ProxySpec): string {
+  return String.raw`has_route() (
+  # HAProxy has exactly one checked server for writes.
+  exec 3<>/dev/tcp/127.0.0.1/${statsPort} && printf 'GET /;csv HTTP/1.0\r\n\r\n' >&3 &&
+    timeout 2 awk -F, '$1 == "${BACKENDS.write}" && $2 != "BACKEND" && $18 ~ /^UP/ && $37 !~ /INI/ {up++} END {exit up != 1}' <&3 &&
+    # PgBouncer answers a request for GSS encryption, which needs no login and works during a pause.
+    exec 3<>/dev/tcp/127.0.0.1/${poolPort} && printf '\x00\x00\x00\x08\x04\xd2\x16\x30' >&3 && read -r -n 1 -t 2 <&3
+) 2>/dev/null`;
+}
+
+/** Prints the interface on whose network the address is, or nothing. `word` is a shell word. */
+export function interfaceScript(word: string): string {
+  return String.raw`ip -o route get ${word} | sed -n '/ via /d; /^[0-9a-f]*[.:]/s/.* dev \([^ ]*\).*/\1/p'`;
+}
+
+export function keepalivedFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
+  const { proxy } = blueprint.spec;
+  const address = proxy.virtualIp;
+  if (address === undefined || !host.roles.includes('proxy')) return [];
+  const peers = hostsWith('proxy', blueprint.hosts).filter((each) => !isSameHost(each, host));
+  return [
+    publicFile(PATHS.virtualIpScript, helperScript(host, address, proxy)),
+    { ...publicFile(PATHS.keepalived, keepalivedConfig(host, peers, address)), reloads: [UNITS.keepalived] },
+    keepalivedUnit(address),
+    sandbox(UNITS.keepalived, [
+      'CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW CAP_SETUID CAP_SETGID CAP_KILL',
+      'RestrictAddressFamilies=AF_PACKET',
+    ]),
+  ];
+}
+
+function keepalivedConfig(host: Host, peers: readonly Host[], address: string): string {
+  return `# ${GENERATED}
+include ${INTERFACES}
+
+global_defs {
+    vrrp_version 3
+    enable_script_security
+    script_user nobody
+    max_auto_priority -1
+}
+
+vrrp_script route {
+    script "${HELPER} check"
+    interval 1
+    timeout 3
+    weight 150
+    init_fail
+}
+
+vrrp_instance kornak {
+    state BACKUP
+    interface $HOST_INTERFACE
+    virtual_router_id 75
+    priority 50
+    advert_int 0.5
+    # After a switchover, the hosts find the new primary up to 3 s apart. That must not move the address.
+    preempt_delay 3
+    # If two hosts take the address at once, the one that keeps it announces it again.
+    higher_prio_send_advert true
+    garp_master_delay 1
+    garp_lower_prio_delay 1
+    garp_master_refresh 10
+    unicast_src_ip ${host.address}
+    check_unicast_src
+    unicast_peer {
+${peers.map((peer) => `        ${peer.address}`).join('\n')}
+    }
+    virtual_ipaddress {
+        ${networkOf({ address })} dev $VIRTUAL_INTERFACE
+    }
+    track_script {
+        route
+    }
+    notify_backup "${HELPER} disconnect" root
+}
+`;
+}
+
+function helperScript(host: Host, address: string, proxy: ProxySpec): string {
+  return String.raw`# ${GENERATED}
+set -eu
+address=${address}
+
+${routeFunction(proxy)}
+
+# Sessions on an address that has left would keep their transactions open.
+disconnect() { ss -HKtn src "[$address]" >/dev/null; }
+
+# keepalived leaves the address behind if it is killed.
+clean() {
+  ip address flush to ${networkOf({ address })}
+  nft delete table ${TABLE} 2>/dev/null || :
+}
+
+case $1 in
+  check) has_route ;;
+  disconnect | clean) "$1" ;;
+  prepare)
+    clean
+    own=$(ip -o address show to ${host.address} | awk '{print $2; exit}')
+    virtual=$(${interfaceScript('$address')})
+    [ -n "$own" ] && [ -n "$virtual" ] || { echo "no interface has ${host.address}, or is on the network of $address" >&2; exit 1; }
+    printf '$HOST_INTERFACE=%s\n$VIRTUAL_INTERFACE=%s\n' "$own" "$virtual" >${INTERFACES}
+    ;;
+  # Reset the connections while the address is still here. Afterwards, a client that waits for an answer could not be reached.
+  release)
+    nft "add table ${TABLE}; add chain ${TABLE} input { type filter hook input priority filter + 20; }
+      add rule ${TABLE} input ${isIPv6(address) ? 'ip6' : 'ip'} daddr $address meta l4proto tcp reject with tcp reset" || :
+    disconnect
+    ;;
+esac
+`;
+}
+
+/** The description has the address, so that a new address restarts the unit. */
+function keepalivedUnit(address: string): ManagedFile {
+  const pidFiles = `--pid=${RUN_DIR}/main.pid --vrrp_pid=${RUN_DIR}/vrrp.pid`;
+  return unitFile(
+    UNITS.keepalived,
+    `Virtual IP ${address} for Kornak`,
+    [
+      'Type=notify',
+      'RuntimeDirectory=kornak-keepalived',
+      `ExecStartPre=${HELPER} prepare`,
+      `ExecStart=/usr/sbin/keepalived --dont-fork --vrrp --use-file=${PATHS.keepalived} ${pidFiles}`,
+      'ExecReload=/bin/kill -HUP $MAINPID',
+      `ExecStop=-${HELPER} release`,
+      `ExecStopPost=${HELPER} clean`,
+      'KillMode=mixed',
+      'Restart=always',
+      'RestartSec=3s',
+      '# Late advertisements would move the address.',
+      'Nice=-10',
+    ],
+    [
+      ...AFTER_NETWORK,
+      '# At shutdown, the address leaves before the proxies stop.',
+      `After=${UNITS.haproxy} ${UNITS.pgbouncer} ${UNITS.router} ${UNITS.gate}`,
+    ],
+  );
+}

@@ -1,0 +1,73 @@
+// Carries out the steps that only an update has. None leaves a service stopped, so an update can end after any of them.
+import { download, restartScript } from '../apply/host-actions.ts';
+import { moveEtcdLeader } from '../apply/etcd-actions.ts';
+import { STOP_MS } from '../apply/cluster-actions.ts';
+import type { StepRunner } from '../apply/step-runner.ts';
+import { leaderOf } from '../observe/facts.ts';
+import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
+import { UNITS } from '../render/layout.ts';
+import { inactiveScript, outdatedScript, readHealth, REBOOT_DUE, routedScript } from './observe.ts';
+import { allPrograms } from './packages.ts';
+import { downtimeWithout, troubleWithout } from './readiness.ts';
+import type { UpdateAction } from './steps.ts';
+
+type ActionOf<Kind> = Extract<UpdateAction, { readonly kind: Kind }>;
+
+/** A replica that was just rebooted may have much WAL to fetch. */
+const READY_MS = 300_000;
+const REBOOT_MS = 1_800_000;
+const LOGIN_MS = 15_000;
+
+export const UPDATE_EXECUTORS: {
+  readonly [Kind in UpdateAction['kind']]: (runner: StepRunner, action: ActionOf<Kind>) => Promise<unknown>;
+} = {
+  download: (runner, { packages }) => download(runner, packages),
+  markReboot: (runner) => runner.change(`touch ${REBOOT_DUE}`),
+  checkWithout,
+  moveEtcdLeader,
+  restartMember: (runner) => runner.change(restartScript(UNITS.agent), STOP_MS, UNITS.agent),
+  reboot,
+  waitServices,
+};
+
+function checkWithout(runner: StepRunner, { stopped, mayLead }: ActionOf<'checkWithout'>): Promise<void> {
+  const { host, context } = runner;
+  return runner.until(READY_MS, async () => {
+    const health = await readHealth(context);
+    if (!mayLead && leaderOf(health.members)?.name === host.name)
+      await runner.fail('it has become the primary since the plan was made');
+    return troubleWithout(host, context.spec, health) ?? downtimeWithout(host, stopped, context.spec, health)[0];
+  });
+}
+
+/** systemd stops the services in the order that disturbs clients least. */
+async function reboot(runner: StepRunner): Promise<void> {
+  const shell = runner.context.shellFor(runner.host);
+  // The timer lets this script end before the shutdown closes its connection.
+  await runner.change(`touch ${REBOOT_DUE}
+    systemd-run --quiet --on-active=1 --timer-property=AccuracySec=100ms systemctl reboot`);
+  await runner.until(REBOOT_MS, async () => {
+    // A shared connection would be left hanging by the shutdown.
+    await shell.close();
+    const result = await shell.run(`[ -e ${REBOOT_DUE} ] || echo rebooted`, LOGIN_MS);
+    if (result.kind !== 'exited') return 'it does not accept logins';
+    return result.stdout === '' ? 'it has not shut down' : undefined;
+  });
+}
+
+function waitServices(runner: StepRunner, { units, renewed }: ActionOf<'waitServices'>): Promise<void> {
+  const { spec, fixed } = runner.context;
+  const script = sectionsScript({
+    inactive: inactiveScript(units),
+    outdated: outdatedScript(allPrograms(fixed['postgresql.version']), fixed),
+    routed: runner.host.roles.includes('proxy') ? routedScript(spec) : 'echo yes',
+  });
+  return runner.until(READY_MS, async () => {
+    const section = parseSections((await runner.try(script)).stdout);
+    const [inactive] = linesOf(section('inactive'));
+    const outdated = renewed.find((unit) => linesOf(section('outdated')).includes(unit));
+    if (inactive !== undefined) return `${inactive} is not active`;
+    if (outdated !== undefined) return `${outdated} still runs the old program`;
+    return section('routed') === '' ? 'its proxies have no route to the primary' : undefined;
+  });
+}

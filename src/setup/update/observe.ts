@@ -1,0 +1,161 @@
+// What an update reads from the hosts. It keeps no progress file: the packages and the running processes show what is left to do.
+import { readFile } from 'node:fs/promises';
+import { z } from 'zod';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
+import type { ApplyContext } from '../apply/step-runner.ts';
+import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
+import { accessing } from '../credentials/directory.ts';
+import { membersScript, parseMembers } from '../observe/etcd-members.ts';
+import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
+import { kornakctl, LIST_MEMBERS, parseCluster, psqlOnPrimary } from '../observe/live-cluster.ts';
+import { accessProblem, answerOf, firstAnswer } from '../observe/observe.ts';
+import { SERVICES } from '../remote/services.ts';
+import { KORNAK_PACKAGE } from '../render/host-setup.ts';
+import { routeFunction } from '../render/keepalived-files.ts';
+import { type Unit, UNITS } from '../render/layout.ts';
+import type { FixedSettings } from '../render/manifest.ts';
+import { compareVersions, type PackageState, type Program } from './packages.ts';
+import type { Health } from './readiness.ts';
+
+export interface Software {
+  readonly packages: ReadonlyMap<string, PackageState>;
+  /** The services that run a program that has since been replaced on disk. */
+  readonly outdated: readonly string[];
+  readonly isRebootDue: boolean;
+  readonly hasFreshLists: boolean;
+}
+
+export interface PackageFile {
+  readonly path: string;
+  readonly version: string;
+  readonly architecture: string;
+}
+
+export type UpdateContext = Pick<ApplyContext, 'spec' | 'fixed' | 'shellFor'>;
+
+/** An empty file on each host that an update has yet to reboot. The reboot itself removes it. */
+export const REBOOT_DUE = '/run/kornak-setup.reboot';
+
+const READ_MS = 60_000;
+const APT_MS = 600_000;
+/** A package is an ar archive. Its second member has the control fields, and that member's header has its size. */
+const CONTROL = { sizeAt: 120, sizeEnd: 130, start: 132 };
+
+const PRIMARY = z.object({ standbyNames: z.string(), catchingUp: z.array(z.string()) });
+const PRIMARY_SQL = `SELECT json_build_object('standbyNames', current_setting('synchronous_standby_names'),
+  'catchingUp', ARRAY(SELECT application_name FROM pg_stat_replication WHERE state = 'catchup'))`;
+
+/** A host that does not answer counts as down. */
+export async function readHealth({ spec, fixed, shellFor }: UpdateContext): Promise<Health> {
+  const ask = (host: Host, script: string): Promise<string> => answerOf(shellFor(host), script);
+  const nodes = hostsWith('database', spec.hosts);
+  const script = sectionsScript({
+    members: LIST_MEMBERS,
+    config: kornakctl('show-config'),
+    primary: `${psqlOnPrimary(nodes, fixed)} -c ${shellQuote(PRIMARY_SQL)}`,
+  });
+  const [etcd, cluster, ...routed] = await Promise.all([
+    firstAnswer(hostsWith('etcd', spec.hosts), async (host) =>
+      parseMembers(await ask(host, membersScript([host.address]))),
+    ),
+    firstAnswer(nodes, async (host) => {
+      const output = await ask(host, script);
+      const live = parseCluster(output);
+      return live && { ...live, primary: PRIMARY.safeParse(recordFromJson(parseSections(output)('primary'))).data };
+    }),
+    ...hostsWith('proxy', spec.hosts).map(async (host) =>
+      (await ask(host, routedScript(spec))) === '' ? [] : [host.name],
+    ),
+  ]);
+  const { members = [], config, primary } = cluster ?? {};
+  return { etcd, members, config, primary, routed: routed.flat() };
+}
+
+/** Prints something only on a proxy host that can take clients. */
+export function routedScript({ proxy }: ClusterSpec): string {
+  const units = [UNITS.router, ...(proxy.virtualIp === undefined ? [] : [UNITS.keepalived])];
+  return `${routeFunction(proxy)}\n[ -z "$(${inactiveScript(units)})" ] && has_route && echo yes`;
+}
+
+/** Prints those of the units that are not active. */
+export function inactiveScript(units: readonly Unit[]): string {
+  return [':', ...units.map((unit) => `[ "$(${SERVICES.activeState(unit)})" = active ] || echo ${unit}`)].join('\n');
+}
+
+/** Prints the units that run an executable of these programs that is no longer the one on disk. */
+export function outdatedScript(programs: readonly Program[], fixed: FixedSettings): string {
+  const postmaster = `head -n 1 ${shellQuote(`${fixed['postgresql.data_dir']}/postmaster.pid`)}`;
+  const checks = programs.flatMap(({ name, units }) =>
+    units.map((unit) => {
+      const pid = name === 'postgresql' ? postmaster : SERVICES.mainPid(unit);
+      return `case $(readlink "/proc/$(${pid})/exe") in *' (deleted)') echo ${unit} ;; esac`;
+    }),
+  );
+  return [':', ...checks].join('\n');
+}
+
+/** Refreshes apt's package lists, and changes nothing else. */
+export async function readSoftware(
+  host: Host,
+  programs: readonly Program[],
+  context: UpdateContext,
+): Promise<Software> {
+  const names = programs.flatMap(({ packages }) => packages);
+  const format = '${Package} ${Version} ${db:Status-Want} ${db:Status-Status}\\n';
+  const script = sectionsScript({
+    lists: 'apt-get -qq -o APT::Update::Error-Mode=any update >&2 && echo fresh',
+    ...(names.length > 0 && {
+      installed: shellCommand('dpkg-query', '-W', '-f', format, ...names),
+      policy: shellCommand('apt-cache', 'policy', ...names),
+    }),
+    outdated: outdatedScript(programs, context.fixed),
+    reboot: `ls ${REBOOT_DUE}`,
+  });
+  return parseSoftware(await outputOf(host, script, context, APT_MS));
+}
+
+export function parseSoftware(output: string): Software {
+  const section = parseSections(output);
+  const policies = section('policy').split(/^(?=\S)/m);
+  const packages = linesOf(section('installed')).flatMap((line) => {
+    const [name = '', installed = '', want, status = ''] = line.split(' ');
+    if (['not-installed', 'config-files'].includes(status)) return [];
+    const available = allowedVersions(policies.find((text) => text.startsWith(`${name}:`)) ?? '');
+    return [[name, { installed, isConfigured: status === 'installed', isHeld: want === 'hold', available }] as const];
+  });
+  return {
+    packages: new Map(packages),
+    outdated: linesOf(section('outdated')),
+    isRebootDue: section('reboot') !== '',
+    hasFreshLists: section('lists') === 'fresh',
+  };
+}
+
+/** A version above apt's candidate is from backports, or is excluded by a pin. One with a negative priority is forbidden. */
+function allowedVersions(policy: string): readonly string[] {
+  const candidate = /^ +Candidate: (\d\S*)$/m.exec(policy)?.[1];
+  const versions = [...policy.matchAll(/^ (?:\*{3}| {3}) (\S+) \d+$/gm)].map(([, version = '']) => version);
+  return versions.filter((version) => candidate !== undefined && compareVersions(version, candidate) <= 0);
+}
+
+/** `host` decodes the start of the file, because this machine may have no dpkg. */
+export async function readPackageFile(path: string, host: Host, context: UpdateContext): Promise<PackageFile> {
+  const bytes = await accessing(path, () => readFile(path));
+  const size = Number(bytes.toString('latin1', CONTROL.sizeAt, CONTROL.sizeEnd));
+  const head = bytes.toString('base64', 0, CONTROL.start + size + 1);
+  const show = shellCommand('dpkg-deb', '--showformat=${Package} ${Version} ${Architecture}', '--show');
+  const script = `file=$(mktemp); printf %s '${head}' | base64 -d >"$file"; ${show} "$file" || :; rm "$file"`;
+  const [name, version = '', architecture = ''] = (await outputOf(host, script, context, READ_MS)).split(' ');
+  if (name !== KORNAK_PACKAGE)
+    throw new Refusal(SETUP_ERRORS.badPackageFile({ path, reason: 'it is not a Debian package of Kornak' }));
+  return { path, version, architecture };
+}
+
+async function outputOf(host: Host, script: string, { shellFor }: UpdateContext, timeoutMs: number): Promise<string> {
+  const result = await shellFor(host).run(script, timeoutMs);
+  if (result.kind !== 'exited') throw new Refusal(accessProblem(host, result));
+  return result.stdout;
+}

@@ -1,0 +1,276 @@
+// Decides the steps of an update. It does no I/O.
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { type ClusterSpec, hostLabel, hostsWith, type Role } from '../cluster-file/cluster-spec.ts';
+import { isRunning, leaderOf, type ObservedHost } from '../observe/facts.ts';
+import type { Action, Plan, Stage } from '../plan/step.ts';
+import { KORNAK_PACKAGE } from '../render/host-setup.ts';
+import { type Unit, UNITS } from '../render/layout.ts';
+import type { PackageFile, Software } from './observe.ts';
+import { commonVersion, compareVersions, type PackageState, type Program } from './packages.ts';
+import { downtimeWithout, type Health, isSynchronousStandby, successorsOf, troubleWithout } from './readiness.ts';
+
+export interface UpdateHost extends ObservedHost {
+  readonly software: Software;
+}
+
+export interface UpdateInput {
+  readonly spec: ClusterSpec;
+  readonly hosts: readonly UpdateHost[];
+  readonly health: Health;
+  readonly programs: readonly Program[];
+  /** They take the place of the Kornak packages in apt's repositories. */
+  readonly files: readonly PackageFile[];
+  readonly reboot: boolean;
+  readonly allowDowntime: boolean;
+}
+
+export interface UpdatePlan extends Plan {
+  /** One line for each package that changes. */
+  readonly versions: readonly string[];
+  /** One line for each kind of connection that is closed. */
+  readonly dropped: readonly string[];
+}
+
+/** What one host needs. */
+interface Work {
+  readonly host: UpdateHost;
+  /** As NAME=VERSION. */
+  readonly packages: readonly string[];
+  readonly packageFile: string | undefined;
+  readonly units: readonly Unit[];
+  /** The units that get a new process, in starting order. */
+  readonly renewed: readonly Unit[];
+  readonly reboots: boolean;
+  /** Empty unless it is the primary and hands over. */
+  readonly candidates: readonly string[];
+}
+
+const ROLE_UNITS: Readonly<Record<Role, Unit>> = { database: UNITS.agent, etcd: UNITS.etcd, proxy: UNITS.pgbouncer };
+
+/** Throws Refusal unless every host that needs work could be updated now. */
+export function planUpdate(input: UpdateInput): UpdatePlan {
+  const { targets, versions, notes } = chooseVersions(input);
+  const works = input.hosts
+    .toSorted((a, b) => rankOf(a, input.health) - rankOf(b, input.health))
+    .map((host) => workOf(host, targets, input))
+    .filter((work) => installs(work) || work.reboots || work.renewed.length > 0);
+  const downtime = works.flatMap((work) => checkedDowntime(work, input));
+  const onAll = (title: string, actions: (work: Work) => readonly Action[]): Stage => ({
+    title,
+    isParallel: true,
+    steps: works.flatMap((work) => actions(work).map((action) => ({ ...action, host: work.host }))),
+  });
+  const stages = [
+    onAll('Download', ({ packages }) => (packages.length === 0 ? [] : [{ kind: 'download', packages }])),
+    onAll('Prepare', ({ reboots }) => (reboots ? [{ kind: 'markReboot' }] : [])),
+    ...works.map((work) => ({
+      title: `Update ${work.host.name}`,
+      isParallel: false,
+      steps: actionsOf(work, input).map((action) => ({ ...action, host: work.host })),
+    })),
+  ];
+  return {
+    stages: stages.filter(({ steps }) => steps.length > 0),
+    isComplete: true,
+    versions,
+    dropped: droppedConnections(works, input.spec),
+    notes: [...notes, ...hostNotes(works, input), ...downtime],
+  };
+}
+
+function chooseVersions({ hosts, programs, files }: UpdateInput) {
+  const [targets, versions, notes] = [new Map<string, string>(), new Array<string>(), new Array<string>()];
+  for (const { name: program, packages } of programs) {
+    // A program's packages depend on each other's versions.
+    const holder = hosts.find(({ software }) => packages.some((name) => software.packages.get(name)?.isHeld));
+    if (holder !== undefined) {
+      notes.push(`${program} is not updated on any host, because apt holds it back on ${holder.name}.`);
+      continue;
+    }
+    for (const name of packages.filter((each) => hosts.some(({ software }) => software.packages.has(each)))) {
+      const states = statesOf(name, hosts, files);
+      const target = commonVersion(name, states);
+      const old = [...new Set([...states.values()].map(({ installed }) => installed))].filter((it) => it !== target);
+      const newer = [...states.values()]
+        .flatMap(({ available }) => available)
+        .find((it) => compareVersions(it, target) > 0);
+      targets.set(name, target);
+      if (old.length > 0) versions.push(`${name}: ${old.join(', ')} -> ${target}`);
+      if (newer !== undefined) notes.push(`${name} ${newer} is left out, because not every host can install it.`);
+    }
+  }
+  return { targets, versions, notes };
+}
+
+function statesOf(
+  name: string,
+  hosts: readonly UpdateHost[],
+  files: readonly PackageFile[],
+): ReadonlyMap<string, PackageState> {
+  const states = hosts.flatMap((host) => {
+    const state = host.software.packages.get(name);
+    if (state === undefined) return [];
+    const own = filesFor(name, host, files).map(({ version }) => version);
+    return [[host.name, own.length > 0 ? { ...state, available: own } : state] as const];
+  });
+  return new Map(states);
+}
+
+function filesFor(name: string, { facts }: UpdateHost, files: readonly PackageFile[]): readonly PackageFile[] {
+  return files.filter(({ architecture }) => name === KORNAK_PACKAGE && architecture === facts.architecture);
+}
+
+/** A faulty package shows first where it does the least harm. */
+function rankOf(host: UpdateHost, { members }: Health): number {
+  const member = members.find(({ name }) => name === host.name);
+  if (member === undefined) return 0;
+  return member === leaderOf(members) ? 3 : 1 + Number(isSynchronousStandby(member));
+}
+
+function workOf(host: UpdateHost, targets: ReadonlyMap<string, string>, input: UpdateInput): Work {
+  const { spec, hosts, health, programs, files } = input;
+  const { software, facts } = host;
+  const due = [...targets].filter(([name, version]) => {
+    const state = software.packages.get(name);
+    return state !== undefined && (state.installed !== version || !state.isConfigured);
+  });
+  const fileOf = ([name, version]: readonly [string, string]): string | undefined =>
+    filesFor(name, host, files).find((file) => file.version === version)?.path;
+  const changed = programs.filter(({ packages }) => due.some(([name]) => packages.includes(name)));
+  const outdated = [...software.outdated, ...changed.flatMap(({ units }) => units)];
+  const isResuming = hosts.some((each) => each.software.isRebootDue);
+  const reboots = input.reboot && (!isResuming || software.isRebootDue || due.length > 0);
+  const units = Object.values(UNITS).filter((unit) => isRunning(facts, unit) || facts.services.get(unit)?.isEnabled);
+  const renewed = units.filter((unit) => reboots || outdated.includes(unit));
+  const handsOver = renewed.includes(UNITS.agent) && leaderOf(health.members)?.name === host.name;
+  return {
+    host,
+    packages: due.filter((each) => fileOf(each) === undefined).map((each) => each.join('=')),
+    packageFile: due.map(fileOf).find((path) => path !== undefined),
+    units,
+    renewed,
+    reboots,
+    candidates: handsOver ? successorsOf(host, spec, health).map(({ name }) => name) : [],
+  };
+}
+
+function installs({ packages, packageFile }: Work): boolean {
+  return packages.length > 0 || packageFile !== undefined;
+}
+
+function stoppedRoles({ host, renewed }: Work): readonly Role[] {
+  return host.roles.filter((role) => renewed.includes(ROLE_UNITS[role]));
+}
+
+/** Returns a note if the user has accepted an interruption. */
+function checkedDowntime(work: Work, { spec, health, allowDowntime }: UpdateInput): readonly string[] {
+  const { host, units, reboots } = work;
+  const disabled = units.find((unit) => reboots && host.facts.services.get(unit)?.isEnabled !== true);
+  const trouble = troubleWithout(host, spec, health) ?? (disabled && `${disabled} is not enabled to start at boot`);
+  if (trouble !== undefined) throw new Refusal(SETUP_ERRORS.notReady({ host: hostLabel(host), reason: trouble }));
+  const reason = downtimeWithout(host, stoppedRoles(work), spec, health).join('; ');
+  if (reason === '') return [];
+  if (!allowDowntime) throw new Refusal(SETUP_ERRORS.needsDowntime({ host: hostLabel(host), reason }));
+  return [`The service is interrupted while ${host.name} is updated: ${reason}.`];
+}
+
+/** Packages are installed while the old programs still run, so a failed installation stops nothing. */
+function actionsOf(work: Work, { health, allowDowntime }: UpdateInput): readonly Action[] {
+  const { host, packages, packageFile, units, renewed, reboots, candidates } = work;
+  const stopsDatabase = renewed.includes(UNITS.agent);
+  const mayLead = !stopsDatabase || leaderOf(health.members)?.name === host.name;
+  const check = { kind: 'checkWithout', stopped: allowDowntime ? [] : stoppedRoles(work), mayLead } as const;
+  const before = [
+    ...when(candidates.length > 0, { kind: 'switchover', candidates }, { kind: 'waitMember' }),
+    ...when(installs(work), { kind: 'install', packages, packageFile }),
+    // Kornak's package replaces the agent. A stop between the two agents would leave PostgreSQL running.
+    ...when(installs(work) && stopsDatabase && isRunning(host.facts, UNITS.agent), { kind: 'waitMember' }),
+  ];
+  return [
+    check,
+    ...before,
+    ...when(before.length > 0 && renewed.length > 0, { ...check, mayLead: mayLead && candidates.length === 0 }),
+    ...when(renewed.includes(UNITS.etcd), { kind: 'moveEtcdLeader' }),
+    ...when(reboots, { kind: 'reboot' }),
+    ...renewed.flatMap((unit) => [
+      ...when(!reboots, ...restartOf(unit, work)),
+      ...when(unit === UNITS.etcd, { kind: 'waitEtcd' }),
+      ...when(unit === UNITS.agent, { kind: 'waitMember' }),
+    ]),
+    { kind: 'waitServices', units, renewed },
+  ];
+}
+
+function restartOf(unit: Unit, { host, units, renewed }: Work): readonly Action[] {
+  if (unit === UNITS.agent) return [{ kind: 'restartMember' }];
+  // HAProxy runs the new program after a reload, and keeps its sessions.
+  if (unit === UNITS.haproxy && isRunning(host.facts, unit)) return [{ kind: 'reload', unit }];
+  if (unit === UNITS.keepalived && renewed.includes(UNITS.pgbouncer)) return [];
+  // PgBouncer refuses clients while it stops. A restart of keepalived hands the virtual IP to another host first.
+  const movesAddress = unit === UNITS.pgbouncer && units.includes(UNITS.keepalived);
+  return [...when(movesAddress, { kind: 'restart', unit: UNITS.keepalived }), { kind: 'restart', unit }];
+}
+
+function when<const Item extends Action | string>(condition: boolean, ...items: readonly Item[]): readonly Item[] {
+  return condition ? items : [];
+}
+
+function droppedConnections(works: readonly Work[], { hosts, postgres, proxy }: ClusterSpec): readonly string[] {
+  const line = (applies: (work: Work) => boolean, text: string): readonly string[] => {
+    const names = works.filter(applies).map(({ host }) => host.name);
+    return when(names.length > 0, `${names.join(', ')}: ${text}`);
+  };
+  const hasProxies = hostsWith('proxy', hosts).length > 0;
+  const ports = (port: number): string => `port ${postgres.port}${hasProxies ? ` or ${port}` : ''}`;
+  const held = hasProxies ? `; PgBouncer holds its clients on port ${proxy.poolPort}` : '';
+  return [
+    ...line(
+      ({ candidates }) => candidates.length > 0,
+      `sessions on the primary through ${ports(proxy.writePort)}, at the switchover${held}`,
+    ),
+    ...line(
+      ({ renewed }) => renewed.includes(UNITS.agent),
+      `sessions on that host's PostgreSQL, such as those through ${ports(proxy.readPort)}`,
+    ),
+    ...line(
+      ({ renewed }) => renewed.includes(UNITS.pgbouncer),
+      `the clients of that host's PgBouncer, on port ${proxy.poolPort}`,
+    ),
+    ...line(
+      ({ reboots, units }) => reboots && units.includes(UNITS.haproxy),
+      `the clients of that host's HAProxy, on ports ${proxy.writePort} and ${proxy.readPort}`,
+    ),
+    ...line(
+      ({ renewed }) =>
+        proxy.virtualIp !== undefined && (renewed.includes(UNITS.pgbouncer) || renewed.includes(UNITS.keepalived)),
+      `all connections to ${proxy.virtualIp}, if that host has the address`,
+    ),
+  ];
+}
+
+function hostNotes(works: readonly Work[], { spec, hosts, reboot }: UpdateInput): readonly string[] {
+  const names = (applies: (host: UpdateHost) => boolean): string =>
+    hosts
+      .filter(applies)
+      .map(({ name }) => name)
+      .join(', ');
+  const stale = names(({ software }) => !software.hasFreshLists);
+  const due = names(({ software }) => software.isRebootDue);
+  const spared = names((host) => !works.some((work) => work.host === host && work.reboots));
+  const stopsDatabase = works.some(({ renewed }) => renewed.includes(UNITS.agent));
+  return [
+    ...when(stale !== '', `"apt-get update" failed on ${stale}, so there may be newer versions.`),
+    ...when(!reboot && due !== '', `An earlier update has yet to reboot ${due}. Pass --reboot to finish it.`),
+    ...when(reboot && spared !== '', `This continues an earlier update, and does not reboot ${spared}.`),
+    ...when(
+      reboot && spec.existingEtcd !== undefined,
+      'Setup cannot tell whether your own etcd needs one of these hosts.',
+    ),
+    ...when(
+      stopsDatabase && hostsWith('database', hosts).length === 2,
+      'While one node is down, new commits have only one copy.',
+    ),
+    ...when(stopsDatabase && spec.backup !== undefined, 'A backup that runs during the update may fail.'),
+  ];
+}

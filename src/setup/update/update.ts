@@ -1,0 +1,156 @@
+// `kornakctl setup update`.
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { executePlan } from '../apply/execute-plan.ts';
+import { recorded } from '../apply/recorded.ts';
+import { type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
+import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
+import type { ObservedHost } from '../observe/facts.ts';
+import { type Observer, readFacts } from '../observe/observe.ts';
+import { findPackageFile } from '../package-file.ts';
+import { runDoctor } from '../plan-and-apply.ts';
+import type { PlanFlags } from '../plan-options.ts';
+import { planLines } from '../plan/plan-text.ts';
+import { identityProblems } from '../plan/preflight.ts';
+import type { Plan, Stage } from '../plan/step.ts';
+import { withConnections } from '../remote/connections.ts';
+import { KORNAK_PACKAGE } from '../render/host-setup.ts';
+import { PATHS } from '../render/layout.ts';
+import type { FixedSettings } from '../render/manifest.ts';
+import { type PackageFile, readHealth, readPackageFile, readSoftware, type UpdateContext } from './observe.ts';
+import { compareVersions, programsOn, selectPrograms } from './packages.ts';
+import { planUpdate, type UpdateHost, type UpdatePlan } from './plan.ts';
+
+export interface UpdateOptions extends PlanFlags {
+  readonly reboot?: boolean;
+  readonly only?: string;
+  readonly package?: readonly string[];
+  readonly allowDowntime?: boolean;
+}
+
+export async function update(file: string, options: UpdateOptions, terminal: Terminal): Promise<number> {
+  const spec = await readClusterFile(file);
+  return withConnections(spec.ssh, false, async (shellFor) => {
+    terminal.progress('checking the hosts');
+    const { hosts, fixed } = await readHosts({ spec, shellFor });
+    const context = { spec, fixed, shellFor };
+    terminal.progress('looking for new versions');
+    const plan = await preparePlan(hosts, { ...options, file }, context);
+    for (const line of updateLines(plan)) terminal.out(line);
+    if (plan.stages.length === 0 || options.dryRun === true) return 0;
+    if (options.force !== true && !(await terminal.confirm(`Update ${spec.name}?`)))
+      throw new Refusal(SETUP_ERRORS.updateDeclined());
+    await runUpdate(plan, context, terminal);
+    const [node] = hostsWith('database', hosts);
+    if (node !== undefined && !(await runDoctor(node, true, shellFor, terminal)))
+      throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));
+    terminal.out(`\nUpdated ${spec.name}. "kornakctl setup plan" shows whether the new versions have new settings.`);
+    return 0;
+  });
+}
+
+/** Whether the cluster can do without a host is judged from the file, so the file must describe the cluster as it is. */
+async function readHosts(observer: Observer): Promise<{ hosts: readonly ObservedHost[]; fixed: FixedSettings }> {
+  const { spec } = observer;
+  const hosts = (await Promise.all(spec.hosts.map((host) => readFacts(host, observer)))).map((host) => {
+    if ('code' in host) throw new Refusal(host);
+    return host;
+  });
+  const layoutOf = (all: readonly Host[]): string =>
+    all
+      .flatMap((host) => host.roles.map((role) => `${hostLabel(host)} ${role}`))
+      .toSorted()
+      .join();
+  const [fixed] = hosts.map((host) => {
+    const [problem] = identityProblems(host, hosts, spec);
+    if (problem !== undefined) throw new Refusal(problem);
+    const { manifest } = host.facts;
+    const hasVirtualIp = host.roles.includes('proxy') && spec.proxy.virtualIp !== undefined;
+    if (manifest?.files.includes(PATHS.keepalived) !== hasVirtualIp || layoutOf(manifest.hosts) !== layoutOf(hosts))
+      throw new Refusal(SETUP_ERRORS.notApplied({ host: hostLabel(host) }));
+    return manifest.fixed;
+  });
+  if (fixed === undefined) throw new Error('a cluster file has at least one host');
+  return { hosts, fixed };
+}
+
+type Request = UpdateOptions & { readonly file: string };
+
+async function preparePlan(
+  seen: readonly ObservedHost[],
+  request: Request,
+  context: UpdateContext,
+): Promise<UpdatePlan> {
+  const { spec, fixed } = context;
+  const { only, reboot = false, allowDowntime = false } = request;
+  const major = fixed['postgresql.version'];
+  const programs = selectPrograms(only, major);
+  const hosts = await Promise.all(
+    seen.map(async (host) => ({
+      ...host,
+      software: await readSoftware(host, programsOn(host, programs, spec, major), context),
+    })),
+  );
+  const files = await packageFiles(hosts, request, context);
+  return planUpdate({ spec, hosts, programs, files, reboot, allowDowntime, health: await readHealth(context) });
+}
+
+/** A file that was only found is ignored if the hosts have, or can get, a newer version. */
+async function packageFiles(
+  all: readonly UpdateHost[],
+  request: Request,
+  context: UpdateContext,
+): Promise<readonly PackageFile[]> {
+  const hosts = all.filter(({ software }) => software.packages.has(KORNAK_PACKAGE));
+  const states = hosts.flatMap(({ software }) => software.packages.get(KORNAK_PACKAGE) ?? []);
+  const architectures = [...new Set(hosts.map(({ facts }) => facts.architecture))];
+  const paths = request.package ?? architectures.flatMap((each) => findPackageFile({ file: request.file }, each) ?? []);
+  const files: PackageFile[] = [];
+  for (const path of paths) {
+    const refusal = (reason: string): Refusal => new Refusal(SETUP_ERRORS.badPackageFile({ path, reason }));
+    if (hosts[0] === undefined) throw refusal('--only leaves kornak out');
+    const file = await readPackageFile(path, hosts[0], context);
+    const rivals = states.flatMap(({ installed, available }) => [installed, ...(request.package ? [] : available)]);
+    const newer = rivals.find((version) => compareVersions(version, file.version) > 0);
+    if (!architectures.includes(file.architecture)) throw refusal(`no host has the architecture ${file.architecture}`);
+    if (newer === undefined) files.push(file);
+    else if (request.package) throw refusal(`it has version ${file.version}, and ${newer} is installed`);
+  }
+  return files;
+}
+
+function updateLines(plan: UpdatePlan): readonly string[] {
+  const list = (title: string, lines: readonly string[]): readonly string[] =>
+    lines.length === 0 ? [] : [title, ...lines.map((line) => `   ${line}`)];
+  return [
+    ...list('New versions:', plan.versions),
+    ...planLines({ ...plan, notes: [] }, false),
+    ...(plan.stages.length === 0
+      ? ['Nothing to update.']
+      : list('Connections that will be closed:', plan.dropped.length === 0 ? ['none'] : plan.dropped)),
+    ...planLines({ ...plan, stages: [] }, false),
+  ];
+}
+
+/** A node holds the operation's record, and cannot do so while it reboots. If all nodes reboot, the last one gets a record of its own. */
+export async function runUpdate(plan: Plan, base: UpdateContext, terminal: Terminal): Promise<void> {
+  const nodes = hostsWith('database', base.spec.hosts);
+  const warn = (text: string): void => terminal.talk(`Warning: ${text}`);
+  const context = { ...base, nodes, warn, secrets: new Map<string, string>() };
+  const stepsOf = (stages: readonly Stage[]) => stages.flatMap(({ steps }) => steps);
+  const holderFor = (stages: readonly Stage[]): Host | undefined =>
+    nodes.find(({ name }) => !stepsOf(stages).some(({ kind, host }) => kind === 'reboot' && host.name === name));
+  const parts = holderFor(plan.stages) ? [plan.stages] : [plan.stages.slice(0, -1), plan.stages.slice(-1)];
+  let finished = 0;
+  for (const stages of parts) {
+    const names = new Set(stepsOf(stages.filter(({ isParallel }) => !isParallel)).map(({ host }) => host.name));
+    const part = { ...plan, stages, count: { finished, total: stepsOf(plan.stages).length } };
+    const holder = holderFor(stages);
+    if (holder === undefined) warn('other operations will not see this update, because the only node reboots');
+    const request = { ...context, detail: `update ${[...names].join(', ')}`.trim(), mayRepair: false };
+    await recorded(part, holder, request, (operation) => executePlan(part, context, terminal, operation));
+    finished += stepsOf(stages).length;
+  }
+}

@@ -1,0 +1,37 @@
+import { describe, expect, it } from 'vitest';
+import { makePlan } from '../../../src/setup/plan/make-plan.ts';
+import { planLines } from '../../../src/setup/plan/plan-text.ts';
+import { versionProblems } from '../../../src/setup/plan/versions.ts';
+import { bareHosts, blueprintOf, running, specOf, withFacts } from './fixtures.ts';
+
+const SPEC = specOf([1], 'backup: {repository: {path: /mnt/backups}}');
+
+describe("the check of the programs' versions", () => {
+  it.each([
+    ['pgbackrest', '2.45-1', 18, ['KN0870']],
+    ['pgbackrest', '2.45-1', 15, []],
+    ['pgbackrest', '2.55.1-1.pgdg120+1', 18, []],
+    ['haproxy', '1:2.4.24-0ubuntu1', 15, ['KN0870']],
+    ['pgbouncer', '1.9.0-2', 15, ['KN0870']],
+    ['keepalived', '1:2.0.19-2', 15, []],
+  ])('for %s %s and PostgreSQL %i reports %j', (name, version, major, codes) => {
+    const probe = { clockOffsetMs: [0, 0], blocked: [], candidates: new Map([[name, version]]) } as const;
+    const problems = bareHosts(SPEC).hosts.flatMap((host) => [...versionProblems(host, probe, SPEC, major)]);
+    expect(problems.map(({ code }) => code)).toEqual(codes);
+  });
+
+  it.each([
+    ['are turned on', specOf([1]), SPEC, 1],
+    ['stay off', specOf([1]), specOf([1]), 0],
+    ['were on before', SPEC, SPEC, 0],
+  ])('counts an old pgBackRest only for new backups, here when they %s', (_, before, after, count) => {
+    const { hosts } = withFacts(running(before, after), 'n1', { packages: new Map([['pgbackrest', '2.45-1']]) });
+    expect(hosts.flatMap((host) => [...versionProblems(host, undefined, after, 18)])).toHaveLength(count);
+  });
+
+  it('turns prepared statements on once PgBouncer supports them', () => {
+    const base = { ...blueprintOf(SPEC), versions: new Map([['n1', new Map([['pgbouncer', '1.22.0']])]]) };
+    const plan = makePlan({ observation: running(SPEC), base, packageFile: undefined });
+    expect(planLines(plan, false).join('\n')).toContain('+max_prepared_statements');
+  });
+});
