@@ -4,6 +4,7 @@ import { OperationConflict, type OperationRequest, type RunningOperation } from 
 import { Operations } from '../client/record/operations.ts';
 import { scheduledMs } from '../core/decide/operator/due.ts';
 import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
+import { holdFor } from '../core/operations/holds.ts';
 import {
   droppedProblem,
   LEADER_CHANGE_MS,
@@ -119,7 +120,7 @@ export class SwitchoverRecorder {
   }
 
   async #follow(switchover: Switchover, operation: RunningOperation): Promise<LeaderChangeStage> {
-    await operation.passPointOfNoReturn();
+    await operation.passPointOfNoReturn({ hold: holdFor('switchover', { members: [this.#parts.name] }) });
     const hasEnded = (): true | undefined => {
       if (switchover.stage.kind !== 'waiting') return true;
       const { kind: _, ...progress } = switchover.stage;

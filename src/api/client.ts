@@ -53,7 +53,7 @@ export interface ApiCall {
 
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
 /** An operation can take minutes, but a live host accepts a connection at once. */
-const CONNECT_MS = 5_000;
+export const CONNECT_MS = 5_000;
 
 /** Never rejects. */
 export type CallApi = (call: ApiCall) => Promise<ApiReply>;

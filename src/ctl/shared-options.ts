@@ -1,5 +1,6 @@
 // Options that several commands take.
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { durationMsFromText } from '../core/settings/quantity.ts';
 import { MEMBER_ROLES, type MemberRole } from './chosen-members.ts';
 import { FORMATS } from './output/format.ts';
 
@@ -46,6 +47,18 @@ export function watchIntervalMs({ watch, W }: WatchFlags): number | undefined {
 }
 
 /** Parser for an option that may be repeated. */
+/** Its value is in milliseconds. */
+export function durationOption(flags: string, description: string, fallback: string): Option {
+  return new Option(flags, description).argParser(parseDuration).default(parseDuration(fallback), fallback);
+}
+
+function parseDuration(text: string): number {
+  const ms = durationMsFromText(text.replace(/(?<=\d)m$/, 'min'));
+  if (ms === undefined || ms < 1000)
+    throw new InvalidArgumentError('It must be at least 1s, such as 30s, 10min, 2h or 1d.');
+  return ms;
+}
+
 export function collect(value: string, earlier: readonly string[]): readonly string[] {
   return [...earlier, value];
 }

@@ -3,6 +3,7 @@
 import { recordFromJson, textField } from '../../core/layout/fields.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { type Hold, holdFor } from '../../core/operations/holds.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import type { Warning } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -154,7 +155,7 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
     const part = 1 - healthy.states.filter(isDue).length / healthy.states.length;
     const data = { ...initial, turn: name, stepped: observer.now().toISOString() };
     observer.progress(`${step.kind} of ${name}`, part);
-    await operation.confirm({ data: { ...data, steps: [...steps] } });
+    await operation.confirm({ data: { ...data, steps: [...steps] }, hold: holdOf(step, healthy.view, plan) });
     const finished =
       step.kind === 'restart'
         ? await restart(step, healthy.view, client)
@@ -165,6 +166,13 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
     healthy = await waitUntilHealthy({ ...plan, names, part }, client, observer);
   }
   return { warnings: healthy.states.filter(awaitsReplay).map(({ name }) => CTL_ERRORS.rollingAwaitsReplay({ name })) };
+}
+
+/** A switchover has a record of its own, which holds `no_primary` back. */
+function holdOf({ kind, name }: Step, view: ClusterView, { withinMs }: RollingPlan): Hold {
+  return kind === 'restart' && name === view.leader?.name
+    ? holdFor('leader restart', { members: [name] })
+    : holdFor('member restart', { members: [name], estimateMs: withinMs });
 }
 
 async function restart(step: Step, view: ClusterView, client: Client): Promise<FinishedStep> {

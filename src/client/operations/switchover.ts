@@ -6,6 +6,7 @@ import type { ClusterView, FailoverRequest, Member } from '../../core/model/clus
 import { isRecord } from '../../core/model/json-record.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { sizeText } from '../../core/model/units.ts';
+import { holdFor } from '../../core/operations/holds.ts';
 import {
   droppedProblem,
   LEADER_CHANGE_MS,
@@ -155,7 +156,7 @@ export function runLeaderChange(
     signal: AbortSignal.any([givenUp.signal, ...(options.signal ? [options.signal] : [])]),
   };
   return runRecorded(client.dcs.operations(cluster), record, options, async (operation, observer) => {
-    await operation.passPointOfNoReturn();
+    await operation.passPointOfNoReturn({ hold: holdFor('switchover', { members: [currentLeader(plan)] }) });
     return changeLeader(plan, client, { ...options, observer }).catch((error: unknown) => {
       if (error instanceof LeaderNotChanged && error.isUnknown) givenUp.abort(error);
       throw error;

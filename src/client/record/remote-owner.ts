@@ -5,6 +5,7 @@ import type { Readable, Writable } from 'node:stream';
 import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import type { TaskProgress } from '../../core/model/task.ts';
+import type { Hold } from '../../core/operations/holds.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
@@ -19,14 +20,16 @@ const TERMINAL_SIGNALS = ['SIGINT', 'SIGHUP'] as const;
 
 const PROBLEM = z.object({ code: z.templateLiteral(['KN', z.number()]), message: z.string(), hint: z.string() });
 const PROGRESS = z.object({ phase: z.string(), fraction: z.number().optional() });
+const NAMES = z.array(z.string());
+const HOLD = z.object({ phase: z.string(), alerts: NAMES, member_alerts: NAMES, members: NAMES, limit_ms: z.number() });
 const MESSAGE = z.union([
-  z.object({ kind: z.enum(['progress', 'confirm']), progress: PROGRESS }),
+  z.object({ kind: z.enum(['progress', 'confirm']), progress: PROGRESS, hold: HOLD.optional() }),
   z.object({ kind: z.literal('end'), problem: PROBLEM.optional() }),
 ]);
 const ANSWER = z.object({ version: z.literal(1), id: z.string().optional(), problem: PROBLEM.optional() });
 
 export type HolderMessage =
-  | { readonly kind: 'progress' | 'confirm'; readonly progress: TaskProgress }
+  | { readonly kind: 'progress' | 'confirm'; readonly progress: TaskProgress; readonly hold?: Hold | undefined }
   | { readonly kind: 'end'; readonly problem: Problem | undefined };
 
 /** With a problem, the operation must not start or go on. */
@@ -71,7 +74,10 @@ export async function holdRecord(
       if (message.kind === 'end' && message.problem !== undefined) throw new KornakError(message.problem);
       if (message.kind === 'end') return;
       operation.progress(message.progress);
-      const check = message.kind === 'confirm' || operation.signal.aborted ? operation.confirm() : Promise.resolve();
+      const check =
+        message.kind === 'confirm' || operation.signal.aborted
+          ? operation.confirm({ hold: message.hold })
+          : Promise.resolve();
       answer({ problem: await failureOf(check) });
     }
     gone.abort();

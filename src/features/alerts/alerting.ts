@@ -8,6 +8,7 @@ import type { Sender } from './channels/notification.ts';
 import { Outbox, type OutboxParts } from './channels/outbox.ts';
 import { Collector } from './collector.ts';
 import { type Finding, type Verdict, verdictOf } from './conditions/finding.ts';
+import { withHold } from './holds.ts';
 import { type Ledger, mergeLedgers, pruned } from './ledger/ledger.ts';
 import type { LedgerFile } from './ledger/ledger-file.ts';
 import { withQueued } from './ledger/queue.ts';
@@ -66,6 +67,11 @@ export class Alerting {
   /** The problems that this member sees now, whether or not they have fired. */
   get findings(): readonly Finding[] {
     return this.#verdict().findings;
+  }
+
+  /** The alerts that are about to fire or to resolve, or are held back. */
+  get pending(): readonly Change[] {
+    return this.#pending;
   }
 
   /** Nothing is about to fire, to resolve or to be sent. */
@@ -166,12 +172,11 @@ export class Alerting {
     this.#pending = pendingChanges(this.ledger, this.#verdict(), this.#pending, observedMs);
     if (this.#pending.length === 0) return [];
     const { context } = this;
-    const isSwitchingOver = context.operations
-      .list()
-      .some(({ kind, state }) => kind === 'switchover' && state === 'running');
-    return this.#pending.filter((change) =>
-      isDue(change, { ...context.settings(), isSwitchingOver }, context.clock.bootMs()),
-    );
+    const nowMs = context.clock.bootMs();
+    // Without etcd, nothing shows that an operation is still running.
+    const operations = currentView(context) === undefined ? [] : context.operations.list();
+    this.#pending = this.#pending.map((change) => withHold(change, operations, nowMs));
+    return this.#pending.filter((change) => isDue(change, context.settings(), nowMs));
   }
 
   async #applyChanges(observedMs: number): Promise<void> {

@@ -1,8 +1,7 @@
-import { type Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { type Command, CommanderError, InvalidArgumentError } from 'commander';
 import { oneLine } from '../../core/layout/one-line.ts';
-import { durationMsFromText } from '../../core/settings/quantity.ts';
 import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
-import { ALERT_NAMES } from './catalog.ts';
+import { durationOption } from '../../ctl/shared-options.ts';
 import type { CheckOptions } from './cli/check.ts';
 import type { ListOptions } from './cli/list.ts';
 import type { ClusterOption, SilenceOptions, TestOptions } from './cli/manage.ts';
@@ -54,7 +53,7 @@ const alertsCommand: CommandDefinition = (program, parts) => {
     );
   subcommand(
     'silence [alert]',
-    `Suppress notifications for a while. The alert is all (the default) or one of ${ALERT_NAMES.join(', ')}`,
+    'Suppress notifications for a while. The alert is all (the default) or a name from "kornakctl alerts runbook"',
   )
     .addOption(durationOption('--for <duration>', 'how long, such as 30min, 2h or 1d', '1h'))
     .option('-m, --member <name>', 'silence only alerts about this member')
@@ -105,18 +104,6 @@ const monitoringCommand: CommandDefinition = (program, parts) => {
 };
 
 export const ALERTS_COMMANDS: readonly CommandDefinition[] = [checkCommand, alertsCommand, monitoringCommand];
-
-/** Its value is in milliseconds. */
-function durationOption(flags: string, description: string, fallback: string): Option {
-  return new Option(flags, description).argParser(parseDuration).default(parseDuration(fallback), fallback);
-}
-
-function parseDuration(text: string): number {
-  const ms = durationMsFromText(text.replace(/(?<=\d)m$/, 'min'));
-  if (ms === undefined || ms < 1000)
-    throw new InvalidArgumentError('It must be at least 1s, such as 30s, 10min, 2h or 1d.');
-  return ms;
-}
 
 function parsePort(text: string): number {
   const port = /^\d+$/.test(text) ? Number(text) : 0;

@@ -2,7 +2,7 @@
 import type { FeatureMetric } from '../feature.ts';
 import type { Alerting } from './alerting.ts';
 import { ALERT_NAMES, ALERTS, runbookReference } from './catalog.ts';
-import { keyOf } from './conditions/finding.ts';
+import { keyOf, type Subject } from './conditions/finding.ts';
 import type { Incident, Silence } from './ledger/ledger.ts';
 import { isSilenced, rankOf } from './ledger/queue.ts';
 import { isActive, plainSummary } from './ledger/transitions.ts';
@@ -38,7 +38,14 @@ export function statusOf(alerting: Alerting): AlertsStatus {
     alerts: active.toSorted((a, b) => rankOf(b) - rankOf(a) || a.startedMs - b.startedMs).map(shown),
     pending: [...current.values()]
       .filter((finding) => !active.some((incident) => keyOf(incident) === keyOf(finding)))
-      .map(({ alert, member, summary }) => ({ alert, member, summary: plainSummary(summary) })),
+      .map(({ alert, member, summary }) => ({
+        alert,
+        title: ALERTS[alert].title,
+        severity: ALERTS[alert].severity,
+        member,
+        summary: plainSummary(summary),
+        held_by: alerting.pending.find(({ subject }) => keyOf(subject) === keyOf({ alert, member }))?.heldBy,
+      })),
     resolved: ledger.incidents
       .filter((incident) => !isActive(incident))
       .toSorted((a, b) => (b.resolvedMs ?? 0) - (a.resolvedMs ?? 0))
@@ -54,7 +61,17 @@ export function silenceStatus({ id, alert, member, reason, endsMs }: Silence): S
   return { id, alert, member, reason, ends_at: new Date(endsMs).toISOString() };
 }
 
-export function metricsOf({ ledger, outboxes }: Alerting): readonly FeatureMetric[] {
+function byAlert(subjects: readonly Subject[]): FeatureMetric['samples'] {
+  return ALERT_NAMES.flatMap((alert) => {
+    const members = subjects.filter((subject) => subject.alert === alert).map(({ member }) => member);
+    return [...new Set(['', ...members])].map((member) => ({
+      labels: { alert, member },
+      value: Number(members.includes(member)),
+    }));
+  });
+}
+
+export function metricsOf({ ledger, outboxes, pending }: Alerting): readonly FeatureMetric[] {
   const active = ledger.incidents.filter(isActive);
   const channels = outboxes.map((outbox) => outbox.status());
   const byChannel = (read: (channel: ChannelStatus) => number): FeatureMetric['samples'] =>
@@ -64,13 +81,13 @@ export function metricsOf({ ledger, outboxes }: Alerting): readonly FeatureMetri
       name: 'kornak_alert_firing',
       type: 'gauge',
       help: '1 for each active alert. The label member is empty for the cluster.',
-      samples: ALERT_NAMES.flatMap((alert) => {
-        const members = active.filter((incident) => incident.alert === alert).map(({ member }) => member);
-        return [...new Set(['', ...members])].map((member) => ({
-          labels: { alert, member },
-          value: Number(members.includes(member)),
-        }));
-      }),
+      samples: byAlert(active),
+    },
+    {
+      name: 'kornak_alert_held',
+      type: 'gauge',
+      help: '1 for each alert that planned work holds back.',
+      samples: byAlert(pending.filter(({ heldBy }) => heldBy !== undefined).map(({ subject }) => subject)),
     },
     {
       name: 'kornak_alert_channel_failing',

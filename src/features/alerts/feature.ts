@@ -18,6 +18,8 @@ import type { TestResponse } from './status.ts';
 
 const CALM_INTERVAL_MS = 2_000;
 const BUSY_INTERVAL_MS = 750;
+/** Readings are repeated this often while an alert is pending, so that a single one does not fire it. */
+const CONFIRM_MS = 5_000;
 /** Requests reuse readings of this age, so that frequent polling costs little. */
 const FRESH_MS = 2_000;
 
@@ -38,7 +40,10 @@ export const alertsFeature: Feature<'alerts', Alerting> = {
     const alerting = new Alerting(context, file);
     context.repeat(CALM_INTERVAL_MS, async () => {
       do {
-        void alerting.collector.refresh(context.settings().collectIntervalMs);
+        const { collectIntervalMs } = context.settings();
+        void alerting.collector.refresh(
+          Math.min(collectIntervalMs, alerting.pending.length > 0 ? CONFIRM_MS : Infinity),
+        );
         await alerting.evaluate();
         if (alerting.isCalm) return;
         await pause(BUSY_INTERVAL_MS, deadlineIn(context.clock, BUSY_INTERVAL_MS, context.signal));

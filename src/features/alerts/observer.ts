@@ -6,7 +6,7 @@ import type { Facts } from './conditions/facts.ts';
 import type { Ledger } from './ledger/ledger.ts';
 import { addressesOf } from './ledger/roster.ts';
 import { isActive } from './ledger/transitions.ts';
-import { type Address, hasOtherClaim, type Probe, probeMember } from './probe.ts';
+import { type Address, frozenLeader, hasOtherClaim, type Probe, probeMember } from './probe.ts';
 import { topologyOf } from './topology.ts';
 
 export interface Observation {
@@ -30,7 +30,7 @@ export class Observer {
 
   /** Turns false as soon as the primary fails to answer, before the other members have been asked. */
   get hasPrimary(): boolean {
-    return this.#primary !== undefined;
+    return this.#primary !== undefined && frozenLeader(currentView(this.#context)) === undefined;
   }
 
   async observe(ledger: Ledger): Promise<Observation> {

@@ -1,7 +1,9 @@
 // Asks a member for its role. A leader lock outlives its holder and etcd may be down, so etcd alone cannot show who is the primary.
 import { type CallApi, withPath } from '../../api/client.ts';
+import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import { recordFromJson, textField } from '../../core/layout/fields.ts';
-import type { MemberData } from '../../core/model/cluster.ts';
+import type { ClusterView, MemberData } from '../../core/model/cluster.ts';
+import { silenceOf } from '../monitor/time-limits.ts';
 
 export interface Address {
   readonly name: string;
@@ -15,6 +17,8 @@ export interface Probe {
   /** Its PostgreSQL accepts writes, with or without the leader lock. */
   readonly isWritable: boolean;
   readonly isReachable: boolean;
+  /** The request timed out, so the member may only be slow. */
+  readonly isLate?: boolean;
   /** It receives WAL from another server. */
   readonly isStreaming: boolean;
   /** The role and state, or why there was no answer. */
@@ -25,9 +29,17 @@ const PRIMARY_ROLES: ReadonlySet<string> = new Set(['primary', 'master', 'standb
 
 /** Never rejects. Patroni answers the same request. */
 export async function probeMember({ name, apiUrl }: Address, callApi: CallApi, budgetMs: number): Promise<Probe> {
+  const startMs = performance.now();
   const reply = await callApi({ method: 'GET', url: withPath(apiUrl, '/leader') ?? apiUrl, budgetMs });
   if (reply.kind !== 'answered')
-    return { name, isPrimary: false, isWritable: false, isReachable: false, isStreaming: false, detail: reply.why };
+    return {
+      name,
+      isPrimary: false,
+      isWritable: false,
+      isReachable: false,
+      isStreaming: false,
+      ...silenceOf(reply, budgetMs, startMs),
+    };
   const status = recordFromJson(reply.body) ?? {};
   const [role = '', state = `HTTP ${reply.status}`] = [textField(status, 'role'), textField(status, 'state')];
   return {
@@ -39,6 +51,14 @@ export async function probeMember({ name, apiUrl }: Address, callApi: CallApi, b
     isStreaming: textField(status, 'replication_state') === 'streaming',
     detail: `${role} ${state}`.trim(),
   };
+}
+
+/** Why the leader cannot commit. Its agent reports this only after it has checked that the server is not merely slow. */
+export function frozenLeader(view: ClusterView | undefined): string | undefined {
+  const leader = view && leaderMember(view);
+  const unfit = leader?.data.kornak?.unfit;
+  if (unfit !== 'hung' && unfit !== 'stalled') return undefined;
+  return `${leader?.name} holds the leader lock, but its ${unfit === 'hung' ? 'PostgreSQL hangs' : 'disk is stalled'}`;
 }
 
 interface Claim {

@@ -6,8 +6,8 @@ export interface AlertsStatus {
   readonly member: string;
   /** Active alerts, the most severe first. */
   readonly alerts: readonly AlertStatus[];
-  /** Problems that have not yet lasted long enough to fire. */
-  readonly pending: readonly Pick<AlertStatus, 'alert' | 'member' | 'summary'>[];
+  /** Problems that have not yet lasted long enough to fire, or that planned work holds back. */
+  readonly pending: readonly PendingStatus[];
   /** Recently resolved alerts, the newest first. */
   readonly resolved: readonly AlertStatus[];
   readonly silences: readonly SilenceStatus[];
@@ -32,6 +32,16 @@ export interface AlertStatus {
   readonly started_at: string;
   readonly resolved_at?: string | undefined;
   readonly is_silenced: boolean;
+}
+
+export interface PendingStatus extends Pick<AlertStatus, 'alert' | 'title' | 'severity' | 'member' | 'summary'> {
+  readonly held_by?: HeldBy | undefined;
+}
+
+export interface HeldBy {
+  /** The id that `kornakctl operations` shows. */
+  readonly operation: string;
+  readonly kind: string;
 }
 
 /** Created by `POST /kornak/alerts/silences` with a `SilenceRequest`, and ended by `DELETE /kornak/alerts/silences/ID`. */

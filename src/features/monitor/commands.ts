@@ -1,7 +1,13 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
 import { withZone } from '../../ctl/output/local-time.ts';
-import { addWatchOptions, collect, type WatchFlags, watchIntervalMs } from '../../ctl/shared-options.ts';
+import {
+  addWatchOptions,
+  collect,
+  durationOption,
+  type WatchFlags,
+  watchIntervalMs,
+} from '../../ctl/shared-options.ts';
 import type { DoctorOptions } from './cli/show-doctor.ts';
 import { LINES_MAX, LOG_SOURCES } from './logs/logs.ts';
 import type { LogsOptions } from './cli/show-logs.ts';
@@ -116,6 +122,7 @@ const doctorCommand: CommandDefinition = (program, { open, terminal, done }) => 
       'Check the cluster and show how to fix each problem; exits 0 (ok), 1 (warning), 2 (critical) or 3 (not checked)',
     )
     .option('--bundle [file]', 'also write logs, state and settings to a .tar.gz file, without secrets', bundlePath)
+    .addOption(durationOption('-t, --timeout <duration>', 'answer within this time; raise it on a busy host', '10s'))
     .option('--json', 'print the report as a JSON object')
     .addOption(memberUrlOption())
     .action(async (cluster: string | undefined, flags: DoctorOptions) => {

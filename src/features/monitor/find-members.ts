@@ -8,7 +8,7 @@ import { noSuchCluster, tryRead } from '../../client/read-cluster.ts';
 import type { ClusterReading, Client, DcsReader } from '../../client/client.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { orAfter } from './time-limits.ts';
+import { lateText, orAfter } from './time-limits.ts';
 
 export type Access = Pick<Client, 'callApi' | 'ownApiUrl'> & { readonly dcs: DcsReader };
 
@@ -34,12 +34,18 @@ const ETCD_MS = 2_500;
 /** The members are asked only if etcd takes longer than this. */
 const HEAD_START_MS = 500;
 
-/** Takes 2.5 s at most. `apiUrls` are members that the operator named. Throws Refusal if etcd has no such cluster. */
-export async function findMembers(cluster: string, access: Access, apiUrls: readonly string[]): Promise<FoundMembers> {
-  const fromEtcd = orAfter(tryRead(cluster, access), ETCD_MS, { why: `etcd did not answer within ${ETCD_MS} ms` });
-  const early = await Promise.race([fromEtcd, sleep(HEAD_START_MS, undefined, { ref: false })]);
+/** Takes `limitMs` at most. `apiUrls` are members that the operator named. Throws Refusal if etcd has no such cluster. */
+export async function findMembers(
+  cluster: string,
+  access: Access,
+  apiUrls: readonly string[],
+  limitMs = ETCD_MS,
+): Promise<FoundMembers> {
+  const fromEtcd = orAfter(tryRead(cluster, access), limitMs, { why: `etcd ${lateText(limitMs)}` });
+  const headStartMs = Math.min(HEAD_START_MS, limitMs / 2);
+  const early = await Promise.race([fromEtcd, sleep(headStartMs, undefined, { ref: false })]);
   const seeds = early !== undefined && 'view' in early ? [] : [access.ownApiUrl ?? [], apiUrls].flat();
-  const fromMembers = Promise.all(seeds.map((url) => knownTo(url, cluster, access)));
+  const fromMembers = Promise.all(seeds.map((url) => knownTo(url, cluster, access, limitMs - headStartMs)));
   const reading = await fromEtcd;
   if ('view' in reading) {
     if (reading.isAbsent === true) throw new Refusal(await noSuchCluster(cluster, access));
@@ -73,12 +79,12 @@ export function memberNamed(found: FoundMembers, name: string): Member {
 }
 
 /** Patroni and Kornak 0.1 name the other members only in failsafe mode. */
-async function knownTo(apiUrl: string, cluster: string, { callApi }: Access): Promise<Known> {
+async function knownTo(apiUrl: string, cluster: string, { callApi }: Access, budgetMs: number): Promise<Known> {
   const get = async (path: string): Promise<JsonRecord> => {
     const reply = await callApi({
       method: 'GET',
       url: withPath(apiUrl, path) ?? '',
-      budgetMs: ETCD_MS - HEAD_START_MS,
+      budgetMs,
     });
     return (reply.kind === 'answered' ? recordFromJson(reply.body) : undefined) ?? {};
   };

@@ -118,7 +118,11 @@ describe('leadership', () => {
 it('names a frozen agent and a frozen etcd, which accept connections but never answer', async () => {
   replica.signal('SIGSTOP');
   try {
-    expect(await doctor.finds('member-unreachable')).toMatchObject({ member: replica.name });
+    expect(await doctor.finds('member-unreachable')).toMatchObject({
+      member: replica.name,
+      summary: expect.stringContaining('did not answer in 4 s') as string,
+      commands: ['kornakctl doctor demo --timeout 60s'],
+    });
   } finally {
     replica.signal('SIGCONT');
   }
@@ -324,10 +328,10 @@ describe.skipIf(findProgram('etcdctl') === undefined)('etcd', () => {
 
   it('names a member that is down, and then the loss of the quorum', async () => {
     await cluster.etcd.members[1]?.kill();
-    expect((await doctor.finds('etcd-member-down', /one more failure/)).commands).toContain('systemctl restart etcd');
+    expect((await doctor.finds('etcd-member-down', /one more failure/)).commands).toContain('systemctl start etcd');
     await mkdir(join(leader.dir, 'units'), { recursive: true });
     await writeFile(join(leader.dir, 'units/kornak-etcd.service'), '');
-    expect((await doctor.finds('etcd-member-down')).commands).toContain('systemctl restart kornak-etcd');
+    expect((await doctor.finds('etcd-member-down')).commands).toContain('systemctl start kornak-etcd');
     await cluster.etcd.members[2]?.kill();
     const finding = await doctor.finds('etcd-unavailable', /lost its quorum/);
     await cluster.etcd.heal();

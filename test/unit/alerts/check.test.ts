@@ -64,6 +64,12 @@ test.each<[string, Located, MemberAnswer[], string]>([
     'CRITICAL - main: etcd unreachable: ',
   ],
   ['etcd down only for the command', WITHOUT_ETCD, [primary()], 'UNKNOWN - main: etcd is unreachable |'],
+  [
+    'a slow primary',
+    WITH_ETCD,
+    [{ probe: { ...dead('a').probe, isLate: true }, report: { why: 'did not answer in 3 s' } }, answer('b')],
+    'UNKNOWN - main: cannot check a: did not answer in 3 s |',
+  ],
   ['nothing reachable', WITHOUT_ETCD, [], 'UNKNOWN - main: etcd is unreachable, and no member answered'],
   [
     'wrong credentials',

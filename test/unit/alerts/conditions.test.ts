@@ -142,6 +142,24 @@ describe('no primary', () => {
     expect(noPrimarySummary({ probes, view: healthyView(), leaderSilentMs: 5_000 })).toContain('a: unreachable');
   });
 
+  test.each<[string, ClusterView | undefined, boolean, boolean]>([
+    ['it has the lock and a replica streams', healthyView(), true, false],
+    ['no replica streams', healthyView(), false, true],
+    ['its lock has expired', healthyView({ leader: undefined }), true, true],
+    ['etcd is silent too, but the replicas stream', undefined, true, false],
+    ['etcd is silent too, and no replica streams', undefined, false, true],
+  ])('the leader times out, and %s', (_, view, isStreaming, isOutage) => {
+    const late = probe('a', { isReachable: false, isStreaming: false, isLate: true });
+    expect(noPrimarySummary({ view, probes: [late, probe('b', { isStreaming })] }) !== undefined).toBe(isOutage);
+  });
+
+  test('a primary that hangs does not count, although it has the lock', () => {
+    const view = healthyView({
+      members: [member('a', { role: 'primary', kornak: { protocol: 1, can: [], unfit: 'hung' } })],
+    });
+    expect(noPrimarySummary({ view, probes: [probe('a', { isPrimary: true })] })).toContain('hangs');
+  });
+
   test('a leader that keeps renewing its lock is alive', () => {
     expect(noPrimarySummary({ probes, view: healthyView(), leaderSilentMs: 36_000 })).toBeUndefined();
   });

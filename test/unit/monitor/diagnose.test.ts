@@ -10,6 +10,7 @@ import type { Evidence, MemberEvidence } from '../../../src/features/monitor/doc
 import type { Inspection } from '../../../src/features/monitor/doctor/inspection.ts';
 import { OLDER } from '../../../src/features/monitor/doctor/report.ts';
 import { reportLines } from '../../../src/features/monitor/cli/print-report.ts';
+import type { EndpointHealth } from '../../../src/features/monitor/etcd/etcd-health.ts';
 import { memberAt } from '../../../src/features/monitor/find-members.ts';
 import { at as lsn, configKey, member as memberKey, view } from '../../support/core-builders.ts';
 
@@ -155,9 +156,40 @@ it.each<[string, readonly (readonly [number, number])[], readonly string[]]>([
   expect(found(evidence(members))).toEqual(names.map((name) => `clock-skew ${name}`));
 });
 
-it('restarts etcd in the unit that runs it', () => {
+describe('a timeout', () => {
+  const explanation = { why: '', code: undefined, hint: undefined, repair: undefined, etcdError: undefined };
+  const endpoint = { url: 'http://e', state: 'unreachable', error: 'did not answer in 2.5 s', is_late: true };
+  const etcd = { has_quorum: false, endpoints: [endpoint as EndpointHealth], member_count: 1, alarms: [] };
+  const lateLeader = member('a', {}, { isLate: true, error: 'did not answer in 4 s' });
+
+  it.each<[string, Evidence, string]>([
+    ["of the leader's agent", evidence([lateLeader]), 'warning member-unreachable'],
+    ['of the primary', evidence([member('a', { ...PRIMARY, state: 'unknown' })]), 'warning postgres-slow'],
+    [
+      'of etcd, which an agent reaches',
+      evidence([member('a', PRIMARY, { explanation })], { etcd }),
+      'warning etcd-slow',
+    ],
+    [
+      'of etcd, which the agents confirm',
+      evidence([member('a', PRIMARY, { explanation: { ...explanation, etcdError: 'down' } })], { etcd }),
+      'critical etcd-unavailable',
+    ],
+  ])('%s is no reason to touch a service', (_, given, expected) => {
+    const report = diagnose(given);
+    expect(report.findings.map(({ severity, id }) => `${severity} ${id}`)).toEqual([expected]);
+    expect(reportLines(report).join(' ')).toContain('did not answer');
+    expect(report.findings.flatMap(({ commands }) => commands).join(' ')).not.toMatch(/systemctl|restart/);
+  });
+});
+
+it("never restarts the leader's agent, which would stop the primary", () => {
+  expect(diagnose(evidence([member('a', {})])).findings[0]?.commands).toEqual(['systemctl start kornak']);
+});
+
+it('starts etcd in the unit that runs it', () => {
   const { findings } = diagnose(evidence([member('a', PRIMARY)], { etcd: undefined, etcdUnit: 'kornak-etcd' }));
-  expect(findings[0]?.commands).toContain('systemctl restart kornak-etcd');
+  expect(findings[0]?.commands).toContain('systemctl start kornak-etcd');
 });
 
 it.each([

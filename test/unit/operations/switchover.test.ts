@@ -5,7 +5,6 @@ import { OWNER_TTL_MS } from '../../../src/client/record/record-store.ts';
 import type { LeaderAction } from '../../../src/core/operations/leader-change.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 import { OPERATION_ERRORS } from '../../../src/errors/operations.ts';
-import { isDue } from '../../../src/features/alerts/ledger/transitions.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
 import { OperationsRig } from '../../support/operations-rig.ts';
 import { BATMAN, failure, member, readingOf } from '../ctl/a-session.ts';
@@ -133,13 +132,4 @@ describe("the leader's agent", () => {
     await rig.advance(OWNER_TTL_MS);
     expect(await sees(PROMOTED)).toMatchObject([{ resumes: id, state: 'succeeded', requested_by: 'bob' }, { id }]);
   });
-});
-
-test.each([
-  ['no_primary', 59_000, false],
-  ['no_primary', 60_000, true],
-  ['multiple_primaries', 5_000, true],
-] as const)('during a switchover, %s fires after %i ms: %s', (alert, nowMs, fires) => {
-  const delays = { noPrimaryDelayMs: 5_000, delayMs: 15_000, isSwitchingOver: true };
-  expect(isDue({ kind: 'fire', subject: { alert, member: '', summary: '' }, sinceMs: 0 }, delays, nowMs)).toBe(fires);
 });

@@ -1,25 +1,32 @@
-// The verdict of kornakctl check. It describes this moment: delays and silences do not apply.
+// The verdict of kornakctl check. It describes this moment: delays and silences do not apply, but the holds of planned work do.
 import { shownMembers } from '../../../api/status/cluster-document.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type AlertName, ALERTS } from '../catalog.ts';
 import { type Finding, keyOf, verdictOf } from '../conditions/finding.ts';
 import { listText } from '../conditions/wording.ts';
-import { EMPTY_LEDGER, mergeLedgers } from '../ledger/ledger.ts';
+import { holderOf } from '../holds.ts';
+import { EMPTY_LEDGER, type Ledger, mergeLedgers } from '../ledger/ledger.ts';
 import { rankOf } from '../ledger/queue.ts';
+import { isActive } from '../ledger/transitions.ts';
 import { primariesOf, type Probe } from '../probe.ts';
 import type { fetchReport, Report } from '../report.ts';
 import { sharedSettings } from '../shared-settings.ts';
+import type { HeldBy } from '../status.ts';
 import { topologyOf } from '../topology.ts';
 import type { Located } from './find-members.ts';
 
 /** The position is the exit code. */
 export const CHECK_STATES = ['OK', 'WARNING', 'CRITICAL', 'UNKNOWN'] as const;
 
+type HeldFinding = Finding & { readonly held_by: HeldBy };
+
 export interface CheckResult {
   readonly state: (typeof CHECK_STATES)[number];
   readonly summary: string;
   readonly problems: readonly Finding[];
+  /** The problems that planned work causes. They do not affect the state. */
+  readonly held?: readonly HeldFinding[];
   readonly performance: Readonly<Record<string, number>>;
 }
 
@@ -41,27 +48,47 @@ export function checkResult(cluster: string, located: Located, answers: readonly
     };
   const probes = answers.map(({ probe }) => probe);
   const reports = answers.flatMap(({ report }) => ('why' in report ? [] : [report]));
-  const problems = problemsOf(view, probes, reports);
+  const found = problemsOf(view, probes, reports);
+  const held = heldAmong(found, located, reports);
+  const problems = found.filter((problem) => !held.some((each) => keyOf(each) === keyOf(problem)));
   const gaps = [
     ...(view === undefined ? [located.etcdError] : []),
     ...answers.flatMap(({ probe, report }) =>
-      probe.isReachable && 'why' in report && report.isUnsupported !== true
+      (probe.isReachable || probe.isLate === true) && 'why' in report && report.isUnsupported !== true
         ? [`cannot check ${probe.name}: ${report.why}`]
         : [],
     ),
   ];
-  const texts = problems.map(
-    ({ alert, member, summary }) => `${ALERTS[alert].title}${member && ` (${member})`}: ${summary}`,
-  );
+  const texts = problems.map((problem) => `${titleOf(problem)}: ${problem.summary}`);
+  const notes = held.map((each) => `${titleOf(each)} is expected during the ${each.held_by.kind}`);
   const result = (state: CheckResult['state'], parts: readonly string[]): CheckResult => ({
     state,
-    summary: `${cluster}: ${listText(parts)}`,
+    summary: `${cluster}: ${listText([...parts, ...notes])}`,
     problems,
+    held,
     performance: performanceOf(view, probes),
   });
   if (problems.some(({ alert }) => ALERTS[alert].severity === 'critical')) return result('CRITICAL', texts);
   if (problems.length > 0) return result('WARNING', texts);
-  return gaps.length > 0 ? result('UNKNOWN', gaps) : result('OK', [healthyText(view, probes)]);
+  return gaps.length > 0 ? result('UNKNOWN', gaps) : result('OK', held.length > 0 ? [] : [healthyText(view, probes)]);
+}
+
+function titleOf({ alert, member }: Finding): string {
+  return `${ALERTS[alert].title}${member && ` (${member})`}`;
+}
+
+/** Only the members know how long a problem has lasted. They fire its alert when it exceeds the hold's limit. */
+function heldAmong(problems: readonly Finding[], located: Located, reports: readonly Report[]): readonly HeldFinding[] {
+  if (located.view === undefined || reports.length === 0) return [];
+  const firing = new Set(ledgerOf(reports).incidents.filter(isActive).map(keyOf));
+  return problems.flatMap((problem) => {
+    const holder = holderOf(problem, located.operations ?? []);
+    return holder === undefined || firing.has(keyOf(problem)) ? [] : [{ ...problem, held_by: holder }];
+  });
+}
+
+function ledgerOf(reports: readonly Report[]): Ledger {
+  return reports.map((report) => report.ledger).reduce(mergeLedgers, EMPTY_LEDGER);
 }
 
 function healthyText(view: ClusterView | undefined, probes: readonly Probe[]): string {
@@ -72,7 +99,7 @@ function healthyText(view: ClusterView | undefined, probes: readonly Probe[]): s
 
 /** The most severe first. A past failover or restore is not a problem. */
 function problemsOf(view: ClusterView | undefined, probes: readonly Probe[], reports: readonly Report[]): Finding[] {
-  const { roster } = reports.map(({ ledger }) => ledger).reduce(mergeLedgers, EMPTY_LEDGER);
+  const { roster } = ledgerOf(reports);
   const shared = sharedSettings(view);
   const limits = { ...shared, replicaLagBytes: reports[0]?.replicaLagBytes ?? shared.replicaLagBytes };
   const own = verdictOf({
@@ -92,7 +119,7 @@ function problemsOf(view: ClusterView | undefined, probes: readonly Probe[], rep
       .filter((each) => ALERTS[each.alert].severity !== 'info' && !isDecided(each)),
     ...own.findings,
     ...probes
-      .filter(({ isReachable }) => !isReachable)
+      .filter(({ isReachable, isLate }) => !isReachable && isLate !== true)
       .map(({ name, detail }): Finding => ({
         alert: 'member_down',
         member: name,

@@ -3,7 +3,7 @@ import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
-import type { AlertsStatus, AlertStatus, AttemptHistory, SilenceStatus } from '../status.ts';
+import type { AlertsStatus, AlertStatus, AttemptHistory, PendingStatus, SilenceStatus } from '../status.ts';
 import { ask, membersOf, noAnswer } from './call-members.ts';
 
 export interface ListOptions {
@@ -40,10 +40,12 @@ function overviewOf(statuses: readonly AlertsStatus[]) {
   const idOf = ({ id }: AlertStatus | SilenceStatus): string => id;
   const resolved = distinct((status) => status.resolved, idOf);
   const alerts = distinct((status) => status.alerts, idOf).filter(({ id }) => !resolved.some((each) => each.id === id));
+  const held = statuses.flatMap(({ pending }) => pending.filter((each) => each.held_by !== undefined));
   return {
     alerts,
     pending: distinct(
-      (status) => status.pending,
+      // A member knows of a hold only for the problems that it sees itself.
+      (status) => [...status.pending, ...held],
       ({ alert, member }) => `${alert}/${member}`,
     ).filter(({ alert, member }) => !alerts.some((each) => each.alert === alert && each.member === member)),
     resolved,
@@ -66,7 +68,7 @@ function overviewText(overview: ReturnType<typeof overviewOf>, showsResolved: bo
   ];
   const sections = [
     alerts.length === 0 ? ['No alert is firing.'] : alerts.flatMap(alertLines),
-    pending.map(({ alert, member, summary }) => oneLine(`PENDING ${subjectText(alert, member)}: ${summary}`)),
+    pending.map(pendingLine),
     showsResolved ? resolved.map(resolvedLine) : [],
     silences.map(silenceLine),
     receivers.length === 0
@@ -96,6 +98,15 @@ function alertLines(status: AlertStatus): readonly string[] {
     `  hint: ${hint}`,
     `  runbook: ${runbook}`,
   ].map(oneLine);
+}
+
+function pendingLine({ alert, member, summary, held_by: holder }: PendingStatus): string {
+  const subject = subjectText(alert, member);
+  return oneLine(
+    holder === undefined
+      ? `PENDING ${subject}: ${summary}`
+      : `HELD ${subject} during ${holder.kind} ${holder.operation}: ${summary}`,
+  );
 }
 
 function resolvedLine({ alert, member, started_at: start, resolved_at: end = start }: AlertStatus): string {

@@ -45,6 +45,8 @@ function membersDown({ topology }: Facts): readonly Assessment[] {
 
 function serverDown({ name, state }: MemberState): Symptoms {
   if (state === 'running' || isBeingCreated(state)) return [];
+  // The server runs, but has not answered its agent in time.
+  if (state === 'unknown') return undefined;
   const summary = `PostgreSQL on ${name} is not running; its state is "${state}"`;
   return [{ summary, advice: (evidence) => serverAdvice(name, evidence) }];
 }

@@ -2,7 +2,7 @@
 import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { multiplePrimariesAdvice, noPrimaryAdvice } from '../../monitor/doctor/checks/leadership.ts';
-import { primariesOf, type Probe } from '../probe.ts';
+import { frozenLeader, primariesOf, type Probe } from '../probe.ts';
 import { type Conditions, type Symptoms, wholeCluster } from './condition.ts';
 import type { Facts } from './facts.ts';
 import { listText } from './wording.ts';
@@ -13,7 +13,7 @@ export const PRIMARY_CONDITIONS = {
     severity: 'critical',
     about: 'cluster',
     hint: 'run "kornakctl list" to see what prevents a failover',
-    detect: wholeCluster(noPrimary),
+    detect: wholeCluster((facts) => frozenPrimary(facts) ?? noPrimary(facts)),
   },
   multiple_primaries: {
     title: 'more than one primary',
@@ -46,6 +46,22 @@ function multiplePrimaries({ probes, unmanagedPrimaries = [] }: Facts): Symptoms
   ];
 }
 
+function frozenPrimary({ view }: Facts): Symptoms {
+  const reason = frozenLeader(view);
+  return reason === undefined
+    ? undefined
+    : [{ summary: `no member accepts writes: ${reason}`, advice: noPrimaryAdvice }];
+}
+
+/** A timeout proves nothing while the leader has its lock, unless the replicas have lost it too. */
+function mayBeSlow(probes: readonly Probe[], view: ClusterView | undefined): boolean {
+  const late = probes.filter(({ isLate }) => isLate);
+  const replicas = probes.filter(({ isReachable }) => isReachable);
+  if (view === undefined) return late.length > 0 && replicas.every(({ isStreaming }) => isStreaming);
+  const isFollowed = replicas.length === 0 || replicas.some(({ isStreaming }) => isStreaming);
+  return isFollowed && late.some(({ name }) => name === view.leader?.name);
+}
+
 function noPrimary(facts: Facts): Symptoms {
   const { probes, view } = facts;
   if (probes === undefined) return undefined;
@@ -53,13 +69,15 @@ function noPrimary(facts: Facts): Symptoms {
   const reason = view && whyNoPrimary(view)?.reason;
   if (reason === undefined) {
     if (isRenewingLock(facts)) return [];
-    if (facts.mayMissPrimary === true) return undefined;
+    if (facts.mayMissPrimary === true || mayBeSlow(probes, view)) return undefined;
   }
   return [{ summary: outageText(probes, view, reason), advice: noPrimaryAdvice }];
 }
 
 function outageText(probes: readonly Probe[], view: ClusterView | undefined, reason: string | undefined): string {
-  const members = probes.map(({ name, isReachable, detail }) => `${name}: ${isReachable ? detail : 'unreachable'}`);
+  const members = probes.map(
+    ({ name, isReachable, isLate, detail }) => `${name}: ${isReachable || isLate === true ? detail : 'unreachable'}`,
+  );
   const seen = `no member accepts writes (${listText(members) ?? 'no member is known'})`;
   if (view === undefined) return `${seen}, and etcd is unreachable`;
   return reason === undefined ? seen : `${seen}: ${reason}`;

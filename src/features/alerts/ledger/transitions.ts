@@ -2,24 +2,24 @@
 import { createHash } from 'node:crypto';
 import { oneLine } from '../../../core/layout/one-line.ts';
 import { type Finding, keyOf, type Subject, type Verdict } from '../conditions/finding.ts';
+import type { HeldBy } from '../status.ts';
 import { closeSuperseded, type Incident, latestIncidents, type Ledger } from './ledger.ts';
 
 const SUMMARY_LENGTH_MAX = 1_000;
 /** Both the history and the events must have arrived before a promotion can be distinguished from a switchover. */
 const FAILOVER_DELAY_MS = 3_000;
-/** A switchover has no primary for a while by design, but one that hangs is an outage. */
-const SWITCHOVER_DELAY_MS = 60_000;
 
-/** A difference between the verdict and the ledger. `sinceMs` is on the boot clock. */
-export type Change = { readonly sinceMs: number } & (
-  | { readonly kind: 'fire'; readonly subject: Finding }
-  | { readonly kind: 'resolve'; readonly subject: Incident }
-);
+/** A difference between the verdict and the ledger. Its times are on the boot clock. */
+export type Change = {
+  readonly sinceMs: number;
+  readonly heldBy?: HeldBy | undefined;
+  /** When it was last held back. */
+  readonly heldAtMs?: number | undefined;
+} & ({ readonly kind: 'fire'; readonly subject: Finding } | { readonly kind: 'resolve'; readonly subject: Incident });
 
 export interface Delays {
   readonly noPrimaryDelayMs: number;
   readonly delayMs: number;
-  readonly isSwitchingOver?: boolean;
 }
 
 /** What another member sees right now. */
@@ -32,8 +32,8 @@ export interface Opinion {
 export function pendingChanges(ledger: Ledger, verdict: Verdict, earlier: readonly Change[], nowMs: number): Change[] {
   const latest = latestIncidents(ledger.incidents);
   const firing = new Set(verdict.findings.map(keyOf));
-  const since = (kind: Change['kind'], subject: Subject): number =>
-    earlier.find((change) => change.kind === kind && keyOf(change.subject) === keyOf(subject))?.sinceMs ?? nowMs;
+  const times = (kind: Change['kind'], subject: Subject): Pick<Change, 'sinceMs' | 'heldAtMs'> =>
+    earlier.find((change) => change.kind === kind && keyOf(change.subject) === keyOf(subject)) ?? { sinceMs: nowMs };
   const isNew = (finding: Finding): boolean =>
     finding.event === undefined
       ? !isActive(latest.get(keyOf(finding)))
@@ -42,10 +42,8 @@ export function pendingChanges(ledger: Ledger, verdict: Verdict, earlier: readon
     (incident) => isActive(incident) && !firing.has(keyOf(incident)) && verdict.covers(incident),
   );
   return [
-    ...verdict.findings
-      .filter(isNew)
-      .map((subject): Change => ({ kind: 'fire', subject, sinceMs: since('fire', subject) })),
-    ...ended.map((subject): Change => ({ kind: 'resolve', subject, sinceMs: since('resolve', subject) })),
+    ...verdict.findings.filter(isNew).map((subject): Change => ({ ...times('fire', subject), kind: 'fire', subject })),
+    ...ended.map((subject): Change => ({ ...times('resolve', subject), kind: 'resolve', subject })),
   ];
 }
 
@@ -53,10 +51,12 @@ export function isActive(incident: Incident | undefined): boolean {
   return incident !== undefined && incident.resolvedMs === undefined;
 }
 
-export function isDue({ kind, subject: { alert }, sinceMs }: Change, delays: Delays, nowMs: number): boolean {
-  const lastedMs = nowMs - sinceMs;
-  const plannedMs = delays.isSwitchingOver === true ? SWITCHOVER_DELAY_MS : 0;
-  if (alert === 'no_primary') return kind === 'resolve' || lastedMs >= Math.max(delays.noPrimaryDelayMs, plannedMs);
+export function isDue(change: Change, delays: Delays, nowMs: number): boolean {
+  const { kind, subject, sinceMs, heldBy, heldAtMs = sinceMs } = change;
+  const { alert } = subject;
+  const lastedMs = nowMs - heldAtMs;
+  if (heldBy !== undefined) return false;
+  if (alert === 'no_primary') return kind === 'resolve' || lastedMs >= delays.noPrimaryDelayMs;
   if (alert === 'multiple_primaries' && kind === 'fire') return lastedMs >= delays.noPrimaryDelayMs;
   return lastedMs >= (alert === 'failover' || alert === 'restored' ? FAILOVER_DELAY_MS : delays.delayMs);
 }

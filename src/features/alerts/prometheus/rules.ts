@@ -1,6 +1,7 @@
 // Alert rules for Prometheus. Those that must work while agents are down use the agents' basic metrics. The others repeat the
 // alerts that the members evaluate, so that each threshold is set in one place.
-import { ALERT_NAMES, type AlertName, ALERTS, runbookReference, type Severity } from '../catalog.ts';
+import { ALERT_NAMES, type AlertName, ALERTS, runbookReference } from '../catalog.ts';
+import type { Condition } from '../conditions/condition.ts';
 
 export interface RuleSettings {
   readonly replicaLagBytes: number;
@@ -12,12 +13,7 @@ interface Query {
   readonly for?: string;
 }
 
-interface Description {
-  readonly title: string;
-  readonly severity: Severity;
-  readonly about: 'cluster' | 'member';
-  readonly hint: string;
-}
+type Description = Omit<Condition, 'detect'>;
 
 const UP = 'up{job="kornak"}';
 const SERVING = '(patroni_primary == 1 or patroni_standby_leader == 1) and patroni_postgres_running == 1';
@@ -45,7 +41,11 @@ function queryOf(alert: AlertName, { replicaLagBytes }: RuleSettings): Query {
   const lostSource = `${firing('replica_lagging')} and ${byMember('patroni_standby_leader == 1')}`;
   const direct: Partial<Record<AlertName, Query>> = {
     // `up` exists even when every member is down. The delay spans two scrapes, so one during a switchover raises nothing.
-    no_primary: { expr: `max by (scope) (${UP}) unless max by (scope) (${SERVING})`, for: '15s' },
+    // Only the members' own alert covers a primary that hangs.
+    no_primary: {
+      expr: `max by (scope) (${UP}) unless max by (scope) (${SERVING}) or ${firing('no_primary')}`,
+      for: '15s',
+    },
     multiple_primaries: {
       expr: 'count by (scope) (patroni_primary == 1 and patroni_postgres_running == 1) > 1',
       for: '15s',
@@ -58,7 +58,10 @@ function queryOf(alert: AlertName, { replicaLagBytes }: RuleSettings): Query {
       for: '30s',
     },
   };
-  return direct[alert] ?? { expr: firing(alert) };
+  const query = direct[alert];
+  if (query === undefined) return { expr: firing(alert) };
+  if (ALERTS[alert].isNeverHeld === true) return query;
+  return { ...query, expr: `(${query.expr}) unless on (scope, member) kornak_alert_held{alert="${alert}"} == 1` };
 }
 
 const PROMETHEUS_ONLY: Readonly<Record<string, Description & Query>> = {

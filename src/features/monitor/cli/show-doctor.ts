@@ -13,6 +13,8 @@ export interface DoctorOptions {
   /** True for the default file name. */
   readonly bundle?: string | true;
   readonly memberUrl: readonly string[];
+  /** In milliseconds. */
+  readonly timeout: number;
   readonly json?: boolean;
 }
 
@@ -33,11 +35,14 @@ export async function showDoctor(
   }
 }
 
-async function examine({ cluster: named, bundle, memberUrl, json }: DoctorOptions, session: Session): Promise<number> {
+async function examine(
+  { cluster: named, bundle, memberUrl, timeout, json }: DoctorOptions,
+  session: Session,
+): Promise<number> {
   const { terminal } = session;
   const cluster = namedCluster(named, session);
   terminal.progress('checking the cluster');
-  const { evidence, found } = await gatherEvidence(cluster, session, memberUrl);
+  const { evidence, found } = await gatherEvidence(cluster, session, memberUrl, timeout);
   const report = diagnose(evidence);
   terminal.progress(undefined);
   for (const line of json === true ? [plainJson(report)] : reportLines(report)) terminal.out(line);

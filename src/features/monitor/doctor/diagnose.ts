@@ -77,7 +77,7 @@ function failedChecks({ skipped }: Evidence): readonly Finding[] {
       member: null,
       summary: 'some checks could not run, so problems may have been missed',
       evidence: reasons,
-      fix: 'Correct the cause, such as wrong REST API credentials, and run doctor again.',
+      fix: 'Correct the cause, such as wrong REST API credentials, and run doctor again. If a request timed out, raise --timeout.',
       commands: [],
     },
   ];

@@ -40,6 +40,8 @@ export interface MemberEvidence {
   /** `GET /patroni`. Undefined if the member did not answer, and `error` then has the reason. */
   readonly status: StatusDocument | undefined;
   readonly error: string | undefined;
+  /** The request timed out, so the member may only be slow. */
+  readonly isLate?: boolean;
   /** `GET /kornak/explain`. Patroni has none. */
   readonly explanation: Explanation | undefined;
   /** Patroni and Kornak 0.1 have none. */

@@ -35,9 +35,10 @@ export function factsOf(evidence: Evidence): Facts {
 
 function probeOf(member: MemberEvidence, leader: string | undefined): Probe {
   const { name, status, error = '' } = member;
+  const isBusyPrimary = status?.state === 'unknown' && ['primary', 'standby_leader'].includes(status.role);
   return {
     name,
-    isPrimary: leader === undefined ? isPrimary(member) : name === leader,
+    isPrimary: leader === undefined ? isPrimary(member) || isBusyPrimary : name === leader,
     isWritable: isPrimary(member),
     isReachable: status !== undefined,
     isStreaming: status?.replicationState === 'streaming',

@@ -1,8 +1,7 @@
 // Measures etcd, the members, the proxies and the backups in parallel, within a fixed time.
-import { recordFromJson } from '../../../core/layout/fields.ts';
 import { keysFor } from '../../../core/layout/keys.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember } from '../../../client/call-member.ts';
+import { callMember, documentOf } from '../../../client/call-member.ts';
 import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
 import type { EtcdSettings } from '../../../client/client.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
@@ -12,6 +11,7 @@ import type { RoutingStatus } from '../../routing/status.ts';
 import { EtcdProbe } from '../etcd/etcd-probe.ts';
 import { type Access, findMembers, type FoundMembers } from '../find-members.ts';
 import { errorText } from '../query.ts';
+import { silenceOf } from '../time-limits.ts';
 import { explanationFrom, statusFrom } from './documents.ts';
 import type { Evidence, MemberEvidence, ServedCertificate } from './evidence.ts';
 import type { Inspection } from './inspection.ts';
@@ -24,14 +24,15 @@ export interface DoctorAccess extends Access {
   readonly etcd?: EtcdSettings | EtcdProbe | undefined;
 }
 
-/** From the start. It leaves time to start and to print within 10 s. */
-const TOTAL_MS = 7_500;
-const ETCD_MS = 5_000;
-const DOCUMENT_MS = 4_000;
+const TIMEOUT_MS = 10_000;
+const TIMEOUT_MS_MAX = 600_000;
+/** Shares of the timeout. `total` leaves time to start and to print. */
+const SHARES = { total: 0.75, etcd: 0.5, members: 0.25, document: 0.4 };
 const CLOCK_MS = 1_000;
 
 interface Run {
   readonly access: DoctorAccess;
+  readonly timeoutMs: number;
   readonly leftMs: () => number;
   readonly skipped: Skipped[];
 }
@@ -41,19 +42,26 @@ export async function gatherEvidence(
   cluster: string,
   access: DoctorAccess,
   apiUrls: readonly string[] = [],
+  wantedMs = TIMEOUT_MS,
 ): Promise<{ readonly evidence: Evidence; readonly found: FoundMembers }> {
-  const endMs = performance.now() + TOTAL_MS;
-  const run: Run = { access, leftMs: () => Math.max(1, Math.round(endMs - performance.now())), skipped: [] };
-  const fromEtcd = examineEtcd(cluster, access);
-  const found = await findMembers(cluster, access, apiUrls);
+  const timeoutMs = Math.min(wantedMs, TIMEOUT_MS_MAX);
+  const endMs = performance.now() + SHARES.total * timeoutMs;
+  const run: Run = { access, timeoutMs, leftMs: () => Math.max(1, Math.round(endMs - performance.now())), skipped: [] };
+  const fromEtcd = examineEtcd(cluster, run);
+  const found = await findMembers(cluster, access, apiUrls, SHARES.members * timeoutMs);
   const [{ etcd, served }, members, routing, backup, certificates, hasEtcd] = await Promise.all([
     fromEtcd,
     Promise.all(found.members.map((member) => examineMember(member, run))),
     featureStatus<RoutingStatus>('routing', found, run),
     featureStatus<BackupStatus>('backup', found, run),
-    certificatesOf(found.members.map(({ name, data }) => [name, data.apiUrl ?? ''])),
+    certificatesOf(
+      found.members.map(({ name, data }) => [name, data.apiUrl ?? '']),
+      timeoutMs,
+    ),
     hasSetupEtcd(servicePlaces(process.env, undefined)),
   ]);
+  if (found.etcdError !== undefined && etcd?.has_quorum === true)
+    run.skipped.push({ subject: "the cluster's keys in etcd", reason: found.etcdError });
   const evidence = {
     cluster,
     nowMs: Date.now(),
@@ -75,43 +83,55 @@ export async function gatherEvidence(
 
 async function examineEtcd(
   cluster: string,
-  { etcd }: DoctorAccess,
+  { access: { etcd }, timeoutMs }: Run,
 ): Promise<Pick<Evidence, 'etcd'> & { served: readonly ServedCertificate[] }> {
   if (etcd === undefined) return { etcd: undefined, served: [] };
   const probe =
     etcd instanceof EtcdProbe ? etcd : new EtcdProbe({ ...etcd, key: keysFor(etcd.namespace, cluster).leader });
   const [health, served] = await Promise.all([
-    probe.health(ETCD_MS).finally(() => probe.close()),
-    certificatesOf(probe.endpoints.map((url) => [null, url])),
+    probe.health(SHARES.etcd * timeoutMs).finally(() => probe.close()),
+    certificatesOf(
+      probe.endpoints.map((url) => [null, url]),
+      timeoutMs,
+    ),
   ]);
   return { etcd: health, served };
 }
 
 async function certificatesOf(
   servers: readonly (readonly [member: string | null, url: string])[],
+  timeoutMs: number,
 ): Promise<readonly ServedCertificate[]> {
   const found = servers.map(async ([member, url]) => {
-    const expiry = await servedCertificate(url, DOCUMENT_MS);
+    const expiry = await servedCertificate(url, SHARES.document * timeoutMs);
     return expiry === undefined ? [] : [{ ...expiry, member, url: new URL(url).origin }];
   });
   return (await Promise.all(found)).flat();
 }
 
+async function readStatus(
+  member: Member,
+  access: Access,
+  budgetMs: number,
+): Promise<Pick<MemberEvidence, 'status' | 'error' | 'isLate'>> {
+  const startMs = performance.now();
+  const reply = await callMember(member, { method: 'GET', path: '/patroni', budgetMs }, access);
+  if (reply.kind !== 'answered') {
+    const { isLate, detail } = silenceOf(reply, budgetMs, startMs);
+    return { status: undefined, error: detail, isLate };
+  }
+  const status = statusFrom(documentOf(reply));
+  return { status, error: status === undefined ? `HTTP ${reply.status} without a status document` : undefined };
+}
+
 async function examineMember(member: Member, run: Run): Promise<MemberEvidence> {
-  const get = (path: '/patroni' | '/kornak/explain') =>
-    callMember(member, { method: 'GET', path, budgetMs: Math.min(DOCUMENT_MS, run.leftMs()) }, run.access);
-  const [statusReply, explainReply, inspected] = await Promise.all([
-    get('/patroni'),
-    get('/kornak/explain'),
+  const budgetMs = Math.min(SHARES.document * run.timeoutMs, run.leftMs());
+  const [answer, explained, inspected] = await Promise.all([
+    readStatus(member, run.access, budgetMs),
+    callMember(member, { method: 'GET', path: '/kornak/explain', budgetMs }, run.access),
     inspect(member, run),
   ]);
-  const [statusDocument = {}, explainDocument = {}] = [statusReply, explainReply].map((reply) =>
-    reply.kind === 'answered' ? recordFromJson(reply.body) : undefined,
-  );
-  const status = statusFrom(statusDocument);
-  const error =
-    statusReply.kind === 'answered' ? `HTTP ${statusReply.status} without a status document` : statusReply.why;
-  if (status !== undefined && inspected.why !== undefined)
+  if (answer.status !== undefined && inspected.why !== undefined)
     run.skipped.push({
       subject: `disks, slots, archiving, clock and security of ${member.name}`,
       reason: inspected.why,
@@ -119,9 +139,8 @@ async function examineMember(member: Member, run: Run): Promise<MemberEvidence> 
   return {
     name: member.name,
     key: member.data,
-    status,
-    error: status === undefined ? error : undefined,
-    explanation: explanationFrom(explainDocument),
+    ...answer,
+    explanation: explanationFrom(documentOf(explained)),
     inspection: inspected.inspection,
     isOlder: inspected.why === OLDER,
     clock: inspected.clock,

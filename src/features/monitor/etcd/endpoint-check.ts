@@ -6,6 +6,7 @@ import { concernsOneMember } from '../../../store/gateway-error.ts';
 import type { Reply } from '../../../store/gateway-reply.ts';
 import { int64From, listFrom, recordFromText } from '../../../store/json-record.ts';
 import { prefixRange } from '../../../store/key-range.ts';
+import { lateText, TIMER_SLACK_MS } from '../time-limits.ts';
 import type { EndpointHealth } from './etcd-health.ts';
 
 export interface EndpointResult {
@@ -43,10 +44,13 @@ export class EndpointCheck {
 
   async run(endMs: number): Promise<EndpointResult> {
     const blank = { ...UNKNOWN, url: this.#gateway.name };
+    const late = { state: 'unreachable', error: lateText(endMs - this.#clock.bootMs()), is_late: true } as const;
+    const ifLate = () => this.#clock.bootMs() >= endMs - TIMER_SLACK_MS && late;
     const alive = await this.#gateway.isAlive(endMs);
-    if (alive.kind !== 'answered') return { health: { ...blank, error: alive.why }, alarms: [], members: undefined };
+    if (alive.kind !== 'answered')
+      return { health: { ...blank, error: alive.why, ...ifLate() }, alarms: [], members: undefined };
     const [read, status, list, metrics] = await Promise.all([
-      this.#fastestRead(endMs),
+      this.#fastestRead(endMs).then((first) => (first.state === 'no-quorum' ? { ...first, ...ifLate() } : first)),
       this.#gateway.call('/maintenance/status', {}, endMs).then(bodyOf),
       this.#gateway.call('/cluster/member/list', {}, endMs).then(bodyOf),
       this.#currentMetrics(endMs),

@@ -15,6 +15,8 @@ export interface EndpointHealth {
   /** `denied`: it refused the credentials. `no-quorum`: it runs, but cannot serve a linearizable read. */
   readonly state: 'healthy' | 'no-quorum' | 'denied' | 'unreachable';
   readonly error: string | null;
+  /** It is `unreachable` only because the request timed out. */
+  readonly is_late?: true;
   readonly member_id: string | null;
   readonly version: string | null;
   /** The duration of a linearizable read. */

@@ -7,6 +7,7 @@ import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BULK_MS, type Host, readView, within } from '../host.ts';
 
+const STARTING = 'starting the primary';
 const POLL_MS = 50;
 /** The longest time in which no member reaches a new state or position, unless one is being cloned. */
 const STALL_MS = 600_000;
@@ -34,7 +35,7 @@ export function whyUnhealthy(view: ClusterView, minTimeline: number): Unhealthy 
   const { role, state, timeline = 0 } = leader?.data ?? {};
   if (role !== 'primary' || state !== 'running' || timeline < minTimeline) {
     const reason = leader === undefined ? 'it has no leader' : `the state of ${leader.name} is "${state}"`;
-    return { phase: 'starting the primary', reason, states: [reason], cloning: [], isStuck: false };
+    return { phase: STARTING, reason, states: [reason], cloning: [], isStuck: false };
   }
   const late = view.members.filter((member) => member.name !== leader?.name && !follows(member, timeline));
   if (late.length === 0) return undefined;
@@ -74,20 +75,27 @@ function follows({ data }: Member, timeline: number): boolean {
   return data.state === 'running' && data.timeline === timeline && isReplicating;
 }
 
+/** `onRebuild` is called once, when only replicas are still awaited. */
 export async function awaitCluster(
   host: Host,
   minTimeline: number,
   progress: (now: TaskProgress) => void,
+  onRebuild?: () => Promise<void>,
 ): Promise<void> {
   const { clock } = host.context;
   const watch = new ProgressWatch();
   let last = { reason: 'etcd is unreachable', sinceMs: clock.bootMs() };
+  let rebuilding: Promise<void> | undefined;
+  const report = async ({ phase }: Unhealthy): Promise<void> => {
+    progress({ phase });
+    if (phase !== STARTING) await (rebuilding ??= onRebuild?.());
+  };
   const look = async (): Promise<boolean | undefined> => {
     const view = await readView(host).catch(() => undefined);
     const now = view && whyUnhealthy(view, minTimeline);
     if (view !== undefined && now === undefined) return true;
     if (now !== undefined) {
-      progress({ phase: now.phase });
+      await report(now);
       last = { reason: now.reason, sinceMs: watch.hasProgressed(now) ? clock.bootMs() : last.sinceMs };
     }
     return now?.isStuck === true || clock.bootMs() - last.sinceMs > STALL_MS ? false : undefined;

@@ -1,6 +1,7 @@
 // One restore of the cluster: prepare a copy, stop the cluster, promote the copy, exchange the data, and start again.
 // Every step can be repeated. The journal says where to continue, and the operation record keeps other operations away.
 import type { RunningOperation } from '../../../client/record/operation.ts';
+import { holdFor, HOLDS } from '../../../core/operations/holds.ts';
 import { isCommitted } from '../../../core/stop/writes.ts';
 import { RESTORE_ERRORS, RESUME_OR_UNDO } from '../../../errors/features/restore.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -17,6 +18,12 @@ import { targetText } from '../request.ts';
 import type { RestoreOutcome } from '../status.ts';
 import { awaitCluster } from './await-cluster.ts';
 import { type IncomingCopy, incomingCopy } from './incoming-copy.ts';
+
+const STOPPED = { recovery: RESUME_OR_UNDO, hold: holdFor('cluster stop') };
+const DATA_SIZE = 'select sum(pg_database_size(oid)) as bytes from pg_database';
+const DATA_SIZE_MS = 10_000;
+/** 10 MB/s, at which even a slow network copies the data to each replica. */
+const CLONE_BYTES_PER_MS = 10_000;
 
 export function keptLabelOf(id: string): string {
   return `before-restore-${id}`;
@@ -46,8 +53,7 @@ export class Run {
   async complete(): Promise<RestoreOutcome> {
     const { context } = this.#host;
     const data = { run: this.#journal.id };
-    if (this.#journal.exchange !== undefined)
-      await this.#operation.passPointOfNoReturn({ data, recovery: RESUME_OR_UNDO });
+    if (this.#journal.exchange !== undefined) await this.#operation.passPointOfNoReturn({ data, ...STOPPED });
     else
       try {
         await this.#operation.confirm({ data });
@@ -61,7 +67,7 @@ export class Run {
     await this.#orInterrupted(this.#switch(promoted));
     // The HA loop does the rest, even if this process dies.
     await this.#orInterrupted(this.#operation.save({ recovery: undefined }));
-    await awaitCluster(this.#host, promoted.timeline, this.#operation.progress);
+    await awaitCluster(this.#host, promoted.timeline, this.#operation.progress, () => this.#holdForRebuild());
     await this.#stop.release();
     await writeRecord(this.#host, 'journal', undefined);
     const { id, request, stopped = null, notes } = this.#journal;
@@ -109,7 +115,7 @@ export class Run {
     const { dataDir, binaries, signal } = this.#host;
     const { id, label, aboveTimeline } = this.#journal;
     this.#stop.assertOwned(await readView(this.#host));
-    if (aboveTimeline !== undefined) await this.#operation.confirm({ recovery: RESUME_OR_UNDO });
+    if (aboveTimeline !== undefined) await this.#operation.confirm(STOPPED);
     await this.#copy.kill();
     if (aboveTimeline === undefined || !(await this.#copy.finishPromotion(this.#journal, aboveTimeline)))
       await this.#recoverAndPromote();
@@ -139,7 +145,7 @@ export class Run {
     const { progress } = this.#operation;
     const phase = 'stopping the cluster';
     progress({ phase });
-    await this.#operation.confirm({ recovery: RESUME_OR_UNDO });
+    await this.#operation.confirm(STOPPED);
     const onWait = (awaited: string): void => progress({ phase, waiting_for: awaited });
     return this.#stop.stop({ highestTimeline, signal: this.#host.signal, onWait });
   }
@@ -167,6 +173,19 @@ export class Run {
       kept: await this.#keptDir(),
     });
     await this.#stop.commit(promoted);
+  }
+
+  /** From here on, the loss of the primary is an outage. A failure only makes alerts fire at another time. */
+  async #holdForRebuild(): Promise<void> {
+    const { member, context } = this.#host;
+    try {
+      await this.#operation.save({ hold: holdFor('replica rebuild') });
+      const [row] = await member.sql({ timeoutMs: DATA_SIZE_MS }, (query) => query(DATA_SIZE));
+      const estimateMs = HOLDS['replica rebuild'].limitMs + Number(row?.['bytes'] ?? 0) / CLONE_BYTES_PER_MS;
+      await this.#operation.save({ hold: holdFor('replica rebuild', { estimateMs }) });
+    } catch (error) {
+      context.log.log('WARNING', `could not record how long the replicas may take to rebuild: ${reasonOf(error)}`);
+    }
   }
 
   async #orInterrupted(work: Promise<void>): Promise<void> {

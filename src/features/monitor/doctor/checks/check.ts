@@ -15,6 +15,25 @@ export function restartEtcd({ etcdUnit }: Pick<Evidence, 'etcdUnit'>): string {
   return shellCommand('systemctl', 'restart', etcdUnit);
 }
 
+/** Unlike a restart, it does nothing to a service that is running after all. */
+export function startUnit(unit: string): string {
+  return shellCommand('systemctl', 'start', unit);
+}
+
+/** The members of a cluster are installed alike, so any of them can name the unit of one that is down. */
+export function agentUnit({ members }: Pick<Evidence, 'members'>): string {
+  const unit = members.map(({ inspection }) => inspection?.agent_unit).find((name) => typeof name === 'string');
+  return unit?.replace(/\.service$/, '') ?? 'kornak';
+}
+
+/** The fix for a timeout that no other evidence confirms as a failure. */
+export function slowFix(hosts: string, cluster: string): Pick<Finding, 'fix' | 'commands'> {
+  return {
+    fix: `It may only be slow. Check the load of ${hosts} and of this machine, and the network between them. Then ask again with more time.`,
+    commands: [ctl('doctor', cluster, '--timeout', '60s')],
+  };
+}
+
 /** Shows the recent log of one member. */
 export function logsCommand(cluster: string, member: string): string {
   return ctl('logs', cluster, '--member', member, '--since', '10m');

@@ -4,7 +4,7 @@ import { durationText } from '../../../../core/model/units.ts';
 import { shellCommand } from '../../../../system/shell-quote.ts';
 import type { MemberEvidence } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Check, ctl, restartEtcd } from './check.ts';
+import { agentUnit, type Check, ctl, restartEtcd } from './check.ts';
 
 const SKEW_MS_MAX = 1_000;
 
@@ -116,7 +116,7 @@ const versions: Check = ({ cluster, members, etcd, etcdUnit }) => [
       what: 'the agent',
       severity: 'warning',
       fix: 'Finish the upgrade: install the same version of Kornak on the other members. The command replaces a Kornak agent without stopping PostgreSQL.',
-      commands: [shellCommand('systemctl', 'kill', '--kill-who=main', '--signal=USR2', 'kornak')],
+      commands: [shellCommand('systemctl', 'kill', '--kill-who=main', '--signal=USR2', agentUnit({ members }))],
     },
   ),
   ...mismatch(

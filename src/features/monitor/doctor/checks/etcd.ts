@@ -4,7 +4,7 @@ import { shellCommand } from '../../../../system/shell-quote.ts';
 import type { EndpointHealth, EtcdHealth } from '../../etcd/etcd-health.ts';
 import { type Evidence, memberIn } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Advice, type Check, logsCommand, restartEtcd } from './check.ts';
+import { type Advice, type Check, logsCommand, slowFix, startUnit } from './check.ts';
 
 const SLOW_MS = 200;
 const QUOTA_CRITICAL_PERCENT = 95;
@@ -20,12 +20,37 @@ function healthy({ endpoints }: EtcdHealth): readonly EndpointHealth[] {
   return endpoints.filter(({ state }) => state === 'healthy');
 }
 
-function stateLine({ url, state, error }: EndpointHealth): string {
+function stateLine({ url, state, error, is_late: isLate }: EndpointHealth): string {
+  if (isLate === true) return `${url} ${error}`;
   return `${url}: ${state === 'no-quorum' ? 'running without a quorum' : state}${error === null ? '' : ` (${error})`}`;
 }
 
-function outage({ etcd, etcdError, view, members, etcdUnit }: Evidence): Finding | undefined {
-  if (view !== undefined || etcd?.has_quorum === true) return undefined;
+/** Starts etcd only if an endpoint has failed, and not just timed out. */
+function reviveCommands(endpoints: readonly EndpointHealth[], unit: string): readonly string[] {
+  const areLate = endpoints.length > 0 && endpoints.every((each) => each.is_late);
+  return [...(areLate ? [] : [startUnit(unit)]), etcdctl(endpoints, 'endpoint', 'health')];
+}
+
+/** Most endpoints have only timed out, and neither etcd itself nor all agents confirm an outage. */
+function unconfirmedOutage({ cluster, etcd, members }: Evidence): Finding | undefined {
+  const endpoints = etcd?.endpoints ?? [];
+  const late = endpoints.filter((each) => each.is_late);
+  const witnesses = members.filter(({ explanation }) => explanation !== undefined);
+  const connected = witnesses.filter(({ explanation }) => explanation?.etcdError === undefined);
+  const isConfirmed = witnesses.length > 0 && connected.length === 0;
+  if (isConfirmed || 2 * late.length <= endpoints.length || endpoints.some(({ state }) => state !== 'unreachable'))
+    return undefined;
+  return {
+    id: 'etcd-slow',
+    severity: 'warning',
+    member: null,
+    summary: `etcd ${late[0]?.error}`,
+    evidence: [...endpoints.map(stateLine), ...connected.map(({ name }) => `${name} still reaches etcd`)],
+    ...slowFix('the etcd hosts', cluster),
+  };
+}
+
+function outage({ etcd, etcdError, members, etcdUnit }: Evidence): Finding {
   const endpoints = etcd?.endpoints ?? [];
   const evidence = endpoints.length === 0 ? [etcdError ?? 'no answer'] : endpoints.map(stateLine);
   const connected = members.filter(
@@ -46,7 +71,7 @@ function outage({ etcd, etcdError, view, members, etcdUnit }: Evidence): Finding
     summary: `etcd ${isRunning ? 'has lost its quorum' : 'is unreachable'}, so no failover is possible`,
     evidence: [...evidence, ...connected.map(({ name }) => `${name} has not reported a problem with etcd`)],
     fix: 'Start the etcd members that are down, or repair the network to them. Do not restart the primary or its agent meanwhile.',
-    commands: [restartEtcd({ etcdUnit }), etcdctl(endpoints, 'endpoint', 'health')],
+    commands: reviveCommands(endpoints, etcdUnit),
   };
 }
 
@@ -55,14 +80,15 @@ function membersDown(etcd: EtcdHealth, evidence: Evidence): Finding | undefined 
   if (down.length === 0) return undefined;
   const up = new Set(healthy(etcd).map(({ member_id: id, url }) => id ?? url)).size;
   const isLast = etcd.member_count !== null && up < etcd.member_count && up <= Math.floor(etcd.member_count / 2) + 1;
+  const finding = { id: 'etcd-member-down', severity: 'warning', member: null, evidence: down.map(stateLine) } as const;
+  const subject = `${down.length} of ${etcd.endpoints.length} etcd endpoints`;
+  if (down.every((each) => each.is_late))
+    return { ...finding, summary: `${subject} ${down[0]?.error}`, ...slowFix('the etcd hosts', evidence.cluster) };
   return {
-    id: 'etcd-member-down',
-    severity: 'warning',
-    member: null,
-    summary: `${down.length} of ${etcd.endpoints.length} etcd endpoints cannot be used${isLast ? '; one more failure loses the quorum' : ''}`,
-    evidence: down.map(stateLine),
+    ...finding,
+    summary: `${subject} cannot be used${isLast ? '; one more failure loses the quorum' : ''}`,
     fix: 'Start etcd on that host, or repair the network to it. If the member was replaced, remove it from etcd and from etcd3.hosts.',
-    commands: [restartEtcd(evidence), etcdctl(down, 'endpoint', 'health')],
+    commands: reviveCommands(down, evidence.etcdUnit),
   };
 }
 
@@ -146,13 +172,16 @@ function corruption(etcd: EtcdHealth): Finding | undefined {
 const etcdItself: Check = (evidence) => {
   const { etcd } = evidence;
   const findings = etcd?.has_quorum === true ? [membersDown(etcd, evidence), latency(etcd), compaction(etcd)] : [];
-  return [etcd && corruption(etcd), outage(evidence), ...findings].filter((finding) => finding !== undefined);
+  const isSilent = evidence.view === undefined && etcd?.has_quorum !== true;
+  const silence = isSilent ? (unconfirmedOutage(evidence) ?? outage(evidence)) : undefined;
+  return [etcd && corruption(etcd), silence, ...findings].filter((finding) => finding !== undefined);
 };
 
 export function withoutEtcdAdvice(name: string, evidence: Evidence): Advice {
   return {
     id: 'member-without-etcd',
-    severity: name === evidence.leader ? 'critical' : 'warning',
+    // One request may have timed out. A leader that stays cut off loses its lock.
+    severity: 'warning',
     member: name,
     evidence: [memberIn(evidence, name)?.explanation?.etcdError ?? 'no reason was reported'],
     fix: `Repair the network from ${name} to etcd, or correct the etcd3 section of its file.`,

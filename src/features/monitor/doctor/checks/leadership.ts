@@ -2,13 +2,11 @@
 import { whyNoPrimary } from '../../../../core/explain/no-primary.ts';
 import { slotNameOf } from '../../../../core/layout/slot-name.ts';
 import { sizeText } from '../../../../core/model/units.ts';
-import { shellCommand } from '../../../../system/shell-quote.ts';
 import { isBeingCreated } from '../../../alerts/topology.ts';
+import { lateText } from '../../time-limits.ts';
 import { type Evidence, isPrimary, type MemberEvidence, memberIn, runningLeader } from '../evidence.ts';
 import type { Finding } from '../report.ts';
-import { type Advice, type Check, ctl, logsCommand, sentence } from './check.ts';
-
-const START_AGENT = shellCommand('systemctl', 'restart', 'kornak');
+import { type Advice, agentUnit, type Check, ctl, logsCommand, sentence, slowFix, startUnit } from './check.ts';
 
 function isPaused({ view, members }: Evidence): boolean {
   return view?.config.value?.paused ?? members.some(({ status }) => status?.isPaused);
@@ -49,7 +47,7 @@ export function multiplePrimariesAdvice(
     ],
     fix: steps.join(' '),
     commands: [
-      ...(unmanaged.size > 0 ? [START_AGENT] : []),
+      ...(unmanaged.size > 0 ? [startUnit(agentUnit(evidence))] : []),
       ...(needsResume ? [ctl('resume', cluster)] : []),
       ctl('divergence', 'list', cluster),
     ],
@@ -76,20 +74,31 @@ export function noPrimaryAdvice({ cluster, view, members, leader }: Evidence): A
   };
 }
 
-const unreachableMembers: Check = ({ members, leader }) =>
-  members
-    .filter(({ status }) => status === undefined)
-    .map(({ name, key, error }) => ({
-      id: 'member-unreachable',
-      severity: name === leader ? 'critical' : 'warning',
-      member: name,
-      summary: `the agent of ${name === leader ? 'leader' : 'member'} ${name} does not answer`,
-      evidence: [`${key.apiUrl ?? 'no api_url'}: ${error}`],
-      fix: /certificate|TLS|SSL/i.test(error ?? '')
-        ? `Check the certificate of the REST API on ${name}, and ctl.cacert and ctl.certfile on this machine.`
-        : `Check that the host of ${name} is up and that its REST API port is open to this machine. If the agent is not running or hangs, restart it there.`,
-      commands: [START_AGENT],
-    }));
+function unreachableMember({ name, key, error, isLate }: MemberEvidence, evidence: Evidence): Finding {
+  const { cluster, leader, view } = evidence;
+  const agent = `the agent of ${name === leader ? 'leader' : 'member'} ${name}`;
+  const finding = { id: 'member-unreachable', member: name, evidence: [`${key.apiUrl ?? 'no api_url'}: ${error}`] };
+  if (isLate === true)
+    return {
+      ...finding,
+      severity: 'warning',
+      summary: `${agent} ${error}`,
+      evidence: [...finding.evidence, ...(view === undefined ? [] : ['its key in etcd has not expired'])],
+      ...slowFix(name, cluster),
+    };
+  return {
+    ...finding,
+    severity: name === leader ? 'critical' : 'warning',
+    summary: `${agent} does not answer`,
+    fix: /certificate|TLS|SSL/i.test(error ?? '')
+      ? `Check the certificate of the REST API on ${name}, and ctl.cacert and ctl.certfile on this machine.`
+      : `Check that the host of ${name} is up and that its REST API port is open to this machine. If the agent is not running, start it there.`,
+    commands: [startUnit(agentUnit(evidence))],
+  };
+}
+
+const unreachableMembers: Check = (evidence) =>
+  evidence.members.filter(({ status }) => status === undefined).map((member) => unreachableMember(member, evidence));
 
 /** A member's key expires soon after its agent stops, but the cluster keeps its slot for member_slots_ttl. */
 export function missingMembers({ view }: Evidence): readonly string[] {
@@ -119,7 +128,7 @@ export function missingAdvice(name: string, evidence: Evidence): Advice {
         : [`its replication slot retains ${sizeText(slot.retained_bytes ?? 0)} of WAL on the leader`]),
     ],
     fix: `Start the agent on ${name}. If the member was removed on purpose, this clears when member_slots_ttl has passed.`,
-    commands: [START_AGENT],
+    commands: [startUnit(agentUnit(evidence))],
   };
 }
 
@@ -127,9 +136,27 @@ export function missingAdvice(name: string, evidence: Evidence): Advice {
 function conditionOf({ key, status, inspection }: MemberEvidence): string | undefined {
   if (status === undefined) return undefined;
   if (isBeingCreated(status.state)) return `is not running yet (state: ${status.state})`;
-  if (status.state !== 'running') return undefined;
+  if (status.state !== 'running' && status.state !== 'unknown') return undefined;
   if (key.kornak?.unfit !== undefined) return `is unhealthy: ${key.kornak.unfit}`;
-  return inspection?.facts.postgres === null ? 'does not answer queries' : undefined;
+  const facts = inspection?.facts;
+  return facts?.postgres === null && facts.postgres_timeout_ms === undefined ? 'does not answer queries' : undefined;
+}
+
+/** The agent would report a server that hangs as unhealthy. */
+function slowServer({ name, status, inspection }: MemberEvidence, cluster: string): readonly Finding[] {
+  const limitMs = inspection?.facts.postgres_timeout_ms;
+  if (status?.state !== 'unknown' && (status?.state !== 'running' || limitMs === undefined)) return [];
+  return [
+    {
+      id: 'postgres-slow',
+      severity: 'warning',
+      member: name,
+      summary: `PostgreSQL on ${name} ${limitMs === undefined ? 'did not answer its agent in time' : lateText(limitMs)}`,
+      evidence: ['it is running, and its agent has not reported it as hung'],
+      fix: `Check the load of ${name}, and look for sessions that use it up or block others.`,
+      commands: [ctl('sessions', cluster, '--member', name)],
+    },
+  ];
 }
 
 function serverFix({ name, status, explanation }: MemberEvidence, cluster: string): Pick<Finding, 'fix' | 'commands'> {
@@ -162,7 +189,7 @@ export function serverAdvice(name: string, evidence: Evidence): Advice {
 const unusableServers: Check = (evidence) =>
   evidence.members.flatMap((member) => {
     const condition = conditionOf(member);
-    if (condition === undefined) return [];
+    if (condition === undefined) return slowServer(member, evidence.cluster);
     return { ...serverFinding(member, evidence), summary: `PostgreSQL on ${member.name} ${condition}` };
   });
 

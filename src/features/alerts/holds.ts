@@ -1,0 +1,26 @@
+// Planned work holds back the alerts that it causes.
+import { holdLimitMs } from '../../core/operations/holds.ts';
+import type { OperationRecord } from '../../core/operations/record.ts';
+import { ALERTS } from './catalog.ts';
+import type { Subject } from './conditions/finding.ts';
+import type { Change } from './ledger/transitions.ts';
+import type { HeldBy } from './status.ts';
+
+/** The operation that holds back the alert of a problem that has lasted this long. */
+export function holderOf(
+  { alert, member }: Subject,
+  operations: readonly OperationRecord[],
+  lastedMs = 0,
+): HeldBy | undefined {
+  if (ALERTS[alert].isNeverHeld === true) return undefined;
+  const holder = operations.find((record) => lastedMs < holdLimitMs(record, alert, member));
+  return holder && { operation: holder.id, kind: holder.kind };
+}
+
+/** An alert fires as soon as it exceeds its hold's limit. If the hold ends before that, the alert's usual delay starts then. */
+export function withHold(change: Change, operations: readonly OperationRecord[], nowMs: number): Change {
+  if (change.kind !== 'fire') return change;
+  if (holderOf(change.subject, operations) === undefined) return { ...change, heldBy: undefined };
+  const heldBy = holderOf(change.subject, operations, nowMs - change.sinceMs);
+  return { ...change, heldBy, heldAtMs: heldBy && nowMs };
+}

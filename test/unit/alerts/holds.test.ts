@@ -1,0 +1,74 @@
+import { expect, test } from 'vitest';
+import { type Hold, holdFor } from '../../../src/core/operations/holds.ts';
+import type { OperationRecord } from '../../../src/core/operations/record.ts';
+import type { AlertName } from '../../../src/features/alerts/catalog.ts';
+import { checkResult } from '../../../src/features/alerts/cli/check-result.ts';
+import { withHold } from '../../../src/features/alerts/holds.ts';
+import type { Incident } from '../../../src/features/alerts/ledger/ledger.ts';
+import { type Change, isDue, pendingChanges } from '../../../src/features/alerts/ledger/transitions.ts';
+import { alertSettings, healthyView, incident, ledger, probe } from '../../support/alert-builders.ts';
+
+const SETTINGS = alertSettings();
+const SWITCHOVER = holdFor('switchover', { members: ['a'] });
+const RESTART = holdFor('member restart', { members: ['b'], estimateMs: 90_000 });
+
+function operation(hold: Hold | undefined, state: OperationRecord['state'] = 'running'): OperationRecord {
+  const record = { version: 1, id: '1', kind: 'switchover', member: 'a', state, hold } as const;
+  return { ...record, started_at: '', requested_by: 'alice', excludes: [] };
+}
+
+/** The second in which the alert of a lasting problem fires. */
+function firesAt(alert: AlertName, member: string, recordAt: (second: number) => OperationRecord): number {
+  const verdict = { findings: [{ alert, member, summary: '' }], covers: () => true };
+  let pending: readonly Change[] = [];
+  for (let second = 0; second < 1_000; second += 1) {
+    const nowMs = second * 1_000;
+    pending = pendingChanges(ledger(), verdict, pending, nowMs).map((each) =>
+      withHold(each, [recordAt(second)], nowMs),
+    );
+    if (pending.some((change) => isDue(change, SETTINGS, nowMs))) return second;
+  }
+  return Infinity;
+}
+
+test.each<[string, AlertName, string, number, OperationRecord]>([
+  ['a switchover', 'no_primary', '', 30, operation(SWITCHOVER)],
+  ['a restart of b', 'member_down', 'b', 90, operation(RESTART)],
+  ['a restart of b', 'member_down', 'c', 15, operation(RESTART)],
+  ['a restart of b', 'no_primary', '', 5, operation(RESTART)],
+  ['a rebuild of the replicas', 'no_primary', '', 5, operation(holdFor('replica rebuild'))],
+  ['a phase without a hold', 'no_primary', '', 5, operation(undefined)],
+  ['an operation whose owner is dead', 'no_primary', '', 5, operation(SWITCHOVER, 'interrupted')],
+  ['an unreadable hold', 'no_primary', '', 5, operation({ ...SWITCHOVER, limit_ms: 'long' as never })],
+])('during %s, %s %s fires after %i s', (...[, alert, member, second, record]) => {
+  expect(firesAt(alert, member, () => record)).toBe(second);
+});
+
+test.each<AlertName>(['multiple_primaries', 'disk_filling', 'etcd_unreachable', 'etcd_quota'])(
+  'no record can hold %s back',
+  (alert) => {
+    expect(firesAt(alert, '', () => operation({ ...RESTART, alerts: [alert] }))).toBe(
+      firesAt(alert, '', () => operation(undefined)),
+    );
+  },
+);
+
+test('a problem that outlasts the operation gets its usual delay from then', () => {
+  expect(firesAt('member_down', 'b', (second) => operation(RESTART, second <= 40 ? 'running' : 'succeeded'))).toBe(55);
+});
+
+test('check shows a held problem, and counts it once its alert has fired', () => {
+  const check = (incidents: readonly Incident[]) => {
+    const seen = { version: 1, member: 'b', seesPrimary: false, findings: [], channels: [] } as const;
+    const located = { view: healthyView({ leader: undefined }), members: [], operations: [operation(SWITCHOVER)] };
+    return checkResult('shop', located, [
+      { probe: probe('b'), report: { ...seen, replicaLagBytes: 1, ledger: ledger({ incidents }) } },
+    ]);
+  };
+  expect(check([])).toMatchObject({
+    state: 'OK',
+    summary: 'shop: no primary is expected during the switchover',
+    held: [{ alert: 'no_primary', held_by: { operation: '1' } }],
+  });
+  expect(check([incident()])).toMatchObject({ state: 'CRITICAL', held: [] });
+});
