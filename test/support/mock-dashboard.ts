@@ -161,7 +161,7 @@ export function withFeatures(cluster: MockCluster): MockCluster {
   cluster.events = failoverEvents(Date.now() - 2 * HOUR_MS);
   cluster.members.pg3.lagBytes = 183_000;
   Object.assign(cluster.routes, {
-    'GET /kornak/alerts/status': () => ({ alerts: [] }),
+    'GET /kornak/alerts/status': () => ({ alerts: [], pending: [] }),
     'GET /kornak/monitor/doctor': () => ({ findings: [], skipped: [] }),
     'GET /kornak/routing/status': (): RoutingStatus => ({
       proxies: ['lb1', 'lb2'].map((router) => ({

@@ -6,7 +6,7 @@ import type { ActivityCounters } from './status.ts';
 
 const SQL_MS = 3_000;
 
-/** Calls the functions behind the statistics views, because a new connection takes longer to plan those views than to read them. */
+/** Calls the functions behind the statistics views, which spares each new connection the planning of those views. */
 function countersSql(serverVersion: number): string {
   const written = serverVersion >= 170_000 ? 'checkpointer_buffers_written' : 'bgwriter_buf_written_checkpoints';
   return `

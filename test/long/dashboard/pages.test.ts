@@ -78,7 +78,7 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
       fix: 'Drop the slot if its client is gone.',
       commands: [`kornakctl query -c "select pg_drop_replication_slot('old_etl')"`],
     };
-    cluster.routes['GET /kornak/alerts/status'] = () => ({ alerts: [alert] });
+    cluster.routes['GET /kornak/alerts/status'] = () => ({ alerts: [alert], pending: [] });
     cluster.routes['GET /kornak/monitor/doctor'] = () => ({ findings: [finding], skipped: [] });
     delete cluster.routes['GET /kornak/backup/status'];
     cluster.leader = undefined;
@@ -103,7 +103,7 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     const cluster = new MockCluster();
     cluster.routes['GET /kornak/backup/status'] = () => ({ configured: false });
     cluster.routes['GET /kornak/routing/status'] = () => ({ proxies: [] });
-    cluster.routes['GET /kornak/alerts/status'] = () => ({ alerts: [] });
+    cluster.routes['GET /kornak/alerts/status'] = () => ({ alerts: [], pending: [] });
     cluster.members.pg3.upstream = 'pg2';
     const { page } = await visit(cluster, []);
     await page.getByText('No proxies are registered').waitFor();
@@ -118,7 +118,11 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
 
   test('explain a slow database, and warn before a waiting commit is released', async () => {
     const cluster = withFeatures(new MockCluster());
+    const held = { title: 'No primary', summary: 'No member accepts writes.', held_by: { kind: 'switchover' } };
+    cluster.routes['GET /kornak/alerts/status'] = () => ({ alerts: [], pending: [held] });
     const { page } = await visit(cluster);
+    await page.getByText('held during switchover').waitFor();
+    await page.getByText('The cluster is healthy').waitFor();
     const inspectBoth = async (name: string): Promise<void> => {
       for (const size of [PHONE, DESKTOP]) {
         await page.setViewportSize(size);

@@ -82,6 +82,8 @@ test.skipIf(chromiumMissing !== undefined)('an operator finds a blocker in the b
   expect(await page.locator('summary', { hasText: 'nightly-report' }).innerText()).toContain('alice (dashboard)');
   await page.getByText('accepted a request to end session').waitFor();
   await inspect(page, 'real-desktop-Events');
+  await page.setViewportSize(PHONE);
+  await inspect(page, 'real-phone-Events');
   expect(problems).toEqual([]);
 });
 

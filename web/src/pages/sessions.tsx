@@ -16,11 +16,7 @@ const SCOPES = [
   ['working', 'Working'],
   ['all', 'All'],
 ] as const;
-const COLUMNS = [
-  { title: 'Session', class: 'session-name' },
-  { title: 'State' },
-  { title: 'Transaction', class: 'number' },
-];
+const COLUMNS = [{ title: 'Session', class: 'session-name' }, { title: 'State' }, { title: 'Transaction' }];
 const OPERATOR_COLUMNS = [
   ...COLUMNS,
   { title: 'Query', class: 'session-query' },

@@ -2,7 +2,7 @@
 import type { Member } from '../../../core/model/cluster.ts';
 import { masked } from '../../../core/settings/mask.ts';
 import { callFeature } from '../../../client/feature-client.ts';
-import type { AlertsStatus } from '../../alerts/status.ts';
+import type { AlertsStatus, PendingStatus } from '../../alerts/status.ts';
 import { gapToText } from '../../backup/archive/coverage.ts';
 import type { BackupListing, BackupStatus, RunRecord } from '../../backup/status.ts';
 import type { DoctorReport } from '../../monitor/doctor/report.ts';
@@ -24,8 +24,8 @@ const PROXY_NAMES = { haproxy: 'HAProxy', pgbouncer: 'PgBouncer' } as const;
 
 export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } = {
   async alerts(source, member) {
-    const { alerts } = await callFeature<AlertsStatus>(source, member, { feature: 'alerts', path: '/status' });
-    return alerts.map(
+    const { alerts, pending } = await callFeature<AlertsStatus>(source, member, { feature: 'alerts', path: '/status' });
+    const firing = alerts.map(
       ({ severity, title, member: about, summary, hint, runbook, started_at: startedAt, is_silenced: isSilenced }) => ({
         level: severity,
         title: about ? `${title} (${about})` : title,
@@ -37,6 +37,7 @@ export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } 
         isSilenced,
       }),
     );
+    return [...firing, ...pending.flatMap(heldIssue)];
   },
   async findings(source, member) {
     return findingsOf(
@@ -54,6 +55,20 @@ export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } 
     return status.configured ? backupsOf(status, events, Date.now()) : undefined;
   },
 };
+
+/** An alert that planned work holds back is shown, but does not count as a problem. */
+function heldIssue({ title, member, summary, held_by: holder }: PendingStatus): readonly Issue[] {
+  if (holder === undefined) return [];
+  return [
+    {
+      level: 'info',
+      title: member ? `${title} (${member})` : title,
+      evidence: [masked(summary)],
+      commands: [],
+      heldBy: holder.kind,
+    },
+  ];
+}
 
 function findingsOf({ findings, skipped }: DoctorReport): readonly Issue[] {
   const found = findings.map(({ severity, summary, evidence, fix, commands }): Issue => ({

@@ -44,7 +44,7 @@ export async function poolQueues(source: DashboardSource, monitor: ClusterMonito
   const member = members.find(({ name }) => name === source.name) ?? members.at(-1);
   const { proxies = [] } = (await ask<RoutingStatus>(source, member, '/status', 'routing')) ?? {};
   return Object.fromEntries(
-    proxies.flatMap((it) => (it.state === 'ok' && 'waiting' in it ? [[it.router, Number(it.waiting)]] : [])),
+    proxies.flatMap((it) => (it.state === 'ok' && it.waiting !== undefined ? [[it.router, it.waiting]] : [])),
   );
 }
 
