@@ -28,7 +28,8 @@ async function readMembers(runner: StepRunner): Promise<readonly MemberState[]> 
 export function waitMember(runner: StepRunner): Promise<void> {
   const { fixed } = runner.context;
   const dir = shellQuote(fixed['postgresql.data_dir']);
-  const pgIsReady = `${binDir(fixed['postgresql.version'])}/pg_isready -q -h /var/run/postgresql -p ${fixed['postgresql.port']} -U postgres`;
+  // As root, each probe would log a failed peer authentication.
+  const pgIsReady = `runuser -u postgres -- ${binDir(fixed['postgresql.version'])}/pg_isready -q -h /var/run/postgresql -p ${fixed['postgresql.port']} -U postgres`;
   const script = sectionsScript({
     members: `${pgIsReady} && ${LIST_MEMBERS}`,
     unit: SERVICES.activeState(UNITS.agent),
