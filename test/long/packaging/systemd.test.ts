@@ -15,7 +15,7 @@ kornak: { misspelled_to_cause_a_warning: true }
 restapi: { listen: '127.0.0.1:8008', connect_address: '127.0.0.1:8008' }
 etcd3: { host: '127.0.0.1:2379' }
 bootstrap:
-  dcs: { kornak: { leader_ttl: 30 } }
+  dcs: { kornak: { leader_ttl: 10 } }
 postgresql:
   listen: '127.0.0.1:5432'
   connect_address: '127.0.0.1:5432'
