@@ -172,6 +172,11 @@ export const ROUTING_ERRORS = {
     message: 'lost the connection to PgBouncer while it was holding clients; pausing it again',
     hint: "if it was restarted, its clients have seen errors; check PgBouncer's log",
   }),
+  proxySlow: defineError({
+    code: 'KN0457',
+    message: '{proxy} at {address} did not answer in {seconds} s',
+    hint: 'check the load on its host, and whether clients can connect through it',
+  }),
 
   // Holding clients.
   notDrained: defineError({

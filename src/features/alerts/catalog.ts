@@ -1,12 +1,16 @@
 // The catalog of conditions, from which the alerts, doctor, check, the dashboard and the Prometheus rules are derived. The names appear
 // in notifications, metrics and silences, and are the anchors of the runbook.
 import { BACKUP_CONDITIONS } from './conditions/backups.ts';
+import { CANDIDATE_CONDITIONS } from './conditions/candidates.ts';
 import { type Condition, SEVERITIES, type Severity } from './conditions/condition.ts';
 import { ETCD_CONDITIONS } from './conditions/etcd.ts';
 import { EVENT_CONDITIONS } from './conditions/events.ts';
+import { INTEGRITY_CONDITIONS } from './conditions/integrity.ts';
 import { MEMBER_CONDITIONS } from './conditions/members.ts';
 import { PRIMARY_CONDITIONS } from './conditions/primary.ts';
+import { PROXY_CONDITIONS } from './conditions/proxies.ts';
 import { RESOURCE_CONDITIONS } from './conditions/resources.ts';
+import { SESSION_CONDITIONS } from './conditions/sessions.ts';
 
 export type { Severity };
 
@@ -16,7 +20,11 @@ const CONDITIONS = {
   ...PRIMARY_CONDITIONS,
   ...EVENT_CONDITIONS,
   ...MEMBER_CONDITIONS,
+  ...CANDIDATE_CONDITIONS,
+  ...SESSION_CONDITIONS,
+  ...PROXY_CONDITIONS,
   ...RESOURCE_CONDITIONS,
+  ...INTEGRITY_CONDITIONS,
   ...BACKUP_CONDITIONS,
 };
 

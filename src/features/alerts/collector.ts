@@ -5,6 +5,8 @@ import type { BackupStatus } from '../backup/status.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 import { type EtcdProbe, memberEtcdProbe } from '../monitor/etcd/etcd-probe.ts';
 import { collectMemberFacts } from '../monitor/facts/collect.ts';
+import { unmanagedPrimaries } from '../monitor/facts/unmanaged-primaries.ts';
+import { routingStatus } from '../routing/records.ts';
 import type { Readings } from './conditions/facts.ts';
 
 const REQUEST_MS = 4_000;
@@ -25,7 +27,9 @@ export class Collector {
   }
 
   get readings(): Readings {
-    return this.#readings;
+    const { view, isCurrent } = this.#context.cluster();
+    // The routers' keys are in memory, so they are always up to date.
+    return { ...this.#readings, routing: isCurrent ? routingStatus(this.#context.keysOf('routing'), view) : undefined };
   }
 
   /** Collects again if the last reading is older than `ageMaxMs`, or the settings have changed. Never rejects. */
@@ -49,11 +53,17 @@ export class Collector {
       // A full etcd may leave the cluster without a leader.
       status?.isLeader === true || status?.leader === undefined ? this.#quota(member) : {},
       status?.isPrimary === true ? this.#backups() : {},
+      status?.leader === undefined ? {} : this.#secondPrimaries(member, status.leader),
     ]);
     this.#readings = readings.reduce<Readings>(
       (all, each) => (each.status === 'fulfilled' ? { ...all, ...each.value } : all),
       {},
     );
+  }
+
+  /** Leaves out the leader, because this reading may still be in use after a failover has replaced it. */
+  async #secondPrimaries(member: LocalMember, leader: string): Promise<Readings> {
+    return { unmanagedPrimaries: await unmanagedPrimaries(this.#context, member, leader) };
   }
 
   async #quota(member: LocalMember): Promise<Readings> {

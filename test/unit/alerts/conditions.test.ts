@@ -32,7 +32,7 @@ describe('members', () => {
 
   test.each<[string, Partial<ClusterView>, string[]]>([
     ['a healthy cluster', {}, []],
-    ['a crashed server', withB({ state: 'crashed' }), ['member_down/b']],
+    ['a crashed server', withB({ state: 'crashed' }), ['member_down/b', 'no_candidate/']],
     ['a replica that is being created', withB({ state: 'creating replica' }), []],
     ['a cluster that is being created', { ...withB({ state: 'stopped' }), initialize: { value: '', revision: 1 } }, []],
     ['lag at the threshold', withB({ replayLsn: at(900) }), []],

@@ -1,9 +1,11 @@
 // Backups. Their feature diagnoses them, and the primary reads its status.
+import { isNeverLeader } from '../../../core/model/tags.ts';
 import { durationText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
-import type { BackupStatus } from '../../backup/status.ts';
+import type { BackupStatus, RunRecord } from '../../backup/status.ts';
 import { backupAdvice, backupAgeAdvice } from '../../monitor/doctor/checks/services.ts';
-import { type Condition, type Conditions, type Symptoms, wholeCluster } from './condition.ts';
+import type { MemberState } from '../topology.ts';
+import { assessed, type Condition, type Conditions, type Symptoms, wholeCluster } from './condition.ts';
 import type { Facts } from './facts.ts';
 
 export const BACKUP_CONDITIONS = {
@@ -33,7 +35,22 @@ export const BACKUP_CONDITIONS = {
     severity: 'warning',
     about: 'cluster',
     hint: 'run "kornakctl backup status" to see the error',
-    detect: ofBackups(failedDrill),
+    detect: ofBackups(({ last_drill: run }) => failedRun('drill', run)),
+  },
+  verify_failed: {
+    title: 'backup verification failed',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'run "kornakctl backup status" to see the error',
+    detect: ofBackups(({ last_verify: run }) => failedRun('verification', run)),
+  },
+  member_cannot_archive: {
+    title: 'member could not archive',
+    severity: 'warning',
+    about: 'member',
+    hint: 'run "kornakctl backup status" to see the cause',
+    detect: (facts) =>
+      (facts.topology?.members ?? []).flatMap((each) => assessed(each.name, cannotArchive(each, facts))),
   },
 } satisfies Conditions;
 
@@ -51,10 +68,25 @@ function reported(code: string): Condition['detect'] {
   });
 }
 
-function failedDrill({ last_drill: drill }: BackupStatus): Symptoms {
-  if (drill?.ok !== false) return [];
-  const summary = `the drill on ${drill.member} at ${drill.finished_at} failed: ${drill.problem?.message ?? 'no reason was recorded'}`;
-  return [{ summary, advice: backupAdvice(drill.problem?.code) }];
+function failedRun(kind: string, run: RunRecord | null): Symptoms {
+  if (run?.ok !== false) return [];
+  const summary = `the ${kind} on ${run.member} at ${run.finished_at} failed: ${run.problem?.message ?? 'no reason was recorded'}`;
+  return [{ summary, advice: backupAdvice(run.problem?.code) }];
+}
+
+function cannotArchive({ name, state, tags }: MemberState, facts: Facts): Symptoms {
+  const { backup } = facts;
+  if (backup === undefined) return undefined;
+  if (backup === 'off' || isNeverLeader(tags)) return [];
+  const problemOf = (member: string) => backup.members.find((each) => each.name === member)?.problem;
+  const problem = problemOf(name);
+  if (problem === null) return [];
+  if (problem === undefined || state !== 'running' || isInGracePeriod(backup, facts)) return undefined;
+  // A problem that the primary has too, such as an unreachable repository, is not this member's.
+  if (problem.code === problemOf(backup.member)?.code) return undefined;
+  return [
+    { summary: `${name} would archive no WAL as the primary: ${problem.message}`, advice: backupAdvice(problem.code) },
+  ];
 }
 
 /** Backups have just been turned on, and none has been tried. */

@@ -17,10 +17,16 @@ const AGENT_MS = 1_000;
 const PEER_MS = 1_500;
 
 /** Connects only to addresses that a member has published, and only if its agent cannot be asked. */
-export async function unmanagedPrimaries(context: Context, member: LocalMember): Promise<readonly UnmanagedPrimary[]> {
+export async function unmanagedPrimaries(
+  context: Context,
+  member: LocalMember,
+  except?: string,
+): Promise<readonly UnmanagedPrimary[]> {
   const { apiUrls = {}, connUrls = {} } = member.status() ?? {};
   const marks = (context.cluster().view?.unguarded ?? []).map(({ name, connUrl }) => [name, connUrl] as const);
-  const others = [...new Map([...marks, ...Object.entries(connUrls)])].filter(([name]) => name !== context.name);
+  const others = [...new Map([...marks, ...Object.entries(connUrls)])].filter(
+    ([name]) => name !== context.name && name !== except,
+  );
   const found = others.map(async ([name, connUrl]) => {
     const url = withPath(apiUrls[name] ?? '', '/liveness');
     const reply = url === undefined ? undefined : await context.callApi({ method: 'GET', url, budgetMs: AGENT_MS });

@@ -93,7 +93,12 @@ function send(socket: string, line: string): Promise<string> {
   return new Promise((resolve, reject) => {
     let reply = '';
     const connection = connect({ path: socket }).setEncoding('utf8');
-    const timer = setTimeout(() => connection.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)), TIMEOUT_MS);
+    const timer = setTimeout(() => {
+      reject(
+        new KornakError(ROUTING_ERRORS.proxySlow({ proxy: 'HAProxy', address: socket, seconds: TIMEOUT_MS / 1000 })),
+      );
+      connection.destroy();
+    }, TIMEOUT_MS);
     connection.on('data', (chunk: string) => {
       reply += chunk;
       if (reply.length > REPLY_MAX) connection.destroy(new Error('the answer is too long'));

@@ -24,6 +24,7 @@ export class AdminConsole {
   readonly #login: ConsoleLogin;
   readonly #socket = new Socket();
   readonly #client: Client;
+  #isLate = false;
 
   private constructor(login: ConsoleLogin, ssl: ClientConfig['ssl']) {
     const { host, port, username: user, password = '' } = login;
@@ -37,7 +38,6 @@ export class AdminConsole {
       application_name: 'kornak',
       ssl,
       stream: () => this.#socket,
-      connectionTimeoutMillis: TIMEOUT_MS,
     });
     // The running query receives the error too.
     this.#client.on('error', () => undefined);
@@ -48,7 +48,7 @@ export class AdminConsole {
   static async open(login: ConsoleLogin, usesTls = !login.host.startsWith('/')): Promise<AdminConsole> {
     const admin = new AdminConsole(login, usesTls && { rejectUnauthorized: false });
     try {
-      await admin.#client.connect();
+      await admin.#inTime(admin.#client.connect());
       return admin;
     } catch (error) {
       admin.close();
@@ -61,9 +61,8 @@ export class AdminConsole {
     return !this.#socket.destroyed;
   }
 
-  async query(command: string): Promise<readonly Row[]> {
-    const timer = setTimeout(() => this.#socket.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)), TIMEOUT_MS);
-    return this.#send(command).finally(() => clearTimeout(timer));
+  query(command: string): Promise<readonly Row[]> {
+    return this.#inTime(this.#send(command));
   }
 
   /** Resolves when all transactions have ended, or with false if it was already paused. `close` ends the wait, not the pause. */
@@ -88,9 +87,20 @@ export class AdminConsole {
     }
   }
 
+  #inTime<T>(work: Promise<T>): Promise<T> {
+    const timer = setTimeout(() => {
+      this.#isLate = true;
+      this.#socket.destroy(new Error('timed out'));
+    }, TIMEOUT_MS);
+    return work.finally(() => clearTimeout(timer));
+  }
+
   #failure(error: unknown): KornakError {
+    const address = hostPortText(this.#login);
+    if (this.#isLate)
+      return new KornakError(ROUTING_ERRORS.proxySlow({ proxy: 'PgBouncer', address, seconds: TIMEOUT_MS / 1000 }));
     const problem = error instanceof DatabaseError ? ROUTING_ERRORS.consoleRefused : ROUTING_ERRORS.consoleUnreachable;
-    return new KornakError(problem({ address: hostPortText(this.#login), detail: reasonOf(error) }));
+    return new KornakError(problem({ address, detail: reasonOf(error) }));
   }
 }
 

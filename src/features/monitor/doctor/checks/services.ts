@@ -1,50 +1,11 @@
-// Proxies and backups. Their features diagnose them, and doctor passes that on.
+// Backups. Their feature diagnoses them, and doctor passes that on.
 import { durationText } from '../../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../../errors/features/backup.ts';
 import type { Problem } from '../../../../errors/problem.ts';
 import type { BackupEntry } from '../../../backup/status.ts';
-import type { ProxyStatus } from '../../../routing/status.ts';
 import { type Evidence, isPrimary, thresholdsOf } from '../evidence.ts';
 import type { Finding } from '../report.ts';
 import { type Advice, type Check, commandsIn, ctl, sentence } from './check.ts';
-
-const NAMES = { haproxy: 'HAProxy', pgbouncer: 'PgBouncer' } as const;
-
-function proxyFinding(proxy: ProxyStatus, primary: string | undefined, cluster: string): Finding | undefined {
-  const { problem, state, writesTo, router } = proxy;
-  const name = `${NAMES[proxy.kind]} on ${router}`;
-  const status = ctl('routing', 'status', cluster);
-  if (state === 'offline')
-    return {
-      id: 'proxy-offline',
-      severity: 'warning',
-      member: null,
-      summary: `${name} is no longer being updated`,
-      evidence: [`the router on ${router} has stopped reporting about ${proxy.address}`],
-      fix: `Start the agent or the router on ${router}. If that proxy is gone for good, forget it.`,
-      commands: [status, ctl('routing', 'forget', router, cluster)],
-    };
-  const failing = { id: 'proxy-failing', severity: 'critical', member: null } as const;
-  if (problem !== undefined)
-    return {
-      ...failing,
-      summary: `${name} is not working`,
-      evidence: [`${problem.code}: ${problem.message}`],
-      fix: sentence(problem.hint),
-      commands: [status],
-    };
-  if (primary === undefined || writesTo === undefined || writesTo === primary) return undefined;
-  return {
-    ...failing,
-    summary: `${name} sends writes to ${writesTo} instead of ${primary}`,
-    evidence: [`the router on ${router} reports this about ${proxy.address}`],
-    fix: `If this lasts, read the log of the router on ${router}.`,
-    commands: [status],
-  };
-}
-
-const proxies: Check = ({ routing, cluster }) =>
-  (routing?.proxies ?? []).flatMap((proxy) => proxyFinding(proxy, routing?.primary, cluster) ?? []);
 
 /** With these, recent commits or all data could not be restored. */
 const CRITICAL: ReadonlySet<string> = new Set(
@@ -122,4 +83,4 @@ const backups: Check = (evidence) => {
     .map((problem) => backupFinding(problem, evidence));
 };
 
-export const SERVICE_CHECKS: readonly Check[] = [proxies, backups];
+export const SERVICE_CHECKS: readonly Check[] = [backups];

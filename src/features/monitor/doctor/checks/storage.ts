@@ -145,4 +145,41 @@ const inspectionCopies: Check = ({ cluster, members }) =>
     ];
   });
 
-export const STORAGE_CHECKS: readonly Check[] = [inspectionCopies, abandonedSlots];
+/** `collation_mismatch` covers the default collations. Whether a column uses another one is not known, so this is a notice. */
+const collationLibraries: Check = ({ members }) => {
+  const known = members.flatMap(({ name, inspection }) => {
+    const found = inspection?.facts.collations;
+    return found
+      ? [{ name, versions: `C library ${found.libc ?? 'unused'}, ICU collator ${found.icu ?? 'unused'}` }]
+      : [];
+  });
+  if (new Set(known.map(({ versions }) => versions)).size < 2) return [];
+  return [
+    {
+      id: 'version-mismatch',
+      severity: 'notice',
+      member: null,
+      summary: 'the members have different collation libraries',
+      evidence: known.map(({ name, versions }) => `${name}: ${versions}`),
+      fix: 'Install the same release of the operating system on all members. Rebuild the indexes whose collation has changed.',
+      commands: [ctl('alerts', 'runbook', 'collation_mismatch')],
+    },
+  ];
+};
+
+const failedQueries: Check = ({ members }) =>
+  members.flatMap(({ name, inspection }) => {
+    const errors = inspection?.facts.query_errors ?? [];
+    if (errors.length === 0) return [];
+    return {
+      id: 'checks-incomplete',
+      severity: 'notice',
+      member: name,
+      summary: `some queries on ${name} failed, so problems may have been missed`,
+      evidence: errors,
+      fix: 'Run doctor again.',
+      commands: [],
+    };
+  });
+
+export const STORAGE_CHECKS: readonly Check[] = [inspectionCopies, abandonedSlots, collationLibraries, failedQueries];
