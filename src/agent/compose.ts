@@ -114,7 +114,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const ports = portsOf(initial, postgres);
   const features = composeFeatures({ ...initial, postgres, log: log.of('features') }, () => runtime.runtimeApi);
   const hold: ClientHold = clientHoldOf(initial, features);
-  const self = selfOf(live, gate, { initialConfig: initial.initialConfig, unmanagedPid: place.unmanagedPid });
+  const self = selfOf(live, gate, { initialConfig: initial.initialConfig, ...place.takeover });
   const runtime: Runtime = createRuntime(ports, {
     self,
     keys: keysBelow(live.now.storePrefix),

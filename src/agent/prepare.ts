@@ -16,6 +16,7 @@ import { Refusal } from '../system/refusal.ts';
 import { accountFor } from './run-as.ts';
 import { canonicalPath, lockDataDir, makeStateDir } from './state-dir.ts';
 import { type LoadedConfig, refusalFor, stateDirOf } from './load-config.ts';
+import type { Self } from '../core/model/observation.ts';
 
 /** The local directories and account of the agent, after they have been checked and locked. */
 export interface Place {
@@ -24,8 +25,8 @@ export interface Place {
   readonly binDir: string | undefined;
   readonly runAs: SystemAccount | undefined;
   readonly warnings: readonly Finding[];
-  /** The pid of a running server that Kornak has not configured: one started by hand or by Patroni. */
-  readonly unmanagedPid: number | undefined;
+  /** Describes a running server that Kornak has not configured: one started by hand or by Patroni. */
+  readonly takeover: Pick<Self, 'unmanagedPid' | 'isFromPatroni'>;
   /** This start created the state directory. */
   readonly isNew: boolean;
 }
@@ -52,7 +53,7 @@ export async function prepare({ config, place }: LoadedConfig): Promise<Place> {
     runAs,
     warnings: [...found, ...layoutWarnings(config, dataDir)],
     isNew,
-    unmanagedPid: await unmanagedPid(config, dataDir),
+    takeover: await takeoverOf(config, dataDir),
   };
 }
 
@@ -98,9 +99,10 @@ function layoutWarnings(config: LocalConfig, dataDir: string): readonly Finding[
   return warnings;
 }
 
-async function unmanagedPid({ postgresql }: LocalConfig, dataDir: string): Promise<number | undefined> {
+async function takeoverOf({ postgresql }: LocalConfig, dataDir: string): Promise<Place['takeover']> {
   const conf = await readIfPresent(`${postgresql.configDir}/${postgresql.configBaseName}.conf`).catch(() => undefined);
-  return conf === undefined || isWrittenByUs(conf) ? undefined : postmasterAtWork(dataDir)?.pid;
+  if (conf === undefined || isWrittenByUs(conf)) return {};
+  return { unmanagedPid: postmasterAtWork(dataDir)?.pid, isFromPatroni: /^#.*\n#.* overwritten by Patroni/.test(conf) };
 }
 
 /** Removes the state directory that a refused start has created. */

@@ -8,7 +8,7 @@ import { viewOf } from './view-of.ts';
 export function selfOf(
   live: LiveConfig,
   gate: SettingsGate,
-  found: Pick<Self, 'initialConfig' | 'unmanagedPid'>,
+  found: Pick<Self, 'initialConfig' | 'unmanagedPid' | 'isFromPatroni'>,
 ): Self {
   return viewOf(
     () => [live.outcome, gate.published],

@@ -30,6 +30,8 @@ export interface Self {
   readonly isTestingLocal?: boolean;
   /** The pid of a postmaster that was running when this agent started, with a configuration that no agent had written. */
   readonly unmanagedPid?: number | undefined;
+  /** Patroni wrote the configuration of that server. */
+  readonly isFromPatroni?: boolean;
   /** Where PostgreSQL will listen after its next start. */
   readonly listen?: { readonly listenAddresses: string; readonly port: number };
   /** `pg_ctl_timeout`: how long to wait for a replica to restart. */

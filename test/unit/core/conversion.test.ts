@@ -9,6 +9,7 @@ import {
   observation,
   physicalSlot,
   primary,
+  sender,
   standby,
   view,
 } from '../../support/core-builders.ts';
@@ -101,6 +102,15 @@ describe('the slots of a server that is taken over', () => {
   test('are added to ignore_slots, except those of members', () => {
     expect(decide(ignoring('listed'), memory()).plan.steps).toMatchObject([
       { kind: 'writeConfig', value: { ignore_slots: [{ name: 'listed' }, { name: 'idle' }, { name: 'busy' }] } },
+    ]);
+  });
+
+  test('do not include those of Patroni members whose keys have expired', () => {
+    const streaming = [...slots, physicalSlot('pg_3', { active: true })];
+    const postgres = standby({ slots: streaming, senders: [sender('pg-3'), sender('barman')] });
+    const obs = { ...ignoring(), postgres };
+    expect(decide({ ...obs, self: { ...obs.self, isFromPatroni: true } }, memory()).plan.steps).toMatchObject([
+      { kind: 'writeConfig', value: { ignore_slots: [{ name: 'busy' }] } },
     ]);
   });
 

@@ -3,7 +3,7 @@ import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { isList } from '../../layout/fields.ts';
 import { slotNameOf } from '../../layout/slot-name.ts';
 import type { ClusterView } from '../../model/cluster.ts';
-import type { Slot } from '../../model/local-postgres.ts';
+import type { Sender, Slot } from '../../model/local-postgres.ts';
 import { isTableSyncSlot } from '../../model/logical-slot.ts';
 import { isIgnored } from '../../slots/plan-slots.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
@@ -26,12 +26,23 @@ function unmanagedSlots(
   return slots.filter(({ name }) => !managed.has(name) && !isTableSyncSlot(name));
 }
 
+/**
+ * A member has no key while its agent is stopped. Patroni drops idle slots that it does not manage, so an idle physical slot is
+ * a member's. So is one that is named after its standby. In `ignore_slots`, it would retain WAL forever after a failover.
+ */
+function isOfAbsentMember({ obs }: Context, slot: Slot, senders: readonly Sender[]): boolean {
+  if (obs.self.isFromPatroni !== true || slot.kind !== 'physical') return false;
+  return !slot.active || senders.some(({ name }) => slotNameOf(name) === slot.name);
+}
+
 /** Active slots count too, or they would be dropped when their consumer next disconnects. */
 function keepExistingSlots(ctx: Context): Ruling | undefined {
   const { view, config, mem } = ctx;
   const server = ctx.primary ?? ctx.standby;
   if (!hasUnlistedSlots(ctx) || server === undefined || view === undefined) return undefined;
-  const existing = unmanagedSlots(ctx, view, server.slots);
+  const existing = unmanagedSlots(ctx, view, server.slots).filter(
+    (slot) => !isOfAbsentMember(ctx, slot, server.senders),
+  );
   const added = existing.filter((slot) => !isIgnored(slot, config.ignoreSlots)).map(({ name }) => ({ name }));
   const slots = existing.map(({ name }) => name).join(', ');
   if (added.length > 0) return addToIgnored(view, added);
