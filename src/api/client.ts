@@ -16,6 +16,7 @@ export interface ApiClientOptions {
   /** Identifies the caller in the audit log of the receiving member. */
   readonly userAgent?: string;
   readonly authentication?: BasicAuthentication | undefined;
+  readonly bearerToken?: Redacted<string> | undefined;
   /** Defaults to the system's CAs. */
   readonly caFile?: string | undefined;
   /** Accept any server certificate. With a client certificate, only the host name check is skipped. */
@@ -81,6 +82,7 @@ function settingsOf(method: ApiCall['method'], bodyBytes: number, options: ApiCl
     agent: false,
     headers: {
       ...credentials(options.authentication),
+      ...(options.bearerToken && { Authorization: `Bearer ${options.bearerToken.reveal()}` }),
       'User-Agent': options.userAgent ?? 'Kornak',
       'Content-Length': bodyBytes,
     },

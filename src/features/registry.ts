@@ -9,6 +9,7 @@ export const FEATURES: Required<Registry> = {
   restore: async () => (await import('./restore/feature.ts')).restoreFeature,
   dump: async () => (await import('./dump/feature.ts')).dumpFeature,
   routing: async () => (await import('./routing/feature.ts')).routingFeature,
+  consul: async () => (await import('./consul/feature.ts')).consulFeature,
   alerts: async () => (await import('./alerts/feature.ts')).alertsFeature,
   monitor: async () => (await import('./monitor/feature.ts')).monitorFeature,
   admin: async () => (await import('./admin/feature.ts')).adminFeature,

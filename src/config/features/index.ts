@@ -5,6 +5,7 @@ import type { ValuesOf } from '../settings/declaration.ts';
 import { ADMIN_SETTINGS } from './admin.ts';
 import { ALERTS_SETTINGS } from './alerts.ts';
 import { BACKUP_SETTINGS } from './backup.ts';
+import { CONSUL_SETTINGS } from './consul.ts';
 import { DASHBOARD_SETTINGS } from './dashboard.ts';
 import { DUMP_SETTINGS } from './dump.ts';
 import { MONITOR_SETTINGS } from './monitor.ts';
@@ -16,6 +17,7 @@ export const FEATURE_SETTINGS = {
   restore: RESTORE_SETTINGS,
   dump: DUMP_SETTINGS,
   routing: ROUTING_SETTINGS,
+  consul: CONSUL_SETTINGS,
   alerts: ALERTS_SETTINGS,
   monitor: MONITOR_SETTINGS,
   admin: ADMIN_SETTINGS,
