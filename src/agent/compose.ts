@@ -56,6 +56,7 @@ import { loadIoctl } from './watchdog/native-ioctl.ts';
 import { systemRandom } from './system-random.ts';
 import type { HandOver } from './renew-first.ts';
 import { recordSwitchovers } from './switchover-recorder.ts';
+import { awaitPatroniStopped } from './migration-check.ts';
 
 export interface Agent {
   readonly runtime: Runtime;
@@ -238,6 +239,7 @@ async function checkEtcd(
 ): Promise<void> {
   const { storePrefix, name } = live.now;
   await checkName({ store, log: log.of('dcs'), storePrefix, name, access, isOver, sleep: (ms) => sleep(ms) });
+  await awaitPatroniStopped(store, live.now, log.of('dcs'), isOver);
   const shared = await storedConfig(store, live.now, firstLookMs);
   if (shared !== undefined) live.take({ shared });
 }

@@ -15,6 +15,7 @@ import { storedConfig } from './open-store.ts';
 import { prepare, requireBootstrapSection } from './prepare.ts';
 import type { InitialState } from './compose.ts';
 import { type LoadedConfig, stateDirOf } from './load-config.ts';
+import { explainRefusal } from './migration-check.ts';
 
 const firstReadMs = 1_000;
 const nodeMajorMin = 22;
@@ -33,7 +34,9 @@ export async function run(paths: readonly string[], loaded: LoadedConfig, starte
   if ((stored ?? kept) === undefined) requireBootstrapSection(findings);
   const inEffect = new LiveConfig(loaded.document, stored ?? initialConfig);
   // Log the warnings only after all checks have passed, so that they cannot hide an error.
-  const place = await prepare({ ...loaded, config: withOwnCommands(inEffect.now, config) });
+  const place = await prepare({ ...loaded, config: withOwnCommands(inEffect.now, config) }).catch((error: unknown) =>
+    explainRefusal(error, store, config, log),
+  );
   for (const found of [...findings, ...place.warnings]) logFinding(log, found);
   for (const text of inEffect.outcome.warnings) log.log('WARNING', text);
   noteOldNode(log);

@@ -4,6 +4,7 @@ import { ALERTS_COMMANDS } from '../features/alerts/commands.ts';
 import { BACKUP_COMMANDS } from '../features/backup/commands.ts';
 import { DASHBOARD_COMMANDS } from '../features/dashboard/commands.ts';
 import { DUMP_COMMANDS } from '../features/dump/commands.ts';
+import { MIGRATE_COMMANDS } from '../features/migrate/commands.ts';
 import { MONITOR_COMMANDS } from '../features/monitor/commands.ts';
 import { RESTORE_COMMANDS } from '../features/restore/commands.ts';
 import { ROUTING_COMMANDS } from '../features/routing/commands.ts';
@@ -21,5 +22,6 @@ export const COMMANDS: readonly CommandDefinition[] = [
   ...ROUTING_COMMANDS,
   ...ADMIN_COMMANDS,
   ...SETUP_COMMANDS,
+  ...MIGRATE_COMMANDS,
   ...DASHBOARD_COMMANDS,
 ];

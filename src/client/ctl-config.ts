@@ -43,7 +43,11 @@ export async function loadCtlConfig(
   env: Environment,
   warn: (line: string) => void = () => undefined,
 ): Promise<CtlConfig> {
-  const report = await readCtlDocument(options, env);
+  return decodeCtlConfig(await readCtlDocument(options, env), options, warn);
+}
+
+/** Like `loadCtlConfig`, for a document that has been read. */
+export function decodeCtlConfig(report: Report, options: CtlOptions, warn: (line: string) => void): CtlConfig {
   const { document } = report;
   const dcs = options.dcsUrl === undefined ? undefined : dcsFromUrl(options.dcsUrl);
   const access = ctlAccess(decodeSection(CTL, report), decodeSection(RESTAPI_FOR_CLIENTS, report));

@@ -100,7 +100,7 @@ function readingOf(stored: readonly StoredKey[], revision: number, keys: Keys): 
   };
 }
 
-function writeRefusal(outcome: Outcome, change: string, conflict: Problem): Refusal {
+export function writeRefusal(outcome: Outcome, change: string, conflict: Problem): Refusal {
   if (!('why' in outcome)) return new Refusal(conflict);
   const error = outcome.kind === 'unknown' ? CTL_ERRORS.writeUnknown : CTL_ERRORS.writeFailed;
   return new Refusal(error({ change, detail: outcome.why }));

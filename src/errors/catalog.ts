@@ -8,9 +8,11 @@ import { ETCD_ERRORS } from './etcd.ts';
 import { ADMIN_ERRORS } from './features/admin.ts';
 import { ALERTS_ERRORS } from './features/alerts.ts';
 import { BACKUP_ERRORS } from './features/backup.ts';
+import { CONSUL_ERRORS } from './features/consul.ts';
 import { DASHBOARD_ERRORS } from './features/dashboard.ts';
 import { DUMP_ERRORS } from './features/dump.ts';
 import { HOST_ERRORS } from './features/host.ts';
+import { MIGRATE_ERRORS } from './features/migrate.ts';
 import { MONITOR_ERRORS } from './features/monitor.ts';
 import { RESTORE_ERRORS } from './features/restore.ts';
 import { ROUTING_ERRORS } from './features/routing.ts';
@@ -32,6 +34,7 @@ export interface ErrorArea {
 export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Starting and running the agent', prefix: 'KN1', errors: AGENT_ERRORS },
   { title: 'kornakctl', prefix: 'KN2', errors: CTL_ERRORS },
+  { title: 'Migrating from Patroni', prefix: 'KN23', errors: MIGRATE_ERRORS },
   { title: 'Configuration', prefix: 'KN3', errors: CONFIG_ERRORS },
   { title: 'REST API', prefix: 'KN4', errors: API_ERRORS },
   { title: 'PostgreSQL and its data directory', prefix: 'KN5', errors: POSTGRES_ERRORS },
@@ -45,6 +48,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Restore', prefix: 'KN02', errors: RESTORE_ERRORS },
   { title: 'Logical dumps', prefix: 'KN03', errors: DUMP_ERRORS },
   { title: 'Routing', prefix: 'KN04', errors: ROUTING_ERRORS },
+  { title: 'Consul', prefix: 'KN049', errors: CONSUL_ERRORS },
   { title: 'Alerts', prefix: 'KN05', errors: ALERTS_ERRORS },
   { title: 'Statistics, logs and doctor', prefix: 'KN06', errors: MONITOR_ERRORS },
   { title: 'Tuning, users, TLS and firewall', prefix: 'KN07', errors: ADMIN_ERRORS },

@@ -81,7 +81,7 @@ export const CONFIG_ERRORS = {
   unsupportedSetting: defineError({
     code: 'KN3109',
     message: 'unsupported setting: {detail}',
-    hint: 'remove it; docs/start/from-patroni.md lists the differences from Patroni',
+    hint: 'remove it; docs/reference/patroni-differences.md lists the differences from Patroni',
   }),
   defaultUsed: defineError({
     code: 'KN3110',

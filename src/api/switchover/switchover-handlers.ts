@@ -6,6 +6,8 @@ import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { etcdUnreachable } from '../status/read-handlers.ts';
 import { clusterRefusal } from './switchover-checks.ts';
 import { type Action, failoverRequest, wantedFrom } from './switchover-request.ts';
+import { isMigrating } from '../../core/model/migration.ts';
+import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 
 const WAIT_MIN_MS = 10_000;
 
@@ -20,6 +22,7 @@ export function postFailover(request: ApiRequest, context: HandlerContext): Prom
 async function ask(path: Action, { body }: ApiRequest, { runtimeApi, situation }: HandlerContext): Promise<Answer> {
   if (situation?.view === undefined) return etcdUnreachable();
   const { view, config, isPaused, observation } = situation;
+  if (isMigrating(view)) return errorText(412, MIGRATE_ERRORS.inProgress({ action: 'change the leader' }));
   const wallMs = observation.wallMs + runtimeApi.nowMs() - observation.nowMs;
   const wanted = wantedFrom(path, body, { wallMs, isPaused });
   if ('status' in wanted) return wanted;

@@ -7,6 +7,8 @@ import { Refusal } from '../../system/refusal.ts';
 import { callMember } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
 import { leaderFirst, tryRead } from '../read-cluster.ts';
+import { isMigrating } from '../../core/model/migration.ts';
+import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 
 export type PauseAction = 'pause' | 'resume';
 
@@ -30,6 +32,7 @@ const POLL_MS = 1_000;
 export function planPause(cluster: string, view: ClusterView, action: PauseAction): PausePlan {
   const { paused, loopWaitMs } = decodeDynamicConfig(view.config.raw ?? {}).config;
   const isPaused = action === 'pause';
+  if (!isPaused && isMigrating(view)) throw new Refusal(MIGRATE_ERRORS.inProgress({ action }));
   if (paused === isPaused) throw new Refusal(isPaused ? CTL_ERRORS.alreadyPaused() : CTL_ERRORS.notPaused());
   return { cluster, isPaused, members: leaderFirst(view), seenWithinMs: loopWaitMs + POLL_MS };
 }

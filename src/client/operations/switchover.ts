@@ -28,6 +28,8 @@ import type { Client, Observer } from '../client.ts';
 import { memberNames, tryRead } from '../read-cluster.ts';
 import type { OperationRequest } from '../record/operation.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
+import { isMigrating } from '../../core/model/migration.ts';
+import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 
 export interface LeaderChange {
   /** A switchover needs a healthy leader, and a failover does not. */
@@ -92,6 +94,7 @@ export function planLeaderChange(
   wanted: { readonly [Field in keyof FailoverRequest]?: string | undefined },
 ): LeaderChangePlan {
   const { action, view } = change;
+  if (isMigrating(view)) throw new Refusal(MIGRATE_ERRORS.inProgress({ action: 'change the leader' }));
   const { candidate, scheduledAt } = wanted;
   const request = {
     ...(action === 'switchover' && { leader: currentLeader(change, wanted.leader) }),

@@ -2,7 +2,7 @@ import { valueAt } from '../sources/config-document.ts';
 import { refuse, type Report, warn } from '../report.ts';
 
 /** Display names of the Patroni DCS backends that Kornak does not support. */
-const OTHER_STORES: Readonly<Record<string, string>> = {
+export const OTHER_STORES: Readonly<Record<string, string>> = {
   consul: 'Consul',
   etcd: "etcd's API version 2",
   exhibitor: 'Exhibitor',
@@ -24,9 +24,7 @@ export function reviewStores(report: Report): void {
       continue;
     }
     const remedy =
-      section === 'etcd'
-        ? 'rename the section to etcd3; the same etcd servers also provide version 3'
-        : 'use etcd 3.4 or later and a section etcd3: {hosts: ["ADDRESS:2379"]}';
+      'move a running cluster with "kornakctl migrate"; for a new one, use etcd 3.4 or later and a section etcd3: {hosts: ["ADDRESS:2379"]}';
     const preferred = hasEtcd3 ? ', and Patroni would use it before etcd3' : '';
     refuse(report, 'unsupportedSetting', {
       path: [section],

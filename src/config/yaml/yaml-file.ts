@@ -19,11 +19,16 @@ export interface YamlFile {
 
 /** Accepts any line ends and a byte order mark. Findings never quote the text, which may contain passwords. */
 export function readYaml(written: string, file: string): YamlFile {
-  const text = written.replace(/^\uFEFF+/, '').replaceAll(/\r{1,2}\n|\r/g, '\n');
+  const text = normalizedText(written);
   const strict = readText(text, file);
   const indented = strict.findings[0]?.kind === 'notClosed' ? indentContinuations(text) : text;
   const lenient = indented === text ? strict : readText(indented, file);
   return lenient.map === undefined ? strict : lenient;
+}
+
+/** Without a byte order mark, and with Unix line ends. */
+export function normalizedText(written: string): string {
+  return written.replace(/^\uFEFF+/, '').replaceAll(/\r{1,2}\n|\r/g, '\n');
 }
 
 function readText(text: string, file: string): YamlFile {

@@ -17,6 +17,7 @@ import type { Topology } from '../topology/whom-to-follow.ts';
 import { slotNameOf } from '../layout/slot-name.ts';
 import { upstreamOf } from './replica/upstream.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
+import { isMigrating } from '../model/migration.ts';
 
 export type HeldLease = Extract<LeaseState, { kind: 'held' }>;
 
@@ -116,6 +117,7 @@ function topologyOf(obs: Observation, mem: Memory, view: ClusterView | undefined
 }
 
 function isPaused({ cluster, postgres }: Observation, mem: Memory, config: DynamicConfig): boolean {
+  if (isMigrating(known(cluster))) return true;
   const stored = known(cluster)?.config;
   // An invalid /config does not show whether the cluster is paused.
   const isKnown = stored !== undefined && (stored.value !== undefined || stored.revision === 0);

@@ -24,6 +24,8 @@ import { decodeLast, decodeVote, decodeTerm, decodeUnguarded } from './own-keys.
 import { decodeRestore } from './restore-key.ts';
 import { decodeStatus, NO_STATUS } from './status-key.ts';
 import { decodeSync, NO_SYNC } from './sync-key.ts';
+import { isMigrating } from '../model/migration.ts';
+import { decodeMigration } from './migration-key.ts';
 
 /** A key as stored in etcd. */
 export interface StoredKey {
@@ -35,7 +37,7 @@ export interface StoredKey {
 
 export function decodeCluster(keyValues: readonly StoredKey[], revision: number, keys: Keys): ClusterView {
   const reading: Reading = { stored: new Map(keyValues.map((stored) => [stored.key, stored])), nonsense: [] };
-  return {
+  const view: ClusterView = {
     revision,
     initialize: textAt(reading, keys.initialize),
     bootstrapper: textAt(reading, keys.bootstrap).value,
@@ -57,7 +59,21 @@ export function decodeCluster(keyValues: readonly StoredKey[], revision: number,
     ...(reading.stored.has(keys.restore) && {
       restore: valueAt(reading, keys.restore, { absent: undefined, decode: decodeRestore }),
     }),
+    ...(reading.stored.has(keys.migration) && {
+      migration: valueAt(reading, keys.migration, { absent: undefined, decode: decodeMigration }),
+    }),
     nonsense: reading.nonsense,
+  };
+  return isMigrating(view) ? withFixedRoles(view) : view;
+}
+
+/** patronictl can write /config and /failover directly, so refusing requests in the REST API is not enough. */
+function withFixedRoles(view: ClusterView): ClusterView {
+  const { config, failover } = view;
+  return {
+    ...view,
+    config: config.value?.paused === false ? { ...config, value: { ...config.value, paused: true } } : config,
+    failover: { ...failover, value: undefined },
   };
 }
 

@@ -21,6 +21,7 @@ export interface Keys {
   readonly unguardedMarks: string;
   readonly bootstrap: string;
   readonly restore: string;
+  readonly migration: string;
   /** The roots of two journals, see `journal.ts`. */
   readonly events: string;
   readonly audit: string;
@@ -61,6 +62,7 @@ export function keysBelow(prefix: string): Keys {
     last: `${prefix}kornak/last`,
     bootstrap: `${prefix}kornak/bootstrap`,
     restore: `${prefix}kornak/restore`,
+    migration: `${prefix}kornak/migration`,
     events: `${prefix}kornak/events`,
     audit: `${prefix}kornak/audit`,
     rolling: `${prefix}kornak/rolling`,

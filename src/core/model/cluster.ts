@@ -4,6 +4,7 @@ import type { Lsn } from './lsn.ts';
 import type { WalPosition } from './lsn.ts';
 import type { Readiness, ReplayStall } from './readiness.ts';
 import type { RestoreRecord } from './restore.ts';
+import type { Migration } from './migration.ts';
 
 /** The values of `state` in member keys and REST responses, as in Patroni. */
 export type MemberState =
@@ -223,6 +224,8 @@ export interface ClusterView {
   readonly unguarded: readonly UnguardedMark[];
   /** Absent unless a restore has been started. */
   readonly restore?: Keyed<RestoreRecord | undefined>;
+  /** Absent unless the cluster came from Patroni on another store. */
+  readonly migration?: Keyed<Migration | undefined>;
   /** Keys with an invalid value, and the reason. They are treated as absent. */
   readonly nonsense: readonly { readonly key: string; readonly why: string }[];
 }

@@ -1,5 +1,8 @@
 import { decodeDynamicConfig } from './dynamic-config.ts';
 import { settingProblemToText } from './setting-problem.ts';
+import type { ClusterView } from '../model/cluster.ts';
+import { isMigrating } from '../model/migration.ts';
+import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 
 /** Finds errors in the settings that the core does not read. */
 export type RefuseConfig = (document: unknown) => readonly string[];
@@ -10,6 +13,13 @@ function refusalsOf(document: unknown): readonly string[] {
   return problems
     .filter(({ severity, path }) => severity === 'rejects' || path.join('.') === 'standby_cluster')
     .map(settingProblemToText);
+}
+
+/** Only `migrate finish` may end maintenance mode during a migration. */
+export function resumeRefusals(view: ClusterView, after: unknown): readonly string[] {
+  if (!isMigrating(view) || decodeDynamicConfig(after).config.paused) return [];
+  const { message, hint } = MIGRATE_ERRORS.inProgress({ action: 'resume' });
+  return [`${message}; ${hint}`];
 }
 
 /**

@@ -48,7 +48,7 @@ export const USAGE_ERRORS = {
   etcdNotConfigured: defineError({
     code: 'KN2009',
     message: 'no etcd address is configured',
-    hint: 'run kornakctl as root on a node of the cluster, or pass -c FILE with an etcd3 section, or -d etcd3://HOST:PORT',
+    hint: 'run kornakctl as root on a node of the cluster, or pass -c FILE with an etcd3 section, or -d etcd3://HOST:PORT; for Patroni on another store, see "kornakctl migrate --help"',
   }),
   unsupportedDcs: defineError({
     code: 'KN2010',

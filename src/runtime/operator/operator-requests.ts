@@ -13,7 +13,7 @@ import type { Snapshot } from '../../core/model/snapshot.ts';
 import { withSecretsOf } from '../../core/settings/hidden-secrets.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { newRefusals, type RefuseConfig } from '../../core/settings/new-refusals.ts';
+import { newRefusals, resumeRefusals, type RefuseConfig } from '../../core/settings/new-refusals.ts';
 import type { RuntimeApi, RequestOutcome, JsonObject } from '../../ports/runtime-api.ts';
 import type { ForgetRequest, Peers, GrantRequest } from '../../ports/peers.ts';
 import type { Postgres } from '../../ports/postgres.ts';
@@ -122,7 +122,11 @@ export class OperatorRequests implements RuntimeApi {
     const patched = changedConfig(change.kind, raw, value);
     if (!patched.changed) return { kind: 'done', value: patched.value };
     // Reject invalid values now. Members would otherwise keep the last valid configuration without the operator noticing.
-    const refusals = [...unknown, ...newRefusals(raw, patched.value, this.parts.refuseConfig)];
+    const refusals = [
+      ...unknown,
+      ...resumeRefusals(view, patched.value),
+      ...newRefusals(raw, patched.value, this.parts.refuseConfig),
+    ];
     if (refusals.length > 0) return { kind: 'refused', why: refusals.join('; ') };
     const key = this.parts.keys.config;
     const outcome = await this.write(key, revision, compactJson(patched.value));

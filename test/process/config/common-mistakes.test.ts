@@ -80,7 +80,7 @@ const MISTAKES: readonly (readonly [title: string, text: string, expected: RegEx
     /restapi\.connect_address: localhost:8008.*\[KN3111]/,
   ],
   ['a URL as host of etcd', swapped('127.0.0.1:1', 'http://127.0.0.1:1'), /etcd3\.host: .*url key.*line 7.*\[KN3102]/],
-  ['version 2 of etcd', swapped('etcd3:', 'etcd:'), /etcd: .*rename the section to etcd3.*\[KN3109]/],
+  ['version 2 of etcd', swapped('etcd3:', 'etcd:'), /etcd: .*kornakctl migrate.*\[KN3109]/],
   ['an unsupported DCS', swapped('etcd3:', 'consul:'), /error: consul: .*etcd 3\.4.*\[KN3109]/],
   [
     'no password of the API',

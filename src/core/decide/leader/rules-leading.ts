@@ -11,6 +11,7 @@ import { LIMITS } from '../limits.ts';
 import { slotTask, statusTask } from '../slots/slot-tasks.ts';
 import { isLeaseOutdated } from '../lease/lease-length.ts';
 import { levelOfTasks } from './leading.ts';
+import { isMigrating } from '../../model/migration.ts';
 
 /** When /history is cleared, the event records this many of its newest entries. */
 const ENDS_RECORDED = 20;
@@ -69,6 +70,8 @@ function settingsTask({ ctx, primary }: Leading): Task | undefined {
 /** In maintenance mode a primary may remain in a standby cluster. Its synchronous standbys are then left unchanged. */
 function syncUnlessDemoted(leadership: Leading): Task | undefined {
   const { ctx } = leadership;
+  // Standbys have no member key until their agents start, and /sync in the old store must stay true for an abort.
+  if (isMigrating(ctx.view)) return undefined;
   // Without /sync only the lease detects a dead leader, so it is shortened first.
   if (ctx.config.synchronousMode === 'off' && isLeaseOutdated(ctx)) return undefined;
   return ctx.config.standbyCluster === undefined ? syncTask(leadership) : undefined;

@@ -17,6 +17,8 @@ import { isReplayStuck } from '../memory/note-healing.ts';
 import { targetToFollow } from '../slots/slot-context.ts';
 import { JOB_KINDS, jobHas } from '../../model/job-kinds.ts';
 import { asDebug, withHint } from '../problem-ruling.ts';
+import { isMigrating } from '../../model/migration.ts';
+import { MIGRATE_ERRORS } from '../../../errors/features/migrate.ts';
 
 const STALL_ERRORS: Readonly<Record<ReplayStall, () => Problem>> = {
   blocked: REPLICATION_ERRORS.replayStuck,
@@ -31,6 +33,7 @@ function asked(ctx: Context): Asked | undefined {
 }
 
 function refusal(ctx: Context, { force }: Asked): string | undefined {
+  if (isMigrating(ctx.view)) return MIGRATE_ERRORS.inProgress({ action: 'reinitialize' }).message;
   if (ctx.leader === undefined) return 'Cluster has no leader, can not reinitialize';
   if (ctx.leader.name === ctx.me || ctx.held !== undefined) return 'I am the leader, can not reinitialize';
   if (force) return undefined;

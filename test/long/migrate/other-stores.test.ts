@@ -1,0 +1,230 @@
+// Runs the commands of docs/start/from-patroni.md on real Patroni clusters, under writes. The lab stands in for systemctl.
+import { Resolver } from 'node:dns/promises';
+import { readFileSync } from 'node:fs';
+import { copyFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Settings } from '../../../lab/cluster/member-config.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
+import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
+import { findProgram, launch } from '../../../src/local/process/launch.ts';
+import { findServerOwner, giveTo } from '../../../src/local/process/postgres-account.ts';
+import { run, runChecked } from '../../../src/local/process/run.ts';
+import {
+  kornakCommand,
+  prepareCluster,
+  type TestCluster,
+  type TestMember,
+  until,
+} from '../../support/kornak-cluster.ts';
+import { fitForPatroni, patroniCommand, patroniMissing } from '../../support/patroni-member.ts';
+
+const PATIENCE_MS = 60_000;
+const PAGE = readFileSync(join(PACKAGE_ROOT, 'docs/start/from-patroni.md'), 'utf8');
+const BLOCKS = [...PAGE.matchAll(/```sh\n([^`]+)```/g)].map(([, block = '']) => block.trim().split(/\n\s*/));
+const STEPS = ['config', 'start', 'stop Patroni', 'start Kornak', 'finish', 'go back', 'abort'] as const;
+const units = new Map<string, string>();
+
+const patroniFile = (file: string): string => file.replace(/kornak\.yml$/, 'patroni.yml');
+const etcdHost = (cluster: TestCluster): string => new URL(cluster.etcd.endpoints[0] ?? '').host;
+
+async function systemctl(member: TestMember, [verb = '', ...rest]: readonly string[]): Promise<void> {
+  if (verb === 'unmask') return;
+  if (['mask', 'disable'].includes(verb)) {
+    member.signal('SIGTERM');
+    expect(await member.exited()).toBe(0);
+    return;
+  }
+  units.set(member.name, rest.at(-1) ?? '');
+  member.start();
+}
+
+async function follow(
+  cluster: TestCluster,
+  step: (typeof STEPS)[number],
+  ...members: readonly TestMember[]
+): Promise<void> {
+  expect(BLOCKS).toHaveLength(STEPS.length);
+  for (const member of members)
+    for (const line of BLOCKS[STEPS.indexOf(step)] ?? []) {
+      const command = line
+        .replace(/^kornakctl/, `KORNAKCTL_CONFIG_FILE=${member.file} ${process.execPath} ${PACKAGE_ROOT}/bin/kornakctl`)
+        .replaceAll(/\/etc\/(?:patroni|kornak)/g, member.dir)
+        .replace(/10\.0\.0\.11\S+/, etcdHost(cluster));
+      if (line.startsWith('systemctl')) await systemctl(member, line.split(' ').slice(1));
+      else await runChecked(['sh', '-c', command], { input: 'y\n', timeoutMs: 2 * PATIENCE_MS });
+    }
+}
+
+async function patroniCluster(store: (cluster: TestCluster) => Settings, dcs: Settings): Promise<TestCluster> {
+  units.clear();
+  const cluster = await prepareCluster({
+    dcs: { loop_wait: 1, ...dcs },
+    etcdFlags: { 'enable-v2': 'true' },
+    command: (name) => (file) =>
+      units.get(name) === 'kornak' ? kornakCommand(file) : patroniCommand(patroniFile(file)),
+  });
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state === 'fail') process.stderr.write(await cluster.lastWords());
+    await cluster.stop();
+  });
+  for (const member of cluster.members) {
+    await fitForPatroni(member);
+    await member.edit({ etcd3: null, ...store(cluster) });
+    await copyFile(member.file, patroniFile(member.file));
+    giveTo(findServerOwner(), patroniFile(member.file));
+  }
+  cluster.startAll();
+  await follow(cluster, 'config', ...cluster.members);
+  await cluster.streaming();
+  await allRunning(cluster);
+  return cluster;
+}
+
+async function allRunning({ members }: TestCluster): Promise<void> {
+  for (const member of members) {
+    const isReady = async (): Promise<boolean> => {
+      const [{ json }, { text }] = [await member.api('/patroni'), await member.api('/cluster')];
+      return (
+        json['state'] === 'running' &&
+        json['cluster_unlocked'] !== true &&
+        text.match(/"(running|streaming)"/g)?.length === members.length
+      );
+    };
+    await until(`${member.name} sees a healthy cluster`, () => isReady().catch(() => false), PATIENCE_MS);
+  }
+}
+
+/** Writes on one connection, without retries. The result stops it, checks that no server restarted, and returns the row count. */
+async function keepWriting(cluster: TestCluster, primary: TestMember): Promise<() => Promise<number>> {
+  const startTimes = (): Promise<unknown> =>
+    Promise.all(cluster.members.map((member) => member.sql('select pg_postmaster_start_time()')));
+  const [before, client, stop] = [await startTimes(), primary.client(10_000), new AbortController()];
+  await client.connect();
+  await client.query('create table written (n int)');
+  let rows = 0;
+  const failure = (async (): Promise<void> => {
+    for (; !stop.signal.aborted; rows += 1)
+      await Promise.all([client.query('insert into written values (1)'), sleep(20)]);
+    await client.end();
+  })().catch((error: unknown) => error);
+  return async () => {
+    stop.abort();
+    expect(await failure).toBeUndefined();
+    expect(await startTimes()).toEqual(before);
+    return rows;
+  };
+}
+
+async function replaceAgents(cluster: TestCluster, primary: TestMember): Promise<void> {
+  await follow(cluster, 'stop Patroni', ...cluster.others(primary), primary);
+  await follow(cluster, 'start Kornak', primary);
+  await until('Kornak holds the leader lock', () => cluster.storeValue('status'), PATIENCE_MS);
+  await follow(cluster, 'start Kornak', ...cluster.others(primary));
+  await allRunning(cluster);
+}
+
+async function failOver(cluster: TestCluster, primary: TestMember, rows: number): Promise<TestMember> {
+  await primary.killNode();
+  const successor = await cluster.primary(PATIENCE_MS, primary);
+  await successor.sql('insert into written values (1)');
+  expect(await successor.sql('select count(*)::int from written')).toEqual([{ count: rows + 1 }]);
+  return successor;
+}
+
+async function refusal(member: TestMember, ...args: readonly string[]): Promise<string | undefined> {
+  return /KN\d{4}/.exec((await member.ctl(...args)).stderr)?.[0];
+}
+
+test.skipIf(patroniMissing() !== undefined)(
+  'a strictly synchronous cluster moves from etcd v2 after an aborted attempt',
+  { timeout: 300_000 },
+  async () => {
+    const cluster = await patroniCluster((it) => ({ etcd: { host: etcdHost(it) } }), {
+      synchronous_mode: true,
+      synchronous_mode_strict: true,
+    });
+    await cluster.synchronous();
+    const primary = await cluster.primary();
+    const [replica = primary, last = primary] = cluster.others(primary);
+    const stopWriting = await keepWriting(cluster, primary);
+    const standbys = await primary.show('synchronous_standby_names');
+
+    await follow(cluster, 'start', replica);
+    expect.soft(await refusal(primary, 'migrate', 'finish')).toBe('KN2311');
+    await follow(cluster, 'stop Patroni', primary, replica);
+    await follow(cluster, 'start Kornak', primary, replica);
+    await until('Kornak waits for the last Patroni', async () => (await primary.log()).includes('KN2311'), PATIENCE_MS);
+    expect.soft(await cluster.storeValue(`members/${primary.name}`)).toBeUndefined();
+    await follow(cluster, 'stop Patroni', last);
+    await follow(cluster, 'start Kornak', last);
+    await allRunning(cluster);
+
+    const body = { leader: primary.name, candidate: replica.name };
+    for (const path of ['/switchover', '/failover', '/reinitialize'])
+      expect.soft((await replica.api(path, { method: 'POST', body })).text).toContain('during the migration');
+    expect.soft((await primary.api('/config', { method: 'PATCH', body: { pause: null } })).status).toBe(400);
+    expect.soft(await refusal(primary, 'migrate', 'abort')).toBe('KN2312');
+    expect.soft(await primary.show('synchronous_standby_names')).toBe(standbys);
+
+    await follow(cluster, 'go back', primary, replica, last);
+    await allRunning(cluster);
+    await follow(cluster, 'abort', primary);
+    await until(
+      'Patroni has resumed',
+      async () => (await primary.api('/patroni')).json['pause'] === undefined,
+      PATIENCE_MS,
+    );
+    expect.soft((await run(kornakCommand(replica.file))).stderr).toContain('KN2316');
+
+    await follow(cluster, 'start', primary);
+    await replaceAgents(cluster, primary);
+    await follow(cluster, 'finish', replica);
+    expect.soft(await refusal(primary, 'migrate', 'abort')).toBe('KN2315');
+    await failOver(cluster, primary, await stopWriting());
+  },
+);
+
+async function startConsul(): Promise<{ readonly host: string; readonly ports: (tag: string) => Promise<string> }> {
+  const [http, dns, server, lan] = await freePorts(4);
+  const ports = `ports { http=${http} dns=${dns} server=${server} serf_lan=${lan} serf_wan=-1 grpc=-1 }`;
+  const flags = ['-dev', '-bind=127.0.0.1', '-client=127.0.0.1', '-hcl=disable_update_check=true', `-hcl=${ports}`];
+  const consul = launch({ command: ['consul', 'agent', ...flags], orphanSignal: 'KILL' });
+  onTestFinished(() => consul.signal('SIGKILL'));
+  const resolver = new Resolver({ timeout: 1_000, tries: 1 });
+  resolver.setServers([`127.0.0.1:${dns}`]);
+  const lookUp = async (name: string): Promise<string> =>
+    (await resolver.resolveSrv(`${name}.service.consul`).catch(() => [])).map(({ port }) => port).join();
+  await until('Consul answers', async () => (await lookUp('consul')) !== '', PATIENCE_MS);
+  return { host: `127.0.0.1:${http}`, ports: (tag) => lookUp(`${tag}.demo`) };
+}
+
+test.skipIf(patroniMissing() !== undefined || findProgram('consul') === undefined)(
+  "an asynchronous cluster moves from Consul, and Consul's DNS follows a failover",
+  { timeout: 300_000 },
+  async () => {
+    const { host, ports } = await startConsul();
+    const resolves = (tag: string, member: TestMember | undefined): Promise<unknown> =>
+      until(`${tag} resolves to ${member?.name}`, async () => (await ports(tag)) === String(member?.port), 20_000);
+    const consul = { host, register_service: true, service_check_interval: '1s' };
+    const cluster = await patroniCluster(() => ({ consul }), { ttl: 20, retry_timeout: 5 });
+    const primary = await cluster.primary();
+    await resolves('master', primary);
+    const stopWriting = await keepWriting(cluster, primary);
+
+    await follow(cluster, 'start', primary);
+    await replaceAgents(cluster, primary);
+    await resolves('master', primary);
+    await follow(cluster, 'finish', primary);
+    expect.soft(await cluster.storeValue('config')).not.toContain('ignore_slots');
+
+    const successor = await failOver(cluster, primary, await stopWriting());
+    await resolves('master', successor);
+    await resolves('primary', successor);
+    await resolves(
+      'replica',
+      cluster.others(primary).find((member) => member !== successor),
+    );
+  },
+);
