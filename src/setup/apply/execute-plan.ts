@@ -1,3 +1,4 @@
+import { type Hold, holdFor } from '../../core/operations/holds.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { disableStockScript, maskStockScript } from '../observe/stock-services.ts';
 import { stepTitle } from '../plan/plan-text.ts';
@@ -33,6 +34,8 @@ interface PlanPart extends Plan {
   /** The steps of the entire plan, if these are only some of its stages. */
   readonly count?: { readonly finished: number; readonly total: number };
 }
+
+const PROXY_UNITS: ReadonlySet<string> = new Set([UNITS.haproxy, UNITS.pgbouncer, UNITS.router]);
 
 const EXECUTORS: Executors = {
   ...UPDATE_EXECUTORS,
@@ -98,7 +101,7 @@ export async function executePlan(
         showProgress();
       };
       report('');
-      await operation.confirm();
+      await operation.confirm(holdAt(step, steps));
       const execute = EXECUTORS[step.kind] as (runner: StepRunner, step: Step) => Promise<unknown>;
       await execute(new StepRunner(step, { ...context, parent: operation.id, report }, failure.signal), step);
       running.delete(step);
@@ -112,6 +115,17 @@ export async function executePlan(
     await Promise.all(lanesOf(stage).map((lane) => runLane(lane).catch((error: unknown) => failure.abort(error))));
     failure.signal.throwIfAborted();
   }
+}
+
+/** The alerts that a restart causes are held back until the last step on its host. */
+function holdAt(step: Step, lane: readonly Step[]): Hold | undefined {
+  const members = [step.host.name];
+  const begun = lane.slice(0, lane.indexOf(step) + 1).filter(({ host }) => host.name === step.host.name);
+  const restarted = begun.flatMap((each) => (each.kind === 'restart' ? [each.unit] : []));
+  if (begun.some(({ kind }) => kind === 'reboot') || restarted.some((unit) => PROXY_UNITS.has(unit)))
+    return holdFor('host restart', { members });
+  const stopsPostgres = begun.some(({ kind }) => kind === 'switchover' || kind === 'restartMember');
+  return stopsPostgres || restarted.includes(UNITS.agent) ? holdFor('member restart', { members }) : undefined;
 }
 
 function lanesOf({ isParallel, steps }: Stage): readonly (readonly Step[])[] {

@@ -4,6 +4,7 @@ import type { RunningOperation } from '../../client/record/operation.ts';
 import { operationProblem } from '../../client/record/owner.ts';
 import { RemoteHolder } from '../../client/record/remote-owner.ts';
 import type { TaskProgress } from '../../core/model/task.ts';
+import type { Hold } from '../../core/operations/holds.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
@@ -19,7 +20,8 @@ import type { ApplyContext } from './step-runner.ts';
 export interface SetupOperation extends Pick<RunningOperation, 'signal' | 'progress'> {
   /** Undefined if the run has no record. */
   readonly id: string | undefined;
-  confirm(): Promise<void>;
+  /** `hold` replaces the previous one. */
+  confirm(hold?: Hold): Promise<void>;
 }
 
 type Work = (operation: SetupOperation) => Promise<void>;
@@ -87,8 +89,9 @@ async function runHeld({ id, node, holder, isBinding }: Held, work: Work): Promi
     detail: 'kornakctl no longer answers',
   });
   let progress: TaskProgress = { phase: 'starting' };
+  let hold: Hold | undefined;
   const report = async (kind: 'progress' | 'confirm'): Promise<void> => {
-    const { problem } = (await holder.send({ kind, progress })) ?? { problem: lost };
+    const { problem } = (await holder.send({ kind, progress, hold })) ?? { problem: lost };
     if (problem !== undefined && isBinding(problem)) stopped.abort(new Refusal(problem));
   };
   const keepReporting = async (): Promise<void> => {
@@ -106,7 +109,11 @@ async function runHeld({ id, node, holder, isBinding }: Held, work: Work): Promi
       progress(now) {
         progress = now;
       },
-      confirm: () => report('confirm').then(() => stopped.signal.throwIfAborted()),
+      async confirm(now) {
+        hold = now;
+        await report('confirm');
+        stopped.signal.throwIfAborted();
+      },
     });
   } catch (error) {
     // The lines after the first quote a host's logs, which do not belong in etcd.

@@ -35,7 +35,7 @@ export function makePlan(input: PlanInput): Plan {
   return planner.plan();
 }
 
-/** Setup does not upgrade packages. */
+/** `apply` does not upgrade packages. */
 function lacksGate({ host, facts }: HostModel): boolean {
   return (
     host.roles.includes('proxy') &&

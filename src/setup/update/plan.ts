@@ -21,6 +21,8 @@ export interface UpdateInput {
   readonly programs: readonly Program[];
   /** They take the place of the Kornak packages in apt's repositories. */
   readonly files: readonly PackageFile[];
+  /** Those of the machine that runs the update. */
+  readonly ownAddresses: readonly string[];
   readonly reboot: boolean;
   readonly allowDowntime: boolean;
 }
@@ -249,7 +251,7 @@ function droppedConnections(works: readonly Work[], { hosts, postgres, proxy }: 
   ];
 }
 
-function hostNotes(works: readonly Work[], { spec, hosts, reboot }: UpdateInput): readonly string[] {
+function hostNotes(works: readonly Work[], { spec, hosts, reboot, ownAddresses }: UpdateInput): readonly string[] {
   const names = (applies: (host: UpdateHost) => boolean): string =>
     hosts
       .filter(applies)
@@ -258,8 +260,11 @@ function hostNotes(works: readonly Work[], { spec, hosts, reboot }: UpdateInput)
   const stale = names(({ software }) => !software.hasFreshLists);
   const due = names(({ software }) => software.isRebootDue);
   const spared = names((host) => !works.some((work) => work.host === host && work.reboots));
+  const own = works.find(({ host, reboots }) => reboots && ownAddresses.includes(host.address));
+  const next = own === works.at(-1) ? 'run "kornakctl doctor"' : 'run it again to continue';
   const stopsDatabase = works.some(({ renewed }) => renewed.includes(UNITS.agent));
   return [
+    ...when(own !== undefined, `This command runs on ${own?.host.name}, and ends when that reboots. Then ${next}.`),
     ...when(stale !== '', `"apt-get update" failed on ${stale}, so there may be newer versions.`),
     ...when(!reboot && due !== '', `An earlier update has yet to reboot ${due}. Pass --reboot to finish it.`),
     ...when(reboot && spared !== '', `This continues an earlier update, and does not reboot ${spared}.`),

@@ -1,4 +1,5 @@
 // `kornakctl setup update`.
+import { networkInterfaces } from 'node:os';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -94,7 +95,9 @@ async function preparePlan(
     })),
   );
   const files = await packageFiles(hosts, request, context);
-  return planUpdate({ spec, hosts, programs, files, reboot, allowDowntime, health: await readHealth(context) });
+  const ownAddresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+  const health = await readHealth(context);
+  return planUpdate({ spec, hosts, programs, files, ownAddresses, reboot, allowDowntime, health });
 }
 
 /** A file that was only found is ignored if the hosts have, or can get, a newer version. */

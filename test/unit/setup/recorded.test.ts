@@ -8,6 +8,7 @@ import { executePlan } from '../../../src/setup/apply/execute-plan.ts';
 import { recorded } from '../../../src/setup/apply/recorded.ts';
 import type { Shell } from '../../../src/setup/remote/shell.ts';
 import { type Unit, UNITS } from '../../../src/setup/render/layout.ts';
+import { runUpdate } from '../../../src/setup/update/update.ts';
 import { OperationsRig } from '../../support/operations-rig.ts';
 import { failure, FakeTerminal } from '../ctl/a-session.ts';
 import { blueprintOf, specOf } from './fixtures.ts';
@@ -15,7 +16,7 @@ import { blueprintOf, specOf } from './fixtures.ts';
 const host = { name: 'n1', address: '10.0.0.1', roles: [] };
 
 /** A plan of two steps, and a node that holds its record. */
-function aRun(unit: Unit = UNITS.agent) {
+function aRun(unit: Unit = UNITS.agent, kind: 'start' | 'restart' = 'start') {
   const node = new OperationsRig().process('n1');
   const [toNode, fromNode] = [new PassThrough(), new PassThrough()].map((pipe) => pipe.on('error', vi.fn())) as [
     PassThrough,
@@ -35,7 +36,7 @@ function aRun(unit: Unit = UNITS.agent) {
     upload: vi.fn(),
     close: vi.fn(),
   };
-  const step = { kind: 'start', unit, host } as const;
+  const step = { kind, unit, host } as const;
   const plan = { stages: [{ title: '', isParallel: false, steps: [step, step] }], isComplete: true, notes: [] };
   const context = { ...blueprintOf(specOf([1])), shellFor: () => shell, nodes: [], warn: vi.fn() };
   const apply = () =>
@@ -43,7 +44,8 @@ function aRun(unit: Unit = UNITS.agent) {
   const record = async () => (await node.operations.list())[0];
   const disconnect = () =>
     Promise.all([toNode, fromNode].map((pipe) => new Promise((ended) => pipe.once('end', ended).end())));
-  return { node, shell, onScript, apply, record, disconnect, warn: context.warn };
+  const update = () => runUpdate(plan, context, new FakeTerminal());
+  return { update, node, shell, onScript, apply, record, disconnect, warn: context.warn };
 }
 
 it('records the run, and passes its id to the commands on the hosts', async () => {
@@ -66,6 +68,20 @@ it('repairs etcd even during a restore', async () => {
   await node.operations.run({ kind: 'restore' }, apply);
   expect(onScript).toHaveBeenCalledTimes(2);
   expect(warn).toHaveBeenCalledOnce();
+});
+
+it('does not update etcd during a restore', async () => {
+  const { update, node } = aRun(UNITS.etcd, 'restart');
+  await expect(node.operations.run({ kind: 'restore' }, update)).rejects.toMatchObject(
+    failure(OPERATION_ERRORS.excluded),
+  );
+});
+
+it('holds back the alerts of a proxy before it restarts it', async () => {
+  const { apply, record, onScript } = aRun(UNITS.pgbouncer, 'restart');
+  onScript.mockImplementation(record);
+  await apply();
+  expect(await onScript.mock.results[0]?.value).toMatchObject({ hold: { phase: 'host restart', members: ['n1'] } });
 });
 
 it('continues while etcd is unreachable', async () => {

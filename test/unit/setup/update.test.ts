@@ -11,7 +11,7 @@ import { decode, refusalOf, running, specOf, titlesOf, withDown } from './fixtur
 const SPEC = specOf([1, 2, 3], 'proxy: {virtual_ip: 10.0.0.100}');
 const TWO = specOf([1, 2], 'etcd: {hosts: {n1: 10.0.0.1, n2: 10.0.0.2, witness: 10.0.0.9}}');
 
-interface Scene extends Partial<Pick<UpdateInput, 'spec' | 'reboot' | 'allowDowntime' | 'files'>> {
+interface Scene extends Partial<Pick<UpdateInput, 'spec' | 'reboot' | 'allowDowntime' | 'files' | 'ownAddresses'>> {
   /** These packages have version 1, and apt offers 2. */
   readonly newer?: readonly string[];
   /** By host. */
@@ -41,7 +41,7 @@ function planOf({ spec = SPEC, newer = [], states, software, health, ...flags }:
       software: { packages, outdated: [], isRebootDue: false, hasFreshLists: true, ...software?.[host.name] },
     };
   });
-  const defaults = { programs: allPrograms(15), files: [], reboot: false, allowDowntime: false };
+  const defaults = { programs: allPrograms(15), files: [], ownAddresses: [], reboot: false, allowDowntime: false };
   return planUpdate({ ...defaults, ...flags, spec, hosts, health: { ...healthOf(observation), ...health } });
 }
 
@@ -90,6 +90,10 @@ describe('the plan of an update', () => {
       'n1: install haproxy=2',
       `n1: reload ${UNITS.haproxy}`,
     ]);
+  });
+
+  it('says if it will reboot the machine that it runs on', () => {
+    expect(planOf({ reboot: true, ownAddresses: ['10.0.0.2'] }).notes).toEqual([expect.stringContaining('n2')]);
   });
 
   it('reboots no host twice, and none without being asked', () => {
