@@ -6,8 +6,13 @@ import type { Terminal } from '../../../src/ctl/terminal/terminal.ts';
 import { certificatesIn, type KeyPair, summaryOf } from '../../../src/features/admin/tls/certificates.ts';
 import { createAuthority, issueCertificate } from '../../../src/setup/tls/authority.ts';
 import { pairPath, writePair } from '../../../src/setup/tls/directory.ts';
-import type { Entry } from '../../../src/setup/tls/inventory.ts';
-import { givenReplacements, issuedReplacements, type SelectionFlags } from '../../../src/setup/tls/replacements.ts';
+import { type Entry, withEtcdServers } from '../../../src/setup/tls/inventory.ts';
+import {
+  expiringAuthority,
+  givenReplacements,
+  issuedReplacements,
+  type SelectionFlags,
+} from '../../../src/setup/tls/replacements.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'kornak-renewal-'));
 const day = (number: number): Date => new Date(Date.UTC(2030, 0, 1 + number));
@@ -71,6 +76,39 @@ describe('renewal', () => {
     await expect(givenReplacements([await installed('e')], dir, day(1))).rejects.toThrow(
       'it is not valid for 10.0.0.1',
     );
+  });
+
+  it.each([
+    ['etcd-server', true],
+    ['etcd-server', false],
+    ['etcd', false],
+  ])("refuses another host's %s certificate; etcd answers: %s", async (service, answers) => {
+    const reported = { ...(await installed('f')), services: [service], hosts: [] };
+    const entries = withEtcdServers([reported], answers ? [{ ...reported, hosts: ['10.0.0.1'] }] : []);
+    const offer = async (host: string) => {
+      const hosts = [host, 'localhost', ...(answers ? ['db.example.com'] : [])];
+      await writePair(
+        pairPath(dir, 'f', service),
+        await issueCertificate(authority, { commonName: undefined, hosts }, day(0)),
+      );
+      return givenReplacements(entries, dir, day(1));
+    };
+    await expect(offer('10.0.0.2')).rejects.toThrow('it is not valid for 10.0.0.1');
+    expect(await offer('10.0.0.1')).toHaveLength(1);
+  });
+
+  it('reports a CA that is about to expire, unless the renewal leaves it', async () => {
+    const entry = await installed('g', authority, day(3500));
+    expect(expiringAuthority([entry], [], authority.certificate, day(3501))).toBeUndefined();
+    expect(expiringAuthority([entry], [], authority.certificate, day(3601))?.code).toBe('KN0729');
+    const foreign = {
+      ...(await installed('g', await createAuthority('old', day(0), 9))),
+      ca_expires_at: day(9).toISOString(),
+    };
+    expect(expiringAuthority([foreign], [], '', day(1))?.code).toBe('KN0729');
+    expect(
+      expiringAuthority([foreign], await renewed(foreign, day(1), { changeCa: true }), authority.certificate, day(1)),
+    ).toBeUndefined();
   });
 
   it("keeps a member's name inside the directory", () => {
