@@ -63,7 +63,7 @@ describe.skipIf(machinesMissing())('a host from setup', { retry: 0, timeout: 300
 
   it('reports rules that were removed, and restores them', async () => {
     await host.run('nft flush ruleset');
-    expect.soft((await host.try('kornakctl doctor')).stdout).toContain('firewall-missing');
+    expect((await host.try('kornakctl doctor')).stdout).toContain('firewall-missing');
     expect(await apply()).not.toContain('firewall-missing');
     await host.run(HAS_RULES);
   });

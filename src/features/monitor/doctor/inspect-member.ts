@@ -5,6 +5,7 @@ import { featureSettingsOf } from '../../../config/features/feature-settings.ts'
 import type { LocalConfig } from '../../../config/local-config.ts';
 import { hostPortText } from '../../../config/values/address.ts';
 import { ownVersion } from '../../../client/own-version.ts';
+import { isFirewallMissing } from '../../../system/firewall-probe.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { INSPECT_LABEL, parked } from '../../restore/copy/places.ts';
@@ -28,7 +29,7 @@ const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
 export async function inspectMember(context: Context, member: LocalMember): Promise<Inspection> {
   const config = member.config();
   const places = servicePlaces(process.env, ownUnit());
-  const [facts, hba, services, hasEtcd, copy, primaries] = await Promise.all([
+  const [facts, hba, services, hasEtcd, copy, lacksFirewall, primaries] = await Promise.all([
     collectMemberFacts(member),
     member
       .sql({ timeoutMs: SQL_MS }, (query) => selectRow<Omit<HbaFacts, 'source'>>(query, HBA))
@@ -36,6 +37,7 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
     fromDisk('other services', () => otherServices(member.dataDir, places)),
     hasSetupEtcd(places),
     fromDisk('inspection copy', () => inspectionCopy(member)),
+    fromDisk('firewall', isFirewallMissing),
     unmanagedPrimaries(context, member),
   ]);
   const alerts = featureSettingsOf(context.sources(), 'alerts');
@@ -53,6 +55,7 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
         : { ...hba, source: hbaSource(context, config, facts.postgres?.is_in_recovery === true) },
     other_services: services ?? [],
     has_setup_etcd: hasEtcd,
+    is_firewall_missing: lacksFirewall === true,
     inspection_copy: copy ?? null,
     unmanaged_primaries: primaries,
   };

@@ -20,6 +20,8 @@ export interface Inspection {
   readonly other_services: readonly OtherService[];
   /** This host runs etcd as `kornakctl setup` installs it. */
   readonly has_setup_etcd: boolean;
+  /** `kornakctl setup` wrote firewall rules for this host, but the kernel does not have them. */
+  readonly is_firewall_missing?: boolean;
   /** The directory that `restore --inspect` created, if it exists. */
   readonly inspection_copy: string | null;
   /** The members whose agent does not answer, but whose PostgreSQL is running as a primary. */

@@ -164,4 +164,17 @@ const hba: Check = (evidence) =>
     };
   });
 
-export const SECURITY_CHECKS: readonly Check[] = [servedCertificates, openApi, hba, unverifiedPeers];
+const missingFirewall: Check = (evidence) =>
+  inspected(evidence)
+    .filter((member) => member.is_firewall_missing === true)
+    .map(({ name }) => ({
+      id: 'firewall-missing',
+      severity: 'warning',
+      member: name,
+      summary: `the firewall rules of ${name} are not loaded`,
+      evidence: ['a test packet that the nftables table "inet kornak" drops was let through'],
+      fix: `Load the rules on ${name}. Then find what removed them, such as a script that runs "nft flush ruleset".`,
+      commands: ['systemctl reload-or-restart kornak-firewall'],
+    }));
+
+export const SECURITY_CHECKS: readonly Check[] = [servedCertificates, openApi, hba, unverifiedPeers, missingFirewall];
