@@ -33,7 +33,9 @@ const ETCD_ACCESS = [
 
 /** Names the section that Patroni uses: the first store in alphabetical order. Throws Refusal for etcd3 or none. */
 export function oldStoreOf(map: JsonRecord): string {
-  const store = STORES.find((name) => isRecord(map[name]));
+  // An etcd3 section without an address only holds the credentials for the new etcd.
+  const usesEtcd3 = ['host', 'hosts', 'url', 'proxy', 'srv'].some((key) => key in sectionOf(map, 'etcd3'));
+  const store = STORES.find((name) => (name === 'etcd3' ? usesEtcd3 : isRecord(map[name])));
   if (store === undefined || store === 'etcd3') throw new Refusal(MIGRATE_ERRORS.noOtherStore());
   return store;
 }

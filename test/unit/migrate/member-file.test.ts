@@ -27,6 +27,7 @@ test.each([
 
 test.each([
   ['etcd: {url: "https://old", cacert: /ca}', 'e1'],
+  ['zookeeper: {hosts: [z]}\netcd3: {cacert: /ca}', 'https://e1'],
   ['etcd: {host: old, cacert: /ca}', 'https://e1/, '],
 ])('uses TLS for %j and %j', (text, hosts) => {
   expect(settings(text, hosts)).toEqual({ etcd3: { ...etcd3, protocol: 'https', cacert: '/ca' } });
