@@ -57,7 +57,8 @@ describe.skipIf(machinesMissing())('a cluster with a virtual IP', { retry: 0, ti
   }
 
   beforeAll(async () => {
-    ({ lab, client } = await installCluster(FILE));
+    ({ lab } = await installCluster(clusterFile(NODES, 'firewall: true')));
+    client = lab.client(await lab.apply(FILE));
     kornak = await lab.room.buildKornak('9.0.0');
     for (const name of [`postgresql-${lab.room.postgresVersion}`, 'etcd-server']) await publish(name);
     await holder();
