@@ -8,6 +8,7 @@ import { MIGRATE_COMMANDS } from '../features/migrate/commands.ts';
 import { MONITOR_COMMANDS } from '../features/monitor/commands.ts';
 import { RESTORE_COMMANDS } from '../features/restore/commands.ts';
 import { ROUTING_COMMANDS } from '../features/routing/commands.ts';
+import { UPGRADE_COMMANDS } from '../features/upgrade/commands.ts';
 import { ADMIN_COMMANDS } from '../setup/admin-commands.ts';
 import { SETUP_COMMANDS } from '../setup/commands.ts';
 
@@ -18,6 +19,7 @@ export const COMMANDS: readonly CommandDefinition[] = [
   ...ALERTS_COMMANDS,
   ...BACKUP_COMMANDS,
   ...RESTORE_COMMANDS,
+  ...UPGRADE_COMMANDS,
   ...DUMP_COMMANDS,
   ...ROUTING_COMMANDS,
   ...ADMIN_COMMANDS,

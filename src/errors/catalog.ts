@@ -17,6 +17,7 @@ import { MONITOR_ERRORS } from './features/monitor.ts';
 import { RESTORE_ERRORS } from './features/restore.ts';
 import { ROUTING_ERRORS } from './features/routing.ts';
 import { SETUP_ERRORS } from './features/setup.ts';
+import { UPGRADE_ERRORS } from './features/upgrade.ts';
 import { HA_ERRORS } from './ha.ts';
 import { OPERATION_ERRORS } from './operations.ts';
 import { POSTGRES_ERRORS } from './postgres.ts';
@@ -46,6 +47,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Long operations', prefix: 'KN00', errors: OPERATION_ERRORS },
   { title: 'Backups and the WAL archive', prefix: 'KN01', errors: BACKUP_ERRORS },
   { title: 'Restore', prefix: 'KN02', errors: RESTORE_ERRORS },
+  { title: 'Major upgrades', prefix: 'KN02', errors: UPGRADE_ERRORS },
   { title: 'Logical dumps', prefix: 'KN03', errors: DUMP_ERRORS },
   { title: 'Routing', prefix: 'KN04', errors: ROUTING_ERRORS },
   { title: 'Consul', prefix: 'KN049', errors: CONSUL_ERRORS },

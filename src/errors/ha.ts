@@ -115,6 +115,16 @@ export const HA_ERRORS = {
     message: 'the cluster is stopped for the {kind} that {member} is running',
     hint: 'run "kornakctl operations" to see its progress, or how to resume or undo it',
   }),
+  heldForUpgrade: defineError({
+    code: 'KN7406',
+    message: 'PostgreSQL stays stopped until this member has completed or rolled back its part of a major upgrade',
+    hint: "it does so by itself once it can reach etcd; if it does not, see the agent's log",
+  }),
+  keptForUndo: defineError({
+    code: 'KN7407',
+    message: 'PostgreSQL stays stopped, because this member keeps the data from before a major upgrade',
+    hint: 'run "kornakctl upgrade --finish" to upgrade it, or "kornakctl upgrade --undo" to return to that data',
+  }),
   cannotStop: defineError({
     code: 'KN7404',
     message: 'cannot stop the cluster for the {kind}: {reason}',

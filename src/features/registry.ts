@@ -7,6 +7,7 @@ export type Registry = Readonly<Partial<Record<FeatureName, () => Promise<Featur
 export const FEATURES: Required<Registry> = {
   backup: async () => (await import('./backup/feature.ts')).backupFeature,
   restore: async () => (await import('./restore/feature.ts')).restoreFeature,
+  upgrade: async () => (await import('./upgrade/feature.ts')).upgradeFeature,
   dump: async () => (await import('./dump/feature.ts')).dumpFeature,
   routing: async () => (await import('./routing/feature.ts')).routingFeature,
   consul: async () => (await import('./consul/feature.ts')).consulFeature,

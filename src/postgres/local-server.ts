@@ -10,7 +10,7 @@ import { type Lsn, lsnFromText } from '../core/model/lsn.ts';
 import { type Seen, seen, unknown } from '../core/model/seen.ts';
 import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
-import { type BinariesFound, findBinaries } from './control/binaries.ts';
+import { Installation } from './control/installation.ts';
 import { failureText, outcomeOf, problemOf, withHint } from './problems.ts';
 import { CatchUpWatch } from './status/catch-up-watch.ts';
 import { ConfigurationFiles } from './conf/configuration-files.ts';
@@ -83,7 +83,7 @@ export class LocalServer implements Postgres {
   #lastData: LocalPostgres['data'] | undefined;
   #pidFile: string | undefined;
   #hasLogList = true;
-  #binaries: BinariesFound | undefined;
+  readonly #installation: Installation;
   #running: AbortController | undefined;
   #lastError: string | undefined;
   #loginRefused: string | undefined;
@@ -104,9 +104,8 @@ export class LocalServer implements Postgres {
     this.#reader = new StatusReader(options, this.#configuration, this.#receivers, onLost);
     this.#catchUp = new CatchUpWatch(options.clock, this.#reader, () => this.#notify('a standby caught up'));
     this.#directory = new DataDirectoryReader(options);
-    this.#trouble = new TroubleReader(options, () =>
-      this.#binaries?.kind === 'found' ? this.#binaries.binaries : undefined,
-    );
+    this.#installation = new Installation(options);
+    this.#trouble = new TroubleReader(options, () => this.#installation.known);
     this.#stalls = new StallWatch(options);
     this.#refused = new RefusedReceiver(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
@@ -168,11 +167,10 @@ export class LocalServer implements Postgres {
     control.onCancel(() => abort.abort());
     this.#isBootstrapping = job.kind === 'bootstrap';
     const outcome = await outcomeOf(async () => {
-      const binaries = await this.#foundBinaries(deadline);
-      if (binaries.kind === 'missing') throw new JobFailure(binaries.problem);
+      const binaries = await this.#installation.forJob(job, this.#postmaster.find() !== undefined, deadline);
       const context = {
         options: this.#options,
-        binaries: binaries.binaries,
+        binaries,
         postmaster: this.#postmaster,
         reader: this.#reader,
         configuration: this.#configuration,
@@ -382,11 +380,13 @@ export class LocalServer implements Postgres {
 
   /** Returns the last known state if the disk does not respond, because it cannot change meanwhile. */
   async #data(postmaster: PostmasterId | undefined, deadline: Deadline): Promise<LocalPostgres['data']> {
-    const binaries = await this.#foundBinaries(deadline);
-    if (binaries.kind === 'missing') {
+    const binaries = await this.#installation.find(postmaster !== undefined, deadline);
+    if (binaries.kind !== 'found') {
       // A server keeps running while its programs are being replaced.
       await this.#look(deadline).catch(() => undefined);
-      return { kind: 'unreadable', why: binaries.why };
+      if (binaries.kind === 'missing') return { kind: 'unreadable', why: binaries.why };
+      this.#lastData = binaries;
+      return binaries;
     }
     const freshWithinMs = postmaster === undefined ? 0 : CONTROL_FRESH_MS;
     try {
@@ -416,11 +416,6 @@ export class LocalServer implements Postgres {
       if (isLoginRefusal(error)) this.#loginRefused = withHint(loginRefusal(this.#options, reasonOf(error)));
       return unknown(reasonOf(error));
     }
-  }
-
-  async #foundBinaries(deadline: Deadline): Promise<BinariesFound> {
-    if (this.#binaries?.kind !== 'found') this.#binaries = await findBinaries(this.#options, deadline);
-    return this.#binaries;
   }
 
   /** Prefers a separate connection, so that slow work does not delay observations. */

@@ -1,5 +1,8 @@
 import { standbyMarkerOf } from '../../config/features/backup-commands.ts';
 import type { Member } from '../../core/model/cluster.ts';
+import type { FeatureRequest } from '../../core/model/feature-messages.ts';
+import { isUpgradeRun } from '../../core/model/restore.ts';
+import type { Snapshot } from '../../core/model/snapshot.ts';
 import type { RuntimeApi } from '../../ports/runtime-api.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -13,6 +16,8 @@ import type { LiveConfig } from '../settings/live-config.ts';
 import { FeatureHost } from './feature-host.ts';
 import { memberStatusOf } from './member-status.ts';
 import { ServerAddresses } from './server-addresses.ts';
+
+const WAKE_MS = 5_000;
 
 export interface FeatureParts {
   readonly live: LiveConfig;
@@ -31,7 +36,8 @@ export function composeFeatures(
   const { dataDir, stateDir, binDir, runAs } = place;
   const addresses = new ServerAddresses();
   const markStandby = standbyMarker(place, log);
-  return new FeatureHost({
+  const wakeUpgrade = upgradeWaker(clock, (request) => features.call(request, WAKE_MS));
+  const features: FeatureHost = new FeatureHost({
     program: featureHostProgram,
     labels: { scope: live.now.scope, name: live.now.name },
     setup: () => ({
@@ -54,10 +60,34 @@ export function composeFeatures(
       const members = runtimeApi().snapshot()?.lastCluster?.view.members ?? [];
       addresses.note(members, clock.bootMs());
       markStandby(members);
+      wakeUpgrade(runtimeApi().snapshot());
     },
     log,
     clock,
   });
+  return features;
+}
+
+/** The upgrade feature has no settings, so only a request starts it. It then completes or rolls back this member's part. */
+function upgradeWaker(clock: Clock, call: (request: FeatureRequest) => Promise<unknown>) {
+  let nextMs = 0;
+  return (snapshot: Snapshot | undefined): void => {
+    if (snapshot === undefined || clock.bootMs() < nextMs || !concernsUpgrade(snapshot)) return;
+    nextMs = clock.bootMs() + WAKE_MS;
+    const request = { feature: 'upgrade', method: 'GET', path: '/status', query: {}, body: {} } as const;
+    setImmediate(() => void call({ ...request, isAuthenticated: true, isTls: false }));
+  };
+}
+
+/** A member without the cluster's data may have missed an upgrade, and then needs other programs for its clone. */
+function concernsUpgrade({ observation, lastCluster }: Snapshot): boolean {
+  const { data } = observation.postgres;
+  if (data.kind === 'unreadable' && data.hold !== undefined) return true;
+  const { run, restored } = lastCluster?.view.restore?.value ?? {};
+  if (isUpgradeRun(run)) return true;
+  return (
+    restored?.replacedSystemId !== undefined && (data.kind !== 'cluster' || data.control.systemId !== restored.systemId)
+  );
 }
 
 /** Writes the marker once, in the background. */

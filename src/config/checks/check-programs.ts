@@ -1,6 +1,8 @@
 import { execFile } from 'node:child_process';
+import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import type { Observed } from './observed.ts';
 import type { Environment } from '../sources/environment.ts';
 import { dataDirectoryMajor, findBinDir, missingPrograms, PROGRAMS, REQUIRED_PROGRAMS } from './find-bin-dir.ts';
@@ -11,7 +13,20 @@ const VERSION_WAIT_MS = 5000;
 /** Checks that PostgreSQL's programs exist and match the version of the data directory. */
 export async function checkPrograms({ postgresql }: LocalConfig, env: Environment): Promise<readonly Observed[]> {
   const dataMajor = await dataDirectoryMajor(postgresql.dataDir);
-  const binDir = await findBinDir(postgresql, env);
+  const found = await checkBinDir(postgresql, dataMajor, await findBinDir(postgresql, env));
+  if (found.every(({ severity }) => severity !== 'error')) return found;
+  // A major upgrade does not edit bin_dir. The agent reports a file that it cannot read.
+  const dataDir = await realpath(postgresql.dataDir).catch(() => postgresql.dataDir);
+  const upgrade = await readUpgradeFile(dataDir).catch(() => undefined);
+  const recorded = upgrade?.binDirs[dataMajor ?? upgrade.major];
+  return recorded === undefined ? found : checkBinDir(postgresql, dataMajor, recorded);
+}
+
+async function checkBinDir(
+  postgresql: LocalConfig['postgresql'],
+  dataMajor: string | undefined,
+  binDir: string | undefined,
+): Promise<readonly Observed[]> {
   const at = { path: ['postgresql', 'bin_dir'], value: postgresql.binDir, kind: 'unusableProgram' } as const;
   if (binDir === undefined) {
     return [{ ...at, reason: 'PostgreSQL is not installed', remedy: installHint(dataMajor), severity: 'error' }];

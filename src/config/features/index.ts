@@ -11,10 +11,12 @@ import { DUMP_SETTINGS } from './dump.ts';
 import { MONITOR_SETTINGS } from './monitor.ts';
 import { RESTORE_SETTINGS } from './restore.ts';
 import { ROUTING_SETTINGS } from './routing.ts';
+import { UPGRADE_SETTINGS } from './upgrade.ts';
 
 export const FEATURE_SETTINGS = {
   backup: BACKUP_SETTINGS,
   restore: RESTORE_SETTINGS,
+  upgrade: UPGRADE_SETTINGS,
   dump: DUMP_SETTINGS,
   routing: ROUTING_SETTINGS,
   consul: CONSUL_SETTINGS,

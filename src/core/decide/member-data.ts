@@ -15,7 +15,10 @@ import { guardKills, unfencedCount } from './lease/unfenced.ts';
 import { unfitOf, walFreeMiB } from './server/unfit.ts';
 
 /** The protocol version and features that this member announces to the others. */
-const CAPABILITIES = { protocol: 1, can: ['pledge', 'guard', 'promise', 'revoke', 'restore', 'stop'] } as const;
+const CAPABILITIES = {
+  protocol: 1,
+  can: ['pledge', 'guard', 'promise', 'revoke', 'restore', 'stop', 'upgrade'],
+} as const;
 
 function stateOf(ctx: Context): MemberState {
   // Never `stopped`: other members would conclude that it cannot accept writes.
@@ -128,6 +131,18 @@ function restartsOf({ mem }: Context): Partial<MemberData> {
   };
 }
 
+/** A member that is kept on the old version needs no WAL, and the tag makes the others drop its slot. */
+function keptTags({
+  obs: {
+    postgres: { data },
+    self,
+  },
+  view,
+}: Context): Partial<MemberData> {
+  const isKept = data.kind === 'unreadable' && data.hold === 'kept' && view?.restore?.value?.run === undefined;
+  return isKept ? { tags: { ...self.tags, nostream: true } } : {};
+}
+
 /** The current value for `members/NAME`. */
 export function memberDataNow(ctx: Context): MemberData {
   const { self } = ctx.obs;
@@ -142,6 +157,7 @@ export function memberDataNow(ctx: Context): MemberData {
     ...positions(ctx),
     ...(promoted ? { checkpointAfterPromote: false as const } : {}),
     ...withLeaving(ctx),
+    ...keptTags(ctx),
     ...restartsOf(ctx),
     ...(ctx.paused ? { pause: true as const } : {}),
     kornak: kornakOf(ctx),

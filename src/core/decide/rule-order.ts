@@ -20,7 +20,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   // The running job is cancelled or awaited. The rules below run only when there is none, or a background one.
   'D15', 'D17', 'J10', 'J20',
   // A restore is replacing the cluster's data.
-  'Q10', 'Q20', 'Q25', 'Q30', 'Q40', 'Q50',
+  'Q10', 'Q20', 'Q25', 'Q30', 'Q35', 'Q40', 'Q50',
   // Conditions that block all other work: a refused login, maintenance mode, no etcd, another cluster's data.
   'G05', 'Y55', 'Y60', 'Y65', 'Y70', 'Y75', 'Y80', 'U10', 'U15', 'U20', 'U25', 'U30', 'Y95', 'G10', 'G20', 'G30',
   'G40', 'M10',

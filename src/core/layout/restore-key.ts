@@ -19,6 +19,7 @@ export function encodeRestore({ run, restored }: RestoreRecord): string {
       member: restored.member,
       system_id: restored.systemId,
       timeline: restored.timeline,
+      checkpoint: restored.checkpoint,
       replaced_system_id: restored.replacedSystemId,
       earlier_system_ids: restored.earlierSystemIds?.length === 0 ? undefined : restored.earlierSystemIds,
     },
@@ -43,6 +44,7 @@ function restoredFrom(value: unknown): Restored | undefined {
     member: textField(value, 'member'),
     systemId,
     timeline,
+    checkpoint: textField(value, 'checkpoint'),
     replacedSystemId: textField(value, 'replaced_system_id'),
     ...(isList(earlier) && { earlierSystemIds: earlier.filter((id) => typeof id === 'string') }),
   };

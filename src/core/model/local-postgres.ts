@@ -37,7 +37,7 @@ export type DataDirectory =
   | { readonly kind: 'foreign'; readonly what: string }
   /** Such a directory is never started or used for a vote. */
   | { readonly kind: 'unfinished'; readonly work: UnfinishedWork }
-  | { readonly kind: 'unreadable'; readonly why: string }
+  | { readonly kind: 'unreadable'; readonly why: string; readonly hold?: UpgradeHold }
   | {
       readonly kind: 'cluster';
       readonly control: ControlData;
@@ -196,3 +196,6 @@ export interface LocalPostgres {
   /** The last reason in the server's log for why it does not replicate or start. */
   readonly trouble?: ServerTrouble | undefined;
 }
+
+/** Why a major upgrade keeps the agent away from the data directory. `kept`: it is the way back to the old version. */
+export type UpgradeHold = 'upgrading' | 'kept';

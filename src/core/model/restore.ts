@@ -1,6 +1,8 @@
 import { HA_ERRORS } from '../../errors/ha.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { ClusterView } from './cluster.ts';
+import type { ControlData } from './local-postgres.ts';
+import { lsnToText } from './lsn.ts';
 
 /**
  * - preparing: the cluster runs normally while a copy is restored beside it.
@@ -11,6 +13,10 @@ import type { ClusterView } from './cluster.ts';
 export const RESTORE_PHASES = ['preparing', 'stopping', 'switching', 'starting'] as const;
 export type RestorePhase = (typeof RESTORE_PHASES)[number];
 
+/** The kinds of the requests that a major upgrade makes. */
+export const UPGRADE = 'upgrade';
+export const DOWNGRADE = 'downgrade';
+
 /** A request to stop the cluster. Restores were the first operation to make one, and gave the key its name. */
 export interface RestoreRun {
   /** Absent for a restore. */
@@ -20,6 +26,10 @@ export interface RestoreRun {
   readonly phase: RestorePhase;
 }
 
+export function isUpgradeRun(run: RestoreRun | undefined): boolean {
+  return run?.kind === UPGRADE || run?.kind === DOWNGRADE;
+}
+
 /** The outcome of the last restore that replaced the cluster's data. */
 export interface Restored {
   /** The member that carried it out, and keeps the earlier data. */
@@ -27,7 +37,9 @@ export interface Restored {
   readonly systemId: string;
   /** The first timeline of the restored data. Older ones may have WAL that the restore discarded. */
   readonly timeline: number;
-  /** The cluster's system identifier before it was restored from another cluster's backup. */
+  /** After a major upgrade: the shutdown checkpoint with which the data of every upgraded member begins. */
+  readonly checkpoint?: string | undefined;
+  /** The cluster's system identifier before it was upgraded, or restored from another cluster's backup. */
   readonly replacedSystemId?: string | undefined;
   /** Those before that one, newest first. A member may have been away for several restores. */
   readonly earlierSystemIds?: readonly string[] | undefined;
@@ -72,4 +84,11 @@ export function lastRestore({ restore, initialize }: ClusterView): Restored | un
 /** Whether data on this timeline has not joined the restored history. It must never lead. */
 export function predatesRestore(view: ClusterView, timeline: number): boolean {
   return timeline < (lastRestore(view)?.timeline ?? 0);
+}
+
+/** A replica that was upgraded in place looks like a former primary, but every history of the cluster begins with its data. */
+export function isFreshlyUpgraded(view: ClusterView | undefined, control: ControlData): boolean {
+  const restored = view && lastRestore(view);
+  if (restored?.systemId !== control.systemId || control.state !== 'shut down') return false;
+  return restored.timeline === control.checkpointTimeline && restored.checkpoint === lsnToText(control.checkpointLsn);
 }

@@ -17,6 +17,7 @@ const OPERATION_KINDS = [
   'rolling restart',
   'rotation',
   'setup',
+  'upgrade',
   'reinitialize',
   'pause',
   'resume',
@@ -30,14 +31,14 @@ type Kinds = readonly OperationKind[];
 
 const RESTORES: Kinds = ['restore', 'undo'];
 const REPOSITORY_JOBS: Kinds = ['backup', 'verify', 'expire', 'drill'];
-const CLUSTER_CHANGES: Kinds = [...RESTORES, 'rolling restart', 'rotation', 'setup'];
+const CLUSTER_CHANGES: Kinds = [...RESTORES, 'rolling restart', 'rotation', 'setup', 'upgrade'];
 
 /** No kind on the left runs together with a kind on the right, whichever starts first. */
 const EXCLUSIONS: readonly (readonly [Kinds, Kinds])[] = [
   [['expire'], [...RESTORES, 'inspect', 'remote restore', 'drill', 'clone']],
   [REPOSITORY_JOBS, REPOSITORY_JOBS],
   [CLUSTER_CHANGES, CLUSTER_CHANGES],
-  [['switchover'], ['switchover', 'rolling restart', 'rotation']],
+  [['switchover'], ['switchover', 'rolling restart', 'rotation', 'upgrade']],
   [['dump'], ['dump']],
   [['dump restore'], ['dump restore']],
 ];

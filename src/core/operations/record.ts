@@ -96,7 +96,7 @@ function unrecordedRestore(
   keys: Keys,
   recorded: readonly StoredOperation[],
 ): readonly StoredOperation[] {
-  if (run === undefined) return [];
+  if (run === undefined || run.kind !== undefined) return [];
   const coversRun = ({ record, hasOwner, isAnnounced }: StoredOperation): boolean =>
     resumedBy('restore').includes(record.kind) && (hasOwner || isAnnounced === true);
   if (recorded.some(coversRun)) return [];

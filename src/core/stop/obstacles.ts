@@ -11,8 +11,8 @@ import { isNeverLeader } from '../model/tags.ts';
 /** The member that stops the cluster. It leads if it commits new data. */
 export interface Requester {
   readonly member: string;
-  /** Absent for a restore. etcd forgets a member that stays away, so any other operation must name all members. */
-  readonly other?: { readonly kind: string; readonly members: readonly string[] } | undefined;
+  /** Absent for a restore. etcd forgets a member that stays away, so any other operation must name all members, or accept `'any'`. */
+  readonly other?: { readonly kind: string; readonly members: readonly string[] | 'any' } | undefined;
 }
 
 type Obstacle = readonly [reason: string, remedy: string];
@@ -64,7 +64,7 @@ function unawareMember(view: ClusterView, { other }: Requester): Obstacle | unde
       `${older} runs Patroni or an older Kornak, which would not stop for it`,
       other === undefined ? `upgrade ${older}, or stop it` : `upgrade ${older}`,
     ];
-  const absent = other && absentMember(view, other.members);
+  const absent = other === undefined || other.members === 'any' ? undefined : absentMember(view, other.members);
   if (absent === undefined) return undefined;
   return [`${absent} is not running, so its version is unknown`, `start the agent of ${absent}, or remove that member`];
 }

@@ -23,6 +23,8 @@ export interface StopRequest extends Requester {
 export interface NewData {
   readonly systemId: string;
   readonly timeline: number;
+  /** Set if replicas have the same data. */
+  readonly checkpoint?: string;
 }
 
 interface Txn {
@@ -67,8 +69,9 @@ export function requestStop(state: StopState): StopWrite {
 }
 
 /** For a view in which the cluster has stopped. Writing the term record also makes any takeover fail that is still in flight. */
-export function reserveTimeline(state: StopState, timeline: number): StopWrite {
+export function reserveTimeline(state: StopState, reserved: number | undefined): StopWrite {
   const { view, keys, request } = state;
+  const timeline = reserved ?? view.term.value?.timeline ?? 1;
   const term = encodeTerm({ name: request.member, ...view.term.value, timeline });
   return (
     refusal(whyLost(view, request)) ??
@@ -83,14 +86,14 @@ export function reserveTimeline(state: StopState, timeline: number): StopWrite {
 }
 
 /** Makes the new data the cluster's. The deleted keys describe the discarded data, and would mislead an election. */
-export function commitData(state: StopState, { systemId, timeline }: NewData): StopWrite {
+export function commitData(state: StopState, { systemId, timeline, checkpoint }: NewData): StopWrite {
   const { view, keys, request } = state;
   if (isCommitted(view, { systemId, timeline })) return NONE;
   const { member } = request;
   const [replacedSystemId, ...earlierSystemIds] = [view.initialize.value ?? '', ...formerSystemIds(lastRestore(view))]
     .filter((id) => id !== '' && id !== systemId)
     .slice(0, FORMER_IDS_MAX);
-  const restored = { member, systemId, timeline, replacedSystemId, earlierSystemIds };
+  const restored = { member, systemId, timeline, checkpoint, replacedSystemId, earlierSystemIds };
   const record = { ...inPhase(state, 'starting'), restored };
   const outdated = [keys.sync, keys.last, keys.status, keys.optime, keys.failover, keys.failsafe, keys.bootstrap];
   const success: Txn['success'] = [
@@ -104,7 +107,8 @@ export function commitData(state: StopState, { systemId, timeline }: NewData): S
 /** Rewrites the key unchanged, so that a commit which is still in flight can no longer be applied. */
 export function preventCommit(state: StopState, data: NewData): StopWrite {
   const record = state.view.restore?.value;
-  return record?.run?.id === state.request.id && !isCommitted(state.view, data) ? write(state, record) : NONE;
+  const isOpen = record?.run?.id === state.request.id && record.run.phase !== 'starting';
+  return isOpen && !isCommitted(state.view, data) ? write(state, record) : NONE;
 }
 
 /** Ends the request, so that the members start again. */
@@ -142,7 +146,7 @@ export function highestTimelineIn({ term, last, members, history }: ClusterView)
   );
 }
 
-function inPhase({ view, request: { id, member, other } }: StopState, phase: RestorePhase): RestoreRecord {
+export function inPhase({ view, request: { id, member, other } }: StopState, phase: RestorePhase): RestoreRecord {
   return { run: { id, member, phase, ...(other && { kind: other.kind }) }, restored: lastRestore(view) };
 }
 
@@ -150,7 +154,7 @@ function refusal(problem: Problem | undefined): StopWrite | undefined {
   return problem && { kind: 'refused', problem };
 }
 
-function write({ view, keys }: StopState, record: RestoreRecord, more: Partial<Txn> = {}): StopWrite {
+export function write({ view, keys }: StopState, record: RestoreRecord, more: Partial<Txn> = {}): StopWrite {
   const { compares = [], success = [] } = more;
   const key = keys.restore;
   const isEmpty = record.run === undefined && record.restored === undefined;

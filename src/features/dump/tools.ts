@@ -6,7 +6,7 @@ import { textField } from '../../core/layout/fields.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { copyToolEnvironment } from '../../postgres/clone/copy-programs.ts';
-import { findBinaries } from '../../postgres/control/binaries.ts';
+import { findMemberBinaries } from '../../postgres/control/binaries.ts';
 import { programIn } from '../../postgres/options.ts';
 import { conninfo } from '../../postgres/sql/conninfo.ts';
 import { withConnection } from '../../postgres/sql/sql-connection.ts';
@@ -58,7 +58,7 @@ export async function withTools<T>(
   try {
     const deadline = deadlineIn(context.clock, context.settings().timeoutMs, AbortSignal.any([signal, lock.lost]));
     const { postgresql } = member.config();
-    const found = await findBinaries({ ...postgresql, binDir: member.binDir }, deadline);
+    const found = await findMemberBinaries({ ...postgresql, dataDir: member.dataDir, binDir: member.binDir }, deadline);
     if (found.kind === 'missing') throw new Refusal(found.problem);
     const { binaries } = found;
     const { superuser: login, database: ownDatabase } = postgresql;

@@ -3,6 +3,7 @@ import { type CallApi, withPath } from '../../api/client.ts';
 import type { Keys } from '../../core/layout/keys.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { awaitedForStop, silentLeader, type Vacancy, vacancyAt } from '../../core/stop/obstacles.ts';
+import { commitVersion, type OtherVersion, restartUnchanged } from '../../core/stop/upgrade-writes.ts';
 import * as writes from '../../core/stop/writes.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -29,8 +30,10 @@ export interface StopParts {
 }
 
 export interface StopWish {
-  /** The highest timeline number that is in use outside etcd, as in an archive. */
-  readonly highestTimeline: number;
+  /** The highest timeline number that is in use outside etcd, as in an archive. Undefined reserves none. */
+  readonly highestTimeline: number | undefined;
+  /** Runs when no primary can be running, possibly more than once. Returns what the stop must still wait for. */
+  readonly alsoAwait?: (view: ClusterView) => Promise<string | undefined>;
   readonly signal: AbortSignal;
   readonly onWait: (awaited: string) => void;
 }
@@ -56,7 +59,7 @@ export class ClusterStop {
    * Stops every member until `commit` or `release`, and waits until no primary can be running. Returns the highest timeline number in
    * use. The next one is reserved for the new data.
    */
-  async stop({ highestTimeline, signal, onWait }: StopWish): Promise<number> {
+  async stop({ highestTimeline, alsoAwait, signal, onWait }: StopWish): Promise<number> {
     const { clock } = this.#parts;
     signal.throwIfAborted();
     await this.#transact(writes.requestStop);
@@ -68,9 +71,10 @@ export class ClusterStop {
       const { view } = state;
       this.assertOwned(view);
       vacancy = vacancyAt(view, clock.bootMs(), vacancy);
-      const aboveTimeline = Math.max(highestTimeline, writes.highestTimelineIn(view));
-      const pending = await this.#awaited(view, vacancy);
-      const failure = pending ?? (await this.#send(writes.reserveTimeline(state, aboveTimeline + 1)));
+      const aboveTimeline = Math.max(highestTimeline ?? 0, writes.highestTimelineIn(view));
+      const pending = (await this.#awaited(view, vacancy)) ?? (await alsoAwait?.(view));
+      const reserved = highestTimeline === undefined ? undefined : aboveTimeline + 1;
+      const failure = pending ?? (await this.#send(writes.reserveTimeline(state, reserved)));
       if (failure === undefined) return aboveTimeline;
       awaited = pending ?? 'etcd';
       onWait(awaited);
@@ -94,6 +98,16 @@ export class ClusterStop {
   /** This member becomes the leader with the data that it has now, and the others are rebuilt from it. */
   async commit(data: writes.NewData): Promise<void> {
     await this.#transact((state) => writes.commitData(state, data));
+  }
+
+  /** Like `commit`, for data of another major version. The member may put that data in place afterwards. */
+  async commitVersion(data: OtherVersion): Promise<void> {
+    await this.#transact((state) => commitVersion(state, data));
+  }
+
+  /** Like `release`, but a primary that was shut down cleanly on `timeline` continues without an election. */
+  async restartUnchanged(timeline: number | undefined): Promise<void> {
+    await this.#transact((state) => restartUnchanged(state, timeline));
   }
 
   /** Call it before putting the old data back. Returns false if the new data has been committed. */

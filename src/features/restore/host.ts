@@ -4,7 +4,7 @@ import { lstat, readFile } from 'node:fs/promises';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { writerMark } from '../../postgres/clone/copy-programs.ts';
-import { type Binaries, findBinaries } from '../../postgres/control/binaries.ts';
+import { type Binaries, findMemberBinaries } from '../../postgres/control/binaries.ts';
 import { realPath } from '../../postgres/control/find-postmaster.ts';
 import { programIn } from '../../postgres/options.ts';
 import { type Deadline, deadlineIn } from '../../system/deadline.ts';
@@ -35,13 +35,16 @@ export async function hostOf(context: Host['context'], signal: AbortSignal): Pro
   if (member === undefined)
     throw new Refusal(RESTORE_ERRORS.noMember({ cluster, reason: `${name} has no PostgreSQL` }));
   const { binNames } = member.config().postgresql;
-  const found = await findBinaries({ binDir: member.binDir, binNames }, deadlineIn(clock, 10_000));
+  const found = await findMemberBinaries(
+    { dataDir: member.dataDir, binDir: member.binDir, binNames },
+    deadlineIn(clock, 10_000),
+  );
   if (found.kind === 'missing') throw new Refusal(found.problem);
   return { context, member, dataDir: realPath(member.dataDir), binaries: found.binaries, signal };
 }
 
 /** Throws Refusal if etcd is unreachable. */
-export async function readView({ context }: Host): Promise<ClusterView> {
+export async function readView({ context }: Pick<Host, 'context'>): Promise<ClusterView> {
   return (await context.dcs.read(context.scope)).view;
 }
 

@@ -23,14 +23,14 @@ export class ClientHold {
    * Returns the proxies that hold their clients. Throws KornakError if the planned stop must be cancelled. With `forceAfterMs`, it
    * returns by then, and open transactions cancel nothing.
    */
-  async begin(forceAfterMs?: number): Promise<readonly string[]> {
+  async begin(forceAfterMs: number | undefined, pauseMs: number): Promise<readonly string[]> {
     const { clock } = this.#context;
     const forceAtMs = clock.bootMs() + (forceAfterMs ?? Infinity);
     await this.end();
     const settings = this.#context.settings();
     const leader = this.#context.cluster().view?.leader;
     if (leader?.name !== this.#context.name) throw new KornakError(ROUTING_ERRORS.notLeader());
-    const hold = { id: randomUUID(), term: leader.term, pauseMs: Math.round(settings.pauseTimeoutMs) };
+    const hold = { id: randomUUID(), term: leader.term, pauseMs: Math.round(pauseMs) };
     const drainMs = drainLimitMs(settings);
     const release = await this.#request(hold);
     this.#release = release;

@@ -29,9 +29,13 @@ export const routingFeature: Feature<'routing', Routing> = {
     route({
       method: 'POST',
       path: '/hold',
-      doc: 'Pauses every registered PgBouncer, for at most pause_timeout. The leader calls it before a planned stop.',
-      body: z.object({ forceAfterMs: z.number().min(0).optional() }),
-      handle: async ({ body }, { hold }) => ok({ paused: await hold.begin(body.forceAfterMs) }),
+      doc: 'Pauses every registered PgBouncer, for at most `pauseMs` or pause_timeout. The leader calls it before a planned stop.',
+      body: z.object({
+        forceAfterMs: z.number().min(0).optional(),
+        pauseMs: z.number().min(1).max(86_400_000).optional(),
+      }),
+      handle: async ({ body }, { hold, context }) =>
+        ok({ paused: await hold.begin(body.forceAfterMs, body.pauseMs ?? context.settings().pauseTimeoutMs) }),
     }),
     {
       method: 'DELETE',

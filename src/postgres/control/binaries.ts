@@ -6,6 +6,8 @@ import type { Deadline } from '../../system/deadline.ts';
 import { isExecutable, pathDirs } from '../../system/executable.ts';
 import { type PostgresOptions, programIn } from '../options.ts';
 import { askProgram } from '../../system/run-program.ts';
+import { readUpgradeFile } from '../../system/upgrade-file.ts';
+import { directoryVersion } from '../data/data-directory.ts';
 import { withHint } from '../problems.ts';
 
 /** The required programs and their Debian packages (`N` is the major version). */
@@ -46,6 +48,24 @@ export async function findBinaries(
   if (absent.length > 0) return missing(programsMissing(dir, absent, majorVersion));
   if (majorVersion === undefined) return missing(POSTGRES_ERRORS.versionUnknown({ dir }));
   return { kind: 'found', binaries: { dir, majorVersion } };
+}
+
+/**
+ * The programs for a member's data, or for the major version `wanted`. They are the configured ones, unless a major upgrade has
+ * recorded others for that version.
+ */
+export async function findMemberBinaries(
+  options: Pick<PostgresOptions, 'binDir' | 'binNames' | 'dataDir'>,
+  deadline: Deadline,
+  wanted?: number,
+): Promise<BinariesFound> {
+  const file = await readUpgradeFile(options.dataDir);
+  const major = file && (wanted ?? (await directoryVersion(options.dataDir)) ?? file.major);
+  const binDir = file?.binDirs[String(major)];
+  const configured = await findBinaries(options, deadline);
+  if (binDir === undefined || (configured.kind === 'found' && configured.binaries.majorVersion === major))
+    return configured;
+  return findBinaries({ ...options, binDir }, deadline);
 }
 
 /** Reads `postgres (PostgreSQL) 15.18 (Debian …)`, `16beta1` and `9.6.24` (as 9). */

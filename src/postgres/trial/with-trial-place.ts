@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises';
-import { findBinaries } from '../control/binaries.ts';
+import { findMemberBinaries } from '../control/binaries.ts';
 import { deadlineIn } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
@@ -16,7 +16,7 @@ export async function withTrialPlace<T>(
   work: (place: TrialPlace) => Promise<T>,
 ): Promise<T> {
   const deadline = deadlineIn(options.clock, TRIAL_MS);
-  const found = await findBinaries(options, deadline);
+  const found = await findMemberBinaries(options, deadline);
   if (found.kind === 'missing') throw new JobFailure(found.problem);
   const place = { dir, options, binaries: found.binaries, deadline };
   const remove = (): Promise<void> => rm(dir, { recursive: true, force: true, maxRetries: 3 });

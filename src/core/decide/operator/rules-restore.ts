@@ -9,6 +9,7 @@ import {
   stoppedProblem,
   stoppingFor,
   unfinishedRestore,
+  UPGRADE,
 } from '../../model/restore.ts';
 import { localSystemId } from '../bootstrap/rules-identity.ts';
 import { type Context, controlOf, type Rule, type Ruling, startJob } from '../context.ts';
@@ -32,6 +33,9 @@ function stop(ctx: Context): Ruling | undefined {
   const run = stoppingFor(ctx);
   if (run === undefined || ctx.obs.postgres.postmaster === undefined) return undefined;
   if (ctx.leader !== undefined && ctx.leader.name !== ctx.me) return undefined;
+  // A replica can only be upgraded if it has replayed all WAL, so the upgrade says when it stops.
+  if (run.kind === UPGRADE && run.phase === 'stopping' && ctx.standby !== undefined && ctx.leader === undefined)
+    return undefined;
   const why = causeOf(run);
   const steps = [
     ctx.obs.job === undefined
@@ -73,25 +77,50 @@ function stayDown(ctx: Context): Ruling | undefined {
   return { why: problem.message, problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-function isRestoredTimeline(view: ClusterView, timeline: number): boolean {
-  return timeline === lastRestore(view)?.timeline && timeline === view.term.value?.timeline;
+/** The hold is on the member's disk, so it also applies while the outcome of the upgrade is unknown. */
+function obeyHold({ obs, view }: Context): Ruling | undefined {
+  const { data } = obs.postgres;
+  if (data.kind !== 'unreadable' || data.hold === undefined) return undefined;
+  const problem = data.hold === 'kept' ? HA_ERRORS.keptForUndo() : HA_ERRORS.heldForUpgrade();
+  const isEndingSoon = view?.restore?.value?.run !== undefined;
+  return { why: problem.message, problem, wakeInMs: isEndingSoon ? LIMITS.paceMs : LIMITS.primaryQuietMs };
+}
+
+/** An upgrade that was rolled back commits nothing, and starts the data that the cluster had. */
+function isDataToStart(ctx: Context, view: ClusterView, timeline: number): boolean {
+  const { data } = ctx.obs.postgres;
+  if (timeline !== view.term.value?.timeline) return false;
+  if (unfinishedRestore(view)?.kind !== UPGRADE) return timeline === lastRestore(view)?.timeline;
+  return data.kind === 'cluster' && !data.standbySignal && data.control.systemId === view.initialize.value;
+}
+
+function runToStart({ view, obs, leader, paused }: Context): RestoreRun | undefined {
+  const run = view && unfinishedRestore(view);
+  return run?.phase === 'starting' && !paused && leader === undefined && obs.lease.kind === 'none' ? run : undefined;
 }
 
 /** Only this member has the restored data, so no election is needed. Rule D10 then starts it on its own timeline. */
 function takeKey(ctx: Context): Ruling | undefined {
-  const { view, obs } = ctx;
+  const { view } = ctx;
   const control = controlOf(ctx);
-  if (view === undefined || unfinishedRestore(view)?.phase !== 'starting' || ctx.paused) return undefined;
-  if (ctx.leader !== undefined || obs.lease.kind !== 'none' || control?.state !== 'shut down') return undefined;
+  const run = runToStart(ctx);
+  if (view === undefined || run === undefined || control?.state !== 'shut down') return undefined;
   const timeline = control.checkpointTimeline;
-  if (!isRestoredTimeline(view, timeline)) return undefined;
-  const text = `${ctx.me} has the restored data and is acquiring the leader lock`;
+  if (!isDataToStart(ctx, view, timeline)) return undefined;
+  const isUpgrade = run.kind === UPGRADE;
+  const text = `${ctx.me} has ${isUpgrade ? 'ended the stop for its upgrade' : 'the restored data'} and is acquiring the leader lock`;
   return {
     why: text,
     level: 'DEBUG',
     steps: [{ kind: 'takeKey', takeOver: { ...takeOverOf(ctx, view), timeline } }],
     // Failures of the replaced data must not delay the start.
-    memory: { holdOffMs: 0, startTries: 0, reclone: undefined, recorded: undefined },
+    memory: {
+      holdOffMs: 0,
+      startTries: 0,
+      reclone: undefined,
+      recorded: undefined,
+      ...(isUpgrade && { syncNamesSet: undefined }),
+    },
     events: [{ kind: 'leader.acquired', text }],
     wakeInMs: LIMITS.paceMs,
   };
@@ -101,7 +130,7 @@ function takeKey(ctx: Context): Ruling | undefined {
 function replaceData(ctx: Context): Ruling | undefined {
   const replaced = formerSystemIds(ctx.view && lastRestore(ctx.view));
   if (!replaced.some((id) => id === localSystemId(ctx)) || ctx.paused) return undefined;
-  const why = 'the cluster was restored from the backup of another cluster';
+  const why = 'the cluster has changed its major version, or was restored from the backup of another cluster';
   if (ctx.obs.postgres.postmaster !== undefined) {
     const steps = [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why })];
     return { why: `${why}; stopping PostgreSQL`, steps, wakeInMs: LIMITS.paceMs };
@@ -128,6 +157,7 @@ export const RESTORE_RULES: readonly Rule[] = [
   { id: 'Q20', title: 'release the leader lock for a restore', match: release },
   { id: 'Q25', title: 'wait for a failsafe grant to expire before a restore', match: outlastGrant },
   { id: 'Q30', title: 'do not start PostgreSQL or hold an election during a restore', match: stayDown },
+  { id: 'Q35', title: 'leave the data directory alone while a major upgrade holds it', match: obeyHold },
   { id: 'Q40', title: 'acquire the leader lock with the restored data', match: takeKey },
   { id: 'Q50', title: "move aside data that another cluster's backup has replaced", match: replaceData },
   { id: 'V37', title: 'stay a replica: the data predates a restore', match: neverLead },

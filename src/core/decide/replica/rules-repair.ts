@@ -1,6 +1,7 @@
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { DivergenceCause } from '../../model/divergence-record.ts';
 import type { ControlData } from '../../model/local-postgres.ts';
+import { isFreshlyUpgraded } from '../../model/restore.ts';
 import { localEndOf } from '../../recovery/divergence.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { controlOf, memberOf, settingsWith, startJob } from '../context.ts';
@@ -47,6 +48,7 @@ function pendingRepair(ctx: Context): Repair | undefined {
 }
 
 function divergedFrom(ctx: Context, control: ControlData, source: RepairSource): Repair | undefined {
+  if (isFreshlyUpgraded(ctx.view, control)) return undefined;
   const local = localEndOf(control);
   // The leader's server has confirmed that the data has not diverged.
   if (local === undefined || recordedHere(ctx)?.verdict === 'none') return undefined;

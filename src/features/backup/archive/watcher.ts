@@ -140,7 +140,7 @@ export class Watcher {
   }
 
   #target(): string {
-    return `${this.#setup.id} ${this.progress === undefined ? 'replica' : this.facts?.timeline}`;
+    return `${this.#setup.id} ${this.#setup.context.cluster().view?.initialize.value} ${this.progress === undefined ? 'replica' : this.facts?.timeline}`;
   }
 
   #situation(): string {

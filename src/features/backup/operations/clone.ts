@@ -2,6 +2,7 @@
 import { join, normalize } from 'node:path';
 import type { RunningOperation } from '../../../client/record/operation.ts';
 import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
+import { lastRestore } from '../../../core/model/restore.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { walDirectory } from '../../../postgres/clone/clone-tablespaces.ts';
@@ -79,10 +80,17 @@ async function follow(setup: Setup, operation: RunningOperation, pid: number): P
   });
 }
 
+/** Timelines start over with a major upgrade, so the timeline does not show that a backup is of the old version. */
+function isArchiveOutdated(context: BackupContext): boolean {
+  const { view } = context.cluster();
+  if (view === undefined || lastRestore(view)?.replacedSystemId === undefined) return false;
+  return (context.keys.get('archive')?.revision ?? 0) < view.initialize.revision;
+}
+
 function cloneSource({ context, member, problem }: Setup): CloneSource {
   const { postgresql } = member.config();
   const { view } = context.cluster();
-  const archive = recordAt(context.keys, 'archive');
+  const archive = isArchiveOutdated(context) ? undefined : recordAt(context.keys, 'archive');
   const leader = view?.members.find(({ name }) => name === view.leader?.name);
   const parameters = { ...view?.config.value?.parameters, ...postgresql.parameters, ...postgresql.recoveryConf };
   if (problem !== undefined) return { whyNot: problem.message };

@@ -12,6 +12,7 @@ import { withJsonFailure } from '../../backup/cli/shared.ts';
 import type { RestoreRequest } from '../request.ts';
 import type { Inspection, RestoreOutcome, RestorePlan, RestoreStatus } from '../status.ts';
 import { memberToRestoreOn, memberWithRecord } from './choose-member.ts';
+import { confirmPlan, print } from './confirm.ts';
 import { actionOf, requestOf, type RestoreFlags } from './flags.ts';
 import { inspectionLines, outcomeLines, planLines, undoLines } from './texts.ts';
 
@@ -56,19 +57,8 @@ function post<Body = TaskRecord>(command: Command, path: string, body: unknown =
   return call<Body>(command, { method: 'POST', path, body });
 }
 
-function print({ session, flags }: Command, lines: readonly string[], document: object): void {
-  for (const line of flags.json === true ? [JSON.stringify(document)] : lines) session.terminal.out(line);
-}
-
-/** Shows the plan. Returns false for a dry run, and throws if the operator declines. */
-async function confirm(command: Command, lines: readonly string[], plan: object, question?: string): Promise<boolean> {
-  const { session, flags } = command;
-  const isAsked = question !== undefined && flags.force !== true;
-  if (flags.dryRun === true || flags.json !== true) print(command, lines, { plan });
-  else if (isAsked) for (const line of lines) session.terminal.talk(line);
-  if (flags.dryRun === true) return false;
-  if (isAsked && !(await session.terminal.confirm(question))) throw new Refusal(RESTORE_ERRORS.notConfirmed());
-  return true;
+function confirm(command: Command, lines: readonly string[], plan: object, question?: string): Promise<boolean> {
+  return confirmPlan(command, { lines, plan, question }, RESTORE_ERRORS.notConfirmed());
 }
 
 async function start(command: Command, request: RestoreRequest): Promise<void> {

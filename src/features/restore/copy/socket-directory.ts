@@ -20,7 +20,7 @@ export async function createSocketDirectory(host: Host, copyDir: string): Promis
 }
 
 /** Removes a temporary directory, also one from an earlier feature host, if the server has left it empty. */
-export async function removeSocketDirectory(host: Host, copyDir: string): Promise<void> {
+export async function removeSocketDirectory(host: Pick<Host, 'context'>, copyDir: string): Promise<void> {
   const link = linkOf(host, copyDir);
   const dir = await readlink(link).catch(() => undefined);
   if (dir === undefined) return;
@@ -28,6 +28,6 @@ export async function removeSocketDirectory(host: Host, copyDir: string): Promis
   await rm(link, { force: true });
 }
 
-function linkOf({ context }: Host, copyDir: string): string {
+function linkOf({ context }: Pick<Host, 'context'>, copyDir: string): string {
   return join(context.dir, `${basename(copyDir)}.socket`);
 }

@@ -1,0 +1,84 @@
+// What the running primary says about its databases.
+import type { Site } from '../journal.ts';
+import { readReplication, type Replication } from '../data/replication.ts';
+import type { Template } from '../protocol.ts';
+
+export interface Subscription {
+  readonly name: string;
+  readonly database: string;
+}
+
+export interface Facts extends Replication {
+  readonly template: Template;
+  readonly subscriptions: readonly Subscription[];
+  readonly extensions: readonly string[];
+  readonly libraries: readonly string[];
+  readonly largeObjects: readonly { readonly database: string; readonly count: number }[];
+  /** The size of the catalogs, which the new directory cannot share with the old one. */
+  readonly catalogBytes: number;
+  readonly activeOrigins: number;
+  readonly maxSlots: number;
+  readonly isArchiving: boolean;
+  readonly isArchiverFailing: boolean;
+  /** Standbys and other WAL receivers, by application name. */
+  readonly standbys: readonly string[];
+}
+
+const SQL_MS = 120_000;
+
+export const SUBSCRIPTIONS = `SELECT quote_ident(subname) AS name, datname AS database FROM pg_subscription JOIN pg_database d ON d.oid = subdbid`;
+
+const SERVER = `SELECT
+  json_build_object('superuser', (SELECT rolname FROM pg_roles WHERE oid = 10), 'encoding', pg_encoding_to_char(encoding),
+    'collate', datcollate, 'ctype', datctype, 'has_checksums', current_setting('data_checksums') = 'on',
+    'has_group_access', current_setting('data_directory_mode') = '0750',
+    'segment_mb', pg_size_bytes(current_setting('wal_segment_size')) >> 20) AS template,
+  (SELECT coalesce(json_agg(s), '[]') FROM (${SUBSCRIPTIONS}) s) AS subscriptions,
+  (SELECT count(*)::int FROM pg_replication_origin) AS "activeOrigins",
+  current_setting('max_replication_slots')::int AS "maxSlots",
+  current_setting('archive_mode') <> 'off' AS "isArchiving",
+  (SELECT coalesce(last_failed_time > coalesce(last_archived_time, '-infinity'), false) FROM pg_stat_archiver) AS "isArchiverFailing",
+  ARRAY(SELECT application_name FROM pg_stat_activity WHERE backend_type = 'walsender' AND datid IS NULL) AS standbys
+FROM pg_database WHERE datname = 'template0'`;
+
+const DATABASE = `SELECT ARRAY(SELECT extname::text FROM pg_extension) AS extensions,
+  ARRAY(SELECT DISTINCT probin FROM pg_proc WHERE probin IS NOT NULL AND oid >= 16384) AS libraries,
+  (SELECT count(*)::float8 FROM pg_largeobject_metadata) AS count,
+  (SELECT sum(pg_total_relation_size(oid))::float8 FROM pg_class WHERE relkind = 'r' AND oid < 16384 AND relname <> 'pg_largeobject') AS bytes`;
+
+interface DatabaseRow extends Pick<Facts, 'extensions' | 'libraries'> {
+  readonly count: number;
+  readonly bytes: number;
+}
+
+export async function readFacts(site: Site): Promise<Facts> {
+  const server = await site.member.sql({ timeoutMs: SQL_MS, signal: site.signal }, async (query) => ({
+    ...((await query(SERVER))[0] as unknown as Facts),
+    ...(await readReplication(query)),
+  }));
+  const rows = await inEachDatabase<DatabaseRow>(site, DATABASE);
+  const plugins = server.slots.flatMap(({ plugin }) => plugin ?? []);
+  return {
+    ...server,
+    extensions: [...new Set(rows.flatMap(({ extensions }) => extensions))],
+    libraries: [...new Set([...rows.flatMap(({ libraries }) => libraries), ...plugins])],
+    largeObjects: rows.filter(({ count }) => count > 0),
+    catalogBytes: rows.reduce((sum, { bytes }) => sum + bytes, 0),
+  };
+}
+
+/** The caller states the type of the rows. */
+export async function inEachDatabase<Row>(
+  { member, signal }: Site,
+  statement: string,
+): Promise<readonly (Row & { readonly database: string })[]> {
+  const options = { timeoutMs: SQL_MS, signal };
+  const databases = await member.sql(options, (query) =>
+    query('SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1'),
+  );
+  const rows: (Row & { database: string })[] = [];
+  for (const database of databases.map(({ datname }) => String(datname)))
+    for (const row of await member.sql({ ...options, database }, (query) => query(statement)))
+      rows.push({ ...(row as Row), database });
+  return rows;
+}

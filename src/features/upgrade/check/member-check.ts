@@ -1,0 +1,180 @@
+// What each member checks about itself while the cluster runs. It tries the new version on an empty directory.
+import { link, lstat, rm, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import { hasRepository } from '../../../config/features/backup.ts';
+import { sizeText } from '../../../core/model/units.ts';
+import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import { ownFilesIn } from '../../../postgres/conf/own-files.ts';
+import { linksOf } from '../../../postgres/data/linked-directories.ts';
+import { sizeUpTo } from '../../../postgres/data/relocate.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { confPathOf } from '../../../postgres/options.ts';
+import { literal } from '../../../postgres/sql/sql-connection.ts';
+import { lastLines } from '../../../system/run-program.ts';
+import { exists } from '../../../system/write-file.ts';
+import { checkProgram } from '../../backup/pgbackrest/run.ts';
+import { problemOf } from '../../host/problem-of.ts';
+import { linksIn, versionDirectoryIn, whyNotRenamable } from '../../restore/copy/places.ts';
+import { librariesIn } from '../../restore/copy/server-settings.ts';
+import { hasSucceeded, type Host, postgresProgram, runAsPostgres, within } from '../../restore/host.ts';
+import { settingsFor } from '../../restore/source/repository-settings.ts';
+import { outsideDirectories, placesOf } from '../data/directories.ts';
+import { type Hosts, hostsFor, runTool } from '../data/programs.ts';
+import { closeWorkshop, NO_ARCHIVE, stopServer, Workshop } from '../data/workshop.ts';
+import { readJournal } from '../journal.ts';
+import type { MemberReport, StepOf } from '../protocol.ts';
+
+type Check = StepOf<'check'>;
+type Obstacle = readonly [reason: string, remedy: string];
+/** Further checks with the empty directory of the new version. They throw what they find. */
+export type Trial = (parts: Hosts & { readonly workshop: Workshop; readonly newDir: string }) => Promise<void>;
+
+const ASK_MS = 30_000;
+/** For an empty cluster, and the WAL that restoring the schema writes. */
+const SPARE_BYTES = 256 << 20;
+const LOCAL = `SELECT current_setting('recovery_min_apply_delay') <> '0' AS is_delayed,
+  current_setting('session_preload_libraries') AS libraries,
+  ARRAY(SELECT slot_name::text FROM pg_replication_slots s JOIN pg_stat_replication r ON r.pid = s.active_pid
+    WHERE pg_is_in_recovery() AND slot_type = 'logical') AS slots`;
+
+export async function checkMember(old: Host, check: Check, trial?: Trial): Promise<MemberReport> {
+  const { name: member } = old.context;
+  if ((await readJournal(old)) !== undefined) {
+    const reason = `${member} still has the files of an earlier upgrade`;
+    return {
+      problems: [UPGRADE_ERRORS.notReady({ reason, remedy: 'run "kornakctl upgrade --finish"' })],
+      warnings: [],
+    };
+  }
+  const [row] = await old.member.sql({ timeoutMs: ASK_MS }, (query) => query(LOCAL));
+  const local = row as { is_delayed: boolean; libraries: string; slots: string[] };
+  const obstacles = [...(await layoutObstacles(old, check)), ...(await spaceObstacles(old, check))];
+  const problems = [
+    ...obstacles.map(([reason, remedy]) => UPGRADE_ERRORS.layout({ member, reason, remedy })),
+    ...local.slots.map((slot) => UPGRADE_ERRORS.slot({ slot, reason: `it reads from the replica ${member}` })),
+    ...(await backupProblems(old, check.to)),
+  ];
+  const { paths, kept } = await ownFilesIn(old.dataDir);
+  const warnings = paths
+    .filter((path) => !kept.includes(path))
+    .map(
+      (path) =>
+        `${path} on ${member} is too large to be configuration. It stays in the old directory, which --finish deletes.`,
+    );
+  const report = { problems, warnings, is_delayed: local.is_delayed };
+  try {
+    const hosts = await hostsFor(old, check);
+    const { stdout } = await runTool(hosts.next, 'postgres', { args: ['--version'] });
+    const libraries = [...check.libraries, ...librariesIn(local.libraries)];
+    if (obstacles.length === 0) problems.push(...(await tryNewVersion(hosts, { ...check, libraries }, trial)));
+    return { ...report, release: /\) (\S+)/.exec(stdout)?.[1] ?? stdout };
+  } catch (error) {
+    old.signal.throwIfAborted();
+    return { ...report, problems: [...problems, problemOf('upgrade', error)] };
+  } finally {
+    await closeWorkshop(old);
+  }
+}
+
+async function layoutObstacles({ dataDir, context }: Host, { to }: Check): Promise<readonly Obstacle[]> {
+  const { walHome, tablespaces } = await outsideDirectories(dataDir);
+  const found: Obstacle[] = [];
+  const leftovers: string[] = [];
+  for (const dir of walHome === undefined ? [dataDir] : [dataDir, walHome]) {
+    const why = await whyNotRenamable(dir);
+    if (why !== undefined) found.push([why, `move the contents of ${dir} into a subdirectory, which can be renamed`]);
+    if (await exists(placesOf(dir, to).oldDir)) leftovers.push(placesOf(dir, to).oldDir);
+  }
+  for (const dir of tablespaces) {
+    const name = await versionDirectoryIn(dir, to);
+    if (name !== undefined) leftovers.push(join(dir, name));
+  }
+  if ((await linksOf(dataDir)).length > (await linksIn(dataDir)).length)
+    found.push(['a tablespace is inside the data directory', 'move it out of the data directory']);
+  if ((await lstat(join(dataDir, 'base'))).isSymbolicLink())
+    found.push([`${dataDir}/base is a link`, 'use a tablespace instead']);
+  if (/["'`$\\\n]/.test(dataDir + context.dir))
+    found.push([
+      'pg_upgrade passes paths to a shell',
+      'use a data and a state directory without quotes, backslashes and dollar signs',
+    ]);
+  return [...found, ...leftovers.map((path) => [`${path} exists already`, 'move it away'] as const)];
+}
+
+async function spaceObstacles({ dataDir }: Host, { bytes }: Check): Promise<readonly Obstacle[]> {
+  const copied = await sizeUpTo(
+    ['pg_xact', 'pg_multixact'].map((name) => join(dataDir, name)),
+    Infinity,
+  );
+  const found: Obstacle[] = [];
+  for (const [dir, needed] of [
+    [dataDir, 2 * bytes + copied + SPARE_BYTES],
+    [join(dataDir, 'pg_wal'), SPARE_BYTES],
+  ] as const) {
+    const { bavail, bsize } = await statfs(dir);
+    if (bavail * bsize < needed)
+      found.push([`${dir} has ${sizeText(bavail * bsize)} free, and needs ${sizeText(needed)}`, 'free some space']);
+  }
+  return found;
+}
+
+async function backupProblems(host: Host, to: number): Promise<readonly Problem[]> {
+  try {
+    const settings = settingsFor(host.context.sources());
+    if (hasRepository(settings))
+      await checkProgram({ program: settings.program, runAs: host.member.runAs }, to, within(host, ASK_MS));
+    return [];
+  } catch (error) {
+    const problem = problemOf('upgrade', error);
+    return [{ ...problem, message: `${host.context.name}: ${problem.message}` }];
+  }
+}
+
+async function tryNewVersion(hosts: Hosts, check: Check, trial: Trial | undefined): Promise<readonly Problem[]> {
+  const { old, next } = hosts;
+  const about = { member: old.context.name, version: check.to };
+  const workshop = await Workshop.open(old, check.template);
+  // Some file systems have no hard links.
+  await link(join(old.dataDir, 'PG_VERSION'), join(workshop.dir, 'link'));
+  await rm(join(workshop.dir, 'link'));
+  const newDir = join(workshop.dir, 'new-data');
+  await workshop.initdb(next, newDir);
+  const options = (more = {}): Promise<string> =>
+    workshop.options(next, newDir, { ...NO_ARCHIVE, fsync: 'off', ...more });
+  const findMissing = (): Promise<readonly string[]> => missingParts(next, workshop, check);
+  const detail = (await refusedSettings(next)) ?? (await workshop.start(next, newDir, await options()));
+  const missing =
+    detail === undefined
+      ? await findMissing()
+      : await workshop.withServer(next, newDir, await options({ include: 'empty.conf' }), findMissing);
+  await stopServer(next, newDir);
+  const problems = missing.length === 0 ? [] : [UPGRADE_ERRORS.extensions({ ...about, missing: missing.join(', ') })];
+  if (detail !== undefined) return [UPGRADE_ERRORS.settings({ ...about, detail }), ...problems];
+  if (problems.length === 0) await trial?.({ ...hosts, workshop, newDir });
+  return problems;
+}
+
+/** The new server reads the member's own files, so that it names the file and the line. */
+async function refusedSettings(next: Host): Promise<string | undefined> {
+  const { dataDir, member } = next;
+  const args = ['-C', 'port', '-D', dataDir, `--config_file=${confPathOf({ ...member.config().postgresql, dataDir })}`];
+  const result = await runAsPostgres(next, { program: postgresProgram(next, 'postgres'), args }, ASK_MS);
+  return hasSucceeded(result) ? undefined : lastLines(result.stderr, 20).replaceAll(/^.*?[A-Z]+: {2}/gm, '');
+}
+
+function missingParts(next: Host, workshop: Workshop, { extensions, libraries }: Check): Promise<readonly string[]> {
+  return workshop.sql(next, 'template1', async (query) => {
+    const absent = await query(
+      'SELECT unnest($1::text[]) AS name EXCEPT SELECT name FROM pg_available_extensions ORDER BY 1',
+      [extensions],
+    );
+    const missing = absent.map(({ name }) => `extension ${String(name)}`);
+    // A library may need one whose name is a part of its own, as hstore_plperl needs plperl.
+    for (const library of libraries.toSorted((a, b) => a.length - b.length))
+      await query(`LOAD ${literal(library)}`).catch((error: unknown) =>
+        missing.push(`library ${library} (${reasonOf(error)})`),
+      );
+    return missing;
+  });
+}

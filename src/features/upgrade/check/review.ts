@@ -1,0 +1,181 @@
+// Turns what is known about the cluster into a plan, with its problems and warnings. Pure.
+import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import { UPGRADE } from '../../../core/model/restore.ts';
+import { isNeverLeader } from '../../../core/model/tags.ts';
+import { durationText } from '../../../core/model/units.ts';
+import { whyNotStoppable } from '../../../core/stop/obstacles.ts';
+import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import { KEEPS_LOGICAL_SINCE, logicalSlots } from '../data/replication.ts';
+import type { MemberPlan, MemberReport, UpgradePlan, UpgradeRequest } from '../protocol.ts';
+import type { Facts } from './facts.ts';
+
+export interface Situation {
+  readonly view: ClusterView;
+  readonly primary: string;
+  readonly from: number;
+  readonly request: UpgradeRequest;
+}
+
+export interface Findings extends Situation {
+  readonly facts: Facts;
+  readonly reports: ReadonlyMap<string, MemberReport>;
+  /** Undefined if backups are not configured, and Infinity if there is no usable one. */
+  readonly backupAgeMs: number | undefined;
+  /** The kinds of the operations that are running. */
+  readonly running: readonly string[];
+  /** The shortest time that a PgBouncer lets a client wait. Undefined if none is registered. */
+  readonly clientTimeoutMs: number | undefined;
+  readonly rehearsedMs: number | undefined;
+}
+
+const OLDEST = 13;
+/** A weekly backup that is a day late. */
+const BACKUP_AGE_MAX_MS = 8 * 86_400_000;
+/** Stopping the cluster, linking the replicas and starting again. */
+const OVERHEAD_MS = 5_000;
+const NEEDS_SERVER = new Set(['backup', 'dump', 'dump restore', 'clone', 'reinitialize']);
+
+function notReady(reason: string, remedy: string): Problem {
+  return UPGRADE_ERRORS.notReady({ reason, remedy });
+}
+
+/** What makes it pointless to ask the members. */
+export function firstObstacle({ view, primary, from, request: { to, keep } }: Situation): Problem | undefined {
+  if (to <= from)
+    return UPGRADE_ERRORS.usage({ reason: `the cluster runs PostgreSQL ${from}, so --to must be higher` });
+  if (from < OLDEST)
+    return notReady(`PostgreSQL ${from} is older than ${OLDEST}`, 'use "kornakctl dump" to move the data');
+  if (keep !== undefined && (keep === primary || !view.members.some(({ name }) => name === keep)))
+    return UPGRADE_ERRORS.usage({ reason: `--keep must name a replica, and ${keep} is not one` });
+  return clusterObstacle(view, primary);
+}
+
+/** kornakctl checks this too, because such a leader cannot be asked. */
+export function clusterObstacle(view: ClusterView, primary: string): Problem | undefined {
+  const unstoppable = whyNotStoppable(
+    view,
+    { member: primary, other: { kind: UPGRADE, members: [] } },
+    view.restore?.value?.run?.id,
+  );
+  const older = view.members.find(({ data }) => data.kornak?.can.includes('upgrade') !== true)?.name;
+  return (
+    unstoppable ??
+    (older === undefined ? undefined : notReady(`${older} runs an older Kornak`, `update Kornak on ${older}`))
+  );
+}
+
+export function planOf(findings: Findings): UpgradePlan {
+  const { view, from, request, reports, rehearsedMs, clientTimeoutMs } = findings;
+  const members = view.members.map((member) => memberPlan(member, findings));
+  const waitMs = rehearsedMs === undefined ? null : rehearsedMs + OVERHEAD_MS;
+  return {
+    from,
+    to: request.to,
+    members,
+    holds_clients: clientTimeoutMs !== undefined,
+    expected_wait_ms: waitMs,
+    warnings: [...warningsOf(findings, waitMs), ...[...reports.values()].flatMap(({ warnings }) => warnings)],
+    problems: [
+      ...[...reports.values()].flatMap(({ problems }) => problems),
+      ...memberProblems(findings, members),
+      ...dataProblems(findings),
+    ],
+  };
+}
+
+function memberPlan({ name, data }: Member, { primary, request, reports }: Findings): MemberPlan {
+  if (name === primary) return { name, action: 'upgrade' };
+  if (reports.get(name)?.is_delayed === true) return { name, action: 'clone', reason: 'it replays with a delay' };
+  if (data.replicationState !== 'streaming') return { name, action: 'clone', reason: 'it does not stream' };
+  return { name, action: name === request.keep ? 'keep' : 'link' };
+}
+
+/** Commits would wait until a replica has been cloned. */
+export function needsLinkedReplica({ config }: ClusterView): boolean {
+  return config.value !== undefined && config.value.synchronousMode !== 'off' && config.value.synchronousModeStrict;
+}
+
+function memberProblems(
+  { view, request: { keep, to }, reports, primary }: Findings,
+  members: readonly MemberPlan[],
+): readonly Problem[] {
+  const problems: Problem[] = [];
+  const expected = reports.get(primary)?.release;
+  for (const [member, { release = expected }] of reports)
+    if (expected !== undefined && release !== expected)
+      problems.push(
+        UPGRADE_ERRORS.programs({ member, version: to, reason: `it has ${release}, and ${primary} has ${expected}` }),
+      );
+  const why = whyNotKept(view, members, keep);
+  if (why !== undefined)
+    problems.push(notReady(`${keep} cannot be the way back, because ${why}`, 'keep another replica'));
+  if (needsLinkedReplica(view) && !members.some(({ action }) => action === 'link'))
+    problems.push(
+      notReady(
+        'no replica would be upgraded, so no commit could complete',
+        'add a replica, or turn off synchronous_mode_strict',
+      ),
+    );
+  return problems;
+}
+
+function whyNotKept(view: ClusterView, members: readonly MemberPlan[], keep: string | undefined): string | undefined {
+  if (isNeverLeader(view.members.find(({ name }) => name === keep)?.data.tags)) return 'it may not become the leader';
+  return members.find(({ name }) => name === keep)?.reason;
+}
+
+function dataProblems({ facts, from, request, backupAgeMs = 0, running }: Findings): readonly Problem[] {
+  const problems = [
+    ...logicalSlots(facts)
+      .filter(({ active }) => !active)
+      .map(({ slot_name: slot }) => UPGRADE_ERRORS.slot({ slot, reason: 'it is not connected' })),
+    ...running
+      .filter((kind) => NEEDS_SERVER.has(kind))
+      .map((kind) => notReady(`a ${kind} is running`, 'wait for it, or cancel it; see "kornakctl operations"')),
+  ];
+  if (from < KEEPS_LOGICAL_SINCE && facts.subscriptions.length > 0 && request.disable_subscriptions !== true)
+    problems.push(UPGRADE_ERRORS.subscriptions({ version: from, names: subscriptionNames(facts) }));
+  if (backupAgeMs > BACKUP_AGE_MAX_MS)
+    problems.push(UPGRADE_ERRORS.backup({ reason: 'there is no usable backup from the last 8 days' }));
+  if (facts.isArchiving && facts.isArchiverFailing)
+    problems.push(UPGRADE_ERRORS.backup({ reason: 'WAL archiving is failing' }));
+  return problems;
+}
+
+function subscriptionNames({ subscriptions }: Facts): string {
+  return subscriptions.map(({ name, database }) => `${name} in database ${database}`).join(', ');
+}
+
+function warningsOf(
+  { facts, from, view, backupAgeMs, clientTimeoutMs = Infinity }: Findings,
+  waitMs: number | null,
+): readonly string[] {
+  const outsiders = facts.standbys.filter((standby) => !view.members.some(({ name }) => name === standby));
+  return [
+    waitMs !== null &&
+      waitMs > clientTimeoutMs &&
+      `PgBouncer lets clients wait for ${durationText(clientTimeoutMs)}, so they would get errors. Raise its query_wait_timeout first.`,
+    backupAgeMs === undefined && 'Kornak takes no backups of this cluster. Make sure that you have a recent one.',
+    backupAgeMs === undefined &&
+      facts.isArchiving &&
+      'Timelines start again at 1. Your archive_command and restore_command must keep the WAL of each major version apart.',
+    outsiders.length > 0 &&
+      `These standbys are not members, and must be cloned again afterwards: ${outsiders.join(', ')}.`,
+    from < KEEPS_LOGICAL_SINCE &&
+      facts.subscriptions.length > 0 &&
+      `These subscriptions stay disabled: ${subscriptionNames(facts)}.`,
+  ].filter((text) => text !== false);
+}
+
+/** The value that max_active_replication_origins needs, if its default of 10 may not be enough. */
+export function originLimit({ maxSlots, activeOrigins }: Facts, from: number, to: number): number | undefined {
+  return from < 18 && to >= 18 && activeOrigins > 0 && maxSlots > 10 ? maxSlots : undefined;
+}
+
+export function refusalOf(problems: readonly Problem[]): Problem {
+  const lines = problems.map(
+    ({ code, message, hint }) => `\n- ${code}: ${message.replaceAll('\n', '\n    ')}\n  fix: ${hint}`,
+  );
+  return UPGRADE_ERRORS.refused({ problems: lines.join('') });
+}

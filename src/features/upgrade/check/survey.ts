@@ -1,0 +1,135 @@
+// Gathers everything that the plan needs, on the primary and while the cluster runs.
+import { randomUUID } from 'node:crypto';
+import { hasRepository } from '../../../config/features/backup.ts';
+import { countField } from '../../../core/layout/fields.ts';
+import type { TaskProgress } from '../../../core/model/task.ts';
+import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import type { BackupListing } from '../../backup/status.ts';
+import { problemOf } from '../../host/problem-of.ts';
+import { type Host, readView } from '../../restore/host.ts';
+import { settingsFor } from '../../restore/source/repository-settings.ts';
+import type { RoutingStatus } from '../../routing/status.ts';
+import { pgUpgradeCheck } from '../data/pg-upgrade.ts';
+import { originSettings } from '../data/replication.ts';
+import type { Site } from '../journal.ts';
+import { askMember, callOn } from '../peers.ts';
+import type { MemberReport, UpgradePlan, UpgradeRequest } from '../protocol.ts';
+import { type Facts, readFacts } from './facts.ts';
+import { checkMember, type Trial } from './member-check.ts';
+import { rehearse } from './rehearse.ts';
+import { firstObstacle, originLimit, planOf } from './review.ts';
+
+export interface Survey {
+  readonly plan: UpgradePlan;
+  readonly facts: Facts;
+}
+
+const CHECK_MS = 600_000;
+/** PgBouncer's default query_wait_timeout. */
+const CLIENT_TIMEOUT_MS = 120_000;
+
+export async function survey(
+  host: Host,
+  request: UpgradeRequest & { readonly rehearse?: boolean | undefined },
+  progress: (now: TaskProgress) => void,
+): Promise<Survey> {
+  const { context } = host;
+  const [view, from, { to }] = [await readView(host), host.binaries.majorVersion, request];
+  const situation = { view, primary: context.name, from, request };
+  const obstacle = firstObstacle(situation);
+  if (obstacle !== undefined) throw new Refusal(obstacle);
+  assertPrimary(host);
+  progress({ phase: 'checking every member' });
+  const facts = await readFacts(host);
+  const warnings: string[] = [];
+  const trial: Trial = async (parts) => {
+    const upgrade = { ...parts, settings: originSettings(originLimit(facts, from, to)) };
+    await pgUpgradeCheck(upgrade);
+    if (request.rehearse !== true) return;
+    progress({ phase: 'upgrading a copy of the schema' });
+    const { pgUpgradeMs, skipped } = await rehearse(upgrade, facts);
+    if (skipped > 0)
+      warnings.push(`The rehearsal is incomplete: ${skipped} statements of the schema failed in its copy.`);
+    await context.keys.update('rehearsal', () => ({ version: 1, from, to, pg_upgrade_ms: pgUpgradeMs }));
+  };
+  const reports = await checkMembers(
+    host,
+    view.members.map(({ name }) => name),
+    { request, facts, trial },
+  );
+  host.signal.throwIfAborted();
+  const rehearsal = (await context.keys.read('rehearsal'))?.value ?? {};
+  const plan = planOf({
+    ...situation,
+    facts,
+    reports,
+    backupAgeMs: await backupAgeMs(host),
+    running: context.operations
+      .list()
+      .filter(({ state }) => state === 'running')
+      .map(({ kind }) => kind),
+    clientTimeoutMs: await clientTimeoutMs(host),
+    rehearsedMs:
+      rehearsal['from'] === from && rehearsal['to'] === to ? countField(rehearsal, 'pg_upgrade_ms') : undefined,
+  });
+  return { plan: { ...plan, warnings: [...plan.warnings, ...warnings] }, facts };
+}
+
+export function assertPrimary({ member, context }: Site): void {
+  if (member.status()?.isPrimary !== true)
+    throw new Refusal(
+      UPGRADE_ERRORS.notReady({
+        reason: `${context.name} is not the running primary`,
+        remedy: 'try again when "kornakctl list" shows one',
+      }),
+    );
+}
+
+async function checkMembers(
+  host: Host,
+  names: readonly string[],
+  { request, facts, trial }: { request: UpgradeRequest; facts: Facts; trial: Trial },
+): Promise<ReadonlyMap<string, MemberReport>> {
+  const check = {
+    step: 'check' as const,
+    id: randomUUID(),
+    to: request.to,
+    bin_dir: request.bin_dir,
+    template: facts.template,
+    extensions: [...facts.extensions],
+    libraries: [...facts.libraries],
+    bytes: facts.catalogBytes,
+  };
+  const reportOf = async (name: string): Promise<readonly [string, MemberReport]> => {
+    try {
+      return [
+        name,
+        await (name === host.context.name ? checkMember(host, check, trial) : askMember(host, name, check, CHECK_MS)),
+      ];
+    } catch (error) {
+      const reason = `${name} could not be checked: ${problemOf('upgrade', error).message}`;
+      return [
+        name,
+        { problems: [UPGRADE_ERRORS.notReady({ reason, remedy: `repair ${name}, or remove it` })], warnings: [] },
+      ];
+    }
+  };
+  return new Map(await Promise.all(names.map(reportOf)));
+}
+
+export function hasBackups({ context }: Site): boolean {
+  return hasRepository(settingsFor(context.sources()));
+}
+
+async function backupAgeMs(host: Host): Promise<number | undefined> {
+  if (!hasBackups(host)) return undefined;
+  const { backups } = await callOn<BackupListing>(host, host.context.name, { feature: 'backup', path: '/backups' });
+  const last = backups.findLast(({ state }) => state === 'ok');
+  return last === undefined ? Infinity : Date.now() - Date.parse(last.finished_at);
+}
+
+async function clientTimeoutMs(host: Host): Promise<number | undefined> {
+  const { proxies } = await callOn<RoutingStatus>(host, host.context.name, { feature: 'routing', path: '/status' });
+  return proxies.some(({ kind, state }) => kind === 'pgbouncer' && state !== 'offline') ? CLIENT_TIMEOUT_MS : undefined;
+}

@@ -1,0 +1,92 @@
+// Finds and runs the programs of the two versions.
+import { dirname } from 'node:path';
+import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
+import { type Binaries, findBinaries } from '../../../postgres/control/binaries.ts';
+import { withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
+import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
+import { withToolLogin } from '../../../postgres/sql/tool-login.ts';
+import { deadlineIn } from '../../../system/deadline.ts';
+import { isExecutable } from '../../../system/executable.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { programFailure, type ProgramResult } from '../../../system/run-program.ts';
+import { type CopyControl, readControl } from '../../restore/copy/copy-server.ts';
+import { BULK_MS, hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../restore/host.ts';
+import type { Site } from '../journal.ts';
+
+/** One member, with the programs of each version. */
+export interface Hosts {
+  readonly old: Host;
+  readonly next: Host;
+}
+
+const FIND_MS = 30_000;
+const TOOLS = ['pg_upgrade', 'pg_ctl', 'pg_resetwal', 'pg_dump', 'pg_dumpall', 'pg_restore', 'psql', 'vacuumdb'];
+
+/** Without `binDir`, it looks beside the configured programs, and where Debian and PGDG install them. */
+export async function findPrograms({ context, member }: Site, version: number, binDir?: string): Promise<Binaries> {
+  const beside = `${dirname(member.binDir ?? '/').replace(/\d+(?=\D*$)/, String(version))}/bin`;
+  const dirs =
+    binDir === undefined ? [beside, `/usr/lib/postgresql/${version}/bin`, `/usr/pgsql-${version}/bin`] : [binDir];
+  let reason = `they are not in ${[...new Set(dirs)].join(' or ')}`;
+  for (const dir of dirs) {
+    const found = await findBinaries(
+      { ...member.config().postgresql, binDir: dir },
+      deadlineIn(context.clock, FIND_MS),
+    );
+    if (found.kind === 'missing' || found.binaries.majorVersion !== version) continue;
+    const absent = TOOLS.filter((tool) => !isExecutable(`${dir}/${tool}`));
+    if (absent.length === 0) return found.binaries;
+    reason = `${dir} lacks ${absent.join(', ')}`;
+  }
+  throw new Refusal(UPGRADE_ERRORS.programs({ member: context.name, version, reason }));
+}
+
+export async function hostsFor(old: Host, wanted: { to: number; bin_dir?: string | undefined }): Promise<Hosts> {
+  return { old, next: { ...old, binaries: await findPrograms(old, wanted.to, wanted.bin_dir) } };
+}
+
+export function stepFailure({ context }: Pick<Site, 'context'>, detail: string): Refusal {
+  return new Refusal(UPGRADE_ERRORS.step({ member: context.name, detail }));
+}
+
+/** Runs one of PostgreSQL's programs, and throws unless it succeeds. */
+export async function runTool(
+  host: Host,
+  name: string,
+  run: Omit<Parameters<typeof runAsPostgres>[1], 'program'>,
+): Promise<ProgramResult> {
+  const result = await runAsPostgres(host, { ...run, program: postgresProgram(host, name) }, BULK_MS);
+  host.signal.throwIfAborted();
+  if (!hasSucceeded(result)) throw stepFailure(host, programFailure(name, result));
+  return result;
+}
+
+export async function controlOf(host: Host, dir: string): Promise<CopyControl['control']> {
+  const file = await readControl(host, dir);
+  if (typeof file === 'string') throw stepFailure(host, file);
+  return file.control;
+}
+
+/** Gives `work` the variables with which libpq logs in to the member's server. pg_upgrade takes no connection string. */
+export function withMemberLogin<T>(
+  { context, member, binaries }: Host,
+  work: (env: NodeJS.ProcessEnv) => Promise<T>,
+): Promise<T> {
+  const { postgresql } = member.config();
+  const [login, upstream] = [withDefaultOptions(postgresql.superuser), member.server()];
+  const options = Object.entries(login.options ?? {}).map(
+    ([name, value]) => [`PG${name.replaceAll('_', '').toUpperCase()}`, value] as const,
+  );
+  const caller = { options: { ...postgresql, stateDir: context.dir, runAs: member.runAs }, binaries };
+  return withToolLogin(caller, { login, upstream, pairs: { dbname: postgresql.database } }, ({ env }) =>
+    work({
+      ...Object.fromEntries(options),
+      ...env,
+      PGHOST: upstream.host,
+      PGPORT: String(upstream.port),
+      PGUSER: login.username,
+      PGCONNECT_TIMEOUT: '10',
+      PGOPTIONS: sessionOptions(0, binaries.majorVersion),
+    }),
+  );
+}

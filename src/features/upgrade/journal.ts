@@ -1,0 +1,74 @@
+// A member's record of its part in an upgrade. It shares one file with the agent's hold, so that both change at once.
+import { z } from 'zod';
+import type { UpgradeHold } from '../../core/model/local-postgres.ts';
+import { readUpgradeFile, writeUpgradeFile } from '../../system/upgrade-file.ts';
+import type { Host } from '../restore/host.ts';
+import { type Version, VERSION } from './protocol.ts';
+
+const JOURNAL = z.object({
+  id: z.string(),
+  role: z.enum(['primary', 'replica', 'kept']),
+  /**
+   * - prepared: the old version is running.
+   * - held: it has stopped at the primary's last checkpoint, and the new directory may be partly built.
+   * - linked: the new directory is complete and on disk.
+   * - switching: the upgrade is committed, and the directories are being exchanged.
+   * - switched: only the old files are left to remove.
+   * - discarding: the kept member's data is being removed.
+   */
+  stage: z.enum(['prepared', 'held', 'linked', 'switching', 'switched', 'discarding']),
+  from: VERSION,
+  to: VERSION,
+  /** Directories outside the data directory. Known from `held` on. */
+  tablespaces: z.array(z.string()),
+  walHome: z.string().optional(),
+  stoppedAt: z.string().optional(),
+});
+export type Journal = Readonly<z.infer<typeof JOURNAL>>;
+
+/** A member whose programs need not be known. */
+export type Site = Omit<Host, 'binaries'>;
+
+export async function readJournal({ dataDir }: Site): Promise<Journal | undefined> {
+  return JOURNAL.optional().parse((await readUpgradeFile(dataDir))?.journal);
+}
+
+export async function writeJournal(site: Site, journal: Journal): Promise<void> {
+  const { from, to, stage } = journal;
+  const isNew = stage === 'switching' || stage === 'switched' || stage === 'discarding';
+  await write(site, isNew ? [to, from] : [from, to], journal);
+}
+
+/** Ends the hold. `current` is the cluster's version. */
+export async function closeJournal(site: Site, current: Programs): Promise<void> {
+  await write(site, [current], undefined);
+}
+
+/** Makes the agent clone with these programs, and run them on data of their version. */
+export async function recordPrograms(site: Site, current: Programs): Promise<void> {
+  await write(site, [current], await readJournal(site));
+}
+
+type Programs = Pick<Version, 'major' | 'bin_dir'>;
+
+async function write(
+  { dataDir, member }: Site,
+  versions: readonly [Programs, ...Programs[]],
+  journal: Journal | undefined,
+): Promise<void> {
+  const binDirs = {
+    ...(await readUpgradeFile(dataDir))?.binDirs,
+    ...Object.fromEntries(versions.map(({ major, bin_dir: dir }) => [major, dir])),
+  };
+  await writeUpgradeFile(dataDir, member.runAs, {
+    major: versions[0].major,
+    binDirs,
+    hold: journal && holdOf(journal),
+    journal,
+  });
+}
+
+function holdOf({ stage, role }: Journal): UpgradeHold | undefined {
+  if (stage === 'prepared' || stage === 'switched') return undefined;
+  return role === 'kept' ? 'kept' : 'upgrading';
+}

@@ -1,0 +1,260 @@
+// One member's part in an upgrade: the steps that the primary asks for, and the end, which each member finds by itself.
+import type { ClusterView } from '../../core/model/cluster.ts';
+import { UPGRADE } from '../../core/model/restore.ts';
+import { deadlineIn, poll, within } from '../../system/deadline.ts';
+import { readUpgradeFile } from '../../system/upgrade-file.ts';
+import type { ClusterStop } from '../host/cluster-stop.ts';
+import { type Host, hostOf, readView } from '../restore/host.ts';
+import { checkMember } from './check/member-check.ts';
+import {
+  completeNew,
+  discardKept,
+  outsideDirectories,
+  removeNew,
+  removeOld,
+  revertToOld,
+  switchToNew,
+} from './data/directories.ts';
+import { controlOf, findPrograms, type Hosts, hostsFor, stepFailure } from './data/programs.ts';
+import { originSettings } from './data/replication.ts';
+import { closeWorkshop } from './data/workshop.ts';
+import { type FileAction, fileAction, isAtCheckpoint } from './decide.ts';
+import { closeJournal, type Journal, readJournal, recordPrograms, type Site, writeJournal } from './journal.ts';
+import { ANSWER_MS, callOn } from './peers.ts';
+import { type MemberStep, type StepOf, type StepResults, VERSION } from './protocol.ts';
+import { readKey, transferFailure, unseal } from './transfer/channel.ts';
+import { receive } from './transfer/receiver.ts';
+
+type Result = StepResults[keyof StepResults];
+
+export const CHECKPOINT_MS = 1_800_000;
+/** Clients are waiting. A replica that needs longer is cloned. */
+export const REPLAY_MS = 10_000;
+const FETCH_MS = 20_000;
+const POLL_MS = 10;
+
+export function stopOf({ context }: Site, id: string, kind = UPGRADE): ClusterStop {
+  return context.clusterStop({ id, other: { kind, members: kind === UPGRADE ? [] : 'any' } });
+}
+
+export class Participant {
+  readonly #site: Site;
+  #queue: Promise<unknown> = Promise.resolve();
+  #step: { readonly name: string; readonly result: Promise<Result>; isRunning: boolean } | undefined;
+  #key: Buffer | undefined;
+
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  /** Starts the step unless it is the last one again. Undefined if it is still running. */
+  answer(step: MemberStep): Promise<Result | undefined> {
+    const name = `${step.step} ${step.id}`;
+    if (this.#step?.name !== name) {
+      if (this.#step?.isRunning === true) throw stepFailure(this.#site, `step "${this.#step.name}" is still running`);
+      const started = { name, result: this.exclusively(() => this.#run(step)), isRunning: true };
+      void Promise.allSettled([started.result]).then(() => (started.isRunning = false));
+      this.#step = started;
+    }
+    return within(this.#step.result, deadlineIn(this.#site.context.clock, ANSWER_MS));
+  }
+
+  /** For everything that changes the journal or the directories. */
+  exclusively<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(work);
+    this.#queue = Promise.allSettled([result]);
+    return result;
+  }
+
+  /** Follows the outcome in etcd, if there is one. */
+  settle(): Promise<void> {
+    return this.exclusively(async () => {
+      const journal = await readJournal(this.#site);
+      const view = await readView(this.#site);
+      const action = journal && fileAction(journal, view);
+      if (journal !== undefined && action !== undefined) await this.#apply(action, journal, view);
+    });
+  }
+
+  /** Ends this member's own request. Unless it is committed, the cluster starts again with the data that it had. */
+  abort(id: string, kind: string | undefined): Promise<void> {
+    const site = this.#site;
+    const stop = stopOf(site, id, kind);
+    return this.exclusively(async () => {
+      const journal = await readJournal(site);
+      if (journal?.id === id) {
+        if (!(await stop.preventCommit({ systemId: journal.to.system_id, timeline: 1 }))) return;
+        const view = await readView(site);
+        if (view.initialize.value !== journal.from.system_id) return;
+        await this.#apply('revert', journal, view);
+      }
+      const control = kind === UPGRADE ? await controlOf(await this.#host(), site.dataDir) : undefined;
+      await stop.restartUnchanged(control?.state === 'shut down' ? control.checkpointTimeline : undefined);
+    });
+  }
+
+  /** A member that missed an upgrade or its undo needs the cluster's programs in order to be cloned. */
+  async followVersion({ initialize }: ClusterView): Promise<void> {
+    const site = this.#site;
+    const current = site.context.keys
+      .list('versions/')
+      .map(({ value }) => VERSION.safeParse(value).data)
+      .find((version) => version?.system_id === initialize.value);
+    if (current === undefined) return;
+    await this.exclusively(async () => {
+      const { major } = current;
+      const file = await readUpgradeFile(site.dataDir);
+      if (
+        file?.major === major ||
+        file?.hold !== undefined ||
+        (await readView(site)).initialize.value !== current.system_id
+      )
+        return;
+      // A path from etcd is never run.
+      await recordPrograms(site, { major, bin_dir: file?.binDirs[major] ?? (await findPrograms(site, major)).dir });
+    });
+  }
+
+  async #apply(action: FileAction, journal: Journal, view: ClusterView): Promise<void> {
+    const site = this.#site;
+    const { from, to } = journal;
+    if (action === 'switch') {
+      await writeJournal(site, { ...journal, stage: 'switching' });
+      await switchToNew(site, journal);
+      await writeJournal(site, { ...journal, stage: 'switched' });
+    } else {
+      await (action === 'revert' ? revertToOld : discardKept)(site, journal);
+      await closeJournal(site, view.initialize.value === to.system_id ? to : from);
+    }
+    this.#key = undefined;
+    const texts = {
+      switch: `switched the data directory to PostgreSQL ${to.major}`,
+      revert: `left the upgrade with the data directory of PostgreSQL ${from.major}`,
+      discard: `removed the data of PostgreSQL ${from.major}`,
+    };
+    site.context.log.log('INFO', texts[action]);
+  }
+
+  #host(): Promise<Host> {
+    return hostOf(this.#site.context, this.#site.signal);
+  }
+
+  async #run(step: MemberStep): Promise<Result> {
+    if (step.step === 'check') return checkMember(await this.#host(), step);
+    if (step.step === 'prepare') return this.#prepare(step);
+    if (step.step === 'replay') return this.#replay(step);
+    if (step.step === 'hold') return this.#hold(step);
+    return step.step === 'link' ? this.#link(step) : this.#finish();
+  }
+
+  async #prepare(step: StepOf<'prepare'>): Promise<true> {
+    const hosts = await hostsFor(await this.#host(), step);
+    await openJournal(hosts, { id: step.id, role: step.is_kept ? 'kept' : 'replica' }, step.system_id);
+    if (step.key_oid === undefined) return true;
+    this.#key = await readKey(hosts.old, step.key_oid);
+    await this.#fetch('probe');
+    await hosts.old.member.sql({ timeoutMs: CHECKPOINT_MS }, (query) => query('CHECKPOINT'));
+    return true;
+  }
+
+  /** `hold` finds out whether it got there. */
+  async #replay({ lsn }: StepOf<'replay'>): Promise<true> {
+    const { member, context } = this.#site;
+    const statement = 'SELECT WHERE pg_last_wal_replay_lsn() > $1 OR pg_is_wal_replay_paused()';
+    await member.sql({ timeoutMs: 2 * REPLAY_MS }, (query) =>
+      poll(async () => (await query(statement, [lsn]))[0], POLL_MS, deadlineIn(context.clock, REPLAY_MS)),
+    );
+    return true;
+  }
+
+  async #hold({ id, checkpoint }: StepOf<'hold'>): Promise<boolean> {
+    const [host, journal] = [await this.#host(), await this.#journalAt(id, 'prepared')];
+    await stopOf(host, id).awaitLocalStop();
+    if (!isAtCheckpoint(await controlOf(host, host.dataDir), journal.from.system_id, checkpoint)) return false;
+    await holdData(host, journal);
+    return true;
+  }
+
+  async #link({ id, origin_limit: limit }: StepOf<'link'>): Promise<true> {
+    const journal = await this.#journalAt(id, 'held');
+    const { major, bin_dir: dir } = journal.to;
+    const next = { ...this.#site, binaries: { dir, majorVersion: major } };
+    await removeNew(next, major, journal);
+    await receive(next, major, (name) => this.#fetch(name));
+    await completeNew(next, journal, next.dataDir, originSettings(limit));
+    await writeJournal(next, { ...journal, stage: 'linked' });
+    return true;
+  }
+
+  async #finish(): Promise<boolean> {
+    const site = this.#site;
+    const [journal, view] = [await readJournal(site), await readView(site)];
+    if (journal === undefined) return false;
+    const isUpgraded = view.initialize.value === journal.to.system_id;
+    if (journal.stage === 'switched') {
+      await closeWorkshop(site);
+      await removeOld(site, journal);
+      await closeJournal(site, view.initialize.value === journal.from.system_id ? journal.from : journal.to);
+    } else if (journal.role === 'kept' && journal.stage !== 'prepared' && isUpgraded && view.leader !== undefined) {
+      await writeJournal(site, { ...journal, stage: 'discarding' });
+      await this.#apply('discard', journal, view);
+    } else throw stepFailure(site, 'its part of the upgrade has not ended yet');
+    return true;
+  }
+
+  async #journalAt(id: string, stage: Journal['stage']): Promise<Journal> {
+    const journal = await readJournal(this.#site);
+    if (journal?.id !== id || journal.stage !== stage)
+      throw stepFailure(this.#site, `it is not ${stage} for upgrade ${id}`);
+    return journal;
+  }
+
+  async #fetch(name: string): Promise<Buffer> {
+    const { context } = this.#site;
+    const [key, primary] = [this.#key, context.cluster().view?.restore?.value?.run?.member];
+    if (key === undefined)
+      throw transferFailure(`the agent of ${context.name} was restarted, and no longer has the key`);
+    if (primary === undefined) throw transferFailure('the upgrade has ended');
+    const { data } = await callOn<{ data: string }>(this.#site, primary, {
+      feature: 'upgrade',
+      path: `/parts/${name}`,
+      budgetMs: FETCH_MS,
+    });
+    return unseal(key, name, data);
+  }
+}
+
+export async function openJournal(
+  { old, next }: Hosts,
+  part: Pick<Journal, 'id' | 'role'>,
+  newSystemId: string,
+): Promise<Journal> {
+  const view = await readView(old);
+  stopOf(old, part.id).assertOwned(view);
+  if ((await readJournal(old)) !== undefined) throw stepFailure(old, 'it still has the files of an earlier upgrade');
+  const versionOf = ({ binaries }: Host, id: string) => ({
+    major: binaries.majorVersion,
+    bin_dir: binaries.dir,
+    system_id: id,
+  });
+  const { walHome } = await outsideDirectories(old.dataDir);
+  const [from, to] = [versionOf(old, view.initialize.value ?? ''), versionOf(next, newSystemId)];
+  const journal: Journal = { ...part, stage: 'prepared', from, to, walHome, tablespaces: [] };
+  await writeJournal(old, journal);
+  return journal;
+}
+
+/** The request is checked after the hold is on disk, so that there is no moment at which the agent may start PostgreSQL. */
+export async function holdData(site: Site, prepared: Journal): Promise<Journal> {
+  const stop = stopOf(site, prepared.id);
+  const journal: Journal = {
+    ...prepared,
+    ...(await outsideDirectories(site.dataDir)),
+    stage: 'held',
+    stoppedAt: new Date().toISOString(),
+  };
+  await writeJournal(site, journal);
+  stop.assertOwned(await readView(site));
+  await stop.awaitLocalStop();
+  return journal;
+}

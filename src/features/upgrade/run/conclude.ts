@@ -1,0 +1,87 @@
+// The two ways to conclude an upgrade: return to the kept member's data, or remove the old files.
+import type { RunningOperation } from '../../../client/record/operation.ts';
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { DOWNGRADE } from '../../../core/model/restore.ts';
+import { holdFor } from '../../../core/operations/holds.ts';
+import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { allEnded } from '../../../system/all-ended.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { type Host, QUEUE_MS, readView } from '../../restore/host.ts';
+import { assertPrimary } from '../check/survey.ts';
+import { controlOf } from '../data/programs.ts';
+import { readJournal } from '../journal.ts';
+import { type Participant, stopOf } from '../participant.ts';
+import { askMember } from '../peers.ts';
+import type { UpgradeOutcome } from '../protocol.ts';
+import { awaitPrimary, startBackup } from './afterwards.ts';
+
+const MAY_SERVE = new Set(['running', 'starting', 'stopping', 'restarting', 'stop failed']);
+
+/** On the kept member. The others stay stopped until it leads, and then move their data aside and clone it. */
+export async function undoUpgrade(
+  host: Host,
+  operation: RunningOperation,
+  participant: Participant,
+): Promise<UpgradeOutcome> {
+  const { context, signal } = host;
+  const [journal, view] = [await readJournal(host), await readView(host)];
+  if (journal?.role !== 'kept' || journal.stage !== 'held' || view.initialize.value !== journal.to.system_id)
+    throw new Refusal(
+      UPGRADE_ERRORS.nothingTo({
+        action: 'undo',
+        reason: `${context.name} does not keep the data from before an upgrade`,
+      }),
+    );
+  const { systemId, checkpointTimeline: timeline } = await controlOf(host, host.dataDir);
+  const stop = stopOf(host, operation.id, DOWNGRADE);
+  const phase = 'stopping the cluster';
+  operation.progress({ phase });
+  await operation.confirm({ hold: holdFor('cluster stop') });
+  await stop.announce();
+  await stop.stop({
+    highestTimeline: undefined,
+    signal,
+    onWait: (awaited) => operation.progress({ phase, waiting_for: awaited }),
+    alsoAwait: (now) => Promise.resolve(stillRunning(now)),
+  });
+  await operation.passPointOfNoReturn();
+  await stop.commitVersion({ systemId, timeline, replicas: [] });
+  operation.progress({ phase: 'starting the old version' });
+  await participant.settle();
+  const version = journal.from.major;
+  await awaitPrimary(host, version);
+  await stop.release();
+  context.publish({
+    kind: 'upgrade.undone',
+    text: `the cluster was returned to PostgreSQL ${version}, as of ${journal.stoppedAt}`,
+  });
+  const notes = await startBackup(host).catch((error: unknown) => [
+    `Take a full backup. It could not be started: ${reasonOf(error)}`,
+  ]);
+  return {
+    outcome: 'undone',
+    version,
+    notes: ['The other members move their upgraded data aside, and are cloned.', ...notes],
+  };
+}
+
+function stillRunning({ members }: ClusterView): string | undefined {
+  const member = members.find(({ data }) => MAY_SERVE.has(data.state ?? ''));
+  return member && `${member.name} to stop`;
+}
+
+/** On the running primary, which shows that the old files are not the only copy. */
+export async function finishUpgrade(host: Host, operation: RunningOperation): Promise<UpgradeOutcome> {
+  assertPrimary(host);
+  const names = (await readView(host)).members.map(({ name }) => name);
+  operation.progress({ phase: 'removing the old files' });
+  await operation.passPointOfNoReturn();
+  const results = await allEnded(
+    names.map((name) => askMember(host, name, { step: 'finish', id: operation.id }, QUEUE_MS)),
+  );
+  const removed = names.filter((_, index) => results[index] === true);
+  const note =
+    removed.length === 0 ? 'No running member had old files.' : `Removed the old files on ${removed.join(', ')}.`;
+  return { outcome: 'finished', version: host.binaries.majorVersion, notes: [note] };
+}

@@ -1,0 +1,313 @@
+// One upgrade, as the primary runs it: prepare, stop, pg_upgrade, link the replicas, commit, start. Nothing before the commit changes
+// the old data, and nothing after it needs this process.
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { RunningOperation } from '../../../client/record/operation.ts';
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { lsnToText } from '../../../core/model/lsn.ts';
+import { UPGRADE } from '../../../core/model/restore.ts';
+import { holdFor } from '../../../core/operations/holds.ts';
+import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { allEnded } from '../../../system/all-ended.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { exists } from '../../../system/write-file.ts';
+import type { ClusterStop } from '../../host/cluster-stop.ts';
+import { logFailure, problemOf } from '../../host/problem-of.ts';
+import { type Host, readView } from '../../restore/host.ts';
+import { needsLinkedReplica, originLimit } from '../check/review.ts';
+import { assertPrimary, hasBackups, type Survey } from '../check/survey.ts';
+import { completeNew, parkOld, placesOf, removeNew } from '../data/directories.ts';
+import { type PgUpgrade, pgUpgrade } from '../data/pg-upgrade.ts';
+import { controlOf, type Hosts, stepFailure } from '../data/programs.ts';
+import {
+  assertDrained,
+  drainSlots,
+  originSettings,
+  recreateReplication,
+  type Replication,
+} from '../data/replication.ts';
+import { Workshop } from '../data/workshop.ts';
+import { type Journal, writeJournal } from '../journal.ts';
+import { CHECKPOINT_MS, holdData, openJournal, type Participant, REPLAY_MS, stopOf } from '../participant.ts';
+import { askMember, callOn } from '../peers.ts';
+import type { Checkpoint, MemberPlan, UpgradeOutcome, UpgradeRequest } from '../protocol.ts';
+import { withNewKey } from '../transfer/channel.ts';
+import { Sender } from '../transfer/sender.ts';
+import { afterStart, awaitPrimary } from './afterwards.ts';
+
+export interface RunParts extends Hosts, Survey {
+  readonly request: UpgradeRequest;
+  readonly operation: RunningOperation;
+  readonly participant: Participant;
+}
+
+/** PgBouncer resumes as soon as a primary is running, so this only limits a pause after which none does. */
+const PAUSE_MS = 3_600_000;
+const REPLICA_MS = 60_000;
+/** The new system identifier in the primary's journal until the cluster has stopped. */
+const NOT_CREATED = 'unknown';
+
+export class Run {
+  /** Serves the replicas until the commit. */
+  sender: Sender | undefined;
+  readonly #parts: RunParts;
+  readonly #old: Host;
+  readonly #id: string;
+  readonly #stop: ClusterStop;
+  readonly #originLimit: number | undefined;
+  readonly #members: Map<string, MemberPlan>;
+  /** Why a replica could not be linked, unless it was only behind. */
+  #replicaFailure: string | undefined;
+  #heldAtMs: number | undefined;
+  #pgUpgradeMs = 0;
+
+  constructor(parts: RunParts) {
+    const { old, operation, plan, facts } = parts;
+    this.#parts = parts;
+    this.#old = old;
+    this.#id = operation.id;
+    this.#stop = stopOf(old, operation.id);
+    this.#originLimit = originLimit(facts, plan.from, plan.to);
+    this.#members = new Map(plan.members.map((member) => [member.name, member]));
+  }
+
+  async complete(): Promise<UpgradeOutcome> {
+    const { next, plan, participant, operation } = this.#parts;
+    const { context } = next;
+    context.publish({
+      kind: 'upgrade.started',
+      text: `upgrading the cluster from PostgreSQL ${plan.from} to ${plan.to}`,
+    });
+    let journal: Journal | undefined;
+    try {
+      await this.#stop.announce();
+      const prepared = await this.#prepare();
+      journal = prepared.journal;
+      await this.#upgrade(journal, prepared.upgrade);
+    } catch (error) {
+      await this.#rollBack(error, journal);
+    } finally {
+      this.sender = undefined;
+    }
+    this.#phase('starting the new version');
+    await participant.settle().catch((error: unknown) => Promise.reject(this.#interrupted(error)));
+    await awaitPrimary(next, plan.to);
+    const stoppedMs = Math.round(context.clock.bootMs() - (this.#heldAtMs ?? 0));
+    await this.#releaseClients();
+    const outcome = await afterStart(next, operation, this.#named('link'));
+    return {
+      ...outcome,
+      members: [...this.#members.values()],
+      stopped_ms: stoppedMs,
+      pg_upgrade_ms: this.#pgUpgradeMs,
+    };
+  }
+
+  /** Everything that can be done while clients are served. */
+  async #prepare(): Promise<{ journal: Journal; upgrade: PgUpgrade }> {
+    const {
+      old,
+      next,
+      facts,
+      request: { to, bin_dir: binDir },
+    } = this.#parts;
+    this.#phase('preparing the members');
+    const places = placesOf(old.dataDir, to);
+    const opened = await openJournal(this.#parts, { id: this.#id, role: 'primary' }, NOT_CREATED);
+    const workshop = await Workshop.open(old, facts.template);
+    const { walHome } = opened;
+    await removeNew(old, to, opened);
+    await workshop.initdb(next, places.newDir, walHome && placesOf(walHome, to).newDir);
+    const { systemId } = await controlOf(next, places.newDir);
+    const journal = { ...opened, to: { ...opened.to, system_id: systemId } };
+    for (const each of [journal.from, journal.to])
+      await old.context.keys.update(`versions/${each.major}`, () => ({ version: 1, ...each }));
+    await this.#checkpoint();
+    await withNewKey(old, async (key, oid) => {
+      this.sender = new Sender(key);
+      const step = { step: 'prepare', id: this.#id, to, bin_dir: binDir, system_id: systemId } as const;
+      const replicas = [...this.#members.values()].filter(({ action }) => action !== 'upgrade');
+      await allEnded(
+        replicas.map(({ name, action }) =>
+          askMember(
+            old,
+            name,
+            { ...step, is_kept: action === 'keep', key_oid: action === 'clone' ? undefined : oid },
+            CHECKPOINT_MS,
+          ),
+        ),
+      );
+    });
+    await this.#checkpoint();
+    return { journal, upgrade: { old, next, workshop, ...places, settings: originSettings(this.#originLimit) } };
+  }
+
+  async #upgrade(prepared: Journal, upgrade: PgUpgrade): Promise<void> {
+    const { old, next, operation, plan } = this.#parts;
+    const { oldDir, newDir, settings } = upgrade;
+    const { checkpoint, replication } = await this.#stopCluster();
+    const journal = await holdData(old, prepared);
+    this.#phase('running pg_upgrade');
+    await parkOld(old, journal);
+    [this.#pgUpgradeMs] = await allEnded([pgUpgrade(upgrade), this.#holdReplicas(checkpoint)]);
+    this.#phase('creating the replication slots');
+    await recreateReplication(upgrade, replication);
+    const { state, systemId, checkpointLsn, checkpointTimeline: timeline } = await controlOf(next, newDir);
+    if (state !== 'shut down' || systemId !== journal.to.system_id || timeline !== 1)
+      throw stepFailure(old, `the new directory is "${state}" on timeline ${timeline} of system ${systemId}`);
+    this.#phase('linking the replicas');
+    await this.sender?.offer({ dir: oldDir, major: plan.from }, { dir: newDir, major: plan.to });
+    await allEnded([completeNew(next, journal, oldDir, settings), this.#linkReplicas()]);
+    await writeJournal(old, { ...journal, stage: 'linked' });
+    this.#phase('committing');
+    await operation.passPointOfNoReturn();
+    await this.#stop.commitVersion({
+      systemId,
+      timeline,
+      checkpoint: lsnToText(checkpointLsn),
+      replicas: this.#named('link'),
+    });
+  }
+
+  async #stopCluster(): Promise<{ checkpoint: Checkpoint; replication: Replication }> {
+    const { old, operation, plan } = this.#parts;
+    const phase = 'stopping the cluster';
+    this.#phase(phase);
+    const estimateMs = plan.expected_wait_ms === null ? undefined : 2 * plan.expected_wait_ms + REPLICA_MS;
+    await operation.confirm({ hold: holdFor('cluster stop', { estimateMs }) });
+    assertPrimary(old);
+    this.#heldAtMs = old.context.clock.bootMs();
+    const body = { pauseMs: PAUSE_MS };
+    if (plan.holds_clients)
+      await callOn(old, old.context.name, { feature: 'routing', method: 'POST', path: '/hold', body });
+    const replication = await drainSlots(old);
+    let checkpoint: Checkpoint = { lsn: '', timeline: 0 };
+    await this.#stop.stop({
+      highestTimeline: undefined,
+      signal: old.signal,
+      onWait: (awaited) => operation.progress({ phase, waiting_for: awaited }),
+      alsoAwait: async (view) => {
+        checkpoint = await this.#lastCheckpoint(view);
+        const step = { step: 'replay', id: this.#id, lsn: checkpoint.lsn } as const;
+        // A replica that fails here is found out when it is held.
+        await Promise.allSettled(
+          this.#named('link', 'keep').map((name) => askMember(old, name, step, REPLAY_MS + 1_000)),
+        );
+        return undefined;
+      },
+    });
+    await assertDrained(old, replication, checkpoint);
+    const marks = hasBackups(old) ? await readdir(join(old.dataDir, 'pg_wal/archive_status')) : [];
+    if (marks.some((name) => name.endsWith('.ready')))
+      throw new Refusal(UPGRADE_ERRORS.backup({ reason: 'the last WAL of the old version was not archived' }));
+    return { checkpoint, replication };
+  }
+
+  /** Throws unless this member has every commit of the cluster. */
+  async #lastCheckpoint({ term }: ClusterView): Promise<Checkpoint> {
+    const old = this.#old;
+    const { state, checkpointLsn, checkpointTimeline } = await controlOf(old, old.dataDir);
+    if (
+      term.value?.name !== old.context.name ||
+      state !== 'shut down' ||
+      (await exists(join(old.dataDir, 'standby.signal')))
+    )
+      throw stepFailure(old, 'it did not shut down cleanly as the last primary');
+    return { lsn: lsnToText(checkpointLsn), timeline: checkpointTimeline };
+  }
+
+  async #holdReplicas(checkpoint: Checkpoint): Promise<void> {
+    await this.#onReplicas(this.#named('link', 'keep'), async (name) => {
+      if (!(await askMember(this.#old, name, { step: 'hold', id: this.#id, checkpoint }, REPLICA_MS)))
+        this.#cloneLater(name, "it did not stop at the primary's last checkpoint");
+    });
+    const kept = this.#members.get(this.#parts.request.keep ?? '');
+    if (kept?.reason !== undefined)
+      throw new Refusal(
+        UPGRADE_ERRORS.step({ member: kept.name, detail: `it cannot be the way back: ${kept.reason}` }),
+      );
+  }
+
+  /** A failure on every replica is better rolled back than repaired by cloning them all. */
+  async #linkReplicas(): Promise<void> {
+    const step = { step: 'link', id: this.#id, origin_limit: this.#originLimit } as const;
+    await this.#onReplicas(this.#named('link'), (name) =>
+      askMember(this.#old, name, step, REPLICA_MS + 2 * this.#pgUpgradeMs),
+    );
+    if (this.#named('link').length > 0) return;
+    if (this.#replicaFailure !== undefined || needsLinkedReplica(await readView(this.#old)))
+      throw stepFailure(this.#old, `no replica could be upgraded: ${this.#replicaFailure ?? 'they were behind'}`);
+  }
+
+  async #onReplicas(names: readonly string[], work: (name: string) => Promise<unknown>): Promise<void> {
+    const attempts = names.map((name) =>
+      work(name).catch((error: unknown) => {
+        this.#replicaFailure = reasonOf(error);
+        this.#cloneLater(name, this.#replicaFailure);
+      }),
+    );
+    await Promise.all(attempts);
+    this.#old.signal.throwIfAborted();
+  }
+
+  #cloneLater(name: string, reason: string): void {
+    this.#members.set(name, { name, action: 'clone', reason });
+    this.#old.context.log.log('WARNING', `${name} cannot be upgraded in place: ${reason}`);
+  }
+
+  /** Returns only if the commit was applied after all. */
+  async #rollBack(error: unknown, journal: Journal | undefined): Promise<void> {
+    const { old, participant, plan } = this.#parts;
+    const { context } = old;
+    const site = { ...old, signal: context.signal };
+    const cause = problemOf('upgrade', old.signal.aborted ? old.signal.reason : error);
+    context.publish({
+      kind: 'upgrade.failed',
+      text: `the upgrade failed: ${cause.message}`,
+      level: 'ERROR',
+      problem: cause,
+    });
+    this.#phase('rolling back');
+    try {
+      await participant.abort(this.#id, UPGRADE);
+      if (journal !== undefined && (await readView(site)).initialize.value === journal.to.system_id) return;
+      await awaitPrimary(site, plan.from);
+      await this.#stop.release();
+    } catch (failure) {
+      throw this.#interrupted(failure);
+    } finally {
+      await this.#releaseClients();
+    }
+    throw new Refusal(
+      UPGRADE_ERRORS.rolledBack({ version: plan.from, reason: `${cause.message} (${cause.code})`, remedy: cause.hint }),
+    );
+  }
+
+  /** The pause also ends by itself with the leader's term. */
+  async #releaseClients(): Promise<void> {
+    const { context } = this.#old;
+    if (!this.#parts.plan.holds_clients || this.#heldAtMs === undefined) return;
+    await callOn(this.#old, context.name, { feature: 'routing', method: 'DELETE', path: '/hold' }).catch(
+      (error: unknown) => logFailure(context.log, 'upgrade', error),
+    );
+  }
+
+  async #checkpoint(): Promise<void> {
+    const { member, signal } = this.#old;
+    await member.sql({ timeoutMs: CHECKPOINT_MS, signal }, (query) => query('CHECKPOINT'));
+  }
+
+  #named(...actions: readonly MemberPlan['action'][]): readonly string[] {
+    return [...this.#members.values()].filter(({ action }) => actions.includes(action)).map(({ name }) => name);
+  }
+
+  #phase(phase: string): void {
+    this.#parts.operation.progress({ phase });
+    this.#old.context.log.log('INFO', `upgrade: ${phase}`);
+  }
+
+  #interrupted(error: unknown): Refusal {
+    return new Refusal(UPGRADE_ERRORS.interrupted({ member: this.#old.context.name, detail: reasonOf(error) }));
+  }
+}

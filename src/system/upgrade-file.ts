@@ -1,0 +1,44 @@
+// DATA_DIR.upgrade.json, in which a major upgrade tells the agent which programs to run and when to leave the data alone.
+// It is beside the data directory, because that directory is renamed, and the state directory may be on another disk.
+import { countField, recordFromJson, textField } from '../core/layout/fields.ts';
+import { isRecord } from '../core/model/json-record.ts';
+import type { UpgradeHold } from '../core/model/local-postgres.ts';
+import { type FileOwner, readIfPresent, writeFileIfChanged } from './write-file.ts';
+
+export interface UpgradeFile {
+  /** The cluster's major version, with which an empty data directory is cloned. */
+  readonly major: number;
+  /** By major version. */
+  readonly binDirs: Readonly<Record<string, string>>;
+  readonly hold?: UpgradeHold | undefined;
+  /** Only the upgrade feature reads it. */
+  readonly journal?: unknown;
+}
+
+function pathOf(dataDir: string): string {
+  return `${dataDir}.upgrade.json`;
+}
+
+/** `dataDir` has no symbolic links. Throws if the file is invalid, because it may have had a hold. */
+export async function readUpgradeFile(dataDir: string): Promise<UpgradeFile | undefined> {
+  const text = await readIfPresent(pathOf(dataDir));
+  if (text === undefined) return undefined;
+  const record = recordFromJson(text) ?? {};
+  const [major, dirs, hold] = [countField(record, 'major'), record['binDirs'], textField(record, 'hold')];
+  if (record['version'] !== 1 || major === undefined || !isRecord(dirs))
+    throw new Error(`${pathOf(dataDir)} is damaged, or from a newer version of Kornak`);
+  return {
+    major,
+    binDirs: Object.fromEntries(Object.entries(dirs).map(([version, dir]) => [version, String(dir)])),
+    hold: hold === undefined || hold === 'kept' ? hold : 'upgrading',
+    journal: record['journal'],
+  };
+}
+
+export async function writeUpgradeFile(
+  dataDir: string,
+  owner: FileOwner | undefined,
+  file: UpgradeFile,
+): Promise<void> {
+  await writeFileIfChanged({ path: pathOf(dataDir), mode: 0o600, owner }, JSON.stringify({ version: 1, ...file }));
+}

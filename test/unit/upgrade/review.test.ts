@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest';
+import type { ClusterView } from '../../../src/core/model/cluster.ts';
+import type { Facts } from '../../../src/features/upgrade/check/facts.ts';
+import { type Findings, firstObstacle, planOf } from '../../../src/features/upgrade/check/review.ts';
+import type { MemberReport } from '../../../src/features/upgrade/protocol.ts';
+import { configKey, member, view } from '../../support/core-builders.ts';
+
+const able = (name: string) =>
+  member(name, { replicationState: 'streaming', kornak: { protocol: 1, can: ['stop', 'upgrade'] } });
+const cluster = (more: Partial<ClusterView> = {}) => view({ members: [able('a'), able('b')], ...more });
+const facts = (more: object = {}) => ({ slots: [], subscriptions: [], standbys: ['b'], ...more }) as unknown as Facts;
+const REPORT: MemberReport = { problems: [], warnings: [], release: '18.1' };
+const reports = (ofReplica: Partial<MemberReport>) =>
+  new Map([
+    ['a', REPORT],
+    ['b', { ...REPORT, ...ofReplica }],
+  ]);
+const KEEP = { request: { to: 18, keep: 'b' } };
+const SUBSCRIBED = { facts: facts({ subscriptions: [{ name: 'prices', database: 'shop' }] }) };
+const HEALTHY: Findings = {
+  view: cluster(),
+  primary: 'a',
+  from: 15,
+  request: { to: 18 },
+  facts: facts(),
+  reports: reports({}),
+  backupAgeMs: 0,
+  running: [],
+  clientTimeoutMs: 120_000,
+  rehearsedMs: 10_000,
+};
+
+test.each<[string, string, Partial<Findings>]>([
+  ['a healthy cluster', '', {}],
+  ['the same version', 'KN0270', { from: 18 }],
+  ['keeping the primary', 'KN0270', { request: { to: 18, keep: 'a' } }],
+  ['a standby cluster', 'KN7404', { view: cluster({ config: configKey({ standby_cluster: { host: 'other' } }) }) }],
+  [
+    'a Patroni member',
+    'KN7404',
+    { view: cluster({ members: [able('a'), { ...able('b'), data: { ...able('b').data, kornak: undefined } }] }) },
+  ],
+  ['different releases', 'KN0274', { reports: reports({ release: '18.2' }) }],
+  ['keeping a delayed replica', 'KN0273', { ...KEEP, reports: reports({ is_delayed: true }) }],
+  [
+    'keeping the only standby in strict mode',
+    'KN0273',
+    { ...KEEP, view: cluster({ config: configKey({ synchronous_mode: true, synchronous_mode_strict: true }) }) },
+  ],
+  [
+    'an idle logical slot and no backup',
+    'KN0281,KN0279',
+    { backupAgeMs: Infinity, facts: facts({ slots: [{ slot_name: 'feed', plugin: 'pgoutput', active: false }] }) },
+  ],
+  ['a subscription on 16', 'KN0280', { ...SUBSCRIBED, from: 16 }],
+  ['a subscription on 17', '', { ...SUBSCRIBED, from: 17 }],
+])('%s gives "%s"', (_, codes, more) => {
+  const findings = { ...HEALTHY, ...more };
+  expect(
+    firstObstacle(findings)?.code ??
+      planOf(findings)
+        .problems.map(({ code }) => code)
+        .join(),
+  ).toBe(codes);
+});
+
+test("the plan warns if the wait exceeds PgBouncer's timeout", () => {
+  expect(planOf(HEALTHY)).toMatchObject({ expected_wait_ms: 15_000, warnings: [] });
+  expect(planOf({ ...HEALTHY, clientTimeoutMs: 14_000 }).warnings).toEqual([
+    expect.stringContaining('query_wait_timeout'),
+  ]);
+});
