@@ -29,6 +29,7 @@ export function metricsOf<From>(prefix: string, type: Metric<From>['type']) {
 }
 
 export function exposition<From>(metrics: readonly Metric<From>[], from: From, common: Labels): string {
+  const commonText = labelText(common);
   const lines = metrics.flatMap(({ name, type, help, comment, read }) => {
     const found = read(from);
     if (found === undefined) return [];
@@ -39,7 +40,7 @@ export function exposition<From>(metrics: readonly Metric<From>[], from: From, c
       `# TYPE ${name} ${type}`,
       ...samples.map(
         ({ suffix = '', labels, value }) =>
-          `${name}${suffix}{${labelText({ ...common, ...labels })}} ${typeof value === 'boolean' ? Number(value) : value}`,
+          `${name}${suffix}{${labels === undefined ? commonText : labelText({ ...common, ...labels })}} ${typeof value === 'boolean' ? Number(value) : value}`,
       ),
     ];
   });
@@ -48,6 +49,10 @@ export function exposition<From>(metrics: readonly Metric<From>[], from: From, c
 
 function labelText(labels: Labels): string {
   return Object.entries(labels)
-    .map(([name, value]) => `${name}="${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`)
+    .map(([name, value]) => `${name}="${escaped(value)}"`)
     .join(',');
+}
+
+function escaped(value: string): string {
+  return /["\\\n]/.test(value) ? value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n') : value;
 }

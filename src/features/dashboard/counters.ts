@@ -5,6 +5,27 @@ import { selectRow } from '../monitor/query.ts';
 import type { ActivityCounters } from './status.ts';
 
 const SQL_MS = 3_000;
+/** The dashboards of all members ask within this time, and share one query. */
+const SHARED_MS = 1_000;
+const DISKS_MS = 60_000;
+
+/** Resolves with undefined if PostgreSQL does not answer. */
+export type CounterReader = () => Promise<ActivityCounters | undefined>;
+
+export function sharedCounters(member: LocalMember | undefined): CounterReader {
+  if (member === undefined) return () => Promise.resolve(undefined);
+  const disks = keptFor(DISKS_MS, () => diskFacts(member.config()));
+  return keptFor(SHARED_MS, () => activityCounters(member, disks).catch(() => undefined));
+}
+
+function keptFor<T>(ageMaxMs: number, read: () => T): () => T {
+  let last: { readonly atMs: number; readonly value: T } | undefined;
+  return () => {
+    if (last === undefined || performance.now() - last.atMs > ageMaxMs)
+      last = { atMs: performance.now(), value: read() };
+    return last.value;
+  };
+}
 
 /** Calls the functions behind the statistics views, which spares each new connection the planning of those views. */
 function countersSql(serverVersion: number): string {
@@ -20,13 +41,16 @@ function countersSql(serverVersion: number): string {
 
 type Row = Omit<ActivityCounters, 'connections'> & { readonly sessions: readonly (string | null)[] };
 
-export async function activityCounters(member: LocalMember): Promise<ActivityCounters> {
+export async function activityCounters(
+  member: LocalMember,
+  readDisks = () => diskFacts(member.config()),
+): Promise<ActivityCounters> {
   const [{ sessions, ...counters }, disks] = await Promise.all([
     member.sql({ timeoutMs: SQL_MS }, async (query) => {
       const [version] = await query('show server_version_num');
       return selectRow<Row>(query, countersSql(Number(version?.['server_version_num'])));
     }),
-    diskFacts(member.config()),
+    readDisks(),
   ]);
   const waits: Record<string, number> = {};
   for (const wait of sessions) if (wait !== null) waits[wait] = (waits[wait] ?? 0) + 1;

@@ -1,8 +1,7 @@
-import type { FeatureReply } from '../../core/model/feature-messages.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
-import { activityCounters } from './counters.ts';
+import { type CounterReader, sharedCounters } from './counters.ts';
 import type { MemberDashboard } from './member-dashboard.ts';
 import type { DashboardStatus } from './status.ts';
 
@@ -10,12 +9,10 @@ interface State {
   readonly context: FeatureContext<'dashboard'>;
   /** Undefined until `listen` is set. The server's code is loaded only then. */
   dashboard?: MemberDashboard;
-  counters?: { readonly atMs: number; readonly reply: Promise<FeatureReply> };
+  readonly counters: CounterReader;
 }
 
 const RECONCILE_MS = 2_000;
-/** The dashboards of all members ask within this time, and share one query. */
-const SHARED_MS = 1_000;
 const OFF: DashboardStatus = { url: null, login_required: false, problem: null };
 
 export const dashboardFeature: Feature<'dashboard', State> = {
@@ -31,10 +28,9 @@ export const dashboardFeature: Feature<'dashboard', State> = {
       method: 'GET',
       path: '/counters',
       doc: "This member's activity counters, wait events and disk use, for the dashboard's charts.",
-      handle(_, state) {
-        if (state.counters === undefined || performance.now() - state.counters.atMs > SHARED_MS)
-          state.counters = { atMs: performance.now(), reply: readCounters(state.context) };
-        return state.counters.reply;
+      async handle(_, { context: { name }, counters }) {
+        const found = await counters();
+        return found ? ok(found) : refused(503, DASHBOARD_ERRORS.noMemberAnswers({ name: `PostgreSQL on ${name}` }));
       },
     },
     {
@@ -51,20 +47,13 @@ export const dashboardFeature: Feature<'dashboard', State> = {
     },
   ],
   start(context) {
-    const state: State = { context };
+    const state: State = { context, counters: sharedCounters(context.member) };
     context.repeat(RECONCILE_MS, async () => {
       if (context.settings().listen !== undefined)
-        state.dashboard ??= new (await import('./member-dashboard.ts')).MemberDashboard(context);
+        state.dashboard ??= new (await import('./member-dashboard.ts')).MemberDashboard(context, state.counters);
       await state.dashboard?.reconcile();
     });
     context.onStop(() => state.dashboard?.stop());
     return state;
   },
 };
-
-async function readCounters({ member, name }: State['context']): Promise<FeatureReply> {
-  const counters = member && (await activityCounters(member).catch(() => undefined));
-  return counters === undefined
-    ? refused(503, DASHBOARD_ERRORS.noMemberAnswers({ name: `PostgreSQL on ${name}` }))
-    : ok(counters);
-}

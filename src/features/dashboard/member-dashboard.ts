@@ -8,6 +8,8 @@ import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
 import type { FeatureContext } from '../feature.ts';
+import { registeredProxies } from '../routing/records.ts';
+import type { CounterReader } from './counters.ts';
 import { Dashboard } from './dashboard.ts';
 import { type Exposure, exposureOf, type TlsFiles } from './exposure.ts';
 import { listen, type Listener, type TlsMaterial } from './server/listen.ts';
@@ -24,12 +26,14 @@ interface Serving {
 
 export class MemberDashboard {
   readonly #context: Context;
+  readonly #counters: CounterReader;
   #dashboard: Dashboard | undefined;
   #serving: Serving | undefined;
   #problem: Problem | undefined;
 
-  constructor(context: Context) {
+  constructor(context: Context, counters: CounterReader) {
     this.#context = context;
+    this.#counters = counters;
   }
 
   get history(): Dashboard['history'] | undefined {
@@ -78,7 +82,7 @@ export class MemberDashboard {
   async #open(address: HostPort, tls: TlsMaterial | undefined): Promise<void> {
     const context = this.#context;
     if (context.signal.aborted) return;
-    this.#dashboard ??= new Dashboard(sourceOf(context));
+    this.#dashboard ??= new Dashboard(sourceOf(context, this.#counters));
     const listener = await listen(this.#dashboard, {
       address,
       tls,
@@ -135,7 +139,7 @@ async function readTls(
   }
 }
 
-function sourceOf(context: Context): DashboardSource {
+function sourceOf(context: Context, counters: CounterReader): DashboardSource {
   return {
     cluster: context.scope,
     name: context.name,
@@ -146,6 +150,7 @@ function sourceOf(context: Context): DashboardSource {
     },
     callApi: (call) => context.callApi(call),
     dcs: context.dcs,
+    local: { counters, proxies: () => registeredProxies(context.keysOf('routing')) },
     logError: (error) =>
       context.log.log(
         'ERROR',

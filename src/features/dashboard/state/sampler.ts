@@ -27,11 +27,9 @@ export function collectCounters(source: DashboardSource, monitor: ClusterMonitor
   return Promise.all(
     memberRows(facts).map(async ({ name, lagBytes }) => {
       const location = facts.probes.get(name)?.answer?.status?.location;
-      const counters = await ask<ActivityCounters>(
-        source,
-        reachable.find((it) => it.name === name),
-        '/counters',
-      );
+      const member = reachable.find((it) => it.name === name);
+      const local = member?.name === source.name ? source.local : undefined;
+      const counters = await (local?.counters() ?? ask<ActivityCounters>(source, member, '/counters'));
       const walPosition = location === undefined ? undefined : Number(location);
       return { ...counters, name, lagBytes, walPosition };
     }),
@@ -40,9 +38,9 @@ export function collectCounters(source: DashboardSource, monitor: ClusterMonitor
 
 /** The clients that wait in each PgBouncer. Every member has the answer in memory, so the leader is the last choice. */
 export async function poolQueues(source: DashboardSource, monitor: ClusterMonitor): Promise<Series> {
-  const members = monitor.reachable().filter(({ data }) => data.kornak !== undefined);
-  const member = members.find(({ name }) => name === source.name) ?? members.at(-1);
-  const { proxies = [] } = (await ask<RoutingStatus>(source, member, '/status', 'routing')) ?? {};
+  const member = monitor.reachable().findLast(({ data }) => data.kornak !== undefined);
+  const proxies =
+    source.local?.proxies() ?? (await ask<RoutingStatus>(source, member, '/status', 'routing'))?.proxies ?? [];
   return Object.fromEntries(
     proxies.flatMap((it) => (it.state === 'ok' && it.waiting !== undefined ? [[it.router, it.waiting]] : [])),
   );
