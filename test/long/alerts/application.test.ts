@@ -230,6 +230,15 @@ describe.skipIf(!HAS_PGBACKREST || missingProxies().length > 0)('a cluster with 
     await expectAllResolved();
   });
 
+  test('proxies that do not answer are a warning', async () => {
+    const both = [proxies.haproxy, proxies.pgbouncer];
+    for (const proxy of both) proxy.signal('SIGSTOP');
+    await expectFiring({ proxy_offline: /did not answer in 2 s/ });
+    expect.soft(await primary.ctl('check')).toMatchObject({ code: 1 });
+    for (const proxy of both) proxy.signal('SIGCONT');
+    await expectAllResolved();
+  });
+
   test('a second primary without an agent, and a router that is gone', async () => {
     await proxies.router.kill();
     await primary.ctl('pause', '--wait');
