@@ -73,6 +73,7 @@ function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefin
     isReady: value['isReady'] === true,
     upstream: textField(value, 'upstream'),
     waiting: countField(value, 'waiting'),
+    waitTimeoutSeconds: countField(value, 'waitTimeoutSeconds'),
     longestWaitSeconds: countField(value, 'longestWaitSeconds'),
     hold: decodeAnswer(value['hold']),
     problem: decodeProblem(value['problem']),

@@ -19,6 +19,8 @@ export interface ProxyReport {
   readonly waiting?: number | undefined;
   /** PgBouncer: how long the first of them has waited. */
   readonly longestWaitSeconds?: number | undefined;
+  /** PgBouncer: its query_wait_timeout. 0 means no limit. */
+  readonly waitTimeoutSeconds?: number | undefined;
   /** Why the proxy cannot be reached or updated. */
   readonly problem?: Problem | undefined;
 }

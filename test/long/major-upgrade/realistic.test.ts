@@ -30,7 +30,7 @@ import {
   shopCluster,
   startPublisher,
 } from '../../support/realistic-database.ts';
-import { refusal, scratchDirectory } from '../../support/restores.ts';
+import { scratchDirectory } from '../../support/restores.ts';
 import { NEEDS_PROXIES, ownProxies, startClients } from '../../support/routing.ts';
 
 const IS_AVAILABLE =
@@ -73,7 +73,7 @@ test.skipIf(!IS_AVAILABLE)('no transaction fails, and nothing is lost', { timeou
   await addTablespace(primary, `${disks}/fast`);
   for (const database of [SHOP, 'postgres']) await inShop(primary, 'create extension amcheck', database);
 
-  const refused = await refusal(primary, 'upgrade', '--force', ...flagsFor(18));
+  const refused = (await primary.ctl('upgrade', '--force', ...flagsFor(18))).stderr;
   expect(refused.match(/KN\d+/g), refused).toEqual([
     UPGRADE_ERRORS.refused.code,
     UPGRADE_ERRORS.subscriptions.code,
@@ -81,6 +81,7 @@ test.skipIf(!IS_AVAILABLE)('no transaction fails, and nothing is lost', { timeou
   ]);
   expect(await backupJson(primary, 'create')).toMatchObject({ ok: true });
 
+  expect(await proxies.status()).toContainEqual(expect.objectContaining({ waitTimeoutSeconds: 120 }));
   const pooler = proxies.target('pgbouncer');
   const [clients, table] = [await startClients(cluster, pooler), `via_${pooler.port}`];
   const consumer = await startConsumer(primary, table);

@@ -24,7 +24,7 @@ const RETRY_MS = 100;
 /** Each change of the queue is a write to etcd. */
 const QUEUE_INTERVAL_MS = 5_000;
 
-type Queue = Pick<ProxyReport, 'waiting' | 'longestWaitSeconds'>;
+type Queue = Pick<ProxyReport, 'waiting' | 'longestWaitSeconds' | 'waitTimeoutSeconds'>;
 
 export class PgbouncerDriver implements ProxyDriver {
   readonly identity: ProxyIdentity;
@@ -196,7 +196,9 @@ async function readDatabases(admin: AdminConsole): Promise<ReadonlyMap<string, s
 
 async function readQueue(admin: AdminConsole): Promise<Queue> {
   const pools = await admin.query('SHOW POOLS');
+  const timeout = (await admin.query('SHOW CONFIG')).find(({ key }) => key === 'query_wait_timeout');
   return {
+    waitTimeoutSeconds: timeout && Math.ceil(Number(timeout['value'])),
     waiting: pools.reduce((sum, pool) => sum + Number(pool['cl_waiting']), 0),
     longestWaitSeconds: pools.reduce((longest, pool) => Math.max(longest, Number(pool['maxwait'])), 0),
   };

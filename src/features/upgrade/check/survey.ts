@@ -26,8 +26,8 @@ export interface Survey {
 }
 
 const CHECK_MS = 600_000;
-/** PgBouncer's default query_wait_timeout. */
-const CLIENT_TIMEOUT_MS = 120_000;
+/** PgBouncer's default query_wait_timeout, for a router that does not report it. */
+const DEFAULT_TIMEOUT_S = 120;
 
 export async function survey(
   host: Host,
@@ -131,5 +131,8 @@ async function backupAgeMs(host: Host): Promise<number | undefined> {
 
 async function clientTimeoutMs(host: Host): Promise<number | undefined> {
   const { proxies } = await callOn<RoutingStatus>(host, host.context.name, { feature: 'routing', path: '/status' });
-  return proxies.some(({ kind, state }) => kind === 'pgbouncer' && state !== 'offline') ? CLIENT_TIMEOUT_MS : undefined;
+  const limits = proxies
+    .filter(({ kind, state }) => kind === 'pgbouncer' && state !== 'offline')
+    .map(({ waitTimeoutSeconds: seconds = DEFAULT_TIMEOUT_S }) => (seconds === 0 ? Infinity : seconds * 1_000));
+  return limits.length === 0 ? undefined : Math.min(...limits);
 }
