@@ -23,6 +23,7 @@ import { measureRouting, ROUTING_PARTS } from './routing/measure.ts';
 import { SETUPS } from './stability/disturbances.ts';
 import { measureStability } from './stability/measure.ts';
 import { measureTuning } from './tune.ts';
+import { measureUpgrade } from './upgrade.ts';
 
 const DISTURBANCE_IDS = SETUPS.flatMap(({ disturbances }) => disturbances.map(({ id }) => id));
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy]
@@ -41,6 +42,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
        npm run bench -- tables   [--runs N] [--sizes 20000]
        npm run bench -- tune     [--runs N] [--seconds S]
+       npm run bench -- upgrade  [--sizes 1,10 (GB)] [--fault data]
        npm run bench -- report
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
 report turns the journal into build/bench/report.md. --json FILE also writes the results of this run to FILE.
@@ -166,6 +168,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
   tables: () => measureTables({ sizes: sizes([20_000]), runs, journal, say }),
   tune: () => measureTuning({ runs, seconds, journal, say }),
+  upgrade: () => measureUpgrade({ sizes: sizes([1, 10]), only: faults(['data']), journal, say }),
   report: () => writeReport(values.journal, REPORT_FOLDER),
 };
 
