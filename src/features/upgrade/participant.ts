@@ -13,6 +13,7 @@ import {
   removeNew,
   removeOld,
   revertToOld,
+  saveConfiguration,
   switchToNew,
 } from './data/directories.ts';
 import { controlOf, findPrograms, type Hosts, hostsFor, stepFailure } from './data/programs.ts';
@@ -196,6 +197,7 @@ export class Participant {
       await removeOld(site, journal);
       await closeJournal(site, view.initialize.value === journal.from.system_id ? journal.from : journal.to);
     } else if (journal.role === 'kept' && journal.stage !== 'prepared' && isUpgraded && view.leader !== undefined) {
+      if (journal.stage === 'held') await saveConfiguration(await this.#host());
       await writeJournal(site, { ...journal, stage: 'discarding' });
       await this.#apply('discard', journal, view);
     } else throw stepFailure(site, 'its part of the upgrade has not ended yet');

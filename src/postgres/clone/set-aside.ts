@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import type { Job, JobFacts } from '../../core/model/job.ts';
+import { HA_ERRORS } from '../../errors/ha.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { emptyTablespaces, forgetTablespaces } from './clone-tablespaces.ts';
 import { killDataWriters } from './copy-programs.ts';
@@ -35,6 +36,7 @@ import {
   markKept,
   markUnfinished,
 } from '../data/unfinished-mark.ts';
+import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import { ensureDirectory, exists } from '../../system/write-file.ts';
 import { assertStopped, type JobContext } from '../jobs/job-context.ts';
 
@@ -109,6 +111,7 @@ export async function releaseKeptData(context: JobContext): Promise<void> {
 /** Throws if the data directory could not be set aside. Changes nothing, so the server may be running. */
 export async function assertCanSetAside(options: PostgresOptions): Promise<void> {
   const dataDir = realPath(options.dataDir);
+  if ((await readUpgradeFile(dataDir))?.hold === 'kept') throw new JobFailure(HA_ERRORS.keptForUndo());
   if (hasKeepDataMethod(options) || (await isEmptyDirectory(dataDir))) return;
   await assertBelowLimit(options, dataDir);
   for (const path of [dataDir, ...(await filledLinks(dataDir))]) await assertNoMountInside(realPath(path));

@@ -5,7 +5,7 @@ import { UPGRADE_ERRORS } from '../../../src/errors/features/upgrade.ts';
 import { startMembers, startWriter } from '../../support/cluster-fixtures.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { clusterOn, lacksVersion, partOf, startUpgrade, upgrade, versionOf } from '../../support/major-upgrade.ts';
-import { ctl, refusal } from '../../support/restores.ts';
+import { ctl } from '../../support/restores.ts';
 import { switchOver } from '../../support/routing.ts';
 
 test.skipIf(lacksVersion(13, 17))(
@@ -39,6 +39,7 @@ test.skipIf(lacksVersion(13, 17))(
     await kept.killAgent();
     kept.start();
     await until('the kept member answers', () => partOf(kept));
+    expect((await kept.api('/reinitialize', { method: 'POST', body: {} })).text).toContain('upgrade --finish');
     expect(await kept.postgresPids()).toEqual([]);
     expect(await ctl(kept, 'upgrade', '--undo', '--dry-run')).toMatch(/discards every commit since 2\d{3}-/);
     expect(await upgrade(kept, '--undo')).toMatchObject({ outcome: 'undone' });
@@ -52,6 +53,6 @@ test.skipIf(lacksVersion(13, 17))(
     expect(
       cluster.members.flatMap(({ dir }) => readdirSync(dir)).filter((name) => /before-|upgrade-/.test(name)),
     ).toEqual([]);
-    expect(await refusal(kept, 'upgrade', '--undo', '--force')).toContain(UPGRADE_ERRORS.nothingTo.code);
+    expect((await kept.ctl('upgrade', '--undo', '--force')).stderr).toContain(UPGRADE_ERRORS.nothingTo.code);
   },
 );

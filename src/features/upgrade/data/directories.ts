@@ -114,6 +114,14 @@ export async function removeOld({ dataDir }: Site, { from, to, walHome, tablespa
   await remove(placesOf(dataDir, to.major).oldDir);
 }
 
+/** A clone brings the primary's files, and the kept member's own may exist nowhere else. */
+export async function saveConfiguration(host: Host): Promise<void> {
+  const dir = join(host.context.dir, `configuration-${host.binaries.majorVersion}`);
+  await ensureDirectory(dir, host.member.runAs);
+  await adoptConfiguration(host, dir, false);
+  host.context.log.log('INFO', `saved the configuration files of the kept data directory in ${dir}`);
+}
+
 /** Leaves the kept member empty, so that the agent clones it. */
 export async function discardKept({ dataDir, member }: Site, { from, walHome, tablespaces }: Journal): Promise<void> {
   await removeVersion(tablespaces, from.major);
