@@ -1,7 +1,7 @@
 // Directories that are built from Debian's archive once, and kept between runs.
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
+import { lstat, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { runChecked } from '../../src/local/process/run.ts';
 
@@ -34,8 +34,10 @@ apt-get -qq -c apt.conf install --download-only --reinstall ${packages}`;
 export async function cached(name: string, script: string, env: Readonly<Record<string, string>>): Promise<string> {
   const hash = createHash('sha256').update(JSON.stringify([script, env]));
   const dir = join(CACHE, `${name}-${hash.digest('hex').slice(0, 8)}`);
-  if (existsSync(dir)) return dir;
   await mkdir(CACHE, { recursive: true });
+  // Any user can create it, and root runs what is in it.
+  if ((await lstat(CACHE)).uid !== 0) throw new Error(`${CACHE} does not belong to root; delete it`);
+  if (existsSync(dir)) return dir;
   const build = `[ ! -e "$0" ] || exit 0
     umask 022; rm -rf "$0.new"; mkdir -p "$0.new/result"; cd "$0.new"
     unshare --mount --pid --kill-child --mount-proc bash --norc -euc "$1" "$0"
