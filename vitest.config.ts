@@ -44,7 +44,8 @@ const project = (name: string, timeoutMs: number, { isolate = true, retry = 0 } 
     isolate,
     retry,
     testTimeout: timeoutMs,
-    hookTimeout: timeoutMs,
+    // The first hook that boots a machine also builds its image.
+    hookTimeout: name === 'long' ? 1_200_000 : timeoutMs,
     teardownTimeout: 30_000,
     // Longer titles of table cases would be truncated, and could then not be found by name.
     chaiConfig: { truncateThreshold: 200 },

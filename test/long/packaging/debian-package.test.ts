@@ -1,44 +1,34 @@
-import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { SHARED } from '../../../lab/machines/machine.ts';
+import { MachineRoom, machinesMissing } from '../../../lab/machines/machines.ts';
+import { runChecked } from '../../../src/local/process/run.ts';
 import { buildPackage, hasPrograms } from './build-package.ts';
 
 const timeout = 900_000;
-const canRun = process.getuid?.() === 0 && hasPrograms('lintian', 'systemd-analyze', 'micromamba', 'apt-get');
-/** The script's changes to these directories go to an overlay in a private mount namespace. */
-const OVERLAYS = `set -e; cd "$1"; mount -t tmpfs none layers
-for dir in usr etc var/lib var/log var/cache; do
-  mkdir -p layers/$dir/upper layers/$dir/work
-  mount -t overlay none -o lowerdir=/$dir,upperdir=layers/$dir/upper,workdir=layers/$dir/work /$dir
-done
-mount -t tmpfs none /run; export DEBIAN_FRONTEND=noninteractive`;
 
-let dir: string;
+describe.skipIf(machinesMissing() ?? !hasPrograms('lintian', 'micromamba'))('the Debian package', { timeout }, () => {
+  let room: MachineRoom;
+  let packageFile: string;
 
-async function inSandbox(script: string): Promise<readonly string[]> {
-  const args = ['--mount', 'bash', '-c', `${OVERLAYS}\n${script}`, 'bash', dir];
-  return (await promisify(execFile)('unshare', args, { timeout })).stdout.trim().split('\n');
-}
+  async function onNewMachine(script: string): Promise<readonly string[]> {
+    await room.at('pg1').wipe();
+    return (await room.at('pg1').run(`cd ${SHARED}; ${script}`)).split('\n');
+  }
 
-describe.skipIf(!canRun)('the Debian package', { timeout }, () => {
   beforeAll(async () => {
-    dir = await mkdtemp(join(tmpdir(), 'kornak-package-'));
-    await mkdir(join(dir, 'layers'));
-    await buildPackage(dir, '0.1.0');
-    await promisify(execFile)('apt-get', ['download', 'patroni'], { cwd: dir });
+    room = await MachineRoom.create(['pg1']);
+    packageFile = await buildPackage(room.sharedDir, '0.1.0');
+    await runChecked(['env', '--chdir', room.sharedDir, 'apt-get', 'download', 'patroni']);
   }, timeout);
-  afterAll(() => rm(dir, { recursive: true, force: true }));
+  afterAll(() => room.remove());
 
   test('has no lintian errors', async () => {
-    const lines = await inSandbox('lintian --fail-on none kornak_*.deb');
+    const lines = (await runChecked(['lintian', '--fail-on', 'none', packageFile], { timeoutMs: timeout })).split('\n');
     expect(lines.filter((line) => line.startsWith('E:'))).toEqual([]);
   });
 
   test('installs valid units, and programs that run on their own Node.js', async () => {
-    const lines = await inSandbox(`dpkg -i kornak_*.deb >&2
+    const lines = await onNewMachine(`dpkg -i kornak_*.deb >&2
       systemd-analyze verify --recursive-errors=no --man=no /lib/systemd/system/kornak{.service,-router.service,-gate.service,-routing.target}
       PATH=/nowhere /usr/bin/kornak --version
       /usr/lib/kornak/node/bin/kornak-node -p 'process.versions.node.split(".")[0]'
@@ -47,7 +37,7 @@ describe.skipIf(!canRun)('the Debian package', { timeout }, () => {
   });
 
   test("provides Patroni's names only while Patroni is absent", async () => {
-    const lines = await inSandbox(`
+    const lines = await onNewMachine(`
       owners() { echo "$(readlink /usr/bin/patronictl || echo patroni) $(readlink /lib/systemd/system/patroni.service || echo patroni)"; }
       dpkg --force-depends -i patroni_*.deb kornak_*.deb >&2; owners
       dpkg --purge patroni >&2; owners

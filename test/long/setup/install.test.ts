@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
-describe('kornakctl setup', () => {
+describe('kornakctl setup', { timeout: 1_200_000 }, () => {
   it('turns a bare machine into a cluster that takes writes over TLS, and then has nothing to change', async ({
     skip,
   }) => {
