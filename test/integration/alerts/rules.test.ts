@@ -82,6 +82,21 @@ const CASES: readonly (readonly [string, Series, readonly string[]])[] = [
   ['a total outage', { ...down('a'), ...down('b') }, ['NoPrimary', 'MemberDown a', 'MemberDown b']],
   ['a stopped primary', { 'a patroni_postgres_running': constant(0) }, ['NoPrimary', 'MemberDown a']],
   ['a switchover during one scrape', { 'a patroni_primary': '1+0x64 0 1+0x10' }, []],
+  [
+    'planned work',
+    {
+      ...down('a'),
+      'b kornak_alert_held alert="no_primary",member=""': constant(1),
+      'b kornak_alert_held alert="member_down",member="a"': constant(1),
+    },
+    [],
+  ],
+  [
+    'planned work on another member',
+    { ...down('b'), 'a kornak_alert_held alert="member_down",member="a"': constant(1) },
+    ['MemberDown b'],
+  ],
+  ['a primary that hangs', { 'b kornak_alert_firing alert="no_primary"': constant(1) }, ['NoPrimary']],
   ['two primaries', memberSeries('b', true), ['MultiplePrimaries']],
   ['lag', { 'b patroni_xlog_replayed_location': constant(9e8) }, ['ReplicaLagging b']],
   ['broken replication', { 'b patroni_postgres_streaming': constant(0) }, ['ReplicaLagging b']],

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type Hold, holdFor } from '../../../src/core/operations/holds.ts';
+import { type Hold, holdFor, HOLDS } from '../../../src/core/operations/holds.ts';
 import type { OperationRecord } from '../../../src/core/operations/record.ts';
-import type { AlertName } from '../../../src/features/alerts/catalog.ts';
+import { ALERT_NAMES, type AlertName, ALERTS } from '../../../src/features/alerts/catalog.ts';
 import { checkResult } from '../../../src/features/alerts/cli/check-result.ts';
 import { withHold } from '../../../src/features/alerts/holds.ts';
 import type { Incident } from '../../../src/features/alerts/ledger/ledger.ts';
@@ -44,11 +44,25 @@ test.each<[string, AlertName, string, number, OperationRecord]>([
   expect(firesAt(alert, member, () => record)).toBe(second);
 });
 
-test.each<AlertName>(['multiple_primaries', 'disk_filling', 'etcd_unreachable', 'etcd_quota'])(
-  'no record can hold %s back',
-  (alert) => {
-    expect(firesAt(alert, '', () => operation({ ...RESTART, alerts: [alert] }))).toBe(
-      firesAt(alert, '', () => operation(undefined)),
+test.each<AlertName>([
+  'multiple_primaries',
+  'disk_filling',
+  'etcd_unreachable',
+  'etcd_quota',
+  'wraparound',
+  'wraparound_imminent',
+])('no record can hold %s back', (alert) => {
+  expect(firesAt(alert, '', () => operation({ ...RESTART, alerts: [alert] }))).toBe(
+    firesAt(alert, '', () => operation(undefined)),
+  );
+});
+
+test.each(Object.keys(HOLDS) as (keyof typeof HOLDS)[])(
+  'the phase "%s" names only alerts that can be held',
+  (phase) => {
+    const { alerts, member_alerts: memberAlerts } = holdFor(phase);
+    expect(ALERT_NAMES.filter((name) => ALERTS[name].isNeverHeld !== true)).toEqual(
+      expect.arrayContaining([...alerts, ...memberAlerts]),
     );
   },
 );
