@@ -2,7 +2,6 @@
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { TaskProgress } from '../../core/model/task.ts';
 import { type Candidate, conflictProblem } from '../../core/operations/admission.ts';
-import type { Hold } from '../../core/operations/holds.ts';
 import type { OperationRecord } from '../../core/operations/record.ts';
 import { Refusal } from '../../system/refusal.ts';
 
@@ -29,7 +28,7 @@ export interface OperationRequest extends Candidate {
   readonly onChange?: ((record: OperationRecord) => void) | undefined;
 }
 
-export type Checkpoint = Pick<OperationRecord, 'data' | 'recovery'> & { readonly hold?: Hold | undefined };
+export type Checkpoint = Pick<OperationRecord, 'data' | 'recovery' | 'hold'>;
 
 export interface RunningOperation {
   readonly id: string;

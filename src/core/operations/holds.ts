@@ -2,7 +2,6 @@
 // a member that does not know the phase still respects it. The catalog of conditions names the alerts that nothing can hold back.
 import { countField, isList } from '../layout/fields.ts';
 import { isRecord } from '../model/json-record.ts';
-import type { OperationRecord } from './record.ts';
 
 interface Phase {
   /** Held whichever member they are about. */
@@ -57,9 +56,12 @@ export function holdFor(
 }
 
 /** How long this operation may hold an alert back. 0 if it has ended or lost its owner, or if its hold is unreadable. */
-export function holdLimitMs(record: OperationRecord, alert: string, member: string): number {
-  const hold: unknown = 'hold' in record ? record.hold : undefined;
-  if (record.state !== 'running' || !isRecord(hold)) return 0;
+export function holdLimitMs(
+  { state, hold }: { readonly state: string; readonly hold?: unknown },
+  alert: string,
+  member: string,
+): number {
+  if (state !== 'running' || !isRecord(hold)) return 0;
   const has = (field: keyof Hold, name: string): boolean => {
     const names = hold[field];
     return isList(names) && names.includes(name);

@@ -9,6 +9,7 @@ import { decodeRestore } from '../layout/restore-key.ts';
 import type { JsonRecord } from '../model/json-record.ts';
 import type { RestoreRun } from '../model/restore.ts';
 import type { TaskProgress, TaskRecord } from '../model/task.ts';
+import type { Hold } from './holds.ts';
 import { excludedBy, resumedBy } from './kinds.ts';
 
 /** `member` is where it runs: a member's name, or the host name of kornakctl. */
@@ -30,6 +31,8 @@ export interface OperationRecord extends TaskRecord {
   readonly cancelled_by?: string | undefined;
   /** How to resume or undo it. While this is set, it excludes others even after it has failed or lost its owner. */
   readonly recovery?: string | undefined;
+  /** The alerts that its current phase holds back. */
+  readonly hold?: Hold | undefined;
   /** Whatever its kind needs in order to resume. Never a secret. */
   readonly data?: JsonRecord | undefined;
 }
