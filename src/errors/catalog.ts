@@ -6,6 +6,7 @@ import { CTL_ERRORS } from './ctl.ts';
 import { DEMO_ERRORS } from './demo.ts';
 import { ETCD_ERRORS } from './etcd.ts';
 import { ADMIN_ERRORS } from './features/admin.ts';
+import { ADOPT_ERRORS } from './features/adopt.ts';
 import { ALERTS_ERRORS } from './features/alerts.ts';
 import { BACKUP_ERRORS } from './features/backup.ts';
 import { CONSUL_ERRORS } from './features/consul.ts';
@@ -36,6 +37,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Starting and running the agent', prefix: 'KN1', errors: AGENT_ERRORS },
   { title: 'kornakctl', prefix: 'KN2', errors: CTL_ERRORS },
   { title: 'Migrating from Patroni', prefix: 'KN23', errors: MIGRATE_ERRORS },
+  { title: 'Adopting a running server', prefix: 'KN24', errors: ADOPT_ERRORS },
   { title: 'Configuration', prefix: 'KN3', errors: CONFIG_ERRORS },
   { title: 'REST API', prefix: 'KN4', errors: API_ERRORS },
   { title: 'PostgreSQL and its data directory', prefix: 'KN5', errors: POSTGRES_ERRORS },

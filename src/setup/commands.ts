@@ -1,11 +1,17 @@
 import type { Command } from 'commander';
 import type { CommandDefinition } from '../ctl/command-definition.ts';
+import type { InitOptions } from './adopt/init.ts';
 import type { ApplyOptions } from './plan-and-apply.ts';
 import { addPlanOptions } from './plan-options.ts';
 import type { ReplaceCaOptions } from './replace-ca.ts';
 import type { UpdateOptions } from './update/update.ts';
 
 type Flags = Omit<ApplyOptions, 'file'>;
+type Context = Pick<Parameters<CommandDefinition>[1], 'terminal' | 'done'>;
+
+function collect(value: string, others: readonly string[] | undefined): readonly string[] {
+  return [...(others ?? []), value];
+}
 
 function withPlanOptions(command: Command): Command {
   return command
@@ -17,10 +23,28 @@ function withPlanOptions(command: Command): Command {
     .option('--verbose', 'also show the contents of new files');
 }
 
-function addReplaceCa(
-  setup: Command,
-  { terminal, done }: Pick<Parameters<CommandDefinition>[1], 'terminal' | 'done'>,
-): void {
+function addInit(setup: Command, { terminal, done }: Context): void {
+  setup
+    .command('init [file]')
+    .description('Write a commented cluster file (default: cluster.yml)')
+    .option('--from <host>', 'describe the server or cluster that runs on [USER@]HOST, so that apply adopts it')
+    .option('--name <cluster>', "with --from: the cluster's name (default: its scope, or main)")
+    .option('--port <port>', 'with --from: the port of the server, if the host runs several')
+    .option('--node <name=address>', 'with --from: a node to add; repeat it for each', collect)
+    .action(async (file: string | undefined, { from, ...flags }: Partial<InitOptions>) => {
+      if (from === undefined) {
+        if (Object.keys(flags).length > 0) setup.error('error: --name, --port and --node need --from', { exitCode: 2 });
+        const { writeSampleFile } = await import('./cluster-file/sample-file.ts');
+        terminal.out(await writeSampleFile(file ?? 'cluster.yml'));
+      } else {
+        const { initFrom } = await import('./adopt/init.ts');
+        await initFrom(file ?? 'cluster.yml', { ...flags, from }, terminal);
+      }
+      done(0);
+    });
+}
+
+function addReplaceCa(setup: Command, { terminal, done }: Context): void {
   addPlanOptions(setup.command('replace-ca <file>'))
     .description('Make all hosts trust a new CA; then, with --finish, replace the certificates without an outage')
     .option('--finish', 'all clients have the new ca.crt: install the new certificates, and stop trusting the old CA')
@@ -41,21 +65,14 @@ function withUpdateOptions(command: Command): Command {
     .option(
       '--package <deb>',
       'the new Kornak package; repeat it for each architecture (default: as for apply, or from apt)',
-      (path: string, others: readonly string[] | undefined) => [...(others ?? []), path],
+      collect,
     )
     .option('--allow-downtime', 'also update a host that no other can replace, such as a single node');
 }
 
 const setupCommand: CommandDefinition = (program, { terminal, done }) => {
   const setup = program.command('setup').description('Install and change a whole cluster from one file');
-  setup
-    .command('init [file]')
-    .description('Write a commented cluster file (default: cluster.yml)')
-    .action(async (file: string | undefined) => {
-      const { writeSampleFile } = await import('./cluster-file/sample-file.ts');
-      terminal.out(await writeSampleFile(file ?? 'cluster.yml'));
-      done(0);
-    });
+  addInit(setup, { terminal, done });
   withPlanOptions(setup.command('plan <file>'))
     .description('Check the hosts, and show what apply would change')
     .action(async (file: string, flags: Flags) => {

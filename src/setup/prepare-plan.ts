@@ -3,8 +3,11 @@ import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { formatProblem, type Problem } from '../errors/problem.ts';
 import { Refusal } from '../system/refusal.ts';
+import { adoptionProblems } from './adopt/checks.ts';
+import { adoptedView, observeAdoption } from './adopt/observe.ts';
+import { planAdoption } from './adopt/plan.ts';
 import { type ClusterSpec, type Host, hostLabel, isSameHost } from './cluster-file/cluster-spec.ts';
-import { completeSecrets } from './credentials/complete-secrets.ts';
+import { completeSecrets, secretLine } from './credentials/complete-secrets.ts';
 import { knownHosts, readSecrets, type Secrets, secretsDirOf } from './credentials/directory.ts';
 import type { HostProbe, Observation, ObservedHost } from './observe/facts.ts';
 import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from './observe/observe.ts';
@@ -13,7 +16,7 @@ import { virtualIpProblems } from './observe/virtual-ip.ts';
 import { findPackageFile, offerBuild, packageName, type PackageOptions } from './package-file.ts';
 import { missingPackages } from './plan/install-steps.ts';
 import { makePlan, type PlanInput } from './plan/make-plan.ts';
-import { identityProblems, postgresVersion, preflightProblems } from './plan/preflight.ts';
+import { identityProblems, postgresVersion, type Preflight, preflightProblems } from './plan/preflight.ts';
 import type { Plan } from './plan/step.ts';
 import { transitionOf } from './plan/transition.ts';
 import { programVersions } from './plan/versions.ts';
@@ -34,11 +37,14 @@ export interface Prepared extends Pick<PlanInput, 'observation' | 'base'> {
   readonly secretsDir: string;
 }
 
-/** Changes nothing on a host. Throws Refusal if a check fails. */
-export async function preparePlan(options: PlanOptions, observer: Observer, terminal: Terminal): Promise<Prepared> {
+async function survey(
+  options: PlanOptions,
+  observer: Observer,
+  stored: Secrets,
+  terminal: Terminal,
+): Promise<Preflight> {
   const { spec } = observer;
   const secretsDir = secretsDirOf(options.file, spec.name);
-  const stored = new Map([...(await readSecrets(secretsDir)), ...(options.unsaved ?? [])]);
   const valuesOf = <Value>(results: readonly (Value | Problem)[]): readonly Value[] => {
     refuse(results.filter(isProblem), terminal);
     return results as readonly Value[];
@@ -66,7 +72,17 @@ export async function preparePlan(options: PlanOptions, observer: Observer, term
     ...live,
     wasCreated: leaving.some((host) => known.some((each) => isSameHost(each, host))),
   };
-  const probes = new Map(valuesOf<readonly [string, HostProbe]>(probed));
+  return { spec, fixed, observation, probes: new Map(valuesOf<readonly [string, HostProbe]>(probed)) };
+}
+
+/** Changes nothing on a host. Throws Refusal if a check fails. */
+export async function preparePlan(options: PlanOptions, observer: Observer, terminal: Terminal): Promise<Prepared> {
+  const secretsDir = secretsDirOf(options.file, observer.spec.name);
+  const stored = new Map([...(await readSecrets(secretsDir)), ...(options.unsaved ?? [])]);
+  const { spec, fixed, probes, observation: seen } = await survey(options, observer, stored, terminal);
+  const adoption = await observeAdoption(seen, observer, fixed, secretLine(stored, 'superuser.password'));
+  const observation = adoption === undefined ? seen : adoptedView(seen, adoption, fixed);
+  const [{ hosts, leaving }, version] = [observation, fixed['postgresql.version']];
   const lacking = hosts.find((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE));
   if (lacking) await offerBuild(options, lacking.facts.architecture, terminal);
   const found = lacking && packageFor(lacking, options);
@@ -87,12 +103,10 @@ export async function preparePlan(options: PlanOptions, observer: Observer, term
   const versions = new Map(withFacts.map((host) => [host.name, programVersions(host, probes.get(host.address))]));
   const base = { spec, fixed, secrets, versions, hardware: nodes.length === 0 ? undefined : smallestHardware(nodes) };
   checkConfigs(finalBlueprint(base));
-  return {
-    observation,
-    base,
-    secretsDir,
-    plan: makePlan({ observation, base, packageFile: isProblem(found) ? undefined : found }),
-  };
+  const input = { observation, base, packageFile: isProblem(found) ? undefined : found };
+  if (adoption === undefined) return { observation, base, secretsDir, plan: makePlan(input) };
+  refuse(adoptionProblems(adoption, observation, base, secretsDir), terminal);
+  return { observation, base, secretsDir, plan: planAdoption(adoption, input) };
 }
 
 async function probeOf(

@@ -134,7 +134,7 @@ export const SETUP_ERRORS = {
   foreignData: defineError({
     code: 'KN0821',
     message: '{path} on {host} holds {contents}',
-    hint: 'move that directory away, or choose another postgresql.data_dir; setup never deletes data',
+    hint: 'move that directory away, or choose another postgresql.data_dir; setup never deletes data, and "kornakctl setup init --from HOST" adopts a running server',
   }),
   otherIdentity: defineError({
     code: 'KN0822',
@@ -144,7 +144,7 @@ export const SETUP_ERRORS = {
   foreignFile: defineError({
     code: 'KN0823',
     message: '{path} on {host} exists, and was not written by this version of setup',
-    hint: 'move it away if it is no longer needed; setup does not take over clusters that were configured by hand',
+    hint: 'move it away if it is no longer needed; to adopt a running cluster, begin with "kornakctl setup init --from HOST"',
   }),
   fixedSetting: defineError({
     code: 'KN0824',

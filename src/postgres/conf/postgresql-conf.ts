@@ -12,7 +12,7 @@ const BANNER = [
   '# Written by kornak before each start and whenever a setting changes: do not edit.',
   '# Change settings with "kornakctl edit-config" or in the local configuration file.',
 ];
-const RECOVERY_MARK = '# How this server recovers and whom it follows.';
+export const RECOVERY_MARK = '# How this server recovers and whom it follows.';
 
 /** A quoted value cannot span lines, but PostgreSQL understands these escapes in it. */
 const ESCAPED: Readonly<Record<string, string>> = { "'": "''", '\\': '\\\\', '\n': '\\n', '\r': '\\r' };

@@ -1,5 +1,6 @@
 import { type Hold, holdFor } from '../../core/operations/holds.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { ADOPT_EXECUTORS } from '../adopt/actions.ts';
 import { disableStockScript, maskStockScript } from '../observe/stock-services.ts';
 import { stepTitle } from '../plan/plan-text.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
@@ -39,6 +40,7 @@ const PROXY_UNITS: ReadonlySet<string> = new Set([UNITS.haproxy, UNITS.pgbouncer
 
 const EXECUTORS: Executors = {
   ...UPDATE_EXECUTORS,
+  ...ADOPT_EXECUTORS,
   install: (runner, { packages, packageFile }) => install(runner, packages, packageFile),
   disableStock: (runner, { unit }) => runner.change(disableStockScript(unit)),
   maskStock: (runner, { units }) => runner.change(maskStockScript(units)),

@@ -5,6 +5,7 @@ import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import type { WatchdogMode } from '../../core/model/watchdog.ts';
 import type { GroupAccess } from '../../features/admin/roles/plan-database.ts';
 import type { Workload } from '../tune/propose.ts';
+import type { AdoptSpec } from './adopt-section.ts';
 
 export const ROLES = ['database', 'etcd', 'proxy'] as const;
 export type Role = (typeof ROLES)[number];
@@ -76,6 +77,7 @@ export interface DashboardSpec {
 export interface ClusterSpec {
   readonly name: string;
   readonly hosts: readonly Host[];
+  readonly adopt: AdoptSpec | undefined;
   readonly postgres: PostgresSpec;
   readonly proxy: ProxySpec;
   readonly databases: readonly string[];

@@ -14,6 +14,7 @@ import { hostPortText, splitHostPort } from '../../config/values/address.ts';
 import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
 import { isHost } from '../../features/routing/members.ts';
 import { PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
+import { ADOPT_SECTION } from './adopt-section.ts';
 import { nodeTags } from './node-tags.ts';
 import { DASHBOARD_SECTION, LOG_SECTION, PGBOUNCER_SECTION, WATCHDOG_SECTION } from './service-sections.ts';
 import {
@@ -205,6 +206,7 @@ export const CLUSTER_FILE = plainSection({
     description: 'The name of the cluster.',
   }),
   nodes: NODES,
+  adopt: ADOPT_SECTION,
   postgres: POSTGRESQL({ key: 'postgresql', default: {}, description: 'PostgreSQL.' }),
   databases: sqlObjects(DATABASE, {
     key: 'databases',

@@ -20,11 +20,48 @@ export function hbaDefect(text: string, version: number | undefined): Defect | u
     .find((defect) => defect !== undefined);
 }
 
+export interface HbaRule {
+  /** It matches every database and user. */
+  readonly isForAll: boolean;
+  /** In CIDR notation. Undefined for a host name and for samenet. */
+  readonly networks: readonly string[] | undefined;
+  readonly method: string;
+}
+
+/** The valid rules for TCP connections. */
+export function hbaRules(lines: readonly string[]): readonly HbaRule[] {
+  return lines
+    .flatMap((text) => text.split(/\r?\n/))
+    .flatMap((line) => {
+      const [type = '', database, user, ...rest] = fieldsOf(line);
+      const length = addressLength(rest);
+      if (!type.startsWith('host') || length === undefined) return [];
+      return { isForAll: database === 'all' && user === 'all', networks: networksOf(rest), method: rest[length] ?? '' };
+    });
+}
+
+/** PostgreSQL ignores the bits to the right of the prefix. */
+function networksOf([address = '', mask = '']: readonly string[]): HbaRule['networks'] {
+  if (address === 'all') return ['0.0.0.0/0', '::/0'];
+  if (address === 'localhost') return ['127.0.0.1/32', '::1/128'];
+  const [host = '', prefix] = address.split('/');
+  if (isIP(host) === 0) return undefined;
+  const digits = mask.split(/[.:]/).map((part) => Number.parseInt(part, isIP(host) === 4 ? 10 : 16).toString(2));
+  const bits = Number(prefix ?? digits.join('').replaceAll(/[^1]/g, '').length);
+  if (isIP(host) === 6) return [`${host}/${bits}`];
+  const octets = host
+    .split('.')
+    .map((octet, index) => Number(octet) & (0xff00 >> Math.min(Math.max(bits - 8 * index, 0), 8)));
+  return [`${octets.join('.')}/${bits}`];
+}
+
+function fieldsOf(line: string): readonly string[] {
+  return (line.match(TOKEN) ?? []).filter((token) => !token.startsWith('#')).map((token) => token.replaceAll('"', ''));
+}
+
 function lineDefect(line: string, version: number): Defect | undefined {
   if (line.endsWith('\\')) return ['ends with a backslash', 'write each rule on one line'];
-  const [type, ...fields] = (line.match(TOKEN) ?? [])
-    .filter((token) => !token.startsWith('#'))
-    .map((token) => token.replaceAll('"', ''));
+  const [type, ...fields] = fieldsOf(line);
   if (type === undefined) return undefined;
   if (INCLUDES.has(type))
     return fields.length === 1 ? versionDefect(type, 16, version) : ['must name one path', `write ${type} PATH`];

@@ -6,7 +6,7 @@ import { BACKUP_SETTINGS, hasRepository } from '../../config/features/backup.ts'
 import { finding, formatFinding, type Path } from '../../config/finding.ts';
 import { refuse, type Report } from '../../config/report.ts';
 import type { LocalInfo } from '../../config/settings/declaration.ts';
-import { locate } from '../../config/sources/config-document.ts';
+import { locate, mapAt } from '../../config/sources/config-document.ts';
 import { readConfigPath } from '../../config/sources/read-config-path.ts';
 import type { YamlFile } from '../../config/yaml/yaml-file.ts';
 import { isRecord } from '../../core/model/json-record.ts';
@@ -20,7 +20,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, PORTS, SYSTEM_ROLES } from './cluster-spec.ts';
 import { CLUSTER_FILE, type ClusterFile } from './declarations.ts';
 import { checkFeatureSection } from './feature-sections.ts';
-import { hbaDefect } from './hba-line.ts';
+import { hbaDefect, hbaRules } from './hba-line.ts';
 import { assignRoles } from './host-roles.ts';
 import { secretNameIn } from './value-kinds.ts';
 
@@ -63,7 +63,7 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
   const written = { ...map, ...(typeof firewall === 'boolean' && { firewall: { enabled: firewall } }) };
   const file = CLUSTER_FILE.decode(written, { path: [], report });
   check();
-  const spec = specOf(file, assignRoles(file, report), dirname(path));
+  const spec = specOf(withoutDefaultDatabase(file, report), assignRoles(file, report), dirname(path));
   const backup = checkFeatureSection(BACKUP_SETTINGS, spec.backup, report);
   if (backup !== undefined && !hasRepository(backup))
     refuse(report, 'missingKey', {
@@ -77,6 +77,12 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
     refuse(report, 'invalidValue', { path: where, reason, remedy });
   check();
   return spec;
+}
+
+/** An adopted server has its databases. */
+function withoutDefaultDatabase(file: ClusterFile, { document }: Report): ClusterFile {
+  const isDefault = Object.keys(mapAt(document, ['databases'])).length === 0;
+  return file.adopt !== undefined && isDefault ? { ...file, databases: [] } : file;
 }
 
 function reportUnknownKeys(value: unknown, info: LocalInfo & { item?: LocalInfo }, path: Path, report: Report): void {
@@ -106,6 +112,7 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
   return {
     name,
     hosts,
+    adopt: file.adopt,
     proxy,
     backup,
     alerts,
@@ -201,21 +208,27 @@ function* virtualIpMistakes({ hosts, proxy: { virtualIp } }: ClusterSpec): Gener
     yield [path, 'has another IP version than a proxy host', 'use either IPv4 or IPv6 for all of them'];
 }
 
-function* hbaMistakes({ postgres }: ClusterSpec): Generator<Mistake> {
+function* hbaMistakes({ postgres, adopt, firewall }: ClusterSpec): Generator<Mistake> {
   for (const [index, line] of postgres.pgHba.entries()) {
     const defect = hbaDefect(line, postgres.version);
     if (defect !== undefined) yield [['postgresql', 'pg_hba', String(index)], ...defect];
+    else if (adopt && firewall && hbaRules([line]).some(({ networks }) => networks === undefined))
+      yield [
+        ['postgresql', 'pg_hba', String(index)],
+        'has no address that the firewall could allow',
+        'write a network instead of the name',
+      ];
   }
 }
 
-function* postgresMistakes({ name, postgres, proxy, dashboard }: ClusterSpec): Generator<Mistake> {
+function* postgresMistakes({ name, postgres, proxy, dashboard, adopt }: ClusterSpec): Generator<Mistake> {
   if (name === 'main' && postgres.dataDir === undefined)
     yield [
       ['cluster'],
       "would share its data directory with Debian's own cluster",
       'choose another name, or set postgresql.data_dir',
     ];
-  if (OVERLAPS_STOCK_CLUSTER.test(postgres.dataDir ?? ''))
+  if (adopt === undefined && OVERLAPS_STOCK_CLUSTER.test(postgres.dataDir ?? ''))
     yield [
       ['postgresql', 'data_dir'],
       "overlaps /var/lib/postgresql/VERSION/main, the directory of Debian's own cluster",

@@ -18,10 +18,12 @@ export interface Collection<Value> extends LocalSetting<Value> {
   readonly item: LocalSetting<unknown>;
 }
 
-/** Cluster and host names become parts of paths, certificates and unit files. */
+/** Cluster and host names become parts of paths, certificates and unit files. Debian's Patroni names a cluster 15-main. */
+export const NAME_PATTERN = /^(\d+-)?[a-z][\w.-]{0,47}$/i;
+
 export function parseName(value: unknown): string {
   const name = parseText(value);
-  if (!/^[a-z][\w.-]{0,47}$/i.test(name))
+  if (!NAME_PATTERN.test(name))
     throw new InvalidValue(
       'must start with a letter, and have at most 48 letters, digits, dots, hyphens and underscores',
     );

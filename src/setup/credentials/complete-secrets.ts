@@ -113,7 +113,7 @@ function checkNamedSecrets({ spec, stored, dir }: SecretsRequest): void {
     if (secretLine(stored, name) === '') throw new Refusal(SETUP_ERRORS.secretMissing({ name, dir }));
     return name;
   };
-  withSecrets(featureSections(spec), require);
+  withSecrets({ ...featureSections(spec), member: spec.adopt?.member }, require);
   const { password, cacert, cert, key } = spec.existingEtcd ?? {};
   for (const name of [password, cacert, cert, key]) if (name !== undefined) require(name);
 }

@@ -27,6 +27,8 @@ export interface FirewallInput {
   readonly hosts: readonly FirewallHost[];
   /** Addresses or networks of applications. */
   readonly clients: readonly string[];
+  /** Those of applications that may reach only PostgreSQL itself. */
+  readonly directClients?: readonly string[];
   /** Addresses or networks of operators and monitoring. They may reach every port except those between servers. */
   readonly admins?: readonly string[];
   /** Addresses or networks of load balancers that are not among `hosts`. */
@@ -48,10 +50,10 @@ export interface HostRules {
   readonly rules: readonly PortRule[];
 }
 
-type Group = 'members' | 'etcd' | 'proxies' | 'clients' | 'admins';
+type Group = 'members' | 'etcd' | 'proxies' | 'clients' | 'directClients' | 'admins';
 
 const ALLOWED: Readonly<Record<Service, readonly Group[]>> = {
-  postgresql: ['members', 'proxies', 'clients', 'admins'],
+  postgresql: ['members', 'proxies', 'clients', 'directClients', 'admins'],
   restapi: ['members', 'proxies', 'admins'],
   'etcd-client': ['members', 'etcd', 'proxies', 'admins'],
   'etcd-peer': ['etcd'],
@@ -64,7 +66,7 @@ const ALLOWED: Readonly<Record<Service, readonly Group[]>> = {
 
 /** Throws Refusal if an address or a port is invalid. A port that SSH uses gets no rule. */
 export function firewallRules(input: FirewallInput): readonly HostRules[] {
-  const { hosts, clients, admins = [], proxies = [], peers = [] } = input;
+  const { hosts, clients, directClients = [], admins = [], proxies = [], peers = [] } = input;
   const serving = (...services: readonly Service[]): readonly string[] =>
     hosts
       .filter(({ ports }) => ports.some(({ service }) => services.includes(service)))
@@ -74,6 +76,7 @@ export function firewallRules(input: FirewallInput): readonly HostRules[] {
     etcd: serving('etcd-client', 'etcd-peer'),
     proxies: [...serving('proxy', 'pgbouncer', 'dashboard'), ...proxies],
     clients,
+    directClients,
     admins,
   };
   return hosts.map(({ name, ports, sshPorts = [22] }) => {

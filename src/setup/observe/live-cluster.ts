@@ -36,6 +36,7 @@ const CATALOG_SQL = `SELECT json_build_object(
 
 /** Statements may contain password verifiers. */
 const NO_STATEMENT_LOG = '-c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1';
+export const SESSION_OPTIONS = `-c statement_timeout=30s -c client_min_messages=warning -c search_path=pg_catalog ${NO_STATEMENT_LOG}`;
 
 export function kornakctl(...args: readonly string[]): string {
   return shellCommand('kornakctl', '-c', PATHS.member, '--strict-exit', ...args);
@@ -61,7 +62,7 @@ export function psqlOnHost(hostWord: string, fixed: FixedSettings, database = 'p
     PGCONNECT_TIMEOUT: '3',
     PGSSLMODE: 'verify-ca',
     PGSSLROOTCERT: PATHS.authority,
-    PGOPTIONS: '-c statement_timeout=30s -c client_min_messages=warning -c search_path=pg_catalog ' + NO_STATEMENT_LOG,
+    PGOPTIONS: SESSION_OPTIONS,
   };
   const variables = Object.entries(settings).map(([name, value]) => `${name}=${shellQuote(value)}`);
   const password = `PGPASSWORD="$(cat ${passwordPath('superuser')})"`;

@@ -1,11 +1,11 @@
 // Packages, the stock services that come with them, and the place for the data.
 import { settingLines } from '../../features/routing/pgbouncer/config.ts';
 import { type ClusterSpec, repositoryPath } from '../cluster-file/cluster-spec.ts';
-import { isRunning, type ObservedHost, type StockService } from '../observe/facts.ts';
+import { isRunning, type ObservedHost, ownSystemId, type StockService } from '../observe/facts.ts';
 import { REPLACEMENTS, STOCK_UNITS, stockClusterUnit } from '../observe/stock-services.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { KORNAK_PACKAGE, packagesOf } from '../render/host-setup.ts';
-import { PATHS, UNITS } from '../render/layout.ts';
+import { defaultDataDir, PATHS, UNITS } from '../render/layout.ts';
 import type { Action } from './step.ts';
 
 export function missingPackages(host: ObservedHost, spec: ClusterSpec, version: number): readonly string[] {
@@ -19,6 +19,19 @@ export function rivalServices(host: ObservedHost, spec: ClusterSpec): readonly S
     ports.some((port) => ours.includes(port)) ||
     (unit === STOCK_UNITS.haproxy && host.roles.includes('proxy') && use === undefined);
   return host.facts.stock.filter((service) => service.isOn && isReplaced(service));
+}
+
+/** A cluster that was adopted from Debian's `main` needs that directory on a new node too, where the package puts an empty cluster. */
+export function moveStockActions(
+  { roles, facts }: ObservedHost,
+  spec: ClusterSpec,
+  version: number,
+): readonly Action[] {
+  const path = defaultDataDir(version, 'main');
+  if (spec.postgres.dataDir !== path || !roles.includes('database') || ownSystemId(facts) !== undefined) return [];
+  const isUnused = facts.stock.some(({ unit, use }) => unit === stockClusterUnit(version) && use === undefined);
+  const isComing = !facts.packages.has(`postgresql-${version}`) && !facts.dataDirs.some((dir) => dir.path === path);
+  return isUnused || isComing ? [{ kind: 'moveStockCluster', path }] : [];
 }
 
 export function installActions(
@@ -51,6 +64,7 @@ export function installActions(
     ...(missing.length === 0 ? [] : [install]),
     ...[...stock].map((unit) => ({ kind: 'disableStock', unit }) as const),
     ...maskActions(host, spec, stock),
+    ...moveStockActions(host, spec, version),
     // The default directory is in the home of postgres.
     ...(isNewNode && dataDir !== undefined ? [{ kind: 'dataDirectory', path: dataDir } as const] : []),
     ...(isNewNode && backupDir !== undefined ? [{ kind: 'repositoryDirectory', path: backupDir } as const] : []),

@@ -6,6 +6,7 @@ import { isRecord } from '../../core/model/json-record.ts';
 import { isSecretPath, masked } from '../../core/settings/mask.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { unifiedDiff } from '../../client/unified-diff.ts';
+import { ADOPT_TITLES } from '../adopt/steps.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { sha256 } from '../observe/host-facts.ts';
 import { stateDirOf, UNITS } from '../render/layout.ts';
@@ -16,6 +17,7 @@ type Titles = { readonly [Kind in Action['kind']]: (step: Step & { readonly kind
 
 const TITLES: Titles = {
   ...UPDATE_TITLES,
+  ...ADOPT_TITLES,
   install: ({ packages, packageFile }) =>
     `install ${[...packages, ...(packageFile === undefined ? [] : [basename(packageFile)])].join(', ')}`,
   disableStock: ({ unit }) => `stop and disable the unused ${unit}`,

@@ -17,7 +17,7 @@ import { portsOf } from '../render/firewall-files.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
-import { missingPackages, rivalServices } from './install-steps.ts';
+import { missingPackages, moveStockActions, rivalServices } from './install-steps.ts';
 import { accountProblems } from './postgres-account.ts';
 import { versionProblems } from './versions.ts';
 
@@ -174,12 +174,13 @@ function* spaceProblems(host: ObservedHost, { fixed, observation }: Preflight): 
     });
 }
 
-function* dataProblems(host: ObservedHost, { fixed, observation }: Preflight): Generator<Problem> {
+function* dataProblems(host: ObservedHost, { spec, fixed, observation }: Preflight): Generator<Problem> {
   const { facts, roles } = host;
   const path = fixed['postgresql.data_dir'];
   const values = { host: hostLabel(host), path };
   const found = facts.dataDirs.find((each) => each.path === path);
   if (found === undefined || !roles.includes('database')) return;
+  if (moveStockActions(host, spec, fixed['postgresql.version']).length > 0) return;
   const clusterId = clusterSystemId(observation);
   // Without a control file, a directory of ours is an unfinished copy, which the agent deals with.
   if (found.systemId === undefined && facts.manifest === undefined)

@@ -1,5 +1,6 @@
 // A plan is data. `plan` prints it, and `apply` prints and executes it.
 import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { AdoptAction } from '../adopt/steps.ts';
 import type { Host, UserSpec } from '../cluster-file/cluster-spec.ts';
 import type { ExistingFile } from '../observe/facts.ts';
 import type { Unit } from '../render/layout.ts';
@@ -15,6 +16,7 @@ export interface FileChange {
 
 export type Action =
   | UpdateAction
+  | AdoptAction
   | { readonly kind: 'install'; readonly packages: readonly string[]; readonly packageFile: string | undefined }
   | { readonly kind: 'disableStock'; readonly unit: string }
   | { readonly kind: 'maskStock'; readonly units: readonly string[] }

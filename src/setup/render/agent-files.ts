@@ -2,6 +2,7 @@
 import { hostPortText } from '../../config/values/address.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
+import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { type Host, hostsWith, PORTS, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
@@ -21,10 +22,11 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
   const api = hostPortText({ host: host.address, port: PORTS.api });
   const dashboard = spec.dashboard && hostPortText({ host: host.address, port: spec.dashboard.port });
   const secretKeys: string[] = [];
-  const features = withSecrets(featureSections(spec, dashboard), (name, path) => {
-    secretKeys.push(['kornak', ...path].join('.'));
-    return secretLine(secrets, name);
-  });
+  const filled = (sections: JsonRecord): JsonRecord =>
+    withSecrets(sections, (name, path) => {
+      secretKeys.push(path.join('.'));
+      return secretLine(secrets, name);
+    });
   const config = {
     scope: spec.name,
     name: host.name,
@@ -33,15 +35,20 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
       listen: api,
       connect_address: api,
       authentication: { username: 'kornak', password_file: passwordPath('restapi') },
-      certfile: `${TLS_DIR}/restapi.crt`,
-      keyfile: `${TLS_DIR}/restapi.key`,
-      cafile: PATHS.authority,
+      ...(spec.adopt?.hasRestTls !== false && {
+        certfile: `${TLS_DIR}/restapi.crt`,
+        keyfile: `${TLS_DIR}/restapi.key`,
+        cafile: PATHS.authority,
+      }),
     },
     etcd3: etcdSection(blueprint),
-    bootstrap: {
-      initdb: ['data-checksums', { encoding: 'UTF8' }, { locale: 'C.UTF-8' }],
-      dcs: initialConfig(blueprint),
-    },
+    // With this section, a node that finds neither data nor a cluster would create an empty one.
+    bootstrap: spec.adopt
+      ? undefined
+      : {
+          initdb: ['data-checksums', { encoding: 'UTF8' }, { locale: 'C.UTF-8' }],
+          dcs: initialConfig(blueprint),
+        },
     postgresql: postgresSection(host, blueprint),
     watchdog: spec.watchdog && {
       mode: spec.watchdog.mode,
@@ -49,14 +56,15 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
       safety_margin: spec.watchdog.safetyMarginS,
     },
     tags: host.tags,
-    kornak: { verify_peers: true, ...features },
+    ...filled({ kornak: { verify_peers: true, ...featureSections(spec, dashboard) } }),
   };
+  const { value: merged } = mergePatch(config, filled(spec.adopt?.member ?? {}));
   const passwords = SYSTEM_PASSWORDS.map((name) => ({
     ...privateFile(passwordPath(name), `${secretLine(secrets, `${name}.password`)}\n`),
     reloads: [UNITS.agent],
     isInitial: true as const,
   }));
-  return [...passwords, ...agentDropIns(blueprint), { ...yamlFile(PATHS.member, config, UNITS.agent), secretKeys }];
+  return [...passwords, ...agentDropIns(blueprint), { ...yamlFile(PATHS.member, merged, UNITS.agent), secretKeys }];
 }
 
 function agentDropIns({ spec: { watchdog }, fixed }: Blueprint): readonly ManagedFile[] {
@@ -89,6 +97,7 @@ export function routerFiles(host: Host, blueprint: Blueprint): readonly ManagedF
   };
   const config = {
     scope: blueprint.spec.name,
+    namespace: blueprint.spec.adopt?.member['namespace'],
     name: host.name,
     etcd3: etcdSection(blueprint),
     log: blueprint.spec.log,
@@ -134,8 +143,8 @@ function etcdSection({ spec: { existingEtcd }, etcdHosts }: Blueprint): JsonReco
 }
 
 function postgresSection(host: Host, blueprint: Blueprint): JsonRecord {
-  const { spec, fixed, hosts } = blueprint;
-  const { port, pgHba } = spec.postgres;
+  const { spec, fixed } = blueprint;
+  const { port } = spec.postgres;
   // libpq looks for an IP address among a certificate's names only from version 15.
   const tls = {
     sslmode: fixed['postgresql.version'] >= 15 ? 'verify-full' : 'verify-ca',
@@ -144,9 +153,8 @@ function postgresSection(host: Host, blueprint: Blueprint): JsonRecord {
   const roles = (['superuser', 'replication', 'rewind'] as const).map(
     (role) => [role, { username: SYSTEM_ROLES[role], password_file: passwordPath(role), ...tls }] as const,
   );
-  const nodes = hostsWith('database', hosts).map(networkOf);
   return {
-    listen: `${host.address},127.0.0.1:${port}`,
+    listen: `${host.address},${spec.adopt === undefined ? '127.0.0.1' : 'localhost'}:${port}`,
     connect_address: hostPortText({ host: host.address, port }),
     data_dir: fixed['postgresql.data_dir'],
     bin_dir: binDir(fixed['postgresql.version']),
@@ -158,14 +166,27 @@ function postgresSection(host: Host, blueprint: Blueprint): JsonRecord {
       ssl_cert_file: `${TLS_DIR}/postgresql.crt`,
       ssl_key_file: `${TLS_DIR}/postgresql.key`,
     },
-    // The user's lines come after those that the cluster itself needs, so that a `reject` cannot stop replication.
-    pg_hba: [
-      `local all ${SYSTEM_ROLES.superuser} peer`,
-      ...nodes.map((network) => `hostssl replication ${SYSTEM_ROLES.replication} ${network} scram-sha-256`),
-      ...nodes.map((network) => `hostssl all ${Object.values(SYSTEM_ROLES).join(',')} ${network} scram-sha-256`),
-      ...pgHba,
-      'local all all scram-sha-256',
-      ...clientNetworks(blueprint).map((network) => `hostssl all all ${network} scram-sha-256`),
-    ],
+    pg_hba: hbaLines(blueprint),
   };
+}
+
+/**
+ * The user's lines come after those that the cluster itself needs, so that a `reject` cannot stop replication. An adopted server keeps
+ * its local logins, and its roles may have MD5 passwords. The method md5 still uses SCRAM for a password that is stored that way.
+ */
+function hbaLines(blueprint: Blueprint): readonly string[] {
+  const { adopt, postgres } = blueprint.spec;
+  const nodes = hostsWith('database', blueprint.hosts).map(networkOf);
+  const method = adopt === undefined ? 'scram-sha-256' : 'md5';
+  const local = `local all ${SYSTEM_ROLES.superuser} peer`;
+  const lines = [
+    ...nodes.map((network) => `hostssl replication ${SYSTEM_ROLES.replication} ${network} ${method}`),
+    ...nodes.map((network) => `hostssl all ${Object.values(SYSTEM_ROLES).join(',')} ${network} ${method}`),
+    ...postgres.pgHba,
+  ];
+  return [
+    ...(adopt === undefined ? [local, ...lines] : [...lines, local]),
+    'local all all scram-sha-256',
+    ...clientNetworks(blueprint).map((network) => `hostssl all all ${network} ${method}`),
+  ];
 }

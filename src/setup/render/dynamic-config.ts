@@ -22,6 +22,9 @@ function statedConfig({ postgres, hosts, backup }: ClusterSpec): JsonRecord {
 }
 
 export function initialConfig({ spec, hardware }: Pick<Blueprint, 'spec' | 'hardware'>): JsonRecord {
+  // Tuning or synchronous mode could slow the clients of an adopted server.
+  if (spec.adopt !== undefined)
+    return mergePatch({ failsafe_mode: true, postgresql: { use_pg_rewind: true } }, statedConfig(spec)).value;
   const maxConnections = Number(spec.postgres.parameters['max_connections']) || MAX_CONNECTIONS;
   const tuning =
     hardware === undefined ? [] : proposeTuning({ hardware, workload: spec.postgres.workload, maxConnections });

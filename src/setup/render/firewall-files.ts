@@ -1,6 +1,7 @@
 import { BACKUP_SETTINGS } from '../../config/features/backup.ts';
 import { PROBE_RULES } from '../../system/firewall-probe.ts';
 import { type ClusterSpec, type Host, PORTS, type Role } from '../cluster-file/cluster-spec.ts';
+import { hbaRules } from '../cluster-file/hba-line.ts';
 import { firewallText } from '../firewall/formats.ts';
 import { firewallRules, type Service } from '../firewall/rules.ts';
 import type { Blueprint } from './blueprint.ts';
@@ -46,6 +47,9 @@ export function firewallFiles(host: Host, { spec, hosts }: Blueprint): readonly 
       sshPorts: [spec.ssh.port ?? 22],
     })),
     clients: spec.clients,
+    directClients: hbaRules(spec.adopt === undefined ? [] : spec.postgres.pgHba)
+      .filter(({ method }) => method !== 'reject')
+      .flatMap(({ networks }) => networks ?? []),
     admins: spec.firewall?.admins ?? [],
   });
   const text = rules.filter(({ name }) => name === host.name).map((own) => firewallText(own, 'nftables'));

@@ -24,7 +24,7 @@ export function finalBlueprint(
 
 export function packagesOf({ roles }: Host, spec: ClusterSpec, version: number): readonly string[] {
   const byRole = {
-    database: [KORNAK_PACKAGE, `postgresql-${version}`, 'pgbackrest'],
+    database: [KORNAK_PACKAGE, `postgresql-${version}`, 'pgbackrest', ...(spec.adopt?.packages ?? [])],
     etcd: ['etcd-server', 'etcd-client'],
     proxy: [
       KORNAK_PACKAGE,

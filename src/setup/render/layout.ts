@@ -9,6 +9,8 @@ export const ETCD_DIR = `${CONFIG_DIR}/etcd`;
 
 export const PATHS = {
   manifest: `${CONFIG_DIR}/setup.json`,
+  /** Exists while a running server is being adopted. */
+  adoption: `${CONFIG_DIR}/adoption.json`,
   member: `${CONFIG_DIR}/kornak.yml`,
   router: `${CONFIG_DIR}/router.yml`,
   haproxy: `${CONFIG_DIR}/haproxy.cfg`,

@@ -22,7 +22,7 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
     members: hostsWith('database', hosts).map(({ name, address }) => ({
       name,
       postgres: { host: address, port: spec.postgres.port },
-      api: { host: address, port: PORTS.api, isTls: true },
+      api: { host: address, port: PORTS.api, isTls: spec.adopt?.hasRestTls !== false },
     })),
     bind: isIPv6(host.address) ? '::' : '*',
     socket: HAPROXY_SOCKET,

@@ -1,6 +1,7 @@
 // `kornakctl setup update`.
 import { networkInterfaces } from 'node:os';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -71,6 +72,8 @@ async function readHosts(observer: Observer): Promise<{ hosts: readonly Observed
     const hasVirtualIp = host.roles.includes('proxy') && spec.proxy.virtualIp !== undefined;
     if (manifest?.files.includes(PATHS.keepalived) !== hasVirtualIp || layoutOf(manifest.hosts) !== layoutOf(hosts))
       throw new Refusal(SETUP_ERRORS.notApplied({ host: hostLabel(host) }));
+    if (host.facts.files.has(PATHS.adoption))
+      throw new Refusal(ADOPT_ERRORS.unfinished({ reason: 'an update would restart PostgreSQL' }));
     return manifest.fixed;
   });
   if (fixed === undefined) throw new Error('a cluster file has at least one host');

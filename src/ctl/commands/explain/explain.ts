@@ -53,6 +53,7 @@ interface Findings {
 }
 
 function documentOf({ cluster, view, own, change, chain }: Findings): Readonly<Record<string, unknown>> {
+  const unready = own.flatMap(({ unreadySlots }) => (unreadySlots === undefined ? [] : [unreadySlots]));
   return {
     cluster,
     leader: view.leader?.name ?? null,
@@ -62,6 +63,7 @@ function documentOf({ cluster, view, own, change, chain }: Findings): Readonly<R
     events: (change?.story ?? []).map(eventFields),
     failsafe: own.flatMap((each) => each.failsafe ?? []),
     timers: timers(view),
+    ...(unready.length > 0 && { unready_slots: Object.fromEntries(unready) }),
   };
 }
 
@@ -80,6 +82,8 @@ interface MemberExplanation {
   readonly events: readonly unknown[];
   /** Its status line while failsafe mode is active. */
   readonly failsafe?: string | undefined;
+  /** Undefined unless it has copies of logical slots. */
+  readonly unreadySlots?: readonly [member: string, slots: readonly unknown[]] | undefined;
   /** Its latest decision. */
   readonly decision?:
     | (CodeAndHint & { readonly name: string; readonly rule: string; readonly why: string })
@@ -95,10 +99,11 @@ async function askMember({ name, data }: Member, { callApi, terminal }: Session)
     return { events: [] };
   }
   const document = reply.status === 200 ? (recordFromJson(reply.body) ?? {}) : {};
-  const events = fieldOf(document, 'events');
+  const [events, unready] = [fieldOf(document, 'events'), fieldOf(document, 'unready_slots')];
   const [rule, why, code, hint] = ['rule', 'why', 'code', 'hint'].map((field) => textField(document, field));
   return {
     events: isList(events) ? events : [],
+    unreadySlots: isList(unready) ? [name, unready] : undefined,
     failsafe: failsafeLine(name, fieldOf(document, 'failsafe')),
     decision: rule === undefined || why === undefined ? undefined : { name, rule, why, code, hint },
   };

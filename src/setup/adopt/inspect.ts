@@ -1,0 +1,293 @@
+// Reads a running PostgreSQL server that setup did not install, and the agent that manages it. Nothing here changes a host.
+import { posix } from 'node:path';
+import { z } from 'zod';
+import { valueAt } from '../../config/sources/config-document.ts';
+import { withoutOlderForms } from '../../config/sources/older-forms.ts';
+import { secretFromText } from '../../config/sources/secret-files.ts';
+import { readYaml } from '../../config/yaml/yaml-file.ts';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { parameterText } from '../../core/settings/parameter-text.ts';
+import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
+import { literal } from '../../postgres/sql/sql-connection.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { lastLines } from '../../system/run-program.ts';
+import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
+import { type Host, hostLabel, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
+import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
+import { jsonOf, SESSION_OPTIONS } from '../observe/live-cluster.ts';
+import { accessProblem } from '../observe/observe.ts';
+import type { ShellFor } from '../remote/connections.ts';
+import { printText } from '../remote/shell.ts';
+import { binDir } from '../render/layout.ts';
+
+export interface Postmaster {
+  readonly dataDir: string;
+  readonly port: number;
+  readonly version: number;
+  readonly owner: string;
+  /** The service whose control group it is in, or an empty text. */
+  readonly unit: string;
+  readonly isMainProcess: boolean;
+  /** Such as `15/main`. Empty unless Debian's tools know the data directory. */
+  readonly debianCluster: string;
+}
+
+export interface OldAgent {
+  readonly kind: 'Patroni' | 'Kornak';
+  readonly unit: string;
+  readonly program: string;
+  readonly configPath: string;
+  /** With the contents of each `password_file` as `password`. */
+  readonly config: JsonRecord;
+  readonly usesEnvironment: boolean;
+}
+
+const texts = z.array(z.string());
+const DATABASE = z.object({
+  systemId: z.string(),
+  isStandby: z.boolean(),
+  installUser: z.string(),
+  binDir: z.string(),
+  dataBytes: z.number(),
+  /** The values in effect, by lower-case name. */
+  running: z.record(z.string(), z.string()),
+  /** The settings in the files, in the order in which they override each other. */
+  written: z.array(z.tuple([z.string(), z.string()])),
+  commandLine: texts,
+  pendingRestart: texts,
+  /** The files and lines that have errors. */
+  errors: texts,
+  header: z.string(),
+  hba: z.string(),
+  ident: z.string(),
+  certificate: z.string(),
+  databases: texts,
+  staleCollations: texts,
+  tablespaces: texts,
+  slots: z.array(
+    z.object({
+      name: z.string(),
+      plugin: z.string().nullable(),
+      database: z.string().nullable(),
+      isActive: z.boolean(),
+      isFailover: z.boolean(),
+      isLost: z.boolean(),
+    }),
+  ),
+  roles: z.array(z.object({ name: z.string(), verifier: z.string().nullable(), isUsable: z.boolean() })),
+});
+const CONTENTS = z.object({ hasUnloggedTables: z.boolean(), libraries: texts, locales: texts });
+
+export interface Server extends Postmaster, z.infer<typeof DATABASE>, z.infer<typeof CONTENTS> {
+  readonly agent: OldAgent | undefined;
+}
+
+const MEMBERS = z.array(z.object({ Member: z.string(), Host: z.string(), Role: z.string(), State: z.string() }));
+
+export interface OldMember {
+  readonly name: string;
+  readonly address: string;
+  readonly isLeader: boolean;
+  readonly isRunning: boolean;
+}
+
+export interface Place {
+  readonly host: Host;
+  readonly shellFor: ShellFor;
+}
+
+const READ_MS = 300_000;
+
+const POSTMASTERS = String.raw`for process in $(grep -lxE 'postgres|postmaster' /proc/[0-9]*/comm | cut -d/ -f3); do
+  file=/proc/$process/cwd/postmaster.pid
+  [ "$(head -n 1 $file)" = $process ] || continue
+  dir=$(sed -n 2p $file)
+  unit=$(sed -n 's|^[01]:.*/\([^/]*\.service\)$|\1|p' /proc/$process/cgroup | head -n 1)
+  main=$([ -z "$unit" ] || systemctl show --property=MainPID --value "$unit" | grep -x $process)
+  debian=$(pg_lsclusters -h | while read -r version name _ _ _ data _; do [ ! "$data" -ef "$dir" ] || echo "$version/$name"; done)
+  echo "$(sed -n 4p $file)|$(cat "$dir/PG_VERSION")|$(stat -Lc %U "$dir")|$unit|$main|$debian|$dir"
+done`;
+
+const AGENTS = String.raw`for unit in $(systemctl list-units --type=service --state=running --plain --no-legend | cut -d' ' -f1); do
+  read -r program file < <(systemctl show --property=ExecStart --value "$unit" |
+    sed -nE 's#.*[= ](/[^ ]*/(patroni|kornak)) (--supervise )?(/[^ ]+) ;.*#\1 \4#p') && [ -f "$file" ] || continue
+  variables=$(grep -zc '^PATRONI_' "/proc/$(systemctl show --property=MainPID --value "$unit")/environ")
+  echo "$unit|$program|$file|$variables|$(base64 -w0 < "$file")"
+done`;
+
+/** Files are read as bytes, because a comment may be in any encoding. */
+function databaseSql(version: number): string {
+  const file = (setting: string): string =>
+    `coalesce(encode(pg_read_binary_file(nullif(current_setting('${setting}'), ''), 0, 1000000, true), 'base64'), '')`;
+  const isStale = version < 15 ? 'false' : 'datcollversion <> pg_database_collation_actual_version(oid)';
+  return `SELECT jsonb_build_object(
+  'systemId', (SELECT system_identifier::text FROM pg_control_system()),
+  'isStandby', pg_is_in_recovery(),
+  'installUser', pg_get_userbyid(10),
+  'binDir', (SELECT setting FROM pg_config WHERE name = 'BINDIR'),
+  'dataBytes', (SELECT sum(pg_database_size(oid)) FROM pg_database),
+  'running', (SELECT json_object_agg(lower(name), current_setting(name)) FROM pg_settings),
+  'written', ARRAY(SELECT json_build_array(name, setting) FROM pg_file_settings WHERE setting IS NOT NULL ORDER BY seqno),
+  'commandLine', ARRAY(SELECT lower(name) FROM pg_settings WHERE source = 'command line'),
+  'pendingRestart', ARRAY(SELECT name FROM pg_settings WHERE pending_restart),
+  'errors', ARRAY(SELECT sourcefile || ':' || sourceline FROM pg_file_settings f WHERE error IS NOT NULL AND sourcefile IS NOT NULL
+      AND NOT EXISTS (SELECT FROM pg_settings s WHERE s.name = lower(f.name) AND context = 'postmaster')
+    UNION SELECT current_setting('hba_file') || ':' || line_number FROM pg_hba_file_rules WHERE type IS NULL),
+  'header', ${file('config_file')},
+  'hba', ${file('hba_file')},
+  'ident', ${file('ident_file')},
+  'certificate', CASE WHEN current_setting('ssl')::bool THEN ${file('ssl_cert_file')} ELSE '' END,
+  'databases', ARRAY(SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2),
+  'staleCollations', ARRAY(SELECT datname FROM pg_database WHERE ${isStale}),
+  'tablespaces', ARRAY(SELECT pg_tablespace_location(oid) FROM pg_tablespace WHERE pg_tablespace_location(oid) LIKE '/%'),
+  'slots', ARRAY(SELECT json_build_object('name', slot_name, 'plugin', plugin, 'database', database, 'isActive', active,
+    'isFailover', ${version < 17 ? 'false' : 'failover'}, 'isLost', wal_status IS NOT DISTINCT FROM 'lost')
+    FROM pg_replication_slots WHERE NOT temporary ORDER BY slot_name),
+  'roles', ARRAY(SELECT json_build_object('name', rolname, 'verifier', rolpassword, 'isUsable',
+    rolcanlogin AND coalesce(rolvaliduntil > now(), true) AND (rolreplication OR rolname <> '${SYSTEM_ROLES.replication}'))
+    FROM pg_authid WHERE rolname IN (${Object.values(SYSTEM_ROLES).map(literal).join(', ')})))`;
+}
+
+const CONTENTS_SQL = `SELECT jsonb_build_object(
+  'hasUnloggedTables', EXISTS (SELECT FROM pg_class WHERE relpersistence = 'u'),
+  'libraries', ARRAY(SELECT DISTINCT probin FROM pg_proc WHERE oid >= 16384 AND probin <> ''),
+  'locales', ARRAY(SELECT unnest(ARRAY[datcollate::text, datctype::text]) FROM pg_database
+    UNION SELECT collcollate::text FROM pg_collation WHERE collprovider = 'c' AND collcollate <> ''
+      AND oid IN (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass)))`;
+
+/** Defines the shell function `sql [DATABASE]`, which runs its input on the server's own socket, whatever manages the server. */
+export function sqlFunction({ dataDir, version }: Pick<Postmaster, 'dataDir' | 'version'>, password: string): string {
+  return `sql() (
+    cd ${shellQuote(dataDir)} || exit
+    export PGPASSWORD=${shellQuote(password)} PGDATABASE="\${1:-postgres}" PGCLIENTENCODING=UTF8 PGCONNECT_TIMEOUT=10
+    export PGOPTIONS='${SESSION_OPTIONS} -c default_transaction_read_only=off -c role=none'
+    runuser -u postgres -- ${binDir(version)}/psql -XAtqw -v ON_ERROR_STOP=1 -U ${SYSTEM_ROLES.superuser} \\
+      -h "$(realpath "$(sed -n 5p postmaster.pid)")" -p "$(sed -n 4p postmaster.pid)"
+  )`;
+}
+
+/** Throws Refusal if the host cannot be reached. */
+export async function readSections(
+  { host, shellFor }: Place,
+  sections: Readonly<Record<string, string>>,
+): Promise<(name: string) => string> {
+  const result = await shellFor(host).run(sectionsScript(sections), READ_MS);
+  if (result.kind !== 'exited') throw new Refusal(accessProblem(host, result));
+  return parseSections(result.stdout);
+}
+
+export async function readRemoteFile(place: Place, path: string): Promise<string> {
+  return decoded((await readSections(place, { file: `base64 < ${shellQuote(path)}` }))('file'));
+}
+
+function decoded(base64: string): string {
+  return Buffer.from(base64, 'base64').toString();
+}
+
+/** The value at a dotted path of a configuration. */
+export function settingAt(map: JsonRecord | undefined, path: string): unknown {
+  return valueAt({ map: map ?? {}, places: new Map() }, path.split('.')) ?? undefined;
+}
+
+export function textAt(map: JsonRecord | undefined, path: string): string | undefined {
+  const value = settingAt(map, path);
+  return value === undefined ? undefined : parameterText(value);
+}
+
+export async function findPostmasters(place: Place): Promise<readonly Postmaster[]> {
+  return linesOf((await readSections(place, { found: POSTMASTERS }))('found')).map((line) => {
+    const [port, version, owner = '', unit = '', main, debianCluster = '', ...dir] = line.split('|');
+    const numbers = { port: Number(port), version: Number(version) };
+    return { ...numbers, owner, unit, debianCluster, isMainProcess: main !== '', dataDir: dir.join('|') };
+  });
+}
+
+async function findAgent(place: Place, dataDir: string): Promise<OldAgent | undefined> {
+  for (const line of linesOf((await readSections(place, { found: AGENTS }))('found'))) {
+    const [unit = '', program = '', configPath = '', variables, text = ''] = line.split('|');
+    const map = withoutOlderForms(readYaml(decoded(text), configPath).map ?? {});
+    if (posix.resolve('/', textAt(map, 'postgresql.data_dir') ?? '') !== dataDir) continue;
+    const kind = program.endsWith('patroni') ? 'Patroni' : 'Kornak';
+    const config = await withPasswords(place, map);
+    return { kind, unit, program, configPath, config, usesEnvironment: variables !== '0' };
+  }
+  return undefined;
+}
+
+async function withPasswords(place: Place, map: JsonRecord): Promise<JsonRecord> {
+  const entries: (readonly [string, unknown])[] = [];
+  for (const [key, value] of Object.entries(map))
+    if (key === 'password_file' && typeof value === 'string')
+      entries.push(['password', secretFromText(await readRemoteFile(place, value))]);
+    else entries.push([key, isRecord(value) ? await withPasswords(place, value) : value]);
+  return Object.fromEntries(entries);
+}
+
+/** `password` is the superuser's, in case that no agent knows it and the socket needs it. Throws Refusal if a query fails. */
+export async function inspectServer(place: Place, postmaster: Postmaster, password: string): Promise<Server> {
+  const host = hostLabel(place.host);
+  if (postmaster.version < 13 || postmaster.owner !== 'postgres') {
+    const reason = `it is PostgreSQL ${postmaster.version}, and runs as ${postmaster.owner}`;
+    throw new Refusal(ADOPT_ERRORS.unsupported({ host, reason, remedy: 'run version 13 or later as postgres' }));
+  }
+  const agent = await findAgent(place, postmaster.dataDir);
+  const login = sqlFunction(
+    postmaster,
+    textAt(agent?.config, 'postgresql.authentication.superuser.password') ?? password,
+  );
+  const query = async <Row>(shape: z.ZodType<Row>, text: string, names: readonly string[]): Promise<readonly Row[]> => {
+    const script = `${login}\nfor name in ${shellCommand(...names)}; do ${printText(text)} | sql "$name" 2>&1; done`;
+    const lines = linesOf((await readSections(place, { rows: script }))('rows'));
+    const rows = lines.flatMap((line) => shape.safeParse(jsonOf(line)).data ?? []);
+    if (rows.length === names.length) return rows;
+    // A row may have secrets.
+    const detail = lastLines(lines.filter((line) => !line.startsWith('{')).join('\n'), 3) || 'unexpected result';
+    throw new Refusal(ADOPT_ERRORS.cannotQuery({ host, detail }));
+  };
+  const [database] = await query(DATABASE, databaseSql(postmaster.version), ['postgres']);
+  if (database === undefined) throw new Error('a query returns one row for each database');
+  const contents = await query(CONTENTS, CONTENTS_SQL, database.databases);
+  return {
+    ...postmaster,
+    ...database,
+    agent,
+    header: decoded(database.header).split('\n', 1).join(''),
+    hba: decoded(database.hba),
+    ident: decoded(database.ident),
+    certificate: decoded(database.certificate),
+    hasUnloggedTables: contents.some((each) => each.hasUnloggedTables),
+    libraries: [...new Set(contents.flatMap(({ libraries }) => libraries))],
+    locales: [...new Set(contents.flatMap(({ locales }) => locales))],
+  };
+}
+
+/** Asks the agent's own command, which can read its store. Throws Refusal if that fails. */
+export async function readOldCluster(
+  place: Place,
+  { program, configPath }: OldAgent,
+): Promise<{ readonly members: readonly OldMember[]; readonly config: JsonRecord }> {
+  const command = shellCommand(`${program}ctl`, '-c', configPath);
+  const ctl = `timeout 60 runuser -u postgres -- ${command}`;
+  const section = await readSections(place, { members: `${ctl} list --format json`, config: `${ctl} show-config` });
+  const rows = MEMBERS.safeParse(jsonOf(section('members'))).data ?? [];
+  const config = readYaml(section('config'), 'show-config').map;
+  if (config === undefined || !rows.some(({ Role }) => Role === 'Leader')) {
+    const reason = `"${command} list" fails, or shows no primary`;
+    const remedy = 'repair the cluster; a standby cluster must be promoted first';
+    throw new Refusal(ADOPT_ERRORS.unsupported({ host: hostLabel(place.host), reason, remedy }));
+  }
+  const names = rows.map(({ Host: name }) => name.replace(/^([^:]+):\d+$/, '$1'));
+  const resolved = await readSections(place, Object.fromEntries(names.map(resolveScript).entries()));
+  const members = rows.map(({ Member, Role, State }, index) => ({
+    name: Member,
+    address: resolved(String(index)) || place.host.address,
+    isLeader: Role === 'Leader',
+    isRunning: ['running', 'streaming', 'in archive recovery'].includes(State),
+  }));
+  return { members, config };
+}
+
+/** Prints nothing for a loopback address, which is what Debian gives a host's own name. */
+export function resolveScript(name: string): string {
+  return `getent ahosts -- ${shellQuote(name)} | awk '$1 !~ /^(127\\.|::1$)/ {print $1; exit}'`;
+}

@@ -1,0 +1,343 @@
+// Decides the steps of an adoption. It does no I/O. Every step can be repeated, and those whose result is observed are left out.
+import { isDeepStrictEqual } from 'node:util';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { masked } from '../../core/settings/mask.ts';
+import { mergePatch } from '../../core/settings/merge-patch.ts';
+import { hostsWith } from '../cluster-file/cluster-spec.ts';
+import { withSecrets } from '../cluster-file/feature-sections.ts';
+import { secretLine } from '../credentials/complete-secrets.ts';
+import { isRunning, leaderOf, type ObservedHost } from '../observe/facts.ts';
+import { accessActions } from '../plan/cluster-steps.ts';
+import { HostModel } from '../plan/host-model.ts';
+import { installActions } from '../plan/install-steps.ts';
+import { makePlan, type PlanInput } from '../plan/make-plan.ts';
+import { accountActions } from '../plan/postgres-account.ts';
+import type { Action, Plan, Stage, Step } from '../plan/step.ts';
+import type { Blueprint } from '../render/blueprint.ts';
+import { configPatch, initialConfig } from '../render/dynamic-config.ts';
+import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
+import { PATHS, type Unit, UNITS } from '../render/layout.ts';
+import { consumerSlots, listItems, memberSettings, ruleLines } from './import.ts';
+import { settingAt, textAt } from './inspect.ts';
+import type { Adoption, SourceNode } from './observe.ts';
+import { changedParameters, type RestartMethod, restartMethod, restartReasons } from './restarts.ts';
+import { KEPT, type Needs } from './steps.ts';
+
+/** `input` has the hosts as `adoptedView` shows them. */
+export function planAdoption(adoption: Adoption, input: PlanInput): Plan {
+  return new AdoptionPlanner(adoption, input).plan();
+}
+
+function serial(title: string, steps: readonly Step[]): Stage {
+  return { title, isParallel: false, steps };
+}
+
+function parallel(title: string, steps: readonly Step[]): Stage {
+  return { title, isParallel: true, steps };
+}
+
+function on({ name, address, roles, sshHost }: ObservedHost, ...actions: readonly Action[]): readonly Step[] {
+  return actions.map((action) => ({ ...action, host: { name, address, roles, sshHost } }));
+}
+
+class AdoptionPlanner {
+  readonly #adoption: Adoption;
+  readonly #input: PlanInput;
+  readonly #blueprint: Blueprint;
+  readonly #models = new Map<string, HostModel>();
+  readonly #newNodes: readonly ObservedHost[];
+  readonly #restart: RestartMethod;
+
+  constructor(adoption: Adoption, input: PlanInput) {
+    const { hosts, cluster } = input.observation;
+    this.#adoption = adoption;
+    this.#input = input;
+    this.#blueprint = finalBlueprint(input.base);
+    this.#newNodes = hosts.filter((host) => host.roles.includes('database') && this.#source(host) === undefined);
+    const config = cluster?.config ?? adoption.oldCluster?.config ?? this.#firstConfig() ?? {};
+    this.#restart = restartMethod(
+      adoption,
+      input.base.spec,
+      mergePatch(config, configPatch(config, this.#blueprint)).value,
+    );
+  }
+
+  plan(): Plan {
+    const { origin, sources } = this.#adoption;
+    const { members = [], config } = this.#input.observation.cluster ?? {};
+    const isLive =
+      leaderOf(members) !== undefined &&
+      config !== undefined &&
+      config['pause'] !== true &&
+      sources.every(({ facts }) => isRunning(facts, UNITS.agent));
+    const first = serial('Restart the primary', this.#restart.kind === 'first' ? this.#restartInPlace(origin) : []);
+    const back = on(origin, { kind: 'switchAndReturn', candidate: undefined, reasons: [] });
+    const stages = [
+      ...(isLive ? this.#continue(first) : [...this.#prepare(), this.#handOver(), first, ...this.#extend()]),
+      serial('Restart PostgreSQL', this.#restarts()),
+      serial('Return the primary to its host', origin.server.isStandby ? back : []),
+      serial('Finish', [
+        ...sources.flatMap((node) => on(node, { kind: 'retireOld', old: node.old })),
+        ...sources.flatMap((node) => on(node, { kind: 'endAdoption' })),
+      ]),
+    ];
+    const notes = [...this.#restartNotes(), ...(this.#adoption.isUntouched ? this.#changeNotes() : [])];
+    return { stages: stages.filter(({ steps }) => steps.length > 0), isComplete: true, notes };
+  }
+
+  /** Nothing here touches PostgreSQL or its agent. */
+  #prepare(): readonly Stage[] {
+    const { observation, base, packageFile } = this.#input;
+    const { sources, record, isUntouched } = this.#adoption;
+    const install = observation.hosts.flatMap((host) => {
+      const actions = installActions(host, base.spec, base.fixed['postgresql.version'], packageFile).filter(
+        ({ kind }) => this.#source(host) === undefined || kind !== 'dataDirectory',
+      );
+      return on(host, ...accountActions(host, observation), ...actions);
+    });
+    const configure = observation.hosts.flatMap((host) => [
+      // A Kornak agent needs its old files until it has stopped.
+      ...(record.agent === 'Kornak' && this.#source(host) !== undefined ? [] : this.#write(host)),
+      ...(host.roles.includes('etcd')
+        ? [...this.#start(host, [UNITS.firewall, UNITS.etcd]), ...on(host, { kind: 'waitEtcd' })]
+        : []),
+    ]);
+    const needs = this.#needs();
+    return [
+      parallel('Install packages', [
+        ...install,
+        ...this.#newNodes.flatMap((node) => on(node, { kind: 'checkNeeds', needs })),
+      ]),
+      serial('Begin', isUntouched ? sources.flatMap((node) => on(node, { kind: 'beginAdoption', record })) : []),
+      parallel('Configure the hosts', configure),
+    ];
+  }
+
+  /** The old agents stop with the primary's last, and the new ones start with the primary's first. */
+  #handOver(): Stage {
+    const { origin, sources, record } = this.#adoption;
+    const takeOver = (node: SourceNode): readonly Step[] => [
+      ...this.#write(node),
+      ...on(node, { kind: 'takeOver', old: node.old, config: this.#firstConfig() }),
+    ];
+    if (record.agent === undefined) {
+      const checks = origin.isHandedOver ? [] : on(origin, { kind: 'checkEtcdIsFree' }, { kind: 'systemRoles' });
+      return serial('Take over the server', [...checks, ...takeOver(origin)]);
+    }
+    const remaining = sources.filter(({ isHandedOver }) => !isHandedOver);
+    return serial('Replace the agents', [
+      ...(this.#adoption.isUntouched ? this.#pause() : []),
+      ...remaining.toReversed().flatMap((node) => on(node, { kind: 'stopOldAgent', old: node.old })),
+      ...sources.flatMap(takeOver),
+      ...on(origin, { kind: 'resumeCluster', changesStore: record.changesStore }),
+    ]);
+  }
+
+  #pause(): readonly Step[] {
+    const { origin, record } = this.#adoption;
+    const { agent } = origin.server;
+    const configPath = agent?.kind === 'Kornak' ? agent.configPath : PATHS.member;
+    return on(origin, { kind: 'systemRoles' }, ...(record.changesStore ? [{ kind: 'startMigration' } as const] : []), {
+      kind: 'pauseCluster',
+      configPath,
+      patch: configPatch({}, this.#blueprint),
+    });
+  }
+
+  #extend(): readonly Stage[] {
+    const { observation, base } = this.#input;
+    const clone = (node: ObservedHost): readonly Step[] => [
+      ...this.#start(node, [UNITS.firewall, UNITS.agent]),
+      ...on(node, { kind: 'waitMember' }),
+    ];
+    const others = Object.values(UNITS).filter((unit) => unit !== UNITS.agent);
+    return [
+      parallel('Clone the new nodes', this.#newNodes.flatMap(clone)),
+      parallel(
+        'Start the other services',
+        observation.hosts.flatMap((host) => this.#start(host, others)),
+      ),
+      serial('Create databases and users', on(this.#adoption.origin, ...accessActions(base.spec, undefined))),
+    ];
+  }
+
+  /** A running cluster is changed as usual, which can also replace a node. Only the restarts differ. */
+  #continue(first: Stage): readonly Stage[] {
+    const stages = makePlan(this.#input).stages.map((stage) => ({
+      ...stage,
+      steps: stage.steps.filter(({ kind }) => kind !== 'rollingRestart'),
+    }));
+    return [
+      first,
+      ...stages,
+      parallel(
+        'Wait for the clones',
+        this.#newNodes.flatMap((node) => on(node, { kind: 'waitMember' })),
+      ),
+    ];
+  }
+
+  #restarts(): readonly Step[] {
+    const { origin, sources } = this.#adoption;
+    const method = this.#restart;
+    const replicas = sources.slice(1).flatMap((node) => this.#restartInPlace(node));
+    if (method.kind === 'none' || method.kind === 'first') return replicas;
+    if (method.kind !== 'switchover' || origin.server.isStandby) return [...replicas, ...this.#restartInPlace(origin)];
+    const [{ candidate }, reasons] = [method, restartReasons(origin, this.#blueprint.spec)];
+    return [
+      ...replicas,
+      ...on(origin, { kind: 'waitSlots', candidate }, { kind: 'switchAndReturn', candidate, reasons }),
+    ];
+  }
+
+  #restartInPlace(node: SourceNode): readonly Step[] {
+    const reasons = restartReasons(node, this.#blueprint.spec);
+    if (reasons.length === 0) return [];
+    return on(node, { kind: 'restartInPlace', reasons, isPrimary: !node.server.isStandby }, { kind: 'waitMember' });
+  }
+
+  /** On a node that had the data, a file in the way is renamed. Elsewhere it is refused as usual. */
+  #write(host: ObservedHost): readonly Step[] {
+    if (this.#models.has(host.name)) return [];
+    const { files } = hostSetup(host, this.#blueprint);
+    const { facts } = host;
+    const isInTheWay = (path: string): boolean =>
+      this.#source(host) !== undefined && this.#source(host)?.facts.manifest === undefined && facts.files.has(path);
+    const paths = files.map(({ path }) => path).filter(isInTheWay);
+    const model = new HostModel(host, {
+      ...facts,
+      files: new Map([...facts.files].filter(([path]) => !paths.includes(path))),
+    });
+    this.#models.set(host.name, model);
+    return [...(paths.length === 0 ? [] : on(host, { kind: 'keepFiles', paths })), ...model.write(files)];
+  }
+
+  #start(host: ObservedHost, units: readonly Unit[]): readonly Step[] {
+    return unitsOf(host, this.#blueprint)
+      .filter((unit) => units.includes(unit))
+      .flatMap((unit) => this.#models.get(host.name)?.start(unit) ?? []);
+  }
+
+  #source({ name }: ObservedHost): SourceNode | undefined {
+    return this.#adoption.sources.find((node) => node.name === name);
+  }
+
+  #slots(): SourceNode['server']['slots'] {
+    const names = hostsWith('database', this.#blueprint.hosts).map(({ name }) => name);
+    return consumerSlots(this.#adoption.origin.server, names);
+  }
+
+  /** A cluster with an agent already has its configuration. PostgreSQL copies failover slots by itself. */
+  #firstConfig(): JsonRecord | undefined {
+    if (this.#adoption.record.agent !== undefined) return undefined;
+    const slots = this.#slots()
+      .filter(({ isFailover }) => !isFailover)
+      .map(
+        ({ name, plugin, database }) =>
+          [name, plugin === null ? { type: 'physical' } : { type: 'logical', database, plugin }] as const,
+      );
+    return { ...initialConfig(this.#blueprint), ...(slots.length > 0 && { slots: Object.fromEntries(slots) }) };
+  }
+
+  #needs(): Needs {
+    const { origin, settings } = this.#adoption;
+    const { server } = origin;
+    const { parameters } = this.#blueprint.spec.postgres;
+    const libraries = [
+      ...server.libraries,
+      ...server.slots.flatMap(({ plugin }) => plugin ?? []),
+      ...['shared_preload_libraries', 'session_preload_libraries', 'archive_library'].flatMap((name) =>
+        listItems(textAt(parameters, name)),
+      ),
+    ].map(
+      (name) =>
+        `${name.replace(/^(\$libdir\/|(?!\/))/, `/usr/lib/postgresql/${server.version}/lib/`).replace(/\.so$/, '')}.so`,
+    );
+    const absolute = (paths: readonly (string | undefined)[]): readonly string[] =>
+      [...new Set(paths)].flatMap((path) =>
+        path?.startsWith('/') && !path.startsWith(`${server.dataDir}/`) ? path : [],
+      );
+    const named = ['ssl_crl_file', 'ssl_dh_params_file', 'krb_server_keyfile'].map((name) => textAt(parameters, name));
+    return {
+      icu: origin.icu,
+      files: absolute([...libraries, ...named, textAt(settings.member, 'postgresql.parameters.ssl_ca_file')]),
+      directories: absolute([...server.tablespaces, textAt(parameters, 'log_directory')]),
+    };
+  }
+
+  *#restartNotes(): Generator<string> {
+    const [{ name }, method] = [this.#adoption.origin, this.#restart];
+    if (method.kind === 'switchover')
+      yield `Clients that connect directly to ${name} cannot write until the second switchover has ended. For one restart instead, set adopt.restart to in-place.`;
+    else if (method.kind !== 'none') yield `${name} restarts in place, because ${method.why}.`;
+  }
+
+  #changeNotes(): readonly string[] {
+    const { origin, sources, record } = this.#adoption;
+    const { server } = origin;
+    const { spec } = this.#blueprint;
+    const slots = this.#slots()
+      .filter(({ isFailover }) => !isFailover)
+      .map(({ name }) => name);
+    const isManaged = record.agent !== undefined;
+    const notes: readonly (readonly [boolean, string])[] = [
+      [true, `The cluster file replaces the configuration files and ALTER SYSTEM. Their copies are named *${KEPT}.`],
+      [true, "The servers get certificates from setup's CA. Clients that verify them need its ca.crt."],
+      [
+        !isManaged && slots.length > 0,
+        `These slots become permanent: ${slots.join(', ')}. Each new replica restarts to load its copy of a logical one.`,
+      ],
+      [
+        isManaged,
+        "A member's health checks fail for a few seconds while its agent is replaced. Your own load balancers may drop it for that time.",
+      ],
+      [
+        isManaged && spec.firewall !== undefined,
+        'The firewall closes the REST API to load balancers that are not in firewall.admins.',
+      ],
+      [
+        record.changesStore,
+        'vip-manager, confd and patronictl keep reading the old store. Point them at etcd v3, and leave the old store paused.',
+      ],
+      [record.agent === 'Patroni', 'docs/reference/patroni-differences.md lists the settings that behave differently.'],
+      [
+        'archive_command' in spec.postgres.parameters,
+        `archive_command is kept. It must work on every node, without the environment of the old service.`,
+      ],
+      [
+        server.debianCluster !== '',
+        `Debian's tools will no longer know the cluster ${server.debianCluster}. Local programs need PGPORT if its port is not 5432.`,
+      ],
+      [
+        server.hasUnloggedTables,
+        'Unlogged tables are not replicated. Every later switchover or failover empties them.',
+      ],
+      [
+        server.staleCollations.length > 0,
+        `These databases were created with another collation version, and need REINDEX: ${server.staleCollations.join(', ')}.`,
+      ],
+    ];
+    return [
+      ...notes.flatMap(([applies, note]) => (applies ? note : [])),
+      ...sources.flatMap((node) => [...this.#differences(node)]),
+    ];
+  }
+
+  /** The file may have been edited, the server may have changed since `init`, and members may differ. */
+  *#differences(node: SourceNode): Generator<string> {
+    const { spec, secrets } = this.#blueprint;
+    const wanted = withSecrets(this.#adoption.settings.member, (name) => secretLine(secrets, name));
+    const current = memberSettings(node.server, node.address);
+    const keys = ['restapi', 'postgresql', 'kornak']
+      .flatMap((section) =>
+        Object.keys(Object.assign({}, current[section], wanted[section])).map((key) => `${section}.${key}`),
+      )
+      .filter((path) => !isDeepStrictEqual(settingAt(current, path), settingAt(wanted, path)));
+    const changed = [...changedParameters(node, spec), ...keys];
+    if (changed.length > 0)
+      yield `The cluster file changes or removes these settings of ${node.name}: ${changed.join(', ')}.`;
+    const lines = ruleLines(spec.postgres.pgHba.join('\n'));
+    for (const line of ruleLines(node.server.hba).filter((each) => !lines.includes(each)))
+      yield `The cluster file lacks this pg_hba line of ${node.name}: ${masked(line)}`;
+  }
+}

@@ -1,0 +1,160 @@
+// The scripts that move a running server from its old service to Kornak. Each can be cut short at any line, and run again.
+import { dirname } from 'node:path';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { RECOVERY_MARK } from '../../postgres/conf/postgresql-conf.ts';
+import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
+import { writeScript } from '../apply/host-actions.ts';
+import { disableStockScript, stockClusterUnit } from '../observe/stock-services.ts';
+import { SERVICES } from '../remote/services.ts';
+import { printText } from '../remote/shell.ts';
+import { binDir, PATHS, UNIT_DIR, UNITS } from '../render/layout.ts';
+import { publicFile } from '../render/managed-file.ts';
+import { handedOverMark, ICU_VERSION, KEPT, type Needs, type OldNode } from './steps.ts';
+
+export interface Target {
+  readonly dataDir: string;
+  readonly version: number;
+  readonly port: number;
+  readonly systemId: string;
+}
+
+/** In postgresql.conf until the new agent has written its own. */
+export const INTERIM_MARK = '# The settings from before the adoption.';
+/** Both agents keep the dynamic configuration in this file, and use it if etcd has none. */
+export const DYNAMIC_FILE = 'patroni.dynamic.json';
+
+const SETTINGS_SQL = String.raw`SELECT format('%s = ''%s''', name, replace(replace(replace(setting, E'\\', E'\\\\'), '''', ''''''), E'\n', E'\\n'))
+  FROM pg_file_settings WHERE setting IS NOT NULL ORDER BY seqno`;
+
+/** `put` replaces a file atomically with its input. It keeps a copy of the first version. */
+const FILE_FUNCTIONS = `keep() { [ ! -e "$1" ] || [ -e "$1${KEPT}" ] || { cp -pL --remove-destination "$1" "$1.new"; sync "$1.new"; mv -T "$1.new" "$1${KEPT}"; }; }
+put() { keep "$1"; install -o postgres -g postgres -m "$mode" /dev/stdin "$1.new"; sync "$1.new"; mv -fT "$1.new" "$1"; }`;
+
+function orFail(test: string, message: string): string {
+  return `${test} || { echo ${shellQuote(message)} >&2; exit 1; }`;
+}
+
+function systemIdIn(dataDir: string): string {
+  return `"$(od -An -tu8 -N8 ${dataDir}/global/pg_control | xargs)"`;
+}
+
+/** With its output in a file, a script finishes even if the connection is lost. */
+export function detached(script: string): string {
+  return `log=$(mktemp); trap '' HUP
+    (\n${script}\n) >"$log" 2>&1 &
+    wait $! || { cat "$log" >&2; rm "$log"; exit 1; }
+    rm "$log"`;
+}
+
+/** Debian's tools know a cluster by its postgresql.conf. Without it, neither pg_dropcluster nor a purge can delete the data. */
+function unregisterScript(cluster: string): string {
+  const file = shellQuote(`/etc/postgresql/${cluster}/postgresql.conf`);
+  return `${FILE_FUNCTIONS}\nkeep ${file}; rm -f ${file}\n${SERVICES.rereadUnits}`;
+}
+
+/** On a new node, the package's empty cluster is where the clone must go. */
+export function moveStockScript({ dataDir, version }: Target): string {
+  return [
+    `[ -e /etc/postgresql/${version}/main/postgresql.conf ] || exit 0`,
+    orFail(`[ ! -e ${PATHS.adoption} ] && [ ! -e ${dataDir}/${DYNAMIC_FILE} ]`, "it holds a member's data"),
+    disableStockScript(stockClusterUnit(version)),
+    unregisterScript(`${version}/main`),
+    `mv -T ${dataDir} ${dataDir}${KEPT}`,
+  ].join('\n');
+}
+
+export function needsScript({ icu, files, directories }: Needs, version: number): string {
+  const asPostgres = (...args: readonly string[]): string =>
+    shellCommand('runuser', '-u', 'postgres', '--', 'test', ...args);
+  return [
+    orFail(
+      `[ "$(ldd ${binDir(version)}/postgres | ${ICU_VERSION})" = ${shellQuote(icu)} ]`,
+      `PostgreSQL does not use ICU ${icu} as the primary does, so indexes could give wrong results; install the same build`,
+    ),
+    ...files.map((path) =>
+      orFail(asPostgres('-r', path), `postgres cannot read ${path}; copy it, or add its package to adopt.packages`),
+    ),
+    ...directories.map((path) =>
+      orFail(asPostgres('-w', path), `postgres cannot write to ${path}; create that directory`),
+    ),
+  ].join('\n');
+}
+
+/**
+ * When a unit's main process exits, systemd runs its ExecStop, which would stop the server that Kornak has just started. A mask would
+ * also discard KillMode=process while the unit runs. This drop-in avoids both, and keeps the unit from starting again.
+ */
+export function disarmScript({ units, agentUnit, debianCluster }: OldNode): string {
+  const dropIns = units.map((unit) => {
+    const path = `${UNIT_DIR}/${unit}.d/zz-kornak-adopted.conf`;
+    const lines = [
+      `# ${UNITS.agent} manages this server now. Written by "kornakctl setup".`,
+      '[Unit]',
+      `ConditionPathExists=!${path}`,
+      '[Service]',
+      'ExecStop=',
+      'ExecStopPost=',
+      'Restart=no',
+      'KillMode=process',
+      'RuntimeDirectoryPreserve=yes',
+      ...(unit === agentUnit ? [] : ['KillSignal=SIGINT']),
+    ];
+    return `mkdir -p ${shellQuote(dirname(path))}\n${writeScript(publicFile(path, `${lines.join('\n')}\n`))}`;
+  });
+  const startFile = shellQuote(`/etc/postgresql/${debianCluster}/start.conf`);
+  return [
+    ...dropIns,
+    ...(debianCluster === '' ? [] : [`${FILE_FUNCTIONS}\necho disabled | mode=644 put ${startFile}`]),
+    SERVICES.rereadUnits,
+    ...units.map(SERVICES.disable),
+  ].join('\n');
+}
+
+/**
+ * Moves the configuration into the data directory, where clones and backups find it. A running server cannot change the paths of its
+ * files, so the old ones lead there until it restarts. After each line, the files still give the same settings. Needs `sql`.
+ */
+export function convertScript(
+  { files }: OldNode,
+  { dataDir, port, systemId }: Target,
+  config: JsonRecord | undefined,
+): string {
+  const [old, conf] = [shellQuote(files.config), `${dataDir}/postgresql.conf`];
+  const link = (path: string, name: string): string =>
+    `old=${shellQuote(path)}; new=${dataDir}/${name}; keep "$old"
+    if [ -e "$old" ] && [ ! "$(realpath "$(dirname "$old")")/$(basename "$old")" = "$(realpath ${dataDir})/${name}" ]; then
+      put "$new" < "$old"; ln -sfT "$new" "$old.new"; mv -fT "$old.new" "$old"
+    fi`;
+  const forward = `data_directory = '${dataDir}'\nport = ${port}\ninclude '${conf}'\n`;
+  return `${FILE_FUNCTIONS}
+    ${orFail(`[ ${systemIdIn(dataDir)} = ${systemId} ]`, `${dataDir} has another system identifier`)}
+    mode=$(stat -c %a ${dataDir}/PG_VERSION)
+    settings=$(${printText(SETTINGS_SQL)} | sql)
+    # The first lines tell the new agent who has managed the server.
+    head=$(sed -n '1,2{/^#/p}' ${old})
+    recovery=$(sed -n '/^${RECOVERY_MARK}$/,$p' ${old})
+    printf '%s\\n' "$head" '${INTERIM_MARK}' "$settings" "$recovery" | put ${conf}
+    [ ${old} -ef ${conf} ] || { echo "$head"; ${printText(forward)}; } | mode=644 put ${old}
+    echo '# The settings are in the cluster file.' | put ${dataDir}/postgresql.base.conf
+    echo '# ALTER SYSTEM writes this file.' | put ${dataDir}/postgresql.auto.conf
+    ${link(files.hba, 'pg_hba.conf')}
+    ${link(files.ident, 'pg_ident.conf')}
+    ${config === undefined ? '' : `${printText(JSON.stringify(config))} | put ${dataDir}/${DYNAMIC_FILE}`}
+    sync ${dataDir} "$(dirname ${old})"
+    install -D -m 644 /dev/null ${handedOverMark(systemId)}; sync ${handedOverMark(systemId)}`;
+}
+
+/** The old units have ended with their main processes, so none is stopped. Needs `sql`. */
+export function retireScript({ files, units, debianCluster }: OldNode, { dataDir }: Target): string {
+  return [
+    orFail(
+      `[ "$(echo 'SHOW config_file' | sql)" -ef ${dataDir}/postgresql.conf ]`,
+      'PostgreSQL still reads its old files',
+    ),
+    ...units.map((unit) => orFail(`[ "$(${SERVICES.mainPid(unit)})" = 0 ]`, `${unit} is still running`)),
+    ...(debianCluster === '' ? [] : [unregisterScript(debianCluster)]),
+    `for file in ${shellCommand(...Object.values(files))}; do
+      [ "$(dirname "$file")" -ef ${dataDir} ] || [ ! -e "$file${KEPT}" ] || rm -f "$file"
+    done`,
+  ].join('\n');
+}
