@@ -81,7 +81,8 @@ describe.skipIf(lacksVersion(16, 17, 18))('three members', { timeout: 600_000 },
     expect(await ended()).toMatchObject({ state: 'succeeded' });
     await writer.acknowledges();
     await writer.stop();
-    await Promise.all(cluster.others(lost).map((member) => member.shutDown()));
+    for (const member of cluster.others(lost)) member.signal('SIGTERM');
+    await Promise.all(cluster.others(lost).map((member) => member.exited()));
     lost.start();
     await until('it waits to be cloned', async () => (await lost.log()).includes('waiting to clone'));
     expect((await lost.api('/failover', { method: 'POST', body: { candidate: lost.name } })).status).not.toBe(200);

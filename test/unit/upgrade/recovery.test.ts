@@ -8,7 +8,17 @@ import { commitVersion, restartUnchanged } from '../../../src/core/stop/upgrade-
 import { preventCommit, type StopWrite } from '../../../src/core/stop/writes.ts';
 import { fileAction, isAtCheckpoint, requestAction } from '../../../src/features/upgrade/decide.ts';
 import type { Journal } from '../../../src/features/upgrade/journal.ts';
-import { down, leaderKey, member, memory, observation, standby, SYSTEM_ID, view } from '../../support/core-builders.ts';
+import {
+  configKey,
+  down,
+  leaderKey,
+  member,
+  memory,
+  observation,
+  standby,
+  SYSTEM_ID,
+  view,
+} from '../../support/core-builders.ts';
 
 const NEW_ID = '7000000000000000018';
 const COMMITTED = { initialize: { value: NEW_ID, revision: 10 } };
@@ -137,6 +147,15 @@ describe('the HA loop', () => {
   test('leaves held data alone', () => {
     const postgres = { ...down(), data: { kind: 'unreadable', why: '', hold: 'upgrading' } } as const;
     for (const cluster of [view(), during('starting', COMMITTED)]) expect(ruleFor({ cluster, postgres })).toBe('Q35');
+  });
+
+  test('does not make the last leader wait for a failsafe grant', () => {
+    const grant = { kind: 'given', leader: 'b', connUrl: undefined, sinceMs: 0, untilMs: 1e12, slots: {} } as const;
+    const rules = ['a', 'b'].map((leader) => {
+      const cluster = during('stopping', { config: configKey({ failsafe_mode: true }) }, leader);
+      return decide({ ...observation({ cluster, postgres: down({ state: 'shut down' }) }), grant }, memory()).rule;
+    });
+    expect(rules).toEqual(['Q30', 'Q25']);
   });
 
   test('lets a replica replay until the upgrade stops it', () => {

@@ -64,6 +64,8 @@ function release(ctx: Context): Ruling | undefined {
 function outlastGrant(ctx: Context): Ruling | undefined {
   const run = stoppingFor(ctx);
   if (run?.phase !== 'stopping' || boundMs(ctx) === 0) return undefined;
+  // Clients are waiting, and no other leader can have outlasted this member's own term.
+  if (run.kind === UPGRADE && ctx.view?.term.value?.name === ctx.me) return undefined;
   return {
     why: `${causeOf(run)}; waiting for a failsafe grant to expire`,
     wakeInMs: Math.min(boundMs(ctx), LIMITS.primaryQuietMs),
