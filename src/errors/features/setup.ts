@@ -319,6 +319,11 @@ export const SETUP_ERRORS = {
     message: 'setup does not update a program named {name}',
     hint: 'give --only one or more of {names}, separated by commas',
   }),
+  updatedHostFails: defineError({
+    code: 'KN0888',
+    message: '{host} is up to date, but {reason}',
+    hint: 'repair that host first; if a new version is the cause, replace it there, and pin the working one in apt',
+  }),
   updateDeclined: defineError({
     code: 'KN0887',
     message: 'the cluster was not updated',

@@ -24,6 +24,8 @@ export interface Software {
   readonly packages: ReadonlyMap<string, PackageState>;
   /** The services that run a program that has since been replaced on disk. */
   readonly outdated: readonly string[];
+  /** Includes a service that keeps crashing at its start. */
+  readonly inactive: readonly string[];
   readonly isRebootDue: boolean;
   readonly hasFreshLists: boolean;
 }
@@ -112,6 +114,7 @@ export async function readSoftware(
       policy: shellCommand('apt-cache', 'policy', ...names),
     }),
     outdated: outdatedScript(programs, context.fixed),
+    inactive: inactiveScript(Object.values(UNITS)),
     reboot: `ls ${REBOOT_DUE}`,
   });
   return parseSoftware(await outputOf(host, script, context, APT_MS));
@@ -129,6 +132,7 @@ export function parseSoftware(output: string): Software {
   return {
     packages: new Map(packages),
     outdated: linesOf(section('outdated')),
+    inactive: linesOf(section('inactive')),
     isRebootDue: section('reboot') !== '',
     hasFreshLists: section('lists') === 'fresh',
   };

@@ -2,7 +2,7 @@
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, hostLabel, hostsWith, type Role } from '../cluster-file/cluster-spec.ts';
-import { isRunning, leaderOf, type ObservedHost } from '../observe/facts.ts';
+import { isReady, isRunning, leaderOf, type ObservedHost } from '../observe/facts.ts';
 import type { Action, Plan, Stage } from '../plan/step.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
@@ -58,6 +58,11 @@ export function planUpdate(input: UpdateInput): UpdatePlan {
     .map((host) => workOf(host, targets, input))
     .filter((work) => installs(work) || work.reboots || work.renewed.length > 0);
   const downtime = works.flatMap((work) => checkedDowntime(work, input));
+  // An earlier run may have installed a version there that does not work.
+  for (const host of input.hosts.filter((each) => !works.some((work) => work.host === each))) {
+    const reason = faultOf(host, input.health);
+    if (reason !== undefined) throw new Refusal(SETUP_ERRORS.updatedHostFails({ host: hostLabel(host), reason }));
+  }
   const onAll = (title: string, actions: (work: Work) => readonly Action[]): Stage => ({
     title,
     isParallel: true,
@@ -123,11 +128,25 @@ function filesFor(name: string, { facts }: UpdateHost, files: readonly PackageFi
   return files.filter(({ architecture }) => name === KORNAK_PACKAGE && architecture === facts.architecture);
 }
 
+function faultOf({ name, address, roles, facts, software }: UpdateHost, health: Health): string | undefined {
+  const unit = software.inactive.find((each) => facts.services.get(each)?.isEnabled);
+  if (unit !== undefined) return `${unit} is not active`;
+  if (roles.includes('etcd') && !health.etcd?.some((member) => member.address === address && member.isHealthy))
+    return 'its etcd member is not healthy';
+  if (roles.includes('database') && !health.members.some((member) => member.name === name && isReady(member)))
+    return 'it is neither the primary nor streaming';
+  return roles.includes('proxy') && !health.routed.includes(name)
+    ? 'its proxies have no route to the primary'
+    : undefined;
+}
+
 /** A faulty package shows first where it does the least harm. */
-function rankOf(host: UpdateHost, { members }: Health): number {
+function rankOf(host: UpdateHost, health: Health): number {
+  const { members } = health;
   const member = members.find(({ name }) => name === host.name);
-  if (member === undefined) return 0;
-  return member === leaderOf(members) ? 3 : 1 + Number(isSynchronousStandby(member));
+  if (host.name === leaderOf(members)?.name) return 3;
+  if (faultOf(host, health) !== undefined) return -1;
+  return member === undefined ? 0 : 1 + Number(isSynchronousStandby(member));
 }
 
 function workOf(host: UpdateHost, targets: ReadonlyMap<string, string>, input: UpdateInput): Work {

@@ -38,7 +38,14 @@ function planOf({ spec = SPEC, newer = [], states, software, health, ...flags }:
     const packages = new Map(newer.filter((name) => host.facts.packages.has(name)).map((name) => [name, state]));
     return {
       ...host,
-      software: { packages, outdated: [], isRebootDue: false, hasFreshLists: true, ...software?.[host.name] },
+      software: {
+        packages,
+        outdated: [],
+        inactive: [],
+        isRebootDue: false,
+        hasFreshLists: true,
+        ...software?.[host.name],
+      },
     };
   });
   const defaults = { programs: allPrograms(15), files: [], ownAddresses: [], reboot: false, allowDowntime: false };
@@ -194,6 +201,14 @@ describe('an update is refused', () => {
     expect(codeOf({ spec, health, reboot: true, allowDowntime: true })).toBeUndefined();
     expect(codeOf({ spec, health, newer: ['pgbackrest'] })).toBeUndefined();
   });
+
+  it.each<Scene>([{ software: { n3: { inactive: [UNITS.gate] } } }, { health: { routed: ['n1', 'n2'] } }])(
+    'if a host that has the new version does not work: %j',
+    (fault) => {
+      for (const states of [{ n3: { installed: '2' } }, onAll({ installed: '2' })])
+        expect(codeOf({ ...fault, newer: ['pgbouncer'], states })).toBe('KN0888');
+    },
+  );
 
   it('but not if commits can continue', () => {
     for (const scene of [{ spec: TWO }, { health: strict }, { health: manual('ANY 1 (n1, n2, n3)') }])
