@@ -233,13 +233,13 @@ async function checkBeforeStart(
 
 /** Checks that the member name is free, and loads the current dynamic configuration. */
 async function checkEtcd(
-  { live, store, log }: InitialState,
+  { live, store, log, place }: InitialState,
   access: ApiClientOptions,
   isOver: () => boolean,
 ): Promise<void> {
   const { storePrefix, name } = live.now;
   await checkName({ store, log: log.of('dcs'), storePrefix, name, access, isOver, sleep: (ms) => sleep(ms) });
-  await awaitPatroniStopped(store, live.now, log.of('dcs'), isOver);
+  await awaitPatroniStopped(store, live.now, log.of('dcs'), { ...place.takeover, isOver });
   const shared = await storedConfig(store, live.now, firstLookMs);
   if (shared !== undefined) live.take({ shared });
 }

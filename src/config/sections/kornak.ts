@@ -49,6 +49,12 @@ const SETTINGS = {
     default: false,
     description: "Verify the CA and the host name in the certificates of other members' REST APIs.",
   }),
+  requiresMigration: flag({
+    key: 'require_migration',
+    env: 'REQUIRE_MIGRATION',
+    default: false,
+    description: 'Take over from Patroni only after "kornakctl migrate start". "migrate config" sets this.',
+  }),
   ...FEATURE_SETTINGS,
 };
 

@@ -101,4 +101,9 @@ export const MIGRATE_ERRORS = {
     message: 'the migration has finished, but automatic failover is not confirmed: still waiting for {awaited}',
     hint: 'run "kornakctl explain" to see why',
   }),
+  recordRequired: defineError({
+    code: 'KN2321',
+    message: 'Patroni may still manage this cluster: etcd v3 has no valid migration record at {prefix}',
+    hint: 'start Patroni again and run "kornakctl migrate start"; if that has been done, check etcd3, namespace and scope in this file',
+  }),
 };

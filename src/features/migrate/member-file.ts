@@ -1,4 +1,4 @@
-// Turns a member's Patroni configuration into Kornak's. Only the sections of the stores change.
+// Turns a member's Patroni configuration into Kornak's. Only the sections of the stores and `kornak` change.
 import { isDeepStrictEqual } from 'node:util';
 import { isMap, isNode, isScalar, Lexer, parseDocument } from 'yaml';
 import { CONSUL_SETTINGS } from '../../config/features/consul.ts';
@@ -57,10 +57,12 @@ export function convertFile(written: string, file: string, hosts: string): strin
   const { map = {}, findings } = readYaml(written, file);
   refuseErrors(findings);
   const store = oldStoreOf(map);
-  const [text, wanted] = [normalizedText(written), convertSettings(map, hosts)];
+  const [text, settings] = [normalizedText(written), convertSettings(map, hosts)];
+  // Otherwise an agent that starts too early, or with the wrong etcd, would find no cluster there and elect a second leader.
+  const kornak = { ...sectionOf(settings, 'kornak'), require_migration: true };
   for (const source of [text, indentContinuations(text)]) {
-    const converted = replaceSections(source, newSections(map, hosts));
-    if (isDeepStrictEqual(readYaml(converted, file).map, wanted)) return converted;
+    const converted = replaceSections(source, { ...newSections(map, hosts), kornak });
+    if (isDeepStrictEqual(readYaml(converted, file).map, { ...settings, kornak })) return converted;
   }
   const detail = `the ${store} section cannot be replaced by itself; write it without YAML anchors or merge keys`;
   throw new Refusal(MIGRATE_ERRORS.unusableFile({ detail }));

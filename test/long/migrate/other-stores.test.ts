@@ -1,7 +1,7 @@
 // Runs the commands of docs/start/from-patroni.md on real Patroni clusters, under writes. The lab stands in for systemctl.
 import { Resolver } from 'node:dns/promises';
-import { readFileSync } from 'node:fs';
-import { copyFile } from 'node:fs/promises';
+import { existsSync, readFileSync } from 'node:fs';
+import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
@@ -9,8 +9,9 @@ import type { Settings } from '../../../lab/cluster/member-config.ts';
 import { freePorts } from '../../../src/local/network/ports.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { findProgram, launch } from '../../../src/local/process/launch.ts';
-import { findServerOwner, giveTo } from '../../../src/local/process/postgres-account.ts';
+import { AS_POSTGRES, findServerOwner, giveTo } from '../../../src/local/process/postgres-account.ts';
 import { run, runChecked } from '../../../src/local/process/run.ts';
+import { newClient } from '../../../src/local/writer/session.ts';
 import {
   kornakCommand,
   prepareCluster,
@@ -18,12 +19,24 @@ import {
   type TestMember,
   until,
 } from '../../support/kornak-cluster.ts';
-import { fitForPatroni, patroniCommand, patroniMissing } from '../../support/patroni-member.ts';
+import { fitForPatroni, PATRONI } from '../../support/patroni-member.ts';
 
+const PATRONI_PROGRAM = process.env['KORNAK_TEST_PATRONI'] ?? PATRONI;
+const CONSUL = findProgram('consul') ?? '/opt/kornak-test/consul/bin/consul';
 const PATIENCE_MS = 60_000;
 const PAGE = readFileSync(join(PACKAGE_ROOT, 'docs/start/from-patroni.md'), 'utf8');
 const BLOCKS = [...PAGE.matchAll(/```sh\n([^`]+)```/g)].map(([, block = '']) => block.trim().split(/\n\s*/));
-const STEPS = ['config', 'start', 'stop Patroni', 'start Kornak', 'finish', 'go back', 'abort'] as const;
+const STEPS = [
+  'config',
+  'start',
+  'suspend checks',
+  'stop Patroni',
+  'start Kornak',
+  'resume checks',
+  'finish',
+  'go back',
+  'abort',
+] as const;
 const units = new Map<string, string>();
 
 const patroniFile = (file: string): string => file.replace(/kornak\.yml$/, 'patroni.yml');
@@ -50,7 +63,7 @@ async function follow(
     for (const line of BLOCKS[STEPS.indexOf(step)] ?? []) {
       const command = line
         .replace(/^kornakctl/, `KORNAKCTL_CONFIG_FILE=${member.file} ${process.execPath} ${PACKAGE_ROOT}/bin/kornakctl`)
-        .replaceAll(/\/etc\/(?:patroni|kornak)/g, member.dir)
+        .replaceAll(/\/etc\/(?:patroni|kornak)|\/run\/haproxy/g, member.dir)
         .replace(/10\.0\.0\.11\S+/, etcdHost(cluster));
       if (line.startsWith('systemctl')) await systemctl(member, line.split(' ').slice(1));
       else await runChecked(['sh', '-c', command], { input: 'y\n', timeoutMs: 2 * PATIENCE_MS });
@@ -63,7 +76,7 @@ async function patroniCluster(store: (cluster: TestCluster) => Settings, dcs: Se
     dcs: { loop_wait: 1, ...dcs },
     etcdFlags: { 'enable-v2': 'true' },
     command: (name) => (file) =>
-      units.get(name) === 'kornak' ? kornakCommand(file) : patroniCommand(patroniFile(file)),
+      units.get(name) === 'kornak' ? kornakCommand(file) : [...AS_POSTGRES, PATRONI_PROGRAM, patroniFile(file)],
   });
   onTestFinished(async ({ task }) => {
     if (task.result?.state === 'fail') process.stderr.write(await cluster.lastWords());
@@ -97,10 +110,15 @@ async function allRunning({ members }: TestCluster): Promise<void> {
 }
 
 /** Writes on one connection, without retries. The result stops it, checks that no server restarted, and returns the row count. */
-async function keepWriting(cluster: TestCluster, primary: TestMember): Promise<() => Promise<number>> {
+async function keepWriting(
+  cluster: TestCluster,
+  primary: TestMember,
+  port = primary.port,
+): Promise<() => Promise<number>> {
   const startTimes = (): Promise<unknown> =>
     Promise.all(cluster.members.map((member) => member.sql('select pg_postmaster_start_time()')));
-  const [before, client, stop] = [await startTimes(), primary.client(10_000), new AbortController()];
+  const [before, stop] = [await startTimes(), new AbortController()];
+  const client = newClient({ ...primary.target, port }, { query_timeout: 10_000 });
   await client.connect();
   await client.query('create table written (n int)');
   let rows = 0;
@@ -137,7 +155,7 @@ async function refusal(member: TestMember, ...args: readonly string[]): Promise<
   return /KN\d{4}/.exec((await member.ctl(...args)).stderr)?.[0];
 }
 
-test.skipIf(patroniMissing() !== undefined)(
+test.skipIf(!existsSync(PATRONI_PROGRAM))(
   'a strictly synchronous cluster moves from etcd v2 after an aborted attempt',
   { timeout: 300_000 },
   async () => {
@@ -154,6 +172,10 @@ test.skipIf(patroniMissing() !== undefined)(
     await follow(cluster, 'start', replica);
     expect.soft(await refusal(primary, 'migrate', 'finish')).toBe('KN2311');
     await follow(cluster, 'stop Patroni', primary, replica);
+    const misdirected = await run(['env', 'KORNAK_NAMESPACE=/other/', ...kornakCommand(replica.file)], {
+      timeoutMs: 20_000,
+    });
+    expect.soft(misdirected.stderr).toContain('KN2321');
     await follow(cluster, 'start Kornak', primary, replica);
     await until('Kornak waits for the last Patroni', async () => (await primary.log()).includes('KN2311'), PATIENCE_MS);
     expect.soft(await cluster.storeValue(`members/${primary.name}`)).toBeUndefined();
@@ -190,7 +212,7 @@ async function startConsul(): Promise<{ readonly host: string; readonly ports: (
   const [http, dns, server, lan] = await freePorts(4);
   const ports = `ports { http=${http} dns=${dns} server=${server} serf_lan=${lan} serf_wan=-1 grpc=-1 }`;
   const flags = ['-dev', '-bind=127.0.0.1', '-client=127.0.0.1', '-hcl=disable_update_check=true', `-hcl=${ports}`];
-  const consul = launch({ command: ['consul', 'agent', ...flags], orphanSignal: 'KILL' });
+  const consul = launch({ command: [CONSUL, 'agent', ...flags], orphanSignal: 'KILL' });
   onTestFinished(() => consul.signal('SIGKILL'));
   const resolver = new Resolver({ timeout: 1_000, tries: 1 });
   resolver.setServers([`127.0.0.1:${dns}`]);
@@ -200,8 +222,38 @@ async function startConsul(): Promise<{ readonly host: string; readonly ports: (
   return { host: `127.0.0.1:${http}`, ports: (tag) => lookUp(`${tag}.demo`) };
 }
 
-test.skipIf(patroniMissing() !== undefined || findProgram('consul') === undefined)(
-  "an asynchronous cluster moves from Consul, and Consul's DNS follows a failover",
+/** Closes the sessions of a server whose checks fail for a moment. Its socket is in the primary's directory. */
+async function startHaproxy({ members }: TestCluster, { dir }: TestMember) {
+  const [[port = 0], file, socket] = [await freePorts(1), join(dir, 'haproxy.cfg'), join(dir, 'admin.sock')];
+  const servers = members.map((it, at) => `server pg${at + 1} 127.0.0.1:${it.port} check port ${it.apiPort}\n`);
+  await writeFile(
+    file,
+    `global
+      maxconn 100
+      stats socket ${socket} level admin
+    listen primary
+      bind 127.0.0.1:${port}
+      timeout connect 5s
+      timeout check 10s
+      option httpchk GET /primary
+      default-server inter 300ms fall 2 rise 1 on-marked-down shutdown-sessions
+      ${servers.join('')}`,
+  );
+  const haproxy = launch({ command: ['haproxy', '-db', '-f', file], orphanSignal: 'KILL' });
+  onTestFinished(() => haproxy.signal('SIGKILL'));
+  const serversUp = async (): Promise<string | undefined> =>
+    (await run(['socat', '-', `UNIX:${socket}`], { input: 'show stat\n' })).stdout.match(/pg\d(?=,.*,UP)/g)?.join();
+  const routesTo = (member: TestMember): Promise<unknown> =>
+    until(
+      `HAProxy routes to ${member.name}`,
+      async () => (await serversUp()) === `pg${members.indexOf(member) + 1}`,
+      20_000,
+    );
+  return { port, routesTo };
+}
+
+test.skipIf(![PATRONI_PROGRAM, CONSUL].every(existsSync) || !['haproxy', 'socat'].every(findProgram))(
+  "an asynchronous cluster moves from Consul behind HAProxy, which follows a failover, as Consul's DNS does",
   { timeout: 300_000 },
   async () => {
     const { host, ports } = await startConsul();
@@ -211,15 +263,20 @@ test.skipIf(patroniMissing() !== undefined || findProgram('consul') === undefine
     const cluster = await patroniCluster(() => ({ consul }), { ttl: 20, retry_timeout: 5 });
     const primary = await cluster.primary();
     await resolves('master', primary);
-    const stopWriting = await keepWriting(cluster, primary);
+    const haproxy = await startHaproxy(cluster, primary);
+    await haproxy.routesTo(primary);
+    const stopWriting = await keepWriting(cluster, primary, haproxy.port);
 
     await follow(cluster, 'start', primary);
+    await follow(cluster, 'suspend checks', primary);
     await replaceAgents(cluster, primary);
     await resolves('master', primary);
+    await follow(cluster, 'resume checks', primary);
     await follow(cluster, 'finish', primary);
     expect.soft(await cluster.storeValue('config')).not.toContain('ignore_slots');
 
     const successor = await failOver(cluster, primary, await stopWriting());
+    await haproxy.routesTo(successor);
     await resolves('master', successor);
     await resolves('primary', successor);
     await resolves(

@@ -7,11 +7,12 @@ import { convertFile } from '../../../src/features/migrate/member-file.ts';
 const convert = (text: string, hosts = 'e1'): string => convertFile(text, 'patroni.yml', hosts);
 const settings = (text: string, hosts?: string) => readYaml(convert(text, hosts), '').map ?? {};
 const etcd3 = { hosts: ['e1:2379'] };
+const kornak = { require_migration: true };
 
 test('comments and other sections stay as they were written', () => {
   const [before, after] = ['# top\nscope:   "shop"  # name\n\n', '\n\n# next\nlog: {mode: 0640}\n'];
   expect(convert(`${before}etcd:\n  # inner\n  host: old # last\n  password: "a #b"${after}`)).toBe(
-    `${before}# inner\n# last\netcd3:\n  hosts:\n  - e1:2379\n  password: 'a #b'${after}`,
+    `${before}# inner\n# last\netcd3:\n  hosts:\n  - e1:2379\n  password: 'a #b'\nkornak:\n  require_migration: true${after}`,
   );
 });
 
@@ -22,7 +23,7 @@ test.each([
   'consul:\nname: a\nzookeeper:\n  hosts:\n  - z1\n  # - z2\n',
   'etcd3: {host: other}\nname: a\nconsul: {host: c, token: t}',
 ])('converts %j', (text) => {
-  expect(settings(text)).toEqual({ etcd3, name: 'a' });
+  expect(settings(text)).toEqual({ etcd3, kornak, name: 'a' });
 });
 
 test.each([
@@ -30,7 +31,7 @@ test.each([
   ['zookeeper: {hosts: [z]}\netcd3: {cacert: /ca}', 'https://e1'],
   ['etcd: {host: old, cacert: /ca}', 'https://e1/, '],
 ])('uses TLS for %j and %j', (text, hosts) => {
-  expect(settings(text, hosts)).toEqual({ etcd3: { ...etcd3, protocol: 'https', cacert: '/ca' } });
+  expect(settings(text, hosts)).toEqual({ etcd3: { ...etcd3, protocol: 'https', cacert: '/ca' }, kornak });
 });
 
 test.each([
@@ -40,6 +41,13 @@ test.each([
   ...['', 'e1:x', 'user:secret@e1', 'http://a,https://b'].map((hosts) => ['etcd: {host: a}', hosts, 'KN2303']),
 ])('refuses %j with %j', async (text, hosts, code) => {
   await expect(Promise.resolve().then(() => convert(text, hosts))).rejects.toMatchObject({ problem: { code } });
+});
+
+test('an existing kornak section keeps its settings', () => {
+  expect(settings('kornak:\n  state_dir: /s\netcd: {host: a}\n')).toEqual({
+    etcd3,
+    kornak: { ...kornak, state_dir: '/s' },
+  });
 });
 
 test("a Consul service keeps Patroni's name and tags", () => {

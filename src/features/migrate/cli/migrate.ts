@@ -37,6 +37,8 @@ interface Settings {
   readonly converted: ConfigDocument;
 }
 
+const CHECKS_REMINDER = 'If the health checks of HAProxy are still suspended, resume them now with "enable health".';
+
 export const STEPS = { start, config: printFile, status, finish, abort };
 
 async function readSettings({ configFile, insecure, etcd3 }: MigrateFlags): Promise<Settings> {
@@ -81,9 +83,11 @@ async function start(flags: MigrateFlags, terminal: Terminal): Promise<void> {
   const { leader } = await runStart(access, plan);
   terminal.out('Patroni is paused on every member, and etcd v3 is ready. Next:');
   terminal.out('  1. On every member, save the output of "kornakctl migrate config" as /etc/kornak/kornak.yml.');
-  terminal.out(`  2. Run "systemctl mask --now patroni" on every member, last on ${leader}.`);
-  terminal.out(`  3. Run "systemctl enable --now kornak" on every member, first on ${leader}.`);
-  terminal.out('  4. Run "kornakctl migrate finish".');
+  terminal.out('  2. If you use HAProxy, suspend its checks with "disable health".');
+  terminal.out(`  3. Run "systemctl mask --now patroni" on every member, last on ${leader}.`);
+  terminal.out(`  4. Run "systemctl enable --now kornak" on every member, first on ${leader}.`);
+  terminal.out('  5. When "kornakctl migrate status" shows nothing to do, resume the checks with "enable health".');
+  terminal.out('  6. Run "kornakctl migrate finish".');
 }
 
 function planLines(
@@ -105,10 +109,13 @@ function planLines(
     '',
     'Check before you stop Patroni:',
     '  - vip-manager, confd, consul-template and patronictl keep reading the old store, where the leader key will expire.',
-    "  - A member's health checks fail until Kornak starts there. HAProxy and Consul's DNS may drop it for that time.",
+    "  - A member's health checks fail until Kornak starts there, so HAProxy can close its sessions. To prevent that, run for each server:",
+    '      echo "disable health BACKEND/SERVER" | socat - /run/haproxy/admin.sock',
+    '    Undo it with "enable health" before "migrate finish" or "migrate abort", or HAProxy will not follow a failover.',
     ...(store === 'consul'
       ? [
           '  - Consul\'s DNS follows Kornak only with kornak.consul.register_service, which "migrate config" carries over.',
+          '    It omits a member whose check fails, so start Kornak on the primary right after stopping Patroni there.',
         ]
       : []),
     ...(store === 'kubernetes' ? ['  - Kornak does not update Kubernetes labels or endpoints.'] : []),
@@ -151,9 +158,11 @@ async function finish(flags: MigrateFlags, terminal: Terminal): Promise<void> {
   await finishMigration(await open(await readSettings(flags), terminal), flags.without);
   terminal.out('The migration has finished, and automatic failover is on.');
   terminal.out('Leave the old store paused, and keep Patroni masked on every member.');
+  terminal.out(CHECKS_REMINDER);
 }
 
 async function abort(flags: MigrateFlags, terminal: Terminal): Promise<void> {
   const { wasPaused } = await abortMigration(await open(await readSettings(flags), terminal), flags.without);
   terminal.out(`The migration was aborted. Patroni ${wasPaused ? 'stays paused, as it was before' : 'was resumed'}.`);
+  terminal.out(CHECKS_REMINDER);
 }
