@@ -54,7 +54,7 @@ export const MIGRATE_ERRORS = {
   patroniRuns: defineError({
     code: 'KN2311',
     message: 'Patroni is still running on {names}; Kornak cannot take over until it has stopped on every member',
-    hint: 'run "systemctl mask --now patroni" there; "kornakctl migrate status" shows what is left',
+    hint: 'run "systemctl disable --now patroni && systemctl mask patroni" there; "kornakctl migrate status" shows what is left',
   }),
   kornakRuns: defineError({
     code: 'KN2312',

@@ -43,8 +43,9 @@ const patroniFile = (file: string): string => file.replace(/kornak\.yml$/, 'patr
 const etcdHost = (cluster: TestCluster): string => new URL(cluster.etcd.endpoints[0] ?? '').host;
 
 async function systemctl(member: TestMember, [verb = '', ...rest]: readonly string[]): Promise<void> {
-  if (verb === 'unmask') return;
-  if (['mask', 'disable'].includes(verb)) {
+  // A masked unit loses its KillMode, so stopping it would also stop PostgreSQL.
+  if (['mask', 'unmask'].includes(verb)) return expect(rest).not.toContain('--now');
+  if (verb === 'disable') {
     member.signal('SIGTERM');
     expect(await member.exited()).toBe(0);
     return;

@@ -84,7 +84,9 @@ async function start(flags: MigrateFlags, terminal: Terminal): Promise<void> {
   terminal.out('Patroni is paused on every member, and etcd v3 is ready. Next:');
   terminal.out('  1. On every member, save the output of "kornakctl migrate config" as /etc/kornak/kornak.yml.');
   terminal.out('  2. If you use HAProxy, suspend its checks with "disable health".');
-  terminal.out(`  3. Run "systemctl mask --now patroni" on every member, last on ${leader}.`);
+  terminal.out(
+    `  3. Run "systemctl disable --now patroni && systemctl mask patroni" on every member, last on ${leader}.`,
+  );
   terminal.out(`  4. Run "systemctl enable --now kornak" on every member, first on ${leader}.`);
   terminal.out('  5. When "kornakctl migrate status" shows nothing to do, resume the checks with "enable health".');
   terminal.out('  6. Run "kornakctl migrate finish".');
