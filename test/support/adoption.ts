@@ -20,12 +20,12 @@ export async function createOldClient(lab: SetupLab): Promise<Client> {
   return new Client(lab.operator, OLD_URL, 'app.password');
 }
 
-/** Kills `setup apply` once it has reported a step that matches the shell pattern. */
-export function applyUntil(lab: SetupLab, step: string): Promise<string> {
+/** Kills `setup apply` once it has reported `step`, and the script `meanwhile` has ended. */
+export function applyUntil(lab: SetupLab, step: string, meanwhile = ':'): Promise<string> {
   return lab.operator.run(`exec 3< <(exec setsid kornakctl setup apply cluster.yml --force 2>&1); apply=$!
     while read -r line <&3; do
       echo "$line" >&2
-      case $line in '['*'${step}'*) kill -KILL -- -$apply; exit ;; esac
+      case $line in '['*'${step}'*) ${meanwhile}; kill -KILL -- -$apply; exit ;; esac
     done; exit 1`);
 }
 

@@ -11,7 +11,7 @@ import { roleStatements } from '../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
-import { startScript, writeScript } from '../apply/host-actions.ts';
+import { writeScript } from '../apply/host-actions.ts';
 import type { StepRunner } from '../apply/step-runner.ts';
 import { type Host, hostLabel, hostsWith, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
@@ -22,15 +22,15 @@ import { kornakctl, LIST_MEMBERS, parseMemberStates } from '../observe/live-clus
 import { answerOf } from '../observe/observe.ts';
 import { SERVICES } from '../remote/services.ts';
 import { printText } from '../remote/shell.ts';
-import { CONFIG_DIR, PATHS, UNITS } from '../render/layout.ts';
+import { CONFIG_DIR, PATHS, stateDirOf, UNITS } from '../render/layout.ts';
 import { publicFile } from '../render/managed-file.ts';
-import { sqlFunction } from './inspect.ts';
+import { findPostmasters, inspectServer, sqlFunction, textAt } from './inspect.ts';
 import {
-  convertScript,
   detached,
   disarmScript,
   DYNAMIC_FILE,
-  INTERIM_MARK,
+  handOverScript,
+  isInterim,
   moveStockScript,
   needsScript,
   retireScript,
@@ -68,7 +68,10 @@ export const ADOPT_EXECUTORS: Executors = {
     return runner.change(detached(restart), STOP_MS, UNITS.agent);
   },
   waitSlots: (runner, { candidate }) => waitSlots(runner, candidate),
-  switchAndReturn: (runner, { candidate }) => switchAndReturn(runner, candidate),
+  switchAndReturn: async (runner, { candidate }) => {
+    if (candidate !== undefined) await checkAllLogged(runner);
+    await switchAndReturn(runner, candidate);
+  },
   retireOld: (runner, { old }) => runner.change(withSql(runner, retireScript(old, targetOf(runner)))),
   endAdoption: (runner) => runner.change(`rm -f ${PATHS.adoption}`),
 };
@@ -76,7 +79,8 @@ export const ADOPT_EXECUTORS: Executors = {
 function targetOf({ context: { fixed, spec } }: StepRunner): Target {
   if (spec.adopt === undefined) throw new Error('only a cluster file with an adopt section has these steps');
   const { 'postgresql.data_dir': dataDir, 'postgresql.version': version, 'postgresql.port': port } = fixed;
-  return { dataDir, version, port, systemId: spec.adopt.systemId };
+  const stateDir = textAt(spec.adopt.member, 'kornak.state_dir') ?? stateDirOf(dataDir);
+  return { dataDir, stateDir, version, port, systemId: spec.adopt.systemId };
 }
 
 function withSql(runner: StepRunner, script: string): string {
@@ -152,11 +156,9 @@ async function stopOldAgent(runner: StepRunner, old: OldNode): Promise<void> {
 /** On a primary, the agent writes its own postgresql.conf only when it holds the leader lock. */
 async function takeOver(runner: StepRunner, old: OldNode, config: JsonRecord | undefined): Promise<void> {
   const target = targetOf(runner);
-  const script = `if [ ! -e ${handedOverMark(target.systemId)} ]; then\n${convertScript(old, target, config)}\nfi
-    ${disarmScript(old)}\n${startScript(UNITS.agent)}`;
-  await runner.change(detached(withSql(runner, script)));
+  await runner.change(detached(withSql(runner, handOverScript(old, target, config))));
   const state = sectionsScript({
-    members: `! grep -qxF '${INTERIM_MARK}' ${target.dataDir}/postgresql.conf && ${LIST_MEMBERS}`,
+    members: `! ${isInterim(target)} && ${LIST_MEMBERS}`,
     unit: SERVICES.activeState(UNITS.agent),
   });
   const check = async (): Promise<string | undefined> => {
@@ -193,6 +195,15 @@ async function waitSlots(runner: StepRunner, candidate: string): Promise<void> {
     if (lacking.length === 0) return undefined;
     return `${lacking.join(', ')} has no usable copy; let its consumer advance, or set adopt.restart to in-place`;
   });
+}
+
+async function checkAllLogged(runner: StepRunner): Promise<void> {
+  const { shellFor, secrets } = runner.context;
+  const place = { host: runner.host, shellFor };
+  const postmaster = (await findPostmasters(place)).find(({ dataDir }) => dataDir === targetOf(runner).dataDir);
+  if (postmaster === undefined) await runner.fail('PostgreSQL is not running', UNITS.agent);
+  else if ((await inspectServer(place, postmaster, secretLine(secrets, 'superuser.password'))).hasUnloggedTables)
+    await runner.fail('it now has unlogged tables, which a switchover would empty; the next plan restarts it in place');
 }
 
 /**

@@ -139,7 +139,9 @@ async function readSource(
     debianCluster,
     files: { config: running['config_file'] ?? '', hba: running['hba_file'] ?? '', ident: running['ident_file'] ?? '' },
   };
-  const isHandedOver = section('mark') !== '' && host.facts.manifest !== undefined;
+  // A node that was replaced during the adoption has neither the mark nor the record.
+  const { manifest, files } = host.facts;
+  const isHandedOver = manifest !== undefined && (section('mark') !== '' || !files.has(PATHS.adoption));
   return { ...host, server, old, isHandedOver, icu: section('icu') };
 }
 

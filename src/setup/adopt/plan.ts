@@ -118,6 +118,7 @@ class AdoptionPlanner {
     const { origin, sources, record } = this.#adoption;
     const takeOver = (node: SourceNode): readonly Step[] => [
       ...this.#write(node),
+      ...((node.isHandedOver ? this.#models.get(node.name)?.refresh(UNITS.agent) : undefined) ?? []),
       ...on(node, { kind: 'takeOver', old: node.old, config: this.#firstConfig() }),
     ];
     if (record.agent === undefined) {
@@ -285,7 +286,7 @@ class AdoptionPlanner {
       [true, "The servers get certificates from setup's CA. Clients that verify them need its ca.crt."],
       [
         !isManaged && slots.length > 0,
-        `These slots become permanent: ${slots.join(', ')}. Each new replica restarts to load its copy of a logical one.`,
+        `These slots become permanent: ${slots.join(', ')}. Each new replica restarts to load its copy of a logical one. In synchronous mode, commits may wait for that.`,
       ],
       [
         isManaged,
@@ -298,6 +299,14 @@ class AdoptionPlanner {
       [
         record.changesStore,
         'vip-manager, confd and patronictl keep reading the old store. Point them at etcd v3, and leave the old store paused.',
+      ],
+      [
+        spec.postgres.synchronousMode === 'off',
+        'A failover can lose recent commits until you set postgresql.synchronous_mode to on.',
+      ],
+      [
+        spec.clients.length === 0 && hostsWith('proxy', spec.hosts).length > 0,
+        'Only the hosts of the cluster may use the proxies until you fill in allowed_clients.',
       ],
       [record.agent === 'Patroni', 'docs/reference/patroni-differences.md lists the settings that behave differently.'],
       [

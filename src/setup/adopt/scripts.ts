@@ -3,7 +3,8 @@ import { dirname } from 'node:path';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { RECOVERY_MARK } from '../../postgres/conf/postgresql-conf.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
-import { writeScript } from '../apply/host-actions.ts';
+import { startScript, writeScript } from '../apply/host-actions.ts';
+import { sha256 } from '../observe/host-facts.ts';
 import { disableStockScript, stockClusterUnit } from '../observe/stock-services.ts';
 import { SERVICES } from '../remote/services.ts';
 import { printText } from '../remote/shell.ts';
@@ -13,13 +14,13 @@ import { handedOverMark, ICU_VERSION, KEPT, type Needs, type OldNode } from './s
 
 export interface Target {
   readonly dataDir: string;
+  readonly stateDir: string;
   readonly version: number;
   readonly port: number;
   readonly systemId: string;
 }
 
-/** In postgresql.conf until the new agent has written its own. */
-export const INTERIM_MARK = '# The settings from before the adoption.';
+const INTERIM_MARK = '# The settings from before the adoption.';
 /** Both agents keep the dynamic configuration in this file, and use it if etcd has none. */
 export const DYNAMIC_FILE = 'patroni.dynamic.json';
 
@@ -114,11 +115,7 @@ export function disarmScript({ units, agentUnit, debianCluster }: OldNode): stri
  * Moves the configuration into the data directory, where clones and backups find it. A running server cannot change the paths of its
  * files, so the old ones lead there until it restarts. After each line, the files still give the same settings. Needs `sql`.
  */
-export function convertScript(
-  { files }: OldNode,
-  { dataDir, port, systemId }: Target,
-  config: JsonRecord | undefined,
-): string {
+function convertScript({ files }: OldNode, { dataDir, stateDir, port, systemId }: Target): string {
   const [old, conf] = [shellQuote(files.config), `${dataDir}/postgresql.conf`];
   const link = (path: string, name: string): string =>
     `old=${shellQuote(path)}; new=${dataDir}/${name}; keep "$old"
@@ -126,9 +123,7 @@ export function convertScript(
       put "$new" < "$old"; ln -sfT "$new" "$old.new"; mv -fT "$old.new" "$old"
     fi`;
   const forward = `data_directory = '${dataDir}'\nport = ${port}\ninclude '${conf}'\n`;
-  return `${FILE_FUNCTIONS}
-    ${orFail(`[ ${systemIdIn(dataDir)} = ${systemId} ]`, `${dataDir} has another system identifier`)}
-    mode=$(stat -c %a ${dataDir}/PG_VERSION)
+  return `${orFail(`[ ${systemIdIn(dataDir)} = ${systemId} ]`, `${dataDir} has another system identifier`)}
     settings=$(${printText(SETTINGS_SQL)} | sql)
     # The first lines tell the new agent who has managed the server.
     head=$(sed -n '1,2{/^#/p}' ${old})
@@ -139,9 +134,29 @@ export function convertScript(
     echo '# ALTER SYSTEM writes this file.' | put ${dataDir}/postgresql.auto.conf
     ${link(files.hba, 'pg_hba.conf')}
     ${link(files.ident, 'pg_ident.conf')}
-    ${config === undefined ? '' : `${printText(JSON.stringify(config))} | put ${dataDir}/${DYNAMIC_FILE}`}
+    # The new agent would start with the settings that an earlier Kornak agent has tested, and those need the old files.
+    rm -f ${shellQuote(stateDir)}/settings.json ~postgres/.local/state/kornak/${sha256(dataDir).slice(0, 12)}/settings.json
     sync ${dataDir} "$(dirname ${old})"
     install -D -m 644 /dev/null ${handedOverMark(systemId)}; sync ${handedOverMark(systemId)}`;
+}
+
+/** `config` is written again until the agent has accepted the server, because the cluster file may have been corrected. Needs `sql`. */
+export function handOverScript(old: OldNode, target: Target, config: JsonRecord | undefined): string {
+  const { dataDir, systemId } = target;
+  const seed = config === undefined ? ':' : `${printText(JSON.stringify(config))} | put ${dataDir}/${DYNAMIC_FILE}`;
+  return `${FILE_FUNCTIONS}
+    mode=$(stat -c %a ${dataDir}/PG_VERSION)
+    if [ ! -e ${handedOverMark(systemId)} ]; then
+      ${convertScript(old, target)}
+    fi
+    if ${isInterim(target)}; then ${seed}; sync ${dataDir}; fi
+    ${disarmScript(old)}
+    ${startScript(UNITS.agent)}`;
+}
+
+/** A shell test for whether the new agent has yet to write its own postgresql.conf. */
+export function isInterim({ dataDir }: Target): string {
+  return `grep -qxF '${INTERIM_MARK}' ${dataDir}/postgresql.conf`;
 }
 
 /** The old units have ended with their main processes, so none is stopped. Needs `sql`. */

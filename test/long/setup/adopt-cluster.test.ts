@@ -24,14 +24,14 @@ const CASES = [
   },
 ];
 
-function memberFile(node: number, store: string, version: number): string {
+function memberFile(node: number, store: string, version: number, isSynchronous: boolean): string {
   return `scope: shop
 namespace: /db/
 name: pg${node}
 restapi: {listen: '0.0.0.0:8008', connect_address: '${addressOf(node)}:8008', authentication: {username: ops, password: api-secret}}
 ${store}: {hosts: '10.0.0.5:2379'}
 bootstrap:
-  dcs: {loop_wait: 2, synchronous_mode: true, postgresql: {parameters: {work_mem: 7MB}}}
+  dcs: {loop_wait: 2, synchronous_mode: ${isSynchronous}, postgresql: {parameters: {work_mem: 7MB}}}
 postgresql:
   listen: 0.0.0.0:5432
   connect_address: ${addressOf(node)}:5432
@@ -55,8 +55,8 @@ async function startByHand(lab: SetupLab, agent: string, store: string): Promise
   const path = agent === 'patroni' ? '/etc/patroni/config.yml' : '/etc/kornak/kornak.yml';
   for (const node of [1, 2]) {
     const start = `cat | install -D -o postgres -m 600 /dev/stdin ${path}; systemctl enable --now ${agent}`;
-    await lab.node(node).run(start, memberFile(node, store, lab.room.postgresVersion));
-    const check = `curl -f http://${addressOf(node)}:8008/${node === 1 ? 'primary' : 'sync'}`;
+    await lab.node(node).run(start, memberFile(node, store, lab.room.postgresVersion, agent === 'patroni'));
+    const check = `curl -f http://${addressOf(node)}:8008/${node === 1 ? 'primary' : agent === 'patroni' ? 'sync' : 'replica'}`;
     await until(`pg${node} runs`, async () => (await lab.operator.try(check)).code === 0, 60_000);
   }
 }
@@ -74,9 +74,18 @@ describe.skipIf(machinesMissing())('adopting a cluster', { retry: 0, timeout: 60
     expect(file).not.toContain('-secret');
 
     await applyUntil(lab, interruptAt);
+    if (restarts) {
+      // The host completes both switchovers by itself.
+      await applyUntil(
+        lab,
+        'usable copy of each slot (',
+        `timeout 60 sh -c 'until [ -s failures ]; do sleep 0.1; done'`,
+      );
+      await client.acknowledges();
+    }
     const output = await lab.apply(file);
     await client.acknowledges();
-    expect(output.includes('WRITES PAUSE')).toBe(restarts);
+    expect(output).not.toContain('WRITES PAUSE');
     expect((await lab.operator.run('cat failures')) !== '').toBe(restarts);
     expect(await client.lost()).toEqual([]);
     expect(await sqlOn(lab.node(3), 'SHOW work_mem')).toBe('7MB');

@@ -1,7 +1,7 @@
 // Debian's stock server becomes a cluster, with the commands of docs/start/adopt.md.
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { LAB_PACKAGE, machinesMissing } from '../../../lab/machines/machines.ts';
 import { until } from '../../../src/local/wait.ts';
 import { applyUntil, createOldClient, OLD_URL, sqlOn } from '../../support/adoption.ts';
 import { type Client, SetupLab } from '../../support/setup-lab.ts';
@@ -53,6 +53,7 @@ describe.skipIf(machinesMissing())('a busy stock server', OPTIONS, () => {
       echo y | { ${APPLY} } 2>&1 | while read -r line; do echo "$(wc -l < failures) $line"; done | tee >(logger -t apply)`);
     output = stdout.split('\n');
     expect(code, stdout).toBe(0);
+    expect(stdout).toContain('NOTICE hba-without-tls');
     expect((await lab.members(2)).map(({ Role, State }) => `${Role} ${State}`)).toEqual([
       'Leader running',
       'Replica streaming',
@@ -105,7 +106,7 @@ describe.skipIf(machinesMissing())('a stock server on localhost, with idle slots
   const errorOf = async (script: string) => (await lab.operator.try(script)).stderr;
 
   beforeAll(async () => {
-    lab = await SetupLab.create(2);
+    lab = await SetupLab.create(2, { bare: ['pg2'] });
     await startStockServer(lab, '');
     await sqlOn(
       lab.node(1),
@@ -150,10 +151,10 @@ describe.skipIf(machinesMissing())('a stock server on localhost, with idle slots
     );
   });
 
-  it('adds a node later', async () => {
+  it('adds a bare node later', async () => {
     await lab.operator
       .run(`sed -i 's/^nodes:/&\\n  pg2: 10.0.0.12/' cluster.yml; echo 'etcd: {hosts: [pg1]}' >> cluster.yml
-      kornakctl setup apply cluster.yml --force`);
+      kornakctl setup apply cluster.yml --force --package ${LAB_PACKAGE}`);
     await until('pg2 streams', async () => (await lab.members(1))[1]?.State === 'streaming', 30_000);
   });
 });

@@ -129,6 +129,13 @@ const HBA_PROBLEMS: readonly HbaProblem[] = [
     summary: 'pg_hba.conf accepts logins from any address',
     action: 'Replace the address with the networks of your clients and members',
   },
+  {
+    id: 'hba-without-tls',
+    severity: 'notice',
+    matches: (rule) => /^host(nossl|nogssenc)?$/.test(rule.type ?? '') && !isLocal(rule) && rule.method !== 'reject',
+    summary: 'pg_hba.conf lets other hosts connect without TLS',
+    action: 'When the clients support them, use hostssl and scram-sha-256',
+  },
 ];
 
 function ruleText({ line, type, databases, users, address, netmask, method, error }: HbaRule): string {
