@@ -15,7 +15,7 @@ export const ADOPT_ERRORS = {
   cannotQuery: defineError({
     code: 'KN2403',
     message: 'cannot query PostgreSQL on {host} as postgres: {detail}',
-    hint: 'put "local all postgres peer" first in its pg_hba.conf and reload it, or put the password into CLUSTER.secrets/superuser.password',
+    hint: 'if the login was refused, put "local all postgres peer" first in its pg_hba.conf and reload it, or put the password into CLUSTER.secrets/superuser.password',
   }),
   unsupported: defineError({
     code: 'KN2404',

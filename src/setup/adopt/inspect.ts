@@ -101,7 +101,9 @@ const READ_MS = 300_000;
 const POSTMASTERS = String.raw`for process in $(grep -lxE 'postgres|postmaster' /proc/[0-9]*/comm | cut -d/ -f3); do
   file=/proc/$process/cwd/postmaster.pid
   [ "$(head -n 1 $file)" = $process ] || continue
-  dir=$(sed -n 2p $file)
+  # An interrupted run may have just restarted it.
+  for _ in $(seq 30); do sed -n 8p $file | grep -qE '^(ready|standby)' && break; sleep 1; done
+  dir=$(sed -n 2p $file) || continue
   unit=$(sed -n 's|^[01]:.*/\([^/]*\.service\)$|\1|p' /proc/$process/cgroup | head -n 1)
   main=$([ -z "$unit" ] || systemctl show --property=MainPID --value "$unit" | grep -x $process)
   debian=$(pg_lsclusters -h | while read -r version name _ _ _ data _; do [ ! "$data" -ef "$dir" ] || echo "$version/$name"; done)

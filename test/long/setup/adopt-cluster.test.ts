@@ -81,6 +81,7 @@ describe.skipIf(machinesMissing())('adopting a cluster', { retry: 0, timeout: 60
         'usable copy of each slot (',
         `timeout 60 sh -c 'until [ -s failures ]; do sleep 0.1; done'`,
       );
+      await lab.node(1).run('flock -w 90 /run/kornak-setup.lock true');
       await client.acknowledges();
     }
     const output = await lab.apply(file);
