@@ -78,10 +78,13 @@ async function createData(dir: string, sizeGb: number): Promise<void> {
     `create table bulk with (fillfactor = 10, autovacuum_enabled = off) as select n, repeat('x', 500) from generate_series(1, ${sizeGb * PAGES_PER_GB}) n`,
   ];
   await runChecked([...AS_POSTGRES, `${bin}/initdb`, '-U', 'postgres', '-E', 'UTF8', '--data-checksums', data]);
-  await runChecked([...AS_POSTGRES, `${bin}/postgres`, '--single', '-D', data, '--exit_on_error=on', 'postgres'], {
-    ...BULK,
-    input: `${statements.join('\n')}\n`,
-  });
+  const pgCtl = [...AS_POSTGRES, `${bin}/pg_ctl`, '-D', data, '-l', join(dir, 'log'), '--timeout=600'];
+  await runChecked([...pgCtl, 'start', '-o', `-k ${dir} -c listen_addresses=`]);
+  try {
+    await runChecked([`${bin}/psql`, '-h', dir, '-U', 'postgres', '-c', statements.join(';')], BULK);
+  } finally {
+    await runChecked([...pgCtl, 'stop'], BULK);
+  }
   await runChecked(['cp', '--archive', data, join(dir, 'copy')], BULK);
   await runChecked(['sync', '--file-system', dir], BULK);
   await rename(join(dir, 'copy'), join(dir, 'b'));
