@@ -8,7 +8,8 @@ import { configKey, member, view } from '../../support/core-builders.ts';
 const able = (name: string) =>
   member(name, { replicationState: 'streaming', kornak: { protocol: 1, can: ['stop', 'upgrade'] } });
 const cluster = (more: Partial<ClusterView> = {}) => view({ members: [able('a'), able('b')], ...more });
-const facts = (more: object = {}) => ({ slots: [], subscriptions: [], standbys: ['b'], ...more }) as unknown as Facts;
+const facts = (more: object = {}) =>
+  ({ slots: [], earlyTables: [], subscriptions: [], standbys: ['b'], ...more }) as unknown as Facts;
 const REPORT: MemberReport = { problems: [], warnings: [], release: '18.1' };
 const reports = (ofReplica: Partial<MemberReport>) =>
   new Map([
@@ -52,6 +53,7 @@ test.each<[string, string, Partial<Findings>]>([
     'KN0281,KN0279',
     { backupAgeMs: Infinity, facts: facts({ slots: [{ slot_name: 'feed', plugin: 'pgoutput', active: false }] }) },
   ],
+  ['a table with a system OID', 'KN0273', { facts: facts({ earlyTables: ['shop.public.orders'] }) }],
   ['a subscription on 16', 'KN0280', { ...SUBSCRIBED, from: 16 }],
   ['a subscription on 17', '', { ...SUBSCRIBED, from: 17 }],
 ])('%s gives "%s"', (_, codes, more) => {

@@ -13,6 +13,8 @@ export interface Facts extends Replication {
   readonly subscriptions: readonly Subscription[];
   readonly extensions: readonly string[];
   readonly libraries: readonly string[];
+  /** Tables with OIDs in the range of the system's, whose files pg_upgrade does not carry over. */
+  readonly earlyTables: readonly string[];
   readonly largeObjects: readonly { readonly database: string; readonly count: number }[];
   /** The size of the catalogs, which the new directory cannot share with the old one. */
   readonly catalogBytes: number;
@@ -43,10 +45,12 @@ FROM pg_database WHERE datname = 'template0'`;
 
 const DATABASE = `SELECT ARRAY(SELECT extname::text FROM pg_extension) AS extensions,
   ARRAY(SELECT DISTINCT probin FROM pg_proc WHERE probin IS NOT NULL AND oid >= 16384) AS libraries,
+  ARRAY(SELECT format('%I.%s', current_database(), oid::regclass) FROM pg_class WHERE oid < 16384 AND relkind IN ('r', 'm')
+    AND relnamespace::regnamespace::text NOT IN ('pg_catalog', 'information_schema') LIMIT 20) AS "earlyTables",
   (SELECT count(*)::float8 FROM pg_largeobject_metadata) AS count,
   (SELECT sum(pg_total_relation_size(oid))::float8 FROM pg_class WHERE relkind = 'r' AND oid < 16384 AND relname <> 'pg_largeobject') AS bytes`;
 
-interface DatabaseRow extends Pick<Facts, 'extensions' | 'libraries'> {
+interface DatabaseRow extends Pick<Facts, 'extensions' | 'libraries' | 'earlyTables'> {
   readonly count: number;
   readonly bytes: number;
 }
@@ -62,6 +66,7 @@ export async function readFacts(site: Site): Promise<Facts> {
     ...server,
     extensions: [...new Set(rows.flatMap(({ extensions }) => extensions))],
     libraries: [...new Set([...rows.flatMap(({ libraries }) => libraries), ...plugins])],
+    earlyTables: rows.flatMap(({ earlyTables }) => earlyTables),
     largeObjects: rows.filter(({ count }) => count > 0),
     catalogBytes: rows.reduce((sum, { bytes }) => sum + bytes, 0),
   };

@@ -136,6 +136,13 @@ function dataProblems({ facts, from, request, backupAgeMs = 0, running }: Findin
   ];
   if (from < KEEPS_LOGICAL_SINCE && facts.subscriptions.length > 0 && request.disable_subscriptions !== true)
     problems.push(UPGRADE_ERRORS.subscriptions({ version: from, names: subscriptionNames(facts) }));
+  if (facts.earlyTables.length > 0)
+    problems.push(
+      notReady(
+        `pg_upgrade would empty tables that were created in single-user mode: ${facts.earlyTables.join(', ')}`,
+        'dump these tables, drop them, and restore them',
+      ),
+    );
   if (backupAgeMs > BACKUP_AGE_MAX_MS)
     problems.push(UPGRADE_ERRORS.backup({ reason: 'there is no usable backup from the last 8 days' }));
   if (facts.isArchiving && facts.isArchiverFailing)
