@@ -47,6 +47,7 @@ type Executors = {
 
 const AGENT_MS = 120_000;
 const SLOTS_MS = 600_000;
+const ARCHIVE_S = 90;
 const RETURN = { waitS: 600, attempts: 5 };
 
 export const ADOPT_EXECUTORS: Executors = {
@@ -72,6 +73,7 @@ export const ADOPT_EXECUTORS: Executors = {
     if (candidate !== undefined) await checkAllLogged(runner);
     await switchAndReturn(runner, candidate);
   },
+  waitArchive,
   retireOld: (runner, { old }) => runner.change(withSql(runner, retireScript(old, targetOf(runner)))),
   endAdoption: (runner) => runner.change(`rm -f ${PATHS.adoption}`),
 };
@@ -195,6 +197,18 @@ async function waitSlots(runner: StepRunner, candidate: string): Promise<void> {
     if (lacking.length === 0) return undefined;
     return `${lacking.join(', ')} has no usable copy; let its consumer advance, or set adopt.restart to in-place`;
   });
+}
+
+/** PostgreSQL's archiver sleeps for a minute if it starts before the stanza exists. A reload wakes it. Doctor reports a lasting failure. */
+async function waitArchive(runner: StepRunner): Promise<void> {
+  const works = `SELECT last_archived_time > coalesce(last_failed_time, '-infinity')
+    OR NOT EXISTS (SELECT FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') FROM pg_stat_archiver`;
+  const script = `until [ "$(echo ${shellQuote(works)} | sql)" = t ]; do
+      [ $SECONDS -lt ${ARCHIVE_S} ] || exit 1
+      echo 'SELECT pg_reload_conf()' | sql; sleep 2
+    done`;
+  if (!(await runner.try(withSql(runner, script))).isOk)
+    runner.context.warn('WAL archiving does not work yet; "kornakctl backup status" shows why');
 }
 
 async function checkAllLogged(runner: StepRunner): Promise<void> {

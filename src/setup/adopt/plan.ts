@@ -77,6 +77,7 @@ class AdoptionPlanner {
       serial('Restart PostgreSQL', this.#restarts()),
       serial('Return the primary to its host', origin.server.isStandby ? back : []),
       serial('Finish', [
+        ...(this.#blueprint.spec.backup === undefined ? [] : on(origin, { kind: 'waitArchive' })),
         ...sources.flatMap((node) => on(node, { kind: 'retireOld', old: node.old })),
         ...sources.flatMap((node) => on(node, { kind: 'endAdoption' })),
       ]),

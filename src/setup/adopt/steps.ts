@@ -59,6 +59,7 @@ export type AdoptAction =
   | { readonly kind: 'waitSlots'; readonly candidate: string }
   /** Without `candidate`, it only makes its host the primary again. */
   | { readonly kind: 'switchAndReturn'; readonly candidate: string | undefined; readonly reasons: readonly string[] }
+  | { readonly kind: 'waitArchive' }
   | { readonly kind: 'retireOld'; readonly old: OldNode }
   | { readonly kind: 'endAdoption' };
 
@@ -83,6 +84,7 @@ export const ADOPT_TITLES: Titles = {
     candidate === undefined
       ? 'switch over to this node (WRITES PAUSE)'
       : `switch over to ${candidate} and back, to restart PostgreSQL for ${reasons.join(', ')} (WRITES PAUSE)`,
+  waitArchive: () => 'wait until WAL archiving has started',
   retireOld: ({ old }) => `retire ${[...old.units, 'the old configuration files'].join(', ')}`,
   endAdoption: () => 'record the end of the adoption',
 };
