@@ -39,7 +39,11 @@ export async function rotateServerLog(path: string, { rotateBytes, copyBytes, ol
   try {
     await rm(`${path}.0`, { force: true });
     const copy = await open(`${path}.0`, 'wx', 0o600);
-    await moveText(source, copy, start, size + room).finally(() => copy.close());
+    try {
+      await moveText(source, copy, start, size + room);
+    } finally {
+      await copy.close();
+    }
   } finally {
     await source.close();
   }
