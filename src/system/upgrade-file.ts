@@ -1,5 +1,6 @@
 // DATA_DIR.upgrade.json, in which a major upgrade tells the agent which programs to run and when to leave the data alone.
 // It is beside the data directory, because that directory is renamed, and the state directory may be on another disk.
+import { statSync } from 'node:fs';
 import { countField, recordFromJson, textField } from '../core/layout/fields.ts';
 import { isRecord } from '../core/model/json-record.ts';
 import type { UpgradeHold } from '../core/model/local-postgres.ts';
@@ -41,4 +42,21 @@ export async function writeUpgradeFile(
   file: UpgradeFile,
 ): Promise<void> {
   await writeFileIfChanged({ path: pathOf(dataDir), mode: 0o600, owner }, JSON.stringify({ version: 1, ...file }));
+}
+
+/**
+ * For a directory of programs that the member's configuration does not name. An agent that is root runs some of them as root, and the
+ * PostgreSQL account can write this file, so only root may be able to change them.
+ */
+export function isSafeBinDir(dir: string): boolean {
+  if (process.getuid?.() !== 0) return true;
+  const parts = dir.split('/');
+  return parts.every((_, index) => {
+    try {
+      const { uid, mode } = statSync(`${parts.slice(0, index + 1).join('/')}/`);
+      return uid === 0 && (mode & 0o002) === 0;
+    } catch {
+      return false;
+    }
+  });
 }

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { readUpgradeFile } from '../../system/upgrade-file.ts';
+import { isSafeBinDir, readUpgradeFile } from '../../system/upgrade-file.ts';
 import type { Observed } from './observed.ts';
 import type { Environment } from '../sources/environment.ts';
 import { dataDirectoryMajor, findBinDir, missingPrograms, PROGRAMS, REQUIRED_PROGRAMS } from './find-bin-dir.ts';
@@ -19,7 +19,7 @@ export async function checkPrograms({ postgresql }: LocalConfig, env: Environmen
   const dataDir = await realpath(postgresql.dataDir).catch(() => postgresql.dataDir);
   const upgrade = await readUpgradeFile(dataDir).catch(() => undefined);
   const recorded = upgrade?.binDirs[dataMajor ?? upgrade.major];
-  return recorded === undefined ? found : checkBinDir(postgresql, dataMajor, recorded);
+  return recorded === undefined || !isSafeBinDir(recorded) ? found : checkBinDir(postgresql, dataMajor, recorded);
 }
 
 async function checkBinDir(

@@ -5,6 +5,7 @@ import { maxLsn } from '../model/lsn.ts';
 import type { Memory } from '../model/memory.ts';
 import { replicationStateOf } from '../model/replication-state.ts';
 import { scheduledRestartFields } from '../model/restart.ts';
+import { isUpgradeRun, KEPT_TAG } from '../model/restore.ts';
 import type { Context } from './context.ts';
 import { boundByStartMs } from './failsafe/failsafe.ts';
 import { LIMITS } from './limits.ts';
@@ -131,7 +132,7 @@ function restartsOf({ mem }: Context): Partial<MemberData> {
   };
 }
 
-/** A member that is kept on the old version needs no WAL, and the tag makes the others drop its slot. */
+/** A member that is kept on the old version needs no WAL, and `nostream` makes the others drop its slot. */
 function keptTags({
   obs: {
     postgres: { data },
@@ -139,8 +140,8 @@ function keptTags({
   },
   view,
 }: Context): Partial<MemberData> {
-  const isKept = data.kind === 'unreadable' && data.hold === 'kept' && view?.restore?.value?.run === undefined;
-  return isKept ? { tags: { ...self.tags, nostream: true } } : {};
+  const isKept = data.kind === 'unreadable' && data.hold === 'kept' && !isUpgradeRun(view?.restore?.value?.run);
+  return isKept ? { tags: { ...self.tags, nostream: true, [KEPT_TAG]: true } } : {};
 }
 
 /** The current value for `members/NAME`. */

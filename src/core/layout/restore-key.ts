@@ -2,7 +2,7 @@ import { isRecord } from '../model/json-record.ts';
 import { RESTORE_PHASES, type Restored, type RestoreRecord, type RestoreRun } from '../model/restore.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
-import { fieldOf, isList, recordFromJson, textField, timelineFrom } from './fields.ts';
+import { countField, fieldOf, isList, recordFromJson, textField, timelineFrom } from './fields.ts';
 
 /** A later version may add fields, so the version is not compared. */
 export function decodeRestore(text: string): Decoded<RestoreRecord | undefined> {
@@ -19,6 +19,7 @@ export function encodeRestore({ run, restored }: RestoreRecord): string {
       member: restored.member,
       system_id: restored.systemId,
       timeline: restored.timeline,
+      major: restored.major,
       checkpoint: restored.checkpoint,
       replaced_system_id: restored.replacedSystemId,
       earlier_system_ids: restored.earlierSystemIds?.length === 0 ? undefined : restored.earlierSystemIds,
@@ -44,6 +45,7 @@ function restoredFrom(value: unknown): Restored | undefined {
     member: textField(value, 'member'),
     systemId,
     timeline,
+    major: countField(value, 'major'),
     checkpoint: textField(value, 'checkpoint'),
     replacedSystemId: textField(value, 'replaced_system_id'),
     ...(isList(earlier) && { earlierSystemIds: earlier.filter((id) => typeof id === 'string') }),

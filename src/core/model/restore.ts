@@ -1,6 +1,6 @@
 import { HA_ERRORS } from '../../errors/ha.ts';
 import type { Problem } from '../../errors/problem.ts';
-import type { ClusterView } from './cluster.ts';
+import type { ClusterView, Member } from './cluster.ts';
 import type { ControlData } from './local-postgres.ts';
 import { lsnToText } from './lsn.ts';
 
@@ -16,6 +16,13 @@ export type RestorePhase = (typeof RESTORE_PHASES)[number];
 /** The kinds of the requests that a major upgrade makes. */
 export const UPGRADE = 'upgrade';
 export const DOWNGRADE = 'downgrade';
+
+/** The tag that a member publishes while it keeps the data from before a major upgrade. */
+export const KEPT_TAG = 'kept_for_undo';
+
+export function isKeptForUndo({ data }: Member): boolean {
+  return data.tags?.[KEPT_TAG] === true;
+}
 
 /** A request to stop the cluster. Restores were the first operation to make one, and gave the key its name. */
 export interface RestoreRun {
@@ -37,6 +44,8 @@ export interface Restored {
   readonly systemId: string;
   /** The first timeline of the restored data. Older ones may have WAL that the restore discarded. */
   readonly timeline: number;
+  /** The major version of PostgreSQL. Only a cluster that has been upgraded records it. */
+  readonly major?: number | undefined;
   /** After a major upgrade: the shutdown checkpoint with which the data of every upgraded member begins. */
   readonly checkpoint?: string | undefined;
   /** The cluster's system identifier before it was upgraded, or restored from another cluster's backup. */

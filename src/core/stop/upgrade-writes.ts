@@ -9,6 +9,7 @@ import { isSameName } from '../sync/sync-names.ts';
 import { commitData, inPhase, type NewData, release, type StopState, type StopWrite, write } from './writes.ts';
 
 export interface OtherVersion extends NewData {
+  readonly major: number;
   /** The replicas that have exactly the same data. */
   readonly replicas: readonly string[];
 }
@@ -23,7 +24,7 @@ export function commitVersion(state: StopState, data: OtherVersion): StopWrite {
   const sync = { kind: 'put', key: keys.sync, value: encodeSync(syncAfter(view, request.member, data)) } as const;
   const isSynchronous = view.sync.value.leader !== undefined;
   const success = commit.txn.success.map((each) => (isSynchronous && each.key === keys.sync ? sync : each));
-  return { kind: 'write', txn: { ...commit.txn, success: [...success, { kind: 'delete', key: keys.history }] } };
+  return { kind: 'write', txn: { ...commit.txn, success } };
 }
 
 /** A synchronous standby that was not upgraded is replaced by one that was. */

@@ -23,6 +23,8 @@ export interface StopRequest extends Requester {
 export interface NewData {
   readonly systemId: string;
   readonly timeline: number;
+  /** Set if the cluster changes its major version, or has done so before. */
+  readonly major?: number | undefined;
   /** Set if replicas have the same data. */
   readonly checkpoint?: string;
 }
@@ -86,16 +88,17 @@ export function reserveTimeline(state: StopState, reserved: number | undefined):
 }
 
 /** Makes the new data the cluster's. The deleted keys describe the discarded data, and would mislead an election. */
-export function commitData(state: StopState, { systemId, timeline, checkpoint }: NewData): StopWrite {
+export function commitData(state: StopState, { systemId, timeline, major, checkpoint }: NewData): StopWrite {
   const { view, keys, request } = state;
   if (isCommitted(view, { systemId, timeline })) return NONE;
   const { member } = request;
   const [replacedSystemId, ...earlierSystemIds] = [view.initialize.value ?? '', ...formerSystemIds(lastRestore(view))]
     .filter((id) => id !== '' && id !== systemId)
     .slice(0, FORMER_IDS_MAX);
-  const restored = { member, systemId, timeline, checkpoint, replacedSystemId, earlierSystemIds };
+  const restored = { member, systemId, timeline, major, checkpoint, replacedSystemId, earlierSystemIds };
   const record = { ...inPhase(state, 'starting'), restored };
   const outdated = [keys.sync, keys.last, keys.status, keys.optime, keys.failover, keys.failsafe, keys.bootstrap];
+  if (major !== lastRestore(view)?.major) outdated.push(keys.history);
   const success: Txn['success'] = [
     { kind: 'put', key: keys.initialize, value: systemId },
     { kind: 'put', key: keys.term, value: encodeTerm({ name: member, timeline }) },

@@ -1,6 +1,7 @@
 // The files in which a member records its restores. Each is written durably before the step that it announces.
 import { join } from 'node:path';
 import { recordFromJson } from '../../core/layout/fields.ts';
+import type { NewData } from '../../core/stop/writes.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 import type { Move } from './copy/exchange.ts';
@@ -53,7 +54,7 @@ export interface Journal extends CopyState {
   readonly aboveTimeline?: number;
   /** Set once the copy is promoted and shut down. Moves before `done` are applied, and the one at `done` may be. */
   readonly exchange?: { readonly moves: readonly Move[]; readonly done: number } | undefined;
-  readonly promoted?: { readonly systemId: string; readonly timeline: number; readonly previous: number | null };
+  readonly promoted?: NewData & { readonly previous: number | null };
 }
 
 interface Records {

@@ -68,6 +68,8 @@ export interface LastSwitch {
   readonly id: string;
   readonly at: string;
   readonly timeline: number;
+  /** Absent in records of version 0.2.0. */
+  readonly system_id?: string;
   /** The timeline that the cluster left. */
   readonly previous_timeline: number | null;
   /** Absent in records of version 0.2.0. */

@@ -1,6 +1,6 @@
 // One member's part in an upgrade: the steps that the primary asks for, and the end, which each member finds by itself.
 import type { ClusterView } from '../../core/model/cluster.ts';
-import { UPGRADE } from '../../core/model/restore.ts';
+import { lastRestore, UPGRADE } from '../../core/model/restore.ts';
 import { deadlineIn, poll, within } from '../../system/deadline.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import type { ClusterStop } from '../host/cluster-stop.ts';
@@ -22,7 +22,7 @@ import { closeWorkshop } from './data/workshop.ts';
 import { type FileAction, fileAction, isAtCheckpoint } from './decide.ts';
 import { closeJournal, type Journal, readJournal, recordPrograms, type Site, writeJournal } from './journal.ts';
 import { ANSWER_MS, callOn } from './peers.ts';
-import { type MemberStep, type StepOf, type StepResults, VERSION } from './protocol.ts';
+import type { MemberStep, StepOf, StepResults } from './protocol.ts';
 import { readKey, transferFailure, unseal } from './transfer/channel.ts';
 import { receive } from './transfer/receiver.ts';
 
@@ -94,24 +94,14 @@ export class Participant {
     });
   }
 
-  /** A member that missed an upgrade or its undo needs the cluster's programs in order to be cloned. */
-  async followVersion({ initialize }: ClusterView): Promise<void> {
-    const site = this.#site;
-    const current = site.context.keys
-      .list('versions/')
-      .map(({ value }) => VERSION.safeParse(value).data)
-      .find((version) => version?.system_id === initialize.value);
-    if (current === undefined) return;
+  /** A member that missed a change of the major version needs the cluster's programs in order to be cloned. */
+  async followVersion(view: ClusterView): Promise<void> {
+    const [site, major] = [this.#site, lastRestore(view)?.major];
+    if (major === undefined) return;
     await this.exclusively(async () => {
-      const { major } = current;
       const file = await readUpgradeFile(site.dataDir);
-      if (
-        file?.major === major ||
-        file?.hold !== undefined ||
-        (await readView(site)).initialize.value !== current.system_id
-      )
+      if (file?.major === major || file?.hold !== undefined || lastRestore(await readView(site))?.major !== major)
         return;
-      // A path from etcd is never run.
       await recordPrograms(site, { major, bin_dir: file?.binDirs[major] ?? (await findPrograms(site, major)).dir });
     });
   }

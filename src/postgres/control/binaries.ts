@@ -1,12 +1,12 @@
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { isExecutable, pathDirs } from '../../system/executable.ts';
 import { type PostgresOptions, programIn } from '../options.ts';
 import { askProgram } from '../../system/run-program.ts';
-import { readUpgradeFile } from '../../system/upgrade-file.ts';
+import { isSafeBinDir, readUpgradeFile } from '../../system/upgrade-file.ts';
 import { directoryVersion } from '../data/data-directory.ts';
 import { withHint } from '../problems.ts';
 
@@ -51,8 +51,8 @@ export async function findBinaries(
 }
 
 /**
- * The programs for a member's data, or for the major version `wanted`. They are the configured ones, unless a major upgrade has
- * recorded others for that version.
+ * The programs for a member's data, or for the major version `wanted`. They are the configured ones, unless those have another version
+ * and the right one is recorded by a major upgrade, or installed in a usual place.
  */
 export async function findMemberBinaries(
   options: Pick<PostgresOptions, 'binDir' | 'binNames' | 'dataDir'>,
@@ -60,12 +60,21 @@ export async function findMemberBinaries(
   wanted?: number,
 ): Promise<BinariesFound> {
   const file = await readUpgradeFile(options.dataDir);
-  const major = file && (wanted ?? (await directoryVersion(options.dataDir)) ?? file.major);
-  const binDir = file?.binDirs[String(major)];
+  const major = wanted ?? (file && ((await directoryVersion(options.dataDir)) ?? file.major));
   const configured = await findBinaries(options, deadline);
-  if (binDir === undefined || (configured.kind === 'found' && configured.binaries.majorVersion === major))
-    return configured;
-  return findBinaries({ ...options, binDir }, deadline);
+  const fits = (found: BinariesFound): boolean => found.kind === 'found' && found.binaries.majorVersion === major;
+  if (major === undefined || fits(configured)) return configured;
+  for (const binDir of [file?.binDirs[major] ?? [], usualBinDirs(options.binDir, major)].flat().filter(isSafeBinDir)) {
+    const found = await findBinaries({ ...options, binDir }, deadline);
+    if (fits(found)) return found;
+  }
+  return missing(programsMissing(file?.binDirs[major] ?? `/usr/lib/postgresql/${major}/bin`, ['postgres'], major));
+}
+
+/** Beside the configured programs, and where Debian and PGDG install that version. */
+export function usualBinDirs(configured: string | undefined, major: number): readonly string[] {
+  const beside = configured ? [`${dirname(configured).replace(/\d+(?=\D*$)/, String(major))}/bin`] : [];
+  return [...new Set([...beside, `/usr/lib/postgresql/${major}/bin`, `/usr/pgsql-${major}/bin`])];
 }
 
 /** Reads `postgres (PostgreSQL) 15.18 (Debian …)`, `16beta1` and `9.6.24` (as 9). */

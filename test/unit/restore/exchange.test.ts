@@ -70,3 +70,27 @@ test.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
     expect([owners('data'), owners('data.copy'), owners('data.kept')]).toEqual(['old', 'new', 'missing']);
   },
 );
+
+test("a copy from before an unfinished upgrade takes the tablespace's place from the upgrade's old files", async () => {
+  const root = realpathSync(mkdtempSync(`${tmpdir()}/exchange-`));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  for (const [name, space, version] of [
+    ['data', 'space', '18'],
+    ['data.before-18', 'space', '15'],
+    ['data.copy', 'space/kornak.copy', '15'],
+  ] as const) {
+    for (const dir of [`${name}/pg_tblspc`, `${space}/PG_${version}_1`])
+      mkdirSync(`${root}/${dir}`, { recursive: true });
+    symlinkSync(`${root}/${space}`, `${root}/${name}/pg_tblspc/7`);
+    writeFileSync(`${root}/${name}/PG_VERSION`, version);
+    writeFileSync(`${root}/${space}/PG_${version}_1/owner`, name);
+  }
+  const exchange = { dataDir: `${root}/data`, incomingLabel: 'copy', keptLabel: 'kept', majorVersion: 18 };
+  for (const move of await planExchange(exchange)) await applyMove(move, undefined);
+  const parts = ['space/PG_15_1', 'data/pg_tblspc/7/PG_15_1', 'data.kept/pg_tblspc/7/PG_18_1'];
+  expect(parts.map((part) => readFileSync(`${root}/${part}/owner`, 'utf8'))).toEqual([
+    'data.copy',
+    'data.copy',
+    'data',
+  ]);
+});

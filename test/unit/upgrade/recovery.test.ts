@@ -22,7 +22,7 @@ import {
 
 const NEW_ID = '7000000000000000018';
 const COMMITTED = { initialize: { value: NEW_ID, revision: 10 } };
-const NEW_DATA = { systemId: NEW_ID, timeline: 1, replicas: ['c'] };
+const NEW_DATA = { systemId: NEW_ID, timeline: 1, major: 18, replicas: ['c'] };
 const keys = keysFor('service', 'shop');
 
 function during(phase: RestorePhase, more: Partial<ClusterView> = {}, by = 'a'): ClusterView {

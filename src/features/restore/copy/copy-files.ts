@@ -2,11 +2,9 @@
 import { chmod, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isRecoveryParameter } from '../../../core/settings/recovery-parameters.ts';
-import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { ownFilesIn } from '../../../postgres/conf/own-files.ts';
 import { withoutSettings } from '../../../postgres/conf/postgresql-conf.ts';
-import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { confNamesOf } from '../../../postgres/options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, runProgram } from '../../../system/run-program.ts';
@@ -39,8 +37,6 @@ export async function extractCopy(host: Host, extraction: Extraction): Promise<v
   await withStallWatch(host.context.clock, dataDir, (stalled) =>
     source.extract(backup, { dataDir, tablespaces, onProgress, signal: AbortSignal.any([host.signal, stalled]) }),
   );
-  const [theirs = 0, ours] = [await directoryVersion(dataDir), host.binaries.majorVersion];
-  if (theirs !== ours) throw new Refusal(RESTORE_ERRORS.wrongVersion({ theirs, ours, member: host.context.name }));
   await chmod(dataDir, 0o700);
   for (const name of NOT_WANTED) await rm(join(dataDir, name), { force: true });
   await removeSettings(host, join(dataDir, AUTO_CONF), isRecoveryParameter);

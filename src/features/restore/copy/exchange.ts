@@ -2,10 +2,19 @@
 // at any moment it is complete or missing.
 import { rename, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { isEmptyDirectory } from '../../../postgres/data/data-directory.ts';
+import { directoryVersion, isEmptyDirectory } from '../../../postgres/data/data-directory.ts';
 import { relink } from '../../../postgres/data/linked-directories.ts';
 import { ensureDirectory, exists, type FileOwner, syncDirectory } from '../../../system/write-file.ts';
-import { homeOf, type Link, linksIn, parked, parkedTablespace, versionDirectoryIn, walHomeOf } from './places.ts';
+import {
+  beforeUpgradeLabel,
+  homeOf,
+  type Link,
+  linksIn,
+  parked,
+  parkedTablespace,
+  versionDirectoryIn,
+  walHomeOf,
+} from './places.ts';
 
 /** A rename, or with `link` a change of that link's target. */
 export interface Move {
@@ -18,6 +27,7 @@ export interface Exchange {
   readonly dataDir: string;
   readonly incomingLabel: string;
   readonly keptLabel: string;
+  /** Of the member's data. */
   readonly majorVersion: number;
 }
 
@@ -30,14 +40,25 @@ export async function planExchange({ dataDir, incomingLabel, keptLabel, majorVer
     const to = (link.name === 'pg_wal' ? parked : parkedTablespace)(link.target, keptLabel);
     moves.push(...(await movesOf(link, to, kept, majorVersion)));
   }
+  const incomingMajor = (await directoryVersion(incoming)) ?? majorVersion;
+  moves.push(...(await staleMoves(dataDir, beforeUpgradeLabel(majorVersion), incomingMajor)));
   for (const link of await linksIn(incoming)) {
     const home = homeOf(link, incomingLabel);
-    const arrival = home === undefined ? [] : await movesOf(link, home, incoming, majorVersion);
+    const arrival = home === undefined ? [] : await movesOf(link, home, incoming, incomingMajor);
     // Another cluster on this host may be using the place. The part then stays where it is.
     const place = arrival[0]?.to ?? '';
     if (moves.some(({ from }) => from === place) || !(await exists(place))) moves.push(...arrival);
   }
   return [...moves, { from: incoming, to: dataDir }];
+}
+
+/** Until an upgrade is finished, its old files occupy the old version's place in each tablespace. */
+async function staleMoves(dataDir: string, label: string, majorVersion: number): Promise<Move[]> {
+  const stale = parked(dataDir, label);
+  if ((await directoryVersion(stale)) !== majorVersion) return [];
+  const links = (await linksIn(stale)).filter((link) => link.name !== 'pg_wal' && homeOf(link, label) === undefined);
+  const moves = links.map((link) => movesOf(link, parkedTablespace(link.target, label), stale, majorVersion));
+  return (await Promise.all(moves)).flat();
 }
 
 async function movesOf({ name, target }: Link, to: string, dir: string, majorVersion: number): Promise<Move[]> {

@@ -4,6 +4,7 @@ import { lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
@@ -16,6 +17,7 @@ import type { CopyState, Extracted } from '../records.ts';
 import type { RestoreRequest } from '../request.ts';
 import { registeredWithSource } from '../source/registration.ts';
 import { withLocalFallback } from '../source/wal-directory.ts';
+import { assertVersion, hostForCopy } from '../versions.ts';
 import { extractCopy } from './copy-files.ts';
 import { CopyServer } from './copy-server.ts';
 import { recoverKeptData } from './kept-data.ts';
@@ -46,30 +48,37 @@ export function prepareCopy(host: Host, preparation: Preparation): Promise<Prepa
 }
 
 async function extractAndRecover(host: Host, preparation: Preparation): Promise<Prepared> {
-  const { state, port } = preparation;
+  const { state } = preparation;
   // The copy's WAL is beside the live server's, which may be on a disk of its own.
   const homes = [host.dataDir, (await walHomeOf(host.dataDir)) ?? host.dataDir].map((home) => dirname(home));
   const dirs = (): readonly string[] =>
     state().request === undefined ? [] : [...new Set(homes), ...state().tablespaces];
   return withDiskWatch({ dirs, problem: RESTORE_ERRORS.diskFilling }, async (filling) => {
     const watched = { ...host, signal: AbortSignal.any([host.signal, filling]) };
-    const server = new CopyServer(watched, parked(host.dataDir, state().label), port);
     const { request, undone } = state();
-    if (request !== undefined) return { server, stopped: await recoverBackup(server, request, preparation) };
+    if (request !== undefined) return recoverBackup(watched, request, preparation);
+    const server = await serverOn(watched, state().label);
     preparation.progress({ phase: REPLAYING });
     return { server, stopped: await recoverKeptData(server, undone, tablespacePlacer(host, preparation)) };
   });
 }
 
+/** A server with the programs of the copy's version, so the copy must exist. */
+export async function serverOn(host: Host, label: string, port?: number): Promise<CopyServer> {
+  const dir = parked(host.dataDir, label);
+  return new CopyServer(await hostForCopy(host, dir), dir, port);
+}
+
 /** Tries older backups while the target is not found. */
-async function recoverBackup(server: CopyServer, request: RestoreRequest, preparation: Preparation): Promise<string> {
-  const { state, update } = preparation;
+async function recoverBackup(host: Host, request: RestoreRequest, preparation: Preparation): Promise<Prepared> {
+  const { state, update, port } = preparation;
   for (;;) {
-    const extracted = state().extracted ?? (await extract(server, request, preparation));
+    const extracted = state().extracted ?? (await extract(host, request, preparation));
+    const server = await serverOn(host, state().label, port);
     try {
       const stopped = await recover(server, recoveryOf(server.host, request, extracted, preparation));
       await assertNotDiscarded(server, extracted);
-      return stopped;
+      return { server, stopped };
     } catch (error) {
       if (!(error instanceof TargetMissed) || !extracted.hasFallback) throw error;
       await update({ missed: [...state().missed, extracted.backup], extracted: undefined });
@@ -103,8 +112,7 @@ export async function discardCopy(host: Host, { label, request, tablespaces }: C
   if (request !== undefined) await removeParked(host.dataDir, label, tablespaces);
 }
 
-async function extract(server: CopyServer, request: RestoreRequest, preparation: Preparation): Promise<Extracted> {
-  const { host } = server;
+async function extract(host: Host, request: RestoreRequest, preparation: Preparation): Promise<Extracted> {
   const { state, update, progress } = preparation;
   await discardCopy(host, state());
   progress({ phase: 'reading the backups' });
@@ -130,6 +138,9 @@ async function extract(server: CopyServer, request: RestoreRequest, preparation:
   const onProgress = (fraction: number): void => progress({ phase, fraction });
   await extractCopy(host, { source, backup: route.backup, tablespaces, label, onProgress });
   await archiving;
+  const majorVersion = (await directoryVersion(parked(host.dataDir, label))) ?? 0;
+  await assertVersion(host, found.view, { ...found.catalog, majorVersion }, request);
+  const server = await serverOn(host, label);
   assertSameSystem(host, found, request, (await server.control()).control.systemId);
   const extracted = extractedFrom(found, request, server.dir);
   await update({ extracted });

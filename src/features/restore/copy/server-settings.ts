@@ -3,6 +3,8 @@ import { stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { confLine } from '../../../postgres/conf/postgresql-conf.ts';
 import { confNamesOf, confPathOf } from '../../../postgres/options.ts';
+import { lastLines } from '../../../system/run-program.ts';
+import { exists } from '../../../system/write-file.ts';
 import {
   configuredParameter,
   configuredParameters,
@@ -114,6 +116,16 @@ async function settingIn(host: Host, dir: string, file: string, name: string): P
   const args = ['-C', name, '-D', dir, `--config_file=${file}`, `--data_directory=${dir}`];
   const result = await runAsPostgres(host, { program: postgresProgram(host, 'postgres'), args }, ASK_MS);
   return hasSucceeded(result) ? result.stdout.trim() : '';
+}
+
+/** Why the host's programs would not start with the member's own files. PostgreSQL names the file and the line. */
+export async function refusedSettings(host: Host): Promise<string | undefined> {
+  const { dataDir, member } = host;
+  const file = confPathOf({ ...member.config().postgresql, dataDir });
+  if (!(await exists(file)) || !(await exists(dataDir))) return undefined;
+  const args = ['-C', 'port', '-D', dataDir, `--config_file=${file}`];
+  const result = await runAsPostgres(host, { program: postgresProgram(host, 'postgres'), args }, ASK_MS);
+  return hasSucceeded(result) ? undefined : lastLines(result.stderr, 20).replaceAll(/^.*?[A-Z]+: {2}/gm, '');
 }
 
 export interface Libraries {

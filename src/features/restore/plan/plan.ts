@@ -1,6 +1,7 @@
 // The plan that an operator confirms.
 import { callFeature } from '../../../client/feature-client.ts';
 import { lsnFromText } from '../../../core/model/lsn.ts';
+import { isKeptForUndo } from '../../../core/model/restore.ts';
 import { whyNotStoppable } from '../../../core/stop/obstacles.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../backup/archive/coverage.ts';
@@ -12,6 +13,7 @@ import type { RestoreRequest, Target } from '../request.ts';
 import { replacementNotes, type Replication, separationNotes } from '../side-effects.ts';
 import { registrationWarning } from '../source/registration.ts';
 import type { RestorePlan } from '../status.ts';
+import { isOfUpgradedCluster } from '../versions.ts';
 import { runningPrimary, type Survey, survey } from './survey.ts';
 import type { Discarded } from './timelines.ts';
 
@@ -25,7 +27,7 @@ export async function planRestore(host: Host, request: RestoreRequest): Promise<
   const resumable = (await readRecord(host, 'journal'))?.id;
   const problem = request.inspect === true ? undefined : whyNotStoppable(view, { member: name }, resumable);
   if (problem !== undefined) throw new Refusal(problem);
-  const isOwn = view.initialize.value === catalog.systemId;
+  const isOwn = view.initialize.value === catalog.systemId || crossesUpgrade(found);
   const mode = request.inspect === true ? 'inspect' : isOwn ? 'in_place' : 'new_cluster';
   const hasData = mode !== 'inspect' && view.initialize.value !== undefined;
   const { label, finishedMs, bytes } = route.backup;
@@ -38,16 +40,28 @@ export async function planRestore(host: Host, request: RestoreRequest): Promise<
     source: source.description,
     backup: { label, finished_at: new Date(finishedMs).toISOString(), bytes },
     wal: { first: route.firstSegment, last: route.lastSegment, gap: route.gap ?? null },
-    replaces: hasData ? view.members.map((member) => member.name) : [],
+    replaces: hasData ? view.members.filter((member) => !isKeptForUndo(member)).map((member) => member.name) : [],
     discarded_wal_bytes: mode === 'in_place' ? discardedBytes(found, request.target) : null,
     data_dir: host.dataDir,
     notes: await notesOf(host, found, request),
   };
 }
 
+function crossesUpgrade({ view, catalog: { systemId }, isSeparate }: Survey): boolean {
+  return !isSeparate && systemId !== view.initialize.value && isOfUpgradedCluster(view, systemId);
+}
+
+function upgradeNote(found: Survey, { inspect }: RestoreRequest): string | false {
+  const { successorId, majorVersion } = found.catalog;
+  if (inspect === true || !crossesUpgrade(found))
+    return successorId !== undefined && 'This backup is from before a stanza-upgrade.';
+  const version = majorVersion === undefined ? "the backup's version of PostgreSQL" : `PostgreSQL ${majorVersion}`;
+  return `The cluster returns to ${version}, which every member must have installed. This discards every commit since the version changed, and all replicas are cloned.`;
+}
+
 /** For a time, counts from the first segment that was stored after it. */
 function discardedBytes({ catalog, timeline, route, view }: Survey, { kind, value }: Target): number | null {
-  if (kind !== 'time' && kind !== 'lsn') return null;
+  if ((kind !== 'time' && kind !== 'lsn') || catalog.systemId !== view.initialize.value) return null;
   const path = new WalPath({ timeline, history: catalog.histories.get(timeline) ?? [] }, catalog.segmentBytes);
   let number = path.numberAt(route.backup.startLsn);
   while ((catalog.segments.get(path.nameOf(number)) ?? Infinity) < Date.parse(value)) number += 1;
@@ -56,7 +70,7 @@ function discardedBytes({ catalog, timeline, route, view }: Survey, { kind, valu
 }
 
 async function notesOf(host: Host, found: Survey, request: RestoreRequest): Promise<readonly string[]> {
-  const { route, hasFallback, takesOverArchive, discarded, catalog } = found;
+  const { route, hasFallback, takesOverArchive, discarded } = found;
   const hasWalLink = (await linksIn(host.dataDir)).some(({ name }) => name === 'pg_wal');
   const losesWalLink = request.inspect !== true && hasWalLink && (await walHomeOf(host.dataDir)) === undefined;
   return [
@@ -67,7 +81,7 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
     registrationWarning(host, request, found.origin),
     hasFallback && 'If the target precedes this backup, older backups are tried.',
     discarded && timelineNote(discarded, request),
-    catalog.successorId !== undefined && 'This backup is from before a stanza-upgrade.',
+    upgradeNote(found, request),
     ...(request.inspect === true ? [] : await sideEffectNotes(host, found)),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',
   ].filter((note) => typeof note === 'string');

@@ -14,6 +14,7 @@ import { baseBackupSource } from '../source/base-backup.ts';
 import { ownStanzaOf, repositorySource } from '../source/repository.ts';
 import type { BackupSource } from '../source/source.ts';
 import { segmentHeader, segmentNamesIn, withLocalWal } from '../source/wal-directory.ts';
+import { assertSparesKept, assertVersion, isOfUpgradedCluster } from '../versions.ts';
 import { type Catalog, newestTimeline, type Tablespace } from './catalog.ts';
 import { type Route, routesTo } from './route.ts';
 import { type Discarded, discardedAt } from './timelines.ts';
@@ -54,8 +55,9 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const source = await openSource(host, request, origin);
   const wal = await readWal(host, source, origin, request.timeline);
   const { catalog, timeline, primary } = wal;
-  assertSameVersion(host, catalog);
-  const isOwn = [catalog.systemId, catalog.successorId].some((id) => id !== undefined && id === view.initialize.value);
+  if (request.inspect !== true && host.drill === undefined) await assertSparesKept(host, view, catalog.systemId);
+  await assertVersion(host, view, catalog, request);
+  const isOwn = isOwnBackup(view, catalog);
   if (!isOwn) assertOwnBackup(catalog, view, request, scope);
   // A copy keeps the system identifier, so neither pgBackRest nor Kornak can tell a rehearsal from the loss of the original.
   const takesOverArchive = request.inspect !== true && !isOwn && (await checkTakeover(host, request, source, catalog));
@@ -72,16 +74,13 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   return { ...wal, view, origin, source, route, hasFallback, tablespaces, takesOverArchive, isSeparate, discarded };
 }
 
+function isOwnBackup(view: ClusterView, { systemId, successorId = systemId }: Catalog): boolean {
+  return [systemId, successorId].some((id) => id === view.initialize.value) || isOfUpgradedCluster(view, systemId);
+}
+
 /** A copy that is refreshed from its original's base backup has the same system identifier, but not the same archive. */
 function isOriginal(request: RestoreRequest, source: BackupSource, isSameSystem: boolean): boolean {
   return request.take_over_archive === true || (isSameSystem && source.isOwnArchive);
-}
-
-function assertSameVersion(
-  { binaries: { majorVersion: ours }, context }: Host,
-  { majorVersion: theirs = ours }: Catalog,
-): void {
-  if (theirs !== ours) throw new Refusal(RESTORE_ERRORS.wrongVersion({ theirs, ours, member: context.name }));
 }
 
 /** Throws Refusal for a time that is known to have been discarded, unless the request names a timeline. */

@@ -1,6 +1,7 @@
 // Waits until the cluster has a primary, and every running member follows it.
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import { isKeptForUndo } from '../../../core/model/restore.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { poll } from '../../../system/deadline.ts';
@@ -37,7 +38,9 @@ export function whyUnhealthy(view: ClusterView, minTimeline: number): Unhealthy 
     const reason = leader === undefined ? 'it has no leader' : `the state of ${leader.name} is "${state}"`;
     return { phase: STARTING, reason, states: [reason], cloning: [], isStuck: false };
   }
-  const late = view.members.filter((member) => member.name !== leader?.name && !follows(member, timeline));
+  const late = view.members.filter(
+    (member) => member.name !== leader?.name && !isKeptForUndo(member) && !follows(member, timeline),
+  );
   if (late.length === 0) return undefined;
   return {
     phase: `rebuilding ${late.map(({ name }) => name).join(', ')}`,

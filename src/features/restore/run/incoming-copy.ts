@@ -3,7 +3,7 @@ import type { NewData } from '../../../core/stop/writes.ts';
 import { adoptConfiguration } from '../copy/copy-files.ts';
 import { CopyServer } from '../copy/copy-server.ts';
 import { parked } from '../copy/places.ts';
-import { discardCopy, type Preparation, prepareCopy } from '../copy/prepare.ts';
+import { discardCopy, type Preparation, prepareCopy, serverOn } from '../copy/prepare.ts';
 import { assertCanServe, finishInterruptedPromotion, isPromoted, promote } from '../copy/promote.ts';
 import type { Host } from '../host.ts';
 import type { CopyState } from '../records.ts';
@@ -37,7 +37,6 @@ export interface IncomingCopy {
 
 export function incomingCopy(host: Host, { label, request }: CopyState): IncomingCopy {
   const { scope } = host.context;
-  const idle = new CopyServer(host, parked(host.dataDir, label));
   const isOther = (request?.from_cluster ?? scope) !== scope;
   const isSeparate = ({ extracted }: CopyState): boolean => extracted?.isSeparate ?? isOther;
   const changesFor = (state: CopyState): readonly string[] => (isSeparate(state) ? [DETACH_SUBSCRIPTIONS] : []);
@@ -55,19 +54,21 @@ export function incomingCopy(host: Host, { label, request }: CopyState): Incomin
       return { stopped, highestTimeline, notes, promote: (above) => promote(server, above, changesFor(state)) };
     },
     async finishPromotion(state, above) {
+      const idle = await serverOn(host, label);
       if (!(await isPromoted(idle, above))) return false;
       await finishInterruptedPromotion(idle, changesFor(state));
       return true;
     },
     async adopt(state, clusterSystemId) {
+      const idle = await serverOn(host, label);
       const { systemId, checkpointTimeline: timeline } = (await idle.control()).control;
       const schedulers = isSeparate(state) ? await schedulersOf(host, idle.dir) : [];
       // Kept data has the configuration that belongs to it.
       if (request !== undefined) await adoptConfiguration(host, idle.dir, isOther || systemId !== clusterSystemId);
       await turnOffSchedulers(host, idle.dir, schedulers);
-      return { systemId, timeline };
+      return { systemId, timeline, major: idle.host.binaries.majorVersion };
     },
-    kill: () => idle.kill(),
+    kill: () => new CopyServer(host, parked(host.dataDir, label)).kill(),
     discard: (state) => discardCopy(host, state),
   };
 }

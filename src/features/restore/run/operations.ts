@@ -67,7 +67,10 @@ export async function undoKind(host: Host, view: ClusterView): Promise<RestoreSt
 
 async function switchToUndo(host: Host, view: ClusterView): Promise<LastSwitch | undefined> {
   const last = await readRecord(host, 'last');
-  const isCurrent = last !== undefined && last.timeline === lastRestore(view)?.timeline;
+  const { timeline, systemId, major } = lastRestore(view) ?? {};
+  // Timeline numbers repeat after a major upgrade.
+  const isCurrent =
+    last !== undefined && last.timeline === timeline && (major === undefined || last.system_id === systemId);
   return isCurrent && last.kept !== null && (await exists(last.kept)) ? last : undefined;
 }
 

@@ -1,6 +1,7 @@
 // One restore of the cluster: prepare a copy, stop the cluster, promote the copy, exchange the data, and start again.
 // Every step can be repeated. The journal says where to continue, and the operation record keeps other operations away.
 import type { RunningOperation } from '../../../client/record/operation.ts';
+import { lastRestore } from '../../../core/model/restore.ts';
 import { holdFor, HOLDS } from '../../../core/operations/holds.ts';
 import { isCommitted } from '../../../core/stop/writes.ts';
 import { RESTORE_ERRORS, RESUME_OR_UNDO } from '../../../errors/features/restore.ts';
@@ -119,13 +120,15 @@ export class Run {
     await this.#copy.kill();
     if (aboveTimeline === undefined || !(await this.#copy.finishPromotion(this.#journal, aboveTimeline)))
       await this.#recoverAndPromote();
-    const { initialize, last } = await readView(this.#host);
+    const view = await readView(this.#host);
+    const { initialize, last } = view;
     const data = await this.#copy.adopt(this.#journal, initialize.value);
     const moves = await planExchange({ dataDir, incomingLabel: label, keptLabel: keptLabelOf(id), ...binaries });
     await this.#operation.passPointOfNoReturn();
     signal.throwIfAborted();
     const previous = data.systemId === initialize.value ? (last.value?.timeline ?? null) : null;
-    await this.#update({ promoted: { ...data, previous }, exchange: { moves, done: 0 } });
+    const major = lastRestore(view)?.major === undefined ? undefined : data.major;
+    await this.#update({ promoted: { ...data, major, previous }, exchange: { moves, done: 0 } });
   }
 
   async #recoverAndPromote(): Promise<void> {
@@ -166,6 +169,7 @@ export class Run {
       id,
       at: new Date().toISOString(),
       timeline: promoted.timeline,
+      system_id: promoted.systemId,
       previous_timeline: promoted.previous,
       leader_position: leaderPositionIn(view),
       wal_archive: request?.from_cluster === undefined ? (request ?? this.#journal.undone)?.wal_archive : undefined,

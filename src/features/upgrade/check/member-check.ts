@@ -9,15 +9,13 @@ import { ownFilesIn } from '../../../postgres/conf/own-files.ts';
 import { linksOf } from '../../../postgres/data/linked-directories.ts';
 import { sizeUpTo } from '../../../postgres/data/relocate.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
-import { confPathOf } from '../../../postgres/options.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
-import { lastLines } from '../../../system/run-program.ts';
 import { exists } from '../../../system/write-file.ts';
 import { checkProgram } from '../../backup/pgbackrest/run.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import { linksIn, versionDirectoryIn, whyNotRenamable } from '../../restore/copy/places.ts';
-import { librariesIn } from '../../restore/copy/server-settings.ts';
-import { hasSucceeded, type Host, postgresProgram, runAsPostgres, within } from '../../restore/host.ts';
+import { librariesIn, refusedSettings } from '../../restore/copy/server-settings.ts';
+import { type Host, within } from '../../restore/host.ts';
 import { settingsFor } from '../../restore/source/repository-settings.ts';
 import { outsideDirectories, placesOf } from '../data/directories.ts';
 import { type Hosts, hostsFor, runTool } from '../data/programs.ts';
@@ -153,14 +151,6 @@ async function tryNewVersion(hosts: Hosts, check: Check, trial: Trial | undefine
   if (detail !== undefined) return [UPGRADE_ERRORS.settings({ ...about, detail }), ...problems];
   if (problems.length === 0) await trial?.({ ...hosts, workshop, newDir });
   return problems;
-}
-
-/** The new server reads the member's own files, so that it names the file and the line. */
-async function refusedSettings(next: Host): Promise<string | undefined> {
-  const { dataDir, member } = next;
-  const args = ['-C', 'port', '-D', dataDir, `--config_file=${confPathOf({ ...member.config().postgresql, dataDir })}`];
-  const result = await runAsPostgres(next, { program: postgresProgram(next, 'postgres'), args }, ASK_MS);
-  return hasSucceeded(result) ? undefined : lastLines(result.stderr, 20).replaceAll(/^.*?[A-Z]+: {2}/gm, '');
 }
 
 function missingParts(next: Host, workshop: Workshop, { extensions, libraries }: Check): Promise<readonly string[]> {

@@ -9,7 +9,13 @@ import { programFailure } from '../../../system/run-program.ts';
 import { ensureDirectory, exists, writeFileIfChanged } from '../../../system/write-file.ts';
 import { adoptConfiguration } from '../../restore/copy/copy-files.ts';
 import { applyMove } from '../../restore/copy/exchange.ts';
-import { linksIn, parked, versionDirectoryIn } from '../../restore/copy/places.ts';
+import {
+  beforeUpgradeLabel,
+  linksIn,
+  parked,
+  parkedTablespace,
+  versionDirectoryIn,
+} from '../../restore/copy/places.ts';
 import type { Parameters } from '../../restore/copy/server-settings.ts';
 import { hasSucceeded, type Host, readAsPostgres, runAsPostgres } from '../../restore/host.ts';
 import type { Journal, Site } from '../journal.ts';
@@ -22,7 +28,7 @@ const DISABLED_CONTROL = `${CONTROL}.old`;
 
 /** Where the two versions of a data or WAL directory are while they are not in its place. */
 export function placesOf(home: string, toMajor: number): { readonly oldDir: string; readonly newDir: string } {
-  return { oldDir: parked(home, `before-${toMajor}`), newDir: parked(home, `upgrade-${toMajor}`) };
+  return { oldDir: parked(home, beforeUpgradeLabel(toMajor)), newDir: parked(home, `upgrade-${toMajor}`) };
 }
 
 export async function outsideDirectories(dataDir: string): Promise<Pick<Journal, 'tablespaces' | 'walHome'>> {
@@ -110,6 +116,7 @@ export async function removeNew(
 /** After an undo or a restore, the old version's subdirectory of a tablespace belongs to the member's data again. */
 export async function removeOld({ dataDir }: Site, { from, to, walHome, tablespaces }: Journal): Promise<void> {
   if ((await directoryVersion(dataDir)) === to.major) await removeVersion(tablespaces, from.major);
+  for (const each of tablespaces) await remove(parkedTablespace(each, beforeUpgradeLabel(to.major)));
   if (walHome !== undefined) await remove(placesOf(walHome, to.major).oldDir);
   await remove(placesOf(dataDir, to.major).oldDir);
 }

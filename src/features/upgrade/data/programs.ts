@@ -1,7 +1,6 @@
 // Finds and runs the programs of the two versions.
-import { dirname } from 'node:path';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { type Binaries, findBinaries } from '../../../postgres/control/binaries.ts';
+import { type Binaries, findBinaries, usualBinDirs } from '../../../postgres/control/binaries.ts';
 import { withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
 import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { withToolLogin } from '../../../postgres/sql/tool-login.ts';
@@ -9,6 +8,8 @@ import { deadlineIn } from '../../../system/deadline.ts';
 import { isExecutable } from '../../../system/executable.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, type ProgramResult } from '../../../system/run-program.ts';
+import { isSafeBinDir } from '../../../system/upgrade-file.ts';
+import { exists } from '../../../system/write-file.ts';
 import { type CopyControl, readControl } from '../../restore/copy/copy-server.ts';
 import { BULK_MS, hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../restore/host.ts';
 import type { Site } from '../journal.ts';
@@ -24,11 +25,13 @@ const TOOLS = ['pg_upgrade', 'pg_ctl', 'pg_resetwal', 'pg_dump', 'pg_dumpall', '
 
 /** Without `binDir`, it looks beside the configured programs, and where Debian and PGDG install them. */
 export async function findPrograms({ context, member }: Site, version: number, binDir?: string): Promise<Binaries> {
-  const beside = `${dirname(member.binDir ?? '/').replace(/\d+(?=\D*$)/, String(version))}/bin`;
-  const dirs =
-    binDir === undefined ? [beside, `/usr/lib/postgresql/${version}/bin`, `/usr/pgsql-${version}/bin`] : [binDir];
-  let reason = `they are not in ${[...new Set(dirs)].join(' or ')}`;
+  const dirs = binDir === undefined ? usualBinDirs(member.binDir, version) : [binDir];
+  let reason = `they are not in ${dirs.join(' or ')}`;
   for (const dir of dirs) {
+    if (!isSafeBinDir(dir)) {
+      if (await exists(dir)) reason = `the agent runs as root, and another account can change ${dir}`;
+      continue;
+    }
     const found = await findBinaries(
       { ...member.config().postgresql, binDir: dir },
       deadlineIn(context.clock, FIND_MS),

@@ -46,7 +46,7 @@ export async function undoUpgrade(
     alsoAwait: (now) => Promise.resolve(stillRunning(now)),
   });
   await operation.passPointOfNoReturn();
-  await stop.commitVersion({ systemId, timeline, replicas: [] });
+  await stop.commitVersion({ systemId, timeline, major: journal.from.major, replicas: [] });
   operation.progress({ phase: 'starting the old version' });
   await participant.settle();
   const version = journal.from.major;

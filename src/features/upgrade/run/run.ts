@@ -121,8 +121,6 @@ export class Run {
     await workshop.initdb(next, places.newDir, walHome && placesOf(walHome, to).newDir);
     const { systemId } = await controlOf(next, places.newDir);
     const journal = { ...opened, to: { ...opened.to, system_id: systemId } };
-    for (const each of [journal.from, journal.to])
-      await old.context.keys.update(`versions/${each.major}`, () => ({ version: 1, ...each }));
     await this.#checkpoint();
     await withNewKey(old, async (key, oid) => {
       this.sender = new Sender(key);
@@ -165,6 +163,7 @@ export class Run {
     await this.#stop.commitVersion({
       systemId,
       timeline,
+      major: plan.to,
       checkpoint: lsnToText(checkpointLsn),
       replicas: this.#named('link'),
     });
