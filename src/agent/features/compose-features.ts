@@ -9,6 +9,7 @@ import type { Log } from '../../ports/log.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import type { PostgresOptions } from '../../postgres/options.ts';
 import { localPlace } from '../../postgres/sql/sql-places.ts';
+import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
 import { featureHostProgram } from '../own-programs.ts';
 import type { Place } from '../prepare.ts';
@@ -36,7 +37,7 @@ export function composeFeatures(
   const { dataDir, stateDir, binDir, runAs } = place;
   const addresses = new ServerAddresses();
   const markStandby = standbyMarker(place, log);
-  const wakeUpgrade = upgradeWaker(clock, (request) => features.call(request, WAKE_MS));
+  const wakeUpgrade = upgradeWaker(clock, dataDir, (request) => features.call(request, WAKE_MS));
   const features: FeatureHost = new FeatureHost({
     program: featureHostProgram,
     labels: { scope: live.now.scope, name: live.now.name },
@@ -69,10 +70,17 @@ export function composeFeatures(
 }
 
 /** The upgrade feature has no settings, so only a request starts it. It then completes or rolls back this member's part. */
-function upgradeWaker(clock: Clock, call: (request: FeatureRequest) => Promise<unknown>) {
+function upgradeWaker(clock: Clock, dataDir: string, call: (request: FeatureRequest) => Promise<unknown>) {
   let nextMs = 0;
+  // Only the journal shows that an earlier agent may have left the last steps undone. The HA loop reports a file that is damaged.
+  let hasJournal = false;
+  void readUpgradeFile(dataDir).then(
+    (file) => (hasJournal = file?.journal !== undefined),
+    () => undefined,
+  );
   return (snapshot: Snapshot | undefined): void => {
-    if (snapshot === undefined || clock.bootMs() < nextMs || !concernsUpgrade(snapshot)) return;
+    if (snapshot === undefined || clock.bootMs() < nextMs || !(hasJournal || concernsUpgrade(snapshot))) return;
+    hasJournal = false;
     nextMs = clock.bootMs() + WAKE_MS;
     const request = { feature: 'upgrade', method: 'GET', path: '/status', query: {}, body: {} } as const;
     setImmediate(() => void call({ ...request, isAuthenticated: true, isTls: false }));
@@ -85,9 +93,7 @@ function concernsUpgrade({ observation, lastCluster }: Snapshot): boolean {
   if (data.kind === 'unreadable' && data.hold !== undefined) return true;
   const { run, restored } = lastCluster?.view.restore?.value ?? {};
   if (isUpgradeRun(run)) return true;
-  return (
-    restored?.replacedSystemId !== undefined && (data.kind !== 'cluster' || data.control.systemId !== restored.systemId)
-  );
+  return restored?.major !== undefined && (data.kind !== 'cluster' || data.control.systemId !== restored.systemId);
 }
 
 /** Writes the marker once, in the background. */

@@ -68,6 +68,7 @@ export interface MemberReport {
   /** The new programs' version, such as `18.1`. */
   readonly release?: string;
   readonly is_delayed?: boolean;
+  readonly has_checksums?: boolean;
 }
 
 export interface StepResults {

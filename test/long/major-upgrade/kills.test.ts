@@ -68,6 +68,21 @@ describe.skipIf(lacksVersion(13, 14, 15, 16, 17))('in each phase', { timeout: 90
     }
   });
 
+  test('the agent of the primary is killed during the last steps, and nobody asks it', async () => {
+    const { primary, settledVersion } = await started(16);
+    const reached = await watchPhases(primary);
+    await startUpgrade(primary, 17);
+    await reached('rebuilding the statistics');
+    await primary.killAgent();
+    primary.start();
+    await until(
+      'the steps are complete',
+      async () => (await primary.log()).includes('the cluster was upgraded'),
+      60_000,
+    );
+    expect(await settledVersion()).toBe(17);
+  });
+
   test('kornakctl is killed, after an upgrade that was cancelled', async () => {
     const { primary, settledVersion } = await started(16);
     const first = await watchPhases(primary);

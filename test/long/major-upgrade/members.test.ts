@@ -1,5 +1,5 @@
 // Members that fall behind or are lost during an upgrade.
-import { rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { UpgradeOutcome } from '../../../src/features/upgrade/protocol.ts';
 import { startMembers, startWriter } from '../../support/cluster-fixtures.ts';
@@ -53,6 +53,32 @@ describe.skipIf(lacksVersion(16, 17, 18))('three members', { timeout: 600_000 },
     await expectSameRows(publisher, primary, 'prices');
     await slotCopied(cluster);
     expect(await versionOf(cluster)).toBe(18);
+    expect(await primary.sql('select from orders')).toHaveLength(2);
+    for (const copy of [consumer, ...cluster.members]) await expectSameRows(primary, copy, 'orders');
+  });
+
+  test("the replicas complete the upgrade, with the logical slot, when the primary's host is lost after the commit", async () => {
+    const cluster = await clusterOn(16, { dcs: { synchronous_mode: true, ttl: 20, loop_wait: 2, retry_timeout: 5 } });
+    const [lost] = await startMembers(cluster);
+    await lost.sql('create table orders (n bigint); insert into orders values (1)');
+    const consumer = await startConsumer(lost, 'orders');
+    await slotCopied(cluster);
+    await cluster.synchronous();
+    const reached = await watchPhases(lost);
+    await startUpgrade(lost, 17);
+    await reached('starting');
+    await lost.killNode();
+    for (const { dataDir } of cluster.others(lost)) {
+      await until('the replica has switched', () => readFileSync(`${dataDir}/PG_VERSION`, 'utf8') === '17\n');
+      expect(readdirSync(`${dataDir}/pg_replslot`)).toContain('feed');
+    }
+    const primary = await cluster.primary(90_000, lost);
+    await primary.sql('insert into orders values (2)');
+    const connection = `host=${primary.target.host} port=${primary.port} user=postgres password=${PASSWORDS.superuser}`;
+    await consumer.sql(`alter subscription feed connection '${connection}'`);
+    lost.start();
+    await until('the statistics are rebuilt', async () => (await primary.log()).includes('the cluster was upgraded'));
+    expect(await versionOf(cluster)).toBe(17);
     expect(await primary.sql('select from orders')).toHaveLength(2);
     for (const copy of [consumer, ...cluster.members]) await expectSameRows(primary, copy, 'orders');
   });

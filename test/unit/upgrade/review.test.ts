@@ -9,7 +9,14 @@ const able = (name: string) =>
   member(name, { replicationState: 'streaming', kornak: { protocol: 1, can: ['stop', 'upgrade'] } });
 const cluster = (more: Partial<ClusterView> = {}) => view({ members: [able('a'), able('b')], ...more });
 const facts = (more: object = {}) =>
-  ({ slots: [], earlyTables: [], subscriptions: [], standbys: ['b'], ...more }) as unknown as Facts;
+  ({
+    slots: [],
+    earlyTables: [],
+    subscriptions: [],
+    standbys: ['b'],
+    template: { has_checksums: true },
+    ...more,
+  }) as unknown as Facts;
 const REPORT: MemberReport = { problems: [], warnings: [], release: '18.1' };
 const reports = (ofReplica: Partial<MemberReport>) =>
   new Map([
@@ -26,6 +33,7 @@ const HEALTHY: Findings = {
   facts: facts(),
   reports: reports({}),
   backupAgeMs: 0,
+  fullBackupsKept: 2,
   running: [],
   clientTimeoutMs: 120_000,
   rehearsedMs: 10_000,
@@ -54,6 +62,8 @@ test.each<[string, string, Partial<Findings>]>([
     { backupAgeMs: Infinity, facts: facts({ slots: [{ slot_name: 'feed', plugin: 'pgoutput', active: false }] }) },
   ],
   ['a table with a system OID', 'KN0273', { facts: facts({ earlyTables: ['shop.public.orders'] }) }],
+  ['a retention that would expire all earlier backups', 'KN0273', { fullBackupsKept: 1 }],
+  ['large objects that every user can read', 'KN0273', { facts: facts({ hasOpenLargeObjects: true }) }],
   ['a subscription on 16', 'KN0280', { ...SUBSCRIBED, from: 16 }],
   ['a subscription on 17', '', { ...SUBSCRIBED, from: 17 }],
 ])('%s gives "%s"', (_, codes, more) => {
@@ -71,4 +81,10 @@ test("the plan warns if the wait exceeds PgBouncer's timeout", () => {
   expect(planOf({ ...HEALTHY, clientTimeoutMs: 14_000 }).warnings).toEqual([
     expect.stringContaining('query_wait_timeout'),
   ]);
+});
+
+test("a replica without the primary's checksums is cloned", () => {
+  const actionOf = (hasChecksums: boolean) =>
+    planOf({ ...HEALTHY, reports: reports({ has_checksums: hasChecksums }) }).members[1]?.action;
+  expect([actionOf(true), actionOf(false)]).toEqual(['link', 'clone']);
 });

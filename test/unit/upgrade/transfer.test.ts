@@ -28,6 +28,17 @@ test("the manifest links relations, sends catalogs, and leaves out unlogged data
   expect(files.map(([path]) => path)).toEqual(sent);
 });
 
+test('the manifest has the slots that replicas keep a copy of', () => {
+  const next = {
+    ...listing('pg_replslot/feed/state', 'pg_replslot/feed2/state'),
+    directories: ['pg_replslot', 'pg_replslot/feed', 'pg_replslot/feed2'],
+  };
+  expect(manifestOf(listing(), next, ['feed'])).toMatchObject({
+    directories: ['pg_replslot', 'pg_replslot/feed'],
+    files: [['pg_replslot/feed/state', 1]],
+  });
+});
+
 test.each(['/etc/x', '../x', 'base/../../x', 'base//x', ''])('a manifest with the path "%s" is refused', (path) => {
   const changes = [
     { directories: [path] },

@@ -18,6 +18,8 @@ export interface Facts extends Replication {
   readonly largeObjects: readonly { readonly database: string; readonly count: number }[];
   /** The size of the catalogs, which the new directory cannot share with the old one. */
   readonly catalogBytes: number;
+  /** Some sessions ignore the privileges of large objects. */
+  readonly hasOpenLargeObjects: boolean;
   readonly activeOrigins: number;
   readonly maxSlots: number;
   readonly isArchiving: boolean;
@@ -37,6 +39,9 @@ const SERVER = `SELECT
     'segment_mb', pg_size_bytes(current_setting('wal_segment_size')) >> 20) AS template,
   (SELECT coalesce(json_agg(s), '[]') FROM (${SUBSCRIPTIONS}) s) AS subscriptions,
   (SELECT count(*)::int FROM pg_replication_origin) AS "activeOrigins",
+  current_setting('lo_compat_privileges')::bool OR EXISTS (SELECT FROM pg_db_role_setting, pg_options_to_table(setconfig)
+    WHERE setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+      AND CASE WHEN option_name = 'lo_compat_privileges' THEN option_value::bool END) AS "hasOpenLargeObjects",
   current_setting('max_replication_slots')::int AS "maxSlots",
   current_setting('archive_mode') <> 'off' AS "isArchiving",
   (SELECT coalesce(last_failed_time > coalesce(last_archived_time, '-infinity'), false) FROM pg_stat_archiver) AS "isArchiverFailing",

@@ -31,7 +31,7 @@ export type Trial = (parts: Hosts & { readonly workshop: Workshop; readonly newD
 const ASK_MS = 30_000;
 /** For an empty cluster, and the WAL that restoring the schema writes. */
 const SPARE_BYTES = 256 << 20;
-const LOCAL = `SELECT current_setting('recovery_min_apply_delay') <> '0' AS is_delayed,
+const LOCAL = `SELECT current_setting('recovery_min_apply_delay') <> '0' AS is_delayed, current_setting('data_checksums') = 'on' AS has_checksums,
   current_setting('session_preload_libraries') AS libraries,
   ARRAY(SELECT slot_name::text FROM pg_replication_slots s JOIN pg_stat_replication r ON r.pid = s.active_pid
     WHERE pg_is_in_recovery() AND slot_type = 'logical') AS slots`;
@@ -46,7 +46,7 @@ export async function checkMember(old: Host, check: Check, trial?: Trial): Promi
     };
   }
   const [row] = await old.member.sql({ timeoutMs: ASK_MS }, (query) => query(LOCAL));
-  const local = row as { is_delayed: boolean; libraries: string; slots: string[] };
+  const local = row as { is_delayed: boolean; has_checksums: boolean; libraries: string; slots: string[] };
   const obstacles = [...(await layoutObstacles(old, check)), ...(await spaceObstacles(old, check))];
   const problems = [
     ...obstacles.map(([reason, remedy]) => UPGRADE_ERRORS.layout({ member, reason, remedy })),
@@ -60,7 +60,7 @@ export async function checkMember(old: Host, check: Check, trial?: Trial): Promi
       (path) =>
         `${path} on ${member} is too large to be configuration. It stays in the old directory, which --finish deletes.`,
     );
-  const report = { problems, warnings, is_delayed: local.is_delayed };
+  const report = { problems, warnings, is_delayed: local.is_delayed, has_checksums: local.has_checksums };
   try {
     const hosts = await hostsFor(old, check);
     const { stdout } = await runTool(hosts.next, 'postgres', { args: ['--version'] });

@@ -22,6 +22,8 @@ export interface Findings extends Situation {
   readonly reports: ReadonlyMap<string, MemberReport>;
   /** Undefined if backups are not configured, and Infinity if there is no usable one. */
   readonly backupAgeMs: number | undefined;
+  /** Undefined unless backups are retained by their number. */
+  readonly fullBackupsKept: number | undefined;
   /** The kinds of the operations that are running. */
   readonly running: readonly string[];
   /** The shortest time that a PgBouncer lets a client wait. Undefined if none is registered. */
@@ -80,13 +82,17 @@ export function planOf(findings: Findings): UpgradePlan {
       ...[...reports.values()].flatMap(({ problems }) => problems),
       ...memberProblems(findings, members),
       ...dataProblems(findings),
+      ...backupProblems(findings),
     ],
   };
 }
 
-function memberPlan({ name, data }: Member, { primary, request, reports }: Findings): MemberPlan {
+function memberPlan({ name, data }: Member, { primary, request, reports, facts }: Findings): MemberPlan {
   if (name === primary) return { name, action: 'upgrade' };
   if (reports.get(name)?.is_delayed === true) return { name, action: 'clone', reason: 'it replays with a delay' };
+  // With the primary's control file, it would stream without an error, and fail to read its own pages.
+  if (facts.template.has_checksums && reports.get(name)?.has_checksums === false)
+    return { name, action: 'clone', reason: 'it has no data checksums' };
   if (data.replicationState !== 'streaming') return { name, action: 'clone', reason: 'it does not stream' };
   return { name, action: name === request.keep ? 'keep' : 'link' };
 }
@@ -125,7 +131,7 @@ function whyNotKept(view: ClusterView, members: readonly MemberPlan[], keep: str
   return members.find(({ name }) => name === keep)?.reason;
 }
 
-function dataProblems({ facts, from, request, backupAgeMs = 0, running }: Findings): readonly Problem[] {
+function dataProblems({ facts, from, request, running }: Findings): readonly Problem[] {
   const problems = [
     ...logicalSlots(facts)
       .filter(({ active }) => !active)
@@ -141,6 +147,25 @@ function dataProblems({ facts, from, request, backupAgeMs = 0, running }: Findin
       notReady(
         `pg_upgrade would empty tables that were created in single-user mode: ${facts.earlyTables.join(', ')}`,
         'dump these tables, drop them, and restore them',
+      ),
+    );
+  if (facts.hasOpenLargeObjects)
+    problems.push(
+      notReady(
+        'with lo_compat_privileges, other users could read the key that protects the transfer to the replicas',
+        'turn it off, or set it only for the databases of your applications',
+      ),
+    );
+  return problems;
+}
+
+function backupProblems({ facts, backupAgeMs = 0, fullBackupsKept }: Findings): readonly Problem[] {
+  const problems: Problem[] = [];
+  if (fullBackupsKept === 1)
+    problems.push(
+      notReady(
+        'the full backup that follows the upgrade would expire every backup from before it',
+        'set kornak.backup.retention.full to 2 or more',
       ),
     );
   if (backupAgeMs > BACKUP_AGE_MAX_MS)

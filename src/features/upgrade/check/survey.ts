@@ -65,6 +65,7 @@ export async function survey(
     facts,
     reports,
     backupAgeMs: await backupAgeMs(host),
+    fullBackupsKept: fullBackupsKept(host),
     running: context.operations
       .list()
       .filter(({ state }) => state === 'running')
@@ -120,6 +121,11 @@ async function checkMembers(
 
 export function hasBackups({ context }: Site): boolean {
   return hasRepository(settingsFor(context.sources()));
+}
+
+function fullBackupsKept(site: Site): number | undefined {
+  const { days, full } = settingsFor(site.context.sources()).retention;
+  return hasBackups(site) && days === undefined ? full : undefined;
 }
 
 async function backupAgeMs(host: Host): Promise<number | undefined> {

@@ -118,6 +118,7 @@ async function undo(command: Command): Promise<void> {
   const lines = [
     `${member.name} becomes the primary with PostgreSQL ${part.from}, and the other members are cloned from it.`,
     `This discards every commit since ${timeToText(part.stopped_at)}: all that were made on PostgreSQL ${part.to}. Unlogged tables will be empty.`,
+    'Subscriptions and the consumers of logical slots must be resynchronized afterwards.',
   ];
   const plan = { member: member.name, ...part };
   if (await confirm(command, lines, plan, `Return cluster ${command.cluster} to PostgreSQL ${part.from}?`))

@@ -2,6 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { endianness } from 'node:os';
 import { join } from 'node:path';
+import type { ClusterView } from '../../../core/model/cluster.ts';
 import { lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { poll } from '../../../system/deadline.ts';
@@ -23,6 +24,7 @@ export interface Slot {
   readonly active: boolean;
   readonly confirmed_flush_lsn: string | null;
   readonly two_phase?: boolean;
+  readonly failover?: boolean;
 }
 
 export interface Replication {
@@ -48,6 +50,16 @@ export async function readReplication(query: Query): Promise<Replication> {
 
 export function logicalSlots({ slots }: Replication): readonly Slot[] {
   return slots.filter(({ plugin }) => plugin !== null);
+}
+
+/**
+ * The logical slots that replicas keep a copy of. Without one, a replica that is promoted soon after the upgrade would create the slot
+ * at a later position. PostgreSQL synchronizes a failover slot itself, and a copy would be in its way.
+ */
+export function copiedSlots(replication: Replication, { config }: ClusterView): readonly string[] {
+  return logicalSlots(replication)
+    .filter(({ slot_name: name, failover }) => failover !== true && config.value?.permanentSlots[name] !== undefined)
+    .map(({ slot_name: name }) => name);
 }
 
 /** PostgreSQL 18 no longer takes the limit on origins from max_replication_slots, and older versions refuse its new setting. */

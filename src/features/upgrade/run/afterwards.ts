@@ -9,6 +9,7 @@ import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import type { BackupListing } from '../../backup/status.ts';
 import { BULK_MS, type Host, readView } from '../../restore/host.ts';
 import { inEachDatabase, SUBSCRIPTIONS } from '../check/facts.ts';
 import { hasBackups } from '../check/survey.ts';
@@ -61,6 +62,7 @@ export async function afterStart(
   const notes: string[] = [];
   const attempt = async (phase: string, work: () => Promise<readonly string[]>): Promise<void> => {
     operation.progress({ phase });
+    context.log.log('INFO', `upgrade: ${phase}`);
     notes.push(
       ...(await work().catch((error: unknown) => [`The step "${phase}" failed, so do it by hand: ${reasonOf(error)}`])),
     );
@@ -112,12 +114,12 @@ export async function startBackup(site: Site): Promise<readonly string[]> {
   const { context, signal } = site;
   if (!hasBackups(site)) return [];
   const call = { feature: 'backup', path: '/backups' } as const;
-  const read = (): Promise<unknown> => callOn(site, context.name, call);
-  if (
-    (await poll(() => read().catch(() => undefined), RETRY_MS, deadlineIn(context.clock, WAIT_MS, signal))) ===
-    undefined
-  )
-    await read();
+  const read = (): Promise<BackupListing> => callOn(site, context.name, call);
+  const { backups } =
+    (await poll(() => read().catch(() => undefined), RETRY_MS, deadlineIn(context.clock, WAIT_MS, signal))) ??
+    (await read());
+  // The backup feature may have been quicker. Another full backup would expire those from before the upgrade.
+  if (backups.some(({ state }) => state === 'ok')) return [];
   const running = context.operations.list().find(({ kind, state }) => kind === 'backup' && state === 'running');
   const { id } =
     running ?? (await callOn<TaskRecord>(site, context.name, { ...call, method: 'POST', body: { type: 'full' } }));

@@ -22,6 +22,7 @@ import { type PgUpgrade, pgUpgrade } from '../data/pg-upgrade.ts';
 import { controlOf, type Hosts, stepFailure } from '../data/programs.ts';
 import {
   assertDrained,
+  copiedSlots,
   drainSlots,
   originSettings,
   recreateReplication,
@@ -155,7 +156,8 @@ export class Run {
     if (state !== 'shut down' || systemId !== journal.to.system_id || timeline !== 1)
       throw stepFailure(old, `the new directory is "${state}" on timeline ${timeline} of system ${systemId}`);
     this.#phase('linking the replicas');
-    await this.sender?.offer({ dir: oldDir, major: plan.from }, { dir: newDir, major: plan.to });
+    const slots = copiedSlots(replication, await readView(old));
+    await this.sender?.offer({ dir: oldDir, major: plan.from }, { dir: newDir, major: plan.to }, slots);
     await allEnded([completeNew(next, journal, oldDir, settings), this.#linkReplicas()]);
     await writeJournal(old, { ...journal, stage: 'linked' });
     this.#phase('committing');
@@ -261,21 +263,19 @@ export class Run {
     const { context } = old;
     const site = { ...old, signal: context.signal };
     const cause = problemOf('upgrade', old.signal.aborted ? old.signal.reason : error);
-    context.publish({
-      kind: 'upgrade.failed',
-      text: `the upgrade failed: ${cause.message}`,
-      level: 'ERROR',
-      problem: cause,
-    });
+    let isCommitted = false;
     this.#phase('rolling back');
     try {
       await participant.abort(this.#id, UPGRADE);
-      if (journal !== undefined && (await readView(site)).initialize.value === journal.to.system_id) return;
+      isCommitted = journal !== undefined && (await readView(site)).initialize.value === journal.to.system_id;
+      if (isCommitted) return;
       await awaitPrimary(site, plan.from);
       await this.#stop.release();
     } catch (failure) {
       throw this.#interrupted(failure);
     } finally {
+      const text = `the upgrade failed: ${cause.message}`;
+      if (!isCommitted) context.publish({ kind: 'upgrade.failed', text, level: 'ERROR', problem: cause });
       await this.#releaseClients();
     }
     throw new Refusal(

@@ -43,7 +43,9 @@ export function relationOf(path: string): { readonly relation: string; readonly 
 }
 
 /** It names relations, not their files, because a replica's maps and empty trailing segments differ from the primary's. */
-export function manifestOf(old: Listing, next: Listing): Manifest {
+export function manifestOf(old: Listing, next: Listing, slots: readonly string[] = []): Manifest {
+  const isShared = (path: string): boolean =>
+    !NOT_SENT.test(path) || slots.some((name) => `${path}/`.startsWith(`pg_replslot/${name}/`));
   const oldPaths = new Map(old.files.map(({ identity, path }) => [identity, path]));
   const paths = new Set(next.files.map(({ path }) => path));
   const linked = new Map<string, string>();
@@ -54,11 +56,11 @@ export function manifestOf(old: Listing, next: Listing): Manifest {
   const isSent = (path: string): boolean => {
     const { relation = '', suffix } = relationOf(path) ?? {};
     if (linked.has(relation)) return suffix === '_init';
-    return posix.dirname(path) === '.' ? path === 'PG_VERSION' : !NOT_SENT.test(path);
+    return posix.dirname(path) === '.' ? path === 'PG_VERSION' : isShared(path);
   };
   return {
     version: 1,
-    directories: next.directories.filter((path) => !NOT_SENT.test(path)),
+    directories: next.directories.filter(isShared),
     // Of an unlogged relation, a replica has only the init fork.
     relations: [...linked].filter(([to]) => !paths.has(`${to}_init`)).map(([to, from]) => [from, to]),
     files: next.files.filter(({ path }) => isSent(path)).map(({ path, bytes }) => [path, bytes]),

@@ -26,8 +26,9 @@ export class Sender {
     this.#key = key;
   }
 
-  async offer(old: VersionDirectory, next: VersionDirectory): Promise<void> {
-    const manifest = manifestOf(await list(old, ['base', 'pg_tblspc']), await list(next, ['']));
+  /** `slots` names the replication slots that the replicas get too. */
+  async offer(old: VersionDirectory, next: VersionDirectory, slots?: readonly string[]): Promise<void> {
+    const manifest = manifestOf(await list(old, ['base', 'pg_tblspc']), await list(next, ['']), slots);
     this.#offer = { dir: next.dir, manifest, chunks: chunksOf(manifest) };
   }
 
