@@ -35,8 +35,7 @@ export async function planExchange({ dataDir, incomingLabel, keptLabel, majorVer
   const [incoming, kept] = [parked(dataDir, incomingLabel), parked(dataDir, keptLabel)];
   const moves: Move[] = (await isEmptyDirectory(dataDir)) ? [] : [{ from: dataDir, to: kept }];
   const walHome = await walHomeOf(dataDir);
-  for (const link of await linksIn(dataDir)) {
-    if (link.name === 'pg_wal' && walHome === undefined) continue;
+  for (const link of (await linksIn(dataDir)).filter(({ name }) => name !== 'pg_wal' || walHome !== undefined)) {
     const to = (link.name === 'pg_wal' ? parked : parkedTablespace)(link.target, keptLabel);
     moves.push(...(await movesOf(link, to, kept, majorVersion)));
   }

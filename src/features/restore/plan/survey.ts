@@ -55,7 +55,7 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const source = await openSource(host, request, origin);
   const wal = await readWal(host, source, origin, request.timeline);
   const { catalog, timeline, primary } = wal;
-  if (request.inspect !== true && host.drill === undefined) await assertSparesKept(host, view, catalog.systemId);
+  if (request.inspect !== true) await assertSparesKept(host, view, catalog.systemId);
   await assertVersion(host, view, catalog, request);
   const isOwn = isOwnBackup(view, catalog);
   if (!isOwn) assertOwnBackup(catalog, view, request, scope);
