@@ -24,6 +24,7 @@ import type { AgentLog } from './log/agent-log.ts';
 import { reasonOf } from '../postgres/job-failure.ts';
 import { deadlineIn, poll } from '../system/deadline.ts';
 import { Refusal } from '../system/refusal.ts';
+import { SiteReturner } from './site-returner.ts';
 
 interface AgentParts {
   readonly live: LiveConfig;
@@ -48,6 +49,8 @@ interface Switchover {
 }
 
 const POLL_MS = 100;
+/** How long a request that this agent wrote may take to appear in a snapshot. */
+const APPEAR_MS = 15_000;
 
 export function recordSwitchovers({ live, store, clock, log }: AgentParts, runtimeApi: RuntimeApi): SwitchoverRecorder {
   const { name, storePrefix } = live.now;
@@ -59,6 +62,13 @@ export function recordSwitchovers({ live, store, clock, log }: AgentParts, runti
   runtimeApi.onSnapshot(({ observation: { cluster, wallMs } }) => {
     if (cluster.kind === 'seen') recorder.look(cluster.value, wallMs);
   });
+  const returner = new SiteReturner({
+    operations,
+    submit: recorder.submit.bind(recorder),
+    runtimeApi,
+    log: log.of('ha'),
+  });
+  runtimeApi.onSnapshot(({ observation }) => returner.look(observation));
   return recorder;
 }
 
@@ -90,6 +100,20 @@ export class SwitchoverRecorder {
     this.#record(this.#last).catch((error: unknown) =>
       log.log('INFO', `the switchover has no operation record: ${reasonOf(error)}`),
     );
+  }
+
+  /** For a switchover that the agent itself requests with `write`. The record comes first, so another operation can exclude it. */
+  submit(request: FailoverRequest, requestedBy: string, write: () => Promise<void>): Promise<LeaderChangeStage> {
+    const { operations, clock } = this.#parts;
+    return operations.run({ kind: 'switchover', detail: switchoverDetail(request), requestedBy }, async (operation) => {
+      const before = this.#last;
+      await operation.passPointOfNoReturn();
+      await write();
+      const appeared = (): Switchover | undefined => (this.#last === before ? undefined : this.#last);
+      const switchover = await poll(appeared, POLL_MS, deadlineIn(clock, APPEAR_MS, operation.signal));
+      if (switchover === undefined) throw new Refusal(droppedProblem('switchover'));
+      return this.#follow(switchover, operation);
+    });
   }
 
   /** The agent is exiting. */

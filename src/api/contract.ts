@@ -145,7 +145,7 @@ const ENDPOINTS = [
     ...UNSAFE,
     maxAgeMs: REQUEST_AGE_MS,
     isPatient: true,
-    doc: 'Transfers leadership from `leader` to `candidate` or the best member, now or at `scheduled_at`.',
+    doc: 'Transfers leadership from `leader` to `candidate`, or the best member of `site` or of the cluster, now or at `scheduled_at`.',
     handle: postSwitchover,
   },
   {

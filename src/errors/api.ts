@@ -211,6 +211,21 @@ export const API_ERRORS = {
     hint: 'check that the REST API of a replica is reachable, that it has no nofailover tag, and that its watchdog works',
     isPatroniText: true,
   }),
+  noCandidateInSite: defineError({
+    code: 'KN4330',
+    message: 'site {site} has no replica that can become the leader',
+    hint: 'choose a site that has one ({sites}), or start a member without the nofailover tag there',
+  }),
+  candidateNotInSite: defineError({
+    code: 'KN4331',
+    message: '{candidate} is not a member of site {site}',
+    hint: 'name only the site, or a candidate in that site',
+  }),
+  leaderWithoutSite: defineError({
+    code: 'KN4332',
+    message: 'cannot switch over to a site: the leader, {leader}, has no site',
+    hint: 'set "site" in its file and reload it, or name a candidate instead of a site',
+  }),
   failoverKeyNotWritten: defineError({
     code: 'KN4313',
     message: 'failed to write failover key into DCS',

@@ -94,6 +94,11 @@ export const HA_ERRORS = {
     message: 'switchover refused: {reason}',
     hint: 'check the candidates with "kornakctl list", then request the switchover again',
   }),
+  siteReturnFailed: defineError({
+    code: 'KN7330',
+    message: 'could not move the primary to preferred site {site}: {reason}',
+    hint: 'see "kornakctl events" for the cause; Kornak tries again after a longer delay',
+  }),
   switchoverAborted: defineError({
     code: 'KN7302',
     message: 'switchover aborted: {candidate} did not receive the shutdown checkpoint; restarting as primary',

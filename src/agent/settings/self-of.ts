@@ -17,11 +17,12 @@ export function selfOf(
 }
 
 function configured(outcome: Outcome) {
-  const { name, scope, postgresql, restapi, bootstrap, tags, watchdog } = outcome.config;
+  const { name, scope, site, postgresql, restapi, bootstrap, tags, watchdog } = outcome.config;
   const { proxyUrl, listenAddresses, port, startTimeoutMs, replicaMethods } = postgresql;
   return {
     name,
     scope,
+    site,
     apiUrl: restapi.apiUrl,
     proxyUrl,
     version: contractVersion,

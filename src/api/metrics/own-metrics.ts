@@ -33,6 +33,11 @@ export const OWN_METRICS: readonly Metric<Reading>[] = [
     ({ observation: { lease, nowMs } }) =>
       lease.kind === 'held' ? Math.round(lease.deadlineMs - nowMs) / 1000 : undefined,
   ),
+  gauge(
+    'site_info',
+    'Always 1, with the site of this member as a label. Absent without a site.',
+    ({ observation: { self } }) => (self.site === undefined ? undefined : [{ labels: { site: self.site }, value: 1 }]),
+  ),
   gauge('guard_state', '1 for the current state of the guard.', ({ observation }) =>
     GUARD_STATES.map((state) => ({ labels: { state }, value: observation.guard.kind === state })),
   ),

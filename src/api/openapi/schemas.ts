@@ -13,6 +13,7 @@ const pause = boolean('The cluster is in maintenance mode.');
 
 /** Fields of both the status document and a member of the cluster document. */
 const memberFields = {
+  site: string('Site of the member.'),
   timeline: z.int().nullable().describe('Timeline of PostgreSQL.'),
   pending_restart: boolean('Changed parameters require a restart.'),
   pending_restart_reason: map('`old_value` and `new_value` of each such parameter.'),
@@ -78,7 +79,7 @@ const clusterMember = z
 export const clusterSchema = z.object({
   members: z.array(clusterMember),
   pause: pause.optional(),
-  scheduled_switchover: map('`at`, `from` and `to` of a scheduled switchover.').optional(),
+  scheduled_switchover: map('`at`, `from`, `to` and `site` of a scheduled switchover.').optional(),
   scope,
 });
 

@@ -64,7 +64,10 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   'PATCH /config': { takes: configSchema, answers: CHANGED },
   'PUT /config': { takes: configSchema, answers: { ...CHANGED, 502: 'The write failed, or its outcome is unknown.' } },
   'POST /switchover': {
-    takes: MEMBERS.partial({ candidate: true }).extend({ scheduled_at: TIME.optional() }),
+    takes: MEMBERS.partial({ candidate: true }).extend({
+      site: string('The site of the member to promote.').optional(),
+      scheduled_at: TIME.optional(),
+    }),
     answers: { ...LEADER_CHANGED, 202: 'Scheduled.', 422: BAD_TIME },
   },
   'POST /failover': { takes: MEMBERS.partial({ leader: true }), answers: LEADER_CHANGED },

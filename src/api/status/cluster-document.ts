@@ -25,11 +25,12 @@ export function shownMembers(view: ClusterView): readonly ShownMember[] {
 
 /** The document of `GET /cluster`. */
 export function clusterDocument(view: ClusterView, scope: string): Readonly<Record<string, unknown>> {
-  const { scheduledAt, leader, candidate } = view.failover.value ?? {};
+  const { scheduledAt, leader, candidate, site } = view.failover.value ?? {};
   return {
     members: shownMembers(view).map(memberFields),
     pause: view.config.value?.paused === true ? true : undefined,
-    scheduled_switchover: scheduledAt === undefined ? undefined : { at: scheduledAt, from: leader, to: candidate },
+    scheduled_switchover:
+      scheduledAt === undefined ? undefined : { at: scheduledAt, from: leader, to: candidate, site },
     scope,
   };
 }
@@ -85,6 +86,7 @@ function memberFields({ name, role, state, data, host, port, lags }: ShownMember
     api_url: data.apiUrl,
     host,
     port,
+    site: data.site,
     timeline: data.timeline,
     pending_restart: data.pendingRestart,
     pending_restart_reason: data.pendingRestartReason,

@@ -93,6 +93,7 @@ function clusterFields({
     cluster_unlocked: view?.leader === undefined ? true : undefined,
     failsafe_mode_is_active: isFailsafe ? true : undefined,
     dcs_last_seen: storeSeenAtS,
+    site: self.site,
     tags: Object.keys(self.tags).length === 0 ? undefined : self.tags,
     database_system_identifier: postgres.data.kind === 'cluster' ? postgres.data.control.systemId : undefined,
     pending_restart: member?.pendingRestart,

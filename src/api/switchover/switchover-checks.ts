@@ -3,12 +3,13 @@
 import { unlistedBar } from '../../core/explain/candidates.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
+import { siteProblem } from '../../core/operations/leader-change.ts';
 import type { DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { RuntimeApi } from '../../ports/runtime-api.ts';
 import { type Answer, errorText } from '../http/answer.ts';
-import type { Wanted } from './switchover-request.ts';
+import { failoverRequest, type Wanted } from './switchover-request.ts';
 
 /** Undefined if the request may be written to etcd. */
 export async function clusterRefusal(
@@ -16,8 +17,11 @@ export async function clusterRefusal(
   view: ClusterView,
   runtimeApi: RuntimeApi,
 ): Promise<Answer | undefined> {
-  const isSynchronous = isPriorityMode(view.config.value);
-  const refusal = namesRefusal(wanted, view, isSynchronous) ?? failsafeRefusal(wanted, view);
+  const isSynchronous = isPriorityMode(view.config.value) && wanted.site === undefined;
+  const refusal =
+    namesRefusal(wanted, view, isSynchronous) ??
+    siteProblem(view, failoverRequest(wanted)) ??
+    failsafeRefusal(wanted, view);
   if (refusal !== undefined) return errorText(412, refusal);
   const eligible = eligibleMembers(wanted, view, isSynchronous);
   if (eligible.length === 0) return errorText(412, noEligibleMember(wanted, isSynchronous));
@@ -43,9 +47,10 @@ function failsafeRefusal({ action, candidate, scheduledAt }: Wanted, view: Clust
   return bar === undefined ? undefined : API_ERRORS.candidateNotInFailsafe({ action, candidate, reason: bar });
 }
 
-function eligibleMembers({ candidate }: Wanted, view: ClusterView, isSynchronous: boolean): readonly Member[] {
+function eligibleMembers({ candidate, site }: Wanted, view: ClusterView, isSynchronous: boolean): readonly Member[] {
   const others = view.members.filter(({ name, data }) => name !== view.leader?.name && data.apiUrl !== undefined);
   if (candidate !== undefined) return others.filter(({ name }) => name === candidate);
+  if (site !== undefined) return others.filter(({ data }) => data.site === site);
   return isSynchronous ? others.filter(({ name }) => isVoter(view, name)) : others;
 }
 

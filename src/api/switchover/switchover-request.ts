@@ -12,18 +12,23 @@ export interface Wanted {
   readonly action: Action;
   readonly leader: string | undefined;
   readonly candidate: string | undefined;
+  readonly site?: string | undefined;
   readonly scheduledAt: string | undefined;
 }
 
-const FIELDS = ['leader', 'candidate', 'member', 'scheduled_at'] as const;
+const FIELDS = ['leader', 'candidate', 'member', 'site', 'scheduled_at'] as const;
 
 /** The checks that need only the request, in Patroni's order. */
 export function wantedFrom(path: Action, body: JsonObject, now: Now): Wanted | Answer {
   if (FIELDS.some((name) => !isTextOrNull(fieldOf(body, name))))
-    return page(400, API_ERRORS.invalidField({ field: 'leader, candidate and scheduled_at', expected: 'strings' }));
+    return page(
+      400,
+      API_ERRORS.invalidField({ field: 'leader, candidate, site and scheduled_at', expected: 'strings' }),
+    );
   const wanted = {
     leader: textOf(body, 'leader'),
     candidate: textOf(body, 'candidate') ?? textOf(body, 'member'),
+    site: textOf(body, 'site'),
     scheduledAt: textOf(body, 'scheduled_at'),
   };
   const refusal = firstRefusal(path, wanted, now);
@@ -44,10 +49,11 @@ function textOf(body: JsonObject, name: string): string | undefined {
   return typeof value === 'string' && value !== '' ? value : undefined;
 }
 
-export function failoverRequest({ leader, candidate, scheduledAt }: Wanted): FailoverRequest {
+export function failoverRequest({ leader, candidate, site, scheduledAt }: Wanted): FailoverRequest {
   return {
     ...(leader === undefined ? {} : { leader }),
     ...(candidate === undefined ? {} : { candidate }),
+    ...(site === undefined ? {} : { site }),
     ...(scheduledAt === undefined ? {} : { scheduledAt }),
   };
 }

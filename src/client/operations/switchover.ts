@@ -14,6 +14,7 @@ import {
   type LeaderChangeStage,
   leaderChangeStage,
   promoting,
+  siteProblem,
   switchoverDetail,
   unconfirmedProblem,
 } from '../../core/operations/leader-change.ts';
@@ -95,13 +96,14 @@ export function planLeaderChange(
 ): LeaderChangePlan {
   const { action, view } = change;
   if (isMigrating(view)) throw new Refusal(MIGRATE_ERRORS.inProgress({ action: 'change the leader' }));
-  const { candidate, scheduledAt } = wanted;
+  const { candidate, site, scheduledAt } = wanted;
   const request = {
     ...(action === 'switchover' && { leader: currentLeader(change, wanted.leader) }),
     ...(candidate !== undefined && { candidate }),
+    ...(site !== undefined && { site }),
     ...(scheduledAt !== undefined && { scheduledAt }),
   };
-  const successors = successorsOf(change, candidate);
+  const successors = successorsOf(change, request);
   const isVoter = view.sync.value.voters.some((voter) => voter.toLowerCase() === candidate?.toLowerCase());
   const isSynchronous = (view.config.value?.synchronousMode ?? 'off') !== 'off';
   // Today's lag says nothing about a scheduled switchover.
@@ -110,12 +112,16 @@ export function planLeaderChange(
 }
 
 /** The named candidate, or else every replica that the cluster might choose. */
-function successorsOf(change: LeaderChange, name: string | undefined): readonly Member[] {
+function successorsOf(change: LeaderChange, request: FailoverRequest): readonly Member[] {
   const { action, cluster, view } = change;
+  const { candidate: name, site } = request;
+  const problem = siteProblem(view, request);
+  if (problem !== undefined) throw new Refusal(problem);
   const candidates = possibleCandidates(change);
   const names = memberNames(candidates);
   if (name === undefined) {
     if (action === 'failover') throw new Refusal(CTL_ERRORS.candidateRequired({ names }));
+    if (site !== undefined) return candidates.filter(({ data }) => data.site === site);
     const { leader, voters } = view.sync.value;
     return candidates.filter((member) => leader === undefined || voters.includes(member.name));
   }
@@ -194,7 +200,12 @@ async function changeLeader(
 async function send({ action, request, view }: LeaderChangePlan, client: Client): Promise<ApiReply> {
   const member = leaderMember(view) ?? view.members.find(({ name }) => name === request.candidate);
   if (member === undefined) return { kind: 'unreachable', why: 'the leader has no member key', isUnsent: true };
-  const body = { candidate: request.candidate ?? null, leader: request.leader, scheduled_at: request.scheduledAt };
+  const body = {
+    candidate: request.candidate ?? null,
+    leader: request.leader,
+    site: request.site,
+    scheduled_at: request.scheduledAt,
+  };
   const post = (path: LeaderAction): Promise<ApiReply> =>
     callMember(member, { method: 'POST', path: `/${path}`, body, budgetMs: REQUEST_MS }, client);
   const reply = await post(action);

@@ -33,6 +33,12 @@ const SETTINGS = {
     example: 'name: node-1',
     description: 'Name of this member. It must be unique in the cluster.',
   }),
+  site: text({
+    key: 'site',
+    env: 'SITE',
+    example: 'site: east',
+    description: 'Rack, zone or data center of this member. Members with the same site are assumed to fail together.',
+  }),
   namespace: text({
     key: 'namespace',
     env: 'NAMESPACE',

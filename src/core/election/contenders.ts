@@ -4,6 +4,7 @@ import type { PeerStatus } from '../model/observation.ts';
 import { predatesRestore } from '../model/restore.ts';
 import type { Readiness } from '../model/readiness.ts';
 import { known, type Seen } from '../model/seen.ts';
+import { isSameSite } from '../model/sites.ts';
 import { failoverPriority, neverLeaderBecause } from '../model/tags.ts';
 import { electionOrder, type Ranked } from './order.ts';
 import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
@@ -33,6 +34,8 @@ export interface Contender {
   readonly priority: number;
   /** From its vote. */
   readonly readiness?: Readiness | undefined;
+  /** Its member key shows the last leader's site. */
+  readonly isLocal?: boolean;
   /** It is in /sync, whose members together have every acknowledged commit. */
   readonly isVoter: boolean;
   /** Its lag behind the last leader position in etcd, if known. */
@@ -90,6 +93,7 @@ function unranked(name: string, input: RaceInput): Contender {
     name,
     ...at,
     priority: failoverPriority(facts.tags),
+    isLocal: isSameSite(member?.data.site, view.status.currentSite),
     isVoter: containsName(unionOf(view), name),
     behindBytes,
     canVote: isSelf || member?.data.kornak?.can.includes('pledge') === true,

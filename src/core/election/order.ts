@@ -12,16 +12,18 @@ export interface Ranked {
   readonly priority: number;
   /** From the member's vote. */
   readonly readiness?: Readiness | undefined;
+  /** It is in the last leader's site. */
+  readonly isLocal?: boolean | undefined;
 }
 
-/** Most WAL first, then higher priority, then name. Negative if `a` ranks first. */
+/** Most WAL first, then higher priority, then the last leader's site, then name. Negative if `a` ranks first. */
 export function compareRanked(a: Ranked, b: Ranked): number {
-  return compareMerit(a, b) || (a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
+  return compareMerit(a, b) || compareSites(a, b) || (a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
 }
 
 /**
- * The total order of an election among `field`: as `compareRanked`, but readiness comes before the name. A tie that includes a
- * member without readiness is still broken by name. That member sorts by name itself, and skipping readiness only for its own
+ * The total order of an election among `field`: as `compareRanked`, but readiness comes before the site. A tie that includes a
+ * member without readiness is broken without it. That member sorts by name itself, and skipping readiness only for its own
  * comparisons would allow cycles.
  */
 export function electionOrder(field: readonly Ranked[]): (a: Ranked, b: Ranked) => number {
@@ -32,6 +34,10 @@ export function electionOrder(field: readonly Ranked[]): (a: Ranked, b: Ranked) 
 
 function compareMerit(a: Ranked, b: Ranked): number {
   return comparePositions(b.position, a.position) || b.priority - a.priority;
+}
+
+function compareSites(a: Ranked, b: Ranked): number {
+  return Number(b.isLocal === true) - Number(a.isLocal === true);
 }
 
 function compareReadiness({ readiness: a }: Ranked, { readiness: b }: Ranked): number {
@@ -46,5 +52,7 @@ export function precedence(first: Ranked, second: Ranked): string {
     return `Wal position of ${first.name} is ahead of my wal position`;
   if (compareMerit(first, second) === 0 && compareReadiness(first, second) < 0)
     return `${first.name} has the same WAL position and priority, and can be promoted sooner`;
+  if (compareMerit(first, second) === 0 && compareSites(first, second) < 0)
+    return `${first.name} has the same WAL position and priority, and is in the last leader's site`;
   return `${first.name} has equally tolerable WAL position and priority ${first.priority}, while this node has priority ${second.priority}`;
 }

@@ -13,12 +13,22 @@ export function decodeFailover(text: string): Decoded<FailoverRequest | undefine
   if (parsed === undefined) return decodeLegacy(text);
   if (!isRecord(parsed.value)) return { value: undefined, why: 'not a JSON object' };
   const record = parsed.value;
-  return request(textField(record, 'leader'), textField(record, 'member'), textField(record, 'scheduled_at'));
+  return request(
+    textField(record, 'leader'),
+    textField(record, 'member'),
+    textField(record, 'scheduled_at'),
+    textField(record, 'site'),
+  );
 }
 
 /** undefined withdraws the request: the key is never deleted. */
 export function encodeFailover(wanted: FailoverRequest | undefined): string {
-  return compactJson({ leader: wanted?.leader, member: wanted?.candidate, scheduled_at: wanted?.scheduledAt });
+  return compactJson({
+    leader: wanted?.leader,
+    member: wanted?.candidate,
+    scheduled_at: wanted?.scheduledAt,
+    site: wanted?.site,
+  });
 }
 
 function decodeLegacy(text: string): Decoded<FailoverRequest | undefined> {
@@ -32,6 +42,7 @@ function request(
   leader: string | undefined,
   candidate: string | undefined,
   scheduledAt: string | undefined,
+  site?: string,
 ): Decoded<FailoverRequest | undefined> {
   if (leader === undefined && candidate === undefined) return { value: undefined };
   return {
@@ -39,6 +50,7 @@ function request(
       ...(leader === undefined ? {} : { leader }),
       ...(candidate === undefined ? {} : { candidate }),
       ...(scheduledAt === undefined ? {} : { scheduledAt }),
+      ...(site === undefined ? {} : { site }),
     },
   };
 }

@@ -30,6 +30,7 @@ export function encodeMember(data: MemberData): string {
     state: data.state,
     role: data.role,
     version: data.version,
+    site: data.site,
     proxy_url: data.proxyUrl,
     checkpoint_after_promote: data.checkpointAfterPromote,
     tags: data.tags,
@@ -46,10 +47,11 @@ export function encodeMember(data: MemberData): string {
   });
 }
 
-type Identity = Pick<MemberData, 'connUrl' | 'apiUrl' | 'state' | 'role' | 'version' | 'proxyUrl'>;
+type Identity = Pick<MemberData, 'connUrl' | 'apiUrl' | 'state' | 'role' | 'version' | 'site' | 'proxyUrl'>;
 
 function identityFrom(record: JsonRecord): Identity {
   const role = textField(record, 'role') ?? NO_MEMBER_DATA.role;
+  const site = textField(record, 'site');
   const proxyUrl = textField(record, 'proxy_url');
   return {
     connUrl: textField(record, 'conn_url') ?? urlFromParts(fieldOf(record, 'conn_kwargs')),
@@ -58,6 +60,7 @@ function identityFrom(record: JsonRecord): Identity {
     // Patroni before 4.0 writes `master`.
     role: role === 'master' ? 'primary' : role,
     version: textField(record, 'version'),
+    ...(site === undefined ? {} : { site }),
     ...(proxyUrl === undefined ? {} : { proxyUrl }),
   };
 }

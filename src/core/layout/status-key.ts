@@ -2,7 +2,7 @@ import type { ClusterStatus } from '../model/cluster.ts';
 import type { Lsn } from '../model/lsn.ts';
 import { compactJson, parseJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
-import { fieldOf, isList, lsnField, lsnFrom, recordFromJson } from './fields.ts';
+import { fieldOf, isList, lsnField, lsnFrom, recordFromJson, textField } from './fields.ts';
 import type { JsonRecord } from '../model/json-record.ts';
 import { isRecord } from '../model/json-record.ts';
 
@@ -16,17 +16,24 @@ export function decodeStatus(text: string): Decoded<ClusterStatus> {
   if (parsed === undefined || !isRecord(parsed.value))
     return { value: NO_STATUS, why: 'neither a JSON object nor a position' };
   const record = parsed.value;
+  const currentSite = textField(record, 'current_site');
   return {
-    value: { optime: lsnField(record, 'optime'), slots: slotsFrom(record), retainSlots: retainSlotsFrom(record) },
+    value: {
+      optime: lsnField(record, 'optime'),
+      slots: slotsFrom(record),
+      retainSlots: retainSlotsFrom(record),
+      ...(currentSite === undefined ? {} : { currentSite }),
+    },
   };
 }
 
 /** Omits `slots` and `retain_slots` if they are empty. */
-export function encodeStatus(optime: Lsn, { slots, retainSlots }: Omit<ClusterStatus, 'optime'>): string {
+export function encodeStatus(optime: Lsn, { slots, retainSlots, currentSite }: Omit<ClusterStatus, 'optime'>): string {
   return compactJson({
     optime,
     slots: Object.keys(slots).length === 0 ? undefined : slots,
     retain_slots: retainSlots.length === 0 ? undefined : retainSlots.toSorted(),
+    current_site: currentSite,
   });
 }
 

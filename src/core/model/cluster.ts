@@ -74,6 +74,7 @@ export interface MemberData {
   /** primary, replica, standby_leader, promoted, demoted or uninitialized, as in Patroni. `master` is read as `primary`. */
   readonly role: string;
   readonly version: string | undefined;
+  readonly site?: string;
   readonly xlogLocation?: Lsn;
   readonly replayLsn?: Lsn;
   readonly receiveLsn?: Lsn;
@@ -129,6 +130,8 @@ export interface FailoverRequest {
   /** If present, the request is a switchover away from this leader. */
   readonly leader?: string;
   readonly candidate?: string;
+  /** The new leader must be in this site. It need not be a synchronous standby. */
+  readonly site?: string;
   readonly scheduledAt?: string;
 }
 
@@ -190,6 +193,8 @@ export interface ClusterStatus {
   readonly slots: Readonly<Record<string, Lsn>>;
   /** The slots of current and recent members, which must not be dropped. */
   readonly retainSlots: readonly string[];
+  /** The site of the last leader. It outlives that member's key. */
+  readonly currentSite?: string | undefined;
 }
 
 /** The maintenance marker, `kornak/unguarded/NAME`: that member's PostgreSQL may accept writes and is not fenced. It has no lease. */

@@ -14,6 +14,7 @@ import type { WatchdogMode, WatchdogState } from './watchdog.ts';
 export interface Self {
   readonly name: string;
   readonly scope: string;
+  readonly site?: string | undefined;
   readonly connUrl: string;
   readonly apiUrl: string;
   /** The URL of a connection pooler in front of PostgreSQL. */

@@ -1,8 +1,11 @@
 // How far a requested switchover or failover has come, as far as the keys in etcd show.
+import { API_ERRORS } from '../../errors/api.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { leaderMember } from '../layout/decode-cluster.ts';
 import type { ClusterView, FailoverRequest } from '../model/cluster.ts';
+import { siteNames, siteOf } from '../model/sites.ts';
+import { isNeverLeader } from '../model/tags.ts';
 import { durationText } from '../model/units.ts';
 
 export type LeaderAction = 'switchover' | 'failover';
@@ -34,8 +37,29 @@ export function promoting(leader: string): LeaderChangeStage {
   return { kind: 'waiting', phase: 'promotion', waiting_for: `${leader} to accept writes` };
 }
 
-export function switchoverDetail({ leader, candidate }: FailoverRequest): string {
-  return `from ${leader}${candidate === undefined ? '' : ` to ${candidate}`}`;
+export function switchoverDetail(request: FailoverRequest): string {
+  const target = targetText(request);
+  return `from ${request.leader}${target === undefined ? '' : ` to ${target}`}`;
+}
+
+export function targetText({ candidate, site }: FailoverRequest): string | undefined {
+  return candidate ?? (site === undefined ? undefined : `site ${site}`);
+}
+
+/** Why the leader cannot move to the requested site. Undefined if it can, or if the request names none. */
+export function siteProblem(
+  { members, leader }: ClusterView,
+  { site, candidate }: FailoverRequest,
+): Problem | undefined {
+  if (site === undefined) return undefined;
+  // Such a leader may run a version that ignores the site and chooses any member.
+  if (leader !== undefined && siteOf(members, leader.name) === undefined)
+    return API_ERRORS.leaderWithoutSite({ leader: leader.name });
+  const able = members.filter(({ name, data }) => name !== leader?.name && !isNeverLeader(data.tags));
+  const sites = siteNames(able.map(({ data }) => data));
+  if (!sites.includes(site)) return API_ERRORS.noCandidateInSite({ site, sites: sites.join(', ') || 'none' });
+  if (candidate === undefined || siteOf(members, candidate) === site) return undefined;
+  return API_ERRORS.candidateNotInSite({ candidate, site });
 }
 
 export function droppedProblem(action: LeaderAction): Problem {

@@ -1,6 +1,7 @@
 // Every setting of the dynamic configuration (/config in etcd, and bootstrap.dcs). All of them take effect when they change.
 // To add one, add an entry here and run `npm run docs:config`. The entry's name becomes a field of DynamicConfig.
 import { isRecord } from '../model/json-record.ts';
+import { CROSS_SITE_POLICIES, type CrossSitePolicy } from '../model/sites.ts';
 import { booleanFromWord } from './boolean-word.ts';
 import type { Settings } from './declaration.ts';
 import { duration, flag, integer, lines, optionalDuration, optionalFlag, seconds } from './dynamic-kinds.ts';
@@ -72,6 +73,14 @@ export const DYNAMIC_SETTINGS = {
     description: 'Block commits when no synchronous standby is available, instead of continuing without one.',
   }),
   synchronousNodeCount: { ...NODE_COUNT, read: readNodeCount },
+  synchronousCrossSite: {
+    key: 'synchronous_cross_site',
+    types: ['text'],
+    choices: CROSS_SITE_POLICIES,
+    default: 'any',
+    description: "The sites that synchronous standbys are chosen from, relative to the primary's site.",
+    read: readCrossSitePolicy,
+  },
   failsafeMode: flag({
     key: 'failsafe_mode',
     default: false,
@@ -148,6 +157,19 @@ export const DYNAMIC_SETTINGS = {
     description:
       'Time that replicas wait for the last leader after a total outage of an asynchronous cluster. The default is primary_start_timeout. With 0 they do not wait, as in Patroni, and commits that only the last leader has are lost.',
   }),
+  preferredSite: {
+    key: 'kornak.preferred_site',
+    types: ['text'],
+    description: 'Move the primary back to this site by a switchover. If unset, the primary stays where it is.',
+    read: readPreferredSite,
+  },
+  preferredSiteDelayMs: duration({
+    key: 'kornak.preferred_site_delay',
+    default: 300,
+    min: 1,
+    description:
+      'Time that a member of the preferred site must have been streaming before that switchover. It doubles after each failed attempt, up to one hour.',
+  }),
   divergence: {
     key: 'kornak.divergence',
     types: ['text'],
@@ -183,6 +205,21 @@ function readNodeCount(reader: SettingReader, key: string): number {
     return 1;
   }
   return NODE_COUNT.read(reader, key, undefined);
+}
+
+function readCrossSitePolicy(reader: SettingReader, key: string): CrossSitePolicy {
+  const value = valueOf(reader, key) ?? 'any';
+  const policy = CROSS_SITE_POLICIES.find((each) => typeof value === 'string' && each === value.toLowerCase());
+  // Falling back to the default would let a typo move the synchronous standby into the primary's site.
+  if (policy === undefined) note(reader, key, `must be one of ${CROSS_SITE_POLICIES.join(', ')}`, 'rejects');
+  return policy ?? 'any';
+}
+
+function readPreferredSite(reader: SettingReader, key: string): string | undefined {
+  const value = valueOf(reader, key) ?? '';
+  if (typeof value === 'string') return value === '' ? undefined : value;
+  note(reader, key, 'must be the name of a site, as text; ignored');
+  return undefined;
 }
 
 function readParameters(reader: SettingReader, key: string): SettingMap {

@@ -1,5 +1,6 @@
 import type { SyncState } from '../model/cluster.ts';
 import type { SyncSnapshot } from './sync-snapshot.ts';
+import { chooseBySite } from './cross-site.ts';
 import { planPriority } from './plan-priority.ts';
 import { planQuorum } from './plan-quorum.ts';
 import { acknowledgingStandbys, type Standby, withinLag } from './standbys.ts';
@@ -69,7 +70,7 @@ function contextOf(input: SyncInput, leader: string): SyncContext {
   return {
     input,
     snapshot,
-    active: [...there, ...expected],
+    active: chooseBySite([...there, ...expected], input),
     nofailover: new Set(input.members.filter(({ nofailover }) => nofailover).map(({ name }) => name)),
   };
 }

@@ -5,6 +5,7 @@ import { isSameName } from './sync-names.ts';
 /** A member that is eligible as a synchronous standby: running, not the leader, and not tagged `nosync`. */
 export interface SyncMember {
   readonly name: string;
+  readonly site?: string | undefined;
   /** `sync_priority`: higher is chosen first. */
   readonly priority: number;
   /** Chosen last, since it cannot take over. */

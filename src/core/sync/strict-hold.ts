@@ -23,7 +23,7 @@ export function strictHold(context: SyncContext): SyncMove | undefined {
   const staying = voters.filter((name) => ![...input.leaving].some((each) => isSameName(each, name)));
   if (staying.length < voters.length) {
     const writeSync = safeSync({ voters: staying, quorum }, snapshot) ?? { leader: snapshot.me, voters: [], quorum: 0 };
-    return { why: 'a synchronous standby must be rewound or cloned', writeSync };
+    return { why: 'a synchronous standby must be rewound or cloned, or its site is excluded', writeSync };
   }
   const isQuorum = input.mode === 'quorum' || quorum > 0;
   const count = Math.max(1, voters.length - quorum);

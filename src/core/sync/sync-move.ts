@@ -1,6 +1,7 @@
 import type { Keyed, SyncState } from '../model/cluster.ts';
 import type { PrimaryStatus } from '../model/local-postgres.ts';
 import type { SyncMark } from '../model/memory/sync.ts';
+import type { SitePolicy } from '../model/sites.ts';
 import type { SynchronousMode } from '../settings/dynamic-config.ts';
 import type { SyncSnapshot } from './sync-snapshot.ts';
 import type { SyncMember } from './standbys.ts';
@@ -15,6 +16,7 @@ export interface SyncInput {
   readonly count: number;
   /** `maximum_lag_on_syncnode`; 0 or less: no limit. */
   readonly maximumLagBytes: number;
+  readonly sitePolicy?: SitePolicy | undefined;
   readonly members: readonly SyncMember[];
   /** The slot that a member must stream through for its acknowledgements to count; undefined if slots are off. */
   readonly slotOf: (name: string) => string | undefined;
@@ -22,7 +24,10 @@ export interface SyncInput {
   readonly stalled: ReadonlySet<string>;
   /** Members that a newly promoted leader gives time to connect. */
   readonly expected: ReadonlySet<string>;
-  /** Members whose data will be rewound or replaced. Strict mode keeps an absent standby in /sync, but not these. */
+  /**
+   * Members whose data will be rewound or replaced, or whose site is excluded. Strict mode keeps an absent standby in /sync, but
+   * not these.
+   */
   readonly leaving: ReadonlySet<string>;
   readonly mark: SyncMark | undefined;
   readonly unsettled: boolean;

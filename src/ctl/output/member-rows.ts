@@ -4,6 +4,7 @@ import type { ClusterView, MemberData, SettingsStatus, Tags, TagValue } from '..
 
 /** An empty cell is ''. */
 export interface MemberRow {
+  readonly Site: string;
   readonly Member: string;
   readonly Host: string;
   readonly Role: string;
@@ -35,6 +36,7 @@ export function memberRows(view: ClusterView): readonly MemberRow[] {
 function memberRow(member: ShownMember, withPort: boolean): MemberRow {
   const { name, role, state, data, host, port } = member;
   return {
+    Site: data.site ?? '',
     Member: name,
     Host: host === undefined ? '' : withPort ? `${host}:${port ?? 5432}` : host,
     Role: role.replace('_', ' ').replaceAll(/\b[a-z]/g, (letter) => letter.toUpperCase()),

@@ -1,4 +1,5 @@
 import type { ClusterView } from '../../core/model/cluster.ts';
+import { targetText } from '../../core/operations/leader-change.ts';
 import type { Format } from './format.ts';
 import { type MemberRow, memberRows } from './member-rows.ts';
 import type { Column } from './pretty-table.ts';
@@ -59,13 +60,19 @@ export function printedMembers({ cluster, view, format, isExtended, isTree = fal
   const isShown = (name: ExtraName): boolean =>
     (isExtended === true && !RARE.has(name)) || rows.some((row) => !isEmpty(row[name]));
   const extras = EXTRA_NAMES.filter(isShown);
+  const site = rows.some(({ Site }) => Site !== '') ? (['Site'] as const) : [];
   const isPretty = format === 'pretty';
   const table = printedRows(format, {
-    columns: [...(isPretty ? [] : [{ title: 'Cluster' }]), ...FIXED, ...extras.map((title) => ({ title }))],
-    names: ['Cluster', ...FIXED_NAMES, ...extras],
+    columns: [
+      ...(isPretty ? [] : [{ title: 'Cluster' }]),
+      ...site.map((title) => ({ title })),
+      ...FIXED,
+      ...extras.map((title) => ({ title })),
+    ],
+    names: ['Cluster', ...site, ...FIXED_NAMES, ...extras],
     rows: rows.map((row) => [
       ...(isPretty ? [] : [optionalCell(cluster)]),
-      ...FIXED_NAMES.map((name) => optionalCell(row[name])),
+      ...[...site, ...FIXED_NAMES].map((name) => optionalCell(row[name])),
       ...extras.map((name) => extraCell(row, name, isTree)),
     ]),
     title: ` Cluster: ${cluster} (${systemIdOf(view)}) `,
@@ -99,13 +106,14 @@ function systemIdOf({ initialize }: ClusterView): string {
 }
 
 function footer({ config, failover }: ClusterView): readonly string[] {
-  const { scheduledAt, leader, candidate } = failover.value ?? {};
+  const { scheduledAt, leader } = failover.value ?? {};
+  const target = targetText(failover.value ?? {});
   const aligned = (label: string, value: string): string => ` ${`${label}:`.padStart(24)} ${value}`;
   return [
     ...(config.value?.paused === true ? [' Maintenance mode: on'] : []),
     ...(scheduledAt === undefined ? [] : [aligned('Switchover scheduled at', scheduledAt)]),
     ...(scheduledAt === undefined || leader === undefined ? [] : [aligned('from', leader)]),
-    ...(scheduledAt === undefined || candidate === undefined ? [] : [aligned('to', candidate)]),
+    ...(scheduledAt === undefined || target === undefined ? [] : [aligned('to', target)]),
   ];
 }
 

@@ -65,7 +65,11 @@ export const writeFailover: Perform<'writeFailover'> = ({ value, revision }, con
 
 export const writeStatus: Perform<'writeStatus'> = ({ term, timeline, optime, slots, retainSlots }, context) =>
   commit(context, leaderIsOurs(context, term), [
-    { kind: 'put', key: context.keys.status, value: encodeStatus(optime, { slots, retainSlots }) },
+    {
+      kind: 'put',
+      key: context.keys.status,
+      value: encodeStatus(optime, { slots, retainSlots, currentSite: context.self.site }),
+    },
     lastPosition({ term, timeline, lsn: optime, final: false }, context),
   ]);
 

@@ -1,6 +1,7 @@
 import { slotNameOf } from '../../layout/slot-name.ts';
 import type { Member, SyncState } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';
+import { allowsSite, type SitePolicy, sitePolicyOf } from '../../model/sites.ts';
 import { isNeverSync, syncPriority } from '../../model/sync-tags.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import type { Step } from '../../model/plan.ts';
@@ -26,10 +27,15 @@ function syncMember({ name, data }: Member): SyncMember {
   const upstream = data.tags?.['replicatefrom'];
   return {
     name,
+    site: data.site,
     priority: syncPriority(data.tags),
     nofailover: isNeverLeader(data.tags),
     replicatefrom: typeof upstream === 'string' ? upstream : undefined,
   };
+}
+
+function policyOf({ config, obs }: Context): SitePolicy | undefined {
+  return sitePolicyOf(config.synchronousCrossSite, obs.self.site);
 }
 
 /** The members that may become synchronous standbys. */
@@ -39,6 +45,7 @@ export function runningOthers(ctx: Context): readonly Member[] {
       data.state === 'running' &&
       !isSameName(name, ctx.me) &&
       !isNeverSync(data.tags) &&
+      allowsSite(policyOf(ctx), data.site) &&
       // Commits would wait for an unfit member's disk.
       data.kornak?.unfit === undefined,
   );
@@ -58,6 +65,8 @@ function reloadOf({ ctx: { mem, nowMs }, primary }: Leading): SyncInput['reload'
 function moveOf(leadership: Leading, stalls: Stalls): SyncMove | undefined {
   const { ctx, primary } = leadership;
   const running = runningOthers(ctx).filter(({ name }) => hasOwnSlot(ctx, name));
+  const sitePolicy = policyOf(ctx);
+  const isLeaving = (member: Member): boolean => isReplacingData(member) || !allowsSite(sitePolicy, member.data.site);
   return planSync({
     me: ctx.me,
     sync: ctx.view?.sync ?? { value: { leader: undefined, voters: [], quorum: 0 }, revision: 0 },
@@ -66,11 +75,12 @@ function moveOf(leadership: Leading, stalls: Stalls): SyncMove | undefined {
     strict: ctx.config.synchronousModeStrict,
     count: ctx.config.synchronousNodeCount,
     maximumLagBytes: ctx.config.maximumLagOnSyncnodeBytes,
+    sitePolicy,
     members: running.map(syncMember),
     slotOf: (name) => (ctx.config.useSlots ? slotNameOf(name) : undefined),
     stalled: deadStandbys(stalls),
     expected: expectedBack(leadership, running),
-    leaving: new Set((ctx.view?.members ?? []).filter(isReplacingData).map(({ name }) => name)),
+    leaving: new Set((ctx.view?.members ?? []).filter(isLeaving).map(({ name }) => name)),
     mark: ctx.mem.syncMark,
     unsettled: ctx.obs.unsettled.has('sync'),
     lastSet: ctx.mem.syncNamesSet,
@@ -108,7 +118,11 @@ function eventsOf(ctx: Context, move: SyncMove): readonly EventDraft[] {
 }
 
 function stallsNow({ ctx, primary }: Leading): Stalls {
-  return noteStalls(ctx.mem.syncWatch.stalls, primary, { nowMs: ctx.nowMs, peers: ctx.obs.peers });
+  return noteStalls(ctx.mem.syncWatch.stalls, primary, {
+    nowMs: ctx.nowMs,
+    peers: ctx.obs.peers,
+    members: ctx.view?.members,
+  });
 }
 
 function whyOf(move: SyncMove | undefined, stalls: Stalls): string {

@@ -4,6 +4,7 @@ import type { FailoverRequest } from '../../model/cluster.ts';
 import type { Sender } from '../../model/local-postgres.ts';
 import { LSN_ZERO } from '../../model/lsn.ts';
 import { known } from '../../model/seen.ts';
+import { isSameSite } from '../../model/sites.ts';
 import { failoverPriority, neverLeaderBecause } from '../../model/tags.ts';
 import { type Context, memberOf, tagsOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
@@ -23,8 +24,8 @@ export function chooseSuccessor(ctx: Context, request: FailoverRequest): Success
   const bar = named === undefined ? undefined : barOf(ctx, request, named);
   if (bar !== undefined) return { kind: 'refused', why: `${named} ${bar}` };
   const names = named === undefined ? candidatesOf(ctx, request) : [named];
-  if (names.length === 0) return { kind: 'refused', why: 'no streaming replica is eligible to become the leader' };
-  const quorum = ctx.view?.sync.value.quorum ?? 0;
+  if (names.length === 0) return { kind: 'refused', why: noCandidateText(request) };
+  const quorum = quorumFor(ctx, request);
   // The others wait for a named candidate. Without one, the winner needs the votes of the other candidates.
   if (named === undefined && names.length - 1 < quorum)
     return {
@@ -35,6 +36,15 @@ export function chooseSuccessor(ctx: Context, request: FailoverRequest): Success
   const available = names.filter((_, index) => lacks[index] === undefined);
   const [best] = available;
   return best === undefined ? { kind: 'ask', names, why: lacks.join('; ') } : firstReplayed(ctx, best, available);
+}
+
+function noCandidateText({ site }: FailoverRequest): string {
+  return `no streaming replica${site === undefined ? '' : ` in site ${site}`} is eligible to become the leader`;
+}
+
+/** A site may have a single member, so it is treated like a named candidate. */
+function quorumFor({ view }: Context, { site }: FailoverRequest): number {
+  return site === undefined ? (view?.sync.value.quorum ?? 0) : 0;
 }
 
 /** A moment of replay lag does not outweigh failover_priority. */
@@ -54,13 +64,14 @@ function candidatesOf(ctx: Context, request: FailoverRequest): readonly string[]
     name,
     position: { timeline: (ctx.primary ?? ctx.standby)?.timeline ?? 0, lsn: flushLsn ?? LSN_ZERO },
     priority: failoverPriority(tagsOf(ctx, name)),
+    isLocal: isSameSite(memberOf(ctx, name)?.data.site, ctx.obs.self.site),
   }));
   return ranked.toSorted(compareRanked).map(({ name }) => name);
 }
 
 /** Why a member cannot take over. Undefined if this leader sees no obstacle. */
 function barOf(ctx: Context, request: FailoverRequest, name: string): string | undefined {
-  return ownBar(ctx, name) ?? syncBar(ctx, request, name) ?? streamBar(ctx, name);
+  return ownBar(ctx, name) ?? siteBar(ctx, request, name) ?? syncBar(ctx, request, name) ?? streamBar(ctx, name);
 }
 
 function ownBar(ctx: Context, name: string): string | undefined {
@@ -73,10 +84,17 @@ function ownBar(ctx: Context, name: string): string | undefined {
   return watchdogFailed(ctx, name) ? 'cannot become the leader: its watchdog does not work' : undefined;
 }
 
-/** A manual failover may name any member: it gets all WAL before the leader lock is released, or the handover is aborted. */
+function siteBar(ctx: Context, { site }: FailoverRequest, name: string): string | undefined {
+  return site === undefined || memberOf(ctx, name)?.data.site === site ? undefined : `is not in site ${site}`;
+}
+
+/**
+ * A manual failover may name any member, and a requested site may have no synchronous standby. The member gets all WAL before the
+ * leader lock is released, or the handover is aborted.
+ */
 function syncBar(ctx: Context, request: FailoverRequest, name: string): string | undefined {
   const { leader, voters } = ctx.view?.sync.value ?? { leader: undefined, voters: [] };
-  const isOrdered = request.leader === undefined && request.candidate === name;
+  const isOrdered = request.site !== undefined || (request.leader === undefined && request.candidate === name);
   return leader === undefined || isOrdered || containsName(voters, name) ? undefined : 'is not a synchronous standby';
 }
 

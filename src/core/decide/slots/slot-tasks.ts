@@ -146,6 +146,7 @@ export function statusTask(ctx: Context): StatusTask | undefined {
   const now = statusOfLeader(slotContextOf(ctx), leader, ctx.mem.slots.membersSeen);
   const published = ctx.view.status;
   const isSame =
+    published.currentSite === ctx.obs.self.site &&
     sameNames(Object.keys(now.slots), Object.keys(published.slots)) &&
     sameNames(now.retainSlots, published.retainSlots);
   // A consumer can advance its slot while no WAL is written.

@@ -79,6 +79,13 @@ function handOver(ctx: Context): Ruling | undefined {
   const successor = chooseSuccessor(ctx, request);
   if (successor.kind !== 'found') return undefined;
   const { name: candidate } = successor;
+  // An election without a named candidate could be won in any site.
+  if (request.site !== undefined && request.candidate === undefined)
+    return {
+      why: `switchover to ${candidate}: recording the candidate before releasing the standby leader lock`,
+      steps: [{ kind: 'writeFailover', value: { ...request, candidate }, revision: ctx.view.failover.revision }],
+      wakeInMs: LIMITS.paceMs,
+    };
   const { term } = it.held;
   const times = { shutdownLsn: undefined, stoppedMs: undefined, releasedMs: ctx.nowMs };
   return {

@@ -8,6 +8,7 @@ interface FailoverFlags {
   /** The former name of `leader`. */
   readonly primary?: string;
   readonly candidate?: string;
+  readonly site?: string;
   readonly scheduled?: string;
   readonly force?: boolean;
 }
@@ -21,6 +22,7 @@ export const switchoverCommand: CommandDefinition = (program, parts) => {
     .option('--leader <member>', 'the current leader')
     .addOption(new Option('--primary <member>').hideHelp())
     .option('--scheduled <time>', 'when to run it: an ISO 8601 time or "now"')
+    .option('--site <site>', 'promote the best member of this site')
     .action(withSession(program, parts, run('switchover')));
 };
 
@@ -36,8 +38,12 @@ export const failoverCommand: CommandDefinition = (program, parts) => {
 function run(action: LeaderAction) {
   return async (session: Session, cluster: string | undefined, flags: FailoverFlags): Promise<number> => {
     const { manualFailover } = await import('./manual-failover.ts');
-    const { candidate, scheduled } = flags;
+    const { candidate, site, scheduled } = flags;
     const leader = flags.leader ?? flags.primary;
-    return manualFailover(action, { cluster, leader, candidate, scheduled, isForced: flags.force === true }, session);
+    return manualFailover(
+      action,
+      { cluster, leader, candidate, site, scheduled, isForced: flags.force === true },
+      session,
+    );
   };
 }

@@ -11,6 +11,7 @@ import {
   runLeaderChange,
 } from '../../../client/operations/switchover.ts';
 import { namedCluster, readExisting, tryRead } from '../../../client/read-cluster.ts';
+import { siteOf } from '../../../core/model/sites.ts';
 import type { LeaderAction } from '../../../core/operations/leader-change.ts';
 import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
@@ -29,6 +30,7 @@ export interface ManualFailoverOptions {
   readonly cluster: string | undefined;
   readonly leader: string | undefined;
   readonly candidate: string | undefined;
+  readonly site?: string | undefined;
   readonly scheduled: string | undefined;
   readonly isForced: boolean;
 }
@@ -83,12 +85,14 @@ async function askForPlan(
       ? currentLeader(change, options.leader ?? (await ask(title, currentLeader(change))))
       : undefined;
   const names = possibleCandidates(change).map(({ name }) => `'${name}'`);
-  const candidate = (options.candidate ?? (await ask(`Candidate [${names.join(', ')}]`, ''))) || undefined;
-  const immediate = planLeaderChange(change, { leader, candidate });
+  const { site } = options;
+  const given = options.candidate ?? (site === undefined ? undefined : '');
+  const candidate = (given ?? (await ask(`Candidate [${names.join(', ')}]`, ''))) || undefined;
+  const immediate = planLeaderChange(change, { leader, candidate, site });
   if (action === 'failover') return immediate;
   const question = (example: string): string => `When should the switchover take place (e.g. ${example} ) `;
   const scheduledAt = await scheduledTime({ ...options, action, question, view }, { terminal });
-  return planLeaderChange(change, { leader, candidate, scheduledAt });
+  return planLeaderChange(change, { leader, candidate, site, scheduledAt });
 }
 
 async function confirm(
@@ -108,9 +112,14 @@ async function confirm(
       throw new Refusal(CTL_ERRORS.failoverDeclined({ action }));
 }
 
-function outcomeText({ action, request: { candidate } }: LeaderChangePlan, outcome: LeaderChangeOutcome): string {
+function outcomeText(
+  { action, view, request: { candidate, site } }: LeaderChangePlan,
+  outcome: LeaderChangeOutcome,
+): string {
   if (outcome.kind === 'scheduled') return 'Switchover scheduled';
   const { done } = WORDS[action];
+  if (site !== undefined && siteOf(view.members, outcome.leader) !== site)
+    return `${done} to "${outcome.leader}" instead of a member of site ${site}`;
   return candidate === undefined || candidate === outcome.leader
     ? `Successfully ${done.toLowerCase()} to "${outcome.leader}"`
     : `${done} to "${outcome.leader}" instead of "${candidate}"`;
