@@ -1,3 +1,4 @@
+import type { SiteOptions } from './options.ts';
 import type { Agenda } from './time/agenda.ts';
 import type { Chance } from './time/chance.ts';
 
@@ -14,6 +15,7 @@ export class Network {
   slowRate = 0;
   /** Share of watch events that get an additional long delay. */
   lateWatchRate = 0;
+  sites: SiteOptions | undefined;
 
   constructor(agenda: Agenda, chance: Chance) {
     this.agenda = agenda;
@@ -48,16 +50,23 @@ export class Network {
     return usual + this.lateMs(this.slowRate);
   }
 
+  /** Like `oneWayMs`, with the distance between the sites of the two endpoints. */
+  betweenMs(from: string, to: string): number {
+    const { sites } = this;
+    const isFar = sites !== undefined && sites.members[from] !== sites.members[to];
+    return this.oneWayMs() + (isFar ? sites.roundTripMs / 2 : 0);
+  }
+
   /** Draws the latency of one watch event. */
   watchMs(): number {
-    return this.oneWayMs() + this.lateMs(this.lateWatchRate);
+    return this.oneWayMs() + this.lateMs(this.lateWatchRate) + (this.sites?.roundTripMs ?? 0) / 2;
   }
 
   /** Sends a message that may be lost silently. It is never retransmitted. */
   send(from: string, to: string, arrive: () => void): void {
     const isLost = this.lossRate > 0 && this.chance.happens(this.lossRate);
     if (isLost || !this.isOpen(from, to)) return;
-    this.agenda.after(this.oneWayMs(), arrive);
+    this.agenda.after(this.betweenMs(from, to), arrive);
   }
 
   private lateMs(rate: number): number {

@@ -1,13 +1,26 @@
+import type { CrossSitePolicy } from '../src/core/model/sites.ts';
 import type { WatchdogMode } from '../src/core/model/watchdog.ts';
 import type { FaultKind } from './fault/kinds.ts';
 import type { PgBehavior } from './database/world.ts';
 
 export type Disturbance = 'replica-and-etcd-leader-cut' | 'etcd-stall' | 'agent-restart' | 'agent-freeze';
 
+export interface SiteOptions {
+  /** The site of each member. */
+  readonly members: Readonly<Record<string, string | undefined>>;
+  readonly policy: CrossSitePolicy;
+  readonly preferred?: string | undefined;
+  /** Added between sites, and between each site and etcd. */
+  readonly roundTripMs: number;
+  /** in-turn: one site of a healthy cluster is lost at a time, which invariant A4 checks. */
+  readonly faults: 'none' | 'random' | 'in-turn';
+}
+
 /** The parameters that a seed fixes before its run starts. Each run enables a different subset (swarm testing). */
 export interface Options {
   readonly seed: number;
   readonly memberCount: number;
+  readonly sites?: SiteOptions;
   /** False: the guards do nothing in this run, and they are not checked. */
   readonly isGuarded?: boolean;
   readonly isSynchronous: boolean;

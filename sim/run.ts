@@ -8,10 +8,12 @@ import { ProgramPauses } from './fault/program-pauses.ts';
 import { RareFaults } from './fault/rare.ts';
 import { restartsUnderGrant } from './fault/restarts-under-grant.ts';
 import { restores } from './fault/restores.ts';
+import { SiteFaults } from './fault/site-faults.ts';
 import { StandbyPeriods } from './fault/standby-periods.ts';
 import { upgrades } from './fault/upgrades.ts';
 import { type FaultKind, ONE_WAY_CUTS } from './fault/kinds.ts';
 import type { Mutant } from './mutant/mutant.ts';
+import { FIRST_SEED_WITH_SITES, withSites } from './sites.ts';
 import { soakOptionsOf } from './soak.ts';
 import { optionsOf } from './swarm.ts';
 import type { Options } from './options.ts';
@@ -94,20 +96,15 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const losses = lostDisks(cluster, new Chance(options.seed ^ 0x9b05688c));
   const disturbing = disturbances(cluster, new Chance(options.seed ^ 0x428a2f98));
   const restoring = restores(cluster, new Chance(options.seed ^ 0x71374491));
+  const siteFaults = options.sites && new SiteFaults(cluster, new Chance(options.seed ^ 0x923f82a4), options.sites);
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
   const events = {
     count: 0,
     atRest: request.atRest ?? ((goOnNow) => void cluster.settler.settle().then(goOnNow)),
   } satisfies Events;
   await advance(cluster, options.faultyMs, events);
-  rare?.end();
-  standbyPeriods?.end();
-  pauses.end();
-  upgrading.end();
-  restarts.end();
-  losses.end();
-  disturbing.end();
-  restoring.end();
+  for (const faults of [rare, standbyPeriods, pauses, upgrading, restarts, losses, disturbing, restoring, siteFaults])
+    faults?.end();
   injector.heal();
   const healedAtMs = cluster.agenda.nowMs;
   await untilHealthy(cluster, healedAtMs + options.healingMs, events);
@@ -117,7 +114,8 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
 function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
   if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
-  return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(withRestores(chosen))))));
+  const placed = seed >= FIRST_SEED_WITH_SITES ? withSites(chosen) : chosen;
+  return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(withRestores(placed))))));
 }
 
 /** In three seeds of five. In one of those, etcd has slow elections and grants longer leases than requested. */

@@ -9,6 +9,7 @@ import type { CallbackCall, CallbackRole } from '../../src/core/model/callback.t
 import type { Self } from '../../src/core/model/observation.ts';
 import type { WatchdogMode } from '../../src/core/model/watchdog.ts';
 import type { Snapshot } from '../../src/core/model/snapshot.ts';
+import { afterAttempt, dueSiteReturn, NO_SITE_RETURN, noteSiteReturn } from '../../src/core/topology/preferred-site.ts';
 import type { Log } from '../../src/ports/log.ts';
 import type { Guard } from '../../src/ports/guard.ts';
 import type { ForgetRequest, GrantRequest } from '../../src/ports/peers.ts';
@@ -64,6 +65,7 @@ export class Agent implements MemberAgent {
   }
 
   start(): void {
+    if (this.cluster.options.sites?.preferred !== undefined) this.returnToPreferredSite();
     this.runtime.start();
   }
 
@@ -125,6 +127,19 @@ export class Agent implements MemberAgent {
 
   snapshot(): Snapshot | undefined {
     return this.runtime.runtimeApi.snapshot();
+  }
+
+  /** As the real agent does, but without an operation record. */
+  private returnToPreferredSite(): void {
+    const { runtimeApi } = this.runtime;
+    let state = NO_SITE_RETURN;
+    runtimeApi.onSnapshot(({ observation }) => {
+      state = noteSiteReturn(state, observation);
+      const request = dueSiteReturn(state, observation);
+      if (request === undefined) return;
+      state = afterAttempt(state);
+      void runtimeApi.writeFailover(request);
+    });
   }
 
   private makeRuntime(): Runtime {
@@ -248,6 +263,7 @@ function selfOf(cluster: ClusterContext, member: SimMember): Self {
   return {
     name: member.name,
     scope: 'sim',
+    site: options.sites?.members[member.name],
     connUrl: `postgres://${member.name}:5432/postgres`,
     apiUrl: `http://${member.name}:8008/patroni`,
     version: '4.1.4',
@@ -271,11 +287,13 @@ function selfOf(cluster: ClusterContext, member: SimMember): Self {
       synchronous_mode_strict: options.isStrict,
       maximum_lag_on_syncnode: options.maximumLagOnSyncnodeBytes,
       synchronous_node_count: options.synchronousNodeCount,
+      ...(options.sites && { synchronous_cross_site: options.sites.policy }),
       failsafe_mode: options.isFailsafe,
       member_slots_ttl: options.memberSlotsTtlS,
       slots: options.permanentSlots,
       kornak: {
         ...(options.isLeaseDefault !== true && { leader_ttl: options.leaderTtlMs / 1000 }),
+        ...(options.sites && { preferred_site: options.sites.preferred, preferred_site_delay: 10 }),
         divergence: options.divergence,
       },
       postgresql: { use_pg_rewind: true, use_slots: true },

@@ -78,6 +78,7 @@ export class Cluster implements ClusterContext {
     this.trace = new Trace(how.isTraced, () => this.agenda.nowMs);
     this.network = new Network(this.agenda, this.chance.fork());
     this.network.delayMs = options.networkDelayMs;
+    this.network.sites = options.sites;
     this.network.lossRate = options.lossRate;
     this.network.slowRate = options.slowRate;
     this.network.lateWatchRate = options.lateWatchRate ?? 0;

@@ -82,7 +82,7 @@ export class HeartbeatLine {
     const { network, agenda } = this.cluster;
     const me = this.process.machine.name;
     if (this.isOver || !network.isOpen(other.name, me)) return;
-    agenda.after(network.oneWayMs(), () =>
+    agenda.after(network.betweenMs(other.name, me), () =>
       this.process.run(() => {
         if (!this.isOver) arrive();
       }),

@@ -53,6 +53,11 @@ export class Operator {
     this.write(this.cluster.keys.failover, encodeFailover(chance.happens(0.5) ? { leader } : { leader, candidate }));
   }
 
+  switchoverToSite(site: string): void {
+    const leader = this.cluster.leader()?.name;
+    if (leader !== undefined) this.write(this.cluster.keys.failover, encodeFailover({ leader, site }));
+  }
+
   /** Schedules a switchover, sometimes for a time that has already passed. */
   switchoverLater(chance: Chance): void {
     const leader = this.cluster.leader()?.name;

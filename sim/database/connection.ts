@@ -119,7 +119,7 @@ export class Connection implements WalSender {
   /** A connection loses nothing: data is retransmitted until it arrives or one end closes. */
   private transmit(from: PgServer, to: PgServer, arrive: () => void): void {
     const { network, agenda } = this.sender.world;
-    agenda.after(network.oneWayMs(), () => {
+    agenda.after(network.betweenMs(from.host.name, to.host.name), () => {
       if (!this.isSenderOpen && !this.isReceiverOpen) return;
       if (to.process.alive && network.isOpen(from.host.name, to.host.name)) arrive();
       else if (from.process.alive)
@@ -130,7 +130,7 @@ export class Connection implements WalSender {
   private notify(from: string, to: string, arrive: () => void): void {
     const { network, agenda, hosts } = this.sender.world;
     if (hosts.get(from)?.machine.up !== true || !network.isOpen(from, to)) return;
-    agenda.after(network.oneWayMs(), arrive);
+    agenda.after(network.betweenMs(from, to), arrive);
   }
 
   private check(): void {

@@ -280,7 +280,7 @@ function another({ cluster, victim, chance }: FaultContext): string {
 
 type Link = readonly [from: string, to: string];
 
-function bothWays(one: string, other: string): readonly Link[] {
+export function bothWays(one: string, other: string): readonly Link[] {
   return [
     [one, other],
     [other, one],
@@ -294,7 +294,7 @@ export function isolate(cluster: Cluster, { name }: SimMember): () => void {
   return cutLinks({ cluster }, links);
 }
 
-function cutLinks({ cluster }: Pick<FaultContext, 'cluster'>, links: readonly Link[]): () => void {
+export function cutLinks({ cluster }: Pick<FaultContext, 'cluster'>, links: readonly Link[]): () => void {
   for (const [from, to] of links) cluster.network.cut(from, to);
   return () => {
     for (const [from, to] of links) cluster.network.repair(from, to);

@@ -12,6 +12,7 @@ import { leftoversUnseen, storageUnjudged } from './health-mutants.ts';
 import { clearedTooEarly, markIgnored, unmarkedPause } from './pause-mutants.ts';
 import { longLeaseUnheeded } from './upgrade-mutants.ts';
 import { replacedDataLeads, startedWhileStopped } from './restore-mutants.ts';
+import { siteBeforeWal, standbysFromAnySite } from './site-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { firstBackLeads, handedOverUnchecked, lagUnjudged } from './outage-mutants.ts';
 import { bestOfThoseWhoMay, streamedUnderVote, positionsAsVotes, withdrawnBlindly } from './vote-mutants.ts';
@@ -106,6 +107,8 @@ export const MUTANTS: readonly Mutant[] = [
   streamedUnderVote,
   withdrawnBlindly,
   bestOfThoseWhoMay,
+  siteBeforeWal,
+  standbysFromAnySite,
   longLeaseUnheeded,
   startedWhileStopped,
   replacedDataLeads,

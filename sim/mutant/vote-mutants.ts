@@ -10,7 +10,7 @@ import type { Mutant } from './mutant.ts';
 import { withTxn } from './renewal-txn.ts';
 
 /** Commits wait for one of two standbys, and the leader changes often. */
-function contested(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
+export function contested(options: Options, faults: Partial<Record<FaultKind, number>>): Options {
   return {
     ...withFaults(options, faults),
     isSynchronous: true,
@@ -27,7 +27,7 @@ function contested(options: Options, faults: Partial<Record<FaultKind, number>>)
 type MutateView = (view: ClusterView, standby: StandbyStatus, observation: Observation) => ClusterView;
 
 /** Alters a standby's view of the cluster. */
-function ofStandbys(mutate: MutateView): NonNullable<Mutant['decide']> {
+export function ofStandbys(mutate: MutateView): NonNullable<Mutant['decide']> {
   return (decide) => (observation, memory) => {
     const { cluster, postgres } = observation;
     if (cluster.kind !== 'seen' || postgres.sql.kind !== 'seen' || postgres.sql.value.kind !== 'standby')
