@@ -91,14 +91,13 @@ export class LocalServer implements Postgres {
   #hasKilledLeftovers = false;
   readonly #trouble: TroubleReader;
   readonly #stalls: StallWatch;
-  /** The server that post_bootstrap uses accepts writes, but is not a member's primary yet. */
-  #isBootstrapping = false;
+  #jobKind: Job['kind'] | undefined;
   readonly #refused: RefusedReceiver;
 
   constructor(options: PostgresOptions) {
     this.#options = options;
-    this.#postmaster = new Postmaster(options, () => this.#notify('the postmaster exited'));
-    this.#receivers = new ReceiverWatch(options.clock, () => this.#notify('the WAL receiver exited'));
+    this.#postmaster = new Postmaster(options, () => this.#notifyOutside('stop', 'the postmaster exited'));
+    this.#receivers = new ReceiverWatch(options.clock, () => this.#notifyOutside('cutOff', 'the WAL receiver exited'));
     const onLost = (): void => this.#notify('the connection to the server was lost');
     this.#configuration = new ConfigurationFiles(options);
     this.#reader = new StatusReader(options, this.#configuration, this.#receivers, onLost);
@@ -165,7 +164,7 @@ export class LocalServer implements Postgres {
     // A server may have been started by hand since the last observation.
     if (this.#postmaster.find() === undefined) await this.#look(atMost(deadline, LOOK_MS)).catch(() => undefined);
     control.onCancel(() => abort.abort());
-    this.#isBootstrapping = job.kind === 'bootstrap';
+    this.#jobKind = job.kind;
     const outcome = await outcomeOf(async () => {
       const binaries = await this.#installation.forJob(job, this.#postmaster.find() !== undefined, deadline);
       const context = {
@@ -183,7 +182,7 @@ export class LocalServer implements Postgres {
       await endArchiving(context, job);
       return { kind: 'done', facts: await runJob(context, job) };
     });
-    this.#isBootstrapping = false;
+    this.#jobKind = undefined;
     if (outcome.kind === 'done' && jobHas(job, 'replacesData')) await this.#trouble.forget(deadlineIn(clock, LOOK_MS));
     // A failed start of the old data says nothing about the new data.
     if (outcome.kind === 'done' && job.kind === 'clone') this.#lastError = undefined;
@@ -405,7 +404,8 @@ export class LocalServer implements Postgres {
     this.#loginRefused = undefined;
     this.#refusesConnections = false;
     if (postmaster === undefined) return unknown('PostgreSQL is not running');
-    if (this.#isBootstrapping) return unknown('the cluster is being initialized');
+    // The server that post_bootstrap uses accepts writes, but is not a member's primary yet.
+    if (this.#jobKind === 'bootstrap') return unknown('the cluster is being initialized');
     try {
       // Queued, because finding a standby's timeline reads files in pg_wal.
       const answer = await this.#asks.run(() => this.#reader.read(postmaster, deadline), deadline);
@@ -442,6 +442,11 @@ export class LocalServer implements Postgres {
       await work(deadlineIn(this.#options.clock, budgetMs));
       return DONE;
     });
+  }
+
+  /** That job waits for this event, and its end wakes the loop. A cycle just before would only delay that one. */
+  #notifyOutside(kind: Job['kind'], what: string): void {
+    if (this.#jobKind !== kind) this.#notify(what);
   }
 
   #notify(what: string): void {

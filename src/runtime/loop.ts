@@ -14,7 +14,7 @@ import type { Undone } from './execute/index.ts';
 /** Limits the sustained rate to 20 cycles a second, however many events there are. */
 const CYCLE_GAP_MS = 50;
 /** The burst allowed after a quiet period, because the stages of a failover follow each other within milliseconds. */
-const CYCLES_AT_ONCE = 10;
+const CYCLES_AT_ONCE = 20;
 const RETRY_FIRST_MS = 100;
 const RETRY_MAX_MS = 1_000;
 

@@ -171,6 +171,7 @@ class Agent implements Runtime {
   }
 
   private async observe(): Promise<Observation> {
+    if (this.parts.jobs.ended() !== undefined) this.shortcut.noteChange();
     const unchanged = this.shortcut.take(this.parts.clock.bootMs());
     const observation = await observe(this.parts, this.undone?.step.kind, unchanged);
     this.postmaster = observation.postgres.postmaster;

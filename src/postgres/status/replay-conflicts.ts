@@ -9,7 +9,7 @@ import type { PostgresOptions } from '../options.ts';
 import type { Sql } from '../sql/sql-connection.ts';
 import { activityOf, type StatusAnswer } from './status-answer.ts';
 
-const CHECK_EVERY_MS = 50;
+const CHECK_EVERY_MS = 15;
 /** How long a terminated session has to exit before further ones are terminated. */
 const EXIT_MS = 1_000;
 

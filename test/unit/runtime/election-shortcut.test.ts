@@ -8,7 +8,8 @@ const postgres = standby();
 
 function after(kinds: readonly string[], more: Partial<Observation> = {}, isDone = true): ElectionShortcut {
   const shortcut = new ElectionShortcut();
-  const plan = { steps: kinds.map((kind) => ({ kind })) } as unknown as Plan;
+  const plan = { steps: kinds.map((kind) => ({ kind, job: { kind: 'follow' } })) } as unknown as Plan;
+  shortcut.take(NOW_MS);
   shortcut.keep({ ...observation({ postgres }), ...more }, plan, isDone);
   return shortcut;
 }
@@ -20,10 +21,16 @@ test.each(['putVote', 'takeKey'])('the observation of a standby is used once mor
 });
 
 test('PostgreSQL is queried after any other plan, a failed step, or a slow one', () => {
-  expect(after([]).take(NOW_MS)).toBeUndefined();
   expect(after(['takeKey', 'startJob']).take(NOW_MS)).toBeUndefined();
   expect(after(['putVote'], {}, false).take(NOW_MS)).toBeUndefined();
   expect(after(['putVote']).take(NOW_MS + 200)).toBeUndefined();
+});
+
+test('cycles that only wait share an observation, but not for as long as a polling interval', () => {
+  const shortcut = after([]);
+  expect(shortcut.take(NOW_MS + 60)).toBe(postgres);
+  shortcut.keep(observation({ postgres }), { steps: [] } as unknown as Plan, true);
+  expect(shortcut.take(NOW_MS + 100)).toBeUndefined();
 });
 
 test('a primary is always queried', () => {

@@ -86,7 +86,7 @@ test('continuous events cause twenty cycles a second, after an initial burst', a
     loop.wake('an event');
     await clock.advance(1);
   }
-  expect(cycles).toBeLessThanOrEqual(30);
+  expect(cycles).toBeLessThanOrEqual(40);
   cycles = 0;
   for (let round = 0; round < 5_000; round += 1) {
     loop.wake('an event');
