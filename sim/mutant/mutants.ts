@@ -15,7 +15,13 @@ import { replacedDataLeads, startedWhileStopped } from './restore-mutants.ts';
 import { siteBeforeWal, standbysFromAnySite } from './site-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { firstBackLeads, handedOverUnchecked, lagUnjudged } from './outage-mutants.ts';
-import { bestOfThoseWhoMay, streamedUnderVote, positionsAsVotes, withdrawnBlindly } from './vote-mutants.ts';
+import {
+  bestOfThoseWhoMay,
+  handedOverWithoutQuorum,
+  streamedUnderVote,
+  positionsAsVotes,
+  withdrawnBlindly,
+} from './vote-mutants.ts';
 import { countLoweredFirst, promotedForTooFew, quorumLoweredFirst, votersUnmarked } from './quorum-mutants.ts';
 import {
   revokedAsynchronous,
@@ -109,6 +115,7 @@ export const MUTANTS: readonly Mutant[] = [
   bestOfThoseWhoMay,
   siteBeforeWal,
   standbysFromAnySite,
+  handedOverWithoutQuorum,
   longLeaseUnheeded,
   startedWhileStopped,
   replacedDataLeads,

@@ -2,6 +2,7 @@ import type { ClusterView, Vote } from '../../src/core/model/cluster.ts';
 import type { StandbyStatus } from '../../src/core/model/local-postgres.ts';
 import { comparePositions } from '../../src/core/model/lsn.ts';
 import type { Observation } from '../../src/core/model/observation.ts';
+import { known } from '../../src/core/model/seen.ts';
 import { isNeverLeader } from '../../src/core/model/tags.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
@@ -115,4 +116,24 @@ export const bestOfThoseWhoMay: Mutant = {
     );
     return { ...view, votes };
   }),
+};
+
+export const handedOverWithoutQuorum: Mutant = {
+  name: 'handover-without-quorum',
+  without: 'the count of votes in a direct handover: any synchronous standby acquires a released lock alone',
+  options: (options) => contested(options, { 'postgres-kill': 8, 'agent-stop': 8, 'link-cut': 8 }),
+  decide: (decide) => (observation, memory) => {
+    const alone = ofStandbys((view, _standby, { self }) => ({
+      ...view,
+      members: view.members.filter(({ name }) => name === self.name),
+      votes: view.votes.filter(({ name }) => name === self.name),
+      sync: { ...view.sync, value: { ...view.sync.value, quorum: 0 } },
+    }))(decide)(observation, memory);
+    const [step] = alone.plan.steps;
+    const quorum = known(observation.cluster)?.sync.value.quorum ?? 0;
+    if (alone.rule !== 'V28' || step?.kind !== 'takeKey') return decide(observation, memory);
+    // Only the count is removed: /sync keeps its quorum.
+    const sync = step.takeOver.sync && { ...step.takeOver.sync, quorum };
+    return { ...alone, plan: { ...alone.plan, steps: [{ ...step, takeOver: { ...step.takeOver, sync } }] } };
+  },
 };

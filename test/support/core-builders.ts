@@ -149,6 +149,18 @@ export function primaryStatus(more: Partial<PrimaryStatus> = {}): PrimaryStatus 
   };
 }
 
+export const STREAMING: Partial<StandbyStatus> = {
+  receiverRuns: true,
+  receiver: {
+    status: 'streaming',
+    upstream: undefined,
+    slot: undefined,
+    timeline: 1,
+    latestEndLsn: at(1000),
+    lastMessageAgeMs: 0,
+  },
+};
+
 export function standbyStatus(more: Partial<StandbyStatus> = {}): StandbyStatus {
   return {
     kind: 'standby',

@@ -31,10 +31,10 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       held: rules('Y85 Y86 U30 C25 L20 L30 L32 L35 L40 L50'),
       named: rules('L10'),
       other: rules(
-        'G40 M20 V02 V10 V20 V25 V30 V35 V37 V40 V47 V60 V72 V76 V78 V80 V85 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90',
+        'G40 M20 V02 V10 V20 V25 V30 V35 V37 V40 V47 V60 V72 V76 V78 V80 V85 R15 R18 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90',
       ),
       nobody: rules(
-        'G20 G30 G40 V02 V05 V10 V20 V25 V30 V35 V37 V40 V45 V47 V48 V50 V55 V60 V65 V70 V72 V76 V78 V80 V85',
+        'G20 G30 G40 V02 V05 V08 V10 V20 V25 V28 V30 V35 V37 V40 V45 V47 V48 V50 V55 V60 V65 V70 V72 V76 V78 V80 V85',
       ),
       unknown: rules('U25 U30'),
     },
@@ -55,8 +55,8 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
     down: {
       held: rules('Y85 H30 D17 U15 U30 G20 S08 S10 S15 S18 S20 P05 H50 D10 D12 D13 D20 D40 D50 D70'),
       named: rules('L10'),
-      other: rules('H50 D40 D50 D52 D53 D54 D55 D57 D60 D70'),
-      nobody: rules('G20 G30 B55 H50 D30 D40 D70'),
+      other: rules('H50 D32 D40 D50 D52 D53 D54 D55 D57 D60 D70'),
+      nobody: rules('G20 G30 B55 H50 D30 D32 D40 D70'),
       unknown: rules('U20 U30'),
     },
     empty: {

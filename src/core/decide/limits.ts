@@ -12,6 +12,8 @@ export const LIMITS = {
   betterWaitMs: 2_000,
   /** How long the candidate named by a switchover has to acquire the leader lock. */
   namedCandidateWaitMs: 3_000,
+  /** For this long in each phase of a change of leader, members put off work that the successor does not need. */
+  successorFirstMs: 500,
   /** How long a named candidate that is not in /sync waits for the members that are. */
   outsiderWaitMs: 15_000,
   /** A leader may be suspected after this long without a sign of life: three heartbeats. */
@@ -151,7 +153,9 @@ export const LIMITS = {
   logicalPauseMs: 2_000,
   /** How often a disconnected standby is made to reconnect. */
   nudgeMs: 500,
-  /** The same interval for an upstream in another cluster, which may be down for a long time. */
+  /** The delay of the first such attempt after the stream has ended. An election may begin meanwhile. */
+  firstNudgeMs: 200,
+  /** The interval for an upstream in another cluster, which may be down for a long time. */
   nudgeRemoteMs: 5_000,
   /** The initial time that a WAL receiver has to connect, and the maximum after repeated failures. */
   connectingMs: 10_000,

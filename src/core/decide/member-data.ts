@@ -18,7 +18,7 @@ import { unfitOf, walFreeMiB } from './server/unfit.ts';
 /** The protocol version and features that this member announces to the others. */
 const CAPABILITIES = {
   protocol: 1,
-  can: ['pledge', 'guard', 'promise', 'revoke', 'restore', 'stop', 'upgrade'],
+  can: ['pledge', 'guard', 'promise', 'revoke', 'restore', 'stop', 'upgrade', 'handover'],
 } as const;
 
 function stateOf(ctx: Context): MemberState {

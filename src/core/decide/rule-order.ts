@@ -37,15 +37,15 @@ export const RULE_ORDER: readonly RuleId[] = [
   // This member holds the leader lock and is not the primary yet.
   'L10', 'L15', 'L20', 'L30', 'L32', 'L35', 'L40', 'L50',
   // PostgreSQL is down, or must be stopped for a repair.
-  'H50', 'M20', 'M30', 'D10', 'D12', 'D13', 'D20', 'D30', 'D40', 'D50', 'D52', 'D53', 'D54', 'D55', 'D57', 'D60',
-  'D70',
+  'H50', 'M20', 'M30', 'D10', 'D12', 'D13', 'D20', 'D30', 'D32', 'D40', 'D50', 'D52', 'D53', 'D54', 'D55', 'D57',
+  'D60', 'D70',
   // This member is the primary.
   'P07', 'P10', 'S36', 'P90',
   // The cluster has no leader, or its leader is suspected: the election.
-  'V02', 'V05', 'V10', 'V20', 'V25', 'V30', 'V35', 'V37', 'V40', 'V45', 'V47', 'V46', 'V48', 'V50', 'V55', 'V60',
-  'V65', 'V70', 'V72', 'V76', 'V78', 'V80', 'V85',
+  'V02', 'V05', 'V08', 'V10', 'V20', 'V25', 'V28', 'V30', 'V35', 'V37', 'V40', 'V45', 'V47', 'V46', 'V48', 'V50',
+  'V55', 'V60', 'V65', 'V70', 'V72', 'V76', 'V78', 'V80', 'V85',
   // This member is a standby leader or a replica: choose the upstream and apply settings.
-  'C30', 'C40', 'C45', 'C50', 'R20', 'R22', 'R30', 'R40', 'R57', 'R60',
+  'C30', 'C40', 'C45', 'C50', 'R15', 'R18', 'R20', 'R22', 'R30', 'R40', 'R57', 'R60',
   // Diagnose why replication is down before restarting the WAL receiver.
   'M35', 'M37', 'M40', 'M50', 'C60', 'C70', 'C90', 'R80', 'R82',
   // Routine work of a replica.

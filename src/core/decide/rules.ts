@@ -7,6 +7,7 @@ import { BOOTSTRAP_RULES } from './bootstrap/rules-bootstrap.ts';
 import { COPY_CLUSTER_RULES } from './bootstrap/rules-copy-cluster.ts';
 import { LOGIN_RULES, IDENTITY_RULES } from './bootstrap/rules-identity.ts';
 import { EXISTING_SLOT_RULES } from './slots/rules-existing-slots.ts';
+import { handoverRules } from './failover/rules-handover.ts';
 import { CRASH_RULES } from './failover/rules-crash.ts';
 import { BACKOFF_RULES, NEVER_LEAD_RULES, OUTAGE_RULES, RACE_RULES } from './failover/rules-race.ts';
 import { VACANT_RULES } from './failover/rules-vacant.ts';
@@ -63,6 +64,7 @@ const DEFINED: readonly Rule[] = [
   OUTAGE_RULES,
   RACE_RULES,
   VACANT_RULES,
+  handoverRules((id) => RULES.slice(RULE_ORDER.indexOf(id) + 1)),
   LEADING_RULES,
   FENCE_RULES,
   OWN_KEY_RULES,

@@ -14,6 +14,7 @@ import {
   NOW_MS,
   observation,
   standby,
+  STREAMING,
   syncOf,
   view,
 } from '../../support/core-builders.ts';
@@ -75,7 +76,7 @@ describe('after the leader reports a crash', () => {
   });
 
   test.each([
-    { name: 'still has a WAL receiver', status: { receiverRuns: true } },
+    { name: 'still streams', status: STREAMING },
     { name: 'would have to restart', status: { serverVersion: 120_020 } },
     { name: 'has much to replay', status: { receivedLsn: at(100_000_000) } },
     { name: 'may lack commits', more: { members: membersWith('local') } },

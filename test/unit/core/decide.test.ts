@@ -697,7 +697,14 @@ describe('a member when another one is the leader', () => {
       steps: ['startJob'],
     },
     {
-      name: 'reconnects at once after losing its connection',
+      name: 'does not reload in the first moment after losing its connection',
+      obs: observation({ postgres: standby({ upstream: upstreamB }), cluster: ledByB }),
+      rule: 'R80',
+      steps: [],
+    },
+    {
+      name: 'reconnects soon after losing its connection',
+      mem: { notStreamingSinceMs: NOW_MS - 200 },
       obs: observation({ postgres: standby({ upstream: upstreamB }), cluster: ledByB }),
       rule: 'R80',
       steps: ['applySettings'],

@@ -218,8 +218,8 @@ describe('a scheduled restart', () => {
     const made = decide(leading(asked(wanted)), serving);
     expect(made.rule).toBe('T20');
     expect(answerOf(made)).toMatchObject({ ok: true, text: 'Restart scheduled' });
-    const next = decide(replica(), memory({ scheduledRestart: later(WALL_MS + 300) }));
-    expect(next.plan.wakeMs).toBe(NOW_MS + 300);
+    const next = decide(replica(), memory({ scheduledRestart: later(WALL_MS + 150) }));
+    expect(next.plan.wakeMs).toBe(NOW_MS + 150);
     expect(next.plan.publish?.scheduledRestart).toEqual({
       schedule: '2026-11-24T00:00:00+00:00',
       postmaster_start_time: STARTED,

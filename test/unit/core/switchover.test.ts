@@ -22,6 +22,7 @@ import {
   primary,
   sender,
   standby,
+  STREAMING,
   syncOf,
   view,
 } from '../../support/core-builders.ts';
@@ -593,7 +594,7 @@ describe('the candidate of a switchover', () => {
     more: { receiverRuns?: boolean; candidate?: string; members?: ClusterView['members'] },
   ) => {
     const { receiverRuns = false, candidate = 'b', members = stopping('stopping') } = more;
-    const server = standby({ upstream: { host: 'a', port: 5432 }, receiverRuns, receiver: undefined });
+    const server = standby({ upstream: { host: 'a', port: 5432 }, ...(receiverRuns && STREAMING) });
     const failover = { value: { leader: 'a', candidate }, revision: 60 };
     const cluster = view({ leader: leaderKey('a'), failover, members });
     return decide(
@@ -647,6 +648,11 @@ describe('while a switchover is prepared', () => {
     expect(ruleOf({ cluster: bound, mem: { checkpointedFor: { revision: 60, sinceMs: NOW_MS - 61_000 } } })).toBe(
       'S40',
     );
+  });
+
+  test('the leader does not wait for a newly started candidate that a handover frees', () => {
+    const members = ['a', 'b'].map((name) => member(name, { kornak: { protocol: 1, can: ['handover'], bound: true } }));
+    expect(ruleOf({ cluster: { members } })).toBe('S40');
   });
 
   test('a newly started agent publishes that it may not lead yet, until it may', () => {

@@ -1,6 +1,7 @@
 import type { PeerAddress } from '../../model/plan.ts';
 import type { Context, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { allowsHandover, deferralMs, isHandedOver } from './handover.ts';
 import { standbysToAsk } from './rules-crash.ts';
 import { votersToAsk } from '../lease/isolation.ts';
 
@@ -12,11 +13,21 @@ export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[]
   const voters = votersToAsk(ctx);
   if (voters.length > 0) return voters;
   const named = ruling.probe ?? standbysToAsk(ctx);
-  const others = named.length === 0 && mayMatter(ctx) ? (ctx.view?.members ?? []).map((member) => member.name) : named;
+  const others =
+    named.length === 0 && mayMatter(ctx) && !isSuccessorKnown(ctx)
+      ? (ctx.view?.members ?? []).map((member) => member.name)
+      : named;
   return others.flatMap((name) => {
     const apiUrl = ctx.view?.members.find((member) => member.name === name)?.data.apiUrl;
     return name === ctx.me || apiUrl === undefined ? [] : [{ name, apiUrl }];
   });
+}
+
+/** Only one standby can take over, so the answers would change nothing. They are requested if that does not happen soon. */
+function isSuccessorKnown(ctx: Context): boolean {
+  const { view, mem } = ctx;
+  if (view?.sync.value.voters.length !== 1 || mem.suspicion !== undefined || !allowsHandover(ctx)) return false;
+  return deferralMs(ctx, isHandedOver(ctx) ? mem.candidateSinceMs : mem.notStreamingSinceMs) > 0;
 }
 
 function mayMatter({ standby, leader, held, mem, nowMs, me }: Context): boolean {

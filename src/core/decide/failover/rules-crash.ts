@@ -10,6 +10,9 @@ import { waitsForStandby } from '../../sync/waiting-commits.ts';
 import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
 import { controlOf, memberOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { allowsHandover } from './handover.ts';
+import { runningOthers } from '../leader/sync-task.ts';
+import { leaderLine } from '../replica/leader-line.ts';
 import { releaseStep } from '../lease/release.ts';
 import { isStandbyClusterTerm } from '../standby-cluster/remote.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
@@ -143,7 +146,23 @@ function askStandbys(ctx: Context): Ruling | undefined {
   };
 }
 
+/**
+ * Crash recovery syncs the entire data directory, which slows down a promotion on a shared host or shared storage. It does not wait
+ * if the successor needs this member as a synchronous standby.
+ */
+function awaitPromotion(ctx: Context): Ruling | undefined {
+  const { mem, nowMs, view, config } = ctx;
+  const control = controlOf(ctx);
+  if (control === undefined || view === undefined || ctx.held !== undefined || mem.goneMs === undefined)
+    return undefined;
+  const leftMs = Math.min(mem.standAsideUntilMs, mem.goneMs + LIMITS.crashAsideMs) - nowMs;
+  if (leftMs <= 0 || unionOf(view).length === 0 || !isWanted(ctx, control) || !allowsHandover(ctx)) return undefined;
+  if (leaderLine(ctx) !== undefined || runningOthers(ctx).length <= config.synchronousNodeCount) return undefined;
+  return { why: 'waiting for a standby to be promoted before running crash recovery', wakeInMs: leftMs };
+}
+
 export const CRASH_RULES: readonly Rule[] = [
   { id: 'D12', title: 'hand over to a synchronous standby after a crash', match: handOver },
   { id: 'D13', title: 'check the synchronous standbys after a crash', match: askStandbys },
+  { id: 'D32', title: 'stay down after a crash until the successor is promoted', match: awaitPromotion },
 ];

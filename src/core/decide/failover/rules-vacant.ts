@@ -1,4 +1,5 @@
-import type { ClusterView, FailoverRequest } from '../../model/cluster.ts';
+import type { ClusterView, FailoverRequest, Vote } from '../../model/cluster.ts';
+import type { Readiness } from '../../model/readiness.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import { comparePositions, positionToText } from '../../model/lsn.ts';
 import { sizeText } from '../../model/units.ts';
@@ -88,18 +89,24 @@ function dataRolledBack(ctx: Context): Ruling | undefined {
   return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
+export function ownVote({
+  view,
+  standby,
+}: Vacant): Pick<Vote, 'term' | 'position'> & { readonly readiness: Readiness } {
+  const { receivedLsn, replayedLsn, replayStall, hasUnreadableWal = false } = standby;
+  const isStalled = hasUnreadableWal || replayStall !== undefined;
+  const readiness = { backlogBytes: Number(receivedLsn - replayedLsn), isStalled };
+  return { term: view.term.revision, position: positionOf(standby), readiness };
+}
+
+/** The vote is not updated as replay advances: each write would fail the takeover that counts it. */
 function vote(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined) return undefined;
-  const position = positionOf(it.standby);
+  const { term, position, readiness } = ownVote(it);
   const current = currentVotes(it.view).find((item) => item.name === ctx.me);
   if (current !== undefined && comparePositions(current.position, position) === 0 && !ctx.obs.unsettled.has('vote'))
     return undefined;
-  const term = it.view.term.revision;
-  // The vote is not updated as replay advances: each write would fail the takeover that counts it.
-  const { receivedLsn, replayedLsn, replayStall, hasUnreadableWal = false } = it.standby;
-  const isStalled = hasUnreadableWal || replayStall !== undefined;
-  const readiness = { backlogBytes: Number(receivedLsn - replayedLsn), isStalled };
   return {
     why: `leader election: stopped receiving WAL; voting with position ${positionToText(position)}`,
     steps: [{ kind: 'putVote', term, position, readiness }],

@@ -3,6 +3,7 @@ import type { ClusterView } from '../../model/cluster.ts';
 import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
 import { boundMs, failsafeListed, wasKornakTerm, whyNotAgain } from './failsafe.ts';
 import { LIMITS } from '../limits.ts';
+import { areOldGrantsVoid } from '../failover/handover.ts';
 import { takeOverAgain } from '../failover/take-over.ts';
 import { vacant } from '../failover/vacant.ts';
 import { leaseVerdict } from '../lease/verdict.ts';
@@ -58,8 +59,8 @@ function keepGrant(ctx: Context): Ruling | undefined {
   if (ctx.view === undefined || ctx.leader !== undefined || ctx.held !== undefined || ctx.standby === undefined)
     return undefined;
   const leftMs = boundMs(ctx);
-  if (leftMs === 0) return undefined;
   const { grant } = ctx.obs;
+  if (leftMs === 0 || (grant.kind === 'unread' && areOldGrantsVoid(ctx))) return undefined;
   const cause =
     grant.kind === 'given'
       ? `${grant.leader} has a failsafe grant from this member`

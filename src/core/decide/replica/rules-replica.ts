@@ -13,6 +13,8 @@ import { copyLogicalSlots } from '../slots/copy-slots.ts';
 import { isLeaderStandby, leaderLine } from './leader-line.ts';
 import { LIMITS } from '../limits.ts';
 import { cutOffForElection, expectsLockAfterCrash } from '../failover/before-promotion.ts';
+import { allowsHandover, deferralMs } from '../failover/handover.ts';
+import { containsName } from '../../election/union.ts';
 import { whyNotMe } from '../failover/why-not-me.ts';
 import { mayStream } from '../server/rules-down.ts';
 import { slotTask } from '../slots/slot-tasks.ts';
@@ -52,6 +54,40 @@ function withdraw(ctx: Context): Ruling | undefined {
   };
 }
 
+/** The leader has acquired the lock and is not promoted yet, and this member receives no WAL. */
+function awaitingPromotion(ctx: Context): Following | undefined {
+  const it = following(ctx);
+  if (it === undefined || it.standby.receiver !== undefined || ctx.view?.term.revision !== it.leader.term)
+    return undefined;
+  const { state, role } = memberOf(ctx, it.leader.name)?.data ?? {};
+  return state === 'running' && (role === 'replica' || role === 'promoted') && allowsHandover(ctx) ? it : undefined;
+}
+
+/** The new primary's first commit waits for this member, and its WAL is a prefix of the winner's. */
+function isFirstStandby({ view, config, me }: Context, standby: StandbyStatus): boolean {
+  const from = view?.term.value?.from;
+  if (view?.sync.value.leader === undefined || from === undefined) return false;
+  if (!config.synchronousModeStrict && !containsName(view.sync.value.voters, me)) return false;
+  return standby.replayedAll && standby.timeline === from.timeline && standby.receivedLsn <= from.lsn;
+}
+
+/** Connects while the winner is still a standby. PostgreSQL keeps the connection across the promotion. */
+function followWinner(ctx: Context): Ruling | undefined {
+  const it = awaitingPromotion(ctx);
+  if (it === undefined || !isFirstStandby(ctx, it.standby) || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
+  const target = targetToFollow(ctx);
+  if (target?.member !== it.leader.name || sameUpstream(it.standby.upstream, target.upstream)) return undefined;
+  return startFollowing(ctx, it.standby, target);
+}
+
+/** If the promotion is quick, one reload replaces the two of R20 and R40. */
+function awaitPromotion(ctx: Context): Ruling | undefined {
+  const it = awaitingPromotion(ctx);
+  const wakeInMs = deferralMs(ctx, ctx.mem.termSeen?.sinceMs);
+  if (it === undefined || it.standby.receiverRuns || wakeInMs === 0) return undefined;
+  return { why: `waiting for ${it.leader.name} to be promoted`, level: 'DEBUG', wakeInMs };
+}
+
 /** There is a new leader, but this standby still points to the old one. It must not receive more WAL from there. */
 function cutOff(ctx: Context): Ruling | undefined {
   const it = following(ctx);
@@ -88,7 +124,7 @@ function handOverCause(ctx: Context, leader: string): string | undefined {
  */
 function cutOffForHandOver(ctx: Context): Ruling | undefined {
   const it = following(ctx);
-  if (it === undefined || it.standby.upstream === undefined || it.standby.receiverRuns) return undefined;
+  if (it === undefined || it.standby.upstream === undefined || it.standby.receiver !== undefined) return undefined;
   if (ctx.obs.job !== undefined) return undefined;
   const cause = handOverCause(ctx, it.leader.name);
   if (cause === undefined) return undefined;
@@ -138,11 +174,15 @@ function follow(ctx: Context): Ruling | undefined {
     };
   if (ctx.nowMs < ctx.mem.holdOffMs)
     return { why: 'could not change the upstream; waiting to retry', wakeInMs: ctx.mem.holdOffMs - ctx.nowMs };
+  return startFollowing(ctx, it.standby, target);
+}
+
+function startFollowing(ctx: Context, standby: StandbyStatus, target: FollowTarget): Ruling {
   return {
     why: `following ${target.member}`,
     level: 'DEBUG',
     steps: [startJob(ctx, { kind: 'follow', follow: target, settings: settingsWith(ctx, undefined) }, LIMITS.followMs)],
-    memory: { ...settingsGiven(ctx), ...timeForUpstream(ctx, it.standby, target), role: 'replica' },
+    memory: { ...settingsGiven(ctx), ...timeForUpstream(ctx, standby, target), role: 'replica' },
     events: [{ kind: 'member.following', text: `${ctx.me} is now following ${target.member}` }],
     wakeInMs: LIMITS.paceMs,
   };
@@ -210,6 +250,10 @@ function nudge(ctx: Context): Ruling | undefined {
   if (it === undefined || it.standby.receiverRuns || it.standby.upstream === undefined || !leaderServes(ctx))
     return undefined;
   if (ctx.nowMs - ctx.mem.nudgedMs < LIMITS.nudgeMs) return undefined;
+  const { hasStreamed, notStreamingSinceMs = -Infinity } = ctx.mem;
+  const wakeInMs = notStreamingSinceMs + LIMITS.firstNudgeMs - ctx.nowMs;
+  if (hasStreamed && wakeInMs > 0)
+    return { why: `the stream from ${upstreamName(ctx, it)} has ended`, level: 'DEBUG', wakeInMs };
   return {
     why: `not connected to ${upstreamName(ctx, it)}; reloading PostgreSQL to retry now`,
     level: 'DEBUG',
@@ -252,6 +296,8 @@ function secondary(ctx: Context): Ruling | undefined {
 
 export const REPLICA_RULES: readonly Rule[] = [
   { id: 'R10', title: 'withdraw the vote once there is a leader', match: withdraw },
+  { id: 'R15', title: 'follow the winner early if its commits will wait for this member', match: followWinner },
+  { id: 'R18', title: 'wait briefly for the winner to be promoted', match: awaitPromotion },
   { id: 'R20', title: 'disconnect from a former leader', match: cutOff },
   { id: 'R22', title: 'disconnect from a leader that is about to hand over', match: cutOffForHandOver },
   { id: 'R30', title: 'stop a diverged replica', match: stopDiverged },

@@ -2,6 +2,7 @@
 import { type Asked, asked } from '../operator/asked.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { memberOf, startJob } from '../context.ts';
+import { allowsHandover } from '../failover/handover.ts';
 import { dueOf } from '../operator/due.ts';
 import { LIMITS } from '../limits.ts';
 import { replayTargetNow } from '../operator/replay-target.ts';
@@ -87,8 +88,9 @@ export function isPreparing(ctx: Context, { request, revision }: Asked): boolean
   return isBound(ctx, request.candidate) && tookMs < LIMITS.checkpointFirstMs + shortLeaseMs(ctx.config);
 }
 
+/** In a handover, the release frees a candidate that has just started. */
 function isBound(ctx: Context, name: string | undefined): boolean {
-  return name !== undefined && memberOf(ctx, name)?.data.kornak?.bound === true;
+  return name !== undefined && memberOf(ctx, name)?.data.kornak?.bound === true && !allowsHandover(ctx);
 }
 
 export const BEFORE_STOP_RULES: readonly Rule[] = [

@@ -1,0 +1,143 @@
+// The shortcuts of a change of leader. Member a decides; b was the leader in term 10.
+import { describe, expect, test } from 'vitest';
+import { decide } from '../../../src/core/decide/decide.ts';
+import type { ClusterView, Member, MemberData } from '../../../src/core/model/cluster.ts';
+import type { Memory } from '../../../src/core/model/memory.ts';
+import type { Observation } from '../../../src/core/model/observation.ts';
+import {
+  at,
+  configKey,
+  down,
+  leaderKey,
+  member,
+  memory,
+  NOW_MS,
+  observation,
+  patroniMember,
+  standby,
+  syncOf,
+  view,
+  voteOf,
+} from '../../support/core-builders.ts';
+
+interface Scene {
+  readonly cluster?: Partial<ClusterView>;
+  readonly obs?: Partial<Omit<Observation, 'cluster'>>;
+  readonly mem?: Partial<Memory>;
+}
+
+const current = (name: string, data: Partial<MemberData> = {}): Member =>
+  member(name, { kornak: { protocol: 1, can: ['pledge', 'guard', 'handover'] }, ...data });
+const sync = (leader: string, voters: readonly string[], quorum = 0) => ({
+  value: syncOf(leader, voters, quorum),
+  revision: 30,
+});
+const config = (more: Record<string, unknown> = {}) =>
+  configKey({ synchronous_mode: true, failsafe_mode: true, ...more });
+const A_AND_B = [current('a'), current('b', { state: 'stopped', role: 'demoted' })];
+const VACANCY = { manner: 'released', sinceMs: NOW_MS, previous: { name: 'b', term: 10, leaseTtlMs: 6_000 } } as const;
+const LOST_STREAM = standby({ upstream: { host: 'b', port: 5432 } });
+
+function released({ cluster, obs, mem }: Scene = {}) {
+  const seen = view({
+    config: config(),
+    members: [...A_AND_B, current('c')],
+    sync: sync('b', ['a']),
+    term: { value: { name: 'b', timeline: 1 }, revision: 10 },
+    last: { value: { name: 'b', term: 10, timeline: 1, lsn: at(900), final: true }, revision: 90 },
+    ...cluster,
+  });
+  return decide(
+    observation({ postgres: standby(), vacancy: VACANCY, cluster: seen, ...obs }),
+    memory({ isCutOff: true, hasStreamed: true, ...mem }),
+  );
+}
+
+describe('the successor of a leader that released the lock', () => {
+  test('acquires it with the transaction of an election, without voting or asking other members', () => {
+    const vote = voteOf('a', 1000);
+    const [elected] = released({ cluster: { votes: [vote] } }).plan.steps;
+    const takeOver = elected?.kind === 'takeKey' && { ...elected.takeOver, votes: [{ name: 'a', revision: 0 }] };
+    expect(released()).toMatchObject({ rule: 'V28', plan: { probe: [], steps: [{ kind: 'takeKey', takeOver }] } });
+  });
+
+  test('stops its WAL receiver first', () => {
+    expect(released({ obs: { postgres: LOST_STREAM } }).rule).toBe('V10');
+  });
+
+  test.each<[string, Scene]>([
+    ['it needs a quorum', { cluster: { sync: sync('b', ['a', 'c'], 1) } }],
+    ['another member is ahead', { cluster: { sync: sync('b', ['a', 'c']), votes: [voteOf('c', 2000)] } }],
+    ['a member runs an older version', { cluster: { members: [...A_AND_B, member('c')] } }],
+    ['a member runs Patroni', { cluster: { members: [...A_AND_B, patroniMember('c')] } }],
+    ['the lock expired', { obs: { vacancy: { ...VACANCY, manner: 'expired' } } }],
+    ['it has missed a term', { cluster: { term: { value: { name: 'c', timeline: 2 }, revision: 95 } } }],
+    ['an earlier vote may still arrive', { obs: { unsettled: new Set(['vote']) } }],
+    ['its attempt failed', { obs: { undone: 'takeKey' } }],
+    ['its guard does not answer', { obs: { guard: { kind: 'unanswered', why: 'timeout' } } }],
+  ])('votes if %s', (_, scene) => {
+    expect(released(scene).rule).toBe('V30');
+  });
+
+  test('need not wait after its own start, but only if the leader shut down and deleted /failsafe', () => {
+    const obs = { grant: { kind: 'unread', sinceMs: NOW_MS } } as const;
+    expect(released({ obs }).rule).toBe('V28');
+    expect(released({ obs, cluster: { last: { value: undefined, revision: 0 } } }).rule).toBe('V02');
+    expect(released({ obs, cluster: { failsafe: { value: { a: 'http://a' }, revision: 5 } } }).rule).toBe('V02');
+    expect(released({ obs: { ...obs, vacancy: { ...VACANCY, manner: 'vanished' } } }).rule).toBe('V02');
+  });
+});
+
+describe('another replica', () => {
+  const term = { value: { name: 'c', timeline: 2, from: { timeline: 1, lsn: at(1000) } }, revision: 95 };
+  const won = ({ cluster, obs, mem = {} }: Scene) =>
+    released({
+      cluster: { leader: leaderKey('c', 95), term, sync: sync('c', ['b']), ...cluster },
+      obs: { vacancy: undefined, postgres: LOST_STREAM, ...obs },
+      mem,
+    });
+  const voter = { sync: sync('c', ['a', 'b'], 1) };
+
+  test('joins the election only if the successor does not act', () => {
+    const scene = { cluster: { sync: sync('b', ['c']) }, obs: { postgres: LOST_STREAM } };
+    expect(released(scene)).toMatchObject({ rule: 'V08', plan: { steps: [], wakeMs: NOW_MS + 500 } });
+    expect(released({ ...scene, mem: { candidateSinceMs: NOW_MS - 500 } }).rule).toBe('V10');
+  });
+
+  test('disconnects from the old leader if the promotion is slow, or a WAL receiver is running', () => {
+    expect(won({}).rule).toBe('R18');
+    expect(won({ mem: { termSeen: { revision: 95, sinceMs: NOW_MS - 500 } } }).rule).toBe('R20');
+    const postgres = standby({ upstream: { host: 'b', port: 5432 }, receiverRuns: true });
+    expect(won({ obs: { postgres } }).rule).toBe('R20');
+  });
+
+  test.each([voter, { config: config({ synchronous_mode_strict: true }) }])(
+    'follows the winner before its promotion if commits will wait for it (%#)',
+    (cluster) => {
+      expect(won({ cluster }).plan.steps).toMatchObject([{ job: { kind: 'follow', follow: { member: 'c' } } }]);
+    },
+  );
+
+  test('does not follow early with a vote, or with WAL that the winner may lack', () => {
+    expect(won({ cluster: { ...voter, votes: [voteOf('a', 1000)] } }).rule).toBe('R10');
+    for (const more of [{ receivedLsn: at(1001) }, { timeline: 2 }, { replayedAll: false }])
+      expect(won({ cluster: voter, obs: { postgres: standby(more) } }).rule).toBe('R18');
+  });
+});
+
+describe('a crashed primary that has released the lock', () => {
+  const crashed = (others: readonly string[], agoMs: number) =>
+    released({
+      cluster: { sync: sync('a', ['b']), members: ['a', ...others].map((name) => current(name)) },
+      obs: { postgres: down() },
+      mem: { role: 'primary', synchronousCommit: 'on', goneMs: NOW_MS - agoMs, standAsideUntilMs: NOW_MS + 100 },
+    }).rule;
+
+  test('stays down for a limited time', () => {
+    expect([crashed(['b', 'c'], 50), crashed(['b', 'c'], 2_000)]).toEqual(['D32', 'D70']);
+  });
+
+  test('starts at once if its successor has no other standby', () => {
+    expect(crashed(['b'], 50)).toBe('D70');
+  });
+});
