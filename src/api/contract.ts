@@ -6,7 +6,7 @@ import { deleteFailsafe, getFailsafe, postFailsafe } from './peers/failsafe-hand
 import { deleteDivergence, getDivergence, postReinitialize } from './operations/healing-handlers.ts';
 import { getHeartbeat } from './peers/heartbeat-handler.ts';
 import { getExplain, getRecentLog, getRecovery, postBootstrap } from './operations/own-handlers.ts';
-import { getSource } from './operations/source-handler.ts';
+import { getSource, getSwitchReport } from './operations/source-handler.ts';
 import {
   getCluster,
   getConfig,
@@ -122,6 +122,15 @@ const ENDPOINTS = [
     body: 'none',
     doc: "Connects to each host of a standby cluster's source, and reports whether it is a primary.",
     handle: getSource,
+  },
+  {
+    method: 'GET',
+    path: '/kornak/cluster-switch',
+    isUnsafe: true,
+    body: 'none',
+    maxAgeMs: 100,
+    doc: "This member's WAL position, standbys and logical slots, for a switchover between clusters.",
+    handle: getSwitchReport,
   },
   {
     method: 'GET',

@@ -5,6 +5,7 @@ import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
 import type { EtcdOptions } from '../store/etcd-options.ts';
 import type { OperationRecord } from '../core/operations/record.ts';
 import type { Operations } from './record/operations.ts';
+import type { SwitchWrite } from '../core/cluster-switch/steps.ts';
 
 export interface ClusterReading {
   readonly view: ClusterView;
@@ -38,6 +39,8 @@ export interface Dcs {
   writeFailover(cluster: string, request: FailoverRequest | undefined, revision: number): Promise<void>;
   /** Conditional like writeConfig. */
   deleteRolling(cluster: string, revision: number): Promise<void>;
+  /** Advances a switchover between clusters. Throws like writeConfig. */
+  writeSwitch(cluster: string, write: SwitchWrite): Promise<void>;
   /** Deletes every key of the cluster if the leader is still the one in `seen`. Throws like writeConfig. */
   remove(cluster: string, seen: ClusterView): Promise<void>;
   operations(cluster: string): Operations;

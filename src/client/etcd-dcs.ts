@@ -11,10 +11,12 @@ import { operatorIdentity, operatorOrigin } from './operator-identity.ts';
 import type { Problem } from '../errors/problem.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { operationsOf } from '../core/operations/record.ts';
-import type { Store } from '../ports/store.ts';
+import type { Store, Txn } from '../ports/store.ts';
 import { PROCESS_CLOCK } from '../system/process-clock.ts';
 import { Operations } from './record/operations.ts';
 import type { Origin } from './record/owner.ts';
+import type { SwitchWrite } from '../core/cluster-switch/steps.ts';
+import { encodeClusterSwitch } from '../core/layout/cluster-switch-key.ts';
 
 const BUDGET_MS = 5_000;
 const RECORD_MAX = 400;
@@ -39,13 +41,7 @@ export function etcdDcs(store: Pick<EtcdStore, keyof Store>, namespace: string, 
       if (answer.kind === 'unanswered') throw new Refusal(CTL_ERRORS.etcdUnreachable({ detail: answer.why }));
       return readingOf(answer.keyValues, answer.revision, keys);
     },
-    async clusters() {
-      const { prefix } = keysFor(namespace, '');
-      const answer = await store.range(prefix, { budgetMs: BUDGET_MS, isKeysOnly: true });
-      if (answer.kind === 'unanswered') return undefined;
-      const names = answer.keyValues.flatMap(({ key }) => CLUSTER_KEY.exec(key.slice(prefix.length))?.[1] ?? []);
-      return [...new Set(names)].toSorted();
-    },
+    clusters: () => clusterNames(store, namespace),
     async writeConfig(cluster, config, revision) {
       const outcome = await write(keysFor(namespace, cluster).config, compactJson(config), revision);
       if (outcome.kind !== 'done') throw writeRefusal(outcome, 'write the configuration', CTL_ERRORS.configConflict());
@@ -58,6 +54,10 @@ export function etcdDcs(store: Pick<EtcdStore, keyof Store>, namespace: string, 
       const outcome = await write(keysFor(namespace, cluster).rolling, undefined, revision);
       if (outcome.kind !== 'done')
         throw writeRefusal(outcome, 'take over the rolling restart', CTL_ERRORS.rollingConflict());
+    },
+    async writeSwitch(cluster, change) {
+      const outcome = await store.txn(switchTxn(keysFor(namespace, cluster), change), { budgetMs: BUDGET_MS });
+      if (outcome.kind !== 'done') throw writeRefusal(outcome, 'record the switchover', CTL_ERRORS.configConflict());
     },
     async remove(cluster, { leader }) {
       const { prefix, leader: key } = keysFor(namespace, cluster);
@@ -78,6 +78,32 @@ export function etcdDcs(store: Pick<EtcdStore, keyof Store>, namespace: string, 
         text: text.slice(0, RECORD_MAX),
         evidence: { claims: caller },
       }),
+  };
+}
+
+async function clusterNames(
+  store: Pick<EtcdStore, 'range'>,
+  namespace: string,
+): Promise<readonly string[] | undefined> {
+  const { prefix } = keysFor(namespace, '');
+  const answer = await store.range(prefix, { budgetMs: BUDGET_MS, isKeysOnly: true });
+  if (answer.kind === 'unanswered') return undefined;
+  const names = answer.keyValues.flatMap(({ key }) => CLUSTER_KEY.exec(key.slice(prefix.length))?.[1] ?? []);
+  return [...new Set(names)].toSorted();
+}
+
+function switchTxn(keys: Keys, { view, record, config }: SwitchWrite): Txn {
+  return {
+    compares: [
+      { target: 'mod', key: keys.clusterSwitch, revision: view.clusterSwitch?.revision ?? 0 },
+      { target: 'mod', key: keys.config, revision: view.config.revision },
+      { target: 'mod', key: keys.leader, revision: view.leader?.term ?? 0 },
+      { target: 'mod', key: keys.term, revision: view.term.revision },
+    ],
+    success: [
+      { kind: 'put', key: keys.clusterSwitch, value: encodeClusterSwitch(record) },
+      { kind: 'put', key: keys.config, value: compactJson(config) },
+    ],
   };
 }
 

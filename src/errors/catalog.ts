@@ -1,6 +1,7 @@
 // Every error that a user can meet. `npm run docs:errors` writes docs/reference/errors.md from this list.
 import { AGENT_ERRORS } from './agent.ts';
 import { API_ERRORS } from './api.ts';
+import { CLUSTER_SWITCH_ERRORS } from './cluster-switch.ts';
 import { CONFIG_ERRORS } from './config.ts';
 import { CTL_ERRORS } from './ctl.ts';
 import { DEMO_ERRORS } from './demo.ts';
@@ -38,6 +39,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'kornakctl', prefix: 'KN2', errors: CTL_ERRORS },
   { title: 'Migrating from Patroni', prefix: 'KN23', errors: MIGRATE_ERRORS },
   { title: 'Adopting a running server', prefix: 'KN24', errors: ADOPT_ERRORS },
+  { title: 'Switching between two clusters', prefix: 'KN25', errors: CLUSTER_SWITCH_ERRORS },
   { title: 'Configuration', prefix: 'KN3', errors: CONFIG_ERRORS },
   { title: 'REST API', prefix: 'KN4', errors: API_ERRORS },
   { title: 'PostgreSQL and its data directory', prefix: 'KN5', errors: POSTGRES_ERRORS },

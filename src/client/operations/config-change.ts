@@ -11,7 +11,7 @@ import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { changedPaths } from '../../core/settings/changed-paths.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { withoutSecrets, withSecretsOf } from '../../core/settings/hidden-secrets.ts';
-import { newRefusals, resumeRefusals } from '../../core/settings/new-refusals.ts';
+import { newRefusals, operationRefusals } from '../../core/settings/new-refusals.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { settingProblemToText } from '../../core/settings/setting-problem.ts';
 import { firstToTry } from '../../core/settings/settings-trial.ts';
@@ -63,7 +63,7 @@ export function planConfigChange(cluster: string, view: ClusterView, wanted: Set
   const before = currentConfig(cluster, view);
   const { value: config, unknown } = withSecretsOf(before, wanted);
   if (yamlBlock(before) === yamlBlock(config) && unknown.length === 0) return undefined;
-  const refusals = [...unknown, ...resumeRefusals(view, config), ...newRefusals(before, config, featureRefusals)];
+  const refusals = [...unknown, ...operationRefusals(view, config), ...newRefusals(before, config, featureRefusals)];
   return {
     cluster,
     view,

@@ -21,7 +21,7 @@ export const ANYWHERE: ReadonlySet<RuleId> = new Set(
 export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<ServerSituation, Leads>>>> = {
   automatic: {
     primary: {
-      held: rules('Y85 Y86 F25 H20 H40 S05 U10 G20 G30 G40 B20 S30 S35 S36 S37 S38 S40 P05 P07 P10 P90'),
+      held: rules('Y85 Y86 F25 H20 H40 S05 U10 G20 G30 G40 B20 C05 S30 S35 S36 S37 S38 S40 P05 P07 P10 P90'),
       named: rules('Y87 F10'),
       other: rules(''),
       nobody: rules('Y88 F06 F07'),
@@ -31,10 +31,10 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       held: rules('Y85 Y86 U30 C25 L20 L30 L32 L35 L40 L50'),
       named: rules('L10'),
       other: rules(
-        'G40 M20 V02 V10 V20 V25 V30 V35 V37 V40 V47 V60 V72 V76 V78 V80 V85 R15 R18 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90',
+        'G40 M20 V02 V10 V20 V25 V30 V35 V37 V38 V40 V47 V60 V72 V76 V78 V80 V85 R15 R18 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90',
       ),
       nobody: rules(
-        'G20 G30 G40 V02 V05 V08 V10 V20 V25 V28 V30 V35 V37 V40 V45 V47 V48 V50 V55 V60 V65 V70 V72 V76 V78 V80 V85',
+        'G20 G30 G40 V02 V05 V08 V10 V20 V25 V28 V30 V35 V37 V38 V40 V45 V47 V48 V50 V55 V60 V65 V70 V72 V76 V78 V80 V85',
       ),
       unknown: rules('U25 U30'),
     },

@@ -14,11 +14,12 @@ import { leadsStandby } from './standby-cluster/remote.ts';
 import { catalogXmins, failoverSlots } from './slots/slots-ready.ts';
 import { guardKills, unfencedCount } from './lease/unfenced.ts';
 import { unfitOf, walFreeMiB } from './server/unfit.ts';
+import { SWITCH_CAPABILITY } from '../model/cluster-switch.ts';
 
 /** The protocol version and features that this member announces to the others. */
 const CAPABILITIES = {
   protocol: 1,
-  can: ['pledge', 'guard', 'promise', 'revoke', 'restore', 'stop', 'upgrade', 'handover'],
+  can: ['pledge', 'guard', 'promise', 'revoke', 'restore', 'stop', 'upgrade', 'handover', SWITCH_CAPABILITY],
 } as const;
 
 function stateOf(ctx: Context): MemberState {

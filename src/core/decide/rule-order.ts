@@ -29,7 +29,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   // Bootstrap and clone.
   'B05', 'B10', 'B20', 'B30', 'B40', 'C75', 'C77', 'C80', 'C85', 'B50', 'B55', 'B60', 'B65', 'B70', 'B75', 'B80',
   // Conversion to and from a standby cluster.
-  'C10', 'C15', 'C20', 'C25',
+  'C05', 'C10', 'C15', 'C20', 'C25',
   // Switchover.
   'S08', 'S10', 'S15', 'S18', 'S20', 'S30', 'S35', 'S37', 'S38', 'S40',
   // Preconditions for leading, then restarts.
@@ -42,8 +42,8 @@ export const RULE_ORDER: readonly RuleId[] = [
   // This member is the primary.
   'P07', 'P10', 'S36', 'P90',
   // The cluster has no leader, or its leader is suspected: the election.
-  'V02', 'V05', 'V08', 'V10', 'V20', 'V25', 'V28', 'V30', 'V35', 'V37', 'V40', 'V45', 'V47', 'V46', 'V48', 'V50',
-  'V55', 'V60', 'V65', 'V70', 'V72', 'V76', 'V78', 'V80', 'V85',
+  'V02', 'V05', 'V08', 'V10', 'V20', 'V25', 'V28', 'V30', 'V35', 'V37', 'V38', 'V40', 'V45', 'V47', 'V46', 'V48',
+  'V50', 'V55', 'V60', 'V65', 'V70', 'V72', 'V76', 'V78', 'V80', 'V85',
   // This member is a standby leader or a replica: choose the upstream and apply settings.
   'C30', 'C40', 'C45', 'C50', 'R15', 'R18', 'R20', 'R22', 'R30', 'R40', 'R57', 'R60',
   // Diagnose why replication is down before restarting the WAL receiver.

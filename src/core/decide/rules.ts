@@ -33,6 +33,7 @@ import { SILENT_RULES } from './server/rules-silent.ts';
 import { START_RULES } from './server/rules-start.ts';
 import { CONVERSION_RULES } from './standby-cluster/rules-conversion.ts';
 import { DEMOTE_RULES, STANDBY_LEADER_RULES, STANDBY_UPKEEP_RULES } from './standby-cluster/rules-standby-cluster.ts';
+import { CLUSTER_SWITCH_RULES } from './standby-cluster/rules-cluster-switch.ts';
 
 /** In practice no rule applies only while PostgreSQL runs and cannot be queried. */
 function waitingFor({ obs: { postgres } }: Context): string {
@@ -95,6 +96,7 @@ const DEFINED: readonly Rule[] = [
   SILENT_RULES,
   START_RULES,
   CONVERSION_RULES,
+  CLUSTER_SWITCH_RULES,
   DEMOTE_RULES,
   STANDBY_LEADER_RULES,
   STANDBY_UPKEEP_RULES,

@@ -26,6 +26,8 @@ import { decodeStatus, NO_STATUS } from './status-key.ts';
 import { decodeSync, NO_SYNC } from './sync-key.ts';
 import { isMigrating } from '../model/migration.ts';
 import { decodeMigration } from './migration-key.ts';
+import { standbySectionOf, unfinishedSwitch, withStandbySection } from '../model/cluster-switch.ts';
+import { decodeClusterSwitch } from './cluster-switch-key.ts';
 
 /** A key as stored in etcd. */
 export interface StoredKey {
@@ -62,9 +64,21 @@ export function decodeCluster(keyValues: readonly StoredKey[], revision: number,
     ...(reading.stored.has(keys.migration) && {
       migration: valueAt(reading, keys.migration, { absent: undefined, decode: decodeMigration }),
     }),
+    ...(reading.stored.has(keys.clusterSwitch) && {
+      clusterSwitch: valueAt(reading, keys.clusterSwitch, { absent: undefined, decode: decodeClusterSwitch }),
+    }),
     nonsense: reading.nonsense,
   };
-  return isMigrating(view) ? withFixedRoles(view) : view;
+  return isMigrating(view) ? withFixedRoles(view) : withRoleOfSwitch(view);
+}
+
+/** During a switchover between clusters, its record overrides a `standby_cluster` section that was changed directly in etcd. */
+function withRoleOfSwitch(view: ClusterView): ClusterView {
+  const [record, { config }] = [unfinishedSwitch(view), view];
+  if (record === undefined || config.value === undefined) return view;
+  const { raw } = config.value;
+  if (JSON.stringify(raw['standby_cluster']) === JSON.stringify(standbySectionOf(record))) return view;
+  return { ...view, config: { ...config, value: decodeDynamicConfig(withStandbySection(raw, record)).config } };
 }
 
 /** patronictl can write /config and /failover directly, so refusing requests in the REST API is not enough. */

@@ -22,6 +22,7 @@ export interface Keys {
   readonly bootstrap: string;
   readonly restore: string;
   readonly migration: string;
+  readonly clusterSwitch: string;
   /** The roots of two journals, see `journal.ts`. */
   readonly events: string;
   readonly audit: string;
@@ -63,6 +64,7 @@ export function keysBelow(prefix: string): Keys {
     bootstrap: `${prefix}kornak/bootstrap`,
     restore: `${prefix}kornak/restore`,
     migration: `${prefix}kornak/migration`,
+    clusterSwitch: `${prefix}kornak/cluster-switch`,
     events: `${prefix}kornak/events`,
     audit: `${prefix}kornak/audit`,
     rolling: `${prefix}kornak/rolling`,

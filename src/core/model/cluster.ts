@@ -5,6 +5,7 @@ import type { WalPosition } from './lsn.ts';
 import type { Readiness, ReplayStall } from './readiness.ts';
 import type { RestoreRecord } from './restore.ts';
 import type { Migration } from './migration.ts';
+import type { ClusterSwitch } from './cluster-switch.ts';
 
 /** The values of `state` in member keys and REST responses, as in Patroni. */
 export type MemberState =
@@ -231,6 +232,8 @@ export interface ClusterView {
   readonly restore?: Keyed<RestoreRecord | undefined>;
   /** Absent unless the cluster came from Patroni on another store. */
   readonly migration?: Keyed<Migration | undefined>;
+  /** Absent unless the cluster has taken part in a switchover between clusters. */
+  readonly clusterSwitch?: Keyed<ClusterSwitch | undefined>;
   /** Keys with an invalid value, and the reason. They are treated as absent. */
   readonly nonsense: readonly { readonly key: string; readonly why: string }[];
 }

@@ -14,6 +14,7 @@ const OPERATION_KINDS = [
   'dump',
   'dump restore',
   'switchover',
+  'cluster switchover',
   'rolling restart',
   'rotation',
   'setup',
@@ -31,7 +32,7 @@ type Kinds = readonly OperationKind[];
 
 const RESTORES: Kinds = ['restore', 'undo'];
 const REPOSITORY_JOBS: Kinds = ['backup', 'verify', 'expire', 'drill'];
-const CLUSTER_CHANGES: Kinds = [...RESTORES, 'rolling restart', 'rotation', 'setup', 'upgrade'];
+const CLUSTER_CHANGES: Kinds = [...RESTORES, 'rolling restart', 'rotation', 'setup', 'upgrade', 'cluster switchover'];
 
 /** No kind on the left runs together with a kind on the right, whichever starts first. */
 const EXCLUSIONS: readonly (readonly [Kinds, Kinds])[] = [
@@ -39,6 +40,7 @@ const EXCLUSIONS: readonly (readonly [Kinds, Kinds])[] = [
   [REPOSITORY_JOBS, REPOSITORY_JOBS],
   [CLUSTER_CHANGES, CLUSTER_CHANGES],
   [['switchover'], ['switchover', 'rolling restart', 'rotation', 'upgrade']],
+  [['cluster switchover'], ['switchover', ...REPOSITORY_JOBS]],
   [['dump'], ['dump']],
   [['dump restore'], ['dump restore']],
 ];

@@ -3,6 +3,7 @@ import { settingProblemToText } from './setting-problem.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { isMigrating } from '../model/migration.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
+import { refusalDuringSwitch } from '../model/cluster-switch.ts';
 
 /** Finds errors in the settings that the core does not read. */
 export type RefuseConfig = (document: unknown) => readonly string[];
@@ -15,8 +16,22 @@ function refusalsOf(document: unknown): readonly string[] {
     .map(settingProblemToText);
 }
 
+/** The changes that an unfinished operation forbids. */
+export function operationRefusals(view: ClusterView, after: unknown): readonly string[] {
+  return [...resumeRefusals(view, after), ...roleRefusals(view, after)];
+}
+
+function roleRefusals(view: ClusterView, after: unknown): readonly string[] {
+  const problem = refusalDuringSwitch(view, 'change standby_cluster');
+  // An invalid document must stay repairable.
+  if (problem === undefined || view.config.value === undefined) return [];
+  const section = (document: unknown): string => JSON.stringify(decodeDynamicConfig(document).config.standbyCluster);
+  const isSame = [view.config.raw, view.config.value.raw].some((before) => section(before) === section(after));
+  return isSame ? [] : [`${problem.message}; ${problem.hint}`];
+}
+
 /** Only `migrate finish` may end maintenance mode during a migration. */
-export function resumeRefusals(view: ClusterView, after: unknown): readonly string[] {
+function resumeRefusals(view: ClusterView, after: unknown): readonly string[] {
   if (!isMigrating(view) || decodeDynamicConfig(after).config.paused) return [];
   const { message, hint } = MIGRATE_ERRORS.inProgress({ action: 'resume' });
   return [`${message}; ${hint}`];

@@ -2,6 +2,7 @@ import { isRecord } from '../model/json-record.ts';
 import type { Settings, ValuesOf } from './declaration.ts';
 import { duration } from './dynamic-kinds.ts';
 import { note, type SettingMap, type SettingReader, valueOf } from './read-settings.ts';
+import { mergePatch } from './merge-patch.ts';
 
 /** A slot that is kept even if it is unused. */
 export type PermanentSlot =
@@ -54,6 +55,13 @@ function readPermanentSlots(reader: SettingReader, name: string): PermanentSlots
     else if (Object.keys(value).length > 0) return permanentSlotsOf(reader, key, value);
   }
   return {};
+}
+
+/** Adds a permanent physical slot to a configuration or removes it, under the key that is in effect. */
+export function withPermanentSlot(document: SettingMap, name: string, isWanted: boolean): SettingMap {
+  const slotsAt = (key: string): SettingMap => (isRecord(document[key]) ? document[key] : {});
+  const key = SLOTS_ALIASES.find((alias) => Object.keys(slotsAt(alias)).length > 0) ?? 'slots';
+  return { ...document, [key]: mergePatch(slotsAt(key), { [name]: isWanted ? { type: 'physical' } : null }).value };
 }
 
 function permanentSlotsOf(reader: SettingReader, key: string, slots: SettingMap): PermanentSlots {

@@ -13,7 +13,7 @@ import type { Snapshot } from '../../core/model/snapshot.ts';
 import { withSecretsOf } from '../../core/settings/hidden-secrets.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { newRefusals, resumeRefusals, type RefuseConfig } from '../../core/settings/new-refusals.ts';
+import { newRefusals, operationRefusals, type RefuseConfig } from '../../core/settings/new-refusals.ts';
 import type { RuntimeApi, RequestOutcome, JsonObject } from '../../ports/runtime-api.ts';
 import type { ForgetRequest, Peers, GrantRequest } from '../../ports/peers.ts';
 import type { Postgres } from '../../ports/postgres.ts';
@@ -124,7 +124,7 @@ export class OperatorRequests implements RuntimeApi {
     // Reject invalid values now. Members would otherwise keep the last valid configuration without the operator noticing.
     const refusals = [
       ...unknown,
-      ...resumeRefusals(view, patched.value),
+      ...operationRefusals(view, patched.value),
       ...newRefusals(raw, patched.value, this.parts.refuseConfig),
     ];
     if (refusals.length > 0) return { kind: 'refused', why: refusals.join('; ') };

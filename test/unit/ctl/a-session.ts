@@ -183,6 +183,7 @@ export function aSession(scenario: Scenario): FakeSession {
         return Promise.resolve();
       },
       operations: () => rig.process('laptop').operations,
+      writeSwitch: () => Promise.resolve(),
       deleteRolling: () => Promise.resolve(),
       remove(cluster) {
         removed.push(cluster);

@@ -5,6 +5,7 @@ import type { Context } from '../context.ts';
 import { followTarget, leaderServes, memberOf } from '../context.ts';
 import { isLeaderStandby, leaderLine, rewindSourceReady } from './leader-line.ts';
 import { remoteToFollow } from '../standby-cluster/remote.ts';
+import { isDemotedForSwitch } from '../../model/cluster-switch.ts';
 
 /** The server whose history the local data must match: the leader, or the remote cluster for a standby leader. */
 export interface RepairSource {
@@ -24,6 +25,8 @@ export type Suspicion =
   | { readonly kind: 'ask'; readonly why: string };
 
 export function repairSource(ctx: Context): RepairSource | undefined {
+  // Any member may have the only copy of the last commits, so none is rewound or cloned.
+  if (isDemotedForSwitch(ctx.view)) return undefined;
   const remote = remoteToFollow(ctx);
   if (remote !== undefined) return remoteSource(remote);
   const { leader } = ctx;

@@ -19,6 +19,7 @@ import { JOB_KINDS, jobHas } from '../../model/job-kinds.ts';
 import { asDebug, withHint } from '../problem-ruling.ts';
 import { isMigrating } from '../../model/migration.ts';
 import { MIGRATE_ERRORS } from '../../../errors/features/migrate.ts';
+import { isDemotedForSwitch, refusalDuringSwitch } from '../../model/cluster-switch.ts';
 
 const STALL_ERRORS: Readonly<Record<ReplayStall, () => Problem>> = {
   blocked: REPLICATION_ERRORS.replayStuck,
@@ -34,6 +35,7 @@ function asked(ctx: Context): Asked | undefined {
 
 function refusal(ctx: Context, { force }: Asked): string | undefined {
   if (isMigrating(ctx.view)) return MIGRATE_ERRORS.inProgress({ action: 'reinitialize' }).message;
+  if (isDemotedForSwitch(ctx.view)) return refusalDuringSwitch(ctx.view, 'reinitialize')?.message;
   if (ctx.leader === undefined) return 'Cluster has no leader, can not reinitialize';
   if (ctx.leader.name === ctx.me || ctx.held !== undefined) return 'I am the leader, can not reinitialize';
   if (force) return undefined;

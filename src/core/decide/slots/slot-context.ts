@@ -9,6 +9,7 @@ import { NO_STATUS } from '../../layout/status-key.ts';
 import type { Context } from '../context.ts';
 import { followTarget } from '../context.ts';
 import { leadsStandby, remoteToFollow } from '../standby-cluster/remote.ts';
+import { isDemotedForSwitch } from '../../model/cluster-switch.ts';
 
 /** The upstream and slot that this member should stream from; undefined if there is none or its address is unknown. */
 export function targetToFollow(ctx: Context): FollowTarget | undefined {
@@ -69,7 +70,7 @@ export function slotInputOf(ctx: Context, keepsAll: boolean): SlotInput | undefi
     memberSlots: new Set(ctx.view.members.map(({ name }) => slotNameOf(name))),
     isPrimary: server.kind === 'primary',
     syncsSlots: ctx.standby?.syncsSlots === true,
-    keepsAll: keepsAll || ctx.paused || hasUnlistedSlots(ctx),
+    keepsAll: keepsAll || ctx.paused || hasUnlistedSlots(ctx) || isDemotedForSwitch(ctx.view),
     droppable: ctx.config.useSlots ? undefined : leftBehind(ctx, ctx.view),
     reachedLsn: server.kind === 'primary' ? server.flushLsn : server.replayedLsn,
     broken: ctx.obs.postgres.brokenSlots ?? {},

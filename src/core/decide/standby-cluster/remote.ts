@@ -1,6 +1,7 @@
 // The remote cluster that a standby cluster replicates from.
 import type { FollowTarget } from '../../model/job.ts';
 import type { Context } from '../context.ts';
+import { isDemotedForSwitch } from '../../model/cluster-switch.ts';
 
 /** This member holds the leader lock of a standby cluster, and its PostgreSQL is read-only. */
 export function leadsStandby({ held, config, mayWrite }: Context): boolean {
@@ -15,10 +16,10 @@ export function isStandbyClusterTerm({ config, mem }: Context): boolean {
   return config.standbyCluster !== undefined || mem.standbyLedMs !== undefined;
 }
 
-/** The remote cluster's address; undefined if there is none, or if its WAL comes only from an archive. */
-export function remoteTarget({ config, obs, me }: Context): FollowTarget | undefined {
+/** The remote cluster's address; undefined if there is none, if its WAL comes only from an archive, or if it has yet to take over. */
+export function remoteTarget({ config, obs, me, view }: Context): FollowTarget | undefined {
   const { standbyCluster } = config;
-  if (standbyCluster?.host === undefined) return undefined;
+  if (standbyCluster?.host === undefined || isDemotedForSwitch(view)) return undefined;
   const { host, port, primarySlotName } = standbyCluster;
   return {
     member: `${host}:${port}`,

@@ -16,6 +16,7 @@ import { dueOf } from '../operator/due.ts';
 import { sameUpstream } from '../replica/upstream.ts';
 import { surelyWritesNothing } from '../lease/writes-nothing.ts';
 import { levelOfTasks } from '../leader/leading.ts';
+import { isDemotedForSwitch, refusalDuringSwitch } from '../../model/cluster-switch.ts';
 
 /** From this version on, PostgreSQL can pause replay by itself, and the agent resumes it. See R57. */
 const RESUMES_REPLAY = 140_000;
@@ -116,7 +117,7 @@ function follow(ctx: Context): Ruling | undefined {
   if (isGiven && sameUpstream(it.standby.upstream, target?.upstream)) return undefined;
   if (ctx.nowMs < ctx.mem.holdOffMs)
     return { why: 'could not change the upstream; waiting to retry', wakeInMs: ctx.mem.holdOffMs - ctx.nowMs };
-  const where = target?.member ?? 'the archive';
+  const where = target?.member ?? (isDemotedForSwitch(ctx.view) ? 'no upstream' : 'the archive');
   return {
     why: `following ${where} as the standby leader`,
     level: 'DEBUG',
@@ -147,6 +148,7 @@ function applyConfig(ctx: Context): Ruling | undefined {
 
 /** WAL now comes from the remote cluster, so this cluster's former synchronous standbys no longer matter. */
 function isFollowing(ctx: Context, { receiver, replayedAll }: StandbyStatus): boolean {
+  if (isDemotedForSwitch(ctx.view)) return false;
   return receiver?.status === 'streaming' || (remoteToFollow(ctx) === undefined && replayedAll);
 }
 
@@ -211,7 +213,18 @@ function lead(ctx: Context): Ruling | undefined {
       why: 'this member is the standby leader; waiting for PostgreSQL to accept connections',
       wakeInMs: LIMITS.primaryQuietMs,
     };
+  const problem = isDemotedForSwitch(ctx.view)
+    ? refusalDuringSwitch(ctx.view, 'accept writes or replicate')
+    : undefined;
+  if (problem !== undefined) return { why: problem.message, problem, wakeInMs: LIMITS.primaryQuietMs };
   return { why: `no action. I am (${ctx.me}), the standby leader with the lock`, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+/** Cancelling a switchover between clusters relies on this: a term that is older than the permission to promote never promotes. */
+function isTermOver({ config, mem, view, held }: Context): boolean {
+  if (config.standbyCluster !== undefined || held === undefined) return false;
+  const record = view?.clusterSwitch;
+  return mem.standbyLedMs !== undefined || (record?.value?.phase === 'promoting' && held.term < record.revision);
 }
 
 /**
@@ -219,9 +232,8 @@ function lead(ctx: Context): Ruling | undefined {
  * current /sync.
  */
 function endTerm(ctx: Context): Ruling | undefined {
-  const { held, mem } = ctx;
-  const isOver = ctx.config.standbyCluster === undefined && mem.standbyLedMs !== undefined;
-  if (!isOver || held === undefined || ctx.standby === undefined) return undefined;
+  const { held } = ctx;
+  if (!isTermOver(ctx) || held === undefined || ctx.standby === undefined) return undefined;
   return {
     why: 'standby_cluster was removed from the configuration; releasing the leader lock to elect a primary',
     level: 'DEBUG',
@@ -242,8 +254,7 @@ function endTerm(ctx: Context): Ruling | undefined {
  * resumed.
  */
 function awaitResume(ctx: Context): Ruling | undefined {
-  const isOver = ctx.config.standbyCluster === undefined && ctx.mem.standbyLedMs !== undefined;
-  if (!ctx.paused || !isOver || ctx.held === undefined || ctx.standby === undefined) return undefined;
+  if (!ctx.paused || !isTermOver(ctx) || ctx.standby === undefined) return undefined;
   return {
     why: 'PAUSE: standby_cluster was removed from the configuration; promotion waits until the cluster is resumed',
     wakeInMs: LIMITS.primaryQuietMs,

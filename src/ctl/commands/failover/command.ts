@@ -2,21 +2,21 @@ import { Option } from 'commander';
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
 import type { Session } from '../../session.ts';
 import type { LeaderAction } from '../../../core/operations/leader-change.ts';
+import { addClusterOptions, type ClusterFlags, concernsOtherCluster } from './cluster-options.ts';
 
-interface FailoverFlags {
+interface FailoverFlags extends ClusterFlags {
   readonly leader?: string;
   /** The former name of `leader`. */
   readonly primary?: string;
   readonly candidate?: string;
   readonly site?: string;
   readonly scheduled?: string;
-  readonly force?: boolean;
 }
 
 export const switchoverCommand: CommandDefinition = (program, parts) => {
-  program
+  const command = program
     .command('switchover [cluster]')
-    .description('Switch the leader role to a replica')
+    .description('Switch the leader role to a replica, or the primary role to a standby cluster')
     .option('--candidate <member>', 'the member to promote')
     .option('--force', 'do not prompt')
     .option('--leader <member>', 'the current leader')
@@ -24,6 +24,7 @@ export const switchoverCommand: CommandDefinition = (program, parts) => {
     .option('--scheduled <time>', 'when to run it: an ISO 8601 time or "now"')
     .option('--site <site>', 'promote the best member of this site')
     .action(withSession(program, parts, run('switchover')));
+  addClusterOptions(command);
 };
 
 export const failoverCommand: CommandDefinition = (program, parts) => {
@@ -37,6 +38,7 @@ export const failoverCommand: CommandDefinition = (program, parts) => {
 
 function run(action: LeaderAction) {
   return async (session: Session, cluster: string | undefined, flags: FailoverFlags): Promise<number> => {
+    if (concernsOtherCluster(flags)) return (await import('./to-cluster.ts')).switchToCluster(cluster, flags, session);
     const { manualFailover } = await import('./manual-failover.ts');
     const { candidate, site, scheduled } = flags;
     const leader = flags.leader ?? flags.primary;

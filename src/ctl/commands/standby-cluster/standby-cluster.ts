@@ -16,6 +16,7 @@ import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { printFailure } from '../../output/print-failure.ts';
 import { checkSource } from './source-check.ts';
+import { refusalDuringSwitch } from '../../../core/model/cluster-switch.ts';
 
 export interface StandbyTarget {
   readonly host: string | undefined;
@@ -74,6 +75,8 @@ async function change(wanted: Change, options: ChangeOptions, session: Session):
   const { terminal } = session;
   const cluster = namedCluster(options.cluster, session);
   const reading = await readExisting(cluster, session);
+  const unfinished = refusalDuringSwitch(reading.view, `${wanted.verb} the cluster`);
+  if (unfinished !== undefined) throw new Refusal(unfinished);
   const leader = leaderMember(reading.view);
   if (leader === undefined) throw new Refusal(CTL_ERRORS.noLeaderToChange({ change: wanted.noun }));
   if (isStandbyCluster(reading.config ?? {}) === (wanted.verb === 'demote'))

@@ -8,6 +8,7 @@ import type { Setup } from '../member/setup.ts';
 import type { Service } from '../operations/start.ts';
 import { readCatalog } from '../pgbackrest/catalog.ts';
 import { putRecord, recordAt } from '../records.ts';
+import { inheritedTimeline } from '../../../core/model/cluster-switch.ts';
 
 export interface Takeover {
   readonly repository: string;
@@ -43,9 +44,10 @@ async function reviewPromoted({ setup, watcher }: Service): Promise<void> {
   if (!setup.isPrimary || timeline === undefined) return;
   // A demoted cluster gets its own stanza back, unless another has archived a later timeline there.
   const ownTimeline = setup.state.has_backups === true ? (recordAt(context.keys, 'archive')?.timeline ?? 0) : 0;
+  const lastTimeline = Math.max(ownTimeline, inheritedTimeline(context.cluster().view, id));
   const [newest] = await Promise.allSettled([newestTimeline(setup)]);
   if (setup.id !== id || isStandbyCluster(setup)) return;
-  if (newest.status === 'fulfilled' && newest.value <= ownTimeline) return release({ setup, watcher });
+  if (newest.status === 'fulfilled' && newest.value <= lastTimeline) return release({ setup, watcher });
   await context.keys.update('standby', (stored) => stored && { held_timeline: timeline, ...stored });
   if (newest.status === 'rejected') {
     await pause(PROMOTION_MS, setup.deadline(PROMOTION_MS));

@@ -1,0 +1,205 @@
+// Reads and checks the two clusters of a switchover between clusters.
+import { randomUUID } from 'node:crypto';
+import { reportFrom, type SwitchReport } from '../../core/cluster-switch/report.ts';
+import {
+  leaderReport,
+  newSwitch,
+  type Pair,
+  type Side,
+  switchWarnings,
+  whyNotSwitchable,
+} from '../../core/cluster-switch/review.ts';
+import { leaderMember } from '../../core/layout/decode-cluster.ts';
+import { type ClusterSwitch, refusalDuringSwitch } from '../../core/model/cluster-switch.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { comparePositions } from '../../core/model/lsn.ts';
+import { durationText, sizeText } from '../../core/model/units.ts';
+import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
+import { CLUSTER_SWITCH_ERRORS } from '../../errors/cluster-switch.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
+import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { callMember, documentOf, failedRequest, failureDetail, listedAnswer } from '../call-member.ts';
+import type { Client, Observer } from '../client.ts';
+import { callFeature } from '../feature-client.ts';
+import { readExisting } from '../read-cluster.ts';
+
+export interface SwitchCluster extends Pick<Side, 'name' | 'label'> {
+  readonly client: Pick<Client, 'dcs' | 'callApi'>;
+}
+
+export type SwitchClusters = Pair<SwitchCluster>;
+
+export interface ClusterSwitchPlan extends Pair {
+  readonly record: ClusterSwitch;
+  readonly lagBytes: bigint;
+  readonly lostSlots: readonly string[];
+  /** The stanza that the target continues. */
+  readonly sharedStanza: string | undefined;
+  readonly warnings: readonly string[];
+}
+
+/** The part of the backup feature's status that is needed here. */
+interface BackupStatus {
+  readonly configured: boolean;
+  readonly problems: readonly Problem[];
+  readonly listing: { readonly repository: string; readonly stanza: string } | null;
+  readonly archive: { readonly failing: boolean } | null;
+}
+
+export const POLL_MS = 100;
+const REPORT_MS = { leader: 5_000, replica: 1_000 };
+const LOGIN_MS = 8_000;
+/** Writes would stop for as long as the target needs to catch up. */
+const LAG_MS_MAX = 10_000;
+const ARCHIVE_MS = 20_000;
+
+async function readSide({ name, label, client }: SwitchCluster, needsLeader: boolean): Promise<Side> {
+  const { view } = await readExisting(name, client);
+  const reports = new Map<string, SwitchReport>();
+  const requests = view.members.map(async (member) => {
+    const isLeader = member.name === view.leader?.name;
+    const budgetMs = REPORT_MS[isLeader ? 'leader' : 'replica'];
+    const reply = await callMember(member, { method: 'GET', path: '/kornak/cluster-switch', budgetMs }, client);
+    const isDenied = reply.kind !== 'answered' || reply.status === 401 || reply.status === 403;
+    if (needsLeader && isLeader && isDenied) throw failedRequest(`${member.name} of ${label}`, reply);
+    const report = reportFrom(documentOf(reply));
+    if (report !== undefined) reports.set(member.name, report);
+  });
+  await Promise.all(requests);
+  return { name, label, view, reports };
+}
+
+/** Throws Refusal if an etcd does not answer, and with `needsLeaders` also if a leader's REST API cannot be used. */
+export async function readPair(clusters: SwitchClusters, needsLeaders = false): Promise<Pair> {
+  const [source, target] = await Promise.all([
+    readSide(clusters.source, needsLeaders),
+    readSide(clusters.target, needsLeaders),
+  ]);
+  return { source, target };
+}
+
+/** Returns whether the condition was met in time. */
+export async function holdsWithin(
+  limitMs: number,
+  observer: Observer,
+  isMet: () => Promise<boolean>,
+): Promise<boolean> {
+  const untilMs = observer.now().getTime() + limitMs;
+  while (!(await isMet())) {
+    if (observer.now().getTime() >= untilMs) return false;
+    await observer.sleep(POLL_MS);
+  }
+  return true;
+}
+
+function lagOf({ source, target }: Pair): bigint {
+  const lag = (leaderReport(source)?.position.lsn ?? 0n) - (leaderReport(target)?.replayedLsn ?? 0n);
+  return lag > 0n ? lag : 0n;
+}
+
+/** Throws Refusal unless both clusters are ready, and the target soon replays what the source has written so far. */
+export async function checkClusters(clusters: SwitchClusters, pair: Pair, observer: Observer): Promise<void> {
+  const problem = whyNotSwitchable(pair);
+  if (problem !== undefined) throw new Refusal(problem);
+  const written = leaderReport(pair.source)?.position;
+  const hasReplayed = async (): Promise<boolean> => {
+    const report = leaderReport(await readSide(clusters.target, false));
+    if (report === undefined || written === undefined) return false;
+    return comparePositions({ ...report.position, lsn: report.replayedLsn }, written) >= 0;
+  };
+  if (await holdsWithin(LAG_MS_MAX, observer, hasReplayed)) return;
+  const reason = `it is ${sizeText(lagOf(pair))} behind, and did not replay that within ${durationText(LAG_MS_MAX)}`;
+  const remedy = 'let it catch up: end the queries that block its replay, and remove any recovery_min_apply_delay';
+  throw new Refusal(CLUSTER_SWITCH_ERRORS.notReady({ target: pair.target.label, reason, remedy }));
+}
+
+/**
+ * Has the source's leader log in to the target as a standby would. An agent connects only to hosts that etcd names, so this needs the
+ * record. Throws Refusal if the first host fails, and returns warnings for the others.
+ */
+export async function checkReverseLogin(
+  { source, target }: SwitchClusters,
+  { view }: Side,
+): Promise<readonly string[]> {
+  const leader = leaderMember(view);
+  if (leader === undefined) throw new Refusal(CTL_ERRORS.noLeaderToChange({ change: 'demotion' }));
+  const reply = await callMember(leader, { method: 'GET', path: '/kornak/source', budgetMs: LOGIN_MS }, source.client);
+  const failures = (listedAnswer(reply) ?? []).map(({ host, port, state, reason = `its state is ${String(state)}` }) =>
+    state === 'standby'
+      ? undefined
+      : `${leader.name} cannot replicate from ${String(host)} port ${String(port)}: ${String(reason)}`,
+  );
+  const reason =
+    failures.length === 0 ? `${leader.name} could not test the login: ${failureDetail(reply)}` : failures[0];
+  if (reason === undefined) return failures.filter((failure) => failure !== undefined);
+  const remedy = `allow the members of ${source.label} in its firewall and pg_hba, or give another address with --host and --port`;
+  throw new Refusal(CLUSTER_SWITCH_ERRORS.notReady({ target: target.label, reason, remedy }));
+}
+
+/** Undefined if the cluster takes no backups. A failed request is returned as its only problem. */
+async function backupStatus({ name, client }: SwitchCluster): Promise<BackupStatus | undefined> {
+  try {
+    const { view, featureKeys } = await client.dcs.read(name);
+    const leader = leaderMember(view);
+    if (leader === undefined || (featureKeys?.('backup') ?? []).length === 0) return undefined;
+    const status = await callFeature<BackupStatus>(client, leader, { feature: 'backup', path: '/status' });
+    return status.configured ? status : undefined;
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    return { configured: true, problems: [error.problem], listing: null, archive: null };
+  }
+}
+
+/** Waits for a primary cluster to archive, which takes a moment after a promotion. Returns its stanza, or a warning. */
+export async function awaitArchiving(
+  cluster: SwitchCluster,
+  observer: Observer,
+): Promise<{ readonly listing?: BackupStatus['listing']; readonly warnings: readonly string[] }> {
+  let status = await backupStatus(cluster);
+  if (status === undefined) return { warnings: [] };
+  const isArchiving = (): boolean => status?.archive?.failing === false && status.listing !== null;
+  observer.progress(`waiting for ${cluster.label} to archive its WAL`);
+  await holdsWithin(ARCHIVE_MS, observer, async () => {
+    status = (await backupStatus(cluster)) ?? status;
+    return isArchiving() || status?.problems.some(({ code }) => code === BACKUP_ERRORS.archiveHeld.code) === true;
+  });
+  const { message = 'the cause is unknown', hint = 'run "kornakctl backup status"' } = status.problems[0] ?? {};
+  return {
+    listing: status.archive && status.listing,
+    warnings: isArchiving() ? [] : [`${cluster.label} does not archive its WAL: ${message}; ${hint}`],
+  };
+}
+
+function archiveId(listing: BackupStatus['listing'] | undefined): string | undefined {
+  return listing ? `${listing.repository} ${listing.stanza}` : undefined;
+}
+
+/** Changes nothing. `address` has the operator's `host` and `port` of the target, if any. Throws Refusal. */
+export async function planClusterSwitch(
+  clusters: SwitchClusters,
+  address: JsonRecord,
+  observer: Observer,
+): Promise<ClusterSwitchPlan> {
+  const [detail] = decodeDynamicConfig({ standby_cluster: address }).warnings;
+  if (detail !== undefined) throw new Refusal(CTL_ERRORS.invalidStandbyTarget({ detail }));
+  const pair = await readPair(clusters, true);
+  const action = 'start another switchover';
+  const unfinished = refusalDuringSwitch(pair.source.view, action) ?? refusalDuringSwitch(pair.target.view, action);
+  if (unfinished !== undefined) throw new Refusal(unfinished);
+  await checkClusters(clusters, pair, observer);
+  const [own, other] = await Promise.all([awaitArchiving(clusters.source, observer), backupStatus(clusters.target)]);
+  const record = newSwitch(pair, { id: randomUUID(), address, archive: archiveId(own.listing) });
+  const warnings = [...switchWarnings(pair, record), ...own.warnings];
+  if (record.archive !== undefined && other === undefined)
+    warnings.push(`${pair.target.label} has no backup repository, so backups and WAL archiving will stop`);
+  return {
+    ...pair,
+    record,
+    lagBytes: lagOf(pair),
+    lostSlots: leaderReport(pair.source)?.logicalSlots ?? [],
+    sharedStanza: record.archive === archiveId(other?.listing) ? own.listing?.stanza : undefined,
+    warnings,
+  };
+}
