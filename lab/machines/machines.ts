@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Workspace } from '../cluster/workspace.ts';
+import { newerPrograms } from '../debian/newer-programs.ts';
 import { namespacesMissing, Network } from '../network/namespaces.ts';
 import { cgroupRoot } from '../process/process-group.ts';
 import { PACKAGE_ROOT } from '../../src/local/paths.ts';
@@ -10,10 +11,12 @@ import { findProgram } from '../../src/local/process/launch.ts';
 import { runChecked } from '../../src/local/process/run.ts';
 import { type Debian, type Image, imageOf, INDEX_REPOSITORY, RELEASES, selectedDebian } from './images.ts';
 import { Machine, REPOSITORY, SHARED } from './machine.ts';
-import { buildLabPackage, LAB_PACKAGE_BINDS, repack } from './packages.ts';
+import { buildLabPackage, LAB_PACKAGE_BINDS, otherPgBackRest, packPostgres, repack } from './packages.ts';
 
 /** A package of this checkout, as the machines see it. It is in no repository. */
 export const LAB_PACKAGE = `${SHARED}/kornak.deb`;
+/** A self-contained build of a major version that no release in `RELEASES` has. */
+export const NEXT_POSTGRES = { major: 18, prefix: '/opt/kornak-test/postgresql-18' };
 const LOG_DIR = join(PACKAGE_ROOT, 'build/results/machines');
 
 export interface RoomOptions {
@@ -101,11 +104,21 @@ export class MachineRoom {
    * the unpacked package. The machines see it after `apt-get update`.
    */
   async publishNewer(name: string, { suffix = '+lab1', edit = '' } = {}): Promise<string> {
-    const source = join(name === 'kornak' ? this.sharedDir : this.#image.repository, `${name}.deb`);
-    if (!existsSync(source)) throw new Error(`the lab's repository has no package ${name}`);
+    const source = [this.sharedDir, join(this.sharedDir, 'packages'), this.#image.repository]
+      .map((dir) => join(dir, `${name}.deb`))
+      .find((file) => existsSync(file));
+    if (source === undefined) throw new Error(`the lab's repository has no package ${name}`);
     const version = await repack(source, join(this.sharedDir, 'packages', `${name}${suffix}.deb`), suffix, edit);
     await this.#indexPackages();
     return version;
+  }
+
+  /** Adds `NEXT_POSTGRES`, and a pgBackRest that supports it, as apt.postgresql.org would. The machines see them after `apt-get update`. */
+  async publishNextPostgres(): Promise<void> {
+    const { major, prefix } = NEXT_POSTGRES;
+    const source = join(this.#image.repository, `postgresql-${this.postgresVersion}.deb`);
+    await packPostgres(source, join(this.sharedDir, 'packages', `postgresql-${major}.deb`), major, prefix);
+    await this.publishNewer('pgbackrest', { edit: otherPgBackRest(await newerPrograms()) });
   }
 
   /** The last lines of each running machine's journal and of its servers' log files. */

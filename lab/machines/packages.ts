@@ -42,6 +42,29 @@ export function repack(source: string, file: string, suffix: string, edit: strin
   return pack(file, stage, { source, suffix });
 }
 
+/** The build keeps some paths of the place where it was installed, so that place becomes a link. */
+const STAGE_POSTGRES = String.raw`home=usr/lib/postgresql/$major
+mkdir -p $home usr/share/postgresql ".$(dirname "$prefix")"
+tar -c -C "$prefix" --exclude={'*.a',doc,locale,man,terminfo} bin lib share | tar -x -C $home
+ln -s /$home ".$prefix"
+ln -s /$home/share usr/share/postgresql/$major
+dpkg-deb --control "$source" DEBIAN
+rm -f DEBIAN/{md5sums,shlibs,triggers}
+printf '%s\n' "Package: postgresql-$major" "Version: $major.0-1" "Architecture: $(dpkg --print-architecture)" \
+  'Depends: postgresql-common' 'Maintainer: The lab' 'Description: PostgreSQL' > DEBIAN/control`;
+
+/** Packs the self-contained PostgreSQL in `prefix`, with the maintainer scripts of Debian's package `source`. */
+export function packPostgres(source: string, file: string, major: number, prefix: string): Promise<string> {
+  return pack(file, STAGE_POSTGRES, { source, prefix, major: String(major) });
+}
+
+/** For `repack`: replaces pgBackRest with the one in `dir`, and adds the libraries that it is bound to. */
+export function otherPgBackRest(dir: string): string {
+  return String.raw`cp ${dir}/bin/pgbackrest usr/bin/pgbackrest
+    cp --parents $(${dir}/lib/ld-*.so.* --list usr/bin/pgbackrest | grep -o '${dir}/[^ ]*' | sort -u) .
+    sed -i "s/^Version:.*/Version: $(usr/bin/pgbackrest version | cut -d' ' -f2)-1/" DEBIAN/control`;
+}
+
 /** `stage` fills the working directory. Returns the package's version. */
 async function pack(file: string, stage: string, env: Readonly<Record<string, string>>): Promise<string> {
   const script = `umask 022; mkdir "$0.stage"; (cd "$0.stage"; ${stage}\n) >&2

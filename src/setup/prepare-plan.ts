@@ -15,6 +15,7 @@ import { neededPorts, probeHost } from './observe/probe.ts';
 import { virtualIpProblems } from './observe/virtual-ip.ts';
 import { findPackageFile, offerBuild, packageName, type PackageOptions } from './package-file.ts';
 import { missingPackages } from './plan/install-steps.ts';
+import { extensionPackages } from './plan/major-upgrade.ts';
 import { makePlan, type PlanInput } from './plan/make-plan.ts';
 import { identityProblems, postgresVersion, type Preflight, preflightProblems } from './plan/preflight.ts';
 import type { Plan } from './plan/step.ts';
@@ -63,7 +64,8 @@ async function survey(
     await Promise.all(former.map((host) => readLeaving(host, observer))),
   );
   const [version = 0] = valuesOf<number>([postgresVersion(spec, { hosts, leaving })]);
-  const fixed = fixedSettings(spec, version);
+  const [recorded] = [...hosts, ...leaving].flatMap(({ facts }) => facts?.manifest?.fixed['postgresql.data_dir'] ?? []);
+  const fixed = fixedSettings(spec, version, recorded);
   const probe = (host: ObservedHost) => probeOf(host, hosts, version, observer);
   const [live, ...probed] = await Promise.all([readCluster([...hosts, ...leaving], observer), ...hosts.map(probe)]);
   const observation = {
@@ -115,7 +117,8 @@ async function probeOf(
   version: number,
   { spec, shellFor }: Observer,
 ): Promise<readonly [string, HostProbe] | Problem> {
-  const result = await probeHost(shellFor(host), neededPorts(host, hosts, spec), missingPackages(host, spec, version));
+  const packages = [...missingPackages(host, spec, version), ...extensionPackages(host, version)];
+  const result = await probeHost(shellFor(host), neededPorts(host, hosts, spec), packages);
   return 'kind' in result ? accessProblem(host, result) : [host.address, result];
 }
 

@@ -29,6 +29,7 @@ import { jsonOf, kornakctl } from './observe/live-cluster.ts';
 import type { Observer } from './observe/observe.ts';
 import { carryOut } from './plan-and-apply.ts';
 import type { PlanFlags } from './plan-options.ts';
+import { versionChange } from './plan/major-upgrade.ts';
 import { planLines } from './plan/plan-text.ts';
 import { type Prepared, preparePlan } from './prepare-plan.ts';
 import { withConnections } from './remote/connections.ts';
@@ -139,7 +140,17 @@ async function runPhase(phase: Phase, { options, replacement, observer, terminal
 }
 
 /** A host that missed a phase would be locked out by the next one. */
-function checkReady({ plan, observation: { hosts, leaving, cluster } }: Prepared): void {
+function checkReady({ plan, base, observation }: Prepared): void {
+  const { hosts, leaving, cluster } = observation;
+  const change = versionChange(base.spec, observation);
+  if (change !== undefined)
+    throw new Refusal(
+      SETUP_ERRORS.versionChange({
+        ...change,
+        reason: 'this command only replaces certificates',
+        remedy: 'run "kornakctl setup apply" first',
+      }),
+    );
   const unready = [
     ...hostsWith('database', hosts).filter(
       ({ name }) => !plan.isComplete || !cluster?.members.some((each) => each.name === name && isReady(each)),

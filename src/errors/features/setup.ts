@@ -151,6 +151,11 @@ export const SETUP_ERRORS = {
     message: '{key} is {current} on {host}, and setup cannot change it to {wanted}',
     hint: 'restore the old value; to get the new one, create another cluster and move the data',
   }),
+  versionChange: defineError({
+    code: 'KN0879',
+    message: 'the cluster runs PostgreSQL {from}, and setup cannot change it to {to}: {reason}',
+    hint: '{remedy}',
+  }),
   packageUnavailable: defineError({
     code: 'KN0825',
     message: '{host} needs the package {name}, but {detail}',
@@ -286,7 +291,8 @@ export const SETUP_ERRORS = {
   // Updates.
   notApplied: defineError({
     code: 'KN0880',
-    message: '{host} is not set up with the hosts and services in the cluster file',
+    message:
+      '{host} is not set up with the hosts and services in the cluster file, or for the running version of PostgreSQL',
     hint: 'run "kornakctl setup apply" first',
   }),
   notReady: defineError({

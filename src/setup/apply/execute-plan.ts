@@ -70,6 +70,7 @@ const EXECUTORS: Executors = {
   forgetMember: (runner, { name }) => cluster.forgetMember(runner, name),
   editConfig: (runner, { patch }) => cluster.editConfig(runner, patch),
   rollingRestart: (runner, { parameters }) => cluster.rollingRestart(runner, parameters),
+  majorUpgrade: (runner, { to }) => cluster.majorUpgrade(runner, to),
   createDatabase: (runner, { database }) => createDatabase(runner, database),
   createUser: (runner, { user }) => createUser(runner, user),
   poolerAccess: grantPoolerAccess,
@@ -87,6 +88,7 @@ export async function executePlan(
   const failure = new AbortController();
   let finished = count?.finished ?? 0;
   operation.signal.addEventListener('abort', () => failure.abort(operation.signal.reason));
+  const show = (text: string): void => terminal.out(text);
   const showProgress = (): void => {
     const phase = [...running]
       .map(([step, detail]) => `${step.host.name}: ${stepTitle(step)}${detail && ` (${detail})`}`)
@@ -105,7 +107,7 @@ export async function executePlan(
       report('');
       await operation.confirm(holdAt(step, steps));
       const execute = EXECUTORS[step.kind] as (runner: StepRunner, step: Step) => Promise<unknown>;
-      await execute(new StepRunner(step, { ...context, parent: operation.id, report }, failure.signal), step);
+      await execute(new StepRunner(step, { ...context, parent: operation.id, report, show }, failure.signal), step);
       running.delete(step);
       finished += 1;
       terminal.talk(

@@ -18,6 +18,8 @@ export interface ApplyContext extends Pick<Blueprint, 'spec' | 'fixed' | 'secret
   /** Every database node that may be the primary. */
   readonly nodes: readonly Host[];
   readonly warn: (text: string) => void;
+  /** Shows output that the user must read. */
+  readonly show?: (text: string) => void;
   /** The id of this run's operation. A switchover or a rolling restart in a script becomes its child. */
   readonly parent?: string | undefined;
   /** Says what the step is doing or waiting for. */

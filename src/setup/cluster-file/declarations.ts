@@ -87,7 +87,7 @@ const POSTGRESQL = plainSection({
     key: 'version',
     min: 13,
     max: 18,
-    description: "The major version. The default is the distribution's.",
+    description: "The major version. The default is the distribution's. Raising it upgrades the cluster.",
   }),
   port: port('port', 5432, 'The port of PostgreSQL.'),
   dataDir: plainPath({ key: 'data_dir', description: 'The default is /var/lib/postgresql/VERSION/CLUSTER.' }),

@@ -16,6 +16,8 @@ export interface DataDirectory {
   readonly path: string;
   /** Undefined if the directory has files, but no control file. */
   readonly systemId: string | undefined;
+  /** The major version of PostgreSQL. */
+  readonly version?: number | undefined;
   readonly isRunning: boolean;
 }
 
@@ -105,6 +107,8 @@ export interface MemberState {
   readonly state: string;
   readonly hasPendingRestart: boolean;
   readonly isNostream?: boolean;
+  /** It stays stopped as the way back from a major upgrade. */
+  readonly isKept?: boolean;
 }
 
 export interface Catalog {
@@ -154,5 +158,9 @@ export function isRunning(facts: HostFacts | undefined, unit: string): boolean {
 
 /** The system identifier of the data directory, if setup has configured this host and it holds a database. */
 export function ownSystemId(facts: HostFacts | undefined): string | undefined {
-  return facts?.dataDirs.find(({ path }) => path === facts.manifest?.fixed['postgresql.data_dir'])?.systemId;
+  return ownData(facts)?.systemId;
+}
+
+export function ownData(facts: HostFacts | undefined): DataDirectory | undefined {
+  return facts?.dataDirs.find(({ path }) => path === facts.manifest?.fixed['postgresql.data_dir']);
 }

@@ -59,7 +59,7 @@ export function factsScript(spec: ClusterSpec): string {
     dataDirs: `for dir in ${defaultDataDir('*', name)} ${explicit} ${recorded}; do
       [ -n "$(ls -A "$dir" 2>/dev/null)" ] || continue
       pid=$(head -n 1 "$dir/postmaster.pid" 2>/dev/null)
-      echo "$dir|$(od -An -tu8 -N8 "$dir/global/pg_control" 2>/dev/null | xargs)|$(cat "/proc/\${pid:-0}/comm" 2>/dev/null)"
+      echo "$dir|$(od -An -tu8 -N8 "$dir/global/pg_control" 2>/dev/null | xargs)|$(cat "/proc/\${pid:-0}/comm" 2>/dev/null)|$(head -c 2 "$dir/PG_VERSION" 2>/dev/null)"
     done`,
     etcdData: `ls ${PATHS.etcdData}/member/wal 2>/dev/null`,
     parameters: `newest=$(ls -v /usr/lib/postgresql/${postgres.version ?? '*'}/bin/postgres 2>/dev/null | tail -n 1)
@@ -130,8 +130,13 @@ export function sha256(content: string | Buffer): string {
 }
 
 function parseDataDir(line: string): DataDirectory {
-  const [path = '', systemId = '', program = ''] = line.split('|');
-  return { path, systemId: systemId === '' ? undefined : systemId, isRunning: program === 'postgres' };
+  const [path = '', systemId = '', program = '', version] = line.split('|');
+  return {
+    path,
+    systemId: systemId === '' ? undefined : systemId,
+    version: Number(version) || undefined,
+    isRunning: program === 'postgres',
+  };
 }
 
 /** Virtual disks claim to rotate whatever is behind them, so the script does not ask them. */

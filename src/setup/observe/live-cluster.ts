@@ -1,6 +1,7 @@
 // Asks a running cluster about itself, with kornakctl and psql on one of its nodes.
 import { z } from 'zod';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
+import { KEPT_TAG } from '../../core/model/restore.ts';
 import { flagOf } from '../../core/model/tags.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
@@ -93,6 +94,7 @@ export function parseMemberStates(output: string): readonly MemberState[] | unde
     role: row.Role,
     state: row.State,
     hasPendingRestart: row['Pending restart'] === '*',
+    isKept: row.Tags?.[KEPT_TAG] === true,
     isNostream: flagOf(row.Tags?.['nostream']) === true,
   }));
 }

@@ -11,6 +11,7 @@ import { EtcdModel } from './etcd-model.ts';
 import { HostModel } from './host-model.ts';
 import { hostNotes } from './host-notes.ts';
 import { installActions } from './install-steps.ts';
+import { extensionActions, versionChange } from './major-upgrade.ts';
 import { accountActions } from './postgres-account.ts';
 import type { Plan, Stage, Step } from './step.ts';
 import { checkOneHost, checkTransition, type Transition, transitionOf } from './transition.ts';
@@ -80,6 +81,7 @@ class Planner {
     const { isLive, leaveFirst, leaveLast } = this.#transition;
     const { cluster } = this.#input.observation;
     this.#install();
+    this.#upgrade();
     this.#startStopped();
     if (isLive && cluster === undefined) {
       if (this.#stages.length === 0) throw new Refusal(SETUP_ERRORS.clusterSilent());
@@ -147,6 +149,20 @@ class Planner {
       );
     });
     this.#add({ title: 'Install packages', isParallel: !this.#transition.isLive, steps });
+  }
+
+  /** It comes before any file changes, so that the hosts are as they were if it is refused or rolled back. */
+  #upgrade(): void {
+    const { observation, base } = this.#input;
+    const [change, [node]] = [versionChange(base.spec, observation), this.#staying('database')];
+    if (change === undefined || node === undefined) return;
+    const installs = this.#staying('database').flatMap((model) =>
+      extensionActions({ ...model.host, facts: model.facts }, change.to, base.versions?.get(model.host.name)).map(
+        (action) => model.step(action),
+      ),
+    );
+    this.#serial('Upgrade PostgreSQL', [...installs, node.step({ kind: 'majorUpgrade', ...change })]);
+    this.#notes.push(`Once PostgreSQL ${change.to} has started, only a backup leads back to ${change.from}.`);
   }
 
   /** Starts etcd members and nodes that belong to the cluster already, or all of them for a new cluster. They need each other to come up. */
@@ -376,7 +392,9 @@ class Planner {
   }
 
   #add(stage: Stage): void {
-    if (stage.steps.length > 0) this.#stages.push(stage);
+    const kept = this.#input.observation.cluster?.members.find(({ isKept }) => isKept)?.name;
+    const steps = stage.steps.filter(({ kind, host }) => kind !== 'waitMember' || host.name !== kept);
+    if (steps.length > 0) this.#stages.push({ ...stage, steps });
   }
 
   #finish(isComplete = true): Plan {

@@ -18,6 +18,7 @@ import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import { missingPackages, moveStockActions, rivalServices } from './install-steps.ts';
+import { hasMissedUpgrade, runningVersion, versionChangeProblems } from './major-upgrade.ts';
 import { accountProblems } from './postgres-account.ts';
 import { versionProblems } from './versions.ts';
 
@@ -83,6 +84,7 @@ export function postgresVersion(
   const ofRelease = releases.length === 1 ? RELEASE_VERSIONS[releases.join()] : undefined;
   return (
     spec.postgres.version ??
+    runningVersion({ hosts, leaving }) ??
     recorded[0] ??
     installed ??
     ofRelease ??
@@ -100,7 +102,7 @@ export interface Preflight {
 
 export function preflightProblems(preflight: Preflight): readonly Problem[] {
   const { spec, fixed, observation } = preflight;
-  const changed = [...fixedProblems(fixed, observation)];
+  const changed = [...fixedProblems(fixed, observation), ...versionChangeProblems(spec, observation)];
   if (changed.length > 0) return changed;
   const ofHosts = observation.hosts.flatMap((host) => [
     ...stockProblems(host, spec),
@@ -119,7 +121,8 @@ export function preflightProblems(preflight: Preflight): readonly Problem[] {
 function* fixedProblems(fixed: FixedSettings, { hosts, leaving }: Observation): Generator<Problem> {
   for (const host of [...hosts, ...leaving]) {
     const recorded: Readonly<Record<string, unknown>> = host.facts?.manifest?.fixed ?? fixed;
-    const [key, wanted] = Object.entries(fixed).find(([name, value]) => recorded[name] !== value) ?? [];
+    const [key, wanted] =
+      Object.entries(fixed).find(([name, value]) => name !== 'postgresql.version' && recorded[name] !== value) ?? [];
     if (key === undefined) continue;
     yield SETUP_ERRORS.fixedSetting({
       host: hostLabel(host),
@@ -181,6 +184,7 @@ function* dataProblems(host: ObservedHost, { spec, fixed, observation }: Preflig
   const found = facts.dataDirs.find((each) => each.path === path);
   if (found === undefined || !roles.includes('database')) return;
   if (moveStockActions(host, spec, fixed['postgresql.version']).length > 0) return;
+  if (hasMissedUpgrade(host, observation)) return;
   const clusterId = clusterSystemId(observation);
   // Without a control file, a directory of ours is an unfinished copy, which the agent deals with.
   if (found.systemId === undefined && facts.manifest === undefined)

@@ -3,7 +3,7 @@ import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { isAtLeast, pgBackRestNeededFor } from '../../features/backup/pgbackrest/run.ts';
 import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';
-import { type HostProbe, isRunning, type LeavingHost, type ObservedHost } from '../observe/facts.ts';
+import { type HostProbe, isRunning, type LeavingHost, type ObservedHost, ownData } from '../observe/facts.ts';
 import { packagesOf } from '../render/host-setup.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
 
@@ -50,7 +50,8 @@ function requirements({ facts }: ObservedHost, { backup }: ClusterSpec, major: n
     oldest: pgBackRestNeededFor(major),
     purpose: ` to back up PostgreSQL ${major}`,
     alternative: 'remove the backup section',
-    isInUse: /^ {2}backup:/m.test(facts.files.get(PATHS.member)?.content ?? ''),
+    isInUse:
+      (ownData(facts)?.version ?? major) >= major && /^ {2}backup:/m.test(facts.files.get(PATHS.member)?.content ?? ''),
   };
   return [
     { name: 'haproxy', oldest: '2.6', alternative, isInUse: isRunning(facts, UNITS.haproxy) },

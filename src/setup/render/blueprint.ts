@@ -27,11 +27,17 @@ export function runsGate({ name, roles }: Host, { spec, withoutGate = [] }: Blue
   return roles.includes('proxy') && spec.proxy.hasGate && !withoutGate.includes(name);
 }
 
-export function fixedSettings({ name, postgres, existingEtcd }: ClusterSpec, version: number): FixedSettings {
+/** The default data directory keeps the number of the version that created it, which the `recorded` path has. */
+export function fixedSettings(
+  { name, postgres, existingEtcd }: ClusterSpec,
+  version: number,
+  recorded = '',
+): FixedSettings {
+  const firstVersion = Number(/^\/var\/lib\/postgresql\/(\d+)\//.exec(recorded)?.[1] ?? version);
   return {
     'postgresql.version': version,
     'postgresql.port': postgres.port,
-    'postgresql.data_dir': postgres.dataDir ?? defaultDataDir(version, name),
+    'postgresql.data_dir': postgres.dataDir ?? defaultDataDir(firstVersion, name),
     'etcd.existing': existingEtcd !== undefined,
   };
 }

@@ -22,9 +22,19 @@ export function finalBlueprint(
   return { ...base, hosts, etcdHosts: hostsWith('etcd', hosts), dynamicKeys: statedKeys(base.spec) };
 }
 
+/** The package of the same extension or procedural language for another major version. Other names stay as they are. */
+export function forVersion(name: string, version: number): string {
+  return name.replace(/(?<=^postgresql-)\d+(?=-)|(?<=^postgresql-pl\w+-)\d+$/, String(version));
+}
+
 export function packagesOf({ roles }: Host, spec: ClusterSpec, version: number): readonly string[] {
   const byRole = {
-    database: [KORNAK_PACKAGE, `postgresql-${version}`, 'pgbackrest', ...(spec.adopt?.packages ?? [])],
+    database: [
+      KORNAK_PACKAGE,
+      `postgresql-${version}`,
+      'pgbackrest',
+      ...(spec.adopt?.packages ?? []).map((name) => forVersion(name, version)),
+    ],
     etcd: ['etcd-server', 'etcd-client'],
     proxy: [
       KORNAK_PACKAGE,

@@ -11,7 +11,7 @@ const MANIFEST = z.object({
   version: z.literal(1),
   cluster: z.string(),
   host: z.string(),
-  /** What setup cannot change in an existing cluster, by its key in the cluster file. */
+  /** What setup cannot change in an existing cluster, by its key in the cluster file. Only an upgrade changes the version. */
   fixed: z.object({
     'postgresql.version': z.number(),
     'postgresql.port': z.number(),

@@ -14,6 +14,7 @@ import { type Observer, readFacts } from '../observe/observe.ts';
 import { findPackageFile } from '../package-file.ts';
 import { runDoctor } from '../plan-and-apply.ts';
 import type { PlanFlags } from '../plan-options.ts';
+import { runningVersion } from '../plan/major-upgrade.ts';
 import { planLines } from '../plan/plan-text.ts';
 import { identityProblems } from '../plan/preflight.ts';
 import type { Plan, Stage } from '../plan/step.ts';
@@ -65,12 +66,15 @@ async function readHosts(observer: Observer): Promise<{ hosts: readonly Observed
       .flatMap((host) => host.roles.map((role) => `${hostLabel(host)} ${role}`))
       .toSorted()
       .join();
+  const version = runningVersion({ hosts, leaving: [] });
   const [fixed] = hosts.map((host) => {
     const [problem] = identityProblems(host, hosts, spec);
     if (problem !== undefined) throw new Refusal(problem);
     const { manifest } = host.facts;
     const hasVirtualIp = host.roles.includes('proxy') && spec.proxy.virtualIp !== undefined;
     if (manifest?.files.includes(PATHS.keepalived) !== hasVirtualIp || layoutOf(manifest.hosts) !== layoutOf(hosts))
+      throw new Refusal(SETUP_ERRORS.notApplied({ host: hostLabel(host) }));
+    if (version !== undefined && version !== manifest.fixed['postgresql.version'])
       throw new Refusal(SETUP_ERRORS.notApplied({ host: hostLabel(host) }));
     if (host.facts.files.has(PATHS.adoption))
       throw new Refusal(ADOPT_ERRORS.unfinished({ reason: 'an update would restart PostgreSQL' }));

@@ -67,7 +67,7 @@ export function bareHosts(spec: ClusterSpec): Observation {
 
 function configured(host: Host, blueprint: Blueprint): ObservedHost {
   const { packages, files, units } = hostSetup(host, blueprint);
-  const dataDir = { path: blueprint.fixed['postgresql.data_dir'], systemId: '7', isRunning: true };
+  const dataDir = { path: blueprint.fixed['postgresql.data_dir'], systemId: '7', version: 15, isRunning: true };
   const facts: HostFacts = {
     ...BARE,
     addresses: [host.address],

@@ -68,7 +68,7 @@ describe('the checks before a plan', () => {
   });
 
   it.each([
-    ['KN0824', 'version: 16'],
+    ['KN0824', 'port: 5433'],
     ['KN0828', 'parameters: {work_mme: 1MB}'],
   ])('report %s for %s', (code, settings) => {
     const spec = specOf([1, 2, 3], `postgresql: {${settings}}`);

@@ -25,7 +25,11 @@ describe("the check of the programs' versions", () => {
     ['stay off', specOf([1]), specOf([1]), 0],
     ['were on before', SPEC, SPEC, 0],
   ])('counts an old pgBackRest only for new backups, here when they %s', (_, before, after, count) => {
-    const { hosts } = withFacts(running(before, after), 'n1', { packages: new Map([['pgbackrest', '2.45-1']]) });
+    const dataDirs = [{ path: '/var/lib/postgresql/15/shop', systemId: '7', version: 18, isRunning: true }];
+    const { hosts } = withFacts(running(before, after), 'n1', {
+      dataDirs,
+      packages: new Map([['pgbackrest', '2.45-1']]),
+    });
     expect(hosts.flatMap((host) => [...versionProblems(host, undefined, after, 18)])).toHaveLength(count);
   });
 

@@ -1,0 +1,85 @@
+// A change of postgresql.version. The nodes' data says which version the cluster runs, because an operator can also upgrade it, undo
+// that, or restore an older backup without setup.
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import type { Problem } from '../../errors/problem.ts';
+import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
+import { isReady, leaderOf, type Observation, type ObservedHost, ownData } from '../observe/facts.ts';
+import { forVersion } from '../render/host-setup.ts';
+import type { Action } from './step.ts';
+
+export interface VersionChange {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The version of the primary, or else the one that all nodes have. Undefined if no host shows any data. */
+export function runningVersion({
+  hosts,
+  leaving,
+  cluster,
+}: Pick<Observation, 'hosts' | 'leaving'> & Partial<Observation>): number | undefined {
+  const nodes = [...hosts, ...leaving].filter(({ facts }) => ownData(facts)?.version !== undefined);
+  const leader = nodes.filter(({ name }) => name === leaderOf(cluster?.members ?? [])?.name);
+  const [version, other] = new Set((leader.length > 0 ? leader : nodes).map(({ facts }) => ownData(facts)?.version));
+  return other === undefined ? version : nodes[0]?.facts?.manifest?.fixed['postgresql.version'];
+}
+
+/** Such a node has another system identifier than the cluster. Its agent keeps that data, or moves it aside. */
+export function hasMissedUpgrade({ facts }: ObservedHost, observation: Observation): boolean {
+  const version = ownData(facts)?.version;
+  return version !== undefined && version !== runningVersion(observation);
+}
+
+/** Only a version that the file states is a request. */
+export function versionChange(spec: ClusterSpec, observation: Observation): VersionChange | undefined {
+  const [from, to] = [runningVersion(observation), spec.postgres.version];
+  return from === undefined || to === undefined || from === to ? undefined : { from, to };
+}
+
+export function versionChangeProblems(spec: ClusterSpec, observation: Observation): readonly Problem[] {
+  const change = versionChange(spec, observation);
+  const [reason, remedy] = (change && obstacleTo(change, spec, observation)) ?? [];
+  return change && reason && remedy ? [SETUP_ERRORS.versionChange({ ...change, reason, remedy })] : [];
+}
+
+function obstacleTo(
+  { from, to }: VersionChange,
+  spec: ClusterSpec,
+  { hosts, leaving, cluster }: Observation,
+): readonly [reason: string, remedy: string] | undefined {
+  const setBack = `set postgresql.version to ${from}`;
+  if (to < from)
+    return ['it only upgrades', `${setBack}, or first go back with "kornakctl upgrade --undo" or a restore`];
+  if (hosts.length < spec.hosts.length)
+    return [
+      '--local cannot see the other hosts',
+      `install postgresql-${to} on every node, run "kornakctl upgrade --to ${to}", and apply the file again`,
+    ];
+  const [nodes, members] = [hostsWith('database', hosts), cluster?.members ?? []];
+  const removed = [...leaving, ...members.filter(({ name }) => !nodes.some((node) => node.name === name))][0];
+  if (removed !== undefined)
+    return [`the file also removes ${removed.name}`, `${setBack}, and apply that change first`];
+  const late = nodes.find(({ name }) => !members.some((member) => member.name === name && isReady(member)));
+  return (
+    late && [`${late.name} is neither the primary nor a streaming replica`, `${setBack} until all nodes are healthy`]
+  );
+}
+
+/** The packages that give `version` the extensions and languages that the node's own version has. */
+export function extensionPackages({ facts }: ObservedHost, version: number): readonly string[] {
+  const from = ownData(facts)?.version ?? version;
+  return [...facts.packages.keys()]
+    .filter((name) => from < version && forVersion(name, from) === name)
+    .map((name) => forVersion(name, version))
+    .filter((name) => !facts.packages.has(name));
+}
+
+/** One that apt does not have is left out. The upgrade refuses if a database needs it. */
+export function extensionActions(
+  host: ObservedHost,
+  version: number,
+  available: ReadonlyMap<string, string> | undefined,
+): readonly Action[] {
+  const packages = extensionPackages(host, version).filter((name) => available?.has(name));
+  return packages.length === 0 ? [] : [{ kind: 'install', packages, packageFile: undefined }];
+}
