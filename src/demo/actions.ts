@@ -6,6 +6,7 @@ import type { DemoCluster } from './demo-cluster.ts';
 import type { DemoMember } from './member.ts';
 import { requestSwitchover } from './member-report.ts';
 import type { Action, Fault } from './script.ts';
+import { upgradeToNewest } from './upgrade.ts';
 
 export interface ActionContext {
   readonly cluster: DemoCluster;
@@ -31,6 +32,8 @@ export async function perform(action: Action, context: ActionContext): Promise<v
       return onLeader(action.kind, context, (leader) => context.cluster.backups.backUp(leader, context.signal));
     case 'drop-table':
       return onLeader(action.kind, context, (leader) => context.cluster.backups.dropTable(leader));
+    case 'upgrade':
+      return upgrade(context);
     case 'quit':
       return;
     case 'kill-leader':
@@ -74,6 +77,14 @@ async function restore(context: ActionContext): Promise<void> {
   if (cluster.backups.isTableDropped)
     await onLeader('restore', context, (leader) => cluster.backups.restoreTable(leader));
   else if (down.length === 0) report('you', 'restore: nothing was taken down');
+}
+
+async function upgrade(context: ActionContext): Promise<void> {
+  const { cluster, report } = context;
+  if (cluster.backups.isTableDropped) return report('demo', 'upgrade: restore the table first');
+  await onLeader('upgrade', context, async (leader) => {
+    if (await upgradeToNewest(leader, report)) cluster.backups.forgetBackup();
+  });
 }
 
 /** Stops waiting for the work when the demo is interrupted. */

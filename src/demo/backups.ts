@@ -34,6 +34,11 @@ export class DemoBackups {
     return this.#droppedAt !== undefined;
   }
 
+  /** A backup from before a major upgrade reaches no later time. */
+  forgetBackup(): void {
+    this.#hasBackup = false;
+  }
+
   async backUp(leader: Member, signal: AbortSignal): Promise<void> {
     const { report } = this.#options;
     if (findProgram('pgbackrest') === undefined) return report('demo', 'back-up: install pgbackrest, and try again');

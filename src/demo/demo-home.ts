@@ -17,6 +17,7 @@ import {
   type StateDirectory,
   writeRecord,
 } from './state-directory.ts';
+import { binDirToStartWith } from './upgrade.ts';
 
 export interface DemoHome {
   readonly path: string;
@@ -60,7 +61,8 @@ async function populate(
   const record = newRecord(options.keep || directory.existed, ports, resumed);
   writeRecord(path, record);
   const members = memberPlaces(path, ports);
-  for (const member of members) writeMemberFiles(path, { member, owner, record });
+  const binDir = resumed === undefined ? await binDirToStartWith(options.script) : undefined;
+  for (const member of members) writeMemberFiles(path, { member, owner, record, binDir });
   const passwordFile = join(path, 'pgpass');
   const servers = ports.members.map(({ postgres }) => postgres);
   const clientPorts = [...servers, proxies.pgbouncer, proxies.write, proxies.read];
@@ -118,15 +120,16 @@ interface MemberFiles {
   readonly member: MemberPlace;
   readonly owner: ServerOwner | undefined;
   readonly record: DemoRecord;
+  readonly binDir: string | undefined;
 }
 
-function writeMemberFiles(path: string, { member, owner, record }: MemberFiles): void {
+function writeMemberFiles(path: string, { member, owner, record, binDir }: MemberFiles): void {
   const dir = join(path, member.name);
   if (!existsSync(dir)) {
     mkdirSync(dir, { mode: 0o700 });
     giveTo(owner, dir);
   }
-  writePrivate(configFileOf(path, member.name), memberFileText(member, record.ports, record.passwords));
+  writePrivate(configFileOf(path, member.name), memberFileText(member, record.ports, record.passwords, binDir));
 }
 
 function writePrivate(file: string, text: string): void {

@@ -34,6 +34,7 @@ const KEYS: Readonly<Record<string, Action>> = {
   b: { kind: 'back-up' },
   d: { kind: 'drop-table' },
   r: { kind: 'restore' },
+  u: { kind: 'upgrade' },
   q: { kind: 'quit' },
 };
 

@@ -14,7 +14,7 @@ export const SCOPE = 'demo';
 export const SUPERUSER = 'postgres';
 export const RESTAPI_USER = 'kornak';
 
-export function memberFileText(member: MemberPlace, ports: DemoPorts, passwords: Passwords): string {
+export function memberFileText(member: MemberPlace, ports: DemoPorts, passwords: Passwords, binDir?: string): string {
   const quoted = (text: string): string => JSON.stringify(text);
   const etcdHosts = ports.etcd.map(({ client }) => `${LOOPBACK}:${client}`);
   return `scope: ${SCOPE}
@@ -46,7 +46,7 @@ bootstrap:
 postgresql:
   listen: ${LOOPBACK}:${member.ports.postgres}
   connect_address: ${LOOPBACK}:${member.ports.postgres}
-  data_dir: ${quoted(member.dataDir)}
+  data_dir: ${quoted(member.dataDir)}${binDir === undefined ? '' : `\n  bin_dir: ${quoted(binDir)}`}
   authentication:
     superuser:
       username: ${SUPERUSER}

@@ -26,8 +26,9 @@ statements that failed for a client of the printed connection string.
 
   --script "WORDS"  actions to run, such as "wait 5; kill-leader; wait 10; restore; wait 10; quit"
                     kill-leader kill-postgres kill-agent freeze-leader switchover back-up drop-table restore
-                    wait SECONDS quit
+                    upgrade wait SECONDS quit
                     back-up needs pgBackRest. restore brings back killed or frozen members, and a dropped table
+                    upgrade needs two major versions of PostgreSQL, and makes a new cluster start on the older one
   --dir DIR         directory for data and logs (default: a temporary directory)
   --keep            keep the directory; a later run with the same directory resumes the cluster
   --members N       number of PostgreSQL members, 1 to 5 (default: 3)

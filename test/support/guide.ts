@@ -10,9 +10,10 @@ import { join } from 'node:path';
  * - `repeat`: repeat each command until it prints what is shown
  * - `healthy`: first wait until all members stream and one is synchronous
  * - `interrupt`: end the command with Ctrl-C
+ * - `next-version`: the nodes' apt repository must have the next major version of PostgreSQL
  * - `skip REASON`: do not run it
  */
-const OPTIONS = ['append', 'exit', 'repeat', 'healthy', 'interrupt', 'skip'] as const;
+const OPTIONS = ['append', 'exit', 'repeat', 'healthy', 'interrupt', 'next-version', 'skip'] as const;
 type Options = Readonly<Partial<Record<(typeof OPTIONS)[number], string>>>;
 
 export interface GuideStep {
@@ -62,6 +63,7 @@ function parseStep(part: string, options: Options): GuideStep {
 /** What differs between two correct runs. Any member can be the primary. */
 const VARYING: readonly (readonly [RegExp, string])[] = [
   [/\/postgresql\/\d+\//g, '/postgresql/VERSION/'],
+  [/\bfrom PostgreSQL \d+/g, 'from VERSION'],
   [/\bpg[123]\b/g, 'MEMBER'],
   [/\b10\.0\.0\.1[123]\b/g, 'ADDRESS'],
   [/\b\d{8}[-T]?\d{6}\w*/g, 'LABEL'],

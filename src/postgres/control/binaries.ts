@@ -92,7 +92,7 @@ function programsMissing(dir: string, absent: readonly string[], majorVersion: n
   return POSTGRES_ERRORS.programsMissing({ dir, programs: absent.join(', '), packages: [...packages].join(' and ') });
 }
 
-function binDirCandidates(): readonly string[] {
+export function binDirCandidates(): readonly string[] {
   const versions = (parent: string, name: RegExp): readonly string[] => {
     const found = listOf(parent).filter((entry) => name.test(entry));
     const numberIn = (entry: string): number => Number(/[\d.]+/.exec(entry)?.[0] ?? 0);

@@ -23,6 +23,7 @@ export interface Outcome {
 
 export class GuideLab {
   readonly room: MachineRoom;
+  #hasNextVersion = false;
 
   static async create(): Promise<GuideLab> {
     const lab = new GuideLab(await MachineRoom.create(MACHINES, { bare: MACHINES }));
@@ -51,6 +52,13 @@ export class GuideLab {
     // A pipe does not echo the answers.
     const answers = input.split('\n');
     return { code, output: stdout.replaceAll(QUESTION, () => `${QUESTION}${answers.shift()}\n`) };
+  }
+
+  async offerNextVersion(): Promise<void> {
+    if (this.#hasNextVersion) return;
+    await this.room.publishNextPostgres();
+    await Promise.all(this.room.machines.map((machine) => machine.run('apt-get -qq update')));
+    this.#hasNextVersion = true;
   }
 
   async waitUntilHealthy(): Promise<void> {

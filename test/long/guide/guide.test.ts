@@ -1,8 +1,8 @@
 // Runs the commands of docs/guide.md in order. A failure does not stop the run, and build/results/guide.txt gets all output.
-import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { machinesMissing, NEXT_POSTGRES } from '../../../lab/machines/machines.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { holdsWithin } from '../../../src/local/wait.ts';
 import { type GuideStep, guideSteps, missingLines, readGuide } from '../../support/guide.ts';
@@ -48,6 +48,10 @@ describe.skipIf(machinesMissing())('the guide', { retry: 0, timeout: 600_000 }, 
 
   it.for(STEPS.map((step) => [prompted(step), step] as const))('%s', async ([title, step], { skip }) => {
     if (step.options.skip !== undefined) skip(step.options.skip);
+    if (step.options['next-version'] !== undefined) {
+      if (!existsSync(NEXT_POSTGRES.prefix)) skip(`${NEXT_POSTGRES.prefix} is missing`);
+      await lab.offerNextVersion();
+    }
     appendFileSync(TRANSCRIPT, `${title}\n`);
     const startMs = performance.now();
     const outcome = await runStep(step);

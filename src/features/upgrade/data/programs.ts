@@ -1,10 +1,10 @@
 // Finds and runs the programs of the two versions.
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { type Binaries, findBinaries, usualBinDirs } from '../../../postgres/control/binaries.ts';
+import { type Binaries, binDirCandidates, findBinaries, usualBinDirs } from '../../../postgres/control/binaries.ts';
 import { withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
 import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { withToolLogin } from '../../../postgres/sql/tool-login.ts';
-import { deadlineIn } from '../../../system/deadline.ts';
+import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
 import { isExecutable } from '../../../system/executable.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, type ProgramResult } from '../../../system/run-program.ts';
@@ -42,6 +42,18 @@ export async function findPrograms({ context, member }: Site, version: number, b
     reason = `${dir} lacks ${absent.join(', ')}`;
   }
   throw new Refusal(UPGRADE_ERRORS.programs({ member: context.name, version, reason }));
+}
+
+/** One installation of each major version in the usual places and in PATH, newest first. */
+export async function installedVersions(deadline: Deadline): Promise<readonly Binaries[]> {
+  const versions = new Map<number, Binaries>();
+  for (const binDir of binDirCandidates()
+    .filter((dir) => isExecutable(`${dir}/pg_upgrade`))
+    .toReversed()) {
+    const found = await findBinaries({ binDir }, deadline);
+    if (found.kind === 'found') versions.set(found.binaries.majorVersion, found.binaries);
+  }
+  return [...versions.values()].toSorted((a, b) => b.majorVersion - a.majorVersion);
 }
 
 export async function hostsFor(old: Host, wanted: { to: number; bin_dir?: string | undefined }): Promise<Hosts> {
