@@ -6,7 +6,7 @@ import type { Facts } from './conditions/facts.ts';
 import type { Ledger } from './ledger/ledger.ts';
 import { addressesOf } from './ledger/roster.ts';
 import { isActive } from './ledger/transitions.ts';
-import { type Address, frozenLeader, hasOtherClaim, type Probe, probeMember } from './probe.ts';
+import { type Address, frozenLeader, hasOtherClaim, type Probe, probeMember, withServerAnswer } from './probe.ts';
 import { topologyOf } from './topology.ts';
 
 export interface Observation {
@@ -79,7 +79,14 @@ export class Observer {
       probes.push(...(await ask(members.filter(({ name }) => name !== known?.probe.name))));
     const probe = probes.find(({ isPrimary }) => isPrimary);
     this.#primary = probe && { probe, atMs };
-    return probes.toSorted((a, b) => a.name.localeCompare(b.name));
+    const checked = probe === undefined ? await Promise.all(probes.map((each) => this.#askServer(each))) : probes;
+    return checked.toSorted((a, b) => a.name.localeCompare(b.name));
+  }
+
+  /** The last known address will do, because etcd may be silent too. */
+  #askServer(probe: Probe): Promise<Probe> {
+    const published = this.#context.cluster().view?.members.find(({ name }) => name === probe.name)?.data.connUrl;
+    return withServerAnswer(probe, published ?? this.#context.member?.status()?.connUrls?.[probe.name], PROBE_MS);
   }
 
   #leaderSilentMs(probes: readonly Probe[], view: ClusterView | undefined): number {

@@ -1,5 +1,7 @@
 // Asks a member for its role. A leader lock outlives its holder and etcd may be down, so etcd alone cannot show who is the primary.
+import { connect } from 'node:net';
 import { type CallApi, withPath } from '../../api/client.ts';
+import { addressOf } from '../../api/status/cluster-document.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import { recordFromJson, textField } from '../../core/layout/fields.ts';
 import type { ClusterView, MemberData } from '../../core/model/cluster.ts';
@@ -19,6 +21,8 @@ export interface Probe {
   readonly isReachable: boolean;
   /** The request timed out, so the member may only be slow. */
   readonly isLate?: boolean;
+  /** Whether the PostgreSQL of a late member answers. Undefined if it was not asked. */
+  readonly doesServerAnswer?: boolean;
   /** It receives WAL from another server. */
   readonly isStreaming: boolean;
   /** The role and state, or why there was no answer. */
@@ -51,6 +55,24 @@ export async function probeMember({ name, apiUrl }: Address, callApi: CallApi, b
     isStreaming: textField(status, 'replication_state') === 'streaming',
     detail: `${role} ${state}`.trim(),
   };
+}
+
+/** The protocol's GSSENCRequest. PostgreSQL answers it with one byte, without a login or a free connection. */
+const ENCRYPTION_REQUEST = Buffer.from('0000000804d21630', 'hex');
+const PORT_MAX = 65_535;
+
+/** Checks the timeout of an agent against its PostgreSQL, which is what applications use. Never rejects. */
+export async function withServerAnswer(probe: Probe, connUrl: string | undefined, budgetMs: number): Promise<Probe> {
+  const { host, port } = addressOf(connUrl);
+  if (probe.isLate !== true || host === undefined || port === undefined || port > PORT_MAX) return probe;
+  const socket = connect({ host, port, signal: AbortSignal.timeout(budgetMs) });
+  const doesServerAnswer = await new Promise<boolean>((resolve) => {
+    socket.once('data', () => resolve(true));
+    for (const event of ['error', 'close']) socket.on(event, () => resolve(false));
+    socket.write(ENCRYPTION_REQUEST);
+  });
+  socket.destroy();
+  return { ...probe, doesServerAnswer, detail: `${probe.detail}${doesServerAnswer ? '' : ', nor did its PostgreSQL'}` };
 }
 
 /** Why the leader cannot commit. Its agent reports this only after it has checked that the server is not merely slow. */

@@ -153,6 +153,17 @@ describe('no primary', () => {
     expect(noPrimarySummary({ view, probes: [late, probe('b', { isStreaming })] }) !== undefined).toBe(isOutage);
   });
 
+  test.each<[string, boolean, ClusterView | undefined, boolean]>([
+    ['is silent too, although a replica has not noticed', false, healthyView(), true],
+    ['is silent too, and so is etcd', false, undefined, true],
+    ['answers, although no replica streams', true, healthyView(), false],
+  ])("the leader's agent times out, and its PostgreSQL %s", (_, doesServerAnswer, view, isStreaming) => {
+    const late = probe('a', { isReachable: false, isStreaming: false, isLate: true, doesServerAnswer });
+    expect(noPrimarySummary({ view, probes: [late, probe('b', { isStreaming })] }) === undefined).toBe(
+      doesServerAnswer,
+    );
+  });
+
   test('a primary that hangs does not count, although it has the lock', () => {
     const view = healthyView({
       members: [member('a', { role: 'primary', kornak: { protocol: 1, can: [], unfit: 'hung' } })],

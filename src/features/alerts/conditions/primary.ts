@@ -53,13 +53,13 @@ function frozenPrimary({ view }: Facts): Symptoms {
     : [{ summary: `no member accepts writes: ${reason}`, advice: noPrimaryAdvice }];
 }
 
-/** A timeout proves nothing while the leader has its lock, unless the replicas have lost it too. */
+/** An agent's timeout proves nothing by itself. Its PostgreSQL decides, or else whether the replicas still stream. */
 function mayBeSlow(probes: readonly Probe[], view: ClusterView | undefined): boolean {
-  const late = probes.filter(({ isLate }) => isLate);
+  const late = probes.filter(({ isLate, doesServerAnswer }) => isLate === true && doesServerAnswer !== false);
   const replicas = probes.filter(({ isReachable }) => isReachable);
   if (view === undefined) return late.length > 0 && replicas.every(({ isStreaming }) => isStreaming);
   const isFollowed = replicas.length === 0 || replicas.some(({ isStreaming }) => isStreaming);
-  return isFollowed && late.some(({ name }) => name === view.leader?.name);
+  return late.some(({ name, doesServerAnswer }) => name === view.leader?.name && (doesServerAnswer ?? isFollowed));
 }
 
 function noPrimary(facts: Facts): Symptoms {
