@@ -117,10 +117,10 @@ export class Dashboard {
     });
   }
 
-  async stats(topic: StatsTopic, name: string, database: string | undefined, role: Role): Promise<StatsTable> {
+  async stats(topic: StatsTopic, name: string, database: string | undefined): Promise<StatsTable> {
     const path = withParameters(`/stats/${topic}`, { sort: topic === 'tables' ? 'size' : undefined, database });
     try {
-      return statsTable(topic, await this.#fromMonitor<StatsData[StatsTopic]>(topic, name, path), role);
+      return statsTable(topic, await this.#fromMonitor<StatsData[StatsTopic]>(topic, name, path));
     } catch (error) {
       if (!(error instanceof Refusal) || error.problem.code !== MONITOR_ERRORS.statementsOff.code) throw error;
       return { columns: [], rows: [], note: `${error.problem.message}; ${error.problem.hint}.` };

@@ -67,8 +67,14 @@ test.each<[string, Located, MemberAnswer[], string]>([
   [
     'a slow primary',
     WITH_ETCD,
-    [{ probe: { ...dead('a').probe, isLate: true }, report: { why: 'did not answer in 3 s' } }, answer('b')],
-    'UNKNOWN - main: cannot check a: did not answer in 3 s |',
+    [
+      {
+        probe: { ...dead('a').probe, isLate: true, detail: 'did not answer in 3 s' },
+        report: { why: 'did not answer in 3 s' },
+      },
+      answer('b'),
+    ],
+    'WARNING - main: member down (a): its agent did not answer in 3 s, and may only be slow |',
   ],
   ['nothing reachable', WITHOUT_ETCD, [], 'UNKNOWN - main: etcd is unreachable, and no member answered'],
   [

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { csvText } from '../../../src/ctl/output/csv.ts';
-import { shownSessions } from '../../../src/features/dashboard/state/stats-tables.ts';
+import { shownSessions, statsTable } from '../../../src/features/dashboard/state/stats-tables.ts';
 import { blockingTree, chosenSessions, type ServerSession } from '../../../src/features/monitor/sessions/sessions.ts';
 import { sessionList, sessionRow as row, STARTED_AT } from '../../support/session-rows.ts';
 import { runCtl } from '../ctl/run-ctl.ts';
@@ -100,7 +100,12 @@ it('keeps formulas as text in CSV, and numbers as numbers', async () => {
   ]);
 });
 
-it('shows running queries to operators only', () => {
+it('shows the queries of all sessions to operators only', () => {
   expect(JSON.stringify(shownSessions(sessionList(row(1)), 'operator'))).toContain('ann@example.com');
   expect(JSON.stringify(shownSessions(sessionList(row(1)), 'viewer'))).not.toContain('ann@example.com');
+});
+
+it('shows the queries of a lock wait whatever the role', () => {
+  const waiter = { ...row(1), mode: 'ShareLock', target: 'transactionid 7' };
+  expect(statsTable('locks', { waiting_count: 1, rows: [waiter] }).rows[0]).toContain(waiter.query);
 });

@@ -54,7 +54,7 @@ export function checkResult(cluster: string, located: Located, answers: readonly
   const gaps = [
     ...(view === undefined ? [located.etcdError] : []),
     ...answers.flatMap(({ probe, report }) =>
-      (probe.isReachable || probe.isLate === true) && 'why' in report && report.isUnsupported !== true
+      probe.isReachable && 'why' in report && report.isUnsupported !== true
         ? [`cannot check ${probe.name}: ${report.why}`]
         : [],
     ),
@@ -119,11 +119,11 @@ function problemsOf(view: ClusterView | undefined, probes: readonly Probe[], rep
       .filter((each) => ALERTS[each.alert].severity !== 'info' && !isDecided(each)),
     ...own.findings,
     ...probes
-      .filter(({ isReachable, isLate }) => !isReachable && isLate !== true)
-      .map(({ name, detail }): Finding => ({
+      .filter(({ isReachable }) => !isReachable)
+      .map(({ name, detail, isLate }): Finding => ({
         alert: 'member_down',
         member: name,
-        summary: `its agent does not answer: ${detail}`,
+        summary: isLate === true ? `its agent ${detail}, and may only be slow` : `its agent does not answer: ${detail}`,
       })),
   ];
   const urgency = (finding: Finding): number => rankOf(finding) + Number(MOST_URGENT.has(finding.alert));

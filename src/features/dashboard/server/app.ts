@@ -90,8 +90,8 @@ function addReadRoutes(app: Hono<Env>, dashboard: Dashboard): void {
   get('sessions', (member, { req, var: { visitor } }) =>
     dashboard.sessions(member, req.query('all') === 'true', visitor.role),
   );
-  get('stats/:topic{queries|tables|locks}', (member, { req, var: { visitor } }) =>
-    dashboard.stats(req.param('topic') as StatsTopic, member, req.query('database') || undefined, visitor.role),
+  get('stats/:topic{queries|tables|locks}', (member, { req }) =>
+    dashboard.stats(req.param('topic') as StatsTopic, member, req.query('database') || undefined),
   );
 }
 

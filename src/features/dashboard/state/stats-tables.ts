@@ -18,11 +18,11 @@ function table<Row>(rows: readonly Row[], columns: readonly Column<Row>[], note?
   };
 }
 
-export function statsTable<Topic extends StatsTopic>(topic: Topic, stats: StatsData[Topic], role: Role): StatsTable {
-  return TABLES[topic](stats, role);
+export function statsTable<Topic extends StatsTopic>(topic: Topic, stats: StatsData[Topic]): StatsTable {
+  return TABLES[topic](stats);
 }
 
-const TABLES: { readonly [Topic in StatsTopic]: (stats: StatsData[Topic], role: Role) => StatsTable } = {
+const TABLES: { readonly [Topic in StatsTopic]: (stats: StatsData[Topic]) => StatsTable } = {
   queries: ({ rows, own_count: ownCount = 0 }) =>
     table(
       rows,
@@ -56,9 +56,9 @@ const TABLES: { readonly [Topic in StatsTopic]: (stats: StatsData[Topic], role: 
         ...tableNotes(stats),
       ].join(' '),
     ),
-  locks: ({ rows }, role) =>
+  locks: ({ rows }) =>
     table(rows, [
-      ['Query', 'sql', (row) => runningQuery(row, role)],
+      ['Query', 'sql', (row) => row.query],
       ['PID', 'text', (row) => String(row.pid)],
       ['Blocked by', 'text', (row) => row.blocked_by.join(', ') || null],
       ['Waits for', 'text', (row) => (row.mode === null ? null : `${row.mode} on ${row.target}`)],
@@ -94,17 +94,13 @@ function shownSession(row: TreeSession, member: string, role: Role): DatabaseSes
     stateMs: milliseconds(row.state_seconds),
     transactionMs: milliseconds(row.transaction_seconds),
     waitsFor: waitText(row),
-    query: runningQuery(row, role),
+    // The text has the application's values in it, and this list covers every session.
+    query: role === 'operator' ? row.query : null,
     target:
       canBeSignalled(row) && startedAt !== null
         ? { member, pid, startedAt, queryStartedAt, waitsForStandby }
         : undefined,
   };
-}
-
-/** Unlike in pg_stat_statements, the text of a running query has the application's values in it. */
-function runningQuery({ query }: { readonly query: string | null }, role: Role): string | null {
-  return role === 'operator' ? query : null;
 }
 
 function milliseconds(seconds: number | null): number | null {
