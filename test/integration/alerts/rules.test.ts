@@ -107,6 +107,8 @@ const CASES: readonly (readonly [string, Series, readonly string[]])[] = [
     { 'a kornak_alert_channel_failing': constant(1), 'a kornak_alert_queue_length': constant(2) },
     ['ChannelFailing a'],
   ],
+  repeated('multiple_primaries', 'MultiplePrimaries'),
+  repeated('member_down', 'MemberDown', 'b'),
   repeated('failover', 'Failover'),
   repeated('restored', 'Restored'),
   repeated('sync_degraded', 'SyncDegraded'),

@@ -39,6 +39,7 @@ function queryOf(alert: AlertName, { replicaLagBytes }: RuleSettings): Query {
   const lagging = byMember(`${lagQuery()} > ${replicaLagBytes} or (${notStreaming})`);
   // The basic metrics do not show whether a standby leader is meant to stream or only reads an archive.
   const lostSource = `${firing('replica_lagging')} and ${byMember('patroni_standby_leader == 1')}`;
+  const stopped = byMember(`${UP} == 0 or patroni_postgres_running == 0`);
   const direct: Partial<Record<AlertName, Query>> = {
     // `up` exists even when every member is down. The delay spans two scrapes, so one during a switchover raises nothing.
     // Only the members' own alert covers a primary that hangs.
@@ -46,11 +47,12 @@ function queryOf(alert: AlertName, { replicaLagBytes }: RuleSettings): Query {
       expr: `max by (scope) (${UP}) unless max by (scope) (${SERVING}) or ${firing('no_primary')}`,
       for: '15s',
     },
+    // A primary whose agent is stopped has no metrics.
     multiple_primaries: {
-      expr: 'count by (scope) (patroni_primary == 1 and patroni_postgres_running == 1) > 1',
+      expr: `count by (scope) (patroni_primary == 1 and patroni_postgres_running == 1) > 1 or ${firing('multiple_primaries')}`,
       for: '15s',
     },
-    member_down: { expr: byMember(`${UP} == 0 or patroni_postgres_running == 0`), for: '30s' },
+    member_down: { expr: `${stopped} or ${firing('member_down')}`, for: '30s' },
     replica_lagging: { expr: `${lagging} or (${lostSource})`, for: '1m' },
     // Comparing the time with Prometheus' clock would make the rule depend on clock skew.
     etcd_unreachable: {
