@@ -21,6 +21,10 @@ export function holderOf(
 export function withHold(change: Change, operations: readonly OperationRecord[], nowMs: number): Change {
   if (change.kind !== 'fire') return change;
   if (holderOf(change.subject, operations) === undefined) return { ...change, heldBy: undefined };
-  const heldBy = holderOf(change.subject, operations, nowMs - change.sinceMs);
-  return { ...change, heldBy, heldAtMs: heldBy && nowMs };
+  const phaseOf = (holder: HeldBy | undefined) => operations.find(({ id }) => id === holder?.operation)?.hold?.phase;
+  // A long phase does not use up the limit of the same operation's next one.
+  const current = phaseOf(change.heldBy);
+  const sinceMs = current !== undefined && current !== change.phase?.name ? nowMs : (change.phase ?? change).sinceMs;
+  const heldBy = holderOf(change.subject, operations, nowMs - sinceMs);
+  return { ...change, heldBy, heldAtMs: heldBy && nowMs, phase: { name: phaseOf(heldBy), sinceMs } };
 }

@@ -71,6 +71,12 @@ test('a problem that outlasts the operation gets its usual delay from then', () 
   expect(firesAt('member_down', 'b', (second) => operation(RESTART, second <= 40 ? 'running' : 'succeeded'))).toBe(55);
 });
 
+test('each phase of an operation has its own limit, but a second operation does not extend a hold', () => {
+  const [stop, rebuild] = [holdFor('cluster stop'), holdFor('replica rebuild', { estimateMs: 100_000 })];
+  expect(firesAt('member_down', 'b', (second) => operation(second < 200 ? stop : rebuild))).toBe(300);
+  expect(firesAt('no_primary', '', (second) => ({ ...operation(SWITCHOVER), id: String(second) }))).toBe(30);
+});
+
 test('check shows a held problem, and counts it once its alert has fired', () => {
   const check = (incidents: readonly Incident[]) => {
     const seen = { version: 1, member: 'b', seesPrimary: false, findings: [], channels: [] } as const;

@@ -15,6 +15,8 @@ export type Change = {
   readonly heldBy?: HeldBy | undefined;
   /** When it was last held back. */
   readonly heldAtMs?: number | undefined;
+  /** The phase that has held it last, and the time from which its limit counts. */
+  readonly phase?: { readonly name: string | undefined; readonly sinceMs: number };
 } & ({ readonly kind: 'fire'; readonly subject: Finding } | { readonly kind: 'resolve'; readonly subject: Incident });
 
 export interface Delays {
@@ -32,7 +34,7 @@ export interface Opinion {
 export function pendingChanges(ledger: Ledger, verdict: Verdict, earlier: readonly Change[], nowMs: number): Change[] {
   const latest = latestIncidents(ledger.incidents);
   const firing = new Set(verdict.findings.map(keyOf));
-  const times = (kind: Change['kind'], subject: Subject): Pick<Change, 'sinceMs' | 'heldAtMs'> =>
+  const times = (kind: Change['kind'], subject: Subject): Pick<Change, 'sinceMs' | 'heldBy' | 'heldAtMs' | 'phase'> =>
     earlier.find((change) => change.kind === kind && keyOf(change.subject) === keyOf(subject)) ?? { sinceMs: nowMs };
   const isNew = (finding: Finding): boolean =>
     finding.event === undefined
