@@ -5,11 +5,19 @@ import type { BackupStatus } from '../backup/status.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 import { type EtcdProbe, memberEtcdProbe } from '../monitor/etcd/etcd-probe.ts';
 import { collectMemberFacts } from '../monitor/facts/collect.ts';
+import type { MemberFacts } from '../monitor/facts/member-facts.ts';
 import { unmanagedPrimaries } from '../monitor/facts/unmanaged-primaries.ts';
 import { routingStatus } from '../routing/records.ts';
 import type { Readings } from './conditions/facts.ts';
 
 const REQUEST_MS = 4_000;
+
+/** An overloaded server answers only now and then. One missed reading must not start the delay of its alerts again. */
+export function withEarlierWorkload(facts: MemberFacts, earlier: MemberFacts | undefined): MemberFacts {
+  const isRunning = facts.postgres !== null || facts.postgres_timeout_ms !== undefined;
+  if (facts.workload !== undefined || !isRunning || earlier?.is_workload_stale === true) return facts;
+  return { ...facts, workload: earlier?.workload, is_workload_stale: true };
+}
 
 export class Collector {
   readonly #context: FeatureContext<'alerts'>;
@@ -49,7 +57,9 @@ export class Collector {
   async #collect(member: LocalMember): Promise<void> {
     const status = member.status();
     const readings = await Promise.allSettled<Readings>([
-      collectMemberFacts(member).then((facts) => ({ members: [facts] })),
+      collectMemberFacts(member).then((facts) => ({
+        members: [withEarlierWorkload(facts, this.#readings.members?.[0])],
+      })),
       // A full etcd may leave the cluster without a leader.
       status?.isLeader === true || status?.leader === undefined ? this.#quota(member) : {},
       status?.isPrimary === true ? this.#backups() : {},

@@ -122,6 +122,7 @@ const CASES: readonly (readonly [string, Series, readonly string[]])[] = [
   repeated('drill_failed', 'DrillFailed'),
   repeated('connections_exhausted', 'ConnectionsExhausted', 'b'),
   repeated('connections_high', 'ConnectionsHigh', 'b'),
+  repeated('postgres_slow', 'PostgresSlow', 'b'),
   repeated('lock_queue', 'LockQueue', 'b'),
   repeated('idle_transaction', 'IdleTransaction', 'b'),
   repeated('long_transaction', 'LongTransaction', 'b'),

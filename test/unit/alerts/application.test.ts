@@ -3,6 +3,7 @@ import type { ClusterView, MemberData } from '../../../src/core/model/cluster.ts
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { ROUTING_ERRORS } from '../../../src/errors/features/routing.ts';
 import type { Problem } from '../../../src/errors/problem.ts';
+import { withEarlierWorkload } from '../../../src/features/alerts/collector.ts';
 import type { Facts } from '../../../src/features/alerts/conditions/facts.ts';
 import { keyOf } from '../../../src/features/alerts/conditions/finding.ts';
 import { topologyOf } from '../../../src/features/alerts/topology.ts';
@@ -91,6 +92,27 @@ describe('a server', () => {
       expect(alertsOf(facts)).toEqual([]);
       expect(verdictFor(facts).covers({ alert: 'connections_exhausted', member: 'a' })).toBe(false);
     }
+  });
+
+  test.each<[string, Partial<MemberFacts>, Partial<MemberData>, string[]]>([
+    ['answers', { workload: CALM }, {}, []],
+    ['times out', { postgres: null, postgres_timeout_ms: 2500 }, {}, ['postgres_slow']],
+    ['fails to list its sessions', { query_errors: ['sessions: lock timeout'] }, {}, ['postgres_slow']],
+    ['is older', {}, {}, []],
+    ['times out while it starts', { postgres: null, postgres_timeout_ms: 2500 }, { state: 'starting' }, ['member_down']],
+    ['hangs', { postgres: null, postgres_timeout_ms: 2500 }, { kornak: { protocol: 1, can: [], unfit: 'hung' } }, ['member_down']],
+    ['has a failing disk', { workload: CALM }, { kornak: { protocol: 1, can: [], unfit: 'failing' } }, ['member_down']],
+  ])('that %s', (_, own, data, expected) => {
+    const alerts = alertsOf({ ...withB(data), ...server({ member: 'b', ...own }, true) });
+    expect(alerts.filter((alert) => alert !== 'no_candidate')).toEqual(expected);
+  });
+
+  test('that answers only every other time keeps its findings in between', () => {
+    const [full] = server({ workload: { ...CALM, connections: { ...CALM.connections, used: 100 } } }).members ?? [];
+    const late = server({ postgres: null, postgres_timeout_ms: 2500 }).members ?? [];
+    const stopped = server({ postgres: null }).members ?? [];
+    expect(alertsOf({ members: late.map((each) => withEarlierWorkload(each, full)) })).toContain('connections_exhausted');
+    expect(alertsOf({ members: stopped.map((each) => withEarlierWorkload(each, full)) })).toEqual([]);
   });
 
   test.each([

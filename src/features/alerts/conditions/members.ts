@@ -1,10 +1,13 @@
 // Every member is up, and every replica streams, keeps up, and protects commits as configured.
+import type { UnfitKind } from '../../../core/model/health.ts';
 import { flagOf } from '../../../core/model/tags.ts';
 import { sizeText } from '../../../core/model/units.ts';
-import { missingAdvice, serverAdvice } from '../../monitor/doctor/checks/leadership.ts';
+import { missingAdvice, serverAdvice, slowServerAdvice } from '../../monitor/doctor/checks/leadership.ts';
 import { brokenAdvice, lagAdvice, synchronousAdvice } from '../../monitor/doctor/checks/replication.ts';
+import type { MemberFacts } from '../../monitor/facts/member-facts.ts';
+import { lateText } from '../../monitor/time-limits.ts';
 import { isBeingCreated, type MemberState } from '../topology.ts';
-import { assessed, type Assessment, type Conditions, type Symptoms, wholeCluster } from './condition.ts';
+import { assessed, type Assessment, type Conditions, eachMember, type Symptoms, wholeCluster } from './condition.ts';
 import type { Facts } from './facts.ts';
 
 export const MEMBER_CONDITIONS = {
@@ -14,6 +17,13 @@ export const MEMBER_CONDITIONS = {
     about: 'member',
     hint: 'start the member, or run "kornakctl alerts forget MEMBER" if it was removed on purpose',
     detect: membersDown,
+  },
+  postgres_slow: {
+    title: 'PostgreSQL slow',
+    severity: 'warning',
+    about: 'member',
+    hint: 'check the load of that host, and run "kornakctl sessions"',
+    detect: eachMember((own, _, facts) => serverSlow(own, facts)),
   },
   sync_degraded: {
     title: 'synchronous replication degraded',
@@ -31,19 +41,46 @@ export const MEMBER_CONDITIONS = {
   },
 } satisfies Conditions;
 
-function membersDown({ topology }: Facts): readonly Assessment[] {
-  const { missing = [], members = [] } = topology ?? {};
+function membersDown(facts: Facts): readonly Assessment[] {
+  const { missing = [], members = [] } = facts.topology ?? {};
   return [
     ...missing.flatMap((name) =>
       assessed(name, [
         { summary: `${name} is no longer registered in etcd`, advice: (evidence) => missingAdvice(name, evidence) },
       ]),
     ),
-    ...members.flatMap((member) => assessed(member.name, serverDown(member))),
+    ...members.flatMap((member) => assessed(member.name, serverDown(member, facts))),
   ];
 }
 
-function serverDown({ name, state }: MemberState): Symptoms {
+/** What the member's own health check has confirmed. A full disk has its own alert. */
+function faultOf(member: string, { view }: Facts): UnfitKind | undefined {
+  const unfit = view?.members.find(({ name }) => name === member)?.data.kornak?.unfit;
+  return unfit === 'full' ? undefined : unfit;
+}
+
+function isUp(state: string | undefined): boolean {
+  return state === 'running' || state === 'unknown';
+}
+
+/** Without this, a server that is too busy to be examined would raise no alert at all. */
+function serverSlow(own: MemberFacts, facts: Facts): Symptoms {
+  const { member, workload, postgres_timeout_ms: limitMs, query_errors: [error] = [] } = own;
+  if (workload !== undefined && own.is_workload_stale !== true) return [];
+  const state = facts.topology?.members.find(({ name }) => name === member)?.state;
+  if (!isUp(state) || faultOf(member, facts) !== undefined || (limitMs ?? error) === undefined) return undefined;
+  const problem = limitMs === undefined ? `did not answer a query about its ${error}` : lateText(limitMs);
+  return [
+    { summary: `PostgreSQL on ${member} ${problem}`, advice: ({ cluster }) => slowServerAdvice(member, cluster) },
+  ];
+}
+
+function serverDown({ name, state }: MemberState, facts: Facts): Symptoms {
+  const fault = faultOf(name, facts);
+  if (fault !== undefined && isUp(state))
+    return [
+      { summary: `PostgreSQL on ${name} is unhealthy: ${fault}`, advice: (evidence) => serverAdvice(name, evidence) },
+    ];
   if (state === 'running' || isBeingCreated(state)) return [];
   // The server runs, but has not answered its agent in time.
   if (state === 'unknown') return undefined;

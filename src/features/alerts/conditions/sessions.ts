@@ -80,9 +80,10 @@ const FINISH_PREPARED =
 function onPrimary(
   detect: (member: string, workload: WorkloadFacts, limits: Thresholds) => readonly Symptom[],
 ): Condition['detect'] {
-  return eachMember(({ member, postgres, workload }, limits) =>
-    postgres?.is_in_recovery === true ? [] : workload && detect(member, workload, limits),
-  );
+  return eachMember(({ member, postgres, workload }, limits) => {
+    if (postgres === null) return undefined;
+    return postgres.is_in_recovery ? [] : workload && detect(member, workload, limits);
+  });
 }
 
 function sessionSymptom(

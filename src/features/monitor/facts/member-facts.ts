@@ -24,6 +24,8 @@ export interface MemberFacts {
   readonly outdated_programs?: readonly OutdatedProgram[] | undefined;
   /** Why `workload` or `collations` is absent although PostgreSQL answered. */
   readonly query_errors?: readonly string[];
+  /** The alerts have taken `workload` from the previous reading. */
+  readonly is_workload_stale?: true;
 }
 
 /** One file system. */

@@ -3,7 +3,6 @@ import { whyNoPrimary } from '../../../../core/explain/no-primary.ts';
 import { slotNameOf } from '../../../../core/layout/slot-name.ts';
 import { sizeText } from '../../../../core/model/units.ts';
 import { isBeingCreated } from '../../../alerts/topology.ts';
-import { lateText } from '../../time-limits.ts';
 import { type Evidence, isPrimary, type MemberEvidence, memberIn, runningLeader } from '../evidence.ts';
 import type { Finding } from '../report.ts';
 import { type Advice, agentUnit, type Check, ctl, logsCommand, sentence, slowFix, startUnit } from './check.ts';
@@ -132,7 +131,7 @@ export function missingAdvice(name: string, evidence: Evidence): Advice {
   };
 }
 
-/** The problems of a server that raise no alert. */
+/** Wider than the condition `member_down`. */
 function conditionOf({ key, status, inspection }: MemberEvidence): string | undefined {
   if (status === undefined) return undefined;
   if (isBeingCreated(status.state)) return `is not running yet (state: ${status.state})`;
@@ -142,21 +141,21 @@ function conditionOf({ key, status, inspection }: MemberEvidence): string | unde
   return facts?.postgres === null && facts.postgres_timeout_ms === undefined ? 'does not answer queries' : undefined;
 }
 
-/** The agent would report a server that hangs as unhealthy. */
+export function slowServerAdvice(name: string, cluster: string): Omit<Finding, 'summary'> {
+  return {
+    id: 'postgres-slow',
+    severity: 'warning',
+    member: name,
+    evidence: ['it is running, and its agent has not reported it as hung'],
+    fix: `Check the load of ${name}, and look for sessions that use it up or block others.`,
+    commands: [ctl('sessions', cluster, '--member', name)],
+  };
+}
+
+/** The condition `postgres_slow` covers a timeout of the inspection. */
 function slowServer({ name, status, inspection }: MemberEvidence, cluster: string): readonly Finding[] {
-  const limitMs = inspection?.facts.postgres_timeout_ms;
-  if (status?.state !== 'unknown' && (status?.state !== 'running' || limitMs === undefined)) return [];
-  return [
-    {
-      id: 'postgres-slow',
-      severity: 'warning',
-      member: name,
-      summary: `PostgreSQL on ${name} ${limitMs === undefined ? 'did not answer its agent in time' : lateText(limitMs)}`,
-      evidence: ['it is running, and its agent has not reported it as hung'],
-      fix: `Check the load of ${name}, and look for sessions that use it up or block others.`,
-      commands: [ctl('sessions', cluster, '--member', name)],
-    },
-  ];
+  if (status?.state !== 'unknown' || inspection?.facts.postgres_timeout_ms !== undefined) return [];
+  return [{ ...slowServerAdvice(name, cluster), summary: `PostgreSQL on ${name} did not answer its agent in time` }];
 }
 
 function serverFix({ name, status, explanation }: MemberEvidence, cluster: string): Pick<Finding, 'fix' | 'commands'> {
