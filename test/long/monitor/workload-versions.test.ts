@@ -1,10 +1,14 @@
 // The facts about sessions, vacuum and collations on every installed version of PostgreSQL.
+import { link, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { withServerAnswer } from '../../../src/features/alerts/probe.ts';
 import { serverFacts } from '../../../src/features/monitor/facts/collect.ts';
 import { until } from '../../../src/local/wait.ts';
-import { type SqlPlace, withConnection } from '../../../src/postgres/sql/sql-connection.ts';
+import { literal, type SqlPlace, withConnection } from '../../../src/postgres/sql/sql-connection.ts';
 import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
+import { probe } from '../../support/alert-builders.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { realClock } from '../../support/real-clock.ts';
@@ -92,6 +96,34 @@ describe.for(installed)('facts on PostgreSQL %i', (version) => {
       vacuum_holder: { kind: 'prepared transaction', name: "it's" },
     });
     await server.sql(`rollback prepared 'it''s'`);
+  });
+
+  it('finds the fullest connection limit, which does not apply to a superuser', async () => {
+    const limit = async () => (await facts()).workload?.fullest_limit;
+    await session('select');
+    await server.sql('alter role current_user connection limit 10');
+    expect(await limit()).toBeNull();
+    await server.sql('alter database postgres connection limit 500');
+    expect(await limit()).toMatchObject({ kind: 'database', name: 'postgres', limit: 500 });
+    const place = localPlace(server.options);
+    await server.sql(
+      `create role app login password ${literal(place.login.password?.reveal() ?? '')} connection limit 10`,
+    );
+    const login = { ...place.login, username: 'app' };
+    const found = await withConnection({ ...place, login }, 'test', deadlineIn(realClock, 20_000), limit);
+    expect(found).toEqual({ kind: 'role', name: 'app', used: 1, limit: 10 });
+  });
+
+  it('measures the multixact member space, which has 82,040 segments', async () => {
+    const dir = join(server.options.dataDir, 'pg_multixact/members');
+    await writeFile(join(dir, '1000'), '');
+    for (let count = 1; count < 1_650; count += 1) await link(join(dir, '1000'), join(dir, String(1_000 + count)));
+    expect((await facts()).workload?.multixact_members_percent).toBe(2);
+  });
+
+  it('answers when its agent is late', async () => {
+    const url = `postgres://127.0.0.1:${localPlace(server.options).port}/postgres`;
+    expect(await withServerAnswer(probe('a', { isLate: true }), url, 20_000)).toMatchObject({ doesServerAnswer: true });
   });
 
   it('does not wait for a locked catalog', async () => {

@@ -16,12 +16,14 @@ import { at, configKey, member, patroniMember, syncOf } from '../../support/core
 
 const CALM: WorkloadFacts = {
   connections: { limit: 100, used: 89, idle: 80, idle_in_transaction: 0, waiting_for_lock: 0, top_user: 'app' },
+  fullest_limit: null,
   lock_queue: null,
   oldest_transaction: null,
   longest_idle_transaction: null,
   oldest_prepared: null,
   oldest_xid: { database: 'shop', age: 200e6 },
   oldest_multixact: { database: 'shop', age: 400e6 },
+  multixact_members_percent: 55,
   vacuum_holder: null,
   checksum_failures: [],
 };
@@ -66,6 +68,8 @@ describe('a server', () => {
     ['ordinary load', {}, []],
     ['90% of its connections', { connections: { ...CALM.connections, used: 90 } }, ['connections_high']],
     ['all of them', { connections: { ...CALM.connections, used: 100 } }, ['connections_exhausted', 'connections_high']],
+    ["half of a role's limit", { fullest_limit: { kind: 'role', name: 'app', used: 10, limit: 20 } }, []],
+    ['all of it', { fullest_limit: { kind: 'role', name: 'app', used: 20, limit: 20 } }, ['connections_high']],
     ['a queue for a busy row', queue(50, 3, session(4)), []],
     ['one statement behind a report', queue(1, 900, session(1000)), []],
     ['waiters with a timeout behind an old transaction', queue(5, 2, session(30)), ['lock_queue']],
@@ -76,6 +80,8 @@ describe('a server', () => {
     ['a prepared one', { oldest_prepared: prepared }, ['prepared_transaction']],
     ['old multixacts', { oldest_multixact: { database: 'shop', age: 1.1e9 } }, ['wraparound']],
     ['very old transactions', { oldest_xid: { database: 'shop', age: 1.9e9 } }, ['wraparound_imminent', 'wraparound']],
+    ['large multixacts', { multixact_members_percent: 71 }, ['wraparound']],
+    ['little room for them', { multixact_members_percent: 86 }, ['wraparound_imminent', 'wraparound']],
     ['a damaged page', { checksum_failures: [{ database: null, count: 1, seconds_ago: 9 }] }, ['checksum_failure']],
     ['one from last month', { checksum_failures: [{ database: null, count: 1, seconds_ago: 3e6 }] }, []],
   ])('with %s', (_, workload, expected) => {
@@ -99,8 +105,18 @@ describe('a server', () => {
     ['times out', { postgres: null, postgres_timeout_ms: 2500 }, {}, ['postgres_slow']],
     ['fails to list its sessions', { query_errors: ['sessions: lock timeout'] }, {}, ['postgres_slow']],
     ['is older', {}, {}, []],
-    ['times out while it starts', { postgres: null, postgres_timeout_ms: 2500 }, { state: 'starting' }, ['member_down']],
-    ['hangs', { postgres: null, postgres_timeout_ms: 2500 }, { kornak: { protocol: 1, can: [], unfit: 'hung' } }, ['member_down']],
+    [
+      'times out while it starts',
+      { postgres: null, postgres_timeout_ms: 2500 },
+      { state: 'starting' },
+      ['member_down'],
+    ],
+    [
+      'hangs',
+      { postgres: null, postgres_timeout_ms: 2500 },
+      { kornak: { protocol: 1, can: [], unfit: 'hung' } },
+      ['member_down'],
+    ],
     ['has a failing disk', { workload: CALM }, { kornak: { protocol: 1, can: [], unfit: 'failing' } }, ['member_down']],
   ])('that %s', (_, own, data, expected) => {
     const alerts = alertsOf({ ...withB(data), ...server({ member: 'b', ...own }, true) });
@@ -111,7 +127,9 @@ describe('a server', () => {
     const [full] = server({ workload: { ...CALM, connections: { ...CALM.connections, used: 100 } } }).members ?? [];
     const late = server({ postgres: null, postgres_timeout_ms: 2500 }).members ?? [];
     const stopped = server({ postgres: null }).members ?? [];
-    expect(alertsOf({ members: late.map((each) => withEarlierWorkload(each, full)) })).toContain('connections_exhausted');
+    expect(alertsOf({ members: late.map((each) => withEarlierWorkload(each, full)) })).toContain(
+      'connections_exhausted',
+    );
     expect(alertsOf({ members: stopped.map((each) => withEarlierWorkload(each, full)) })).toEqual([]);
   });
 
@@ -122,6 +140,13 @@ describe('a server', () => {
     const holder = { kind: 'replication slot', name: 'cdc', age } as const;
     const workload = { ...CALM, oldest_xid: { database: 'shop', age: 1.1e9 }, vacuum_holder: holder };
     expect(verdictFor(server({ workload })).findings[0]?.summary.includes('slot cdc')).toBe(isBlamed);
+  });
+
+  test('blames a transaction for old multixacts, because a slot does not keep them', () => {
+    const holder = { kind: 'replication slot', name: 'cdc', age: 1e8 } as const;
+    const old = { oldest_multixact: { database: 'shop', age: 1.1e9 }, oldest_transaction: session(3000) };
+    const { findings } = verdictFor(server({ workload: { ...CALM, ...old, vacuum_holder: holder } }));
+    expect(findings[0]?.summary).toContain('session 7');
   });
 });
 

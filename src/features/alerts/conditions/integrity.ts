@@ -6,12 +6,17 @@ import type { Evidence } from '../../monitor/doctor/evidence.ts';
 import type { Finding } from '../../monitor/doctor/report.ts';
 import type { MemberFacts } from '../../monitor/facts/member-facts.ts';
 import type { OutdatedProgram } from '../../monitor/facts/programs.ts';
-import type { DatabaseAge, VacuumHolder } from '../../monitor/facts/workload.ts';
+import type { DatabaseAge, VacuumHolder, WorkloadFacts } from '../../monitor/facts/workload.ts';
 import { type Conditions, eachMember, type Symptom, wholeCluster } from './condition.ts';
 import type { Facts } from './facts.ts';
 
 const WRAPAROUND_AGE = 2 ** 31;
 const IMMINENT_AGE = 1_800_000_000;
+/** Autovacuum starts to free multixact member space only when half of it is used. */
+const MEMBERS_PERCENT = 70;
+const IMMINENT_MEMBERS_PERCENT = 85;
+/** A younger transaction is not the cause of old multixacts. */
+const HOLDER_SECONDS = 600;
 /** A holder that accounts for less of the age is not its cause. */
 const HOLDER_SHARE = 0.1;
 /** PostgreSQL counts failures until its statistics are reset, even after a repair. */
@@ -24,7 +29,7 @@ export const INTEGRITY_CONDITIONS = {
     about: 'cluster',
     hint: 'remove what holds vacuum back, and run VACUUM in that database now; PostgreSQL will soon refuse writes',
     isNeverHeld: true,
-    detect: wholeCluster((facts) => olderThan(IMMINENT_AGE, facts)),
+    detect: wholeCluster((facts) => nearWraparound(IMMINENT_AGE, IMMINENT_MEMBERS_PERCENT, facts)),
   },
   wraparound: {
     title: 'wraparound approaching',
@@ -32,7 +37,7 @@ export const INTEGRITY_CONDITIONS = {
     about: 'cluster',
     hint: 'remove what holds vacuum back, then run VACUUM in that database',
     isNeverHeld: true,
-    detect: wholeCluster((facts, limits) => olderThan(limits.wraparoundAge, facts)),
+    detect: wholeCluster((facts, limits) => nearWraparound(limits.wraparoundAge, MEMBERS_PERCENT, facts)),
   },
   checksum_failure: {
     title: 'damaged pages',
@@ -67,15 +72,33 @@ export const INTEGRITY_CONDITIONS = {
 } satisfies Conditions;
 
 /** The ages are replicated, but only the primary knows what holds vacuum back. */
-function olderThan(ageMax: number, { members }: Facts): readonly Symptom[] | undefined {
+function nearWraparound(ageMax: number, membersPercentMax: number, { members }: Facts): readonly Symptom[] | undefined {
   const workload = members?.find(({ postgres }) => postgres?.is_in_recovery === false)?.workload;
   if (workload === undefined) return undefined;
-  const { oldest_xid: xid, oldest_multixact: multixact, vacuum_holder: oldest } = workload;
-  const holder = oldest !== null && oldest.age >= HOLDER_SHARE * xid.age ? oldest : undefined;
+  const { oldest_xid: xid, oldest_multixact: multixact, multixact_members_percent: percent } = workload;
+  const space: Usage = {
+    database: multixact.database,
+    text: `multixacts have used ${percent}% of their member space, and database ${multixact.database} has the oldest`,
+    evidence: 'when pg_multixact/members is full, statements that share a row lock fail',
+    isImminent: percent > IMMINENT_MEMBERS_PERCENT,
+  };
   return [
-    ...(xid.age > ageMax ? [ageSymptom('transaction', xid, holder)] : []),
-    ...(multixact.age > ageMax ? [ageSymptom('multixact', multixact, holder)] : []),
+    ...(xid.age > ageMax ? [usageSymptom(ageUsage('transaction', xid), xidCause(workload))] : []),
+    ...(multixact.age > ageMax ? [usageSymptom(ageUsage('multixact', multixact), multixactCause(workload))] : []),
+    ...(percent > membersPercentMax ? [usageSymptom(space, multixactCause(workload))] : []),
   ];
+}
+
+interface Usage {
+  readonly database: string;
+  readonly text: string;
+  readonly evidence: string;
+  readonly isImminent: boolean;
+}
+
+interface Cause {
+  readonly text: string;
+  readonly fix: string;
 }
 
 const RELEASE: Readonly<Record<VacuumHolder['kind'], string>> = {
@@ -86,21 +109,45 @@ const RELEASE: Readonly<Record<VacuumHolder['kind'], string>> = {
     "If it is a replica's slot, end the oldest transaction there. Otherwise start its consumer, or drop it.",
 };
 
-function ageSymptom(kind: string, { database, age }: DatabaseAge, holder: VacuumHolder | undefined): Symptom {
-  const cause =
-    holder === undefined
-      ? 'no transaction or slot holds vacuum back'
-      : `${holder.kind} ${holder.name} holds vacuum back by ${holder.age} transactions`;
-  const first = holder === undefined ? 'Look for autovacuum errors in the log.' : RELEASE[holder.kind];
+const CHECK_AUTOVACUUM = 'Look for autovacuum errors in the log.';
+
+function xidCause({ oldest_xid: xid, vacuum_holder: holder }: WorkloadFacts): Cause {
+  if (holder === null || holder.age < HOLDER_SHARE * xid.age)
+    return { text: 'no transaction or slot holds vacuum back', fix: CHECK_AUTOVACUUM };
   return {
-    summary: `database ${database} has used ${Math.floor((100 * age) / WRAPAROUND_AGE)}% of its ${kind} IDs; ${cause}`,
+    text: `${holder.kind} ${holder.name} holds vacuum back by ${holder.age} transactions`,
+    fix: RELEASE[holder.kind],
+  };
+}
+
+/** Only open transactions keep multixacts, and PostgreSQL does not show which ones do. */
+function multixactCause({ oldest_transaction: session, oldest_prepared: prepared }: WorkloadFacts): Cause {
+  const seconds = Math.max(session?.transaction_seconds ?? 0, prepared?.seconds ?? 0);
+  if (seconds < HOLDER_SECONDS) return { text: 'no application has an old transaction', fix: CHECK_AUTOVACUUM };
+  const [kind, name] =
+    prepared?.seconds === seconds
+      ? (['prepared transaction', prepared.gid] as const)
+      : (['session', session?.pid] as const);
+  return { text: `${kind} ${name} may have held vacuum back for ${durationText(1000 * seconds)}`, fix: RELEASE[kind] };
+}
+
+function ageUsage(kind: string, { database, age }: DatabaseAge): Usage {
+  return {
+    database,
+    text: `database ${database} has used ${Math.floor((100 * age) / WRAPAROUND_AGE)}% of its ${kind} IDs`,
+    evidence: `its oldest ${kind} ID has the age ${age}, and PostgreSQL refuses writes just before ${WRAPAROUND_AGE}`,
+    isImminent: age > IMMINENT_AGE,
+  };
+}
+
+function usageSymptom({ database, text, evidence, isImminent }: Usage, cause: Cause): Symptom {
+  return {
+    summary: `${text}; ${cause.text}`,
     advice: ({ cluster }) => ({
       // Both alerts fire then, and doctor shows one finding.
-      ...(age > IMMINENT_AGE && { id: 'wraparound-imminent', severity: 'critical' }),
-      evidence: [
-        `its oldest ${kind} ID has the age ${age}, and PostgreSQL refuses writes just before ${WRAPAROUND_AGE}`,
-      ],
-      fix: `${first} Then run VACUUM in database ${database} as a superuser.`,
+      ...(isImminent && { id: 'wraparound-imminent', severity: 'critical' }),
+      evidence: [evidence],
+      fix: `${cause.fix} Then run VACUUM in database ${database} as a superuser.`,
       commands: [ctl('sessions', cluster), ctl('stats', 'slots', cluster)],
     }),
   };

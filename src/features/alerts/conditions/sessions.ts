@@ -19,7 +19,9 @@ export const SESSION_CONDITIONS = {
     severity: 'warning',
     about: 'member',
     hint: 'run "kornakctl sessions" to see who uses them',
-    detect: eachMember((own, limits) => connectionsAbove(limits.connectionsUsedPercent, own)),
+    detect: eachMember((own, { connectionsUsedPercent: percent }) =>
+      connectionsAbove(percent, own)?.concat(limitAbove(percent, own)),
+    ),
   },
   lock_queue: {
     title: 'sessions queuing for a lock',
@@ -123,6 +125,16 @@ function connectionsAbove(percent: number, own: MemberFacts): readonly Symptom[]
   return [
     used >= limit && percent < 100 ? { ...symptom, summary: `${member} uses all ${limit} connections` } : symptom,
   ];
+}
+
+/** Never critical, because such a limit may be there to restrain its clients. */
+function limitAbove(percent: number, { member, workload }: MemberFacts): readonly Symptom[] {
+  const fullest = workload?.fullest_limit;
+  if (!fullest || 100 * fullest.used < percent * fullest.limit) return [];
+  const { kind, name, used, limit } = fullest;
+  const summary = `${kind} ${name} uses ${used} of its ${limit} connections on ${member}`;
+  const fix = `End the sessions that are not needed, or raise the limit with ALTER ${kind.toUpperCase()}.`;
+  return [sessionSymptom(member, { summary, evidence: [`its CONNECTION LIMIT is ${limit}`], fix })];
 }
 
 function statesOf({ waiting_for_lock: waiting, idle_in_transaction: open, idle }: ConnectionFacts): string {

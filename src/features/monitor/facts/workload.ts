@@ -1,11 +1,13 @@
 // What applications do to a server: its connections, lock waits and open transactions, and how far vacuum is behind. The query reads
-// shared memory and two small catalogs. It returns no query text, because these facts end up in notifications.
+// shared memory, two small catalogs and a directory. It returns no query text, because these facts end up in notifications.
 import type { Query } from '../../feature.ts';
 import { jsonRows, selectRow } from '../query.ts';
 import { seconds } from './postgres-facts.ts';
 
 export interface WorkloadFacts {
   readonly connections: ConnectionFacts;
+  /** The CONNECTION LIMIT of a role or a database that is closest to being reached. */
+  readonly fullest_limit: ConnectionLimit | null;
   /** Null if no session has waited for a second. */
   readonly lock_queue: LockQueue | null;
   /** Both leave out vacuum, index builds, backups and dumps. */
@@ -14,6 +16,8 @@ export interface WorkloadFacts {
   readonly oldest_prepared: PreparedFacts | null;
   readonly oldest_xid: DatabaseAge;
   readonly oldest_multixact: DatabaseAge;
+  /** Large multixacts use up this space long before their IDs are old. */
+  readonly multixact_members_percent: number;
   /** The owner of the oldest transaction ID that vacuum must keep. */
   readonly vacuum_holder: VacuumHolder | null;
   /** Most recent first. */
@@ -28,6 +32,13 @@ export interface ConnectionFacts {
   readonly idle_in_transaction: number;
   readonly waiting_for_lock: number;
   readonly top_user: string | null;
+}
+
+export interface ConnectionLimit {
+  readonly kind: 'role' | 'database';
+  readonly name: string;
+  readonly used: number;
+  readonly limit: number;
 }
 
 export interface SessionFacts {
@@ -92,6 +103,17 @@ const CONNECTIONS = `
     mode() within group (order by usename) as top_user
   from activity where backend_type = 'client backend'`;
 
+/** A small limit is meant to be reached, as by a job that must not run twice. */
+const CONNECTION_LIMIT_MIN = 10;
+
+const FULLEST_LIMIT = `
+  select kind, name, count(*) as used, allowed as limit from (
+    select 'role' as kind, rolname as name, rolconnlimit as allowed from pg_authid where not rolsuper
+    union all select 'database', datname, datconnlimit from pg_database) limits
+  join (select unnest(array['role', 'database']) as kind, unnest(array[usename, datname]) as name
+    from activity where backend_type = 'client backend') clients using (kind, name)
+  where allowed >= ${CONNECTION_LIMIT_MIN} group by kind, name, allowed order by count(*)::float / allowed desc`;
+
 const SESSIONS = `
   select pid, usename as user, datname as database, nullif(application_name, '') as application,
     coalesce(state, backend_type) as state,
@@ -149,6 +171,11 @@ function oldestDatabase(age: string): string {
   );
 }
 
+/** Up to PostgreSQL 18, there is room for 2^32 members. A file has 32 pages, and 20 bytes hold four members. */
+const MULTIXACT_MEMBERS = `
+  select 100 * count(*) * 32 * (current_setting('block_size')::int / 20 * 4) / ${2 ** 32}
+  from pg_ls_dir('pg_multixact/members') where current_setting('server_version_num')::int < 190000`;
+
 const CHECKSUM_FAILURES = `
   select datname as database, checksum_failures as count, ${seconds('now() - checksum_last_failure')} as seconds_ago
   from pg_stat_database where checksum_failures > 0 order by 3 limit 10`;
@@ -163,12 +190,14 @@ const WORKLOAD = `
   chain as (${CHAIN}),
   transactions as (${TRANSACTIONS})
   select ${firstRow(CONNECTIONS)} as connections,
+    ${firstRow(FULLEST_LIMIT)} as fullest_limit,
     ${firstRow(LOCK_QUEUE)} as lock_queue,
     ${firstRow('select * from transactions order by transaction_seconds desc')} as oldest_transaction,
     ${firstRow(`select * from transactions where state like 'idle in transaction%' order by state_seconds desc`)} as longest_idle_transaction,
     ${firstRow(PREPARED)} as oldest_prepared,
     ${oldestDatabase('age(datfrozenxid)')} as oldest_xid,
     ${oldestDatabase('mxid_age(datminmxid)')} as oldest_multixact,
+    (${MULTIXACT_MEMBERS}) as multixact_members_percent,
     ${firstRow(VACUUM_HOLDER)} as vacuum_holder,
     ${jsonRows(CHECKSUM_FAILURES)} as checksum_failures`;
 
