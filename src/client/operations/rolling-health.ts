@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isList, lsnField, textField } from '../../core/layout/fields.ts';
 import { type JsonRecord, isRecord } from '../../core/model/json-record.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import { allowsSite, siteOf, sitePolicyOf } from '../../core/model/sites.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { callMember, documentOf } from '../call-member.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -133,10 +134,15 @@ function isSynchronous({ config: { value } }: ClusterView): boolean {
   return value !== undefined && value.synchronousMode !== 'off';
 }
 
+function isInExcludedSite({ name, data }: Member, { config, members, leader }: ClusterView): boolean {
+  const policy = sitePolicyOf(config.value?.synchronousCrossSite ?? 'any', siteOf(members, leader?.name));
+  return name !== leader?.name && !allowsSite(policy, data.site);
+}
+
 function mayLead(member: Member, view: ClusterView): boolean {
   const { tags = {}, kornak } = member.data;
   if (isDelayed(member)) return false;
-  const isNeverVoter = Boolean(tags['nosync'] ?? Number(tags['sync_priority']) <= 0);
+  const isNeverVoter = Boolean(tags['nosync'] ?? Number(tags['sync_priority']) <= 0) || isInExcludedSite(member, view);
   return (
     kornak?.unfit === undefined && !isNeverLeader(tags) && !tags['nostream'] && !(isSynchronous(view) && isNeverVoter)
   );

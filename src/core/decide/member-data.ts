@@ -155,6 +155,7 @@ export function memberDataNow(ctx: Context): MemberData {
     state: stateOf(ctx),
     role: roleOf(ctx),
     version: self.version,
+    ...(self.site === undefined ? {} : { site: self.site }),
     ...(self.proxyUrl === undefined ? {} : { proxyUrl: self.proxyUrl }),
     ...positions(ctx),
     ...(promoted ? { checkpointAfterPromote: false as const } : {}),
@@ -179,7 +180,7 @@ function sameHealth({ kornak: a }: MemberData, { kornak: b }: MemberData): boole
 }
 
 function sameConfiguration(a: MemberData, b: MemberData): boolean {
-  const isSame = a.connUrl === b.connUrl && a.apiUrl === b.apiUrl && a.proxyUrl === b.proxyUrl;
+  const isSame = a.connUrl === b.connUrl && a.apiUrl === b.apiUrl && a.proxyUrl === b.proxyUrl && a.site === b.site;
   return isSame && sameJson(a.kornak?.settings, b.kornak?.settings);
 }
 

@@ -27,13 +27,13 @@ export function sitePolicyOf(kind: CrossSitePolicy, primarySite: string | undefi
   return kind === 'any' || primarySite === undefined ? undefined : { kind, primarySite };
 }
 
-export function wantsRemote({ kind }: SitePolicy): boolean {
-  return kind !== 'local_only' && kind !== 'prefer_local';
+export function wantsRemote(kind: CrossSitePolicy): boolean {
+  return kind === 'remote_only' || kind === 'prefer_remote' || kind === 'balanced';
 }
 
 /** A member without a site is neither local nor remote, so no policy prefers it. */
 export function prefersSite(policy: SitePolicy, site: string | undefined): boolean {
-  return site !== undefined && (site !== policy.primarySite) === wantsRemote(policy);
+  return site !== undefined && (site !== policy.primarySite) === wantsRemote(policy.kind);
 }
 
 export function allowsSite(policy: SitePolicy | undefined, site: string | undefined): boolean {

@@ -170,6 +170,13 @@ export const DYNAMIC_SETTINGS = {
     description:
       'Time that a member of the preferred site must have been streaming before that switchover. It doubles after each failed attempt, up to one hour.',
   }),
+  etcdSites: {
+    key: 'kornak.etcd_sites',
+    types: ['map'],
+    description:
+      'For each site, a list of its etcd hosts. Doctor and the dashboard need it for hosts that run no member.',
+    read: readEtcdSites,
+  },
   divergence: {
     key: 'kornak.divergence',
     types: ['text'],
@@ -220,6 +227,16 @@ function readPreferredSite(reader: SettingReader, key: string): string | undefin
   if (typeof value === 'string') return value === '' ? undefined : value;
   note(reader, key, 'must be the name of a site, as text; ignored');
   return undefined;
+}
+
+function readEtcdSites(reader: SettingReader, key: string): readonly { site: string; host: string }[] {
+  const value = valueOf(reader, key) ?? {};
+  const entries = Object.entries(isRecord(value) ? value : {});
+  const all = entries.flatMap(([site, hosts]) => [hosts].flat().map((host: unknown) => ({ site, host })));
+  const valid = all.flatMap(({ site, host }) => (typeof host === 'string' ? [{ site, host }] : []));
+  if (isRecord(value) && valid.length === all.length) return valid;
+  note(reader, key, 'must have a list of hosts for each site, such as {north: [10.0.0.14]}; ignored');
+  return [];
 }
 
 function readParameters(reader: SettingReader, key: string): SettingMap {

@@ -1,0 +1,176 @@
+// Sites in the HA loop: the choice of synchronous standbys, the election and the switchover.
+import { describe, expect, test } from 'vitest';
+import { decide } from '../../../src/core/decide/decide.ts';
+import { contenders } from '../../../src/core/election/contenders.ts';
+import { decodeFailover, encodeFailover } from '../../../src/core/layout/failover-key.ts';
+import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
+import { decodeStatus, encodeStatus, NO_STATUS } from '../../../src/core/layout/status-key.ts';
+import type { ClusterView, FailoverRequest, Member } from '../../../src/core/model/cluster.ts';
+import { seen, unknown } from '../../../src/core/model/seen.ts';
+import { siteProblem } from '../../../src/core/operations/leader-change.ts';
+import { decodeDynamicConfig } from '../../../src/core/settings/dynamic-config.ts';
+import { deadStandbys, noteStalls } from '../../../src/core/sync/stalled.ts';
+import { formatPlaceholder } from '../../../src/core/sync/sync-names.ts';
+import {
+  at,
+  configKey,
+  held,
+  leaderKey,
+  member,
+  memory,
+  NOW_MS,
+  observation,
+  peerStatus,
+  primary,
+  syncOf,
+  view,
+  voteOf,
+} from '../../support/core-builders.ts';
+import { waiting } from '../../support/sync-input.ts';
+
+/** The leader is a, in site east. The first letter of another member's name gives its site, and x has none. */
+const SITES: Readonly<Record<string, string>> = { a: 'east', e: 'east', w: 'west', n: 'north' };
+function placed(name: string): Member {
+  const site = SITES[name.charAt(0)];
+  return member(name, { ...(site !== undefined && { site }), tags: { nofailover: name.endsWith('_nofailover') } });
+}
+
+class Leader {
+  sync = syncOf('a');
+  /** Every value of synchronous_standby_names so far. */
+  readonly settings = [''];
+  #memory = memory({ checkpointTerm: 10, historyTerm: 10, servingTerm: 10, statusAtMs: NOW_MS });
+
+  cycle(config: Record<string, unknown>, standbys: string, request?: FailoverRequest) {
+    const names = standbys.split(' ');
+    const obs = observation({
+      self: { ...observation().self, site: 'east' },
+      postgres: primary(waiting(this.settings.at(-1) ?? '', ...names)),
+      lease: held(10, { takenMs: 0 }),
+      peers: new Map(names.map((name) => [name, seen(peerStatus(), NOW_MS)])),
+      cluster: view({
+        leader: leaderKey('a'),
+        config: configKey(config),
+        members: ['a', ...names].map((name) => placed(name)),
+        sync: { value: this.sync, revision: 7 },
+        failover: { value: request, revision: 60 },
+      }),
+    });
+    const decision = decide(obs, this.#memory);
+    this.#memory = decision.memory;
+    return decision.plan;
+  }
+
+  settle(config: Record<string, unknown>, standbys: string): string {
+    for (let cycles = 0; cycles < 12; cycles += 1)
+      for (const step of this.cycle(config, standbys).steps) {
+        if (step.kind === 'writeSync') this.sync = step.value;
+        if (step.kind === 'applySettings') this.settings.push(step.settings.syncNames ?? '');
+      }
+    return this.sync.voters.join(' ');
+  }
+}
+
+describe.each(['on', 'quorum'])('with synchronous_mode %s', (mode) => {
+  const config = (policy: string, more = {}) => ({ synchronous_mode: mode, synchronous_cross_site: policy, ...more });
+
+  test.each([
+    ['any', 1, 'e1 w1', { on: 'e1', quorum: 'e1 w1' }],
+    ['prefer_remote', 1, 'e1 w1 w2', { on: 'w1', quorum: 'w1 w2' }],
+    ['prefer_remote', 2, 'e1 e2 w1', { on: 'e1 w1', quorum: 'e1 w1' }],
+    ['prefer_remote', 1, 'e1 e2', { on: 'e1', quorum: 'e1 e2' }],
+    ['prefer_remote', 1, 'e1 w_nofailover', { on: 'e1', quorum: 'e1' }],
+    ['prefer_local', 1, 'e1 e2 n1', { on: 'e1', quorum: 'e1 e2' }],
+    ['prefer_local', 2, 'e1 w1 w2', { on: 'e1 w1', quorum: 'e1 w1' }],
+    ['remote_only', 2, 'e1 w1 x', { on: 'w1', quorum: 'w1' }],
+    ['remote_only', 1, 'e1 x', { on: '', quorum: '' }],
+    ['local_only', 2, 'e1 w1 x', { on: 'e1', quorum: 'e1' }],
+    ['balanced', 1, 'e1 w1', { on: 'w1', quorum: 'w1' }],
+    ['balanced', 2, 'e1 e2 w1 w2', { on: 'e1 w1', quorum: 'e1 w1 w2' }],
+    ['balanced', 2, 'e1 n1 n2 w1', { on: 'n1 w1', quorum: 'e1 n1 n2 w1' }],
+  ])('%s chooses %i of %s', (policy, count, standbys, { on, quorum }) => {
+    const voters = new Leader().settle(config(policy, { synchronous_node_count: count }), standbys);
+    expect(voters).toBe(mode === 'on' ? on : quorum);
+  });
+
+  test('a returning remote standby replaces the local one, and commits always wait for one of them', () => {
+    const leader = new Leader();
+    const voters = ['e1 w1', 'e1', 'e1 w1'].map((standbys) => leader.settle(config('prefer_remote'), standbys));
+    expect(voters).toEqual(['w1', 'e1', 'w1']);
+    expect(leader.settings.slice(1)).not.toContain('');
+  });
+
+  test('strict mode keeps waiting for an absent remote standby, but not for an excluded local one', () => {
+    const strict = config('remote_only', { synchronous_mode_strict: true });
+    const leader = new Leader();
+    expect(leader.settle(config('any'), 'e1')).toBe('e1');
+    expect(leader.settle(strict, 'e1')).toBe('');
+    expect(leader.settings.at(-1)).toBe(formatPlaceholder(mode === 'quorum'));
+    expect(leader.settle(strict, 'e1 w1')).toBe('w1');
+    expect(leader.settle(strict, 'e1')).toBe('w1');
+  });
+
+  test.each([
+    ['west', { leader: 'a', site: 'west', candidate: 'w1' }],
+    ['north', undefined],
+  ])('a switchover to site %s, which has no synchronous standby, becomes %j', (site, value) => {
+    const leader = new Leader();
+    leader.settle(config('prefer_local'), 'e1 e2 w1');
+    const { steps } = leader.cycle(config('prefer_local'), 'e1 e2 w1', { leader: 'a', site });
+    expect(steps).toEqual([{ kind: 'writeFailover', value, revision: 60 }]);
+  });
+});
+
+test('all standbys of a lost site are found dead together', () => {
+  const names = ['n1', 'w1', 'w2'];
+  const status = { ...waiting('w1', ...names), flushLsn: at(9000) };
+  const peers = new Map(names.map((name) => [name, unknown('timeout')]));
+  const members = names.map((name) => placed(name));
+  const first = noteStalls(new Map(), status, { nowMs: 0, peers, members });
+  expect([...deadStandbys(noteStalls(first, status, { nowMs: 2_000, peers, members }))]).toEqual(['w1', 'w2']);
+});
+
+test.each<[string, Partial<ClusterView>, string]>([
+  ['breaks a tie', {}, 'w1'],
+  ['does not outweigh WAL', { votes: [voteOf('e1', 1001), voteOf('w1', 1000)] }, 'e1'],
+  [
+    'does not outweigh failover_priority',
+    { members: [member('e1', { tags: { failover_priority: 2 } }), placed('w1')] },
+    'e1',
+  ],
+  ['does not admit a member outside /sync', { sync: { value: syncOf('w2', ['e1']), revision: 7 } }, 'e1'],
+])("in an election, the last leader's site %s", (_, more, winner) => {
+  const vacant = view({
+    members: [placed('e1'), placed('w1')],
+    votes: [voteOf('e1', 1000), voteOf('w1', 1000)],
+    status: { ...NO_STATUS, currentSite: 'west' },
+    ...more,
+  });
+  const [first] = contenders({ view: vacant, peers: new Map(), maximumLagBytes: 1000, checkTimeline: false });
+  expect(first).toMatchObject({ name: winner, rank: 1 });
+});
+
+test.each([
+  ['a', { site: 'west' }, undefined],
+  ['a', { site: 'West' }, 'KN4330'],
+  ['a', { site: 'east' }, 'KN4330'],
+  ['a', { site: 'north' }, 'KN4330'],
+  ['a', { site: 'west', candidate: 'x' }, 'KN4331'],
+  ['x', { site: 'west' }, 'KN4332'],
+])('with leader %s, the request %j has the problem %s', (leader, request, code) => {
+  const members = ['a', 'w1', 'n_nofailover', 'x'].map((name) => placed(name));
+  expect(siteProblem(view({ leader: leaderKey(leader), members }), request)?.code).toBe(code);
+});
+
+test('the member key, /status and /failover keep the site', () => {
+  const { publish } = new Leader().cycle({}, 'w1');
+  expect(publish && decodeMember(encodeMember(publish)).value.site).toBe('east');
+  const status = '{"optime":1,"current_site":"east"}';
+  expect(encodeStatus(at(1), decodeStatus(status).value)).toBe(status);
+  const request = '{"leader":"a","site":"west"}';
+  expect(encodeFailover(decodeFailover(request).value)).toBe(request);
+});
+
+test('a misspelled policy is rejected', () => {
+  expect(decodeDynamicConfig({ synchronous_cross_site: 'remote-only' }).rejected).toBe(true);
+});
