@@ -20,6 +20,7 @@ export interface SessionInfo {
 
 export interface MemberRow {
   readonly name: string;
+  readonly site?: string | undefined;
   readonly role: 'primary' | 'standby leader' | 'replica' | 'unknown';
   /** The member's own state, `streaming`, `unreachable` or `down`. */
   readonly state: string;
@@ -171,10 +172,22 @@ export interface Backups {
 }
 
 export interface Reports {
+  readonly sites: Report<readonly SiteRow[]>;
   readonly alerts: Report<readonly Issue[]>;
   readonly findings: Report<readonly Issue[]>;
   readonly proxies: Report<readonly ProxyHost[]>;
   readonly backups: Report<Backups>;
+}
+
+/** What the loss of a site would do. */
+export interface SiteRow {
+  readonly site: string;
+  readonly members: readonly string[];
+  /** About etcd. Null if it is unknown. */
+  readonly keepsMajority: boolean | null;
+  readonly acceptsWrites: boolean;
+  readonly mayLoseCommits: boolean;
+  readonly outcome: string;
 }
 
 /** Values by member name. `waits` is by kind of wait, and `poolQueue` by PgBouncer's host. */

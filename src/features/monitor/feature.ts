@@ -3,7 +3,7 @@ import { KornakError } from '../../errors/kornak-error.ts';
 import type { Feature, FeatureContext, LocalMember } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
 import { type RouteDefinition, routesOf } from '../route.ts';
-import { diagnoseFromMember } from './doctor/from-member.ts';
+import { diagnoseFromMember, sitesFromMember } from './doctor/from-member.ts';
 import { inspectMember } from './doctor/inspect-member.ts';
 import { collectMemberFacts } from './facts/collect.ts';
 import { collectLogs } from './logs/collect-logs.ts';
@@ -112,6 +112,12 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
       path: '/doctor',
       doc: 'Checks the whole cluster from this member, like kornakctl doctor.',
       handle: onMember(({ context, member }) => diagnoseFromMember(context, member)),
+    }),
+    route({
+      method: 'GET',
+      path: '/sites',
+      doc: 'What the loss of each site would do to etcd, the leader and acknowledged commits.',
+      handle: onMember(({ context, member }) => sitesFromMember(context, member)),
     }),
     route({
       method: 'GET',

@@ -1,6 +1,7 @@
 // Every page in Chromium, against a cluster in memory.
 import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { siteLosses } from '../../../src/core/explain/site-loss.ts';
 import {
   chromiumMissing,
   DESKTOP,
@@ -57,6 +58,23 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     const { page } = await visit(withFeatures(new MockCluster()));
     await page.getByText('The cluster is healthy, and a failover now would lose no data.').waitFor();
     await inspectAll(page, 'healthy');
+  });
+
+  test('show the sites, and what the loss of each would do', async () => {
+    const cluster = withFeatures(new MockCluster());
+    for (const [name, member] of Object.entries(cluster.members))
+      member.data = { site: name === 'pg3' ? 'west' : 'east' };
+    cluster.routes['GET /kornak/monitor/sites'] = async () => ({
+      sites: siteLosses((await cluster.session().dcs.read('shop')).view, { size: 3, sites: ['east', 'west', 'north'] }),
+    });
+    const { page } = await visit(cluster);
+    await page.getByText('site west').waitFor();
+    await page.getByText('Can be lost').waitFor();
+    await inspect(page, 'sites');
+    await page.setViewportSize(PHONE);
+    await inspect(page, 'sites-phone');
+    cluster.voters = ['pg3'];
+    await page.getByText('pg3 takes over').waitFor();
   });
 
   test('are accessible during an outage, and show alerts and findings with their fixes', async () => {

@@ -115,8 +115,8 @@ function Followers({ all, members }: { readonly all: readonly MemberRow[]; reado
 }
 
 function MemberNode({ member }: { readonly member: MemberRow }) {
-  const { name, role, level, state, timeline, pendingRestart } = member;
-  const notes = [timeline && `timeline ${timeline}`, pendingRestart && 'restart pending'];
+  const { name, site, role, level, state, timeline, pendingRestart } = member;
+  const notes = [site && `site ${site}`, timeline && `timeline ${timeline}`, pendingRestart && 'restart pending'];
   return (
     <Node
       icon="database"

@@ -2,6 +2,7 @@ import { durationText, sizeText } from '../../../src/core/model/units.ts';
 import { Icon } from '../components/icon.tsx';
 import { Card, Table, WhenLoaded } from '../components/layout.tsx';
 import { Prose } from '../components/prose.tsx';
+import { Sites } from '../components/sites.tsx';
 import { Status } from '../components/status.tsx';
 import { Topology } from '../components/topology.tsx';
 import { changeTitle } from '../components/waterfall.tsx';
@@ -21,7 +22,7 @@ const MEMBER_COLUMNS = [
 ];
 
 export function OverviewPage({ live, overview }: PageProps) {
-  const { alerts, findings, proxies } = live.reports ?? {};
+  const { alerts, findings, proxies, sites } = live.reports ?? {};
   const hasIssues = [alerts, findings].some((report) => report?.value?.some(({ level }) => level !== 'info'));
   const members = (
     <Card key="members" title="Members">
@@ -41,6 +42,7 @@ export function OverviewPage({ live, overview }: PageProps) {
         <Topology overview={overview} proxies={proxies?.state === 'ok' ? (proxies.value ?? []) : []} />
       </Card>
       {hasIssues ? [issues, members] : [members, issues]}
+      {overview.members.some(({ site }) => site !== undefined) && <Sites report={sites} now={live.now} />}
     </>
   );
 }

@@ -45,6 +45,7 @@ export function memberRows(facts: ClusterFacts): readonly MemberRow[] {
     const link = name === leader ? {} : linkOf(name, data, leader, facts);
     return {
       name,
+      site: data?.site,
       role: roleOf(answer, data, name === leader),
       ...conditionOf({ probe: facts.probes.get(name), data, isLeader: name === leader }),
       ...link,

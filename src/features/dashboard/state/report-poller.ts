@@ -17,6 +17,7 @@ type Name = keyof Reports | 'peers';
 const INTERVAL_MS: Readonly<Record<Name, number>> = {
   alerts: 15_000,
   proxies: 10_000,
+  sites: 15_000,
   backups: 30_000,
   findings: 60_000,
   peers: 60_000,
@@ -31,7 +32,7 @@ export class ReportPoller {
   readonly #hub: Hub;
   readonly #dueMs = new Map<Name, number>();
   readonly #running = new Set<Name>();
-  #reports: Reports = { alerts: LOADING, findings: LOADING, proxies: LOADING, backups: LOADING };
+  #reports: Reports = { alerts: LOADING, findings: LOADING, proxies: LOADING, backups: LOADING, sites: LOADING };
   #shape = '';
 
   constructor(source: DashboardSource, monitor: ClusterMonitor, hub: Hub) {
@@ -50,7 +51,7 @@ export class ReportPoller {
       leader,
       etcd.isReachable,
       configRevision,
-      members.map((it) => [it.level, it.pendingRestart]),
+      members.map((it) => [it.level, it.pendingRestart, it.site && it.mode]),
     ]);
     if (shape !== this.#shape) this.expire();
     this.#shape = shape;

@@ -44,6 +44,23 @@ export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } 
       await callFeature<DoctorReport>(source, member, { feature: 'monitor', path: '/doctor', budgetMs: DOCTOR_MS }),
     );
   },
+  async sites(source, member) {
+    if (member.data.site === undefined) return undefined;
+    const { sites = [] } = await callFeature<Pick<DoctorReport, 'sites'>>(source, member, {
+      feature: 'monitor',
+      path: '/sites',
+      budgetMs: DOCTOR_MS,
+    });
+    if (sites.length === 0) return undefined;
+    return sites.map((loss) => ({
+      site: loss.site,
+      members: loss.members,
+      keepsMajority: loss.etcd_keeps_majority,
+      acceptsWrites: loss.accepts_writes,
+      mayLoseCommits: loss.may_lose_commits,
+      outcome: loss.outcome,
+    }));
+  },
   async proxies(source, member) {
     const { proxies } = await callFeature<RoutingStatus>(source, member, { feature: 'routing', path: '/status' });
     const hosts = [...new Set(proxies.map(({ router }) => router))].toSorted();

@@ -8,6 +8,7 @@ import { operationsInProgress } from './checks/operations.ts';
 import { pausedReplay } from './checks/replication.ts';
 import { SECURITY_CHECKS } from './checks/security.ts';
 import { SERVICE_CHECKS } from './checks/services.ts';
+import { siteFindings, siteReport } from './checks/sites.ts';
 import { STORAGE_CHECKS } from './checks/storage.ts';
 import type { Evidence } from './evidence.ts';
 import { factsOf } from './facts-of.ts';
@@ -20,6 +21,7 @@ const CHECKS = [
   catalogFindings,
   LEADERSHIP_CHECKS,
   pausedReplay,
+  siteFindings,
   STORAGE_CHECKS,
   SERVICE_CHECKS,
   CONSISTENCY_CHECKS,
@@ -32,6 +34,7 @@ export function diagnose(evidence: Evidence): DoctorReport {
     .filter((finding, at, all) => all.findIndex((other) => isDeepStrictEqual(other, finding)) === at)
     .toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
   const findings = found.every(({ severity }) => severity === 'notice') ? [...failedChecks(evidence), ...found] : found;
+  const sites = siteReport(evidence);
   const worst = findings[0]?.severity ?? 'notice';
   const unknown = {
     subject: evidence.members.length === 0 ? 'the members' : 'further members',
@@ -44,6 +47,7 @@ export function diagnose(evidence: Evidence): DoctorReport {
     members: evidence.members.map(({ name }) => name),
     findings: findings.map((finding) => ({ ...finding, fix: withCluster(finding.fix, evidence.cluster) })),
     skipped: [...(evidence.hasAllMembers ? [] : [unknown]), ...evidence.skipped],
+    ...(sites.length > 0 && { sites }),
   };
 }
 

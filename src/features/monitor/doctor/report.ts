@@ -1,4 +1,5 @@
 // The result of `kornakctl doctor --json` and of `GET /kornak/monitor/doctor`.
+import type { SiteLoss } from '../../../core/explain/site-loss.ts';
 
 /** Most urgent first. A notice does not affect the exit code. */
 export const SEVERITIES = ['critical', 'warning', 'notice'] as const;
@@ -34,4 +35,6 @@ export interface DoctorReport {
   /** Most urgent first. */
   readonly findings: readonly Finding[];
   readonly skipped: readonly Skipped[];
+  /** What the loss of each site would do. Absent unless the leader has a site. */
+  readonly sites?: readonly SiteLoss[];
 }
