@@ -39,13 +39,13 @@ function jobOf({ plan }: ReturnType<typeof decide>) {
 }
 
 describe('the job that stops the WAL receiver', () => {
-  test('has the settings that the promotion will have', () => {
-    const cutOff = jobOf(decided({ sync: sync('c', ['a', 'b']) }));
+  test.each([0, 1])('has the settings that the promotion will have, with quorum %i', (quorum) => {
+    const cutOff = jobOf(decided({ sync: sync('c', ['a', 'b'], quorum) }));
     const elected = view({
       config: configKey(SETTINGS),
       leader: leaderKey('a'),
       term: { value: { name: 'a', timeline: 2 }, revision: 10 },
-      sync: sync('a', ['b', 'c']),
+      sync: sync('a', ['b', 'c'], quorum),
     });
     const obs = observation({ postgres: standby(), cluster: elected, lease: held() });
     const promote = jobOf(decide(obs, memory({ role: 'replica' })));
@@ -54,11 +54,11 @@ describe('the job that stops the WAL receiver', () => {
     expect(cutOff?.settings).toEqual(promote?.settings);
   });
 
-  test.each([
-    { name: 'is not synchronous', sync: sync('b', ['c']) },
-    { name: 'needs other votes', sync: sync('b', ['a', 'c'], 1) },
-  ])('sets no synchronous standbys on a member that $name', (scene) => {
-    expect(jobOf(decided({ sync: scene.sync }))).toMatchObject({ kind: 'cutOff', settings: { syncNames: undefined } });
+  test('sets no synchronous standbys on a member that is not synchronous', () => {
+    expect(jobOf(decided({ sync: sync('b', ['c']) }))).toMatchObject({
+      kind: 'cutOff',
+      settings: { syncNames: undefined },
+    });
   });
 });
 

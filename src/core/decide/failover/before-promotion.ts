@@ -18,9 +18,13 @@ export function initialSyncNames(ctx: Context): string | undefined {
   return namesOfNewTerm(others.toSorted(), ctx.view.sync.value.quorum, syncManner(ctx));
 }
 
+function canWin({ view, me, paused }: Context): boolean {
+  return view !== undefined && !paused && containsName(unionOf(view), me);
+}
+
 /** Whether this member's own vote is enough to elect it. */
-function canWinAlone({ view, me, paused }: Context): boolean {
-  return view !== undefined && !paused && view.sync.value.quorum === 0 && containsName(unionOf(view), me);
+function canWinAlone(ctx: Context): boolean {
+  return canWin(ctx) && ctx.view?.sync.value.quorum === 0;
 }
 
 /** Whether the leader's PostgreSQL has crashed, and rule D12 will release the lock to this member. */
@@ -38,10 +42,10 @@ function isReadyToLead(ctx: Context): boolean {
 }
 
 /**
- * Stops the WAL receiver for an election. A likely winner loads `synchronous_standby_names` with the same reload, which saves
+ * Stops the WAL receiver for an election. A possible winner loads `synchronous_standby_names` with the same reload, which saves
  * one before the promotion. The setting has no effect on a standby.
  */
 export function cutOffForElection(ctx: Context): Step {
-  const settings = settingsWith(ctx, canWinAlone(ctx) ? initialSyncNames(ctx) : undefined);
+  const settings = settingsWith(ctx, canWin(ctx) ? initialSyncNames(ctx) : undefined);
   return startJob(ctx, { kind: 'cutOff', settings }, LIMITS.cutOffMs);
 }
