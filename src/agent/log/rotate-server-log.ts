@@ -8,6 +8,8 @@ import { logSize } from '../../postgres/status/server-log.ts';
 import { exists } from '../../system/write-file.ts';
 
 const MIB = 2 ** 20;
+/** Kept even on a full disk. It fits in one read, and is written into the space that the truncation frees. */
+const TAIL_BYTES = MIB / 2;
 const CHECK_EVERY_MS = 10_000;
 const RETRY_MS = 600_000;
 const LIMITS = { rotateBytes: 32 * MIB, copyBytes: 256 * MIB, oldFiles: 4 };
@@ -28,12 +30,16 @@ export async function keepRotatingServerLog(stateDir: string, log: Log, isOver: 
 }
 
 /** Returns how many of the oldest bytes were not kept. A line written between the last read and the truncation is lost too. */
-export async function rotateServerLog(path: string, { rotateBytes, copyBytes, oldFiles } = LIMITS): Promise<number> {
+export async function rotateServerLog(
+  path: string,
+  { rotateBytes, copyBytes, oldFiles } = LIMITS,
+  freeBytes?: number,
+): Promise<number> {
   const size = await logSize(path);
   if (size <= rotateBytes) return 0;
   // The log usually shares its disk with the WAL, so the copy must not fill it.
   const { bavail, bsize } = await statfs(path);
-  const room = Math.min(copyBytes, Math.floor((bavail * bsize) / 4));
+  const room = Math.min(copyBytes, Math.max(TAIL_BYTES, Math.floor((freeBytes ?? bavail * bsize) / 4)));
   const start = Math.max(0, size - room);
   const source = await open(path, 'r+');
   try {

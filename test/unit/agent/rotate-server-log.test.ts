@@ -18,9 +18,9 @@ function openLog() {
       readdirSync(dir)
         .toSorted()
         .map((name) => readFileSync(join(dir, name), 'utf8')),
-    write(text: string, copyBytes = 1e7) {
+    write(text: string, copyBytes = 1e7, freeBytes?: number) {
       writeSync(fd, text);
-      return rotateServerLog(path, { rotateBytes: 4, copyBytes, oldFiles: 2 });
+      return rotateServerLog(path, { rotateBytes: 4, copyBytes, oldFiles: 2 }, freeBytes);
     },
   };
 }
@@ -37,6 +37,12 @@ describe('the rotation of postgres.log', () => {
     const text = '0123456789'.repeat(300_000);
     expect(await log.write(text, 2_500_003)).toBe(499_997);
     expect(log.contents()).toEqual(['', text.slice(499_997)]);
+  });
+
+  it('keeps the last lines on a full disk', async () => {
+    const log = openLog();
+    await log.write(`${'x'.repeat(3e6)}PANIC`, 1e7, 0);
+    expect(log.contents().map((text) => text.slice(-6))).toEqual(['', 'xPANIC']);
   });
 
   it('leaves the log alone if it cannot be copied', async () => {
