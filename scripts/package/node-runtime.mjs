@@ -13,6 +13,7 @@ import {
   symlinkSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
+import { judgeNode } from '../setup/node-version.mjs';
 
 export const NODE_PREFIX = '/usr/lib/kornak/node';
 /** Its own name tells it apart from the host's Node.js in a process list. */
@@ -21,17 +22,17 @@ export const NODE_PROGRAM = `${NODE_PREFIX}/bin/kornak-node`;
 const LIBC = 'libc6 (>= 2.28)';
 const ARCHIVE_PROGRAM = /^(node-v((\d+)\.\d+\.\d+)-linux-(x64|arm64))\/bin\/node$/m;
 const ARCHITECTURES = { x64: 'amd64', arm64: 'arm64' };
-const MAJOR_VERSIONS = { min: 20, max: 24 };
+/** The releases with long-term support. */
+const MAJOR_VERSIONS = new Set(['20', '22', '24']);
 
 /** Nothing from the archive is run, so it may be for another architecture. */
 export function addArchiveRuntime(stage, archive) {
   const tar = (...args) =>
     execFileSync('tar', ['-f', archive, ...args], { encoding: 'utf8', maxBuffer: 1e8, stdio: 'pipe' });
-  const { min, max } = MAJOR_VERSIONS;
   const [program, dir, version, major, cpu] = ARCHIVE_PROGRAM.exec(tar('-t')) ?? [];
-  if (program === undefined || Number(major) < min || Number(major) > max)
+  if (program === undefined || !MAJOR_VERSIONS.has(major) || !judgeNode(version).fit)
     throw new Error(
-      `${archive} is not an archive of Node.js ${min} to ${max} for Linux; get node-vVERSION-linux-x64.tar.xz or its arm64 version from nodejs.org`,
+      `${archive} is not an archive of Node.js 20.19 or a later 20, 22 or 24 for Linux; get node-vVERSION-linux-x64.tar.xz or its arm64 version from nodejs.org`,
     );
   const target = join(stage, NODE_PREFIX);
   for (const each of ['bin', 'licenses/nodejs']) mkdirSync(join(target, each), { recursive: true });

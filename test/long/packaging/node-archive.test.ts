@@ -36,6 +36,11 @@ test.each([
   expect(await run(join(home, 'node/bin/kornak-node'), join(home, 'bin/kornak'), '--version')).toMatch(/^kornak \d/);
 });
 
-test.each(['node-v18.20.0-linux-x64', 'node-v24.11.0-darwin-arm64'])('%s is refused', { timeout }, async (name) => {
-  await expect(unpackedFrom(name)).rejects.toThrow('is not an archive of Node.js 20 to 24');
+test.each([
+  'node-v18.20.0-linux-x64',
+  'node-v20.18.3-linux-x64',
+  'node-v21.7.3-linux-x64',
+  'node-v24.11.0-darwin-arm64',
+])('%s is refused', { timeout }, async (name) => {
+  await expect(unpackedFrom(name)).rejects.toThrow('is not an archive of Node.js 20.19');
 });
