@@ -1,11 +1,12 @@
 // What keeps the archive free of gaps, and a promoted standby cluster out of its source's stanza.
 import { spawnSync } from 'node:child_process';
-import { truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, truncateSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { ApiReply } from '../../../src/api/client.ts';
-import { standbyMarkerOf } from '../../../src/config/features/backup-commands.ts';
+import { archivingCommands, standbyMarkerOf } from '../../../src/config/features/backup-commands.ts';
 import { fill, pushHeldFiles } from '../../../src/features/backup/archive/fill.ts';
 import { reviewHold, takeOverArchive } from '../../../src/features/backup/archive/takeover.ts';
+import { Watcher } from '../../../src/features/backup/archive/watcher.ts';
 import type { ServerFacts } from '../../../src/features/backup/member/server-facts.ts';
 import { checkProgram } from '../../../src/features/backup/pgbackrest/run.ts';
 import { changeState, putRecord } from '../../../src/features/backup/records.ts';
@@ -65,6 +66,26 @@ describe('filling a gap', () => {
     pg1.view = { ...pg1.view, members: [replica] };
     expect((await fill(pg1.setup, FACTS, MISSING, new Map())).unanswered.map(({ code }) => code)).toEqual(codes);
   });
+});
+
+test('wakes an archiver that has given up while the stanza was being created', async () => {
+  const [pg1, statements] = [new ScriptedMember(), new Set<string>()];
+  const stanza = { cipher: 'none', db: [{ id: 1, 'system-id': 1, version: '15' }], backup: [] };
+  pg1.on('info', `cat "$dir/stanza" || echo '[]'`);
+  pg1.on('stanza-create', `echo '${JSON.stringify([stanza])}' > "$dir/stanza"`);
+  pg1.on('repo-ls', `echo '{}'`);
+  const settings = { archive_command: { value: archivingCommands(pg1.dir).archive_command } };
+  const row = { system_id: '1', segment_bytes: SEGMENT_BYTES, segment: segment(1, 1), archive_mode: 'on', settings };
+  const query = (text: string) => {
+    statements.add(text);
+    return Promise.resolve([{ ...row, failing: existsSync(`${pg1.dir}/stanza`) }]);
+  };
+  Object.assign(pg1.setup.member, {
+    status: () => ({ state: 'running', isPrimary: true, isLeader: true }),
+    sql: (_: unknown, work: (run: typeof query) => unknown) => work(query),
+  });
+  await new Watcher(pg1.setup).inspect();
+  expect([...statements].join()).toContain('pg_switch_wal');
 });
 
 test('a segment that keeps failing is dropped only beyond archive_queue_max', async () => {

@@ -168,7 +168,7 @@ export class Watcher {
       const hadFailed = this.#repositoryProblem !== undefined || this.#described !== target;
       [this.inspection, this.#repositoryProblem, this.#described] = [inspection, undefined, target];
       pauseMs = pauseAfter(inspection, clock.bootMs() - startedAtMs, startedAtMs - promotedAtMs);
-      if (hadFailed && progress?.status.failing === true) await this.#wakeArchiver();
+      if (hadFailed && progress !== undefined) await this.#wakeArchiver();
       return inspection;
     } catch (error) {
       this.#repositoryProblem = problemOf('backup', error);
@@ -181,6 +181,9 @@ export class Watcher {
 
   /** The archiver sleeps for a minute after it has failed, as it does until the stanza exists. */
   async #wakeArchiver(): Promise<void> {
+    // It may have failed during the inspection, or on a history file, which `progress` does not count.
+    const facts = await readServerFacts(this.#setup.member).catch(() => this.facts);
+    if (facts?.archiver.failing !== true) return;
     this.#wokenAtMs = this.#setup.context.clock.bootMs();
     await this.#switchWal().catch(() => undefined);
   }
