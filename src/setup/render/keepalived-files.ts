@@ -1,6 +1,11 @@
 // The virtual IP. Every proxy host with a route to the primary has the same high priority, and every other the same low one. VRRP takes
 // the address from a running host only for a strictly higher priority, so it moves only to gain a route, and never moves back.
 import { isIPv6 } from 'node:net';
+import {
+  KEEPALIVED_DIR as RUN_DIR,
+  VIRTUAL_IP_FILE,
+  type VirtualIpRecord,
+} from '../../features/monitor/doctor/virtual-ip.ts';
 import { BACKENDS } from '../../features/routing/haproxy/config.ts';
 import { type Host, hostsWith, isSameHost, type ProxySpec } from '../cluster-file/cluster-spec.ts';
 import { type Blueprint, networkOf } from './blueprint.ts';
@@ -8,7 +13,6 @@ import { PATHS, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
 import { AFTER_NETWORK, sandbox, unitFile } from './unit-file.ts';
 
-const RUN_DIR = '/run/kornak-keepalived';
 const INTERFACES = `${RUN_DIR}/interfaces.conf`;
 const TABLE = 'inet kornak_virtual_ip';
 const HELPER = `/bin/bash ${PATHS.virtualIpScript}`;
@@ -35,9 +39,14 @@ export function interfaceScript(word: string): string {
 export function keepalivedFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const { proxy } = blueprint.spec;
   const address = proxy.virtualIp;
-  if (address === undefined || !host.roles.includes('proxy')) return [];
+  if (address === undefined) return [];
+  const hosts = hostsWith('proxy', blueprint.hosts).map(({ name }) => name);
+  const record: VirtualIpRecord = { version: 1, address, port: proxy.writePort, hosts };
+  const forDoctor = host.roles.includes('database') ? [publicFile(VIRTUAL_IP_FILE, `${JSON.stringify(record)}\n`)] : [];
+  if (!host.roles.includes('proxy')) return forDoctor;
   const peers = hostsWith('proxy', blueprint.hosts).filter((each) => !isSameHost(each, host));
   return [
+    ...forDoctor,
     publicFile(PATHS.virtualIpScript, helperScript(host, address, proxy)),
     { ...publicFile(PATHS.keepalived, keepalivedConfig(host, peers, address)), reloads: [UNITS.keepalived] },
     keepalivedUnit(address),

@@ -18,6 +18,7 @@ import { thresholdsIn } from '../thresholds.ts';
 import { fromDisk } from '../time-limits.ts';
 import type { ApiProtection, HbaFacts, Inspection } from './inspection.ts';
 import { hasSetupEtcd, otherServices, servicePlaces } from './other-services.ts';
+import { inspectVirtualIp } from './virtual-ip.ts';
 
 type Context = FeatureContext<'monitor'>;
 
@@ -29,7 +30,7 @@ const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
 export async function inspectMember(context: Context, member: LocalMember): Promise<Inspection> {
   const config = member.config();
   const places = servicePlaces(process.env, ownUnit());
-  const [facts, hba, services, hasEtcd, copy, lacksFirewall, primaries] = await Promise.all([
+  const [facts, hba, services, hasEtcd, copy, lacksFirewall, primaries, virtualIp] = await Promise.all([
     collectMemberFacts(member),
     member
       .sql({ timeoutMs: SQL_MS }, (query) => selectRow<Omit<HbaFacts, 'source'>>(query, HBA))
@@ -39,6 +40,7 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
     fromDisk('inspection copy', () => inspectionCopy(member)),
     fromDisk('firewall', isFirewallMissing),
     unmanagedPrimaries(context, member),
+    inspectVirtualIp(),
   ]);
   const alerts = featureSettingsOf(context.sources(), 'alerts');
   return {
@@ -56,6 +58,7 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
     other_services: services ?? [],
     has_setup_etcd: hasEtcd,
     is_firewall_missing: lacksFirewall === true,
+    virtual_ip: virtualIp,
     inspection_copy: copy ?? null,
     unmanaged_primaries: primaries,
   };

@@ -22,10 +22,22 @@ export interface Inspection {
   readonly has_setup_etcd: boolean;
   /** `kornakctl setup` wrote firewall rules for this host, but the kernel does not have them. */
   readonly is_firewall_missing?: boolean;
+  readonly virtual_ip?: VirtualIpFacts | undefined;
   /** The directory that `restore --inspect` created, if it exists. */
   readonly inspection_copy: string | null;
   /** The members whose agent does not answer, but whose PostgreSQL is running as a primary. */
   readonly unmanaged_primaries: readonly UnmanagedPrimary[];
+}
+
+export interface VirtualIpFacts {
+  readonly address: string;
+  /** The names of the proxy hosts. */
+  readonly hosts: readonly string[];
+  /** Why this member cannot connect to the write port. */
+  readonly error: string | null;
+  /** This host has the address. */
+  readonly is_held: boolean;
+  readonly is_keepalived_stopped: boolean;
 }
 
 export interface ApiProtection {

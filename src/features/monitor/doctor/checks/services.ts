@@ -6,6 +6,7 @@ import type { BackupEntry } from '../../../backup/status.ts';
 import { type Evidence, isPrimary, thresholdsOf } from '../evidence.ts';
 import type { Finding } from '../report.ts';
 import { type Advice, type Check, commandsIn, ctl, sentence } from './check.ts';
+import { virtualIp } from './virtual-ip.ts';
 
 /** With these, recent commits or all data could not be restored. */
 const CRITICAL: ReadonlySet<string> = new Set(
@@ -83,4 +84,4 @@ const backups: Check = (evidence) => {
     .map((problem) => backupFinding(problem, evidence));
 };
 
-export const SERVICE_CHECKS: readonly Check[] = [backups];
+export const SERVICE_CHECKS: readonly Check[] = [backups, virtualIp];
