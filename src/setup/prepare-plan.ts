@@ -14,6 +14,7 @@ import { accessProblem, formerHosts, type Observer, readCluster, readFacts, read
 import { neededPorts, probeHost } from './observe/probe.ts';
 import { virtualIpProblems } from './observe/virtual-ip.ts';
 import { findPackageFile, offerBuild, packageName, type PackageOptions } from './package-file.ts';
+import { planAfterExpiry } from './plan/expired-certificates.ts';
 import { missingPackages } from './plan/install-steps.ts';
 import { extensionPackages } from './plan/major-upgrade.ts';
 import { makePlan, type PlanInput } from './plan/make-plan.ts';
@@ -106,7 +107,8 @@ export async function preparePlan(options: PlanOptions, observer: Observer, term
   const base = { spec, fixed, secrets, versions, hardware: nodes.length === 0 ? undefined : smallestHardware(nodes) };
   checkConfigs(finalBlueprint(base));
   const input = { observation, base, packageFile: isProblem(found) ? undefined : found };
-  if (adoption === undefined) return { observation, base, secretsDir, plan: makePlan(input) };
+  if (adoption === undefined)
+    return { observation, base, secretsDir, plan: planAfterExpiry(input, new Date()) ?? makePlan(input) };
   refuse(adoptionProblems(adoption, observation, base, secretsDir), terminal);
   return { observation, base, secretsDir, plan: planAdoption(adoption, input) };
 }

@@ -18,6 +18,7 @@ import { hostsWith } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
 import {
   type CaReplacement,
+  hasExpired,
   type Phase,
   PHASES,
   replacementIn,
@@ -26,13 +27,14 @@ import {
 import { accessing, readSecrets, saveSecrets, type Secrets, secretsDirOf } from './credentials/directory.ts';
 import { isReady } from './observe/facts.ts';
 import { jsonOf, kornakctl } from './observe/live-cluster.ts';
-import type { Observer } from './observe/observe.ts';
+import { answerOf, type Observer } from './observe/observe.ts';
 import { carryOut } from './plan-and-apply.ts';
 import type { PlanFlags } from './plan-options.ts';
 import { versionChange } from './plan/major-upgrade.ts';
 import { planLines } from './plan/plan-text.ts';
 import { type Prepared, preparePlan } from './prepare-plan.ts';
 import { withConnections } from './remote/connections.ts';
+import { UNITS } from './render/layout.ts';
 import { createAuthority, issueCertificate } from './tls/authority.ts';
 
 export interface ReplaceCaOptions extends PlanFlags {
@@ -63,14 +65,16 @@ export async function replaceCa(options: ReplaceCaOptions, terminal: Terminal): 
   const stored = await readSecrets(dir);
   const replacement = await chooseReplacement(options, { cluster: spec.name, dir, stored }, terminal.now());
   const phases = options.finish === true ? PHASES.slice(PHASES.indexOf(replacement.phase)) : [replacement.phase];
+  const isExpired = hasExpired(replacement.previous.certificate, terminal.now());
   const isApplied = await withConnections(spec.ssh, false, async (shellFor) => {
-    for (const phase of phases)
-      if (!(await runPhase(phase, { options, replacement, observer: { spec, shellFor }, terminal }))) return false;
+    const run = { options, replacement, observer: { spec, shellFor }, terminal };
+    if (isExpired) return replaceAtOnce(run);
+    for (const phase of phases) if (!(await runPhase(phase, run))) return false;
     return true;
   });
   if (!isApplied) return 0;
   const bundle = shellQuote(join(dir, 'ca.crt'));
-  if (phases.at(-1) === 'retire') {
+  if (isExpired || phases.at(-1) === 'retire') {
     await saveSecrets(dir, replacementRecord(replacement, 'done'));
     terminal.out(
       `The CA is replaced. ${bundle} now has only the new one. Give it to the clients, and back up ${shellQuote(dir)} again.`,
@@ -100,6 +104,7 @@ export async function chooseReplacement(
   if (previous.certificate === '')
     throw new Refusal(SETUP_ERRORS.cannotAccess({ path: dir, detail: 'it has no ca.crt' }));
   const next = given ?? (await createAuthority(cluster, now));
+  if (hasExpired(previous.certificate, now)) return { phase: 'retire', previous, next };
   if (checkAuthority(previous, now)[0].publicKey.equals(checkAuthority(next, now)[0].publicKey))
     throw new Refusal(ADMIN_ERRORS.unusableAuthority({ reason: 'it has the same key as the current CA' }));
   return { phase: 'trust', previous, next };
@@ -120,18 +125,43 @@ async function givenAuthority({ caCert, caKey }: ReplaceCaOptions, now: Date): P
 }
 
 /** Returns false if it only showed the plan. */
-async function runPhase(phase: Phase, { options, replacement, observer, terminal }: Run): Promise<boolean> {
+async function runPhase(phase: Phase, run: Run): Promise<boolean> {
+  const { options, replacement, observer, terminal } = run;
   const record = replacementRecord(replacement, phase);
   const prepared = await preparePlan({ file: options.file, unsaved: record }, observer, terminal);
+  checkSameVersion(prepared);
   checkReady(prepared);
-  if (phase === 'retire' && replacement.phase !== phase) await checkServed(observer);
-  const { plan, secretsDir } = prepared;
-  const hasSteps = plan.stages.length > 0;
+  if (phase === 'retire' && replacement.phase !== phase) await checkServed(observer, prepared.base.secrets);
+  const hasSteps = prepared.plan.stages.length > 0;
   terminal.out(
     `Phase ${PHASES.indexOf(phase) + 1} of ${PHASES.length}: ${TITLES[phase]}${hasSteps ? '' : ' (complete)'}`,
   );
+  return (await showAndApply(prepared, record, run)) || (!hasSteps && phase !== 'retire');
+}
+
+/** Nothing trusts an expired CA, so the phases would keep no connection working. Returns false if it only showed the plan. */
+async function replaceAtOnce(run: Run, mayRepeat = true): Promise<boolean> {
+  const record = replacementRecord(run.replacement, 'retire');
+  const prepared = await preparePlan({ file: run.options.file, unsaved: record }, run.observer, run.terminal);
+  checkSameVersion(prepared);
+  if (mayRepeat) run.terminal.out('The CA has expired, so it is replaced in one phase.');
+  if (!(await showAndApply(prepared, record, run))) return false;
+  // An incomplete plan only brings the cluster back. Reloads may be left from an interrupted run.
+  if (!prepared.plan.isComplete && mayRepeat) return replaceAtOnce(run, false);
+  await checkServed(run.observer, prepared.base.secrets);
+  return true;
+}
+
+/** Returns false in a dry run. */
+async function showAndApply(
+  prepared: Prepared,
+  record: Secrets,
+  { options, observer, terminal }: Run,
+): Promise<boolean> {
+  const { plan, secretsDir } = prepared;
+  const hasSteps = plan.stages.length > 0;
   for (const line of planLines(plan, false)) terminal.out(line);
-  if (options.dryRun === true) return !hasSteps && phase !== 'retire';
+  if (options.dryRun === true) return false;
   if (hasSteps && options.force !== true && !(await terminal.confirm('Apply this plan?')))
     throw new Refusal(SETUP_ERRORS.declined());
   await saveSecrets(secretsDir, record);
@@ -139,18 +169,20 @@ async function runPhase(phase: Phase, { options, replacement, observer, terminal
   return true;
 }
 
-/** A host that missed a phase would be locked out by the next one. */
-function checkReady({ plan, base, observation }: Prepared): void {
-  const { hosts, leaving, cluster } = observation;
+function checkSameVersion({ base, observation }: Prepared): void {
   const change = versionChange(base.spec, observation);
   if (change !== undefined)
     throw new Refusal(
       SETUP_ERRORS.versionChange({
         ...change,
         reason: 'this command only replaces certificates',
-        remedy: 'run "kornakctl setup apply" first',
+        remedy: 'set postgresql.version back, or run "kornakctl setup apply" first',
       }),
     );
+}
+
+/** A host that missed a phase would be locked out by the next one. */
+function checkReady({ plan, observation: { hosts, leaving, cluster } }: Prepared): void {
   const unready = [
     ...hostsWith('database', hosts).filter(
       ({ name }) => !plan.isComplete || !cluster?.members.some((each) => each.name === name && isReady(each)),
@@ -163,14 +195,34 @@ function checkReady({ plan, base, observation }: Prepared): void {
 }
 
 /** A reload can fail without an error, so this asks which certificates the servers present. */
-async function checkServed({ spec, shellFor }: Observer): Promise<void> {
+export async function checkServed(observer: Observer, secrets: Secrets): Promise<void> {
+  await checkNodes(observer);
+  await checkPoolers(observer, secrets);
+}
+
+async function checkNodes({ spec, shellFor }: Observer): Promise<void> {
   const nodes = hostsWith('database', spec.hosts);
   const result = nodes[0] && (await shellFor(nodes[0]).run(kornakctl('tls', 'status', '--json'), STATUS_MS));
   const rows = result?.kind === 'exited' ? TLS_STATUS.safeParse(jsonOf(result.stdout)).data : [];
+  const services = spec.adopt?.hasRestTls === false ? ['postgresql'] : ['postgresql', 'restapi'];
   for (const { name } of nodes)
-    for (const service of ['postgresql', 'restapi']) {
+    for (const service of services) {
       const { status = 'it did not answer' } =
         rows?.find((row) => row.host === name && row.services.includes(service)) ?? {};
-      if (status !== 'ok') throw new Refusal(SETUP_ERRORS.certificateNotServed({ name, service, status }));
+      if (status !== 'ok')
+        throw new Refusal(SETUP_ERRORS.certificateNotServed({ name, service, status, unit: UNITS.agent }));
     }
+}
+
+async function checkPoolers({ spec, shellFor }: Observer, secrets: Secrets): Promise<void> {
+  const handshake = `timeout 20 openssl s_client -starttls postgres -connect 127.0.0.1:${spec.proxy.poolPort}`;
+  for (const host of hostsWith('proxy', spec.hosts)) {
+    const [served] = certificatesIn(await answerOf(shellFor(host), handshake));
+    const [wanted] = certificatesIn(secrets.get(`hosts/${host.name}/postgresql.crt`) ?? '');
+    if (served !== undefined && served.fingerprint256 === wanted?.fingerprint256) continue;
+    const status = served === undefined ? 'it did not answer' : 'it presents another certificate';
+    throw new Refusal(
+      SETUP_ERRORS.certificateNotServed({ name: host.name, service: 'PgBouncer', status, unit: UNITS.pgbouncer }),
+    );
+  }
 }

@@ -36,8 +36,14 @@ export const SETUP_ERRORS = {
   }),
   certificateNotServed: defineError({
     code: 'KN0850',
-    message: 'the old CA stays trusted, because the new {service} certificate of {name} is not confirmed: {status}',
-    hint: 'check "kornakctl tls status" on that node, reload its agent, and run the same command again',
+    message:
+      'the replacement of the CA has not finished, because the new {service} certificate of {name} is not confirmed: {status}',
+    hint: 'run "systemctl reload {unit}" on that host, check its log, and run the same command again',
+  }),
+  authorityExpired: defineError({
+    code: 'KN0851',
+    message: 'the CA in {dir} has expired, and all certificates with it',
+    hint: 'check the clock of this machine, then run "kornakctl setup replace-ca" with the same cluster file',
   }),
   outputExists: defineError({
     code: 'KN0803',

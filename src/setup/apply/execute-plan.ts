@@ -4,6 +4,7 @@ import { ADOPT_EXECUTORS } from '../adopt/actions.ts';
 import { disableStockScript, maskStockScript } from '../observe/stock-services.ts';
 import { stepTitle } from '../plan/plan-text.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
+import { SERVICES } from '../remote/services.ts';
 import { watchdogScript } from '../render/agent-files.ts';
 import { UNITS } from '../render/layout.ts';
 import { UPDATE_EXECUTORS } from '../update/actions.ts';
@@ -58,6 +59,7 @@ const EXECUTORS: Executors = {
     return unit === UNITS.etcd ? restartEtcd(runner) : runner.change(restartScript(unit), undefined, unit);
   },
   stop: (runner, { unit }) => runner.change(stopScript(unit), undefined, unit),
+  suspend: (runner, { unit }) => runner.change(SERVICES.stop(unit), cluster.STOP_MS, unit),
   waitEtcd,
   waitMember: cluster.waitMember,
   joinEtcd: (runner, { peers, orCreate }) => joinEtcd(runner, peers, orCreate),

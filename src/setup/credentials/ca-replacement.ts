@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
-import type { KeyPair } from '../../features/admin/tls/certificates.ts';
+import { certificatesIn, type KeyPair } from '../../features/admin/tls/certificates.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Secrets } from './directory.ts';
 
@@ -27,7 +27,7 @@ export interface Authorities {
   /** ca.crt, which hosts and clients trust, and the key of its first certificate. */
   readonly published: KeyPair;
   /** What a host trusts until it gets `published`. */
-  readonly earlier?: string;
+  readonly earlier?: readonly string[];
 }
 
 /** Undefined unless one is in progress. Throws Refusal if the record is unreadable. */
@@ -46,8 +46,16 @@ export function replacementRecord({ previous, next }: CaReplacement, phase: Phas
   return new Map([[FILE, `${JSON.stringify({ version: 1, phase, previous, next }, null, 2)}\n`]]);
 }
 
-export function authoritiesDuring({ phase, previous, next }: CaReplacement): Authorities {
+/** Judges the first certificate in the text. */
+export function hasExpired(pem: string, now: Date): boolean {
+  const [certificate] = certificatesIn(pem);
+  return certificate !== undefined && new Date(certificate.validTo) <= now;
+}
+
+export function authoritiesDuring({ phase, previous, next }: CaReplacement, now: Date): Authorities {
   const both = { certificate: `${previous.certificate.trim()}\n${next.certificate}`, key: previous.key };
-  if (phase === 'trust') return { issuer: previous, published: both, earlier: previous.certificate };
-  return { issuer: next, published: phase === 'issue' ? both : next, earlier: both.certificate };
+  if (phase === 'trust') return { issuer: previous, published: both, earlier: [previous.certificate] };
+  // The first two phases are skipped for an expired CA.
+  const earlier = [both.certificate, ...(hasExpired(previous.certificate, now) ? [previous.certificate] : [])];
+  return { issuer: next, published: phase === 'issue' ? both : next, earlier };
 }

@@ -19,7 +19,7 @@ import type { HostFacts } from '../observe/facts.ts';
 import { ETCD_DIR, passwordPath, PATHS, SYSTEM_PASSWORDS, TLS_DIR } from '../render/layout.ts';
 import { createAuthority } from '../tls/authority.ts';
 import { issueServiceCertificate, type TlsService } from '../tls/member-certificates.ts';
-import { type Authorities, authoritiesDuring, replacementIn } from './ca-replacement.ts';
+import { type Authorities, authoritiesDuring, hasExpired, replacementIn } from './ca-replacement.ts';
 import type { Secrets } from './directory.ts';
 
 type KnownHost = Host & { readonly facts?: HostFacts | undefined };
@@ -126,13 +126,14 @@ async function authoritiesOf({ spec, stored, hosts, dir, now }: SecretsRequest):
       : { certificate, key: stored.get('ca.key') ?? '' };
   const replacement = replacementIn(stored, dir);
   const authorities: Authorities =
-    replacement === undefined ? { issuer: own, published: own } : authoritiesDuring(replacement);
-  const expected = [authorities.published.certificate, authorities.earlier].map((text) => text?.trim());
+    replacement === undefined ? { issuer: own, published: own } : authoritiesDuring(replacement, now);
+  const expected = [authorities.published.certificate, ...(authorities.earlier ?? [])].map((text) => text.trim());
   for (const host of hosts) {
     const trusted = ownFile(host.facts, PATHS.authority) ?? ownFile(host.facts, `${ETCD_DIR}/ca.crt`);
     if (trusted !== undefined && !expected.includes(trusted.trim()))
       throw new Refusal(SETUP_ERRORS.otherAuthority({ host: hostLabel(host), dir }));
   }
+  if (hasExpired(authorities.issuer.certificate, now)) throw new Refusal(SETUP_ERRORS.authorityExpired({ dir }));
   checkAuthority(authorities.issuer, now);
   return authorities;
 }

@@ -35,6 +35,7 @@ const TITLES: Titles = {
   reload: ({ unit }) => `reload ${unit}`,
   restart: ({ unit }) => `restart ${unit}${unit === UNITS.agent ? ' (PostgreSQL keeps running)' : ''}`,
   stop: ({ unit }) => `stop and disable ${unit}`,
+  suspend: ({ unit }) => `stop ${unit}${unit === UNITS.agent ? ' and PostgreSQL (ALL SESSIONS END)' : ''}`,
   waitEtcd: () => 'wait until its etcd member is healthy',
   waitMember: () => 'wait until it is the primary or a streaming replica',
   joinEtcd: ({ orCreate }) => `${orCreate ? 'join or create' : 'join'} etcd, and start ${UNITS.etcd}`,

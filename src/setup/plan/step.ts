@@ -31,6 +31,8 @@ export type Action =
   /** `pending` lists the markers of the reloads and restarts that the changes need. */
   | { readonly kind: 'files'; readonly changes: readonly FileChange[]; readonly pending: readonly string[] }
   | { readonly kind: 'start' | 'reload' | 'restart' | 'stop'; readonly unit: Unit }
+  /** Unlike `stop`, it leaves the unit enabled. */
+  | { readonly kind: 'suspend'; readonly unit: Unit }
   | { readonly kind: 'waitEtcd' }
   /** Waits until the node is the leader, a streaming replica, or a running `nostream` replica. */
   | { readonly kind: 'waitMember' }

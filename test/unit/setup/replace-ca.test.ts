@@ -6,9 +6,11 @@ import { certificateDefect, type KeyPair } from '../../../src/features/admin/tls
 import { type Phase, replacementRecord } from '../../../src/setup/credentials/ca-replacement.ts';
 import { authorityNotes, completeSecrets } from '../../../src/setup/credentials/complete-secrets.ts';
 import type { Secrets } from '../../../src/setup/credentials/directory.ts';
-import { chooseReplacement, type ReplaceCaOptions } from '../../../src/setup/replace-ca.ts';
+import { planAfterExpiry } from '../../../src/setup/plan/expired-certificates.ts';
+import type { Shell } from '../../../src/setup/remote/shell.ts';
+import { checkServed, chooseReplacement, type ReplaceCaOptions } from '../../../src/setup/replace-ca.ts';
 import { createAuthority } from '../../../src/setup/tls/authority.ts';
-import { planFor, running, specOf, titlesOf } from './fixtures.ts';
+import { blueprintOf, planFor, running, specOf, titlesOf } from './fixtures.ts';
 
 const [now, dir, spec] = [new Date('2030-01-01'), '/ops/shop.secrets', specOf([1])];
 
@@ -88,7 +90,65 @@ describe('a replacement of the CA', async () => {
     await expect(choose(before, { finish: true })).rejects.toMatchObject({ problem: { code: 'KN0847' } });
   });
 
+  const check = (pooler: Secrets, services = ['postgresql', 'restapi'], file = spec) => {
+    const run: Shell['run'] = (script) => {
+      const stdout = script.includes('s_client')
+        ? (pooler.get('hosts/n1/postgresql.crt') ?? '')
+        : JSON.stringify([{ host: 'n1', services, status: 'ok' }]);
+      return Promise.resolve({ kind: 'exited', code: 0, stdout, stderr: '' });
+    };
+    return checkServed({ spec: file, shellFor: () => ({ run }) as Shell }, retire);
+  };
+
+  it('does not end until PgBouncer presents its new certificate', async () => {
+    for (const pooler of [before, new Map<string, string>()])
+      await expect(check(pooler)).rejects.toMatchObject({ problem: { code: 'KN0850' } });
+    await expect(check(issue)).resolves.toBeUndefined();
+  });
+
+  it('ends in an adopted cluster whose REST API has no TLS', async () => {
+    const adopted = specOf([1], `adopt: {system_identifier: '7431234567890123456', rest_tls: false}`);
+    await expect(check(issue, ['postgresql'], adopted)).resolves.toBeUndefined();
+  });
+
   it('is recommended shortly before the CA expires', () => {
     expect(authorityNotes(before, dir, new Date('2039-12-01')).join()).toContain('2039-12-30');
+  });
+});
+
+describe('after an expiry', () => {
+  const installedIn = async (year: string) => {
+    const stored = await completeSecrets({ spec, dir, stored: new Map(), hosts: spec.hosts, now: new Date(year) });
+    const healthy = running(spec, spec, stored);
+    const locked: typeof healthy = { ...healthy, etcd: undefined, cluster: undefined };
+    const renew = (more: Secrets = new Map()) =>
+      completeSecrets({ spec, dir, stored: new Map([...stored, ...more]), hosts: healthy.hosts, now });
+    const orderOf = (secrets: Secrets, observation = locked) =>
+      planAfterExpiry({ observation, base: blueprintOf(spec, secrets), packageFile: undefined }, now)
+        ?.stages.flatMap(({ steps }) => steps)
+        .flatMap((step) =>
+          step.kind === 'files' ? `${step.changes.length} files` : (/suspend|^start/.exec(step.kind) ?? []),
+        )
+        .join();
+    return { stored, healthy, renew, orderOf };
+  };
+
+  it('of the CA, apply refuses, and a replacement installs everything at once', async () => {
+    const { stored, renew, orderOf } = await installedIn('2019');
+    await expect(renew()).rejects.toMatchObject({ problem: { code: 'KN0851' } });
+    const secrets = await renew(replacementRecord(await choose(stored), 'retire'));
+    expect(trusts(secrets, secrets)).toBe(true);
+    expect(orderOf(secrets)).toBe('suspend,suspend,10 files,start,start');
+  });
+
+  it('of the certificates, apply keeps the CA, and stops nothing while it can see a primary', async () => {
+    const { healthy, renew, orderOf } = await installedIn('2026');
+    expect(orderOf(await renew())).toBe('suspend,suspend,8 files,start,start');
+    expect(orderOf(await renew(), healthy)).toBeUndefined();
+  });
+
+  it('that is still ahead, a silent cluster is not restarted', async () => {
+    const { renew, orderOf } = await installedIn('2027-11');
+    expect(orderOf(await renew())).toBeUndefined();
   });
 });
