@@ -29,7 +29,11 @@ const BAD_TIME = 'The time is invalid or in the past.';
 const CITUS = { takes: map('An event of a worker.'), answers: { 200: '`OK`' } };
 
 export const HEALTH_SHAPE: Shape = {
-  query: { lag, replication_state: 'Required replication state of a replica.' },
+  query: {
+    lag,
+    replication_state: 'Required replication state of a replica.',
+    site: 'Required site. The checks for the leader ignore it.',
+  },
   answers: { 200: statusSchema, 503: statusSchema },
 };
 

@@ -6,8 +6,12 @@ import { isServingPrimary, leaderPosition, type Situation } from './situation.ts
 export function isHealthy(path: string, query: Query, situation: Situation): boolean {
   const check = CHECKS.find(({ matches }) => matches(path));
   if (check === undefined) return false;
-  if (check.ignoresTags !== true && !tagsMatch(query, situation.observation.self.tags)) return false;
+  if (check.ignoresTags !== true && !isSelected(query, situation)) return false;
   return check.isGood(situation, query);
+}
+
+function isSelected(query: Query, { observation: { self } }: Situation): boolean {
+  return tagsMatch(query, self.tags) && (query.values.get('site') ?? self.site) === self.site;
 }
 
 interface Check {

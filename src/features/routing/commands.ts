@@ -13,6 +13,7 @@ const haproxyCommand: CommandDefinition = (program, parts) => {
     .option('--write-port <port>', 'port that leads to the primary (default: 5000)', port)
     .option('--read-port <port>', 'port that leads to the replicas, or else to the primary (default: 5001)', port)
     .option('--max-lag <size>', 'send no reads to a replica with more lag, such as 16MB', bytes)
+    .option('--site <site>', 'send reads to the replicas of this site while it has any')
     .option('--stats-bind <address>', 'address of the statistics page, which has no password (default: 127.0.0.1)')
     .option('--stats-port <port>', 'port of the statistics page (default: 7000)', port)
     .option('--max-connections <count>', 'limit on client connections (default: 2000)', count)

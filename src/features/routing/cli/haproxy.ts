@@ -27,6 +27,8 @@ export async function generateHaproxy(
   const known = new Set([...view.members.map(({ name }) => name), ...Object.keys(view.failsafe.value ?? {})]);
   for (const name of [...known].filter((it) => !members.some((member) => member.name === it)))
     terminal.talk(`Warning: member ${oneLine(name)} is left out, because it has not published valid addresses`);
+  if (flags.site !== undefined && !view.members.some(({ data }) => data.site === flags.site))
+    terminal.talk(`Warning: no member is in site ${oneLine(flags.site)}, so reads go to all replicas`);
   if (flags.caFile === undefined && members.some(({ api }) => api.isTls))
     terminal.talk("Warning: the checks do not verify the members' certificates; add --ca-file");
   return 0;

@@ -19,6 +19,8 @@ export interface HaproxyOptions {
   readonly statsPort?: number | undefined;
   /** A replica with more lag than this receives no reads. */
   readonly maxLagBytes?: number | undefined;
+  /** Reads go to the replicas of this site while it has any. */
+  readonly site?: string | undefined;
   readonly maxConnections?: number | undefined;
   readonly socket?: string | undefined;
   /** The group that may use the runtime socket. */
@@ -47,6 +49,8 @@ export const HAPROXY_DEFAULTS = {
 } as const;
 
 export const BACKENDS = { write: 'primary', read: 'replicas' } as const;
+/** It lists every member. Only the replicas of one site pass its check, so the file needs no change when a member moves. */
+export const LOCAL_BACKEND = 'local_replicas';
 /** Servers added at run time do not inherit `default-server`, so the router reads the options from this variable. */
 export const OPTIONS_VARIABLE = 'KORNAK_SERVER_OPTIONS';
 /** Three failures, 2 s apart: faster checks would close all sessions while an agent is being replaced. */
@@ -136,6 +140,7 @@ function frontends(options: HaproxyOptions): readonly (readonly string[])[] {
     [
       'frontend read',
       bindLine({ host: bind, port: readPort }),
+      ...(options.site === undefined ? [] : [`use_backend ${LOCAL_BACKEND} if { nbsrv(${LOCAL_BACKEND}) gt 0 }`]),
       `use_backend ${BACKENDS.write} if { nbsrv(${BACKENDS.read}) eq 0 }`,
       `default_backend ${BACKENDS.read}`,
     ],
@@ -156,12 +161,19 @@ function bindLine(address: HostPort): string {
   throw new Refusal(ROUTING_ERRORS.invalidHost({ value: address.host }));
 }
 
-function backends({ members, maxLagBytes }: HaproxyOptions): readonly (readonly string[])[] {
+function backends({ members, maxLagBytes, site }: HaproxyOptions): readonly (readonly string[])[] {
   const servers = members.map((member) => `server ${serverName(member.name)} ${serverArguments(member)}`);
   const checks = (path: string): readonly string[] => [`option httpchk GET ${path}`, 'http-check expect status 200'];
-  const lag = maxLagBytes === undefined ? '' : `?lag=${maxLagBytes}`;
+  const readers = (name: string, filter: Readonly<Record<string, string>>): readonly string[] => {
+    const query = new URLSearchParams({
+      ...(maxLagBytes !== undefined && { lag: String(maxLagBytes) }),
+      ...filter,
+    }).toString();
+    return [`backend ${name}`, 'balance leastconn', ...checks(`/replica${query && `?${query}`}`), ...servers];
+  };
   return [
     [`backend ${BACKENDS.write}`, ...checks('/primary'), ...servers],
-    [`backend ${BACKENDS.read}`, 'balance leastconn', ...checks(`/replica${lag}`), ...servers],
+    readers(BACKENDS.read, {}),
+    ...(site === undefined ? [] : [readers(LOCAL_BACKEND, { site })]),
   ];
 }

@@ -9,7 +9,7 @@ import type { Server } from './runtime-socket.ts';
 export interface Situation {
   readonly view: ClusterView;
   readonly members: readonly RoutedMember[];
-  /** Of both backends. */
+  /** Of the write and read backends. */
   readonly servers: readonly Server[];
   /** The IP addresses of a host. Empty while they are unknown. */
   readonly resolve: (host: string) => readonly string[];
@@ -51,7 +51,7 @@ function shouldGoUp({ isUp, lastCheck }: Server, { isChangeRecent, servers }: Si
 
 function shouldGoDown(server: Server, primary: Server | undefined, situation: Situation): boolean {
   const mayOverride = situation.isChangeRecent || server.lastCheck !== 'passed';
-  if (server.backend === BACKENDS.read) return mayOverride && cannotServeReads(server, situation);
+  if (server.backend !== BACKENDS.write) return mayOverride && cannotServeReads(server, situation);
   return (mayOverride || primary?.lastCheck === 'passed') && cannotServeWrites(server, situation);
 }
 
