@@ -201,9 +201,13 @@ function knownPasswords({ agent }: Server): readonly (readonly [string, string])
 }
 
 function nodesOf({ members }: Source, added: readonly Host[]): JsonRecord {
-  const existing = members.map(({ host, server }) => ({ ...host, tags: settingAt(server.agent?.config, 'tags') }));
-  const nodes = [...existing, ...added].map(({ name, address, sshHost, tags }) => {
-    const more = withoutEmpty({ ssh_host: sshHost, tags });
+  const existing = members.map(({ host, server }) => ({
+    ...host,
+    site: textAt(server.agent?.config, 'site'),
+    tags: settingAt(server.agent?.config, 'tags'),
+  }));
+  const nodes = [...existing, ...added].map(({ name, address, sshHost, site, tags }) => {
+    const more = withoutEmpty({ ssh_host: sshHost, site, tags });
     return [name, Object.keys(more).length === 0 ? address : { address, ...more }] as const;
   });
   if (new Map(nodes).size < nodes.length) throw invalidOption('--node', 'repeats the name of another node');

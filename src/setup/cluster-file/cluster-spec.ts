@@ -2,6 +2,7 @@
 import { textField } from '../../core/layout/fields.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import type { CrossSitePolicy } from '../../core/model/sites.ts';
 import type { WatchdogMode } from '../../core/model/watchdog.ts';
 import type { GroupAccess } from '../../features/admin/roles/plan-database.ts';
 import type { Workload } from '../tune/propose.ts';
@@ -17,6 +18,7 @@ export interface Host {
   readonly roles: readonly Role[];
   /** The destination for ssh, if it is not the address. */
   readonly sshHost?: string | undefined;
+  readonly site?: string | undefined;
   readonly tags?: JsonRecord | undefined;
 }
 
@@ -45,6 +47,8 @@ export interface PostgresSpec {
   readonly dataDir: string | undefined;
   readonly workload: Workload;
   readonly synchronousMode: 'on' | 'quorum' | 'off' | undefined;
+  readonly crossSite: CrossSitePolicy | undefined;
+  readonly preferredSite: string | undefined;
   readonly parameters: JsonRecord;
   readonly pgHba: readonly string[];
 }
@@ -55,6 +59,7 @@ export interface ProxySpec {
   readonly poolPort: number;
   readonly statsPort: number;
   readonly pgbouncer: Readonly<Record<string, string>>;
+  readonly prefersLocalReads: boolean;
   readonly hasGate: boolean;
   readonly virtualIp: string | undefined;
   /** Further names or addresses under which clients reach the proxies. */

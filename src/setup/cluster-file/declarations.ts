@@ -11,6 +11,7 @@ import {
 } from '../../config/settings/declaration.ts';
 import { flag, freeMap, integer, lines, oneOf, parseMap, parseText, text } from '../../config/settings/kinds.ts';
 import { hostPortText, splitHostPort } from '../../config/values/address.ts';
+import { CROSS_SITE_POLICIES } from '../../core/model/sites.ts';
 import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
 import { isHost } from '../../features/routing/members.ts';
 import { PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
@@ -46,6 +47,7 @@ const HOST = plainSection({
     key: 'ssh_host',
     description: 'The name or address for SSH, if it differs.',
   }),
+  site: text({ key: 'site', description: 'Its rack, zone or data center. Give every host one, or none.' }),
   tags: nodeTags({ key: 'tags', description: "Tags of a database node, as in a member's file." }),
 })({ key: 'host', isRequired: true, description: 'An IP address, or a map.' });
 
@@ -100,6 +102,12 @@ const POSTGRESQL = plainSection({
     key: 'synchronous_mode',
     description: 'on, quorum or off. A new cluster starts with on.',
   }),
+  crossSite: oneOf(...CROSS_SITE_POLICIES)({
+    key: 'synchronous_cross_site',
+    description:
+      'Where synchronous standbys come from. A new cluster with nodes in several sites starts with prefer_remote.',
+  }),
+  preferredSite: text({ key: 'preferred_site', description: 'The site that the primary is moved back to.' }),
   parameters: freeMap({
     key: 'parameters',
     default: {},
@@ -140,6 +148,11 @@ const PROXY = plainSection({
   poolPort: port('pool_port', PGBOUNCER_DEFAULTS.port, 'The port of PgBouncer.'),
   statsPort: port('stats_port', HAPROXY_DEFAULTS.statsPort, "HAProxy's statistics page, on the loopback address."),
   pgbouncer: PGBOUNCER_SECTION,
+  prefersLocalReads: flag({
+    key: 'prefer_local_reads',
+    default: false,
+    description: "Send reads to the replicas in the proxy's own site while it has any.",
+  }),
   hasGate: flag({
     key: 'gate',
     default: true,

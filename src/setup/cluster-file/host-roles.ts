@@ -1,13 +1,16 @@
 // Decides which host runs what.
 import { refuse, type Report } from '../../config/report.ts';
+import { siteNames } from '../../core/model/sites.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
 import { type Host, type Role, ROLES, slotClashes } from './cluster-spec.ts';
 import type { ClusterFile, HostEntry } from './declarations.ts';
 
-/** Reports duplicate addresses, unknown names, shared replication slots and an even number of etcd members. */
+type HostsByRole = Readonly<Record<Role, readonly (string | HostEntry)[]>>;
+
+/** Reports duplicate addresses, unknown names, shared replication slots, missing sites and an even number of etcd members. */
 export function assignRoles(file: ClusterFile, report: Report): readonly Host[] {
   const { nodes, etcd, proxy } = file;
-  const listed: Readonly<Record<Role, readonly (string | HostEntry)[]>> = {
+  const listed: HostsByRole = {
     database: nodes,
     etcd: etcd.existing === undefined ? (etcd.hosts ?? defaultEtcdHosts(nodes)) : [],
     proxy: proxy.hosts ?? nodes,
@@ -21,7 +24,42 @@ export function assignRoles(file: ClusterFile, report: Report): readonly Host[] 
       remedy: 'choose names that differ in more than letter case, dots, hyphens and underscores',
     });
   checkCounts(file, hosts, report);
+  checkHostSites(listed, hosts, report);
+  checkSiteSettings(file, report);
   return hosts;
+}
+
+function hostPath(role: Role, name: string): readonly string[] {
+  return role === 'database' ? ['nodes', name] : [role, 'hosts', name];
+}
+
+/** A host's first entry states its site. */
+function checkHostSites(listed: HostsByRole, hosts: readonly Host[], report: Report): void {
+  const invalid = (role: Role, name: string, reason: string, remedy: string): void =>
+    refuse(report, 'invalidValue', { path: hostPath(role, name), reason, remedy });
+  const hasSites = siteNames(hosts).length > 0;
+  for (const { name, address, site, roles } of hosts) {
+    const [first = 'database'] = roles;
+    if (hasSites && site === undefined)
+      invalid(first, name, 'has no site, but other hosts have one', `write {address: ${address}, site: NAME}`);
+    const differs = (entry: string | HostEntry): boolean =>
+      typeof entry !== 'string' && entry.name === name && (entry.site ?? site) !== site;
+    for (const role of roles.filter((each) => listed[each].some(differs)))
+      invalid(role, name, `has a different site than ${hostPath(first, name).join('.')}`, 'state the site only there');
+  }
+}
+
+function checkSiteSettings({ nodes, postgres, proxy }: ClusterFile, report: Report): void {
+  const sites = siteNames(nodes);
+  const remedy = sites.length === 0 ? 'give each host a site' : `choose one of: ${sites.join(', ')}`;
+  const invalid = (path: readonly string[], reason: string): void =>
+    refuse(report, 'invalidValue', { path, reason, remedy });
+  if (postgres.preferredSite !== undefined && !sites.includes(postgres.preferredSite))
+    invalid(['postgresql', 'preferred_site'], 'is not the site of a node');
+  if (sites.length > 0) return;
+  if ((postgres.crossSite ?? 'any') !== 'any')
+    invalid(['postgresql', 'synchronous_cross_site'], 'has no effect without sites');
+  if (proxy.prefersLocalReads) invalid(['proxy', 'prefer_local_reads'], 'has no effect without sites');
 }
 
 function checkCounts({ nodes, etcd }: ClusterFile, hosts: readonly Host[], report: Report): void {
@@ -48,7 +86,7 @@ function defaultEtcdHosts(nodes: readonly HostEntry[]): readonly string[] {
 
 function addRole(hosts: Host[], { role, entry }: { role: Role; entry: string | HostEntry }, report: Report): void {
   const name = typeof entry === 'string' ? entry : entry.name;
-  const path = role === 'database' ? ['nodes', name] : [role, 'hosts', name];
+  const path = hostPath(role, name);
   const invalid = (reason: string, remedy: string): void => refuse(report, 'invalidValue', { path, reason, remedy });
   const known = hosts.find((host) => host.name === name);
   if (known !== undefined) {

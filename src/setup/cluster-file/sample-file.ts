@@ -13,7 +13,7 @@ export const SAMPLE_FILE = `# yaml-language-server: $schema=/usr/lib/kornak/clus
 cluster: my-cluster
 
 # The database hosts, and the IP addresses at which they reach each other.
-# The long form is {address: 10.20.0.10, ssh_host: db1.example.com, tags: {nofailover: true}}.
+# The long form is {address: 10.20.0.10, ssh_host: db1.example.com, site: east, tags: {nofailover: true}}.
 nodes:
   node-1: 10.20.0.10
   node-2: 10.20.0.11

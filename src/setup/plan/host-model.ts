@@ -25,7 +25,8 @@ export class HostModel {
 
   constructor(host: Host, facts: HostFacts) {
     const services = [...facts.services];
-    this.host = { name: host.name, address: host.address, roles: host.roles, sshHost: host.sshHost, tags: host.tags };
+    const { name, address, roles, sshHost, site, tags } = host;
+    this.host = { name, address, roles, sshHost, site, tags };
     this.facts = facts;
     this.#files = new Map(facts.files);
     this.#running = new Set(services.filter(([, state]) => state.isRunning).map(([unit]) => unit));

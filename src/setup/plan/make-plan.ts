@@ -13,6 +13,7 @@ import { hostNotes } from './host-notes.ts';
 import { installActions } from './install-steps.ts';
 import { extensionActions, versionChange } from './major-upgrade.ts';
 import { accountActions } from './postgres-account.ts';
+import { siteNotes } from './site-notes.ts';
 import type { Plan, Stage, Step } from './step.ts';
 import { checkOneHost, checkTransition, type Transition, transitionOf } from './transition.ts';
 
@@ -403,6 +404,7 @@ class Planner {
       this.#notes.push(
         `The Kornak package on ${withoutGate.join(', ')} has no ${UNITS.gate}. Upgrade it, and apply the file again.`,
       );
+    this.#notes.push(...siteNotes(this.#interim, this.#input.observation.cluster?.config));
     return {
       stages: this.#stages,
       isComplete,

@@ -49,11 +49,11 @@ export function transitionOf(spec: ClusterSpec, { hosts, leaving }: Observation)
   };
 }
 
-/** The cluster file no longer has the tags of a node that is leaving, but its own file does. */
+/** The cluster file no longer has the tags and the site of a node that is leaving, but its own file does. */
 function withCurrentTags(host: Host, seen: readonly LeavingHost[]): Host {
   const file = seen.find((each) => isSameHost(each, host))?.facts?.files.get(PATHS.member);
-  const tags = file && readYaml(file.content, PATHS.member).map?.['tags'];
-  return isRecord(tags) ? { ...host, tags } : host;
+  const { tags, site } = (file && readYaml(file.content, PATHS.member).map) ?? {};
+  return { ...host, ...(isRecord(tags) && { tags }), ...(typeof site === 'string' && { site }) };
 }
 
 /** Throws Refusal if hosts would leave or join a cluster that is in no state for it. */

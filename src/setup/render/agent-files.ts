@@ -30,6 +30,7 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
   const config = {
     scope: spec.name,
     name: host.name,
+    site: host.site,
     log: { ...spec.log, dir: PATHS.agentLogs },
     restapi: {
       listen: api,

@@ -1,6 +1,7 @@
 // The dynamic configuration. Setup keeps the values that the cluster file states, and writes its defaults only into a new cluster,
 // so that later changes with edit-config or tune stay.
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { siteNames } from '../../core/model/sites.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { proposeTuning } from '../tune/propose.ts';
@@ -10,6 +11,23 @@ type Path = readonly string[];
 
 const MAX_CONNECTIONS = 200;
 
+/** Doctor finds the site of any other etcd member from the node on its host. */
+function etcdOnlySites(hosts: ClusterSpec['hosts']): JsonRecord {
+  const own = hostsWith('etcd', hosts).filter(({ roles }) => !roles.includes('database'));
+  const addressesIn = (site: string): readonly string[] =>
+    own.filter((host) => host.site === site).map(({ address }) => address);
+  const sites = siteNames(own).map((site) => [site, addressesIn(site)] as const);
+  return sites.length === 0 ? {} : { etcd_sites: Object.fromEntries(sites) };
+}
+
+function siteConfig({ crossSite, preferredSite }: ClusterSpec['postgres'], hosts: ClusterSpec['hosts']): JsonRecord {
+  const kornak = { ...etcdOnlySites(hosts), ...(preferredSite !== undefined && { preferred_site: preferredSite }) };
+  return {
+    ...(crossSite !== undefined && { synchronous_cross_site: crossSite }),
+    ...(Object.keys(kornak).length > 0 && { kornak }),
+  };
+}
+
 function statedConfig({ postgres, hosts, backup }: ClusterSpec): JsonRecord {
   // A single node has no standby. This counts as stated, so that the default returns with the second node.
   const { parameters, synchronousMode = hostsWith('database', hosts).length === 1 ? 'off' : undefined } = postgres;
@@ -17,6 +35,7 @@ function statedConfig({ postgres, hosts, backup }: ClusterSpec): JsonRecord {
     ...(synchronousMode !== undefined && {
       synchronous_mode: synchronousMode === 'quorum' ? 'quorum' : synchronousMode === 'on',
     }),
+    ...siteConfig(postgres, hosts),
     postgresql: { parameters: { ...(backup !== undefined && { archive_mode: 'on' }), ...parameters } },
   };
 }
@@ -33,7 +52,12 @@ export function initialConfig({ spec, hardware }: Pick<Blueprint, 'spec' | 'hard
     password_encryption: 'scram-sha-256',
     ...Object.fromEntries(tuning.map(({ name, value }) => [name, value])),
   };
-  const defaults = { synchronous_mode: true, failsafe_mode: true, postgresql: { use_pg_rewind: true, parameters } };
+  const defaults = {
+    synchronous_mode: true,
+    ...(siteNames(hostsWith('database', spec.hosts)).length > 1 && { synchronous_cross_site: 'prefer_remote' }),
+    failsafe_mode: true,
+    postgresql: { use_pg_rewind: true, parameters },
+  };
   return mergePatch(defaults, statedConfig(spec)).value;
 }
 

@@ -30,6 +30,7 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
     statusSocket: runsGate(host, blueprint) ? STATUS_SOCKET : undefined,
     caFile: PATHS.authority,
     hasRouter: true,
+    site: spec.proxy.prefersLocalReads ? host.site : undefined,
   });
   // pg_hba.conf sees only the proxy's address, so the proxy has to check the client's.
   const rules = [

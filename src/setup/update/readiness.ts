@@ -1,5 +1,6 @@
 // Decides whether the cluster can do without a host. It does no I/O.
 import type { JsonRecord } from '../../core/model/json-record.ts';
+import { allowsSite, sitePolicyOf } from '../../core/model/sites.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { flagOf, isNeverLeader } from '../../core/model/tags.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
@@ -76,7 +77,9 @@ function databaseDowntime(host: Host, spec: ClusterSpec, health: Health): string
   if (primaries.length === 0) return 'it is the primary, and no replica can be promoted';
   const { count, accepts } = requiredStandbys(health);
   const standbys = othersWith('database', host, spec).filter(accepts);
-  const isShort = primaries.some((primary) => standbys.filter(({ name }) => name !== primary.name).length < count);
+  const isShort = primaries.some(
+    (primary) => standbysOf(primary, spec, health).filter((each) => standbys.includes(each)).length < count,
+  );
   return isShort ? 'commits would wait for a synchronous standby' : undefined;
 }
 
@@ -92,9 +95,16 @@ function requiredStandbys(health: Health): { readonly count: number; readonly ac
   return { count: Number(count), accepts: ({ name }) => names.includes('*') || names.includes(name.toLowerCase()) };
 }
 
+/** The other nodes, without those that `synchronous_cross_site` excludes. */
+function standbysOf(primary: Pick<Host, 'name'>, spec: ClusterSpec, health: Health): readonly Host[] {
+  const kind = isSynchronous(health) ? decodeDynamicConfig(health.config).config.synchronousCrossSite : 'any';
+  const policy = sitePolicyOf(kind, spec.hosts.find(({ name }) => name === primary.name)?.site);
+  return othersWith('database', primary, spec).filter(({ site }) => allowsSite(policy, site));
+}
+
 /** The nodes that a switchover can promote. */
 export function successorsOf(leader: Pick<Host, 'name'>, spec: ClusterSpec, health: Health): readonly Host[] {
-  return othersWith('database', leader, spec).filter(
+  return standbysOf(leader, spec, health).filter(
     ({ tags }) =>
       !isNeverLeader(tags) && (isSynchronous(health) ? !isNeverSync(tags) : flagOf(tags?.['nostream']) !== true),
   );
