@@ -14,7 +14,7 @@ interface Phase {
 
 const MINUTE_MS = 60_000;
 const MEMBER_AWAY = ['member_down', 'replica_lagging', 'member_cannot_archive'];
-const FEWER_REPLICAS = ['sync_degraded', 'no_candidate'];
+const FEWER_REPLICAS = ['sync_degraded', 'sync_not_remote', 'no_candidate'];
 const NO_WRITES = ['no_primary', 'replica_lagging', 'proxy_failing', 'pool_queue', ...FEWER_REPLICAS];
 
 export const HOLDS = {

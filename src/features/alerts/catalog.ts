@@ -11,6 +11,7 @@ import { PRIMARY_CONDITIONS } from './conditions/primary.ts';
 import { PROXY_CONDITIONS } from './conditions/proxies.ts';
 import { RESOURCE_CONDITIONS } from './conditions/resources.ts';
 import { SESSION_CONDITIONS } from './conditions/sessions.ts';
+import { SITE_CONDITIONS } from './conditions/sites.ts';
 
 export type { Severity };
 
@@ -21,6 +22,7 @@ const CONDITIONS = {
   ...EVENT_CONDITIONS,
   ...MEMBER_CONDITIONS,
   ...CANDIDATE_CONDITIONS,
+  ...SITE_CONDITIONS,
   ...SESSION_CONDITIONS,
   ...PROXY_CONDITIONS,
   ...RESOURCE_CONDITIONS,

@@ -136,6 +136,7 @@ const CASES: readonly (readonly [string, Series, readonly string[]])[] = [
   repeated('proxy_offline', 'ProxyOffline'),
   repeated('pool_queue', 'PoolQueue'),
   repeated('no_candidate', 'NoCandidate'),
+  repeated('sync_not_remote', 'SyncNotRemote'),
   repeated('verify_failed', 'VerifyFailed'),
   repeated('member_cannot_archive', 'MemberCannotArchive', 'b'),
   repeated('certificate_expiring', 'CertificateExpiring', 'b'),
