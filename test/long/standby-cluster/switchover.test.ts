@@ -14,7 +14,7 @@ import { type TestCluster, type TestMember, until } from '../../support/kornak-c
 import { ctl } from '../../support/restores.ts';
 
 const TEST_MS = 900_000;
-const DCS = { synchronous_mode: true, kornak: { leader_ttl: 10 } };
+const DCS = { synchronous_mode: true, kornak: { leader_ttl: 10 }, postgresql: { parameters: { wal_level: 'logical' } } };
 
 async function leaderOf(cluster: TestCluster): Promise<TestMember> {
   return cluster.member(await until(`${cluster.scope} has a leader`, () => cluster.storeValue('leader')));
@@ -36,7 +36,6 @@ async function twoClusters(hasBackups: boolean) {
     scope: 'east',
     members: ['a', 'b'],
     dcs: { ...DCS, slots: { west: {} } },
-    parameters: { wal_level: 'logical' },
   });
   const gate = `${east.dir}/gate`;
   for (const member of east.members)
@@ -166,7 +165,10 @@ test(
     expect(refused.stderr).toContain('KN2502');
     expect(await primary.log()).not.toContain('demoting');
 
+    await until('the slot exists', async () => (await slotsOf(primary)).includes('feed'));
+    await writeFile(gate, '');
     expect(await killAt('demoted', east, west)).toContain('will be lost: feed');
+    await rm(gate);
     await until('east is demoted', async () => (await primary.api('/standby-leader')).status === 200);
     for (const cluster of [east, west]) {
       expect((await cluster.ctl('promote-cluster', '--force')).stderr).toContain('KN2501');

@@ -16,7 +16,7 @@ import { dueOf } from '../operator/due.ts';
 import { sameUpstream } from '../replica/upstream.ts';
 import { surelyWritesNothing } from '../lease/writes-nothing.ts';
 import { levelOfTasks } from '../leader/leading.ts';
-import { isDemotedForSwitch, refusalDuringSwitch } from '../../model/cluster-switch.ts';
+import { isDemotedForSwitch } from '../../model/cluster-switch.ts';
 
 /** From this version on, PostgreSQL can pause replay by itself, and the agent resumes it. See R57. */
 const RESUMES_REPLAY = 140_000;
@@ -213,10 +213,8 @@ function lead(ctx: Context): Ruling | undefined {
       why: 'this member is the standby leader; waiting for PostgreSQL to accept connections',
       wakeInMs: LIMITS.primaryQuietMs,
     };
-  const problem = isDemotedForSwitch(ctx.view)
-    ? refusalDuringSwitch(ctx.view, 'accept writes or replicate')
-    : undefined;
-  if (problem !== undefined) return { why: problem.message, problem, wakeInMs: LIMITS.primaryQuietMs };
+  if (isDemotedForSwitch(ctx.view))
+    return { why: 'demoted for a switchover to another cluster; waiting for "kornakctl switchover --to-cluster" to finish', wakeInMs: LIMITS.primaryQuietMs };
   return { why: `no action. I am (${ctx.me}), the standby leader with the lock`, wakeInMs: LIMITS.primaryQuietMs };
 }
 
