@@ -136,9 +136,16 @@ function endOfWal(source: Side): { readonly member: string; readonly final: WalP
   return end;
 }
 
+/** Without /sync, a failover may have left acknowledged commits on a former primary whose agent is still there to start it. */
+function awaitsFormerPrimary({ view, reports, record: { primary } }: Recorded): boolean {
+  const hasSuccessorAll = view.sync.value.leader !== undefined;
+  return !hasSuccessorAll && !reports.has(primary) && view.members.some(({ name }) => name === primary);
+}
+
 function promote({ source, target }: Pair<Recorded>): SwitchStep {
   const end = endOfWal(source);
   if (end === undefined) return wait(`the primary of ${source.label} to stop`);
+  if (awaitsFormerPrimary(source)) return wait(`${source.record.primary} of ${source.label} to report its last WAL`);
   const [{ final }, leader] = [end, leaderReport(target)];
   if (leader === undefined) return wait(`a running leader in ${target.label}`);
   if (leader.position.timeline === final.timeline && leader.replayedLsn >= final.lsn)

@@ -8,6 +8,7 @@ import { addressesOf } from './ledger/roster.ts';
 import { isActive } from './ledger/transitions.ts';
 import { type Address, frozenLeader, hasOtherClaim, type Probe, probeMember, withServerAnswer } from './probe.ts';
 import { topologyOf } from './topology.ts';
+import { isDemotedForSwitch } from '../../core/model/cluster-switch.ts';
 
 export interface Observation {
   readonly facts: Omit<Facts, 'nowMs' | 'limits'>;
@@ -30,7 +31,8 @@ export class Observer {
 
   /** Turns false as soon as the primary fails to answer, before the other members have been asked. */
   get hasPrimary(): boolean {
-    return this.#primary !== undefined && frozenLeader(currentView(this.#context)) === undefined;
+    const view = currentView(this.#context);
+    return this.#primary !== undefined && frozenLeader(view) === undefined && !isDemotedForSwitch(view);
   }
 
   async observe(ledger: Ledger): Promise<Observation> {

@@ -14,7 +14,11 @@ import { type TestCluster, type TestMember, until } from '../../support/kornak-c
 import { ctl } from '../../support/restores.ts';
 
 const TEST_MS = 900_000;
-const DCS = { synchronous_mode: true, kornak: { leader_ttl: 10 }, postgresql: { parameters: { wal_level: 'logical' } } };
+const DCS = {
+  synchronous_mode: true,
+  kornak: { leader_ttl: 10 },
+  postgresql: { parameters: { wal_level: 'logical' } },
+};
 
 async function leaderOf(cluster: TestCluster): Promise<TestMember> {
   return cluster.member(await until(`${cluster.scope} has a leader`, () => cluster.storeValue('leader')));

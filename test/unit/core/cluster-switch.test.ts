@@ -27,6 +27,8 @@ import {
   voteOf,
 } from '../../support/core-builders.ts';
 import { ruleTable } from '../../support/rule-cases.ts';
+import { keyOf } from '../../../src/features/alerts/conditions/finding.ts';
+import { healthyView, verdictFor } from '../../support/alert-builders.ts';
 
 const DEMOTED: ClusterSwitch = {
   id: '1',
@@ -144,6 +146,11 @@ describe('the source', () => {
   test('starts its leader without an upstream', () => {
     const { plan } = decide(observation({ cluster: during(DEMOTED, LEADING), postgres: stopped, lease }), memory());
     expect(plan.steps).toMatchObject([{ job: { kind: 'startStandby', follow: undefined } }]);
+  });
+
+  test('alerts that it has no primary', () => {
+    const { findings } = verdictFor({ view: healthyView({ clusterSwitch: { value: DEMOTED, revision: 50 } }) });
+    expect(findings.map(keyOf)).toContain('no_primary/');
   });
 
   test('keeps /sync and its slots', () => {

@@ -1,19 +1,19 @@
 // The switchover between two clusters, on two in-memory etcds with a model of each cluster's leader.
-import { expect, test } from 'vitest';
+import { assert, expect, test } from 'vitest';
 import { etcdDcs } from '../../../src/client/etcd-dcs.ts';
-import { planClusterSwitch, type SwitchCluster } from '../../../src/client/operations/cluster-switch-plan.ts';
+import { planClusterSwitch, readPair, type SwitchCluster } from '../../../src/client/operations/cluster-switch-plan.ts';
 import {
   abandonClusterSwitch,
   findClusterSwitch,
   runClusterSwitch,
 } from '../../../src/client/operations/cluster-switch.ts';
-import type { SwitchWrite } from '../../../src/core/cluster-switch/steps.ts';
+import { nextStep, type SwitchWrite } from '../../../src/core/cluster-switch/steps.ts';
 import { decodeCluster } from '../../../src/core/layout/decode-cluster.ts';
 import { keysFor } from '../../../src/core/layout/keys.ts';
 import { encodeMember } from '../../../src/core/layout/member-key.ts';
 import { SWITCH_CAPABILITY } from '../../../src/core/model/cluster-switch.ts';
 import type { JsonRecord } from '../../../src/core/model/json-record.ts';
-import { memberData } from '../../support/core-builders.ts';
+import { at, memberData } from '../../support/core-builders.ts';
 import { FakeClock, FakeStore } from '../../support/runtime-ports.ts';
 
 const KEYS = keysFor('service', 'shop');
@@ -227,6 +227,20 @@ test('neither an abandoned target nor a wrong one lets the source be promoted', 
   await abandon(west);
   await expect(cancel()).rejects.toMatchObject(failure('KN2507'));
   expect(primaries()).toEqual([]);
+});
+
+test('after an asynchronous failover, waits for the former primary and takes its position', async () => {
+  const { east, west } = await killedAfter(4);
+  east.join('pg2', [SWITCH_CAPABILITY]);
+  east.store.write(KEYS.leader, 'pg2');
+  const pair = await readPair({ source: east.cluster, target: west.cluster });
+  const [report, record] = [pair.source.reports.get('pg1'), east.view.clusterSwitch?.value];
+  assert(report !== undefined && record !== undefined);
+  const reports = new Map([['pg2', { ...report, position: { timeline: 1, lsn: at(1000) } }]]);
+  const step = () => nextStep({ ...pair, source: { ...pair.source, reports } }, record, undefined);
+  expect(step().kind).toBe('wait');
+  reports.set('pg1', report);
+  expect(step()).toMatchObject({ record: { phase: 'promoting', final: { lsn: 1100n } } });
 });
 
 test('an abandoned source keeps the target from being promoted', async () => {

@@ -214,7 +214,10 @@ function lead(ctx: Context): Ruling | undefined {
       wakeInMs: LIMITS.primaryQuietMs,
     };
   if (isDemotedForSwitch(ctx.view))
-    return { why: 'demoted for a switchover to another cluster; waiting for "kornakctl switchover --to-cluster" to finish', wakeInMs: LIMITS.primaryQuietMs };
+    return {
+      why: 'demoted for a switchover to another cluster; waiting for "kornakctl switchover --to-cluster" to finish',
+      wakeInMs: LIMITS.primaryQuietMs,
+    };
   return { why: `no action. I am (${ctx.me}), the standby leader with the lock`, wakeInMs: LIMITS.primaryQuietMs };
 }
 

@@ -6,6 +6,7 @@ import { frozenLeader, primariesOf, type Probe } from '../probe.ts';
 import { type Conditions, type Symptoms, wholeCluster } from './condition.ts';
 import type { Facts } from './facts.ts';
 import { listText } from './wording.ts';
+import { isDemotedForSwitch } from '../../../core/model/cluster-switch.ts';
 
 export const PRIMARY_CONDITIONS = {
   no_primary: {
@@ -13,7 +14,7 @@ export const PRIMARY_CONDITIONS = {
     severity: 'critical',
     about: 'cluster',
     hint: 'run "kornakctl list" to see what prevents a failover',
-    detect: wholeCluster((facts) => frozenPrimary(facts) ?? noPrimary(facts)),
+    detect: wholeCluster((facts) => demotedPrimary(facts) ?? frozenPrimary(facts) ?? noPrimary(facts)),
   },
   multiple_primaries: {
     title: 'more than one primary',
@@ -42,6 +43,17 @@ function multiplePrimaries({ probes, unmanagedPrimaries = [] }: Facts): Symptoms
     {
       summary: `${names.join(' and ')} run as primaries${lock}`,
       advice: (evidence) => multiplePrimariesAdvice(names, unmanaged, evidence),
+    },
+  ];
+}
+
+/** The standby leader would otherwise count as the primary, although both clusters may be read-only. */
+function demotedPrimary({ view }: Facts): Symptoms {
+  if (!isDemotedForSwitch(view)) return undefined;
+  return [
+    {
+      summary:
+        'no member accepts writes: a switchover to another cluster is not finished; run "kornakctl operations show"',
     },
   ];
 }
