@@ -4,6 +4,7 @@ import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import { isList, recordFromJson } from '../../core/layout/fields.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isTableSyncSlot } from '../../core/model/logical-slot.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { scramVerifier } from '../../features/admin/roles/scram.ts';
@@ -55,6 +56,7 @@ export const ADOPT_EXECUTORS: Executors = {
   checkNeeds: (runner, { needs }) => runner.change(needsScript(needs, targetOf(runner).version)),
   beginAdoption: (runner, { record }) => begin(runner, record),
   checkEtcdIsFree,
+  checkSlots: (runner, { names }) => checkSlots(runner, names),
   systemRoles,
   startMigration,
   pauseCluster: (runner, { configPath, patch }) => pauseCluster(runner, configPath, patch),
@@ -104,6 +106,20 @@ async function checkEtcdIsFree(runner: StepRunner): Promise<void> {
   throw new Refusal(ADOPT_ERRORS.etcdOccupied({ cluster: runner.context.spec.name, host: hostLabel(runner.host) }));
 }
 
+function slotsScript(runner: StepRunner): string {
+  return withSql(runner, `echo 'SELECT slot_name FROM pg_replication_slots WHERE NOT temporary' | sql`);
+}
+
+/** The agent would drop a slot that the plan does not know, and create one again that has been dropped. */
+async function checkSlots(runner: StepRunner, planned: readonly string[]): Promise<void> {
+  const found = linesOf(await runner.change(slotsScript(runner)));
+  const changed = [...planned, ...found].filter(
+    (name) => planned.includes(name) !== found.includes(name) && !isTableSyncSlot(name),
+  );
+  if (changed.length > 0)
+    await runner.fail(`these slots were created or dropped after the plan was made: ${changed.join(', ')}`);
+}
+
 function systemRoles(runner: StepRunner): Promise<string> {
   const { superuser, replication, rewind } = SYSTEM_ROLES;
   const logins = {
@@ -115,7 +131,15 @@ function systemRoles(runner: StepRunner): Promise<string> {
     ([key, role]) => `DO $kornak$ BEGIN IF rolpassword IS NULL FROM pg_authid WHERE rolname = '${role}' THEN
       ALTER ROLE ${role} PASSWORD '${scramVerifier(secretLine(runner.context.secrets, `${key}.password`))}'; END IF; END $kornak$`,
   );
-  const statements = ['\\set VERBOSITY terse\nBEGIN', ...roleStatements(logins, 'all'), ...passwords, 'COMMIT;'];
+  // A hardened server has revoked this from PUBLIC. Clones and pg_rewind need it.
+  const connect = `GRANT CONNECT ON DATABASE postgres TO ${replication}, ${rewind}`;
+  const statements = [
+    '\\set VERBOSITY terse\nBEGIN',
+    ...roleStatements(logins, 'all'),
+    ...passwords,
+    connect,
+    'COMMIT;',
+  ];
   return runner.change(withSql(runner, `${printText(statements.join(';\n'))} | sql`));
 }
 
@@ -182,8 +206,7 @@ function resumeCluster(runner: StepRunner, changesStore: boolean): Promise<strin
 /** This reads the primary's slots again, so that a slot that was created during the clone counts too. */
 async function waitSlots(runner: StepRunner, candidate: string): Promise<void> {
   const { nodes, shellFor } = runner.context;
-  const query = (text: string): string => withSql(runner, `echo ${shellQuote(text)} | sql`);
-  const list = query('SELECT slot_name FROM pg_replication_slots WHERE NOT temporary');
+  const list = slotsScript(runner);
   const slotsOn = async (host: Host): Promise<readonly string[]> => linesOf(await answerOf(shellFor(host), list));
   await runner.until(SLOTS_MS, async () => {
     const needed = linesOf(await runner.change(list)).filter(
@@ -199,13 +222,13 @@ async function waitSlots(runner: StepRunner, candidate: string): Promise<void> {
   });
 }
 
-/** PostgreSQL's archiver sleeps for a minute if it starts before the stanza exists. A reload wakes it. Doctor reports a lasting failure. */
+/** Archiving fails until the primary has created the stanza. Doctor reports a lasting failure. */
 async function waitArchive(runner: StepRunner): Promise<void> {
   const works = `SELECT last_archived_time > coalesce(last_failed_time, '-infinity')
     OR NOT EXISTS (SELECT FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') FROM pg_stat_archiver`;
   const script = `until [ "$(echo ${shellQuote(works)} | sql)" = t ]; do
       [ $SECONDS -lt ${ARCHIVE_S} ] || exit 1
-      echo 'SELECT pg_reload_conf()' | sql; sleep 2
+      sleep 1
     done`;
   if (!(await runner.try(withSql(runner, script))).isOk)
     runner.context.warn('WAL archiving does not work yet; "kornakctl backup status" shows why');

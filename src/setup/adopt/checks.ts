@@ -1,7 +1,7 @@
 // What keeps a server from being adopted safely. These checks run before any change, and do no I/O.
 import { createHash } from 'node:crypto';
-import { BlockList, isIPv6 } from 'node:net';
 import { join } from 'node:path';
+import { createSecureContext } from 'node:tls';
 import { keysFor } from '../../core/layout/keys.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
@@ -20,14 +20,15 @@ import {
   PORTS,
   SYSTEM_ROLES,
 } from '../cluster-file/cluster-spec.ts';
-import { hbaRules } from '../cluster-file/hba-line.ts';
+import { hbaRules, mayMatch } from '../cluster-file/hba-line.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
 import type { Secrets } from '../credentials/directory.ts';
 import { isRunning, type Observation, type ObservedHost } from '../observe/facts.ts';
 import { upstreamVersion } from '../plan/versions.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { binDir, PATHS, UNITS } from '../render/layout.ts';
-import { etcdOf, ownCertificate, ruleLines, sendersNeeded } from './import.ts';
+import { includesFile, ruleLines } from './access-rules.ts';
+import { etcdOf, ownCertificate, sendersNeeded } from './import.ts';
 import { type OldAgent, type Server, settingAt, textAt } from './inspect.ts';
 import type { Adoption, SourceNode } from './observe.ts';
 
@@ -49,7 +50,7 @@ function problemsOf(host: Host, obstacles: readonly Obstacle[]): readonly Proble
 export function layoutProblems(host: Host, server: Server): readonly Problem[] {
   const { running, agent, errors } = server;
   const [rival] = /repmgr|pgautofailover|citus/.exec(running['shared_preload_libraries'] ?? '') ?? [];
-  const includes = ruleLines(`${server.hba}\n${server.ident}`).some((line) => /^include|[ ,]@/.test(line));
+  const includes = ruleLines(`${server.hba}\n${server.ident}`).some(includesFile);
   const lost = server.slots.filter(({ isLost }) => isLost).map(({ name }) => name);
   return problemsOf(host, [
     [
@@ -63,8 +64,13 @@ export function layoutProblems(host: Host, server: Server): readonly Problem[] {
       BY_HAND,
     ],
     [rival !== undefined, `it loads ${rival}, which cannot be combined with Kornak`, 'stop using that extension'],
-    [errors.length > 0, `its configuration has errors at ${errors.join(', ')}`, 'correct these lines'],
-    [includes, 'pg_hba.conf or pg_ident.conf includes other files', 'write their contents into the file itself'],
+    [errors.length > 0, `its configuration has errors: ${errors.join(', ')}`, 'correct them'],
+    [includes, 'pg_hba.conf or pg_ident.conf includes a file that is missing or empty', 'correct or remove that line'],
+    [
+      server.unreadable.length > 0,
+      `postgres cannot read ${server.unreadable.join(', ')}, so every clone and backup would fail`,
+      'move these out of the data directory, or give them to postgres',
+    ],
     [
       lost.length > 0,
       `the slots ${lost.join(', ')} have lost their WAL`,
@@ -204,6 +210,11 @@ function fileObstacles(server: Server, { spec, fixed }: Base): readonly Obstacle
       'remove either the backup section, or archive_command and archive_library from postgresql.parameters',
     ],
     [
+      !allowsEcdsa(textAt(parameters, 'ssl_ciphers') ?? 'HIGH'),
+      "ssl_ciphers has no cipher for setup's ECDSA certificates, so clients with TLS 1.2 could not connect",
+      'add ECDHE-ECDSA-AES256-GCM-SHA384 to it in postgresql.parameters',
+    ],
+    [
       trustsProxies(spec),
       'pg_hba trusts a proxy host, so allowed_clients could log in through it without a password',
       'replace trust and ident in postgresql.pg_hba, or set allowed_clients or proxy.hosts to []',
@@ -216,19 +227,20 @@ function fileObstacles(server: Server, { spec, fixed }: Base): readonly Obstacle
   ];
 }
 
-function familyOf(address: string): 'ipv4' | 'ipv6' {
-  return isIPv6(address) ? 'ipv6' : 'ipv4';
+/** TLS 1.2 ties each cipher to a type of key. */
+function allowsEcdsa(ciphers: string): boolean {
+  try {
+    createSecureContext({ ciphers: `${ciphers}:!aRSA:!aDSS:!aNULL:!PSK:!SRP` });
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function trustsProxies({ postgres, hosts, clients }: ClusterSpec): boolean {
   const rules = hbaRules(postgres.pgHba).filter(({ method }) => method === 'trust' || method === 'ident');
-  const trusted = new BlockList();
-  for (const network of rules.flatMap(({ networks }) => networks ?? ['0.0.0.0/0', '::/0'])) {
-    const [address = '', bits] = network.split('/');
-    trusted.addSubnet(address, Number(bits), familyOf(address));
-  }
   return (
-    clients.length > 0 && hostsWith('proxy', hosts).some(({ address }) => trusted.check(address, familyOf(address)))
+    clients.length > 0 && hostsWith('proxy', hosts).some(({ address }) => rules.some((rule) => mayMatch(rule, address)))
   );
 }
 

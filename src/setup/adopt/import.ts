@@ -7,9 +7,11 @@ import { isLoopback, isWildcard, splitHostPort } from '../../config/values/addre
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { isTableSyncSlot } from '../../core/model/logical-slot.ts';
+import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { controlledParameter } from '../../core/settings/controlled-parameters.ts';
-import { certificatesIn } from '../../features/admin/tls/certificates.ts';
+import { certificatesIn, summaryOf } from '../../features/admin/tls/certificates.ts';
 import { hbaRules } from '../cluster-file/hba-line.ts';
+import { ruleLines } from './access-rules.ts';
 import { type OldAgent, type Server, settingAt, textAt } from './inspect.ts';
 
 export const SOCKET_DIR = '/var/run/postgresql';
@@ -17,6 +19,8 @@ export const SOCKET_DIR = '/var/run/postgresql';
 /** Setup or the agent decides these. Debian's stats_temp_directory exists only when its own tools start the server. */
 const NOT_IMPORTED =
   /^(listen_addresses|port|cluster_name|data_directory|(config|hba|ident|external_pid|promote_trigger)_file|stats_temp_directory|unix_socket_directories|ssl|ssl_(cert|key|ca)_file|wal_log_hints|synchronous_standby_names|primary_(conninfo|slot_name)|recovery_target.*|recovery_min_apply_delay)$/;
+
+const RECOVERY_COMMANDS = ['restore_command', 'archive_cleanup_command', 'recovery_end_command'];
 
 /** By section, the keys of a member's file that setup writes itself. All others are kept. */
 const REPLACED_KEYS = {
@@ -33,17 +37,24 @@ export function listItems(text: string | undefined): readonly string[] {
     .filter((item) => item !== '');
 }
 
-/** The rules of pg_hba.conf or pg_ident.conf, each on one line. */
-export function ruleLines(text: string): readonly string[] {
-  return text
-    .replaceAll(/\\\r?\n/g, '')
-    .split('\n')
-    .map((line) => line.replaceAll(/("[^"]*")|#.*|\s+/g, (_, quoted?: string) => quoted ?? ' ').trim())
-    .filter((line) => line !== '');
+/** Left from a plain server's time as a standby. They would run on the new replicas, where a cleanup command deletes archived WAL. */
+export function dormantCommands({ agent, written }: Server): readonly string[] {
+  const names = written.flatMap(([name, value]) => (value === '' ? [] : name.toLowerCase()));
+  return agent === undefined ? RECOVERY_COMMANDS.filter((name) => names.includes(name)) : [];
+}
+
+/** The cluster file keeps the server's own WAL archiving. */
+export function hasOwnArchiving(parameters: JsonRecord): boolean {
+  return (
+    booleanFromWord(parameters['archive_mode'] ?? 'off') !== false &&
+    ['archive_command', 'archive_library'].some((name) => textAt(parameters, name))
+  );
 }
 
 /** What the server would run with after a restart, by lower-case name. Values that a member cannot have are left out. */
-export function importedParameters({ written, commandLine, running }: Server): Readonly<Record<string, string>> {
+export function importedParameters(server: Server): Readonly<Record<string, string>> {
+  const { written, commandLine, running } = server;
+  const dormant = dormantCommands(server);
   const all = new Map([
     ...written.map(([name, value]) => [name.toLowerCase(), value] as const),
     ...commandLine.map((name) => [name, running[name] ?? ''] as const),
@@ -51,9 +62,12 @@ export function importedParameters({ written, commandLine, running }: Server): R
   const isKept = ([name, value]: readonly [string, string]): boolean => {
     const rule = controlledParameter(name);
     const isOwnArchiving = /^(archive|restore)_command$/.test(name) && /^$|\/features\/backup\//.test(value);
-    if (NOT_IMPORTED.test(name) || isOwnArchiving) return false;
+    const isUnused = dormant.includes(name) || (running['ssl'] === 'off' && name.startsWith('ssl_'));
+    if (NOT_IMPORTED.test(name) || isOwnArchiving || isUnused) return false;
     // A stated archive_mode = off would override the backup section.
-    return name === 'archive_mode' ? value !== 'off' : rule === undefined || rule.read(value) !== undefined;
+    return name === 'archive_mode'
+      ? booleanFromWord(value) !== false
+      : rule === undefined || rule.read(value) !== undefined;
   };
   return Object.fromEntries([...all].filter(isKept));
 }
@@ -63,17 +77,22 @@ export function consumerSlots({ slots }: Server, members: readonly string[]): Se
   return slots.filter(({ name }) => !members.map(slotNameOf).includes(name) && !isTableSyncSlot(name));
 }
 
+/** The standbys and WAL receivers that are not members. */
+export function otherStandbys({ standbys }: Server, members: readonly string[]): Server['standbys'] {
+  return standbys.filter(({ name }) => !members.includes(name));
+}
+
 /** Each clone briefly needs a second slot and a second WAL sender. */
 export function sendersNeeded(server: Server, members: readonly string[]): number {
-  return consumerSlots(server, members).length + 2 * (members.length - 1);
+  const withoutSlot = otherStandbys(server, members).filter(({ hasSlot }) => !hasSlot);
+  return consumerSlots(server, members).length + withoutSlot.length + 2 * (members.length - 1);
 }
 
 /** The proxies let a network log in as anyone, so only those that already may are listed. After a `reject`, that is not certain. */
 export function importedClients(lines: readonly string[]): readonly string[] {
   const rules = hbaRules(lines);
-  const usesPassword = ({ method }: { readonly method: string }): boolean => /^(scram|md5|password)/.test(method);
   const remote = rules.filter(({ networks }) => networks?.every((each) => /^(127\.|::1\/)/.test(each)) !== true);
-  const end = remote.findIndex((rule) => !usesPassword(rule));
+  const end = remote.findIndex((rule) => !rule.isPasswordOnly);
   const open = remote.slice(0, end < 0 ? undefined : end).filter(({ isForAll }) => isForAll);
   return [...new Set(open.flatMap(({ networks }) => networks ?? []))];
 }
@@ -81,6 +100,14 @@ export function importedClients(lines: readonly string[]): readonly string[] {
 /** Undefined without TLS, and for the certificate that Debian generates. */
 export function ownCertificate({ certificate, running }: Server): X509Certificate | undefined {
   return running['ssl_cert_file']?.endsWith('/ssl-cert-snakeoil.pem') ? undefined : certificatesIn(certificate)[0];
+}
+
+/** The names in the server's own certificate. */
+export function certificateNames(server: Server): readonly string[] {
+  const certificate = ownCertificate(server);
+  if (certificate === undefined) return [];
+  const { hosts, commonName } = summaryOf(certificate);
+  return [...new Set(hosts.concat(commonName ?? []))];
 }
 
 /** Patroni uses the first one in alphabetical order. */

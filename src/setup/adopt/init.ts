@@ -6,6 +6,7 @@ import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
+import { masked } from '../../core/settings/mask.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
@@ -24,14 +25,14 @@ import { linesOf } from '../observe/host-facts.ts';
 import { type ShellFor, withConnections } from '../remote/connections.ts';
 import { PATHS } from '../render/layout.ts';
 import { createAuthority } from '../tls/authority.ts';
+import { ruleLines } from './access-rules.ts';
 import { layoutProblems, passwordProblems } from './checks.ts';
 import {
+  certificateNames,
   etcdOf,
   importedClients,
   importedParameters,
   memberSettings,
-  ownCertificate,
-  ruleLines,
   sendersNeeded,
   withoutEmpty,
 } from './import.ts';
@@ -112,6 +113,8 @@ export async function initFrom(file: string, options: InitOptions, terminal: Ter
     await saveSecrets(dir, all);
     await accessing(file, () => writeFile(file, text, { flag: 'wx', mode: 0o600 }));
     for (const { message, hint } of passwordProblems(server, all, dir)) terminal.talk(`Warning: ${message}; ${hint}`);
+    if (masked(text) !== text)
+      terminal.talk(`Warning: a setting or a pg_hba rule in ${file} has a password; keep the file private`);
     terminal.out(`Wrote ${file} and ${dir}. Review the file, then run "kornakctl setup plan ${shellQuote(file)}".`);
     decodeClusterFile(readYaml(text, file), file);
   });
@@ -234,7 +237,9 @@ function sectionsOf({ primary, members, config }: Source, nodes: JsonRecord, kee
   const isHttp = local !== undefined && textAt(local, 'restapi.certfile') === undefined;
   const proxy = {
     ...(members.some(({ hasProxy }) => hasProxy) && { hosts: [] }),
-    ...withoutEmpty({ names: [...new Set(members.flatMap((each) => certificateNames(each.server)))] }),
+    ...withoutEmpty({
+      names: [...new Set(members.flatMap((each) => certificateNames(each.server)))].filter((name) => isHost(name)),
+    }),
   };
   return {
     nodes,
@@ -251,12 +256,6 @@ function sectionsOf({ primary, members, config }: Source, nodes: JsonRecord, kee
     ...(Object.keys(proxy).length > 0 && { proxy }),
     ...features,
   };
-}
-
-function certificateNames(server: Server): readonly string[] {
-  const { subjectAltName = '', subject = '' } = ownCertificate(server) ?? {};
-  const names = `${subjectAltName}\n${subject}`.matchAll(/(?:DNS:|IP Address:|CN=)([^,\n]+)/g);
-  return [...names].map(([, name = '']) => name).filter((name) => isHost(name));
 }
 
 async function existingEtcd(primary: Found, keep: Keep): Promise<JsonRecord | undefined> {

@@ -6,6 +6,7 @@ import { withoutOlderForms } from '../../config/sources/older-forms.ts';
 import { secretFromText } from '../../config/sources/secret-files.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { masked } from '../../core/settings/mask.ts';
 import { parameterText } from '../../core/settings/parameter-text.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { literal } from '../../postgres/sql/sql-connection.ts';
@@ -19,6 +20,7 @@ import { accessProblem } from '../observe/observe.ts';
 import type { ShellFor } from '../remote/connections.ts';
 import { printText } from '../remote/shell.ts';
 import { binDir } from '../render/layout.ts';
+import { inlinedRules, type RuleFiles } from './access-rules.ts';
 
 export interface Postmaster {
   readonly dataDir: string;
@@ -74,11 +76,26 @@ const DATABASE = z.object({
       isLost: z.boolean(),
     }),
   ),
+  standbys: z.array(z.object({ name: z.string(), address: z.string(), hasSlot: z.boolean() })),
   roles: z.array(z.object({ name: z.string(), verifier: z.string().nullable(), isUsable: z.boolean() })),
 });
-const CONTENTS = z.object({ hasUnloggedTables: z.boolean(), libraries: texts, locales: texts });
+const CONTENTS = z.object({
+  hasUnloggedTables: z.boolean(),
+  libraries: texts,
+  dictionaries: texts,
+  locales: texts,
+  staleCollations: texts,
+});
 
-export interface Server extends Postmaster, z.infer<typeof DATABASE>, z.infer<typeof CONTENTS> {
+export interface Server extends Postmaster, z.infer<typeof DATABASE> {
+  readonly hasUnloggedTables: boolean;
+  readonly locales: readonly string[];
+  /** The libraries and text search files that the databases name, and that this host has. */
+  readonly files: readonly string[];
+  /** A few of the files that a clone would copy, and that postgres cannot read. */
+  readonly unreadable: readonly string[];
+  /** Where pg_wal leads. Empty unless it is a link. */
+  readonly walLink: string;
   readonly agent: OldAgent | undefined;
 }
 
@@ -127,7 +144,7 @@ function databaseSql(version: number): string {
   'isStandby', pg_is_in_recovery(),
   'installUser', pg_get_userbyid(10),
   'binDir', (SELECT setting FROM pg_config WHERE name = 'BINDIR'),
-  'dataBytes', (SELECT sum(pg_database_size(oid)) FROM pg_database),
+  'dataBytes', pg_tablespace_size('pg_default'),
   'running', (SELECT json_object_agg(lower(name), current_setting(name)) FROM pg_settings),
   'written', ARRAY(SELECT json_build_array(name, setting) FROM pg_file_settings WHERE setting IS NOT NULL ORDER BY seqno),
   'commandLine', ARRAY(SELECT lower(name) FROM pg_settings WHERE source = 'command line'),
@@ -145,24 +162,30 @@ function databaseSql(version: number): string {
   'slots', ARRAY(SELECT json_build_object('name', slot_name, 'plugin', plugin, 'database', database, 'isActive', active,
     'isFailover', ${version < 17 ? 'false' : 'failover'}, 'isLost', wal_status IS NOT DISTINCT FROM 'lost')
     FROM pg_replication_slots WHERE NOT temporary ORDER BY slot_name),
+  'standbys', ARRAY(SELECT json_build_object('name', application_name, 'address', coalesce(host(client_addr), 'localhost'), 'hasSlot', slot_name IS NOT NULL)
+    FROM pg_stat_replication LEFT JOIN pg_replication_slots ON active_pid = pid
+    WHERE plugin IS NULL AND state IN ('catchup', 'streaming') AND application_name <> 'pg_basebackup' ORDER BY client_addr, application_name),
   'roles', ARRAY(SELECT json_build_object('name', rolname, 'verifier', rolpassword, 'isUsable',
     rolcanlogin AND coalesce(rolvaliduntil > now(), true) AND (rolreplication OR rolname <> '${SYSTEM_ROLES.replication}'))
     FROM pg_authid WHERE rolname IN (${Object.values(SYSTEM_ROLES).map(literal).join(', ')})))`;
 }
 
-const CONTENTS_SQL = `SELECT jsonb_build_object(
+const CONTENTS_SQL = `WITH used AS MATERIALIZED (SELECT * FROM pg_collation
+  WHERE oid IN (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass))
+SELECT jsonb_build_object(
   'hasUnloggedTables', EXISTS (SELECT FROM pg_class WHERE relpersistence = 'u'),
   'libraries', ARRAY(SELECT DISTINCT probin FROM pg_proc WHERE oid >= 16384 AND probin <> ''),
+  'dictionaries', ARRAY(SELECT (regexp_matches(dictinitoption, '= ''([a-z0-9_]+)''', 'g'))[1] FROM pg_ts_dict WHERE oid >= 16384),
+  'staleCollations', ARRAY(SELECT current_database() FROM used WHERE collversion <> pg_collation_actual_version(oid)),
   'locales', ARRAY(SELECT unnest(ARRAY[datcollate::text, datctype::text]) FROM pg_database
-    UNION SELECT collcollate::text FROM pg_collation WHERE collprovider = 'c' AND collcollate <> ''
-      AND oid IN (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass)))`;
+    UNION SELECT collcollate::text FROM used WHERE collprovider = 'c' AND collcollate <> ''))`;
 
 /** Defines the shell function `sql [DATABASE]`, which runs its input on the server's own socket, whatever manages the server. */
 export function sqlFunction({ dataDir, version }: Pick<Postmaster, 'dataDir' | 'version'>, password: string): string {
   return `sql() (
     cd ${shellQuote(dataDir)} || exit
     export PGPASSWORD=${shellQuote(password)} PGDATABASE="\${1:-postgres}" PGCLIENTENCODING=UTF8 PGCONNECT_TIMEOUT=10
-    export PGOPTIONS='${SESSION_OPTIONS} -c default_transaction_read_only=off -c role=none'
+    export PGOPTIONS='${SESSION_OPTIONS}'
     runuser -u postgres -- ${binDir(version)}/psql -XAtqw -v ON_ERROR_STOP=1 -U ${SYSTEM_ROLES.superuser} \\
       -h "$(realpath "$(sed -n 5p postmaster.pid)")" -p "$(sed -n 4p postmaster.pid)"
   )`;
@@ -249,18 +272,78 @@ export async function inspectServer(place: Place, postmaster: Postmaster, passwo
   const [database] = await query(DATABASE, databaseSql(postmaster.version), ['postgres']);
   if (database === undefined) throw new Error('a query returns one row for each database');
   const contents = await query(CONTENTS, CONTENTS_SQL, database.databases);
+  const all = (key: Exclude<keyof z.infer<typeof CONTENTS>, 'hasUnloggedTables'>): string[] => [
+    ...new Set(contents.flatMap((each) => each[key])),
+  ];
+  const rulesOf = async (key: 'hba' | 'ident'): Promise<string> =>
+    (await inlinedRules(decoded(database[key]), database.running[`${key}_file`] ?? '', ruleFilesOn(place))).join('\n');
+  const section = await readSections(
+    place,
+    diskSections({ ...postmaster, ...database }, all('libraries'), all('dictionaries')),
+  );
   return {
     ...postmaster,
     ...database,
     agent,
+    errors: database.errors.length > 0 ? database.errors : [...linesOf(masked(section('startError')))],
     header: decoded(database.header).split('\n', 1).join(''),
-    hba: decoded(database.hba),
-    ident: decoded(database.ident),
+    hba: await rulesOf('hba'),
+    ident: await rulesOf('ident'),
     certificate: decoded(database.certificate),
     hasUnloggedTables: contents.some((each) => each.hasUnloggedTables),
-    libraries: [...new Set(contents.flatMap(({ libraries }) => libraries))],
-    locales: [...new Set(contents.flatMap(({ locales }) => locales))],
+    staleCollations: [...new Set([...database.staleCollations, ...all('staleCollations')])],
+    locales: all('locales'),
+    files: linesOf(section('files')),
+    unreadable: linesOf(section('unreadable')),
+    walLink: section('walLink'),
   };
+}
+
+/** The file that PostgreSQL loads for a library's name. */
+export function libraryPath(name: string, version: number): string {
+  return `${name.replace(/^(\$libdir\/|(?!\/))/, `/usr/lib/postgresql/${version}/lib/`).replace(/\.so$/, '')}.so`;
+}
+
+function diskSections(
+  server: Postmaster & z.infer<typeof DATABASE>,
+  libraries: readonly string[],
+  dictionaries: readonly string[],
+): Readonly<Record<string, string>> {
+  const { version, dataDir, running } = server;
+  const dir = shellQuote(dataDir);
+  const files = [
+    ...libraries.map((name) => shellQuote(libraryPath(name, version))),
+    ...dictionaries.map(
+      (name) => `/usr/share/postgresql/${version}/tsearch_data/${shellQuote(name)}.{dict,affix,stop,syn,ths,rules}`,
+    ),
+  ];
+  const parse = shellCommand(
+    `${server.binDir}/postgres`,
+    '-C',
+    'port',
+    '-D',
+    dataDir,
+    `--config-file=${running['config_file']}`,
+  );
+  return {
+    // An old database can have functions whose library was removed long ago.
+    files: `for file in ${files.join(' ')}; do [ ! -e "$file" ] || echo "$file"; done`,
+    unreadable: `runuser -u postgres -- find ${dir}/ ${dir}/pg_tblspc/*/PG_${version}_* -name pg_wal -prune \\
+      -o -type f,d ! -readable -exec test -e {} ';' -print | head -n 5`,
+    walLink: `readlink ${dir}/pg_wal`,
+    // pg_file_settings shows the same error for a setting that needs a restart, and for one that would make the restart fail.
+    startError: `ulimit -s hard; output=$(runuser -u postgres -- ${parse} 2>&1) || sed -n '1{s/^.*:  //;p}' <<< "$output"`,
+  };
+}
+
+/** postgres can edit the rules, so their files are read with its rights. */
+function ruleFilesOn(place: Place): RuleFiles {
+  const run = async (program: string, path: string): Promise<string | undefined> => {
+    const script = `text=$(runuser -u postgres -- ${program} ${shellQuote(path)} | base64 -w0) && echo ":$text"`;
+    const output = (await readSections(place, { output: script }))('output');
+    return output === '' ? undefined : decoded(output.slice(1));
+  };
+  return { read: (path) => run('cat', path), list: async (dir) => linesOf((await run('ls -pL', dir)) ?? '') };
 }
 
 /** Asks the agent's own command, which can read its store. Throws Refusal if that fails. */

@@ -1,11 +1,8 @@
 // Decides the steps of an adoption. It does no I/O. Every step can be repeated, and those whose result is observed are left out.
-import { isDeepStrictEqual } from 'node:util';
 import type { JsonRecord } from '../../core/model/json-record.ts';
-import { masked } from '../../core/settings/mask.ts';
+import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
-import { withSecrets } from '../cluster-file/feature-sections.ts';
-import { secretLine } from '../credentials/complete-secrets.ts';
 import { isRunning, leaderOf, type ObservedHost } from '../observe/facts.ts';
 import { accessActions } from '../plan/cluster-steps.ts';
 import { HostModel } from '../plan/host-model.ts';
@@ -17,11 +14,12 @@ import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, initialConfig } from '../render/dynamic-config.ts';
 import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
 import { PATHS, type Unit, UNITS } from '../render/layout.ts';
-import { consumerSlots, listItems, memberSettings, ruleLines } from './import.ts';
-import { settingAt, textAt } from './inspect.ts';
+import { consumerSlots, hasOwnArchiving, listItems, SOCKET_DIR } from './import.ts';
+import { libraryPath, textAt } from './inspect.ts';
+import { changeNotes } from './notes.ts';
 import type { Adoption, SourceNode } from './observe.ts';
-import { changedParameters, type RestartMethod, restartMethod, restartReasons } from './restarts.ts';
-import { KEPT, type Needs } from './steps.ts';
+import { type RestartMethod, restartMethod, restartReasons } from './restarts.ts';
+import type { Needs } from './steps.ts';
 
 /** `input` has the hosts as `adoptedView` shows them. */
 export function planAdoption(adoption: Adoption, input: PlanInput): Plan {
@@ -82,7 +80,10 @@ class AdoptionPlanner {
         ...sources.flatMap((node) => on(node, { kind: 'endAdoption' })),
       ]),
     ];
-    const notes = [...this.#restartNotes(), ...(this.#adoption.isUntouched ? this.#changeNotes() : [])];
+    const notes = [
+      ...this.#restartNotes(),
+      ...(this.#adoption.isUntouched ? changeNotes(this.#adoption, this.#blueprint) : []),
+    ];
     return { stages: stages.filter(({ steps }) => steps.length > 0), isComplete: true, notes };
   }
 
@@ -103,11 +104,11 @@ class AdoptionPlanner {
         ? [...this.#start(host, [UNITS.firewall, UNITS.etcd]), ...on(host, { kind: 'waitEtcd' })]
         : []),
     ]);
-    const needs = this.#needs();
+    const nodes = observation.hosts.filter(({ roles }) => roles.includes('database'));
     return [
       parallel('Install packages', [
         ...install,
-        ...this.#newNodes.flatMap((node) => on(node, { kind: 'checkNeeds', needs })),
+        ...nodes.flatMap((node) => on(node, { kind: 'checkNeeds', needs: this.#needs(node) })),
       ]),
       serial('Begin', isUntouched ? sources.flatMap((node) => on(node, { kind: 'beginAdoption', record })) : []),
       parallel('Configure the hosts', configure),
@@ -124,7 +125,11 @@ class AdoptionPlanner {
     ];
     if (record.agent === undefined) {
       const checks = origin.isHandedOver ? [] : on(origin, { kind: 'checkEtcdIsFree' }, { kind: 'systemRoles' });
-      return serial('Take over the server', [...checks, ...takeOver(origin)]);
+      const slots =
+        origin.server.agent === undefined
+          ? on(origin, { kind: 'checkSlots', names: origin.server.slots.map(({ name }) => name) })
+          : [];
+      return serial('Take over the server', [...checks, ...slots, ...takeOver(origin)]);
     }
     const remaining = sources.filter(({ isHandedOver }) => !isHandedOver);
     return serial('Replace the agents', [
@@ -241,29 +246,43 @@ class AdoptionPlanner {
     return { ...initialConfig(this.#blueprint), ...(slots.length > 0 && { slots: Object.fromEntries(slots) }) };
   }
 
-  #needs(): Needs {
+  /** A running server may have lost a library or a directory since its start, and would not survive the restart. */
+  #needs(node: ObservedHost): Needs {
     const { origin, settings } = this.#adoption;
     const { server } = origin;
     const { parameters } = this.#blueprint.spec.postgres;
-    const libraries = [
-      ...server.libraries,
-      ...server.slots.flatMap(({ plugin }) => plugin ?? []),
-      ...['shared_preload_libraries', 'session_preload_libraries', 'archive_library'].flatMap((name) =>
-        listItems(textAt(parameters, name)),
-      ),
-    ].map(
-      (name) =>
-        `${name.replace(/^(\$libdir\/|(?!\/))/, `/usr/lib/postgresql/${server.version}/lib/`).replace(/\.so$/, '')}.so`,
-    );
-    const absolute = (paths: readonly (string | undefined)[]): readonly string[] =>
-      [...new Set(paths)].flatMap((path) =>
-        path?.startsWith('/') && !path.startsWith(`${server.dataDir}/`) ? path : [],
+    const isNew = this.#source(node) === undefined;
+    const valuesOf = (...names: readonly string[]): readonly string[] =>
+      names.flatMap(
+        (name) => textAt(settings.member, `postgresql.parameters.${name}`) ?? textAt(parameters, name) ?? [],
       );
-    const named = ['ssl_crl_file', 'ssl_dh_params_file', 'krb_server_keyfile'].map((name) => textAt(parameters, name));
+    const absolute = (paths: readonly string[]): readonly string[] =>
+      [...new Set(paths)].filter(
+        (path) => path.startsWith('/') && !path.startsWith(`${server.dataDir}/`) && path !== SOCKET_DIR,
+      );
+    const libraries = [
+      ...(isNew ? server.slots.flatMap(({ plugin }) => plugin ?? []) : []),
+      ...valuesOf('shared_preload_libraries', 'session_preload_libraries', 'archive_library').flatMap(listItems),
+    ];
+    const archiver = (hasOwnArchiving(parameters) ? valuesOf('archive_command') : []).map((command) =>
+      command.replace(/[\s;&|<>][^]*/, ''),
+    );
     return {
       icu: origin.icu,
-      files: absolute([...libraries, ...named, textAt(settings.member, 'postgresql.parameters.ssl_ca_file')]),
-      directories: absolute([...server.tablespaces, textAt(parameters, 'log_directory')]),
+      files: absolute([
+        ...libraries.map((name) => libraryPath(name, server.version)),
+        ...valuesOf('ssl_ca_file', 'ssl_crl_file', 'ssl_crl_dir', 'ssl_dh_params_file'),
+        ...(isNew
+          ? [...server.files, ...archiver, ...valuesOf('krb_server_keyfile').map((path) => path.replace(/^FILE:/, ''))]
+          : []),
+      ]),
+      directories: absolute([
+        ...valuesOf('unix_socket_directories').flatMap(listItems),
+        ...(booleanFromWord(parameters['logging_collector']) === true ? valuesOf('log_directory') : []),
+        ...server.tablespaces,
+      ]),
+      // A node that setup has configured may have begun its clone.
+      emptyDirectories: isNew && node.facts.manifest === undefined ? absolute(server.tablespaces) : [],
     };
   }
 
@@ -272,82 +291,5 @@ class AdoptionPlanner {
     if (method.kind === 'switchover')
       yield `Clients that connect directly to ${name} cannot write until the second switchover has ended. For one restart instead, set adopt.restart to in-place.`;
     else if (method.kind !== 'none') yield `${name} restarts in place, because ${method.why}.`;
-  }
-
-  #changeNotes(): readonly string[] {
-    const { origin, sources, record } = this.#adoption;
-    const { server } = origin;
-    const { spec } = this.#blueprint;
-    const slots = this.#slots()
-      .filter(({ isFailover }) => !isFailover)
-      .map(({ name }) => name);
-    const isManaged = record.agent !== undefined;
-    const notes: readonly (readonly [boolean, string])[] = [
-      [true, `The cluster file replaces the configuration files and ALTER SYSTEM. Their copies are named *${KEPT}.`],
-      [true, "The servers get certificates from setup's CA. Clients that verify them need its ca.crt."],
-      [
-        !isManaged && slots.length > 0,
-        `These slots become permanent: ${slots.join(', ')}. Each new replica restarts to load its copy of a logical one. In synchronous mode, commits may wait for that.`,
-      ],
-      [
-        isManaged,
-        "A member's health checks fail for a few seconds while its agent is replaced. Your own load balancers may drop it for that time.",
-      ],
-      [
-        isManaged && spec.firewall !== undefined,
-        'The firewall closes the REST API to load balancers that are not in firewall.admins.',
-      ],
-      [
-        record.changesStore,
-        'vip-manager, confd and patronictl keep reading the old store. Point them at etcd v3, and leave the old store paused.',
-      ],
-      [
-        spec.postgres.synchronousMode === 'off',
-        'A failover can lose recent commits until you set postgresql.synchronous_mode to on.',
-      ],
-      [
-        spec.clients.length === 0 && hostsWith('proxy', spec.hosts).length > 0,
-        'Only the hosts of the cluster may use the proxies until you fill in allowed_clients.',
-      ],
-      [record.agent === 'Patroni', 'docs/reference/patroni-differences.md lists the settings that behave differently.'],
-      [
-        'archive_command' in spec.postgres.parameters,
-        `archive_command is kept. It must work on every node, without the environment of the old service.`,
-      ],
-      [
-        server.debianCluster !== '',
-        `Debian's tools will no longer know the cluster ${server.debianCluster}. Local programs need PGPORT if its port is not 5432.`,
-      ],
-      [
-        server.hasUnloggedTables,
-        'Unlogged tables are not replicated. Every later switchover or failover empties them.',
-      ],
-      [
-        server.staleCollations.length > 0,
-        `These databases were created with another collation version, and need REINDEX: ${server.staleCollations.join(', ')}.`,
-      ],
-    ];
-    return [
-      ...notes.flatMap(([applies, note]) => (applies ? note : [])),
-      ...sources.flatMap((node) => [...this.#differences(node)]),
-    ];
-  }
-
-  /** The file may have been edited, the server may have changed since `init`, and members may differ. */
-  *#differences(node: SourceNode): Generator<string> {
-    const { spec, secrets } = this.#blueprint;
-    const wanted = withSecrets(this.#adoption.settings.member, (name) => secretLine(secrets, name));
-    const current = memberSettings(node.server, node.address);
-    const keys = ['restapi', 'postgresql', 'kornak']
-      .flatMap((section) =>
-        Object.keys(Object.assign({}, current[section], wanted[section])).map((key) => `${section}.${key}`),
-      )
-      .filter((path) => !isDeepStrictEqual(settingAt(current, path), settingAt(wanted, path)));
-    const changed = [...changedParameters(node, spec), ...keys];
-    if (changed.length > 0)
-      yield `The cluster file changes or removes these settings of ${node.name}: ${changed.join(', ')}.`;
-    const lines = ruleLines(spec.postgres.pgHba.join('\n'));
-    for (const line of ruleLines(node.server.hba).filter((each) => !lines.includes(each)))
-      yield `The cluster file lacks this pg_hba line of ${node.name}: ${masked(line)}`;
   }
 }

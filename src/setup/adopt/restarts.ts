@@ -6,7 +6,15 @@ import { COMMAND_LINE_PARAMETERS, controlledParameter } from '../../core/setting
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { parameterText } from '../../core/settings/parameter-text.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
-import { consumerSlots, importedParameters, listItems, sendersNeeded, SOCKET_DIR } from './import.ts';
+import {
+  consumerSlots,
+  hasOwnArchiving,
+  importedParameters,
+  listItems,
+  otherStandbys,
+  sendersNeeded,
+  SOCKET_DIR,
+} from './import.ts';
 import { textAt } from './inspect.ts';
 import type { Adoption, SourceNode } from './observe.ts';
 
@@ -24,7 +32,7 @@ export function changedParameters({ server }: SourceNode, { postgres }: ClusterS
   return [...new Set([...Object.keys(current), ...wanted.keys()])].filter((name) => current[name] !== wanted.get(name));
 }
 
-function controlledValues({ postgres }: ClusterSpec): readonly (readonly [name: string, value: string])[] {
+export function controlledValues({ postgres }: ClusterSpec): readonly (readonly [name: string, value: string])[] {
   return COMMAND_LINE_PARAMETERS.map(({ name, read, fallback }) => [name, read(postgres.parameters[name]) ?? fallback]);
 }
 
@@ -78,6 +86,14 @@ export function restartMethod({ origin, settings }: Adoption, spec: ClusterSpec,
     [settings.restart === 'in-place', 'adopt.restart says so'],
     [server.hasUnloggedTables, 'a switchover would empty the unlogged tables'],
     [slot !== undefined, `the slot ${slot?.name} might have no usable copy`],
+    [
+      otherStandbys(server, names).length > 0,
+      'it has standbys outside the cluster, which might not follow a switchover',
+    ],
+    [
+      hasOwnArchiving(spec.postgres.parameters),
+      'another node might archive its WAL elsewhere, and leave a gap in your archive',
+    ],
     [synchronousMode !== 'off', 'in synchronous mode it might not be allowed to take over again'],
     [isNeverLeader(origin.tags ?? {}), 'its tags keep it from taking over again'],
   ];

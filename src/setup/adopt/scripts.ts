@@ -64,7 +64,7 @@ export function moveStockScript({ dataDir, version }: Target): string {
   ].join('\n');
 }
 
-export function needsScript({ icu, files, directories }: Needs, version: number): string {
+export function needsScript({ icu, files, directories, emptyDirectories }: Needs, version: number): string {
   const asPostgres = (...args: readonly string[]): string =>
     shellCommand('runuser', '-u', 'postgres', '--', 'test', ...args);
   return [
@@ -77,6 +77,12 @@ export function needsScript({ icu, files, directories }: Needs, version: number)
     ),
     ...directories.map((path) =>
       orFail(asPostgres('-w', path), `postgres cannot write to ${path}; create that directory`),
+    ),
+    ...emptyDirectories.map((path) =>
+      orFail(
+        `[ -z "$(ls -A ${shellQuote(path)})" ]`,
+        `${path} is not empty, so the tablespace cannot be cloned; give this node an empty directory of its own`,
+      ),
     ),
   ].join('\n');
 }

@@ -34,11 +34,12 @@ export function handedOverMark(systemId: string): string {
   return `/var/lib/kornak-setup/adopted-${systemId}`;
 }
 
-/** What a new node must have. */
+/** What a node must have. */
 export interface Needs {
   readonly icu: string;
   readonly files: readonly string[];
   readonly directories: readonly string[];
+  readonly emptyDirectories: readonly string[];
 }
 
 export type AdoptAction =
@@ -46,6 +47,7 @@ export type AdoptAction =
   | { readonly kind: 'checkNeeds'; readonly needs: Needs }
   | { readonly kind: 'beginAdoption'; readonly record: AdoptionRecord }
   | { readonly kind: 'checkEtcdIsFree' }
+  | { readonly kind: 'checkSlots'; readonly names: readonly string[] }
   | { readonly kind: 'systemRoles' }
   | { readonly kind: 'startMigration' }
   /** `configPath` is a member's file that names the cluster's etcd. */
@@ -70,6 +72,7 @@ export const ADOPT_TITLES: Titles = {
   checkNeeds: () => 'check its ICU version, and the libraries, files and directories that the database needs',
   beginAdoption: () => 'record the start of the adoption',
   checkEtcdIsFree: () => 'check that etcd has no cluster of this name',
+  checkSlots: () => 'check that it still has the same replication slots',
   systemRoles: () => "create Kornak's roles, and set a password only for those that have none",
   startMigration: () => 'pause Patroni, and copy its configuration to etcd v3',
   pauseCluster: () => 'turn automatic failover off, and store the settings in etcd',

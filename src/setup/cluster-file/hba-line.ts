@@ -1,5 +1,5 @@
 // Checks the form of a line of pg_hba.conf. PostgreSQL does not start with an invalid one.
-import { isIP } from 'node:net';
+import { BlockList, isIP } from 'node:net';
 
 type Defect = readonly [reason: string, remedy: string];
 
@@ -26,6 +26,22 @@ export interface HbaRule {
   /** In CIDR notation. Undefined for a host name and for samenet. */
   readonly networks: readonly string[] | undefined;
   readonly method: string;
+  /** The role's own password is enough to log in. */
+  readonly isPasswordOnly: boolean;
+}
+
+/** A rule with a host name may match any address. */
+export function mayMatch({ networks }: HbaRule, address: string): boolean {
+  const list = new BlockList();
+  for (const network of networks ?? []) {
+    const [first = '', bits] = network.split('/');
+    if (isIP(first) === isIP(address)) list.addSubnet(first, Number(bits), familyOf(first));
+  }
+  return networks === undefined || list.check(address, familyOf(address));
+}
+
+function familyOf(address: string): 'ipv4' | 'ipv6' {
+  return isIP(address) === 6 ? 'ipv6' : 'ipv4';
 }
 
 /** The valid rules for TCP connections. */
@@ -36,7 +52,9 @@ export function hbaRules(lines: readonly string[]): readonly HbaRule[] {
       const [type = '', database, user, ...rest] = fieldsOf(line);
       const length = addressLength(rest);
       if (!type.startsWith('host') || length === undefined) return [];
-      return { isForAll: database === 'all' && user === 'all', networks: networksOf(rest), method: rest[length] ?? '' };
+      const [method = '', ...options] = rest.slice(length);
+      const isPasswordOnly = /^(scram|md5|password)/.test(method) && options.length === 0 && type !== 'hostgssenc';
+      return { isForAll: database === 'all' && user === 'all', networks: networksOf(rest), method, isPasswordOnly };
     });
 }
 

@@ -32,12 +32,14 @@ const CATALOG_SQL = `SELECT json_build_object(
   'roles', (SELECT json_object_agg(rolname, ARRAY(SELECT pg_get_userbyid(roleid) FROM pg_auth_members WHERE member = r.oid)) FROM pg_roles r),
   'databases', (SELECT json_agg(datname) FROM pg_database),
   'hasPoolerAccess', CASE WHEN to_regproc('${AUTH_USER}.lookup') IS NULL THEN false ELSE
-    (SELECT bool_and(has_database_privilege('${AUTH_USER}', oid, 'CONNECT')) FROM pg_database WHERE datallowconn) END,
-  'dataBytes', (SELECT sum(pg_database_size(oid)) FROM pg_database))`;
+    (SELECT bool_and(has_database_privilege('${AUTH_USER}', oid, 'CONNECT')) FROM pg_database WHERE datallowconn AND datconnlimit <> -2) END,
+  'dataBytes', pg_tablespace_size('pg_default'))`;
 
 /** Statements may contain password verifiers. */
 const NO_STATEMENT_LOG = '-c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1';
-export const SESSION_OPTIONS = `-c statement_timeout=30s -c client_min_messages=warning -c search_path=pg_catalog ${NO_STATEMENT_LOG}`;
+/** ALTER DATABASE and ALTER ROLE may have set these. */
+const AS_SUPERUSER = '-c default_transaction_read_only=off -c role=none';
+export const SESSION_OPTIONS = `-c statement_timeout=30s -c client_min_messages=warning -c search_path=pg_catalog ${AS_SUPERUSER} ${NO_STATEMENT_LOG}`;
 
 export function kornakctl(...args: readonly string[]): string {
   return shellCommand('kornakctl', '-c', PATHS.member, '--strict-exit', ...args);

@@ -30,6 +30,25 @@ async function startStockServer(lab: SetupLab, settings: string): Promise<Client
   return client;
 }
 
+/** What a server collects over the years. */
+async function age(lab: SetupLab): Promise<void> {
+  for (const node of [1, 2, 3]) await lab.node(node).run('install -d -o postgres /srv/ssd');
+  await lab
+    .node(1)
+    .run(
+      `cd /etc/postgresql/*/main; echo 'app # the shop' > users; sed -i 's/^host shop app/host shop @users/' pg_hba.conf`,
+    );
+  await sqlOn(
+    lab.node(1),
+    `CREATE TABLESPACE ssd LOCATION '/srv/ssd'; ALTER TABLE orders SET TABLESPACE ssd;
+    CREATE DATABASE history ENCODING LATIN1 LOCALE 'C' TEMPLATE template0; ALTER DATABASE history SET default_transaction_read_only = on;
+    ALTER DATABASE history SET role = app; REVOKE CONNECT ON DATABASE postgres FROM PUBLIC;
+    CREATE EXTENSION tsm_system_rows; UPDATE pg_proc SET probin = '$libdir/removed' WHERE proname = 'system_rows';
+    ALTER SYSTEM SET archive_cleanup_command = 'pg_archivecleanup /archive %r'; ALTER SYSTEM SET log_file_mode = '0640';
+    SELECT pg_reload_conf();`,
+  );
+}
+
 describe.skipIf(machinesMissing())('a busy stock server', OPTIONS, () => {
   let lab: SetupLab;
   let client: Client;
@@ -39,12 +58,28 @@ describe.skipIf(machinesMissing())('a busy stock server', OPTIONS, () => {
     lab = await SetupLab.create(3);
     await lab.node(2).run(START);
     client = await startStockServer(lab, `listen_addresses = '*'`);
+    await age(lab);
     await lab.operator.run(
       `PGPASSWORD=old pg_recvlogical -d '${OLD_URL}' -S cdc --start -F 1 -s 1 -f changes </dev/null >consumer.log 2>&1 &`,
     );
     await client.startWriting();
   }, 600_000);
   afterAll(() => lab.remove());
+
+  it.each([
+    ['a file that no clone could read', 'cd /var/lib/postgresql/*/main', 'umask 077; touch old.conf', 'old.conf'],
+    [
+      'a setting that would make the restart fail',
+      'cd /etc/postgresql/*/main/conf.d',
+      'echo huge_pages = maybe > old.conf',
+      'huge_pages',
+    ],
+  ])('refuses %s', async (_, enter, create, name) => {
+    await lab.node(1).run(`${enter}; ${create}`);
+    const { stderr } = await lab.operator.try(INIT);
+    await lab.node(1).run(`${enter}; rm old.conf`);
+    expect(stderr).toMatch(new RegExp(`KN2404.*${name}`));
+  });
 
   it('becomes a cluster of three with one apply', async () => {
     await lab.operator.run(`${INIT}${EDIT}echo 'firewall: true' >> cluster.yml`);
@@ -83,6 +118,11 @@ describe.skipIf(machinesMissing())('a busy stock server', OPTIONS, () => {
     await lab.operator.run('sort -u acknowledged > expected');
     const missing = `sed -n 's/.*counted: INSERT.*://p' changes | sort -u | comm -13 - expected`;
     await until('the consumer has every commit', async () => (await lab.operator.run(missing)) === '', 30_000);
+  });
+
+  it('lets pg_rewind connect, and does not let the replicas clean an old archive', async () => {
+    const query = `SELECT has_database_privilege('rewinder', 'postgres', 'CONNECT'), current_setting('archive_cleanup_command'), current_setting('log_file_mode')`;
+    expect(await sqlOn(lab.node(2), query)).toBe('t||0640');
   });
 
   it('takes backups, and has nothing left to change', async () => {

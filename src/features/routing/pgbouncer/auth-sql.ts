@@ -5,8 +5,9 @@ import { scramVerifier } from '../../admin/roles/scram.ts';
 export const AUTH_USER = 'kornak_pgbouncer';
 export const AUTH_QUERY = `SELECT username, password FROM ${AUTH_USER}.lookup($1)`;
 
-/** PgBouncer 1.18 runs the query in the client's database. With template1, new databases get the function too. */
-export const DATABASES_SQL = 'SELECT datname FROM pg_catalog.pg_database WHERE datallowconn ORDER BY 1';
+/** PgBouncer 1.18 runs the query in the client's database. With template1, new databases get the function too. -2 marks a half-dropped one. */
+export const DATABASES_SQL =
+  'SELECT datname FROM pg_catalog.pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1';
 
 /** Run it once, as a superuser. It creates the role or resets its password, which is sent only as a SCRAM verifier. */
 export function authRoleSql(password: string): string {
