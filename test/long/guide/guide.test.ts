@@ -61,6 +61,10 @@ describe.skipIf(machinesMissing())('the guide', { retry: 0, timeout: 600_000 }, 
     expect(found, outcome.output).toEqual([]);
   });
 
+  it('has sent no alert about backups or the archive', async () => {
+    expect((await lab.notifications()).filter((text) => /backup|archiv/.test(text))).toEqual([]);
+  });
+
   it('has sent the alert and its resolution to the webhook', async () => {
     await expect
       .poll(() => lab.notifications(), { timeout: REPEAT_MS, interval: 500 })

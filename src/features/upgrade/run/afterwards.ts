@@ -69,7 +69,9 @@ export async function afterStart(
     host.signal.throwIfAborted();
   };
   if (!isComplete(host, to.system_id)) {
-    await operation.save({ hold: holdFor('replica rebuild') });
+    const hold = holdFor('replica rebuild');
+    // The new version has no backup until the last of these steps starts one.
+    await operation.save({ hold: { ...hold, alerts: [...hold.alerts, 'backup_too_old'] } });
     await attempt('waiting for the replicas', () => awaitReplicas(host, linked));
     await stopOf(host, journal.id).release();
     await closeWorkshop(host);
