@@ -13,6 +13,8 @@ import { ownCluster, START_MS_MAX, startMembers } from '../../support/cluster-fi
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { ctl } from '../../support/restores.ts';
 
+/** As in production, a list of hosts leads only to a primary. */
+const HOSTS = '127.0.0.1,127.0.0.1';
 const TEST_MS = 900_000;
 const DCS = {
   synchronous_mode: true,
@@ -34,7 +36,7 @@ async function allStream({ members }: TestCluster): Promise<void> {
   }
 }
 
-/** The primary of east does not begin to stop while the file `gate` exists. */
+/** PostgreSQL does not begin to stop while the file `gate` exists. */
 async function twoClusters(hasBackups: boolean) {
   const east = await ownCluster({
     scope: 'east',
@@ -42,13 +44,12 @@ async function twoClusters(hasBackups: boolean) {
     dcs: { ...DCS, slots: { west: {} } },
   });
   const gate = `${east.dir}/gate`;
-  for (const member of east.members)
-    await member.edit({ postgresql: { before_stop: `sh -c "while [ -f ${gate} ]; do sleep 0.1; done"` } });
+  const gated = { postgresql: { before_stop: `sh -c "while [ -f ${gate} ]; do sleep 0.1; done"` } };
+  for (const member of east.members) await member.edit(gated);
   await useSmallSegments(east);
   if (hasBackups) await bootstrapWithBackups(east, { prefer_replica: false });
   const [primary] = await startMembers(east);
-  // As in production, a list of hosts leads only to a primary.
-  const standby_cluster = { host: '127.0.0.1,127.0.0.1', port: primary.port, primary_slot_name: 'west' };
+  const standby_cluster = { host: HOSTS, port: primary.port, primary_slot_name: 'west' };
   const west = await ownCluster({ scope: 'west', members: ['c', 'd'], dcs: { ...DCS, standby_cluster } });
   if (hasBackups)
     await bootstrapWithBackups(west, {
@@ -57,6 +58,7 @@ async function twoClusters(hasBackups: boolean) {
       prefer_replica: false,
       clone_replicas: false,
     });
+  for (const member of west.members) await member.edit(gated);
   west.startAll();
   await allStream(west);
   await east.synchronous();
@@ -83,10 +85,9 @@ function switchArguments(to: TestCluster, ...flags: readonly string[]): readonly
   return ['switchover', '--force', '--to-cluster', to.members[0]?.file ?? '', ...flags];
 }
 
-async function switchOver(from: TestCluster, to: TestCluster, ...flags: readonly string[]): Promise<string> {
+async function switchOver(from: TestCluster, to: TestCluster, ...flags: readonly string[]): Promise<void> {
   const { code, stdout, stderr } = await from.ctl(...switchArguments(to, ...flags));
   expect(code, stdout + stderr).toBe(0);
-  return stdout + stderr;
 }
 
 /** Starts the command, and kills it as soon as one of the clusters has recorded the phase. Returns its output. */
@@ -123,14 +124,14 @@ test.skipIf(!HAS_PGBACKREST)(
     for (const phase of ['', '', 'prepared', 'demoted', '', 'promoting', 'done', '', 'demoted', '']) {
       const startedMs = performance.now();
       if (phase !== '') await killAt(phase, from, to);
-      const output = await switchOver(from, to, ...(phase === '' ? [] : ['--resume']));
+      await switchOver(from, to, ...(phase === '' ? ['--host', HOSTS] : ['--resume']));
 
       await load.all.acknowledges();
       const { gapMs } = longestGap(
         load.all.ledger.entries.map(({ atMs }) => atMs),
         startedMs,
       );
-      console.log(`${output}killed at: ${phase || 'never'}; no writes for ${Math.round(gapMs)} ms`);
+      console.log(`killed at: ${phase || 'never'}; no writes for ${Math.round(gapMs)} ms`);
       await Promise.all([allStream(from), allStream(to)]);
       expect(await from.findPrimary()).toBeUndefined();
       expect((await backupStatus(await to.primary())).archive).not.toBeNull();
@@ -154,7 +155,7 @@ test.skipIf(!HAS_PGBACKREST)(
 );
 
 test(
-  'a switch can be cancelled, resists other changes, and survives the loss of both leaders',
+  'a switch can be cancelled, resists other changes, and survives the loss of both leaders or of the target',
   async () => {
     const { east, west, primary, gate } = await twoClusters(false);
     await ctl(primary, 'edit-config', '--force', '-s', 'slots.feed={database: postgres, plugin: pgoutput}');
@@ -165,7 +166,6 @@ test(
     await load.all.acknowledges();
 
     const refused = await east.ctl(...switchArguments(west, '--port', String(primary.port)));
-    console.log(refused.stdout + refused.stderr);
     expect(refused.stderr).toContain('KN2502');
     expect(await primary.log()).not.toContain('demoting');
 
@@ -193,7 +193,7 @@ test(
       ]);
     }
     expect(await slotsOf(primary)).toContain('feed');
-    console.log(await switchOver(west, east, '--cancel'));
+    await switchOver(west, east, '--cancel');
     await load.all.acknowledges();
     expect(await west.storeValue('history')).toBeUndefined();
     await Promise.all([allStream(east), allStream(west), east.synchronous()]);
@@ -205,7 +205,7 @@ test(
     await load.all.acknowledges(5_000);
     await primary.killNode();
     await rm(gate);
-    console.log(await switchOver(east, west, '--resume'));
+    await switchOver(east, west, '--resume');
 
     await load.all.acknowledges();
     await load.stop();
@@ -214,6 +214,14 @@ test(
     for (const member of [primary, standbyLeader]) member.start();
     await Promise.all([allStream(east), allStream(west)]);
     expect(await east.findPrimary()).toBeUndefined();
+
+    await writeFile(gate, '');
+    await killAt('demoted', west, east);
+    await Promise.all([...east.members.map((member) => member.killNode()), rm(gate)]);
+    const survivor = await leaderOf(west);
+    await ctl(survivor, 'switchover', '--abandon', '--force');
+    await ctl(survivor, 'promote-cluster', '--force');
+    expect(await load.all.lost()).toEqual([]);
   },
   TEST_MS,
 );
