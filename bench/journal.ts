@@ -3,7 +3,6 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import { isRecord } from '../src/core/model/json-record.ts';
-import { type Product } from '../src/local/cluster/product.ts';
 import { machine } from './machine.ts';
 
 export const JOURNAL = resolve(import.meta.dirname, '../build/bench/runs.jsonl');
@@ -23,6 +22,12 @@ export interface Entry extends Stamp {
   readonly [field: string]: unknown;
 }
 
+/** A product, or something that it is compared with. */
+export interface Measured {
+  readonly name: string;
+  readonly version: () => string;
+}
+
 let here: string | undefined;
 
 function command(): string {
@@ -37,7 +42,7 @@ export class Journal {
     this.#file = file;
   }
 
-  add(figure: string, product: Product, fields: Readonly<Record<string, unknown>>): void {
+  add(figure: string, product: Measured, fields: Readonly<Record<string, unknown>>): void {
     here ??= machine();
     const entry: Entry = {
       figure,

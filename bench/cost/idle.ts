@@ -1,10 +1,15 @@
-// Measures an idle cluster: memory and CPU time of each agent, its guard and its helper processes, and requests to etcd.
+// Measures idle clusters: memory and CPU time of each agent, its guard and its helper processes, and requests to etcd.
+// The products and the floor run at the same time, so that a change of load affects all alike.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from '../cluster.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
 import { type ProductName, PRODUCTS } from '../../src/local/cluster/product.ts';
-import type { Journal } from '../journal.ts';
+import { startEtcd } from '../../src/local/etcd/etcd-cluster.ts';
+import { isRunning, readProcess } from '../../src/system/process-table.ts';
+import type { Journal, Measured } from '../journal.ts';
 import { EtcdFront } from './etcd-front.ts';
-import { cpuMs, type Memory, memoryOf, pidsWith } from './process-cost.ts';
+import { Floor } from './floor.ts';
+import { cpuMs, type Memory, memoryOf, pidsWith, wakeUps } from './process-cost.ts';
 
 export interface IdleOrder {
   readonly products: readonly ProductName[];
@@ -15,8 +20,10 @@ export interface IdleOrder {
   readonly say: (line: string) => void;
 }
 
-/** Time for a new cluster to finish its startup work. */
-const SETTLE_MS = 60_000;
+/** Time for a new cluster to finish its startup work. V8 compacts the heap of a new process within about 105 s. */
+const SETTLE_MS = 115_000;
+/** The least time for the cluster that was started last. */
+const SETTLE_LAST_MS = 60_000;
 
 export interface MemberCost {
   readonly role: 'leader' | 'replica';
@@ -26,93 +33,161 @@ export interface MemberCost {
   readonly guardCpuPercent: number;
   /** The agent's other children, except PostgreSQL. */
   readonly helpersCpuPercent: number;
+  readonly wakeUpsPerSecond: number;
   readonly requestsPerMinute: number;
   readonly requests: Readonly<Record<string, number>>;
 }
 
-export async function measureIdle({ products, seconds, sizes, journal, say }: IdleOrder): Promise<void> {
-  for (const members of sizes)
-    for (const product of products) {
-      const found = await idleOf(product, members, seconds);
-      journal.add('idle', PRODUCTS[product], { members, seconds, ...found });
-      say(
-        `${product}, ${members} members, ${seconds} s idle, whole after ${Math.round(found.startMs)} ms; etcd ${found.etcdCpuPercent.toFixed(2)} % CPU`,
-      );
-      for (const each of found.costs) say(`  ${costText(each)}`);
-    }
+interface MemberPids {
+  readonly role: MemberCost['role'];
+  readonly agent: number;
+  readonly guard: readonly number[];
+  readonly helpers: readonly number[];
 }
 
-async function idleOf(product: ProductName, members: number, seconds: number) {
-  const front = await EtcdFront.listen();
-  const cluster = await BenchCluster.prepare({
-    product,
-    mode: 'on',
-    members,
-    etcdMembers: 1,
-    etcdFrontUrl: front.url,
-  });
-  try {
-    front.serve(cluster.etcd.endpoints[0] ?? '', () => cluster.members.map(({ agentPid }) => agentPid));
-    const startMs = performance.now();
-    cluster.startAll();
-    await cluster.whole();
-    const wholeMs = performance.now() - startMs;
-    const primary = await cluster.ready();
-    await sleep(SETTLE_MS);
-    const etcd = (await pidsWith('etcd', cluster.etcd.endpoints[0] ?? '')).at(-1);
-    const watched = cluster.members.map((node) => {
-      const { guard, jobs } = node.processes();
-      return { node, guard: guard[0]?.pid, helpers: jobs.map(({ pid }) => pid) };
-    });
-    const readCpu = () =>
-      Promise.all(
-        watched.map(({ node, guard, helpers }) =>
-          Promise.all([cpuMs(node.agentPid), cpuMs(guard), totalCpuMs(helpers)]),
-        ),
-      );
-    const [before, etcdBefore] = [await readCpu(), await cpuMs(etcd)];
-    front.reset();
-    const fromMs = performance.now();
-    await sleep(seconds * 1_000);
-    const tookMs = performance.now() - fromMs;
-    const counts = new Map([...front.counts].map(([pid, paths]) => [pid, new Map(paths)]));
-    const [after, etcdAfter] = [await readCpu(), await cpuMs(etcd)];
-    const share = (fromCpuMs = 0, toCpuMs = 0): number => ((toCpuMs - fromCpuMs) / tookMs) * 100;
-    const costs = await Promise.all(
-      watched.map(async ({ node, guard }, index): Promise<MemberCost> => {
-        const paths = counts.get(node.agentPid) ?? new Map<string, number>();
-        const perMinute = (number: number): number => (number * 60_000) / tookMs;
-        return {
-          role: node === primary ? 'leader' : 'replica',
-          agent: await memoryOf(node.agentPid),
-          guard: await memoryOf(guard),
-          agentCpuPercent: share(before[index]?.[0], after[index]?.[0]),
-          guardCpuPercent: share(before[index]?.[1], after[index]?.[1]),
-          helpersCpuPercent: share(before[index]?.[2], after[index]?.[2]),
-          requestsPerMinute: perMinute([...paths.values()].reduce((sum, each) => sum + each, 0)),
-          requests: Object.fromEntries([...paths].map(([path, number]) => [path, perMinute(number)])),
-        };
-      }),
-    );
-    const unattributed = [...(counts.get(0)?.values() ?? [])].reduce((sum, each) => sum + each, 0);
-    return { startMs: wholeMs, etcdCpuPercent: share(etcdBefore, etcdAfter), unattributed, costs };
-  } finally {
-    await cluster.stop();
-    front.close();
+/** A product's cluster, or the floor. Each has its own etcd. */
+interface Subject {
+  readonly product: Measured;
+  readonly front: EtcdFront;
+  readonly etcdUrl: string;
+  readonly startMs?: number;
+  readonly pids: () => readonly MemberPids[];
+}
+
+type Cleanups = (() => unknown)[];
+
+export async function measureIdle({ products, seconds, sizes, journal, say }: IdleOrder): Promise<void> {
+  for (const members of sizes) {
+    const cleanups: Cleanups = [];
+    try {
+      const subjects: Subject[] = [];
+      const settled = sleep(SETTLE_MS);
+      for (const product of products) subjects.push(...(await startProduct(product, members, cleanups)));
+      await Promise.all([settled, sleep(SETTLE_LAST_MS)]);
+      for (const { product, ...found } of await Promise.all(subjects.map((each) => idleOf(each, seconds)))) {
+        const meanCpuPercent = sum(found.costs.map(cpuPercentOf)) / members;
+        journal.add('idle', product, { members, seconds, meanCpuPercent, ...found });
+        say(
+          `${product.version()}, ${members} members, ${seconds} s idle: ${meanCpuPercent.toFixed(2)} % CPU per member; ` +
+            `etcd ${found.etcdCpuPercent.toFixed(2)} % CPU`,
+        );
+        say(found.costs.map((each) => `  ${costText(each)}`).join('\n'));
+      }
+    } finally {
+      for (const cleanup of cleanups.toReversed()) await cleanup();
+    }
   }
 }
 
-async function totalCpuMs(pids: readonly number[]): Promise<number> {
-  return (await Promise.all(pids.map((pid) => cpuMs(pid)))).reduce((sum, each) => sum + each, 0);
+/** Kornak comes with its floor. */
+async function startProduct(product: ProductName, members: number, cleanups: Cleanups): Promise<readonly Subject[]> {
+  const front = await EtcdFront.listen();
+  cleanups.push(() => front.close());
+  const cluster = await BenchCluster.prepare({ product, mode: 'on', members, etcdMembers: 1, etcdFrontUrl: front.url });
+  cleanups.push(() => cluster.stop());
+  const [etcdUrl = ''] = cluster.etcd.endpoints;
+  front.serve(etcdUrl, () => cluster.members.map(({ agentPid }) => agentPid));
+  const fromMs = performance.now();
+  cluster.startAll();
+  const primary = await cluster.whole();
+  const startMs = performance.now() - fromMs;
+  await cluster.ready();
+  const pidsOf = (member: Member): MemberPids => {
+    const { guard, jobs } = member.processes();
+    const role = member === primary ? 'leader' : 'replica';
+    return { role, agent: member.agentPid, guard: guard.map(({ pid }) => pid), helpers: jobs.map(({ pid }) => pid) };
+  };
+  const subject = { product: PRODUCTS[product], front, etcdUrl, startMs, pids: () => cluster.members.map(pidsOf) };
+  return product === 'kornak' ? [subject, await startFloor(primary, cluster.members, cleanups)] : [subject];
+}
+
+async function startFloor(primary: Member, members: readonly Member[], cleanups: Cleanups): Promise<Subject> {
+  const [front, etcd, floor] = [await EtcdFront.listen(), await startEtcd({ size: 1 }), new Floor()];
+  cleanups.push(
+    () => front.close(),
+    () => etcd.stop(),
+    () => floor.stop(),
+  );
+  const [etcdUrl = ''] = etcd.endpoints;
+  const agents = (): readonly number[] => floor.programs.map(({ id }) => id.pid);
+  front.serve(etcdUrl, agents);
+  await floor.start(primary, members, front.url);
+  return {
+    product: { name: 'floor', version: () => `Floor on Node.js ${process.versions.node}` },
+    front,
+    etcdUrl,
+    pids: () => agents().map((agent, at) => ({ role: at === 0 ? 'leader' : 'replica', agent, guard: [], helpers: [] })),
+  };
+}
+
+async function idleOf({ product, front, etcdUrl, startMs, pids }: Subject, seconds: number) {
+  const etcd = (await pidsWith('etcd', etcdUrl)).slice(-1);
+  const members = pids();
+  front.reset();
+  const [etcdCpuPercent, costs] = await Promise.all([
+    cpuPercent(etcd, seconds),
+    Promise.all(members.map((member) => costOf(member, front, seconds))),
+  ]);
+  for (const { role, agent } of members) {
+    const found = readProcess(agent);
+    if (found === undefined || !isRunning(found)) throw new Error(`${product.name}: a ${role} exited during the run`);
+  }
+  return { product, startMs, etcdCpuPercent, unattributed: sum([...(front.counts.get(0)?.values() ?? [])]), costs };
+}
+
+async function costOf(pids: MemberPids, front: EtcdFront, seconds: number): Promise<MemberCost> {
+  const { role, agent, guard, helpers } = pids;
+  const [agentCpuPercent, guardCpuPercent, helpersCpuPercent, wakeUpsPerSecond] = await Promise.all([
+    cpuPercent([agent], seconds),
+    cpuPercent(guard, seconds),
+    cpuPercent(helpers, seconds),
+    perSecond(wakeUps, [agent, ...guard, ...helpers], seconds),
+  ]);
+  const requests = [...(front.counts.get(agent) ?? [])].map(([path, count]) => [path, (count * 60) / seconds] as const);
+  return {
+    role,
+    agent: await memoryOf(agent),
+    guard: await memoryOf(guard[0]),
+    agentCpuPercent,
+    guardCpuPercent,
+    helpersCpuPercent,
+    wakeUpsPerSecond,
+    requestsPerMinute: sum(requests.map(([, count]) => count)),
+    requests: Object.fromEntries(requests),
+  };
+}
+
+async function cpuPercent(pids: readonly number[], seconds: number): Promise<number> {
+  return ((await perSecond(cpuMs, pids, seconds)) / 1_000) * 100;
+}
+
+/** How fast a counter of these processes grows. */
+async function perSecond(
+  read: (pid: number) => Promise<number>,
+  pids: readonly number[],
+  seconds: number,
+): Promise<number> {
+  const total = async (): Promise<number> => sum(await Promise.all(pids.map((pid) => read(pid))));
+  const before = await total();
+  await sleep(seconds * 1_000);
+  return ((await total()) - before) / seconds;
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, each) => total + each, 0);
+}
+
+function cpuPercentOf({ agentCpuPercent, guardCpuPercent, helpersCpuPercent }: MemberCost): number {
+  return agentCpuPercent + guardCpuPercent + helpersCpuPercent;
 }
 
 function costText(cost: MemberCost): string {
   const { role, agent, guard, agentCpuPercent, guardCpuPercent, helpersCpuPercent, requestsPerMinute } = cost;
-  const total = agentCpuPercent + guardCpuPercent + helpersCpuPercent;
+  const total = cpuPercentOf(cost);
   const memory = ({ rssMiB, pssMiB }: Memory): string => `RSS ${rssMiB.toFixed(1)} PSS ${pssMiB.toFixed(1)} MiB`;
   return (
     `${role}: agent ${memory(agent)}, guard ${memory(guard)}, CPU ${total.toFixed(2)} % ` +
     `(agent ${agentCpuPercent.toFixed(2)}, guard ${guardCpuPercent.toFixed(2)}, helpers ${helpersCpuPercent.toFixed(2)}), ` +
-    `${requestsPerMinute.toFixed(1)} etcd requests a minute`
+    `${cost.wakeUpsPerSecond.toFixed(1)} wake-ups a second, ${requestsPerMinute.toFixed(1)} etcd requests a minute`
   );
 }

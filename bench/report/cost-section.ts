@@ -38,6 +38,7 @@ const IDLE_HEAD = [
 function idleRow(entry: Entry, role: 'leader' | 'replica'): readonly string[] {
   const costs = costsOf(entry, role);
   const isFirst = role === 'leader';
+  const startMs = numberOf(entry, 'startMs');
   return [
     entry.product,
     String(numberOf(entry, 'members')),
@@ -53,7 +54,7 @@ function idleRow(entry: Entry, role: 'leader' | 'replica'): readonly string[] {
     ),
     digits(median(costs, (cost) => cost['requestsPerMinute'])),
     isFirst ? digits(numberOf(entry, 'etcdCpuPercent') ?? 0, 2) : '',
-    isFirst ? secondsText(numberOf(entry, 'startMs') ?? 0) : '',
+    isFirst && startMs !== undefined ? secondsText(startMs) : '',
   ];
 }
 
@@ -77,7 +78,7 @@ export function idleSection(journal: readonly Entry[]): Section {
       '## Idle, and by number of members',
       '',
       'Synchronous mode, one etcd member, no writes. Memory is in MiB and CPU in percent of one core. Replica rows are medians.',
-      'Start: time to create the cluster until all members stream.',
+      'Start: time to create the cluster until all members stream. Floor: a bare Node.js process with only the renewals, heartbeats and probes.',
       '',
       ...table(
         IDLE_HEAD,

@@ -9,7 +9,7 @@ const PAGE = Buffer.alloc(4096);
  * Node.js does not export this flag. An unnamed file leaves nothing behind, and is invisible to backups, rewinds and
  * emptiness checks.
  */
-const O_TMPFILE = 0o20000000 | constants.O_DIRECTORY;
+export const O_TMPFILE = 0o20000000 | constants.O_DIRECTORY;
 /** Error codes of file systems that do not support O_TMPFILE. */
 const UNNAMED_REFUSED = new Set(['EOPNOTSUPP', 'ENOTSUP', 'EISDIR', 'EINVAL']);
 
