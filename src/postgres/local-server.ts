@@ -82,7 +82,7 @@ export class LocalServer implements Postgres {
   /** The last state that was read. */
   #lastData: LocalPostgres['data'] | undefined;
   #pidFile: string | undefined;
-  #hasLogList = true;
+  #logs: Pick<DirectoryFacts, 'hasLogList' | 'logBytes'> = { hasLogList: true };
   readonly #installation: Installation;
   #running: AbortController | undefined;
   #lastError: string | undefined;
@@ -337,7 +337,7 @@ export class LocalServer implements Postgres {
       return this.#stalls.orLogged(await this.#trouble.look(deadline));
     }
     this.#stalls.forget();
-    await this.#trouble.forget(deadline, this.#hasLogList);
+    await this.#trouble.forget(deadline, this.#logs);
     return undefined;
   }
 
@@ -369,9 +369,9 @@ export class LocalServer implements Postgres {
 
   async #look(deadline: Deadline): Promise<DirectoryFacts | undefined> {
     const looked = await this.#looks.run(() => this.#disks.look(), deadline);
+    this.#logs = looked?.value ?? { hasLogList: this.#logs.hasLogList };
     if (looked?.value === undefined) return undefined;
     this.#pidFile = looked.value.pidFile;
-    this.#hasLogList = looked.value.hasLogList;
     this.#postmaster.notePidFile(this.#pidFile);
     this.#options.served?.note(this.#pidFile, this.#postmaster.find());
     return looked.value;

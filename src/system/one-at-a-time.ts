@@ -11,6 +11,10 @@ export class OneAtATime {
   readonly #waiting = new Set<() => void>();
   #isBusy = false;
 
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+
   /** Returns undefined if the work has not started or finished by the deadline. Started work may still finish later. */
   async run<T>(work: () => Promise<T>, deadline: Deadline): Promise<{ readonly value: T } | undefined> {
     while (this.#isBusy) {

@@ -34,6 +34,11 @@ export class LogTail {
     return path === undefined ? '' : readRange(path, from, this.#position?.size ?? 0);
   }
 
+  /** Like `skip`, for a file whose size is known. */
+  skipTo(path: string | undefined, size: number): void {
+    this.#position = { path, size, atMs: Date.now() };
+  }
+
   /** Moves to the end of the file, and returns the offset at which the new text begins. */
   async skip(path: string | undefined): Promise<number> {
     const before = this.#position;

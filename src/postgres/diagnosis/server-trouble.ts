@@ -3,6 +3,7 @@ import type { ServerTrouble, ServerTroubleKind } from '../../core/model/healing.
 import type { Deadline } from '../../system/deadline.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
 import type { Binaries } from '../control/binaries.ts';
+import type { DirectoryFacts } from '../disk/protocol.ts';
 import type { PostgresOptions } from '../options.ts';
 import { collectorFile, LogTail } from './log-files.ts';
 import { type LogMessage, messagesIn } from './log-messages.ts';
@@ -91,14 +92,19 @@ export class TroubleReader {
   }
 
   /**
-   * Discards everything logged so far, because the server is healthy or its data has been replaced. `hasLogList` is false if
-   * current_logfiles is known to be missing.
+   * Discards everything logged so far, because the server is healthy or its data has been replaced. With `facts` that
+   * were just read, it needs no disk access unless the logging collector is on.
    */
-  async forget(deadline: Deadline, hasLogList = true): Promise<void> {
+  async forget(deadline: Deadline, facts?: Pick<DirectoryFacts, 'hasLogList' | 'logBytes'>): Promise<void> {
     this.#last = undefined;
+    if (facts?.logBytes !== undefined && !facts.hasLogList && !this.#looks.isBusy) {
+      this.#stderr.skipTo(this.#stderrPath, facts.logBytes);
+      this.#collected.skipTo(undefined, 0);
+      return;
+    }
     await this.#looks.run(async () => {
       await this.#stderr.skip(this.#stderrPath);
-      await this.#collected.skip(hasLogList ? (await collectorFile(this.#dataDir))?.path : undefined);
+      await this.#collected.skip(facts?.hasLogList === false ? undefined : (await collectorFile(this.#dataDir))?.path);
       this.#last = undefined;
     }, deadline);
   }

@@ -1,9 +1,16 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
-import type { Readable, Writable } from 'node:stream';
-import type { Clock } from '../../ports/clock.ts';
+import type { Duplex, Readable, Writable } from 'node:stream';
+import type { CancelTimer, Clock } from '../../ports/clock.ts';
 import { toolEnvironment } from '../../system/child-environment.ts';
 import { spawned } from '../../system/spawned.ts';
-import { type DirectoryFacts, type DiskReply, type DiskRequest, LINE_CHARS_MAX, type WriteProbe } from './protocol.ts';
+import {
+  type DirectoryFacts,
+  type DiskReply,
+  type DiskRequest,
+  MessageReader,
+  SERIAL_FD,
+  type WriteProbe,
+} from './protocol.ts';
 
 type Child = ChildProcessByStdio<Writable, Readable, null>;
 type Request = DiskRequest extends infer R ? (R extends { readonly id: number } ? Omit<R, 'id'> : never) : never;
@@ -17,6 +24,13 @@ const SILENT_MS = 3_000;
 const ANSWER_MS = 2_000;
 /** The limit before its first message. On a slow machine, a shorter limit would kill every helper while it starts. */
 const STARTUP_MS = 30_000;
+/**
+ * Requests that the serial channel has not answered by then are repeated on the concurrent one. Its first heartbeat still
+ * arrives before a write counts as stalled.
+ */
+const SERIAL_ANSWER_MS = 300;
+/** The serial channel is then avoided for this long, so that a slow disk does not get every write twice. */
+const SERIAL_PAUSE_MS = 60_000;
 
 /**
  * The client of the helper process. A request cannot be cancelled: it ends when the disk responds or the helper exits.
@@ -31,8 +45,11 @@ export class DiskHelper {
   #busySinceMs = Number.NEGATIVE_INFINITY;
   #hasAnswered = false;
   #lastId = 0;
-  #rest = '';
-  #unsent = '';
+  #unsent: DiskRequest[] = [];
+  /** The id of the message after which the serial channel is free. Undefined if it is free now. */
+  #serialAwaits: number | undefined;
+  #serialPausedUntilMs = Number.NEGATIVE_INFINITY;
+  #cancelRepeat: CancelTimer | undefined;
   #isClosed = false;
 
   constructor(program: string, clock: Clock) {
@@ -92,15 +109,25 @@ export class DiskHelper {
     const id = this.#lastId;
     return new Promise((resolve) => {
       this.#waiting.set(id, resolve);
-      if (this.#unsent === '') queueMicrotask(() => this.#flush(child));
-      this.#unsent += `${JSON.stringify({ id, ...question })}\n`;
+      if (this.#unsent.length === 0) queueMicrotask(() => this.#flush(child));
+      this.#unsent.push({ id, ...question });
     });
   }
 
   /** Requests that are made together wake the helper only once. */
   #flush(child: Child): void {
-    child.stdin.write(this.#unsent);
-    this.#unsent = '';
+    const requests = this.#unsent;
+    this.#unsent = [];
+    const isFree = this.#serialAwaits === undefined && this.#clock.bootMs() >= this.#serialPausedUntilMs;
+    // A failover waits for reads, so a read never waits for a write.
+    const isMixed = requests.some(({ op }) => op !== requests[0]?.op);
+    if (!isFree || isMixed) return send(child.stdin, requests);
+    send(serialOf(child), requests);
+    this.#serialAwaits = requests.at(-1)?.id;
+    this.#cancelRepeat = this.#clock.after(SERIAL_ANSWER_MS, () => {
+      this.#serialPausedUntilMs = this.#clock.bootMs() + SERIAL_PAUSE_MS;
+      send(child.stdin, requests);
+    });
   }
 
   #start(): void {
@@ -108,29 +135,44 @@ export class DiskHelper {
     if (this.#isClosed || nowMs - this.#startedMs < START_AGAIN_MS) return;
     this.#startedMs = nowMs;
     this.#hasAnswered = false;
-    this.#rest = '';
-    const env = { ...toolEnvironment(process.env, undefined), UV_THREADPOOL_SIZE: THREADS, NODE_OPTIONS: '' };
+    this.#serialAwaits = 0;
+    const env = {
+      ...toolEnvironment(process.env, undefined),
+      UV_THREADPOOL_SIZE: THREADS,
+      NODE_OPTIONS: '',
+      SERIAL_CHANNEL: 'on',
+    };
     const args = [...SMALL_NODE, this.#program];
-    const child = spawned(() => spawn(process.execPath, args, { cwd: '/', env, stdio: ['pipe', 'pipe', 'ignore'] }));
+    const child = spawned(
+      () => spawn(process.execPath, args, { cwd: '/', env, stdio: ['pipe', 'pipe', 'ignore', 'pipe'] }) as Child,
+    );
     if (typeof child === 'string') return;
     this.#child = child;
-    child.stdin.on('error', () => {}); // The exit is handled below.
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => this.#receive(child, chunk));
+    for (const input of [child.stdin, serialOf(child)]) input.on('error', () => {}); // The exit is handled below.
+    this.#listen(child, child.stdout, (reply) => this.#deliver(reply));
+    this.#listen(child, serialOf(child), (reply) => {
+      this.#deliver(reply);
+      if (reply.id !== this.#serialAwaits) return;
+      this.#serialAwaits = undefined;
+      this.#cancelRepeat?.();
+    });
     child.on('error', () => this.#ended(child));
     child.on('exit', () => this.#ended(child));
     child.unref();
   }
 
-  #receive(child: Child, chunk: string): void {
-    if (this.#child !== child) return;
-    this.#lastMessageMs = this.#clock.bootMs();
-    this.#hasAnswered = true;
-    const lines = (this.#rest + chunk).split('\n');
-    this.#rest = lines.pop() ?? '';
-    if (this.#rest.length > LINE_CHARS_MAX) child.kill('SIGKILL');
-    for (const line of lines) this.#deliver(JSON.parse(line) as DiskReply);
+  #listen(child: Child, channel: Readable, onReply: (reply: DiskReply) => void): void {
+    const replies = new MessageReader<DiskReply>();
+    channel.setEncoding('utf8').on('data', (chunk: string) => {
+      if (this.#child !== child) return;
+      this.#lastMessageMs = this.#clock.bootMs();
+      this.#hasAnswered = true;
+      for (const reply of replies.push(chunk)) onReply(reply);
+      if (replies.isLineTooLong) child.kill('SIGKILL');
+    });
   }
 
+  /** The first reply to a repeated request counts. */
   #deliver(reply: DiskReply): void {
     const settle = this.#waiting.get(reply.id);
     this.#waiting.delete(reply.id);
@@ -140,8 +182,17 @@ export class DiskHelper {
   #ended(child: Child): void {
     if (this.#child !== child) return;
     this.#child = undefined;
+    this.#cancelRepeat?.();
     const waiting = [...this.#waiting.values()];
     this.#waiting.clear();
     for (const settle of waiting) settle(undefined);
   }
+}
+
+function serialOf(child: Child): Duplex {
+  return child.stdio[SERIAL_FD] as Duplex;
+}
+
+function send(channel: Writable, requests: readonly DiskRequest[]): void {
+  channel.write(requests.map((request) => `${JSON.stringify(request)}\n`).join(''));
 }

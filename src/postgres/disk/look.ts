@@ -1,5 +1,4 @@
-import { join } from 'node:path';
-import { readdir, readFile, stat } from './file-calls.ts';
+import { type FileCalls, POOLED_CALLS } from './file-calls.ts';
 import type { DirectoryFacts } from './protocol.ts';
 
 /** Hidden files and lost+found, which do not make a data directory non-empty. */
@@ -12,13 +11,19 @@ export function isForeignEntry(name: string): boolean {
 }
 
 /** Throws the system's error if the directory exists and cannot be read. */
-export async function look(dataDir: string, stateDir: string): Promise<DirectoryFacts> {
-  const entries = (await ifPresent(() => readdir(dataDir)))?.filter((name) => !isForeignEntry(name)) ?? [];
-  const unfinished = await ifPresent(() => readFile(join(stateDir, 'unfinished'), 'utf8'));
-  const control = await ifPresent(() => stat(join(dataDir, 'global/pg_control')));
-  const pidFile = await ifPresent(() => readFile(join(dataDir, 'postmaster.pid'), 'latin1'));
+export async function look(
+  dataDir: string,
+  stateDir: string,
+  calls: FileCalls = POOLED_CALLS,
+): Promise<DirectoryFacts> {
+  const entries = (await ifPresent(() => calls.readdir(dataDir)))?.filter((name) => !isForeignEntry(name)) ?? [];
+  const unfinished = await ifPresent(() => calls.readFile(`${stateDir}/unfinished`, 'utf8'));
+  const control = await ifPresent(() => calls.stat(`${dataDir}/global/pg_control`));
+  const pidFile = await ifPresent(() => calls.readFile(`${dataDir}/postmaster.pid`, 'latin1'));
+  // A link is not followed, because it may lead to another disk.
+  const log = await ifPresent(() => calls.lstat(`${stateDir}/postgres.log`)).catch(() => undefined);
   // The first listing may predate the end of the unfinished work. A second one costs less than a call for each name.
-  const names = (await ifPresent(() => readdir(dataDir))) ?? [];
+  const names = (await ifPresent(() => calls.readdir(dataDir))) ?? [];
   return {
     entries: entries.slice(0, ENTRIES_MAX),
     hasSignal: names.includes('standby.signal') || names.includes('recovery.signal'),
@@ -26,11 +31,12 @@ export async function look(dataDir: string, stateDir: string): Promise<Directory
     hasLogList: names.includes('current_logfiles'),
     ...(unfinished === undefined ? {} : { unfinished }),
     ...(control === undefined ? {} : { controlMs: control.mtimeMs }),
+    ...(log?.isFile() === true && { logBytes: log.size }),
     ...(pidFile === undefined ? {} : { pidFile }),
   };
 }
 
-async function ifPresent<T>(read: () => Promise<T>): Promise<T | undefined> {
+async function ifPresent<T>(read: () => T | Promise<T>): Promise<T | undefined> {
   try {
     return await read();
   } catch (error) {

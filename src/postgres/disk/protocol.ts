@@ -1,5 +1,11 @@
-// The disk helper's protocol: one JSON object per line, and each reply has the id of its request. While a request is running,
-// the helper also sends heartbeats with id 0, so that a stalled helper is not mistaken for a hung disk.
+// The disk helper's protocol: one JSON object per line, and each reply has the id of its request. It has two channels, and each
+// starts with a heartbeat.
+// - The concurrent channel is standard input and output. A request that hangs delays no other. While one is running, the helper
+//   sends heartbeats, so that a stalled helper is not mistaken for a hung disk.
+// - The serial channel costs less processor time. It runs requests one after another, and is silent while one hangs.
+
+export const SERIAL_FD = 3;
+export const HEARTBEAT = '{"id":0}\n';
 
 export type DiskRequest = { readonly id: number } & (
   | { readonly op: 'look'; readonly dataDir: string; readonly stateDir: string }
@@ -19,6 +25,8 @@ export interface DirectoryFacts {
   readonly hasBackupLabel: boolean;
   /** The logging collector has listed its files in current_logfiles. */
   readonly hasLogList: boolean;
+  /** The size of postgres.log in the state directory, if it is known. */
+  readonly logBytes?: number;
   /** The contents of postmaster.pid, if it exists. */
   readonly pidFile?: string;
 }
@@ -39,3 +47,19 @@ export type DiskReply =
 
 /** Longest line either side reads. */
 export const LINE_CHARS_MAX = 65_536;
+
+/** Decodes the messages of one channel. */
+export class MessageReader<T> {
+  #rest = '';
+
+  get isLineTooLong(): boolean {
+    return this.#rest.length > LINE_CHARS_MAX;
+  }
+
+  /** The messages that `chunk` completes. */
+  push(chunk: string): readonly T[] {
+    const lines = (this.#rest + chunk).split('\n');
+    this.#rest = lines.pop() ?? '';
+    return lines.map((line) => JSON.parse(line) as T);
+  }
+}

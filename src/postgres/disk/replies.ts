@@ -1,9 +1,8 @@
-import type { DiskReply } from './protocol.ts';
+import { type DiskReply, HEARTBEAT } from './protocol.ts';
 
 const HEARTBEAT_MS = 250;
-const HEARTBEAT = '{"id":0}\n';
 
-/** The helper's output: one heartbeat at the start, the replies, and further heartbeats for as long as a request is running. */
+/** The concurrent channel's output: one heartbeat at the start, the replies, and further heartbeats for as long as a request is running. */
 export class Replies {
   readonly #write: (text: string) => void;
   #running = 0;
