@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { type ClientRequest, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import type { OnReadOpts } from 'node:net';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Redacted } from '../core/model/redacted.ts';
 import type { Problem } from '../errors/problem.ts';
@@ -89,9 +90,12 @@ function settingsOf(method: ApiCall['method'], bodyBytes: number, options: ApiCl
   };
 }
 
-/** Starts a GET request on a new connection, with the configured credentials and TLS options. */
-export function beginRequest(target: URL, options: ApiClientOptions): ClientRequest {
-  const settings = settingsOf('GET', 0, options);
+/**
+ * Starts a GET request on a new connection, with the configured credentials and TLS options. `onread` receives all input, and must
+ * push to the socket what the HTTP parser needs.
+ */
+export function beginRequest(target: URL, options: ApiClientOptions, onread: OnReadOpts): ClientRequest {
+  const settings = { ...settingsOf('GET', 0, options), onread };
   return target.protocol === 'https:'
     ? httpsRequest(target, { ...settings, ...trust(options) })
     : httpRequest(target, settings);

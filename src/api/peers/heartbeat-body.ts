@@ -1,5 +1,4 @@
 // Encodes a heartbeat as one short line that older and newer versions can read.
-import { compactJson } from '../../core/layout/compact-json.ts';
 import { countField, recordFromJson, textField } from '../../core/layout/fields.ts';
 import type { Beat, BeatState } from '../../core/model/leader-signs.ts';
 
@@ -7,7 +6,7 @@ const VERSION = 1;
 const STATES: readonly BeatState[] = ['leads', 'stopping', 'resigns', 'withheld'];
 
 export function beatLine({ term, state, renewMs }: Beat): string {
-  return `${compactJson({ v: VERSION, reign: term, state, renewMs: Math.ceil(renewMs) })}\n`;
+  return `${JSON.stringify({ v: VERSION, reign: term, state, renewMs: Math.ceil(renewMs) })}\n`;
 }
 
 /**

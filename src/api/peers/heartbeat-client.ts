@@ -1,6 +1,5 @@
 // Reads the heartbeat stream of another member. Only complete, valid lines count, and an invalid stream is closed.
 import type { IncomingMessage } from 'node:http';
-import { StringDecoder } from 'node:string_decoder';
 import type { Beat } from '../../core/model/leader-signs.ts';
 import type { BeatSink } from '../../ports/peers.ts';
 import { afterReading } from '../http/after-reading.ts';
@@ -11,6 +10,7 @@ import { beatFrom } from './heartbeat-body.ts';
 const LINE_CHARS_MAX = 1_024;
 /** A stream with more invalid lines than this is closed. */
 const INVALID_LINES_MAX = 20;
+const READ_BYTES = 4_096;
 
 /** These errors come from the peer's kernel or agent. Any other error may be caused by the network. */
 const REFUSALS: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
@@ -35,13 +35,14 @@ export function heartbeatClient(options: ApiClientOptions): HeartbeatClient {
 
 class Listening implements HeartbeatStream {
   private readonly sink: BeatSink;
-  private readonly decoder = new StringDecoder('utf8');
   private rest = '';
   private invalidLines = 0;
   /** Nearly every line repeats the one before it. */
   private last: { readonly line: string; readonly beat: Beat | undefined } | undefined;
   private isOver = false;
   private isBegun = false;
+  /** The rest of the connection is the body. It then bypasses two streams and the HTTP parser, which cost more than the heartbeat. */
+  private isPlainBody = false;
   private destroy: () => void = () => undefined;
   private cancelTimer: () => void = () => undefined;
 
@@ -55,7 +56,13 @@ class Listening implements HeartbeatStream {
       this.end('silent', `${apiUrl} is not a valid REST API URL`);
       return;
     }
-    const request = beginRequest(new URL(url), options);
+    const buffer = Buffer.alloc(READ_BYTES);
+    const callback = (bytes: number): boolean => {
+      if (this.isPlainBody) this.take(buffer.toString('latin1', 0, bytes));
+      else request.socket?.push(Buffer.from(buffer.subarray(0, bytes)));
+      return true;
+    };
+    const request = beginRequest(new URL(url), options, { buffer, callback });
     this.destroy = () => request.destroy();
     this.cancelTimer = afterReading(budgetMs, () => this.end('silent', `no heartbeat within ${budgetMs} ms`));
     request.on('response', (answer) => this.answered(answer));
@@ -86,15 +93,21 @@ class Listening implements HeartbeatStream {
       return;
     }
     this.isBegun = true;
-    answer.on('data', (chunk: Buffer) => this.take(chunk));
+    // A proxy may have changed the encoding.
+    const isFramed = 'transfer-encoding' in answer.headers || 'content-length' in answer.headers;
+    answer.on('data', (chunk: Buffer) => {
+      this.isPlainBody = !isFramed;
+      this.take(chunk.toString('latin1'));
+    });
     // A clean end comes from the peer's kernel, as it does when the agent is killed.
     answer.on('end', () => this.end('refused', 'the peer closed the heartbeat stream'));
     // The request's own handlers report the cause.
     answer.on('error', () => undefined);
   }
 
-  private take(chunk: Buffer): void {
-    const lines = (this.rest + this.decoder.write(chunk)).split('\n');
+  /** The fields that count are ASCII. */
+  private take(text: string): void {
+    const lines = (this.rest + text).split('\n');
     this.rest = lines.pop() ?? '';
     for (const line of lines) {
       if (this.isOver) return;

@@ -318,6 +318,22 @@ test('HEAD and OPTIONS are answered as everywhere, without a stream', async () =
   expect(status).toBe(503);
 });
 
+test.each(['chunked', 'plain'])('a %s stream delivers every line in order, wherever a read ends', async (encoding) => {
+  const terms = Array.from({ length: 500 }, (_, at) => at + 1);
+  const text = terms.map((term) => beatLine({ ...BEAT, term })).join('');
+  let response: ServerResponse | undefined;
+  const url = await odd((answer) => {
+    if (encoding === 'plain') answer.removeHeader('Transfer-Encoding');
+    answer.writeHead(200, NDJSON).write(text.slice(0, 10_001));
+    response = answer;
+  });
+  const heard = listen(url);
+  await heard.count(1);
+  response?.end(text.slice(10_001));
+  expect(await heard.ended).toContain('refused');
+  expect(heard.beats.map(({ term }) => term)).toEqual(terms);
+});
+
 test('partial lines are buffered, and invalid lines are skipped', async () => {
   let response: ServerResponse | undefined;
   const url = await odd((answer) => {
