@@ -5,10 +5,13 @@ import { isIP, type LookupFunction } from 'node:net';
 /** A healthy name server responds within this time. */
 const LOOKUP_WAIT_MS = 100;
 const NAMES_MAX = 256;
+/** The health probe connects to localhost every two seconds, and that name does not move. */
+const LOCALHOST_FRESH_MS = 60_000;
 
 type Resolve = (host: string, options: LookupAllOptions) => Promise<LookupAddress[]>;
 
 interface Name {
+  askedMs: number;
   last?: LookupAddress[] | undefined;
   /** The result of the running lookup, shared by all callers. */
   answer?: Promise<LookupAddress[]> | undefined;
@@ -26,8 +29,11 @@ class RememberedNames {
   addresses(host: string, options: LookupAllOptions): Promise<LookupAddress[]> {
     const key = `${host} ${options.family ?? 0} ${options.hints ?? 0}`;
     if (this.#names.size >= NAMES_MAX && !this.#names.has(key)) this.#names.clear();
-    const name = this.#names.get(key) ?? {};
+    const name = this.#names.get(key) ?? { askedMs: 0 };
     this.#names.set(key, name);
+    if (host === 'localhost' && name.last !== undefined && performance.now() - name.askedMs < LOCALHOST_FRESH_MS)
+      return Promise.resolve(name.last);
+    name.askedMs = performance.now();
     name.answer ??= answerOf(name, this.#resolve(host, options));
     return name.answer;
   }

@@ -1,4 +1,4 @@
-import { accessSync, closeSync, constants, openSync, writeSync } from 'node:fs';
+import { accessSync, closeSync, constants, openSync, statSync, writeSync } from 'node:fs';
 import type { WatchdogState } from '../../core/model/watchdog.ts';
 import type { Watchdog } from '../../ports/watchdog.ts';
 import type { WatchdogIoctl } from './native-ioctl.ts';
@@ -135,6 +135,8 @@ function armedState({ timeoutS, requestedS }: Open): WatchdogState {
 
 function whyNotWritable(device: string): string | undefined {
   try {
+    // Most machines have no device. This runs several times a second, and an exception costs more than the call.
+    if (statSync(device, { throwIfNoEntry: false }) === undefined) return `${device} cannot be written: ENOENT`;
     accessSync(device, constants.W_OK);
     return undefined;
   } catch (error) {

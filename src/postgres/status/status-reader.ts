@@ -38,6 +38,8 @@ export class StatusReader {
   /** The startup process that was seen at the end of the WAL on disk. */
   #replayedAllBy: number | undefined;
   #waitsForWal = false;
+  /** An idle primary returns the same status every second. */
+  #last: { readonly text: string; readonly answer: StatusAnswer } | undefined;
   readonly #startup = new StartupParameters();
 
   constructor(options: PostgresOptions, files: ConfigurationFiles, receivers: ReceiverWatch, onLost: () => void) {
@@ -97,7 +99,8 @@ export class StatusReader {
   async #answer(postmaster: PostmasterId, deadline: Deadline): Promise<StatusAnswer> {
     const text = await this.sql(postmaster).value({ name: 'status', text: STATUS_QUERY }, 'status', deadline);
     if (text === undefined) throw new SqlFailure('the status query returned no row', undefined);
-    return statusAnswerFromText(text);
+    if (text !== this.#last?.text) this.#last = { text, answer: statusAnswerFromText(text) };
+    return this.#last.answer;
   }
 
   #switchTo(postmaster: PostmasterId): void {

@@ -2,7 +2,7 @@ import dns, { type LookupAddress } from 'node:dns';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { httpGet } from '../../../src/agent/http-peers.ts';
 import { rememberNames } from '../../../src/agent/remembered-names.ts';
 
@@ -21,8 +21,8 @@ async function askingBy(...turns: readonly (() => Promise<LookupAddress[]>)[]) {
   });
   const service = { lookups: 0 };
   rememberNames(() => (turns[service.lookups++] ?? hanging)());
-  const url = `http://member.invalid:${(server.address() as AddressInfo).port}/`;
-  return { service, ask: async () => (await httpGet(url, 5_000)).kind };
+  const { port } = server.address() as AddressInfo;
+  return { service, ask: async (host = 'member.invalid') => (await httpGet(`http://${host}:${port}/`, 5_000)).kind };
 }
 
 test('a member is reached while the name service hangs, and lookups do not pile up', async () => {
@@ -39,4 +39,13 @@ test('a cached address is used while DNS fails, but not after the name was delet
 test('a changed address is used at once', async () => {
   const { ask } = await askingBy(at('127.0.0.2'), at('127.0.0.1'));
   expect([await ask(), await ask()]).toEqual(['silent', 'ok']);
+});
+
+test('localhost is looked up once a minute', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => vi.useRealTimers());
+  const { service, ask } = await askingBy(at('127.0.0.1'), at('127.0.0.1'));
+  expect([await ask('localhost'), await ask('localhost'), service.lookups]).toEqual(['ok', 'ok', 1]);
+  vi.advanceTimersByTime(60_000);
+  expect([await ask('localhost'), service.lookups]).toEqual(['ok', 2]);
 });
