@@ -127,3 +127,17 @@ test('a log that hangs does not delay an observation, and the last diagnosis is 
   expect(await reader.look(deadlineIn(realClock, 100))).toMatchObject({ kind: 'broken' });
   expect(await reader.lookAgain(deadlineIn(realClock, 100))).toMatchObject({ kind: 'broken' });
 });
+
+test('a known log size discards the messages before it, and no later one', async () => {
+  const stateDir = mkdtempSync(join(tmpdir(), 'kornak-log-'));
+  onTestFinished(() => rmSync(stateDir, { recursive: true }));
+  const reader = new TroubleReader({ stateDir, dataDir: stateDir }, () => undefined);
+  const line = `${stamp}PANIC:  could not locate a valid checkpoint record\n`;
+  const troubleAfterLine = async () => {
+    appendFileSync(join(stateDir, 'postgres.log'), line);
+    await reader.forget(deadlineIn(realClock, 5_000), { hasLogList: false, logBytes: line.length });
+    return reader.look(deadlineIn(realClock, 5_000));
+  };
+  expect(await troubleAfterLine()).toBeUndefined();
+  expect(await troubleAfterLine()).toMatchObject({ kind: 'broken' });
+});
