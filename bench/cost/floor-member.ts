@@ -11,6 +11,8 @@ import { STATUS_QUERY } from '../../src/postgres/status/status-query.ts';
 
 export interface FloorOrder {
   readonly isLeader: boolean;
+  /** Only the synchronous standby listens to the heartbeat. */
+  readonly isSynchronous: boolean;
   readonly etcdUrl: string;
   readonly heartbeatPort: number;
   readonly postgres: ClientConfig;
@@ -54,11 +56,9 @@ async function lead(): Promise<void> {
   every(250, () => replicas.map((socket) => socket.write(line)));
 }
 
-function follow(): void {
+function listen(): void {
   const overdue = setTimeout(() => process.stdout.write('the heartbeat is overdue\n'), 300);
   connect(order.heartbeatPort, '127.0.0.1').on('data', () => overdue.refresh());
-  // A watch cannot show that its endpoint hangs.
-  every(10_000, () => etcd('/kv/range', { key, count_only: true }));
 }
 
 async function probe(): Promise<void> {
@@ -79,7 +79,9 @@ const standing = new Client(order.postgres);
 await standing.connect();
 const memberLease = await etcd('/lease/grant', { TTL: 30 });
 if (order.isLeader) await lead();
-else follow();
+if (order.isSynchronous) listen();
+// A watch cannot show that its endpoint hangs. The leader's renewals do.
+if (!order.isLeader) every(10_000, () => etcd('/kv/range', { key, count_only: true }));
 every(10_000, () => etcd('/lease/keepalive', { ID: memberLease['ID'] }));
 every(order.isLeader ? 1_000 : 10_000, () => standing.query({ name: 'status', text: STATUS_QUERY }));
 every(2_000, probe);

@@ -23,7 +23,8 @@ export class Floor {
     for (const member of new Set([primary, ...members])) {
       const { dir, dataDir, target } = member;
       const directories = [dataDir, join(dataDir, 'pg_wal'), dir];
-      const order: FloorOrder = { isLeader: member === primary, etcdUrl, heartbeatPort, postgres: target, directories };
+      const role = { isLeader: member === primary, isSynchronous: this.programs.length === 1 };
+      const order: FloorOrder = { ...role, etcdUrl, heartbeatPort, postgres: target, directories };
       const logFile = join(dir, 'floor.log');
       const env = { FLOOR_ORDER: JSON.stringify(order) };
       this.programs.push(launch({ command: [process.execPath, PROGRAM], logFile, env, orphanSignal: 'KILL' }));
