@@ -65,9 +65,10 @@ export async function raftLeader(etcd: EtcdCluster): Promise<EtcdMember | undefi
 }
 
 /** Asks the Raft leader to hand over to another member. Returns whether it did. */
-export async function moveRaftLeader(etcd: EtcdCluster): Promise<boolean> {
+export async function moveRaftLeader(etcd: EtcdCluster, to?: EtcdMember): Promise<boolean> {
   const all = await statuses(etcd);
-  const [leader, follower] = [all.find(({ isLeader }) => isLeader), all.find(({ isLeader }) => !isLeader)];
+  const leader = all.find(({ isLeader }) => isLeader);
+  const follower = all.find(({ isLeader, member }) => !isLeader && member === (to ?? member));
   if (leader === undefined || follower === undefined) return false;
   return (await leader.member.request('maintenance/transfer-leadership', { targetID: follower.id })) !== undefined;
 }

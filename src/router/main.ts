@@ -83,5 +83,5 @@ async function prepare({ ctl: { etcd }, stateDir }: RouterConfig): Promise<EtcdS
   });
   const options = await etcdOptionsOf(etcd, PROCESS_CLOCK, systemAuthorities);
   if (options.endpoints.length === 0) throw new Refusal(CTL_ERRORS.noSrvRecord({ domain: etcd.srv ?? '' }));
-  return new EtcdStore(options);
+  return new EtcdStore({ ...options, pairsWatches: true });
 }

@@ -2,6 +2,7 @@ import type { Redacted } from '../core/model/redacted.ts';
 import type { Clock } from '../ports/clock.ts';
 import { srvEndpoints } from './discovery.ts';
 import type { EtcdOptions } from './etcd-options.ts';
+import { localFirst } from './local-first.ts';
 
 /** The configured connection settings for etcd. */
 export interface EtcdAccess {
@@ -16,13 +17,13 @@ export interface EtcdAccess {
   readonly versionPrefix: string | undefined;
 }
 
-/** Endpoints from SRV records come before the configured ones. The list may be empty. */
+/** Endpoints on this machine come first, then those from SRV records, then the configured ones. The list may be empty. */
 export async function etcdOptionsOf(access: EtcdAccess, clock: Clock, defaultCa: () => string[]): Promise<EtcdOptions> {
   const { srv: domain, srvSuffix: suffix, username, password, versionPrefix } = access;
   const tls = { ca: access.caFile, defaultCa, cert: access.certFile, key: access.keyFile };
   const named = domain === undefined ? [] : await srvEndpoints({ domain, suffix, tls, clock });
   return {
-    endpoints: [...new Set([...named, ...access.endpoints])],
+    endpoints: await localFirst([...new Set([...named, ...access.endpoints])]),
     username,
     password: password?.reveal(),
     tls,

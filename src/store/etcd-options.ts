@@ -21,4 +21,6 @@ export interface EtcdOptions {
   readonly clock: Clock;
   /** While a watch is open, its endpoint is probed after being silent for this long. */
   readonly probeEveryMs?: number | undefined;
+  /** Watches two endpoints at once, for a client that makes too few calls to notice that one hangs. */
+  readonly pairsWatches?: boolean;
 }

@@ -25,6 +25,7 @@ import { isRecord } from '../core/model/json-record.ts';
 import { listFrom } from './json-record.ts';
 import { prefixRange } from './key-range.ts';
 import { Login } from './login.ts';
+import { PairedWatch } from './paired-watch.ts';
 import { Rotation, type Try } from './rotation.ts';
 import { TermGuard } from './term-guard.ts';
 import { comparesBrokenBy, isReadOnly, txnRequest } from './txn-request.ts';
@@ -53,7 +54,7 @@ export class EtcdStore implements Store {
   #gateways: readonly Gateway[];
   readonly #rotation: Rotation;
   readonly #terms = new TermGuard();
-  readonly #watches = new Set<Watch>();
+  readonly #watches = new Set<EtcdWatch | PairedWatch>();
 
   /** Does not connect yet. `options.endpoints` must not be empty. */
   constructor(options: EtcdOptions) {
@@ -217,7 +218,8 @@ export class EtcdStore implements Store {
   }
 
   watch(prefix: string, afterRevision: Revision, sink: WatchSink): Watch {
-    const watch: Watch = new EtcdWatch({ prefix, afterRevision }, sink, {
+    const Kind = this.#options.pairsWatches === true ? PairedWatch : EtcdWatch;
+    const watch: EtcdWatch | PairedWatch = new Kind({ prefix, afterRevision }, sink, {
       rotation: this.#rotation,
       clock: this.#options.clock,
       probeEveryMs: this.#options.probeEveryMs ?? PROBE_EVERY_MS,
@@ -231,7 +233,9 @@ export class EtcdStore implements Store {
     const ending = await this.#rotation.spend(call, (gateway, deadlineMs) =>
       this.#try(call, decode, gateway, deadlineMs),
     );
-    return ending.kind === 'final' ? ending.value : ending;
+    if (ending.kind === 'spent') return ending;
+    for (const watch of this.#watches) watch.follow();
+    return ending.value;
   }
 
   async #try<T>(

@@ -16,8 +16,13 @@ const PAUSE_MS_MAX = 500;
 /** A stream that lasted this long, or delivered a change, resets the count of broken streams. */
 const PROVEN_MS = 10_000;
 
+export interface WatchStart {
+  readonly prefix: string;
+  readonly afterRevision: Revision;
+}
+
 export interface WatchTools {
-  readonly rotation: Rotation;
+  readonly rotation: Pick<Rotation, 'preferred' | 'moveFrom' | 'size'>;
   readonly clock: Clock;
   readonly probeEveryMs: number;
   readonly onClose: () => void;
@@ -31,12 +36,13 @@ export class EtcdWatch implements Watch {
   #deliveredRevision: Revision;
   #breaks = 0;
   #openedAtMs = 0;
+  #gateway: Gateway | undefined;
   #stream: WatchStream | undefined;
   #probes: readonly EndpointProbe[] = [];
   #cancelPause: CancelTimer = () => undefined;
   #isOver = false;
 
-  constructor(from: { readonly prefix: string; readonly afterRevision: Revision }, sink: WatchSink, tools: WatchTools) {
+  constructor(from: WatchStart, sink: WatchSink, tools: WatchTools) {
     this.#prefix = from.prefix;
     this.#deliveredRevision = from.afterRevision;
     this.#sink = sink;
@@ -51,10 +57,18 @@ export class EtcdWatch implements Watch {
     this.#tools.onClose();
   }
 
+  /** Moves to the preferred endpoint, without waiting for a probe of the old one to time out. */
+  follow(): void {
+    if (this.#isOver || this.#gateway === this.#tools.rotation.preferred) return;
+    this.#disconnect();
+    this.#connect();
+  }
+
   #connect(): void {
     const { rotation, clock } = this.#tools;
     const gateway = rotation.preferred;
     const watch = { prefix: this.#prefix, startRevision: this.#deliveredRevision + 1 };
+    this.#gateway = gateway;
     this.#openedAtMs = clock.bootMs();
     this.#stream = new WatchStream(gateway, clock, watch, (message) => this.#onMessage(gateway, message));
   }

@@ -1,5 +1,5 @@
 // Divides the timeout of one call among the endpoints, starting with the preferred one, so that a hung endpoint leaves time for the
-// others. An endpoint that fails is no longer preferred.
+// others. An endpoint that fails is no longer preferred, and one that answers in its place is.
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Gateway } from './gateway.ts';
 
@@ -53,6 +53,10 @@ export class Rotation {
     return this.#gateways[this.#preferredIndex] ?? unreachable();
   }
 
+  get second(): Gateway {
+    return this.#inOrder()[1] ?? this.preferred;
+  }
+
   get size(): number {
     return this.#gateways.length;
   }
@@ -68,7 +72,21 @@ export class Rotation {
     if (this.preferred === gateway) this.#preferredIndex = (this.#preferredIndex + 1) % this.#gateways.length;
   }
 
+  /** During an etcd election a call moves past healthy members too, and the first may answer while it waits for a dead one. */
   async spend<T>(spending: Spending, attempt: Attempt<T>): Promise<Ending<T>> {
+    let tries = 0;
+    const ending = await this.#spendRounds<readonly [Gateway, T]>(spending, async (gateway, deadlineMs) => {
+      tries += 1;
+      const tried = await attempt(gateway, deadlineMs);
+      return tried.kind === 'final' ? { kind: 'final', value: [gateway, tried.value] } : tried;
+    });
+    if (ending.kind === 'spent') return ending;
+    const [answering, value] = ending.value;
+    if (tries > 1 && this.#gateways.includes(answering)) this.#preferredIndex = this.#gateways.indexOf(answering);
+    return { kind: 'final', value };
+  }
+
+  async #spendRounds<T>(spending: Spending, attempt: Attempt<T>): Promise<Ending<T>> {
     const startedMs = this.#clock.bootMs();
     const state: CallState<T> = {
       ...spending,

@@ -1,5 +1,6 @@
 // Failures that need three real etcd members, and that a single member or the simulation cannot show.
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { moveRaftLeader, raftLeader } from '../../lab/etcd/queries.ts';
 import { EtcdStore } from '../../src/store/etcd-store.ts';
 import { startEtcd, type EtcdCluster } from '../../src/local/etcd/etcd-cluster.ts';
 import type { EtcdMember } from '../../src/local/etcd/etcd-member.ts';
@@ -152,6 +153,38 @@ describe('three members', () => {
     store.watch(prefix, found.revision, sink);
     expectKind(await store.txn(putTxn(`${prefix}k`, '2'), budget), 'done');
     await eventually('the new watch lives', () => sink.changes.length === 2);
+  });
+
+  it.each([
+    ['follows a call that left it', false],
+    ['needs no call if it is paired', true],
+  ])('a watch on a member that freezes %s', async (_, pairsWatches) => {
+    // During an election, the probe that follows a failed call would end the watch first.
+    await eventually(
+      'another member leads',
+      async () => (await raftLeader(cluster)) !== preferred() || moveRaftLeader(cluster),
+    );
+    const client = new EtcdStore({
+      endpoints: cluster.endpoints,
+      clock: realClock,
+      probeEveryMs: 600_000,
+      pairsWatches,
+    });
+    onTestFinished(() => client.close());
+    const sink = recordingSink();
+    client.watch(prefix, 1, sink);
+    expectKind(await store.txn(putTxn(`${prefix}k`, '1'), budget), 'done');
+    await eventually('the watch lives', () => sink.changes.length > 0);
+    preferred().freeze();
+    await eventually(
+      'it is frozen',
+      async () => (await store.memberIdAt(preferred().endpoint, { budgetMs: 200 })) === undefined,
+    );
+    const caller = pairsWatches ? store : client;
+    await eventually('another member answers', async () => (await caller.range(prefix, shortBudget)).kind === 'ok');
+    expectKind(await caller.txn(putTxn(`${prefix}k`, '2'), budget), 'done');
+    await eventually('the change is seen', () => sink.changes.length > 1);
+    expect([sink.changes, sink.ends]).toEqual([[`put ${prefix}k 1`, `put ${prefix}k 2`], []]);
   });
 
   it('a watch on a killed member resumes on another and misses nothing', async () => {

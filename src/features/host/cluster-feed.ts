@@ -40,9 +40,10 @@ export class ClusterFeed {
       this.#revision = answer.revision;
       this.#watch = this.#store.watch(this.#keys.prefix, answer.revision, {
         onEvents: (events, revision) => this.#follow(events, revision),
-        onEnd: () => this.#startLater(),
+        // A silent endpoint may mean a failover, which must be seen without delay.
+        onEnd: (reason) => this.#startLater(reason === 'silent' ? 0 : RETRY_MS),
       });
-    } else this.#startLater();
+    } else this.#startLater(RETRY_MS);
     if (wasCurrent || this.#isCurrent) this.#changed();
   }
 
@@ -95,8 +96,8 @@ export class ClusterFeed {
     this.#changed();
   }
 
-  #startLater(): void {
-    this.#retry = setTimeout(() => void this.start(), RETRY_MS);
+  #startLater(delayMs: number): void {
+    this.#retry = setTimeout(() => void this.start(), delayMs);
   }
 
   #changed(): void {
