@@ -1,22 +1,28 @@
 // The leader's side of a pause: asks every registered PgBouncer to hold its clients, and waits for their answers.
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { drainLimitMs } from '../../config/features/routing.ts';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
+import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { FeatureContext } from '../feature.ts';
 import { type Hold, proxyName, registeredProxies, VERSION } from './records.ts';
 import type { ProxyStatus } from './status.ts';
 
-const POLL_MS = 10;
-
 export class ClientHold {
   readonly #context: FeatureContext<'routing'>;
   #release: (() => Promise<void>) | undefined;
+  /** Aborted by the next change in etcd. */
+  #change: AbortController | undefined;
 
   constructor(context: FeatureContext<'routing'>) {
     this.#context = context;
+    const wake = (): void => {
+      this.#change?.abort();
+      this.#change = undefined;
+    };
+    context.onChange(wake);
+    context.signal.addEventListener('abort', wake);
   }
 
   /**
@@ -78,7 +84,9 @@ export class ClientHold {
     for (;;) {
       const proxies = registeredProxies(keys).filter(({ kind }) => kind === 'pgbouncer');
       if (!proxies.some(isPending) || clock.bootMs() >= deadlineMs || signal.aborted) return proxies;
-      await sleep(POLL_MS);
+      const leftMs = deadlineMs - clock.bootMs();
+      this.#change ??= new AbortController();
+      await pause(leftMs, deadlineIn(clock, leftMs, this.#change.signal));
     }
   }
 

@@ -16,6 +16,8 @@ export interface ProxyDriver {
 
 export interface DriverContext extends Pick<FeatureContext, 'name' | 'cluster' | 'clock' | 'log' | 'publish' | 'dir'> {
   readonly keys: RoutingKeys;
+  /** The last report of the HAProxy that the same router updates, without the detour through etcd. */
+  readonly localHaproxy: () => ProxyReport | undefined;
   /** Asks for another `sync`, now or after a delay. */
   readonly wake: (delayMs?: number) => void;
 }

@@ -4,7 +4,7 @@ import type { DriverContext, ProxyDriver } from './driver.ts';
 import { HaproxyDriver } from './haproxy/driver.ts';
 import { PgbouncerDriver } from './pgbouncer/driver.ts';
 import type { ProxyKind } from './status.ts';
-import { ProxyWorker } from './worker.ts';
+import { ProxyWorker, type Siblings } from './worker.ts';
 
 /** Changes in the cluster act at once. This interval notices a proxy that was restarted or reloaded. */
 const POLL_MS = 1_000;
@@ -12,6 +12,10 @@ const POLL_MS = 1_000;
 export class Router {
   readonly #context: FeatureContext<'routing'>;
   readonly #running = new Map<ProxyKind, { readonly settings: string; readonly worker: ProxyWorker }>();
+  readonly #siblings: Siblings = {
+    localHaproxy: () => this.#running.get('haproxy')?.worker.report,
+    onRouteChange: () => this.#running.get('pgbouncer')?.worker.wake(),
+  };
 
   constructor(context: FeatureContext<'routing'>) {
     this.#context = context;
@@ -51,7 +55,7 @@ export class Router {
     this.#running.delete(kind);
     await running?.worker.stop();
     if (wanted === undefined || this.#context.signal.aborted) return;
-    const worker = new ProxyWorker(this.#context, (context) => new Driver(wanted, context));
+    const worker = new ProxyWorker(this.#context, this.#siblings, (context) => new Driver(wanted, context));
     this.#running.set(kind, { settings, worker });
   }
 }

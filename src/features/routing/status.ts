@@ -9,6 +9,8 @@ export interface ProxyReport {
   readonly writesTo?: string | undefined;
   /** HAProxy: the cluster has a running primary, and it alone receives writes. */
   readonly isReady?: boolean | undefined;
+  /** HAProxy: the process that accepts new connections. Each reload starts another. */
+  readonly pid?: number | undefined;
   /** HAProxy: the members that receive reads. */
   readonly readsFrom?: readonly string[] | undefined;
   /** PgBouncer: the address that it connects to. */

@@ -7,10 +7,16 @@ import { type DriverContext, problemOf, type ProxyDriver } from './driver.ts';
 import { proxyId, proxyName, VERSION } from './records.ts';
 import type { ProxyIdentity, ProxyReport } from './status.ts';
 
+/** How the workers of one router learn from each other. */
+export interface Siblings extends Pick<DriverContext, 'localHaproxy'> {
+  readonly onRouteChange: () => void;
+}
+
 export class ProxyWorker {
   readonly #context: FeatureContext;
   readonly #driver: ProxyDriver;
   readonly #id: string;
+  readonly #siblings: Siblings;
   /** These run independently, so that a slow etcd never delays an update of the proxy. */
   readonly #syncs = new Coalesced(() => this.#sync());
   readonly #publications = new Coalesced(() => this.#publish());
@@ -18,8 +24,9 @@ export class ProxyWorker {
   #registration: HeldKey | undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(context: FeatureContext, createDriver: (context: DriverContext) => ProxyDriver) {
+  constructor(context: FeatureContext, siblings: Siblings, createDriver: (context: DriverContext) => ProxyDriver) {
     this.#context = context;
+    this.#siblings = siblings;
     const { name, clock, log, dir, keys } = context;
     this.#driver = createDriver({
       name,
@@ -29,6 +36,7 @@ export class ProxyWorker {
       keys,
       cluster: () => context.cluster(),
       publish: (event) => context.publish(event),
+      localHaproxy: siblings.localHaproxy,
       wake: (delayMs) => this.wake(delayMs),
     });
     this.#id = proxyId(this.#driver.identity);
@@ -64,8 +72,10 @@ export class ProxyWorker {
   async #sync(): Promise<void> {
     const result = await this.#driver.sync().catch((error: unknown): ProxyReport => ({ problem: problemOf(error) }));
     const report = { ...result, problem: result.problem ?? this.#clusterProblem() };
-    this.#announce(this.#report, report);
+    const before = this.#report;
     this.#report = report;
+    if (report.isReady !== before?.isReady || report.writesTo !== before?.writesTo) this.#siblings.onRouteChange();
+    this.#announce(before, report);
     this.#publications.request();
   }
 

@@ -19,6 +19,7 @@ export class DriverRig {
   readonly events: (string | undefined)[] = [];
   keys: readonly FeatureKey[] = [];
   isCurrent = true;
+  haproxy: ReturnType<DriverContext['localHaproxy']>;
   #view = view({ members: [] });
 
   readonly context: DriverContext = {
@@ -26,6 +27,7 @@ export class DriverRig {
     dir: this.dir,
     clock: PROCESS_CLOCK,
     log: { log: () => undefined },
+    localHaproxy: () => this.haproxy,
     wake: () => undefined,
     publish: ({ problem }) => void this.events.push(problem?.code),
     cluster: () => ({ view: this.#view, isCurrent: this.isCurrent, journals: () => [] }),

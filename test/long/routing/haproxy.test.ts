@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import type { Member } from '../../../src/core/model/cluster.ts';
 import { haproxyConfig } from '../../../src/features/routing/haproxy/config.ts';
 import { HaproxyDriver } from '../../../src/features/routing/haproxy/driver.ts';
-import { readServers } from '../../../src/features/routing/haproxy/runtime-socket.ts';
+import { readWorker } from '../../../src/features/routing/haproxy/runtime-socket.ts';
 import { routedMembers } from '../../../src/features/routing/members.ts';
 import { freePorts } from '../../../src/local/network/ports.ts';
 import { until } from '../../../src/local/wait.ts';
@@ -105,7 +105,7 @@ describe.skipIf(NEEDS_PROXIES[0])('HAProxy', () => {
     const moved = await mock('c d');
     rig.show([moved, b]);
     const servers = async () =>
-      (await readServers(join(rig.dir, 'socket'))).filter(({ backend }) => backend === 'primary');
+      (await readWorker(join(rig.dir, 'socket'))).servers.filter(({ backend }) => backend === 'primary');
     await until('a is removed', async () => (await codeOf(driver)) === undefined && (await servers()).length === 2);
     const [wanted] = routedMembers(view({ members: [moved] }));
     expect(await servers()).toMatchObject([
@@ -113,10 +113,12 @@ describe.skipIf(NEEDS_PROXIES[0])('HAProxy', () => {
       { address: wanted?.postgres, checkAddress: { port: wanted?.api.port } },
     ]);
 
+    const { pid } = await driver.sync();
     await haproxy.kill();
     expect(await codeOf(driver)).toBe('KN0440');
     await haproxy.start();
     await until('it is up to date', async () => (await driver.sync()).writesTo === 'c d');
+    expect((await driver.sync()).pid).not.toBeOneOf([pid, undefined]);
   });
 
   test.each([

@@ -1,6 +1,8 @@
 // The driver and the resumer on a real PgBouncer without PostgreSQL.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { Client } from 'pg';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { AUTH_USER } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
 import { authFileLine, databasesSection, pgbouncerConfig } from '../../../src/features/routing/pgbouncer/config.ts';
@@ -10,7 +12,7 @@ import { freePorts } from '../../../src/local/network/ports.ts';
 import { until } from '../../../src/local/wait.ts';
 import { member } from '../../support/core-builders.ts';
 import { NEEDS_PROXIES } from '../../support/routing.ts';
-import { asNobody, DriverRig } from './driver-rig.ts';
+import { asNobody, DriverRig, listening } from './driver-rig.ts';
 
 const at = (name: string, port: number) => member(name, { connUrl: `postgres://127.0.0.1:${port}/postgres` });
 
@@ -71,6 +73,40 @@ describe.skipIf(NEEDS_PROXIES[0])('PgBouncer', () => {
     const next = newDriver();
     expect([(await next.sync()).hold, (await next.sync()).hold]).toEqual([undefined, undefined]);
     expect(rig.events).toEqual(['KN0455']);
+  });
+
+  test('connects to a new primary without waiting for server_login_retry, and keeps that setting', async () => {
+    const { rig, a, pgbouncer, login, newDriver } = await setUp({
+      server_login_retry: '3600',
+      log_disconnections: '1',
+    });
+    const driver = newDriver();
+    await driver.sync();
+    const client = new Client({ ...login, user: 'app', database: 'postgres', ssl: { rejectUnauthorized: false } });
+    client.on('error', () => undefined).connect(() => undefined);
+    await until('a login has failed', () => /connect failed|Connection refused/.test(pgbouncer.log()));
+    let connections = 0;
+    const server = createServer((socket) => {
+      connections += 1;
+      socket.destroy();
+    });
+    rig.show([at('b', await listening(server)), a], 11);
+    expect(await driver.sync()).toMatchObject({ writesTo: 'b', problem: undefined });
+    await until('it connects', () => connections > 0, 10_000);
+    const admin = await AdminConsole.open(login);
+    expect(await admin.setting('server_login_retry').finally(() => admin.close())).toBe(3600);
+  });
+
+  test('replaces its connections once after each reload of HAProxy', async () => {
+    const { rig, pgbouncer, newDriver } = await setUp();
+    const driver = newDriver({ databasesFile: undefined });
+    const counts = [];
+    for (const pid of [1, 1, undefined, 2, 2]) {
+      rig.haproxy = { pid, isReady: true, writesTo: 'a' };
+      await driver.sync();
+      counts.push(pgbouncer.log().split('RECONNECT command issued').length - 1);
+    }
+    expect(counts).toEqual([0, 0, 0, 1, 1]);
   });
 
   test('is paused again after a restart', async () => {

@@ -22,7 +22,7 @@ import {
   type Situation,
   writeServerOf,
 } from './plan.ts';
-import { readServerOptions, readServers, runCommands, type Server } from './runtime-socket.ts';
+import { readServerOptions, readWorker, runCommands, type Server } from './runtime-socket.ts';
 
 export interface HaproxySettings {
   readonly socket: string;
@@ -38,6 +38,7 @@ export class HaproxyDriver implements ProxyDriver {
   readonly #settings: HaproxySettings;
   readonly #context: DriverContext;
   readonly #names = new NameCache();
+  #pid: number | undefined;
   #roles = { text: '', sinceMs: 0 };
   /** Since when each server has had no member and has been down. */
   #absentSinceMs = new Map<string, number>();
@@ -61,11 +62,12 @@ export class HaproxyDriver implements ProxyDriver {
       situation = { ...situation, servers: await this.#read() };
     }
     const problem = await this.#updateMembers(situation).then(() => this.#problemIn(situation), problemOf);
-    return { ...reportOf(situation), problem };
+    return { ...reportOf(situation), pid: this.#pid, problem };
   }
 
   async #read(): Promise<readonly Server[]> {
-    const all = await readServers(this.#settings.socket);
+    const { pid, servers: all } = await readWorker(this.#settings.socket);
+    this.#pid = pid;
     const servers = all.filter(({ backend }) => backend === BACKENDS.write || backend === BACKENDS.read);
     if (servers.some(({ backend }) => backend === BACKENDS.write)) return servers;
     throw new KornakError(ROUTING_ERRORS.backendMissing({ backend: BACKENDS.write }));

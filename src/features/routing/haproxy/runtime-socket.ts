@@ -37,15 +37,21 @@ const CHECK_STATUSES: Readonly<Record<string, Server['lastCheck']>> = {
   20: 'passed', // PROCOK
 };
 
-export async function readServers(socket: string): Promise<readonly Server[]> {
-  const [level = '', ...lines] = (await send(socket, 'show cli level; show servers state')).split('\n');
+export interface Worker {
+  readonly pid: number | undefined;
+  readonly servers: readonly Server[];
+}
+
+export async function readWorker(socket: string): Promise<Worker> {
+  const [level = '', ...lines] = (await send(socket, 'show cli level; show info; show servers state')).split('\n');
   // Checked on every read, so that the mistake shows before a failover depends on it.
   if (level !== 'admin')
     throw new KornakError(ROUTING_ERRORS.socketDenied({ socket, detail: `its level is "${level.slice(0, 80)}"` }));
-  return serversIn(lines);
+  const pid = lines.find((line) => line.startsWith('Pid: '))?.slice('Pid: '.length);
+  return { pid: pid === undefined ? undefined : Number(pid), servers: serversIn(lines) };
 }
 
-/** The same for a socket of any level. */
+/** The servers, through a socket of any level. */
 export async function observeServers(socket: string): Promise<readonly Server[]> {
   return serversIn((await send(socket, 'show servers state')).split('\n'));
 }

@@ -36,6 +36,9 @@ export class PgbouncerDriver implements ProxyDriver {
   /** The request that was last taken up. Undefined until the record of an earlier router has been read. */
   #lastHoldId: string | undefined;
   #primarySinceMs: number | undefined;
+  /** The primary that new connections reached at the last sync: empty if none, and undefined before the first sync. */
+  #reached: string | undefined;
+  #haproxyPid: number | undefined;
   #queue: Queue = {};
   #queueReadMs = -Infinity;
 
@@ -55,6 +58,8 @@ export class PgbouncerDriver implements ProxyDriver {
       const admin = await this.#console();
       const report = await this.#route(admin);
       const state = await this.#holdClients(admin, report);
+      await this.#useNewRoute(admin, report);
+      await this.#leaveOldHaproxy(admin);
       await this.#readQueue(admin, id !== undefined);
       return { ...report, ...this.#queue, hold: id === undefined || state === undefined ? undefined : { id, state } };
     } catch (error) {
@@ -77,6 +82,23 @@ export class PgbouncerDriver implements ProxyDriver {
   async #console(): Promise<AdminConsole> {
     if (this.#admin?.isOpen !== true) this.#admin = await AdminConsole.open(this.#pauseOptions.login);
     return this.#admin;
+  }
+
+  /** After a failover, PgBouncer would refuse its clients until server_login_retry had passed. */
+  async #useNewRoute(admin: AdminConsole, report: ProxyReport): Promise<void> {
+    const { view } = this.#context.cluster();
+    if (view === undefined) return;
+    const [primary, before] = [runningPrimary(view), this.#reached];
+    this.#reached = primary !== undefined && this.#reaches(primary, report) ? primary : '';
+    if (before !== undefined && this.#reached !== '' && this.#reached !== before) await admin.retryLogins();
+  }
+
+  /** After a reload, the old process keeps its connections but no longer closes them when their server fails. */
+  async #leaveOldHaproxy(admin: AdminConsole): Promise<void> {
+    const { pid, isReady } = this.#context.localHaproxy() ?? {};
+    if (pid === undefined || isReady !== true || this.#databasesFile !== undefined) return;
+    if (pid !== (this.#haproxyPid ?? pid)) await admin.query('RECONNECT');
+    this.#haproxyPid = pid;
   }
 
   /** Clients that a planned stop holds are not a queue, and neither are they just after it. */
@@ -140,13 +162,16 @@ export class PgbouncerDriver implements ProxyDriver {
       return Infinity;
     }
     this.#primarySinceMs ??= nowMs;
-    if (this.#databasesFile !== undefined) return report.writesTo === primary ? 0 : Infinity;
-    if (this.#haproxyReaches(primary)) return 0;
+    if (this.#reaches(primary, report)) return 0;
+    if (this.#databasesFile !== undefined) return Infinity;
     return this.#primarySinceMs + CHECKS_MS[view?.leader?.term === record.term ? 'sameLeader' : 'newLeader'] - nowMs;
   }
 
   /** PgBouncer is assumed to use the HAProxy on its own machine, if there is one. */
-  #haproxyReaches(primary: string): boolean {
+  #reaches(primary: string, report: ProxyReport): boolean {
+    if (this.#databasesFile !== undefined) return report.writesTo === primary;
+    const own = this.#context.localHaproxy();
+    if (own !== undefined) return own.isReady === true && own.writesTo === primary;
     const all = registeredProxies(this.#context.keys).filter(({ kind }) => kind === 'haproxy');
     const local = all.filter(({ router }) => router === this.identity.router);
     const used = local.length > 0 ? local : all;
@@ -196,9 +221,9 @@ async function readDatabases(admin: AdminConsole): Promise<ReadonlyMap<string, s
 
 async function readQueue(admin: AdminConsole): Promise<Queue> {
   const pools = await admin.query('SHOW POOLS');
-  const timeout = (await admin.query('SHOW CONFIG')).find(({ key }) => key === 'query_wait_timeout');
+  const timeout = await admin.setting('query_wait_timeout');
   return {
-    waitTimeoutSeconds: timeout && Math.ceil(Number(timeout['value'])),
+    waitTimeoutSeconds: timeout === undefined ? undefined : Math.ceil(timeout),
     waiting: pools.reduce((sum, pool) => sum + Number(pool['cl_waiting']), 0),
     longestWaitSeconds: pools.reduce((longest, pool) => Math.max(longest, Number(pool['maxwait'])), 0),
   };
