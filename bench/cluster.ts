@@ -7,6 +7,9 @@ import { type ClusterOptions, type ClusterParts, prepareParts } from '../lab/clu
 import { type ProductName, PRODUCTS } from '../src/local/cluster/product.ts';
 import { LOOPBACK } from '../src/local/network/host.ts';
 import { LAB_SUBNET } from '../lab/network/namespaces.ts';
+import { proxiesFor } from '../lab/proxy/cluster-proxies.ts';
+import type { Proxies } from '../src/local/proxy/proxies.ts';
+import type { SqlTarget } from '../src/local/writer/session.ts';
 import { until } from '../src/local/wait.ts';
 
 /** The measuring clients log in without a password, because checking it would load a small machine noticeably. */
@@ -26,11 +29,14 @@ export interface ClusterOrder {
   readonly dcs?: Settings;
   /** Prepares the cluster for `BusyLoad`. */
   readonly isBusy?: boolean;
+  /** `startClients` puts PgBouncer and HAProxy in front of the cluster. */
+  readonly isPooled?: boolean;
 }
 
 export class BenchCluster extends Cluster {
   readonly order: ClusterOrder;
   readonly busy: BusyLoad | undefined;
+  #proxies: Proxies | undefined;
 
   private constructor(parts: ClusterParts, order: ClusterOrder) {
     super(parts);
@@ -63,8 +69,24 @@ export class BenchCluster extends Cluster {
     return new BenchCluster(await prepareParts(order.isBusy === true ? busyOptions(options) : options), order);
   }
 
+  /** The login through PgBouncer, if the cluster has one. */
+  get pool(): SqlTarget | undefined {
+    return this.#proxies?.target('pgbouncer');
+  }
+
+  /** Starts the proxies and the load that the order asks for. Patroni has no router, so HAProxy's checks find its primary. */
+  async startClients(): Promise<void> {
+    if (this.order.isPooled === true) {
+      await this.whole();
+      this.#proxies = await proxiesFor(this);
+      await (this.order.product === 'kornak' ? this.#proxies.start() : this.#proxies.startWithoutRouter());
+    }
+    await this.busy?.start(this.pool?.port);
+  }
+
   override async stop(): Promise<void> {
     await this.busy?.stop();
+    await this.#proxies?.stop();
     await super.stop();
   }
 

@@ -20,13 +20,14 @@ import { measureTables } from './cost/tables.ts';
 import { outage } from './outage.ts';
 import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
 import { measureRouting, ROUTING_PARTS } from './routing/measure.ts';
+import { measureStack, STACK_WORKLOADS } from './routing/stack.ts';
 import { SETUPS } from './stability/disturbances.ts';
 import { measureStability } from './stability/measure.ts';
-import { measureTuning } from './tune.ts';
+import { measureTuning, TUNE_VARIANTS } from './tune.ts';
 import { measureUpgrade } from './upgrade.ts';
 
 const DISTURBANCE_IDS = SETUPS.flatMap(({ disturbances }) => disturbances.map(({ id }) => id));
-const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy]
+const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy] [--pooled]
        npm run bench -- stability [--runs N] [--mode on|quorum|off] [--fault ID]... [--no-peer]
        npm run bench -- growth   [--runs N] [--fault ${GROWTH_PARTS.join('|')}]... [--sizes N,N]
        npm run bench -- idle     [--peer patroni] [--seconds S] [--sizes 2,3,5,9]
@@ -40,8 +41,9 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- backup   [--runs N] [--sizes 200,2048 (MB)] [--fault ${BACKUP_PARTS.join('|')}]...
        npm run bench -- supervise [--runs N]
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
+       npm run bench -- stack    [--runs N] [--seconds S] [--fault ${STACK_WORKLOADS.join('|')}]...
        npm run bench -- tables   [--runs N] [--sizes 20000]
-       npm run bench -- tune     [--runs N] [--seconds S]
+       npm run bench -- tune     [--runs N] [--seconds S] [--fault ${TUNE_VARIANTS.join('|')}]...
        npm run bench -- upgrade  [--sizes 1,10 (GB)] [--fault data]
        npm run bench -- report
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
@@ -49,6 +51,8 @@ report turns the journal into build/bench/report.md. --json FILE also writes the
 --peer patroni measures the installed Patroni beside Kornak in the same run; --peer-only leaves Kornak out.
 --peer-at-once runs Patroni's four slow faults on parallel clusters.
 --busy adds pgbench, a spread checkpoint, a long report on each replica and a logical subscriber.
+--pooled connects the clients through PgBouncer and HAProxy.
+KORNAK_TEST_PATRONI names another Patroni program, with patronictl in the same directory.
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
 Disturbances: ${DISTURBANCE_IDS.join(', ')}
@@ -62,6 +66,7 @@ const { positionals, values } = parseArgs({
     'peer-at-once': { type: 'boolean', default: false },
     'no-peer': { type: 'boolean', default: false },
     busy: { type: 'boolean', default: false },
+    pooled: { type: 'boolean', default: false },
     runs: { type: 'string' },
     seconds: { type: 'string', default: '30' },
     mode: { type: 'string', multiple: true },
@@ -141,7 +146,13 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   failover: async () => {
     const order = { runs, journal, say, products: products(), only: faults(), hostsMissing: namespacesMissing() };
     for (const mode of modes())
-      await measureFailover({ ...order, mode, isBusy: values.busy, isPeerAtOnce: values['peer-at-once'] });
+      await measureFailover({
+        ...order,
+        mode,
+        isBusy: values.busy,
+        isPooled: values.pooled,
+        isPeerAtOnce: values['peer-at-once'],
+      });
   },
   stability,
   growth: () => {
@@ -166,8 +177,9 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   supervise: () => measureSupervise({ runs, journal, say }),
   routing: () =>
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
+  stack: () => measureStack({ runs, seconds, only: faults(STACK_WORKLOADS), journal, say }),
   tables: () => measureTables({ sizes: sizes([20_000]), runs, journal, say }),
-  tune: () => measureTuning({ runs, seconds, journal, say }),
+  tune: () => measureTuning({ runs, seconds, only: faults(TUNE_VARIANTS), journal, say }),
   upgrade: () => measureUpgrade({ sizes: sizes([1, 10]), only: faults(['data']), journal, say }),
   report: () => writeReport(values.journal, REPORT_FOLDER),
 };

@@ -1,22 +1,42 @@
-// pgbench on one member, with PostgreSQL's defaults and then after `kornakctl tune`.
-import { loadavg } from 'node:os';
-import { join } from 'node:path';
+// pgbench on one member: with PostgreSQL's defaults, after `kornakctl tune`, and without each group of its proposals.
+import { isDeepStrictEqual } from 'node:util';
+import { fill } from '../lab/writer/pgbench.ts';
 import type { Member } from '../src/local/cluster/member.ts';
-import { DEBIAN_BIN_DIR, KORNAK } from '../src/local/cluster/product.ts';
+import { KORNAK } from '../src/local/cluster/product.ts';
 import { runChecked } from '../src/local/process/run.ts';
+import { until } from '../src/local/wait.ts';
 import { BenchCluster } from './cluster.ts';
 import type { Journal } from './journal.ts';
+import { timePgbench } from './pgbench.ts';
 
 interface TuneOrder {
   readonly runs: number;
   readonly seconds: number;
+  /** If empty, every variant. */
+  readonly only: readonly string[];
   readonly journal: Journal;
   readonly say: (line: string) => void;
 }
 
-/** About 450 MB, which exceeds the default shared_buffers. */
-const SCALE = 30;
-const CLIENTS = 8;
+type ServerSettings = Readonly<Record<string, string>>;
+
+/** About 1.5 GB, twelve times the default shared_buffers. */
+const SCALE = 100;
+const CLIENTS = ['--client=16', '--protocol=prepared'];
+const CHECKPOINT_MS = 300_000;
+const MEMORY = /^(shared_buffers|effective_cache_size|(maintenance_)?work_mem)$/;
+const WAL = /wal|checkpoint/;
+
+/** Whether each variant takes the proposed value of a parameter. */
+const VARIANTS: Readonly<Record<string, (name: string) => boolean>> = {
+  default: () => false,
+  tuned: () => true,
+  'without-memory': (name) => !MEMORY.test(name),
+  'without-wal': (name) => !WAL.test(name),
+  'without-others': (name) => MEMORY.test(name) || WAL.test(name),
+};
+
+export const TUNE_VARIANTS = Object.keys(VARIANTS);
 
 export async function measureTuning(order: TuneOrder): Promise<void> {
   const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'off', members: 1, etcdMembers: 1 });
@@ -25,28 +45,58 @@ export async function measureTuning(order: TuneOrder): Promise<void> {
     await member.edit({ postgresql: { parameters: { shared_buffers: null } } });
     member.start();
     await cluster.healthy();
-    await pgbench(member, '--initialize', `--scale=${SCALE}`);
-    await measure(member, 'default', order);
-    order.say(await runChecked(KORNAK.ctl(member.file, 'tune', '--restart', '--force')));
-    await measure(member, 'tuned', order);
+    const defaults = await readSettings(member);
+    order.say(await runChecked(KORNAK.ctl(member.file, 'tune', '--storage', 'ssd', '--restart', '--force')));
+    const proposals = Object.entries(await readSettings(member)).filter(([name, value]) => defaults[name] !== value);
+    await fill(cluster, SCALE);
+    await member.sql('checkpoint', [], CHECKPOINT_MS);
+    const variants = Object.entries(VARIANTS).filter(([name]) => order.only.length === 0 || order.only.includes(name));
+    for (let run = 0; run < order.runs; run += 1) {
+      // Every other round is reversed, so that the aging of the tables favors no variant.
+      for (const [variant, isTuned] of run % 2 === 0 ? variants : variants.toReversed()) {
+        const values = proposals.map(
+          ([name, value]) => [name, isTuned(name) ? value : String(defaults[name])] as const,
+        );
+        await restartWith(member, Object.fromEntries(values));
+        await measure(member, variant, order);
+      }
+    }
   } finally {
     await cluster.stop();
   }
 }
 
-async function measure(member: Member, settings: string, { runs, seconds, journal, say }: TuneOrder): Promise<void> {
-  const sharedBuffers = String(await member.show('shared_buffers'));
-  for (let run = 0; run < runs; run += 1) {
-    await member.sql('checkpoint');
-    const output = await pgbench(member, `--client=${CLIENTS}`, `--time=${seconds}`);
-    const tps = Math.round(Number(/^tps = ([\d.]+)/m.exec(output)?.[1]));
-    const load = loadavg()[0]?.toFixed(1) ?? '';
-    journal.add('tune', KORNAK, { settings, sharedBuffers, tps, seconds, load });
-    say(`${settings} (shared_buffers ${sharedBuffers}): ${tps} tps, load average ${load}`);
-  }
+async function readSettings(member: Member): Promise<ServerSettings> {
+  const rows = await member.sql("select name, setting from pg_settings where context <> 'internal'");
+  return Object.fromEntries(rows.map(({ name, setting }) => [String(name), String(setting)]));
 }
 
-function pgbench({ target: { host, port, user, password } }: Member, ...args: readonly string[]): Promise<string> {
-  const env = { PGHOST: host, PGPORT: String(port), PGUSER: user, PGPASSWORD: password };
-  return runChecked([join(DEBIAN_BIN_DIR, 'pgbench'), ...args], { env });
+async function restartWith(member: Member, parameters: ServerSettings): Promise<void> {
+  const { status, text } = await member.api('/config', { method: 'PATCH', body: { postgresql: { parameters } } });
+  if (status !== 200) throw new Error(`could not change the settings: ${status} ${text}`);
+  await until('the server runs with the settings', async () => {
+    await runChecked(KORNAK.ctl(member.file, 'restart', 'bench', '--force'));
+    const running = await readSettings(member);
+    return isDeepStrictEqual({ ...running, ...parameters }, running);
+  });
+}
+
+/** A final checkpoint counts as part of the run, so that writes that were only postponed are no gain. */
+async function measure(member: Member, settings: string, { seconds, journal, say }: TuneOrder): Promise<void> {
+  const counters = async (): Promise<{ readonly bytes: number; readonly checkpoints: number }> => {
+    const [row] = await member.sql(
+      "select pg_current_wal_lsn() - '0/0' as bytes, checkpoints_timed + checkpoints_req as count from pg_stat_bgwriter",
+    );
+    return { bytes: Number(row?.['bytes']), checkpoints: Number(row?.['count']) };
+  };
+  const before = await counters();
+  const startMs = performance.now();
+  const { transactions } = await timePgbench(member.target, seconds, CLIENTS);
+  await member.sql('checkpoint', [], CHECKPOINT_MS);
+  const tps = Math.round((transactions * 1_000) / (performance.now() - startMs));
+  const after = await counters();
+  const walBytes = Math.round((after.bytes - before.bytes) / transactions);
+  const checkpoints = after.checkpoints - before.checkpoints;
+  journal.add('tune', KORNAK, { settings, tps, walBytes, checkpoints, seconds });
+  say(`${settings.padEnd(15)} ${tps} tps, ${walBytes} bytes of WAL per transaction, ${checkpoints} checkpoints`);
 }

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { moveRaftLeader, raftLeader } from '../../lab/etcd/queries.ts';
 import { signalPid } from '../../src/local/process/processes.ts';
 import { until } from '../../src/local/wait.ts';
 import type { BenchCluster } from '../cluster.ts';
@@ -22,6 +23,7 @@ export interface Fault {
   readonly hasHosts?: boolean;
   /** Quiet time before the fault, if one second is not enough. */
   readonly settleMs?: number;
+  readonly prepare?: (scene: Pick<Scene, 'cluster' | 'leader'>) => Promise<unknown>;
   readonly strike: (scene: Scene) => Promise<unknown>;
   /** Waits until clients are served again. */
   readonly over: (scene: Scene) => Promise<unknown>;
@@ -41,7 +43,7 @@ const AGENT_AWAY_MS = 5_000;
 const LEASE_WATCHED_MS = 26_000;
 
 const servedByAnother = ({ writers, leader }: Scene): Promise<unknown> =>
-  writers.acked(({ member }) => member !== leader.name, OVER_MS);
+  writers.acked(({ member, by }) => member !== leader.name && by === 'racing', OVER_MS);
 
 async function askForSwitchover({ leader }: Scene): Promise<void> {
   const { status, text } = await leader.api('/switchover', {
@@ -55,6 +57,36 @@ async function askForSwitchover({ leader }: Scene): Promise<void> {
 /** Kills the postmaster only. Its children notice by themselves. */
 async function killPostmaster({ dataDir }: Member): Promise<void> {
   signalPid(Number.parseInt(await readFile(join(dataDir, 'postmaster.pid'), 'utf8'), 10), 'SIGKILL');
+}
+
+/** The host also runs an etcd member. Its cable is pulled first, so that no connection is reset. */
+function powerLoss(leadsEtcd: boolean): Omit<Fault, 'id' | 'title'> {
+  const etcdOf = ({ cluster, leader }: Pick<Scene, 'cluster' | 'leader'>) =>
+    cluster.etcd.members[cluster.members.indexOf(leader)];
+  return {
+    hasHosts: true,
+    // A change of etcd's leader resets every lease.
+    settleMs: 3_000,
+    prepare: (scene) =>
+      until("etcd's leader is on the wanted host", async () => {
+        const [{ etcd }, own] = [scene.cluster, etcdOf(scene)];
+        const current = await raftLeader(etcd);
+        if (current !== undefined && (current === own) === leadsEtcd) return true;
+        await moveRaftLeader(etcd, leadsEtcd ? own : undefined);
+        return false;
+      }),
+    strike: async ({ cluster: { network }, leader }) => {
+      await network.setCable(leader.host, false);
+      await network.hosts.find((host) => host === leader.host)?.group.kill();
+    },
+    over: servedByAnother,
+    repair: async (scene) => {
+      await scene.cluster.network.setCable(scene.leader.host, true);
+      etcdOf(scene)?.start();
+      scene.leader.start();
+      return performance.now();
+    },
+  };
 }
 
 export const FAULTS: readonly Fault[] = [
@@ -113,11 +145,14 @@ export const FAULTS: readonly Fault[] = [
     },
     thaws: true,
   },
+  { id: 'power-lost', title: 'machine loses power', ...powerLoss(false) },
+  { id: 'power-lost-etcd', title: "machine loses power with etcd's leader", ...powerLoss(true) },
   {
     id: 'agent-dies',
     title: 'agent dies, PostgreSQL lives',
     strike: ({ leader }) => leader.killAgent(),
-    over: servedByAnother,
+    // Patroni's old primary keeps serving the racing client.
+    over: ({ writers, leader }) => writers.acked(({ member }) => member !== leader.name, OVER_MS),
     repair: async ({ leader }) => {
       await sleep(AGENT_AWAY_MS);
       leader.start();

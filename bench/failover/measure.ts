@@ -16,6 +16,8 @@ export interface FailoverOrder {
   readonly isPeerAtOnce: boolean;
   /** Runs the faults under `BusyLoad`. */
   readonly isBusy: boolean;
+  /** Clients connect through PgBouncer and HAProxy. */
+  readonly isPooled: boolean;
   readonly journal: Journal;
   readonly say: (line: string) => void;
   /** Why network namespaces are unavailable. */
@@ -62,8 +64,11 @@ async function measureStarts({ mode, runs, journal, say }: FailoverOrder, produc
 }
 
 async function measureRow(order: FailoverOrder, product: ProductName, fault: Fault): Promise<void> {
-  const { mode, isBusy } = order;
-  const bench: Bench = { order: { product, mode, isBusy, hasHosts: fault.hasHosts === true }, cluster: undefined };
+  const { mode, isBusy, isPooled } = order;
+  const bench: Bench = {
+    order: { product, mode, isBusy, isPooled, hasHosts: fault.hasHosts === true },
+    cluster: undefined,
+  };
   try {
     const results = await measureFault(order, bench, fault);
     if (results.length > 0) order.say(rowText(product, order.mode, fault, results));
@@ -101,6 +106,7 @@ async function tryOnce(order: FailoverOrder, cluster: BenchCluster, fault: Fault
       mode,
       fault: fault.id,
       ...(order.isBusy && { busy: true }),
+      ...(order.isPooled && { pooled: true }),
       ...result,
     });
     say(runText(product, mode, fault, result));
@@ -116,7 +122,7 @@ async function startCluster(order: ClusterOrder): Promise<BenchCluster> {
   const cluster = await BenchCluster.prepare(order);
   try {
     cluster.startAll();
-    await cluster.busy?.start();
+    await cluster.startClients();
     await cluster.ready();
     return cluster;
   } catch (error) {

@@ -46,8 +46,9 @@ async function recovery(fault: Fault, scene: Scene, struckMs: number): Promise<F
 
 export async function once(cluster: BenchCluster, fault: Fault): Promise<FaultRun> {
   const leader = await cluster.ready();
+  await fault.prepare?.({ cluster, leader });
   const key = LeaderKey.watch(cluster.etcd.endpoints, cluster.scope);
-  const writers = new Writers(cluster.members);
+  const writers = new Writers(cluster.members, cluster.pool);
   try {
     await sleep(Math.max(0, (fault.settleMs ?? 0) - SETTLE_MS));
     await writers.start(leader);
@@ -63,7 +64,7 @@ export async function once(cluster: BenchCluster, fault: Fault): Promise<FaultRu
       () => performance.now() - repairedMs,
       () => undefined,
     );
-    await writers.acked(() => true, ACK_MS);
+    await writers.acked(({ by }) => by === 'racing', ACK_MS);
     await writers.stop();
     const primary = await cluster.primary(ACK_MS);
     const present = new Set((await primary.sql('select id from bench')).map((row) => Number(row['id'])));

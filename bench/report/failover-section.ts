@@ -13,7 +13,8 @@ const whole = (ms: number): string => String(Math.round(ms));
 
 function placeOf(entry: Entry | undefined): string {
   const mode = entry?.['mode'];
-  return `${entry?.product ?? ''} ${typeof mode === 'string' ? mode : ''}${entry?.['busy'] === true ? ', busy' : ''}`;
+  const traits = ['busy', 'pooled'].filter((trait) => entry?.[trait] === true).map((trait) => `, ${trait}`);
+  return `${entry?.product ?? ''} ${typeof mode === 'string' ? mode : ''}${traits.join('')}`;
 }
 
 /** The outage that a client saw or, for a cluster start, the time until all members streamed. */
@@ -32,7 +33,7 @@ function inOrder(rows: readonly (readonly Entry[])[]): readonly (readonly Entry[
 
 export function failoverSection(journal: readonly Entry[]): Section {
   const entries = journal.filter(({ figure }) => figure === 'failover');
-  const rows = inOrder(grouped(entries, ['product', 'mode', 'busy', 'fault']));
+  const rows = inOrder(grouped(entries, ['product', 'mode', 'busy', 'pooled', 'fault']));
   const kinds = [
     ...FAULTS.map(({ id, title }) => ({ id, title })),
     { id: START, title: 'new cluster of three streaming members' },

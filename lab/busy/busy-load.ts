@@ -43,8 +43,8 @@ export class BusyLoad {
     this.#cluster = cluster;
   }
 
-  /** The cluster's agents must have been started. */
-  async start(): Promise<void> {
+  /** The cluster's agents must have been started. With `proxyPort`, pgbench connects through that port. */
+  async start(proxyPort?: number): Promise<void> {
     const cluster = this.#cluster;
     const primary = await cluster.streaming();
     await fill(cluster, SCALE);
@@ -52,7 +52,8 @@ export class BusyLoad {
     await subscribe(this.#subscriber, cluster, primary);
     const { signal } = this.#stopping;
     const reports = cluster.members.map((member) => keepReporting(member, signal));
-    this.#clients = [keepLoaded(cluster, signal, STEADY), ...reports];
+    const servers = proxyPort === undefined ? cluster : { members: [{ host: { address: LOOPBACK }, port: proxyPort }] };
+    this.#clients = [keepLoaded(servers, signal, STEADY), ...reports];
   }
 
   /** Waits until the cluster is healthy, every part of the load runs, and the primary is in a spread checkpoint. */

@@ -12,7 +12,10 @@ import { Proxies, type ProxiesOptions } from '../../src/local/proxy/proxies.ts';
 /** Nothing is started yet. */
 export async function proxiesFor(
   cluster: Cluster,
-  { name = 'proxy', ...options }: Pick<ProxiesOptions, 'isDirect' | 'authFile'> & { readonly name?: string } = {},
+  {
+    name = 'proxy',
+    ...options
+  }: Pick<ProxiesOptions, 'isDirect' | 'authFile' | 'pgbouncerFlags'> & { readonly name?: string } = {},
 ): Promise<Proxies> {
   const [write = 0, read = 0, stats = 0, pgbouncer = 0] = await freePorts(4);
   const { dir, scope, etcd } = cluster;

@@ -2,10 +2,12 @@
 import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import type { Cluster } from '../cluster/cluster.ts';
 import { PASSWORDS } from '../../src/local/cluster/member.ts';
 
-type Members = Pick<Cluster, 'members'>;
+/** A cluster, or a proxy in front of it. */
+export interface Members {
+  readonly members: readonly { readonly host: { readonly address: string }; readonly port: number }[];
+}
 
 const FILL_MS = 3_600_000;
 const AGAIN_MS = 300;

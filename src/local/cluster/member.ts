@@ -198,8 +198,8 @@ export class Member {
   }
 
   /** Runs one statement on a new connection. */
-  async sql(statement: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
-    const client = this.client(10_000);
+  async sql(statement: string, values: readonly unknown[] = [], timeoutMs = 10_000): Promise<readonly Row[]> {
+    const client = this.client(timeoutMs);
     try {
       await client.connect();
       return (await client.query<Row>(statement, [...values])).rows;

@@ -1,7 +1,7 @@
 // The agents that the lab can run: Kornak from any built checkout, or the installed Patroni.
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { PACKAGE_ROOT } from '../paths.ts';
 import { AS_POSTGRES } from '../process/postgres-account.ts';
 
@@ -21,7 +21,7 @@ export interface Product {
   readonly missing: () => string | undefined;
 }
 
-export const PATRONI_PROGRAM = '/usr/bin/patroni';
+export const PATRONI_PROGRAM = process.env['KORNAK_TEST_PATRONI'] ?? '/usr/bin/patroni';
 /** Patroni does not search for PostgreSQL's programs. */
 export const DEBIAN_BIN_DIR = '/usr/lib/postgresql/15/bin';
 
@@ -43,7 +43,7 @@ export const KORNAK: Product = kornakAt(PACKAGE_ROOT);
 export const PATRONI: Product = {
   name: 'patroni',
   agent: (...args) => [...AS_POSTGRES, PATRONI_PROGRAM, ...args],
-  ctl: (file, ...args) => ['/usr/bin/patronictl', '-c', file, ...args],
+  ctl: (file, ...args) => [join(dirname(PATRONI_PROGRAM), 'patronictl'), '-c', file, ...args],
   serverLog: 'agent.log',
   version: () => outputOf(PATRONI_PROGRAM, '--version')?.replace('patroni', 'Patroni') ?? 'Patroni',
   missing: () => (existsSync(PATRONI_PROGRAM) ? undefined : `${PATRONI_PROGRAM} is missing: apt-get install patroni`),

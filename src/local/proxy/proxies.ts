@@ -31,6 +31,8 @@ export interface ProxiesOptions {
   readonly isDirect?: boolean;
   /** The authentication file of a PgBouncer that already serves this cluster. */
   readonly authFile?: string;
+  /** Further flags for `kornakctl pgbouncer generate`. */
+  readonly pgbouncerFlags?: Readonly<Record<string, string>>;
   readonly onStart?: (program: Program) => void;
 }
 
@@ -66,11 +68,15 @@ export class Proxies {
 
   /** Resolves when the router reports both proxies without a problem. */
   async start(signal?: AbortSignal): Promise<void> {
-    await this.configure();
-    await Promise.all([this.haproxy.start(), this.pgbouncer.start()]);
+    await this.startWithoutRouter();
     await this.router.start();
     await until('the router reports both proxies', async () => signal?.aborted === true || this.isHealthy());
     signal?.throwIfAborted();
+  }
+
+  async startWithoutRouter(): Promise<void> {
+    await this.configure();
+    await Promise.all([this.haproxy.start(), this.pgbouncer.start()]);
   }
 
   async configure(): Promise<void> {
@@ -122,7 +128,7 @@ export class Proxies {
     const route =
       this.#options.isDirect === true ? { 'databases-file': this.databasesFile } : { 'haproxy-port': write };
     const flags = { bind: LOOPBACK, port: pgbouncer, 'socket-dir': '', 'auth-file': this.authFile, ...route };
-    const text = await this.#generate('pgbouncer', flags, '--create-auth');
+    const text = await this.#generate('pgbouncer', { ...flags, ...this.#options.pgbouncerFlags }, '--create-auth');
     // The lab's clients send `options` to override PGOPTIONS, which PgBouncer 1.18 would reject.
     await writeFile(this.pgbouncer.file, `${text}ignore_startup_parameters = extra_float_digits,options\n`);
   }

@@ -84,17 +84,27 @@ export class RowWriter extends ClientLoop {
     return session;
   }
 
-  protected async step({ client, target }: Session): Promise<void> {
+  protected async step(session: Session): Promise<void> {
     const { label = 'writer', intervalMs = 10 } = this.#options;
     const [id, sentMs] = [this.ledger.nextId(), performance.now()];
-    await this.insert(client, id);
-    this.ledger.acknowledge({ id, member: target.name, by: label, sentMs, atMs: performance.now() });
+    const member = await this.write(session, id);
+    this.ledger.acknowledge({ id, member, by: label, sentMs, atMs: performance.now() });
     await sleep(Math.max(0, sentMs + intervalMs - performance.now()));
+  }
+
+  /** Returns the member that acknowledged the row. */
+  protected async write({ client, target }: Session, id: number): Promise<string> {
+    await this.insert(client, id);
+    return target.name;
   }
 
   /** The row counts as acknowledged when this resolves. */
   protected async insert(client: Client, id: number): Promise<void> {
+    await client.query(this.insertText, [id]);
+  }
+
+  protected get insertText(): string {
     const { name, column } = this.#options.table;
-    await client.query(`insert into ${escapeIdentifier(name)} (${escapeIdentifier(column)}) values ($1)`, [id]);
+    return `insert into ${escapeIdentifier(name)} (${escapeIdentifier(column)}) values ($1)`;
   }
 }

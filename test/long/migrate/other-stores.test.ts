@@ -21,7 +21,6 @@ import {
 } from '../../support/kornak-cluster.ts';
 import { fitForPatroni, PATRONI } from '../../support/patroni-member.ts';
 
-const PATRONI_PROGRAM = process.env['KORNAK_TEST_PATRONI'] ?? PATRONI;
 const CONSUL = findProgram('consul') ?? '/opt/kornak-test/consul/bin/consul';
 const PATIENCE_MS = 60_000;
 const PAGE = readFileSync(join(PACKAGE_ROOT, 'docs/start/from-patroni.md'), 'utf8');
@@ -77,7 +76,7 @@ async function patroniCluster(store: (cluster: TestCluster) => Settings, dcs: Se
     dcs: { loop_wait: 1, ...dcs },
     etcdFlags: { 'enable-v2': 'true' },
     command: (name) => (file) =>
-      units.get(name) === 'kornak' ? kornakCommand(file) : [...AS_POSTGRES, PATRONI_PROGRAM, patroniFile(file)],
+      units.get(name) === 'kornak' ? kornakCommand(file) : [...AS_POSTGRES, PATRONI, patroniFile(file)],
   });
   onTestFinished(async ({ task }) => {
     if (task.result?.state === 'fail') process.stderr.write(await cluster.lastWords());
@@ -156,7 +155,7 @@ async function refusal(member: TestMember, ...args: readonly string[]): Promise<
   return /KN\d{4}/.exec((await member.ctl(...args)).stderr)?.[0];
 }
 
-test.skipIf(!existsSync(PATRONI_PROGRAM))(
+test.skipIf(!existsSync(PATRONI))(
   'a strictly synchronous cluster moves from etcd v2 after an aborted attempt',
   { timeout: 300_000 },
   async () => {
@@ -253,7 +252,7 @@ async function startHaproxy({ members }: TestCluster, { dir }: TestMember) {
   return { port, routesTo };
 }
 
-test.skipIf(![PATRONI_PROGRAM, CONSUL].every(existsSync) || !['haproxy', 'socat'].every(findProgram))(
+test.skipIf(![PATRONI, CONSUL].every(existsSync) || !['haproxy', 'socat'].every(findProgram))(
   "an asynchronous cluster moves from Consul behind HAProxy, which follows a failover, as Consul's DNS does",
   { timeout: 300_000 },
   async () => {
