@@ -49,7 +49,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
 report turns the journal into build/bench/report.md. --json FILE also writes the results of this run to FILE.
 --peer patroni measures the installed Patroni beside Kornak in the same run; --peer-only leaves Kornak out.
---peer-at-once runs Patroni's four slow faults on parallel clusters.
+--peer-at-once runs Patroni's slow faults on parallel clusters. --peer-runs N repeats its faults less often.
 --busy adds pgbench, a spread checkpoint, a long report on each replica and a logical subscriber.
 --pooled connects the clients through PgBouncer and HAProxy.
 KORNAK_TEST_PATRONI names another Patroni program, with patronictl in the same directory.
@@ -67,6 +67,7 @@ const { positionals, values } = parseArgs({
     'no-peer': { type: 'boolean', default: false },
     busy: { type: 'boolean', default: false },
     pooled: { type: 'boolean', default: false },
+    'peer-runs': { type: 'string' },
     runs: { type: 'string' },
     seconds: { type: 'string', default: '30' },
     mode: { type: 'string', multiple: true },
@@ -144,7 +145,8 @@ async function stability(): Promise<void> {
 
 const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   failover: async () => {
-    const order = { runs, journal, say, products: products(), only: faults(), hostsMissing: namespacesMissing() };
+    const peerRuns = count(values['peer-runs'] ?? String(runs), '--peer-runs');
+    const order = { runs, peerRuns, journal, say, products: products(), only: faults(), hostsMissing: namespacesMissing() };
     for (const mode of modes())
       await measureFailover({
         ...order,

@@ -20,8 +20,8 @@ interface TuneOrder {
 
 type ServerSettings = Readonly<Record<string, string>>;
 
-/** About 1.5 GB, twelve times the default shared_buffers. */
-const SCALE = 100;
+/** About 900 MB, seven times the default shared_buffers. */
+const SCALE = 60;
 const CLIENTS = ['--client=16', '--protocol=prepared'];
 const CHECKPOINT_MS = 300_000;
 const MEMORY = /^(shared_buffers|effective_cache_size|(maintenance_)?work_mem)$/;

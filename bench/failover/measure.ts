@@ -10,6 +10,7 @@ export interface FailoverOrder {
   readonly products: readonly ProductName[];
   readonly mode: SyncMode;
   readonly runs: number;
+  readonly peerRuns: number;
   /** Ids of faults, and `start`; empty: all. */
   readonly only: readonly string[];
   /** Use parallel clusters for the faults after which the peer waits for its lease. */
@@ -85,7 +86,8 @@ interface Bench {
 
 async function measureFault(order: FailoverOrder, bench: Bench, fault: Fault): Promise<readonly FaultRun[]> {
   const results: FaultRun[] = [];
-  for (let failures = 0; results.length < order.runs && failures < FAILURES_MAX;) {
+  const runs = bench.order.product === 'kornak' ? order.runs : order.peerRuns;
+  for (let failures = 0; results.length < runs && failures < FAILURES_MAX;) {
     bench.cluster ??= await startCluster(bench.order);
     const result = await tryOnce(order, bench.cluster, fault);
     failures = result === undefined ? failures + 1 : 0;
