@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { Decision } from '../../../src/core/model/plan.ts';
+import { unknown } from '../../../src/core/model/seen.ts';
 import {
   at,
   config,
@@ -47,4 +48,18 @@ describe('the leader in /sync returns while its synchronous standbys are down', 
     const status = { ...view().status, optime: at(1_100) };
     if (b !== undefined && c !== undefined) expect(alone({ members: [member('a'), b, c], status }).rule).toBe('V80');
   });
+});
+
+test('an asynchronous last leader that was away again gets a new turn when it answers', () => {
+  const term = { value: { name: 'b', timeline: 1 }, revision: 10 };
+  const cluster = view({ term, members: [member('a'), member('b')], votes: [voteOf('a', 1000), voteOf('b', 2000)] });
+  const sinceMs = NOW_MS - 60_000;
+  const obs = observation({
+    postgres: standby(),
+    cluster,
+    vacancy: { sinceMs, previous: undefined, manner: 'vanished' },
+  });
+  const mem = memory({ candidateSinceMs: sinceMs, hasStreamed: false, better: { name: 'b', sinceMs } });
+  const away = decide({ ...obs, peers: new Map([['b', unknown('refused')]]) }, mem);
+  expect([away.rule, decide(obs, away.memory).rule]).toEqual(['V55', 'V78']);
 });

@@ -106,6 +106,8 @@ function awaitLastLeader(ctx: Context): Ruling | undefined {
     why:
       `waiting up to ${Math.ceil(leftMs / 1000)} s for the last leader, ${last}: ${what} that no running member has; ` +
       'start it, or run "kornakctl failover" to accept the loss',
+    // Its turn as the better candidate must not run out while it is away.
+    memory: { better: undefined },
     wakeInMs: Math.min(leftMs, LIMITS.primaryQuietMs),
   };
 }
