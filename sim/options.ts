@@ -41,6 +41,8 @@ export interface Options {
   readonly upgradesEveryMs?: number;
   /** Mean time between restarts of all agents that have given a failsafe grant. Absent: this happens only by chance. */
   readonly restartsUnderGrantEveryMs?: number;
+  /** Those agents also lose their stored grants. */
+  readonly losesGrantsAtRestart?: true;
   /** Mean time between voters returning with an empty disk. Absent: never. */
   readonly disksLostEveryMs?: number;
   /** Mean time between restores. Absent: none. */

@@ -29,6 +29,7 @@ export function restartsUnderGrant(cluster: Cluster, chance: Chance): Recurring 
       network.repair(leader.name, 'store');
       for (const member of cluster.members.filter((each) => each !== leader)) {
         cluster.killAgent(member);
+        if (options.losesGrantsAtRestart === true) member.grants.lose();
         agenda.after(chance.between(50, 400), () => cluster.startAgent(member));
       }
       agenda.after(SUCCEEDED * options.leaderTtlMs, () => {

@@ -28,7 +28,7 @@ export const grantedUnwritten: Mutant = {
 export const lossUnnoticed: Mutant = {
   name: 'lost-promises-unnoticed',
   without: 'the wait of an agent that cannot read its stored grants',
-  options: (options) => inFailsafeMode(options, { 'promises-lost': 4 }),
+  options: (options) => ({ ...restartedUnderGrant(options), losesGrantsAtRestart: true }),
   grantFile: (file) => ({
     ...file,
     read: async () => {
