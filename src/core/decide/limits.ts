@@ -89,6 +89,8 @@ export const LIMITS = {
 
   /** How long a new leader waits for the running synchronous standbys of the previous term to connect. */
   reconnectMs: 3_000,
+  /** The same after a major upgrade, when they are starting too. */
+  upgradeReconnectMs: 10_000,
   /** How long PostgreSQL may take to report a new `synchronous_standby_names`. */
   reloadMs: 2_000,
 

@@ -87,12 +87,15 @@ test.skipIf(!IS_AVAILABLE)('no transaction fails, and nothing is lost', { timeou
   const consumer = await startConsumer(primary, table);
   await slotCopied(cluster);
   const contents = await portableContents(primary);
+  await cluster.synchronous();
+  const logged = (await primary.log()).length;
   const stopPgbench = startPgbench(pooler);
   const { members = [], notes } = await upgrade(primary, ...flagsFor(18), '--disable-subscriptions');
   await clients.served();
   await clients.stop();
   const transactions = await stopPgbench();
   expect([clients.failures, await clients.lost()]).toEqual([[], []]);
+  expect((await primary.log()).slice(logged)).not.toMatch(/event=sync\.changed.* voters=""/);
   expect(members.map(({ action }) => action).toSorted()).toEqual(['link', 'link', 'upgrade']);
   expect(notes.join('\n')).toContain('ALTER EXTENSION pg_stat_statements UPDATE');
   expect(notes.join('\n')).not.toContain('failed');

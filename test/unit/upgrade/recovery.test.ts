@@ -11,10 +11,13 @@ import type { Journal } from '../../../src/features/upgrade/journal.ts';
 import {
   configKey,
   down,
+  held,
   leaderKey,
   member,
   memory,
+  NOW_MS,
   observation,
+  primary,
   standby,
   SYSTEM_ID,
   view,
@@ -168,6 +171,22 @@ describe('the HA loop', () => {
     const postgres = { ...stopped, data: { ...stopped.data, standbySignal: false } };
     expect(ruleFor({ cluster: during('starting'), postgres })).toBe('Q40');
     expect(ruleFor({ cluster: during('starting', COMMITTED), postgres })).not.toBe('Q40');
+  });
+
+  test('keeps a synchronous standby that is still starting the new version, but not for long', () => {
+    const cluster = during('starting', {
+      config: configKey({ synchronous_mode: true }),
+      leader: leaderKey('a'),
+      term: { value: { name: 'a', timeline: 1 }, revision: 11 },
+      sync: { value: { leader: 'a', voters: ['b'], quorum: 0 }, revision: 10 },
+      members: [member('a'), member('b', { state: 'starting' })],
+    });
+    const postgres = primary({ sync: { names: 'b', synchronousCommit: 'on', checkpointerAgrees: true } });
+    const dropsAfter = (ms: number): boolean =>
+      decide(observation({ cluster, postgres, lease: held(10, { takenMs: NOW_MS - ms }) }), memory()).plan.steps.some(
+        ({ kind }) => kind === 'writeSync',
+      );
+    expect([dropsAfter(5_000), dropsAfter(11_000)]).toEqual([false, true]);
   });
 
   test('does not take a linked replica for a diverged primary', () => {

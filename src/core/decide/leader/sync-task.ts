@@ -1,6 +1,7 @@
 import { slotNameOf } from '../../layout/slot-name.ts';
 import type { Member, SyncState } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';
+import { UPGRADE } from '../../model/restore.ts';
 import { allowsSite, type SitePolicy, sitePolicyOf } from '../../model/sites.ts';
 import { isNeverSync, syncPriority } from '../../model/sync-tags.ts';
 import { isNeverLeader } from '../../model/tags.ts';
@@ -38,11 +39,18 @@ function policyOf({ config, obs }: Context): SitePolicy | undefined {
   return sitePolicyOf(config.synchronousCrossSite, obs.self.site);
 }
 
+/** After a major upgrade the standbys start together with the primary, and all the clients that were held commit at once. */
+function isStartingTogether({ view, held, nowMs }: Context): boolean {
+  const run = view?.restore?.value?.run;
+  const isEarly = held !== undefined && nowMs - held.takenMs <= LIMITS.upgradeReconnectMs;
+  return isEarly && run?.kind === UPGRADE && run.phase === 'starting';
+}
+
 /** The members that may become synchronous standbys. */
 export function runningOthers(ctx: Context): readonly Member[] {
   return (ctx.view?.members ?? []).filter(
     ({ name, data }) =>
-      data.state === 'running' &&
+      (data.state === 'running' || isStartingTogether(ctx)) &&
       !isSameName(name, ctx.me) &&
       !isNeverSync(data.tags) &&
       allowsSite(policyOf(ctx), data.site) &&
@@ -53,6 +61,7 @@ export function runningOthers(ctx: Context): readonly Member[] {
 
 /** Just after a promotion, the previous term's running voters get a moment to connect before they are removed. */
 function expectedBack({ ctx, held }: Leading, running: readonly Member[]): ReadonlySet<string> {
+  if (isStartingTogether(ctx)) return new Set(running.map(({ name }) => name));
   if (ctx.nowMs - held.takenMs > LIMITS.reconnectMs) return new Set();
   return new Set(running.filter(({ data }) => data.role === 'replica').map(({ name }) => name));
 }
