@@ -7,6 +7,7 @@ import { archiveCurrentWal } from './archive-wal.ts';
 import { RESTORE_REQUEST } from './request.ts';
 import { Restorer } from './restorer.ts';
 import { liveReplication } from './side-effects.ts';
+import { checkVersion } from './versions.ts';
 
 const route = routesOf<Restorer>(({ detail }) => refused(409, RESTORE_ERRORS.usage({ reason: detail })));
 
@@ -57,6 +58,13 @@ export const restoreFeature: Feature<'restore', Restorer> = {
       path: '/replication',
       doc: 'The subscriptions and logical slots on this member, for the plan of a restore.',
       handle: async (_, restorer) => ok(await liveReplication(await restorer.host())),
+    }),
+    route({
+      method: 'GET',
+      path: '/versions/:major',
+      doc: 'Whether this member could run that version of PostgreSQL, for the plan of a restore.',
+      query: z.object({ major: z.string().regex(/^\d\d$/) }),
+      handle: async ({ query: { major } }, restorer) => ok(await checkVersion(await restorer.host(), Number(major))),
     }),
     route({
       method: 'POST',

@@ -1,9 +1,11 @@
 // What a major upgrade changes for a restore: a backup may need other programs, and a member may keep the data from before it.
+import { callFeature } from '../../client/feature-client.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { formerSystemIds, isKeptForUndo, lastRestore } from '../../core/model/restore.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { findMemberBinaries } from '../../postgres/control/binaries.ts';
 import { directoryVersion } from '../../postgres/data/data-directory.ts';
+import { reasonOf } from '../../postgres/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import { refusedSettings } from './copy/server-settings.ts';
@@ -11,6 +13,7 @@ import { type Host, within } from './host.ts';
 import type { RestoreRequest } from './request.ts';
 
 const FIND_MS = 30_000;
+const ASK_MS = 10_000;
 
 /** Whether the cluster has been upgraded, and has or once had this system identifier. */
 export function isOfUpgradedCluster(view: ClusterView, systemId: string): boolean {
@@ -32,7 +35,7 @@ async function withVersion(host: Host, major: number): Promise<Host> {
   return { ...host, binaries: found.binaries };
 }
 
-/** Throws Refusal unless this member can run the backup. Only an upgraded cluster changes its version, and only for its own backups. */
+/** Throws Refusal unless the members can run the backup. Only an upgraded cluster changes its version, and only for its own backups. */
 export async function assertVersion(
   host: Host,
   view: ClusterView,
@@ -43,13 +46,31 @@ export async function assertVersion(
   const { systemId, majorVersion: theirs = ours } = backup;
   if (theirs === ours) return;
   if (!isOfUpgradedCluster(view, systemId)) throw new Refusal(RESTORE_ERRORS.wrongVersion({ theirs, ours, member }));
-  const other = await withVersion(host, theirs);
-  const detail = inspect === true ? undefined : await refusedSettings(other);
-  if (detail !== undefined)
+  await withVersion(host, theirs);
+  if (inspect === true) return;
+  // A restore must work when members are lost, so one that does not answer is no obstacle.
+  const call = { feature: 'restore', path: `/versions/${theirs}`, budgetMs: ASK_MS } as const;
+  const others = view.members.filter(({ name }) => name !== member);
+  const answers = await Promise.all([
+    checkVersion(host, theirs),
+    ...others.map((each) => callFeature<VersionCheck>(host.context, each, call).catch(() => undefined)),
+  ]);
+  const obstacles = answers.flatMap((answer) => answer?.obstacle ?? []);
+  if (obstacles.length > 0)
     throw notReady(
-      `PostgreSQL ${theirs} does not accept the settings of ${member}: ${detail}`,
-      'remove the setting where it is made: with "kornakctl edit-config", ALTER SYSTEM, or in the file',
+      obstacles.join('; '),
+      `install PostgreSQL ${theirs} on every member, and remove the settings that it does not know`,
     );
+}
+
+interface VersionCheck {
+  /** Why the member cannot run that version. */
+  readonly obstacle: string | null;
+}
+
+export async function checkVersion(host: Host, major: number): Promise<VersionCheck> {
+  const detail = await withVersion(host, major).then(refusedSettings, reasonOf);
+  return { obstacle: detail === undefined ? null : `${host.context.name} cannot run PostgreSQL ${major}: ${detail}` };
 }
 
 /** A kept member stays untouched only while the cluster keeps the system identifier that the upgrade gave it. */

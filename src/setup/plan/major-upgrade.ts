@@ -12,7 +12,7 @@ export interface VersionChange {
   readonly to: number;
 }
 
-/** The version of the primary, or else the one that all nodes have. Undefined if no host shows any data. */
+/** The version of the primary, or else the one that all running nodes, or all nodes, have. Undefined if no host shows any data. */
 export function runningVersion({
   hosts,
   leaving,
@@ -20,7 +20,9 @@ export function runningVersion({
 }: Pick<Observation, 'hosts' | 'leaving'> & Partial<Observation>): number | undefined {
   const nodes = [...hosts, ...leaving].filter(({ facts }) => ownData(facts)?.version !== undefined);
   const leader = nodes.filter(({ name }) => name === leaderOf(cluster?.members ?? [])?.name);
-  const [version, other] = new Set((leader.length > 0 ? leader : nodes).map(({ facts }) => ownData(facts)?.version));
+  const running = nodes.filter(({ facts }) => ownData(facts)?.isRunning);
+  const judges = [leader, running].find(({ length }) => length > 0) ?? nodes;
+  const [version, other] = new Set(judges.map(({ facts }) => ownData(facts)?.version));
   return other === undefined ? version : nodes[0]?.facts?.manifest?.fixed['postgresql.version'];
 }
 

@@ -163,7 +163,13 @@ class Planner {
       ),
     );
     this.#serial('Upgrade PostgreSQL', [...installs, node.step({ kind: 'majorUpgrade', ...change })]);
-    this.#notes.push(`Once PostgreSQL ${change.to} has started, only a backup leads back to ${change.from}.`);
+    this.#notes.push(
+      `Once PostgreSQL ${change.to} has started, only a backup leads back to ${change.from}.`,
+      'Standby clusters, and other standbys that are not nodes, must be cloned again after the upgrade.',
+      ...(base.spec.backup === undefined
+        ? ['The file configures no backups. An archive_command of your own must keep the WAL of each version apart.']
+        : []),
+    );
   }
 
   /** Starts etcd members and nodes that belong to the cluster already, or all of them for a new cluster. They need each other to come up. */

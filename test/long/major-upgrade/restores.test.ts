@@ -68,9 +68,9 @@ describe.skipIf(lacksVersion(14, 15) || !HAS_PGBACKREST)('after an upgrade', { t
     await upgrade(primary, '--finish');
     await expectEverywhere(15, 3);
 
-    await primary.sql('alter system set recovery_prefetch = off');
+    await kept.sql('alter system set recovery_prefetch = off');
     expect(await refusal(primary, '--to-time', before)).toBe(NOT_READY);
-    await primary.sql('alter system reset recovery_prefetch');
+    await kept.sql('alter system reset recovery_prefetch');
     const { plan } = await restore(primary, '--to-time', before);
     expect(plan).toMatchObject({ mode: 'in_place', notes: [expect.stringContaining('returns to PostgreSQL 14')] });
     await expectEverywhere(14, 1);

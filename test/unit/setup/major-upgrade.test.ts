@@ -76,3 +76,8 @@ test("a kept node is neither taken for another cluster's, nor awaited", () => {
   expect(titles).toContain('create database more');
   expect(titles).not.toContain('n3: wait');
 });
+
+test("a kept node does not hide the cluster's version", () => {
+  const dataDirs = [{ path: DATA_DIR, systemId: '7', version: 15, isRunning: false }];
+  expect(postgresVersion(OLD, withFacts(upgradedByHand('n2', 'n3'), 'n1', { dataDirs }))).toBe(18);
+});

@@ -56,7 +56,7 @@ function upgradeNote(found: Survey, { inspect }: RestoreRequest): string | false
   if (inspect === true || !crossesUpgrade(found))
     return successorId !== undefined && 'This backup is from before a stanza-upgrade.';
   const version = majorVersion === undefined ? "the backup's version of PostgreSQL" : `PostgreSQL ${majorVersion}`;
-  return `The cluster returns to ${version}, which every member must have installed. This discards every commit since the version changed, and all replicas are cloned.`;
+  return `The cluster returns to ${version}, which every member must have installed. This discards every commit since the version changed, and all replicas are rebuilt, including a kept member whose agent is down.`;
 }
 
 /** For a time, counts from the first segment that was stored after it. */
