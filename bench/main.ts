@@ -146,7 +146,15 @@ async function stability(): Promise<void> {
 const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   failover: async () => {
     const peerRuns = count(values['peer-runs'] ?? String(runs), '--peer-runs');
-    const order = { runs, peerRuns, journal, say, products: products(), only: faults(), hostsMissing: namespacesMissing() };
+    const order = {
+      runs,
+      peerRuns,
+      journal,
+      say,
+      products: products(),
+      only: faults(),
+      hostsMissing: namespacesMissing(),
+    };
     for (const mode of modes())
       await measureFailover({
         ...order,

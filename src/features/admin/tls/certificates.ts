@@ -60,12 +60,16 @@ export function certificatesIn(pem: string): readonly X509Certificate[] {
   }
 }
 
+/** Avoids `toLegacyObject`: on Node.js 20, calling it before node:tls is loaded leaves that module without `createSecureContext`. */
+function commonNameIn(name: string | undefined): string | undefined {
+  return /(?:^| \+ )CN=(.*?)(?: \+ |$)/m.exec(name ?? '')?.[1]?.replaceAll(/\\(\W)/g, '$1');
+}
+
 export function summaryOf(certificate: X509Certificate): CertificateSummary {
-  const { subject, issuer } = certificate.toLegacyObject();
   const names = (certificate.subjectAltName ?? '').matchAll(/(?:^|, )(?:DNS|IP Address):([\w*.:-]+)(?=, |$)/g);
   return {
-    commonName: [subject?.CN].flat()[0],
-    issuer: [issuer?.CN].flat()[0] ?? certificate.issuer?.replaceAll('\n', ', ') ?? '',
+    commonName: commonNameIn(certificate.subject),
+    issuer: commonNameIn(certificate.issuer) ?? certificate.issuer?.replaceAll('\n', ', ') ?? '',
     hosts: [...names].map(([, host = '']) =>
       isIP(host) === 6 ? new URL(`http://[${host}]`).hostname.slice(1, -1) : host,
     ),
