@@ -38,13 +38,13 @@ export const CLUSTER_SWITCH_ERRORS = {
   }),
   abandoned: defineError({
     code: 'KN2507',
-    message: 'the switchover was abandoned in {other}, which may have been promoted by hand',
-    hint: 'run "kornakctl switchover --abandon" in {cluster} too, and make sure that exactly one cluster is promoted',
+    message: '{other} has left the switchover, and may have been promoted by hand',
+    hint: 'run "kornakctl switchover --abandon" in {cluster}, and make sure that exactly one cluster is promoted',
   }),
   tooLate: defineError({
     code: 'KN2508',
     message: 'cannot cancel the switchover: a member of {target} may have been promoted',
-    hint: 'finish it with --resume, and then switch back',
+    hint: 'run the command with --resume to finish or confirm it, and then switch back',
   }),
   notFollowing: defineError({
     code: 'KN2509',

@@ -45,7 +45,7 @@ interface BackupStatus {
   readonly configured: boolean;
   readonly problems: readonly Problem[];
   readonly listing: { readonly repository: string; readonly stanza: string } | null;
-  readonly archive: { readonly failing: boolean } | null;
+  readonly archive: { readonly failing: boolean; readonly lag_segments: number } | null;
 }
 
 export const POLL_MS = 100;
@@ -53,6 +53,7 @@ const REPORT_MS = { leader: 5_000, replica: 1_000 };
 const LOGIN_MS = 8_000;
 /** Writes would stop for as long as the target needs to catch up. */
 const LAG_MS_MAX = 10_000;
+const BACKLOG_SEGMENTS_MAX = 4;
 const ARCHIVE_MS = 20_000;
 
 async function readSide({ name, label, client }: SwitchCluster, needsLeader: boolean): Promise<Side> {
@@ -172,6 +173,15 @@ export async function awaitArchiving(
   };
 }
 
+/** The primary archives what is left after writes have stopped. */
+function backlogWarnings(label: string, status: BackupStatus | undefined): readonly string[] {
+  const { failing = false, lag_segments: count = 0 } = status?.archive ?? {};
+  if (!failing && count <= BACKLOG_SEGMENTS_MAX) return [];
+  return [
+    `${label} has ${count} WAL segments to archive, and writes stay stopped while it tries; if it fails, the archive may have a gap, so take a full backup afterwards`,
+  ];
+}
+
 function archiveId(listing: BackupStatus['listing'] | undefined): string | undefined {
   return listing ? `${listing.repository} ${listing.stanza}` : undefined;
 }
@@ -192,6 +202,7 @@ export async function planClusterSwitch(
   const [own, other] = await Promise.all([awaitArchiving(clusters.source, observer), backupStatus(clusters.target)]);
   const record = newSwitch(pair, { id: randomUUID(), address, archive: archiveId(own.listing) });
   const warnings = [...switchWarnings(pair, record), ...own.warnings];
+  warnings.push(...backlogWarnings(pair.source.label, await backupStatus(clusters.source)));
   if (record.archive !== undefined && other === undefined)
     warnings.push(`${pair.target.label} has no backup repository, so backups and WAL archiving will stop`);
   return {

@@ -139,6 +139,9 @@ class SwitchRun {
     const { pair, record } = await this.#advance();
     if (record.phase === 'done') this.#options.onSwitched(pair, record);
     await this.#inBoth((operation) => operation.save({ recovery: undefined }));
+    const { isCancelling, clusters } = this.#request;
+    if (record.phase === 'done' && isCancelling === true)
+      throw new Refusal(CLUSTER_SWITCH_ERRORS.tooLate({ target: clusters.target.label }));
     if (record.phase === 'abandoned') throw new Refusal(CLUSTER_SWITCH_ERRORS.noSwitch());
     await (record.phase === 'done' ? this.#afterSwitch(record) : this.#afterCancellation(record));
   }

@@ -132,10 +132,15 @@ export function addressOf(view: ClusterView): JsonRecord {
   return port === undefined ? {} : { host: hosts.join(','), port };
 }
 
+/** The last record is either of the switchover to this cluster, or of a cancelled attempt to switch back. */
+function earlierSection(last: ClusterSwitch | undefined, other: string): JsonRecord {
+  if (last?.role === 'target') return last.source === other ? last.forward : {};
+  return last?.target === other ? last.reverse : {};
+}
+
 /** The source gets back the settings with which it last followed the target, and uses a slot if the target uses one now. */
 function reverseSection({ source, target }: Pair, address: JsonRecord): JsonRecord {
-  const last = switchOf(source.view);
-  const earlier = last?.role === 'target' && last.source === target.name ? last.forward : {};
+  const earlier = earlierSection(switchOf(source.view), target.name);
   const usesSlot = settingsOf(target).standbyCluster?.primarySlotName !== undefined && settingsOf(target).useSlots;
   const slot = usesSlot ? { primary_slot_name: slotNameOf(`cluster_${source.name}`) } : {};
   return { ...slot, ...earlier, ...sectionOf(source), ...addressOf(target.view), ...address };

@@ -199,10 +199,17 @@ function abandonedIn(other: Side, { label }: Side): SwitchStep {
   return { kind: 'refuse', problem: CLUSTER_SWITCH_ERRORS.abandoned({ other: other.label, cluster: label }) };
 }
 
+/** A cancelled record no longer prevents promote-cluster, and may be old. */
+function wasPromotedByHand({ view, reports }: Side, { timeline }: ClusterSwitch): boolean {
+  if (view.config.value?.standbyCluster === undefined || (view.term.value?.timeline ?? 0) > timeline) return true;
+  return [...reports.values()].some(({ isPrimary, position }) => isPrimary || position.timeline > timeline);
+}
+
 function followOutcome({ source, target }: Pair<Recorded>): SwitchStep {
   const { phase, reason = `it was abandoned in ${target.label}` } = target.record;
   if (unfinishedSwitch(source.view) === undefined) return { kind: 'end', record: source.record };
-  if (phase === 'cancelled' || source.record.phase === 'prepared') return cancel(source, reason);
+  const isStandby = phase === 'cancelled' && !wasPromotedByHand(target, source.record);
+  if (isStandby || source.record.phase === 'prepared') return cancel(source, reason);
   return phase === 'done' ? release({ source, target }) : abandonedIn(target, source);
 }
 

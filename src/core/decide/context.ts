@@ -18,6 +18,7 @@ import { slotNameOf } from '../layout/slot-name.ts';
 import { upstreamOf } from './replica/upstream.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
 import { isMigrating } from '../model/migration.ts';
+import { isDemotedForSwitch } from '../model/cluster-switch.ts';
 
 export type HeldLease = Extract<LeaseState, { kind: 'held' }>;
 
@@ -128,6 +129,15 @@ function ownMark({ cluster, self }: Observation): UnguardedMark | undefined {
   return known(cluster)?.unguarded.find((mark) => mark.name === self.name);
 }
 
+/** A cluster that is demoted for a switchover does not use the other's archive yet. */
+function recoveryIn(
+  view: ClusterView | undefined,
+  config: DynamicConfig,
+  held: HeldLease | undefined,
+): Context['recovery'] {
+  return isDemotedForSwitch(view) ? {} : recoveryOf(config.standbyCluster, held !== undefined);
+}
+
 export function makeContext(obs: Observation, mem: Memory): Context {
   const view = known(obs.cluster);
   const shared = view?.config.value ?? mem.lastConfig ?? decodeDynamicConfig(obs.self.initialConfig).config;
@@ -153,7 +163,7 @@ export function makeContext(obs: Observation, mem: Memory): Context {
     topology,
     // While etcd is unreachable, it is not known which members stream from this one.
     wantsFeedback: view === undefined ? mem.appliedFeedback : needsFeedback(scene),
-    recovery: recoveryOf(config.standbyCluster, held !== undefined),
+    recovery: recoveryIn(view, config, held),
   };
 }
 

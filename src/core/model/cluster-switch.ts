@@ -45,7 +45,12 @@ export interface ClusterSwitch {
   readonly reason?: string | undefined;
 }
 
-type View = { readonly clusterSwitch?: { readonly value: ClusterSwitch | undefined } } | undefined;
+type View =
+  | {
+      readonly clusterSwitch?: { readonly value: ClusterSwitch | undefined };
+      readonly initialize: { readonly value: string | undefined };
+    }
+  | undefined;
 
 export function switchOf(view: View): ClusterSwitch | undefined {
   return view?.clusterSwitch?.value;
@@ -83,5 +88,6 @@ export function refusalDuringSwitch(view: View, action: string): Problem | undef
 export function inheritedTimeline(view: View, archive: string): number {
   const record = switchOf(view);
   if (record?.archive !== archive || record.phase === 'abandoned' || standbySectionOf(record) !== undefined) return 0;
-  return record.final?.timeline ?? record.timeline;
+  // A major upgrade starts again at timeline 1.
+  return record.systemId === view?.initialize.value ? (record.final?.timeline ?? record.timeline) : 0;
 }

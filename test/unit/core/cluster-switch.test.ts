@@ -40,7 +40,7 @@ const DEMOTED: ClusterSwitch = {
   primary: 'a',
   timeline: 1,
   forward: { host: 'east' },
-  reverse: { host: 'west' },
+  reverse: { host: 'west', restore_command: 'fetch' },
   address: {},
   archive: '/backups shop',
 };
@@ -146,6 +146,7 @@ describe('the source', () => {
   test('starts its leader without an upstream', () => {
     const { plan } = decide(observation({ cluster: during(DEMOTED, LEADING), postgres: stopped, lease }), memory());
     expect(plan.steps).toMatchObject([{ job: { kind: 'startStandby', follow: undefined } }]);
+    expect(plan.steps[0]).toHaveProperty('job.settings.recovery', {});
   });
 
   test('alerts that it has no primary', () => {
@@ -191,4 +192,5 @@ test('only the cluster that ends as the primary inherits the archive', () => {
   ] as const;
   expect(records.map((record) => inheritedTimeline(during(record), '/backups shop'))).toEqual([1, 1, 0, 0, 0]);
   expect(inheritedTimeline(during(DONE), '/other shop')).toBe(0);
+  expect(inheritedTimeline(during({ ...DONE, systemId: '1' }), '/backups shop')).toBe(0);
 });

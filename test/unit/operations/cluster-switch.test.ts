@@ -249,3 +249,37 @@ test('an abandoned source keeps the target from being promoted', async () => {
   await expect(resume()).rejects.toMatchObject(failure('KN2505'));
   expect(west.view.clusterSwitch?.value?.phase).toBe('cancelled');
 });
+
+test('the source stays demoted if the target was promoted by hand after the cancellation', async () => {
+  const { west, start, resume, primaries } = rig(({ record: { phase, role, catchUp } }, site) => {
+    if (catchUp !== undefined) site.isStuck = true;
+    if (phase === 'cancelled' && role === 'source') throw KILLED;
+  });
+  await expect(start()).rejects.toBe(KILLED);
+  west.store.write(KEYS.config, '{}');
+  await expect(resume()).rejects.toMatchObject(failure('KN2507'));
+  expect(primaries()).toEqual([]);
+});
+
+test('--cancel fails if the promotion overtakes it', async () => {
+  let cancellations = 0;
+  const { start, cancel, primaries } = rig(({ record: { phase } }, site) => {
+    if (phase === 'promoting') site.isStuck = true;
+    if (phase !== 'cancelled') return;
+    if (cancellations++ === 0) throw KILLED;
+    site.promote();
+  });
+  await expect(start()).rejects.toBe(KILLED);
+  await expect(cancel()).rejects.toMatchObject(failure('KN2508'));
+  expect(primaries()).toEqual(['west']);
+});
+
+test("a cancelled attempt does not lose the source's standby settings", async () => {
+  const { east, start } = rig();
+  east.store.write(KEYS.config, JSON.stringify({ standby_cluster: { primary_slot_name: 'mine' } }));
+  east.remoteState = 'unknown';
+  await expect(start()).rejects.toMatchObject(failure('KN2502'));
+  east.remoteState = 'standby';
+  await start();
+  expect(east.view.config.value?.standbyCluster?.primarySlotName).toBe('mine');
+});

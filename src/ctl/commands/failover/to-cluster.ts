@@ -144,7 +144,7 @@ async function abandon(name: string, flags: ClusterFlags, session: Session): Pro
   await runFromTerminal(terminal, (run) => abandonClusterSwitch({ name, label: name, client: session }, run));
   terminal.out(
     standbySectionOf(record) === undefined
-      ? `The switchover is abandoned. ${name} is a primary cluster.`
+      ? `The switchover is abandoned. ${name} is a primary cluster. If it shares a backup stanza, fence the other cluster and run "kornakctl backup take-over".`
       : `The switchover is abandoned. ${name} is a standby cluster. To promote it, fence the other cluster and run "kornakctl promote-cluster".`,
   );
   return 0;
