@@ -25,7 +25,7 @@ function nameBehind(port: number): Promise<string> {
   });
 }
 
-async function setUp(edit = (text: string): string => text) {
+async function setUp(edit = (text: string): string => text, site?: string) {
   const rig = new DriverRig();
   const { caFile, certFile, keyFile } = rig.certificates();
   const tls = { ca: readFileSync(caFile), cert: readFileSync(certFile), key: readFileSync(keyFile), requestCert: true };
@@ -34,7 +34,8 @@ async function setUp(edit = (text: string): string => text) {
   const truth = { primary: 'a', lagging: [] as string[] };
   const mock = async (name: string, host = '127.0.0.1'): Promise<Member> => {
     const api = createHttpsServer(tls, ({ url }, response) => {
-      const isReplica = truth.primary !== name && url === '/replica?lag=1024' && !truth.lagging.includes(name);
+      const isAsked = url === '/replica?lag=1024' || url === `/replica?lag=1024&site=${name}%27s+site`;
+      const isReplica = truth.primary !== name && isAsked && !truth.lagging.includes(name);
       response.writeHead((url === '/primary' ? truth.primary === name : isReplica) ? 200 : 503).end();
     });
     const port = await listening(createServer((client) => client.on('error', () => undefined).end(name)));
@@ -48,7 +49,17 @@ async function setUp(edit = (text: string): string => text) {
   writeFileSync(
     file,
     edit(
-      haproxyConfig({ scope: 'demo', members, ...ports, socket, caFile, clientCertFile, user: '', maxLagBytes: 1024 }),
+      haproxyConfig({
+        scope: 'demo',
+        members,
+        ...ports,
+        socket,
+        caFile,
+        clientCertFile,
+        user: '',
+        maxLagBytes: 1024,
+        site,
+      }),
     ),
   );
   const haproxy = await rig.start({ name: 'haproxy', file, port: statsPort });
@@ -78,6 +89,17 @@ describe.skipIf(NEEDS_PROXIES[0])('HAProxy', () => {
       const names = await Promise.all(Array.from({ length: 6 }, () => nameBehind(readPort)));
       return names.every((name) => name === 'b');
     });
+  });
+
+  test('sends reads to its own site, then to other replicas, then to the primary', async () => {
+    const { rig, truth, mock, a, b, driver, readPort } = await setUp(undefined, "c's site");
+    rig.show([a, b, await mock('c')]);
+    for (const name of ['c', 'b', 'a']) {
+      await until(`reads go to ${name}`, async () => (await driver.sync()).readsFrom?.join() === name);
+      const names = await Promise.all(Array.from({ length: 6 }, () => nameBehind(readPort)));
+      expect(new Set(names)).toEqual(new Set([name]));
+      truth.lagging.push(name);
+    }
   });
 
   test('switches with one sync, before any check has run', async () => {

@@ -9,7 +9,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import { type DriverContext, problemOf, type ProxyDriver } from '../driver.ts';
 import { routedMembers, runningPrimary } from '../members.ts';
 import type { ProxyIdentity, ProxyReport } from '../status.ts';
-import { BACKENDS, CHECK_OPTIONS } from './config.ts';
+import { BACKENDS, CHECK_OPTIONS, LOCAL_BACKEND } from './config.ts';
 import { NameCache } from './name-cache.ts';
 import {
   addCommands,
@@ -68,7 +68,7 @@ export class HaproxyDriver implements ProxyDriver {
   async #read(): Promise<readonly Server[]> {
     const { pid, servers: all } = await readWorker(this.#settings.socket);
     this.#pid = pid;
-    const servers = all.filter(({ backend }) => backend === BACKENDS.write || backend === BACKENDS.read);
+    const servers = all.filter(({ backend }) => [BACKENDS.write, BACKENDS.read, LOCAL_BACKEND].includes(backend));
     if (servers.some(({ backend }) => backend === BACKENDS.write)) return servers;
     throw new KornakError(ROUTING_ERRORS.backendMissing({ backend: BACKENDS.write }));
   }
@@ -150,8 +150,9 @@ function reportOf(situation: Situation): ProxyReport {
     situation.servers
       .filter((server) => server.backend === backend && server.isUp && !server.isDisabled)
       .map((server) => memberOf(server, situation)?.name ?? server.name);
-  const [writers, readers] = [serving(BACKENDS.write), serving(BACKENDS.read)];
+  const writers = serving(BACKENDS.write);
+  const readers = [serving(LOCAL_BACKEND), serving(BACKENDS.read)].find((names) => names.length > 0);
   const writesTo = writers.length === 1 ? writers[0] : undefined;
   const isReady = writesTo !== undefined && writesTo === runningPrimary(situation.view);
-  return { writesTo, isReady, readsFrom: (readers.length > 0 ? readers : writers).toSorted() };
+  return { writesTo, isReady, readsFrom: (readers ?? writers).toSorted() };
 }
