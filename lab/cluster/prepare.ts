@@ -18,6 +18,8 @@ export interface ClusterOptions {
   readonly scope?: string;
   /** Default: 1. With `namespaces`, every host runs one. */
   readonly etcdMembers?: number;
+  /** With `namespaces`, only these hosts run etcd. A name that is not a member's adds a host. */
+  readonly etcdHosts?: readonly string[];
   readonly etcdFlags?: Readonly<Record<string, string>>;
   /** Gives each member a host with its own network namespace. Requires root. */
   readonly namespaces?: boolean;
@@ -52,11 +54,13 @@ export interface ClusterParts {
 /** When this resolves, etcd is running and no agent has been started. */
 export async function prepareParts(options: ClusterOptions): Promise<ClusterParts> {
   const { members: names = ['a', 'b', 'c'], scope = 'demo' } = options;
+  const hostNames = [...new Set([...names, ...(options.etcdHosts ?? [])])];
   const workspace = await Workspace.create(options.inMemory === true);
   let etcd: EtcdCluster | undefined;
   try {
-    const network = options.namespaces ? await Network.createReachable(workspace.name, names.length) : undefined;
-    etcd = await newEtcd(workspace.dir, network, options);
+    const network = options.namespaces ? await Network.createReachable(workspace.name, hostNames.length) : undefined;
+    const etcdHosts = network?.hosts.filter((_, at) => options.etcdHosts?.includes(hostNames[at] ?? '') ?? true);
+    etcd = await newEtcd(workspace.dir, etcdHosts, options);
     const members = await newMembers(workspace.dir, names, network, options);
     const parts = { scope, workspace, network, etcd, members };
     await writeConfigs(parts, options);
@@ -69,9 +73,13 @@ export async function prepareParts(options: ClusterOptions): Promise<ClusterPart
   }
 }
 
-async function newEtcd(dir: string, network: Network | undefined, options: ClusterOptions): Promise<EtcdCluster> {
+async function newEtcd(
+  dir: string,
+  hosts: Network['hosts'] | undefined,
+  options: ClusterOptions,
+): Promise<EtcdCluster> {
   const addresses =
-    network?.hosts.map((host) => ({ host, client: HOST_PORTS.etcdClient, peer: HOST_PORTS.etcdPeer })) ??
+    hosts?.map((host) => ({ host, client: HOST_PORTS.etcdClient, peer: HOST_PORTS.etcdPeer })) ??
     (await loopbackEtcdAddresses(options.etcdMembers ?? 1));
   return new EtcdCluster(dir, addresses, { flags: options.etcdFlags ?? {} });
 }

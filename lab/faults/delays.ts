@@ -34,6 +34,13 @@ export class Delays {
     }
   }
 
+  /** Delays both directions of the connections that `sources` open to `targets`. */
+  setBetween(sources: readonly Host[], targets: readonly Host[], delayMs: number): void {
+    for (const host of sources)
+      for (const { address } of targets)
+        this.#proxies.get(host)?.stdin?.write(`${JSON.stringify({ to: address, delayMs })}\n`);
+  }
+
   async remove(): Promise<void> {
     const proxies = [...this.#proxies];
     this.#proxies.clear();
