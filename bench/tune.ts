@@ -96,7 +96,9 @@ async function measure(member: Member, settings: string, { seconds, journal, say
   const tps = Math.round((transactions * 1_000) / (performance.now() - startMs));
   const after = await counters();
   const walBytes = Math.round((after.bytes - before.bytes) / transactions);
-  const checkpoints = after.checkpoints - before.checkpoints;
+  const checkpoints = after.checkpoints - before.checkpoints - 1;
   journal.add('tune', KORNAK, { settings, tps, walBytes, checkpoints, seconds });
-  say(`${settings.padEnd(15)} ${tps} tps, ${walBytes} bytes of WAL per transaction, ${checkpoints} checkpoints`);
+  say(
+    `${settings.padEnd(15)} ${tps} tps, ${walBytes} bytes of WAL per transaction, ${checkpoints} checkpoints under load`,
+  );
 }

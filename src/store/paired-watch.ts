@@ -38,7 +38,7 @@ export class PairedWatch {
     this.#main.close();
   }
 
-  /** Keeps the two watches on the preferred endpoint and the one after it. */
+  /** Keeps the two watches on the preferred endpoint and a second one. */
   follow(): void {
     this.#main.follow();
     this.#spare?.follow();

@@ -53,8 +53,9 @@ export class Rotation {
     return this.#gateways[this.#preferredIndex] ?? unreachable();
   }
 
+  /** Halfway through the list, because neighbors often share a site. */
   get second(): Gateway {
-    return this.#inOrder()[1] ?? this.preferred;
+    return this.#inOrder()[Math.floor(this.size / 2)] ?? this.preferred;
   }
 
   get size(): number {

@@ -97,7 +97,7 @@ describe.skipIf(NEEDS_PROXIES[0])('PgBouncer', () => {
     expect(await admin.setting('server_login_retry').finally(() => admin.close())).toBe(3600);
   });
 
-  test('replaces its connections once after each reload of HAProxy', async () => {
+  test('replaces its connections at the start, and after each reload of HAProxy', async () => {
     const { rig, pgbouncer, newDriver } = await setUp();
     const driver = newDriver({ databasesFile: undefined });
     const counts = [];
@@ -106,7 +106,7 @@ describe.skipIf(NEEDS_PROXIES[0])('PgBouncer', () => {
       await driver.sync();
       counts.push(pgbouncer.log().split('RECONNECT command issued').length - 1);
     }
-    expect(counts).toEqual([0, 0, 0, 1, 1]);
+    expect(counts).toEqual([1, 1, 1, 2, 2]);
   });
 
   test('is paused again after a restart', async () => {

@@ -17,8 +17,6 @@ export interface ConsoleLogin {
 type Row = Readonly<Record<string, unknown>>;
 
 const TIMEOUT_MS = 2_000;
-/** Not zero, because it stays in effect until a reload if the router dies between two commands. */
-const SHORT_RETRY_S = 0.005;
 
 export class AdminConsole {
   /** Resolves when the connection has ended. */
@@ -75,14 +73,6 @@ export class AdminConsole {
   /** False if it was not paused. */
   resume(): Promise<boolean> {
     return succeedsUnless(/not paused/, this.query('RESUME'));
-  }
-
-  /** Ends the wait after a failed login. Between any two commands, PgBouncer opens connections for its waiting clients. */
-  async retryLogins(): Promise<void> {
-    const seconds = await this.setting('server_login_retry');
-    if (seconds === undefined) return;
-    await this.query(`SET server_login_retry = '${SHORT_RETRY_S}'`);
-    await this.query(`SET server_login_retry = '${seconds}'`);
   }
 
   /** The value of a numeric setting. */

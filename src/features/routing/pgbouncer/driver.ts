@@ -21,6 +21,8 @@ export interface PgbouncerSettings extends ConsoleLogin {
 /** How long an HAProxy without a router needs to find the primary: another member, or the same one after a restart. */
 const CHECKS_MS = { newLeader: 7_000, sameLeader: 1_000 };
 const RETRY_MS = 100;
+/** Not zero, because it stays in effect until a reload if the router dies between two commands. */
+const SHORT_RETRY_S = 0.005;
 /** Each change of the queue is a write to etcd. */
 const QUEUE_INTERVAL_MS = 5_000;
 
@@ -38,6 +40,8 @@ export class PgbouncerDriver implements ProxyDriver {
   #primarySinceMs: number | undefined;
   /** The primary that new connections reached at the last sync: empty if none, and undefined before the first sync. */
   #reached: string | undefined;
+  /** The value of server_login_retry that has yet to be restored. */
+  #loginRetryS: number | undefined;
   #haproxyPid: number | undefined;
   #queue: Queue = {};
   #queueReadMs = -Infinity;
@@ -90,14 +94,21 @@ export class PgbouncerDriver implements ProxyDriver {
     if (view === undefined) return;
     const [primary, before] = [runningPrimary(view), this.#reached];
     this.#reached = primary !== undefined && this.#reaches(primary, report) ? primary : '';
-    if (before !== undefined && this.#reached !== '' && this.#reached !== before) await admin.retryLogins();
+    if (before !== undefined && this.#reached !== '' && this.#reached !== before)
+      this.#loginRetryS ??= await admin.setting('server_login_retry');
+    if (this.#loginRetryS === undefined) return;
+    // Between any two commands, PgBouncer opens connections for its waiting clients.
+    for (const seconds of [SHORT_RETRY_S, this.#loginRetryS])
+      await admin.query(`SET server_login_retry = '${seconds}'`);
+    this.#loginRetryS = undefined;
   }
 
   /** After a reload, the old process keeps its connections but no longer closes them when their server fails. */
   async #leaveOldHaproxy(admin: AdminConsole): Promise<void> {
     const { pid, isReady } = this.#context.localHaproxy() ?? {};
     if (pid === undefined || isReady !== true || this.#databasesFile !== undefined) return;
-    if (pid !== (this.#haproxyPid ?? pid)) await admin.query('RECONNECT');
+    // At the router's start too, because it may have missed a reload.
+    if (pid !== this.#haproxyPid) await admin.query('RECONNECT');
     this.#haproxyPid = pid;
   }
 
