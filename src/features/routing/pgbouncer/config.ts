@@ -126,6 +126,8 @@ function poolSettings({ poolSize, maxConnections, version }: PgbouncerOptions): 
     // After one failed connection, PgBouncer makes no other for this long. The default is 15 s.
     server_login_retry: 0.1,
     server_connect_timeout: 5,
+    // A whole TLS record. The default of 4096 splits each record of a large result into four.
+    pkt_buf: 16_384,
     tcp_keepidle: 10,
     tcp_keepintvl: 5,
     tcp_keepcnt: 3,
