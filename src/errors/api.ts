@@ -226,6 +226,12 @@ export const API_ERRORS = {
     message: 'cannot switch over to a site: the leader, {leader}, has no site',
     hint: 'set "site" in its file and reload it, or name a candidate instead of a site',
   }),
+  noStandbyForSite: defineError({
+    code: 'KN4333',
+    message:
+      'a primary in site {site} would have no synchronous standby, so synchronous_mode_strict would block commits',
+    hint: 'change synchronous_cross_site, or start a replica that it allows and that has no nosync tag',
+  }),
   failoverKeyNotWritten: defineError({
     code: 'KN4313',
     message: 'failed to write failover key into DCS',

@@ -20,6 +20,7 @@ import {
 } from '../../core/operations/leader-change.ts';
 import { progressText } from '../../core/operations/record.ts';
 import { isStandbyCluster } from '../../core/settings/is-standby-cluster.ts';
+import { lacksStandby, runningMembers } from '../../core/topology/possible-standby.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import type { Problem, Warning } from '../../errors/problem.ts';
@@ -108,6 +109,7 @@ export function planLeaderChange(
   const isSynchronous = (view.config.value?.synchronousMode ?? 'off') !== 'off';
   // Today's lag says nothing about a scheduled switchover.
   const warnings = scheduledAt === undefined ? successors.flatMap((member) => replayWarning(action, member)) : [];
+  warnings.push(...standbyWarnings(view, request, successors));
   return { ...change, request, isAsynchronous: isSynchronous && candidate !== undefined && !isVoter, warnings };
 }
 
@@ -129,6 +131,20 @@ function successorsOf(change: LeaderChange, request: FailoverRequest): readonly 
   const named = candidates.filter((member) => member.name === name);
   if (named.length === 0) throw new Refusal(CTL_ERRORS.invalidCandidate({ name, cluster, names }));
   return named;
+}
+
+function standbyWarnings(
+  view: ClusterView,
+  { site }: FailoverRequest,
+  successors: readonly Member[],
+): readonly Warning[] {
+  if (site === undefined) return [];
+  return successors
+    .filter((member) => lacksStandby(member, runningMembers(view), view.config.value))
+    .map(({ name }) => ({
+      message: `As the primary, ${name} would have no synchronous standby, and no member could take over from it.`,
+      hint: 'change synchronous_cross_site, or start a replica that it allows',
+    }));
 }
 
 /** Both positions come from the same report, so a report that is a few seconds old does not inflate the difference. */

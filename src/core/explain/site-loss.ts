@@ -1,10 +1,10 @@
 // What would happen if one site were lost now.
 import { containsName } from '../election/union.ts';
 import type { ClusterView, Member } from '../model/cluster.ts';
-import { allowsSite, siteNames, sitePolicyOf } from '../model/sites.ts';
-import { isNeverSync } from '../model/sync-tags.ts';
+import { siteNames } from '../model/sites.ts';
 import type { DynamicConfig } from '../settings/dynamic-config.ts';
 import { waitsForStandby } from '../sync/waiting-commits.ts';
+import { blocksCommits } from '../topology/possible-standby.ts';
 import { contenders } from './candidates.ts';
 
 export interface EtcdPlacement {
@@ -67,7 +67,7 @@ export function siteLosses(view: ClusterView, etcd: EtcdPlacement | undefined): 
     const scenario = { view, config, leader, survivors, hasEtcd: majority !== false };
     const hasLeader = leader.data.site === site;
     const { primary, text } = hasLeader ? withoutLeader(scenario) : withLeader(scenario);
-    const isBlocked = primary !== undefined && blocksCommits(primary, scenario);
+    const isBlocked = primary !== undefined && blocksCommits(primary, survivors, config);
     return {
       site,
       members: view.members.filter(({ data }) => data.site === site).map(({ name }) => name),
@@ -114,12 +114,4 @@ function withCurrentPosition(member: Member, { status: { optime } }: ClusterView
   const { data } = member;
   if (data.replicationState !== 'streaming' || optime === undefined) return member;
   return { ...member, data: { ...data, xlogLocation: optime } };
-}
-
-function blocksCommits(primary: Member, { config, survivors }: Scenario): boolean {
-  if (config.synchronousMode === 'off' || !config.synchronousModeStrict) return false;
-  const policy = sitePolicyOf(config.synchronousCrossSite, primary.data.site);
-  return !survivors.some(
-    ({ name, data }) => name !== primary.name && !isNeverSync(data.tags) && allowsSite(policy, data.site),
-  );
 }

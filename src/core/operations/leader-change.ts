@@ -7,6 +7,7 @@ import type { ClusterView, FailoverRequest } from '../model/cluster.ts';
 import { siteNames, siteOf } from '../model/sites.ts';
 import { isNeverLeader } from '../model/tags.ts';
 import { durationText } from '../model/units.ts';
+import { blocksCommits, runningMembers } from '../topology/possible-standby.ts';
 
 export type LeaderAction = 'switchover' | 'failover';
 
@@ -47,19 +48,20 @@ export function targetText({ candidate, site }: FailoverRequest): string | undef
 }
 
 /** Why the leader cannot move to the requested site. Undefined if it can, or if the request names none. */
-export function siteProblem(
-  { members, leader }: ClusterView,
-  { site, candidate }: FailoverRequest,
-): Problem | undefined {
+export function siteProblem(view: ClusterView, { site, candidate }: FailoverRequest): Problem | undefined {
   if (site === undefined) return undefined;
+  const { members, leader, config } = view;
   // Such a leader may run a version that ignores the site and chooses any member.
   if (leader !== undefined && siteOf(members, leader.name) === undefined)
     return API_ERRORS.leaderWithoutSite({ leader: leader.name });
   const able = members.filter(({ name, data }) => name !== leader?.name && !isNeverLeader(data.tags));
   const sites = siteNames(able.map(({ data }) => data));
   if (!sites.includes(site)) return API_ERRORS.noCandidateInSite({ site, sites: sites.join(', ') || 'none' });
-  if (candidate === undefined || siteOf(members, candidate) === site) return undefined;
-  return API_ERRORS.candidateNotInSite({ candidate, site });
+  if (candidate !== undefined && siteOf(members, candidate) !== site)
+    return API_ERRORS.candidateNotInSite({ candidate, site });
+  const inSite = able.filter(({ data }) => data.site === site);
+  const isBlocked = inSite.every((member) => blocksCommits(member, runningMembers(view), config.value));
+  return isBlocked ? API_ERRORS.noStandbyForSite({ site }) : undefined;
 }
 
 export function droppedProblem(action: LeaderAction): Problem {

@@ -2,10 +2,10 @@
 import type { ClusterView, FailoverRequest, Member } from '../model/cluster.ts';
 import type { Observation } from '../model/observation.ts';
 import { known } from '../model/seen.ts';
-import { allowsSite, siteOf, sitePolicyOf } from '../model/sites.ts';
-import { isNeverSync } from '../model/sync-tags.ts';
-import { isNeverLeader } from '../model/tags.ts';
+import { siteOf } from '../model/sites.ts';
+import { failoverPriority, isNeverLeader } from '../model/tags.ts';
 import type { DynamicConfig } from '../settings/dynamic-config.ts';
+import { lacksStandby, runningMembers } from './possible-standby.ts';
 
 const BACKOFF_MAX_MS = 3_600_000;
 
@@ -36,10 +36,15 @@ export function noteSiteReturn(before: SiteReturn, obs: Observation): SiteReturn
 
 /** The switchover to request now, if any. `state` must include this observation. */
 export function dueSiteReturn(state: SiteReturn, { cluster, nowMs, self }: Observation): FailoverRequest | undefined {
-  const config = known(cluster)?.config.value;
-  if (config?.preferredSite === undefined) return undefined;
-  const isDue = [...state.readySinceMs.values()].some((sinceMs) => nowMs - sinceMs >= waitMs(state, config));
-  return isDue ? { leader: self.name, site: config.preferredSite } : undefined;
+  const view = known(cluster);
+  const config = view?.config.value;
+  if (view === undefined || config?.preferredSite === undefined) return undefined;
+  const site = config.preferredSite;
+  const inSite = view.members.filter(({ data }) => data.site === site);
+  const stable = inSite.filter(({ name }) => nowMs - (state.readySinceMs.get(name) ?? nowMs) >= waitMs(state, config));
+  const [best] = stable.toSorted((a, b) => failoverPriority(b.data.tags) - failoverPriority(a.data.tags));
+  // Without a candidate, the leader could choose a member that has only just returned.
+  return best && { leader: self.name, site, ...(stable.length < inSite.length && { candidate: best.name }) };
 }
 
 export function afterAttempt({ attempts }: SiteReturn): SiteReturn {
@@ -58,15 +63,13 @@ function isUndisturbedLeader({ self, lease }: Observation, view: ClusterView, { 
 
 function readyMembers({ postgres }: Observation, view: ClusterView, config: DynamicConfig): readonly Member[] {
   const senders = known(postgres.sql)?.senders ?? [];
-  const healthy = view.members.filter(({ data }) => data.state === 'running' && data.kornak?.unfit === undefined);
-  const policy = sitePolicyOf(config.synchronousCrossSite, config.preferredSite);
-  const standbys = healthy.filter(({ data }) => !isNeverSync(data.tags) && allowsSite(policy, data.site));
+  const healthy = runningMembers(view);
   return healthy.filter(
     ({ name, data }) =>
       data.site === config.preferredSite &&
       !isNeverLeader(data.tags) &&
       senders.some((sender) => sender.name === name && sender.state === 'streaming') &&
       // Otherwise the move would block commits, or make them asynchronous.
-      (config.synchronousMode === 'off' || standbys.some((standby) => standby.name !== name)),
+      !lacksStandby({ name, data }, healthy, config),
   );
 }

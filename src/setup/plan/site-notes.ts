@@ -6,6 +6,7 @@ import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
+import { blocksCommits } from '../../core/topology/possible-standby.ts';
 import { type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, initialConfig } from '../render/dynamic-config.ts';
@@ -34,11 +35,13 @@ function* outages(site: string, hosts: readonly Host[], config: DynamicConfig): 
   if (etcd.length > 0 && keepsMajority({ size: etcd.length, sites: etcd }, site) === false)
     yield 'etcd would lose its majority. Spread etcd.hosts over three sites; a small machine that runs only etcd is enough in the third.';
   const isSynchronous = config.synchronousMode !== 'off';
-  const nodes = hostsWith('database', hosts).filter((host) => host.site !== site);
-  if (nodes.every(({ tags }) => isNeverLeader(tags) || (isSynchronous && isNeverSync(tags))))
-    yield 'no node in another site can be promoted. Add one, or change its tags.';
-  else if (isSynchronous && config.synchronousModeStrict && nodes.length === 1)
-    yield 'one node would remain, and synchronous_mode_strict would block its commits. Add a node in another site.';
+  const nodes = hostsWith('database', hosts)
+    .filter((host) => host.site !== site)
+    .map((host) => ({ name: host.name, data: host }));
+  const able = nodes.filter(({ data: { tags } }) => !isNeverLeader(tags) && !(isSynchronous && isNeverSync(tags)));
+  if (able.length === 0) yield 'no node in another site can be promoted. Add one, or change its tags.';
+  else if (able.some((node) => blocksCommits(node, nodes, config)))
+    yield 'no synchronous standby would remain, so synchronous_mode_strict would block commits. Add a node that synchronous_cross_site allows.';
   const proxies = hostsWith('proxy', hosts);
   if (proxies.length > 0 && proxies.every((host) => host.site === site))
     yield 'it has all proxies. Add a host in another site to proxy.hosts.';

@@ -1,5 +1,6 @@
 // Sites in the HA loop: the choice of synchronous standbys, the election and the switchover.
 import { describe, expect, test } from 'vitest';
+import { planLeaderChange } from '../../../src/client/operations/switchover.ts';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { contenders } from '../../../src/core/election/contenders.ts';
 import { decodeFailover, encodeFailover } from '../../../src/core/layout/failover-key.ts';
@@ -11,6 +12,7 @@ import { siteProblem } from '../../../src/core/operations/leader-change.ts';
 import { decodeDynamicConfig } from '../../../src/core/settings/dynamic-config.ts';
 import { deadStandbys, noteStalls } from '../../../src/core/sync/stalled.ts';
 import { formatPlaceholder } from '../../../src/core/sync/sync-names.ts';
+import { dueSiteReturn } from '../../../src/core/topology/preferred-site.ts';
 import {
   at,
   configKey,
@@ -22,6 +24,8 @@ import {
   observation,
   peerStatus,
   primary,
+  RELEASED,
+  standby,
   syncOf,
   view,
   voteOf,
@@ -173,4 +177,41 @@ test('the member key, /status and /failover keep the site', () => {
 
 test('a misspelled policy is rejected', () => {
   expect(decodeDynamicConfig({ synchronous_cross_site: 'remote-only' }).rejected).toBe(true);
+});
+
+test('a switchover to a site where the primary would have no standby warns, and strict mode refuses it', () => {
+  const config = { synchronous_mode: true, synchronous_cross_site: 'local_only' };
+  const strict = { ...config, synchronous_mode_strict: true };
+  const request = { leader: 'a', site: 'west' };
+  const cluster = view({
+    leader: leaderKey('a'),
+    members: ['a', 'e1', 'w1'].map((name) => placed(name)),
+    config: configKey(config),
+  });
+  expect(planLeaderChange({ action: 'switchover', cluster: 'shop', view: cluster }, request).warnings).toHaveLength(1);
+  expect(siteProblem({ ...cluster, config: configKey(strict) }, request)?.code).toBe('KN4333');
+  expect(new Leader().cycle(strict, 'e1 w1', request).steps).toEqual([{ kind: 'writeFailover', revision: 60 }]);
+});
+
+test.each([
+  [['a'], true],
+  [['a', 'w1'], false],
+])('with %j in /sync, a standby acquires the lock before the candidate of a site: %s', (voters, acquires) => {
+  const cluster = view({
+    members: [placed('a'), placed('w1')],
+    votes: [voteOf('a', 1000), voteOf('w1', 1000)],
+    sync: { value: syncOf('b', voters), revision: 7 },
+    failover: { value: { leader: 'b', site: 'west', candidate: 'w1' }, revision: 60 },
+  });
+  const { plan } = decide(observation({ postgres: standby(), vacancy: RELEASED, cluster }), memory());
+  expect(plan.steps.some(({ kind }) => kind === 'takeKey')).toBe(acquires);
+});
+
+test('the return to the preferred site avoids a member that has only just come back', () => {
+  const cluster = view({
+    members: [placed('w1'), placed('w2')],
+    config: configKey({ kornak: { preferred_site: 'west' } }),
+  });
+  const state = { attempts: 0, readySinceMs: new Map(Object.entries({ w1: NOW_MS - 1_000, w2: 0 })) };
+  expect(dueSiteReturn(state, observation({ cluster }))).toEqual({ leader: 'a', site: 'west', candidate: 'w2' });
 });

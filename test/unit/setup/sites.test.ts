@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { siteNotes } from '../../../src/setup/plan/site-notes.ts';
 import { agentFiles } from '../../../src/setup/render/agent-files.ts';
 import { configPatch, initialConfig } from '../../../src/setup/render/dynamic-config.ts';
 import { hostSetup } from '../../../src/setup/render/host-setup.ts';
@@ -68,4 +69,9 @@ test('each proxy can prefer the replicas of its own site', () => {
   const spec = inSites('proxy: {prefer_local_reads: true}');
   const files = JSON.stringify(spec.hosts.map((host) => hostSetup(host, blueprintOf(spec)).files));
   expect(files.match(/(?<=\/replica\?site=)\w+/g)).toEqual(['east', 'east', 'west']);
+});
+
+test('strict remote_only needs both database sites', () => {
+  const config = { synchronous_mode: true, synchronous_mode_strict: true, synchronous_cross_site: 'remote_only' };
+  expect([...siteNotes(blueprintOf(inSites()), config)].join()).toMatch(/east: no synchronous.*west: no synchronous/);
 });

@@ -1,4 +1,5 @@
 import { rememberedOf } from '../../election/remembered.ts';
+import { containsName, unionOf } from '../../election/union.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import type { WalPosition } from '../../model/lsn.ts';
@@ -60,10 +61,19 @@ function withoutUnstartedRequest(ctx: Context, view: ClusterView): ClusterView {
   const { value, revision } = view.failover;
   if (value === undefined) return view;
   const ignored = { ...view, failover: { value: undefined, revision } };
+  if (isUnfinishedSiteMove(view)) return ignored;
   if (value.scheduledAt === undefined && value.candidate !== undefined)
     return value.leader !== undefined && hasLeaderFailed(ctx) ? ignored : view;
   const isBegun = (scheduledMs(value) ?? 0) <= ctx.obs.wallMs && hasReleased(ctx, view);
   return isBegun ? view : ignored;
+}
+
+/** The leader ended before it listed the site's candidate in /sync. That member cannot win, so the others must not wait for it. */
+function isUnfinishedSiteMove(view: ClusterView): boolean {
+  const { leader, site, candidate } = view.failover.value ?? {};
+  if (leader === undefined || site === undefined || candidate === undefined) return false;
+  const union = unionOf(view);
+  return union.length > 0 && !containsName(union, candidate);
 }
 
 /** A switchover may have been waiting for its candidate to catch up. In maintenance mode, no other member could take over. */

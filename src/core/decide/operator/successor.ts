@@ -6,6 +6,7 @@ import { LSN_ZERO } from '../../model/lsn.ts';
 import { known } from '../../model/seen.ts';
 import { isSameSite } from '../../model/sites.ts';
 import { failoverPriority, neverLeaderBecause } from '../../model/tags.ts';
+import { blocksCommits, runningMembers } from '../../topology/possible-standby.ts';
 import { type Context, memberOf, tagsOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { replayShortfall } from './replay-target.ts';
@@ -85,7 +86,10 @@ function ownBar(ctx: Context, name: string): string | undefined {
 }
 
 function siteBar(ctx: Context, { site }: FailoverRequest, name: string): string | undefined {
-  return site === undefined || memberOf(ctx, name)?.data.site === site ? undefined : `is not in site ${site}`;
+  if (site === undefined || ctx.view === undefined) return undefined;
+  const member = memberOf(ctx, name);
+  if (member?.data.site !== site) return `is not in site ${site}`;
+  return blocksCommits(member, runningMembers(ctx.view), ctx.config) ? 'would have no synchronous standby' : undefined;
 }
 
 /**
