@@ -126,9 +126,13 @@ describe('another replica', () => {
 });
 
 describe('a crashed primary that has released the lock', () => {
-  const crashed = (others: readonly string[], agoMs: number) =>
+  const crashed = (others: readonly string[], agoMs: number, settings = {}) =>
     released({
-      cluster: { sync: sync('a', ['b']), members: ['a', ...others].map((name) => current(name)) },
+      cluster: {
+        config: config(settings),
+        sync: sync('a', ['b']),
+        members: ['a', ...others].map((name) => current(name)),
+      },
       obs: { postgres: down() },
       mem: { role: 'primary', synchronousCommit: 'on', goneMs: NOW_MS - agoMs, standAsideUntilMs: NOW_MS + 100 },
     }).rule;
@@ -137,7 +141,8 @@ describe('a crashed primary that has released the lock', () => {
     expect([crashed(['b', 'c'], 50), crashed(['b', 'c'], 2_000)]).toEqual(['D32', 'D70']);
   });
 
-  test('starts at once if its successor has no other standby', () => {
+  test('starts at once if its successor may have no other standby', () => {
     expect(crashed(['b'], 50)).toBe('D70');
+    expect(crashed(['b', 'c'], 50, { synchronous_cross_site: 'remote_only' })).toBe('D70');
   });
 });

@@ -9,7 +9,7 @@ export function allowsHandover({ view, paused, config }: Context): boolean {
   return view.members.every(({ data }) => data.kornak?.can.includes('handover') === true);
 }
 
-/** This member saw the leader of the latest term release the lock, which it does only after PostgreSQL has stopped. */
+/** This member saw the latest term end, and its leader released the lock or has reported that PostgreSQL is stopped. */
 export function isHandedOver(ctx: Context): boolean {
   const { vacancy } = ctx.obs;
   if (ctx.leader !== undefined || vacancy?.manner !== 'released') return false;

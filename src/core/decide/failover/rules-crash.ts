@@ -146,18 +146,24 @@ function askStandbys(ctx: Context): Ruling | undefined {
   };
 }
 
+/** With `remote_only`, the standbys that the successor may use depend on its site. */
+function mayBeNeededAsStandby(ctx: Context): boolean {
+  const { synchronousCrossSite, synchronousNodeCount } = ctx.config;
+  return synchronousCrossSite === 'remote_only' || runningOthers(ctx).length <= synchronousNodeCount;
+}
+
 /**
  * Crash recovery syncs the entire data directory, which slows down a promotion on a shared host or shared storage. It does not wait
  * if the successor needs this member as a synchronous standby.
  */
 function awaitPromotion(ctx: Context): Ruling | undefined {
-  const { mem, nowMs, view, config } = ctx;
+  const { mem, nowMs, view } = ctx;
   const control = controlOf(ctx);
   if (control === undefined || view === undefined || ctx.held !== undefined || mem.goneMs === undefined)
     return undefined;
   const leftMs = Math.min(mem.standAsideUntilMs, mem.goneMs + LIMITS.crashAsideMs) - nowMs;
   if (leftMs <= 0 || unionOf(view).length === 0 || !isWanted(ctx, control) || !allowsHandover(ctx)) return undefined;
-  if (leaderLine(ctx) !== undefined || runningOthers(ctx).length <= config.synchronousNodeCount) return undefined;
+  if (leaderLine(ctx) !== undefined || mayBeNeededAsStandby(ctx)) return undefined;
   return { why: 'waiting for a standby to be promoted before running crash recovery', wakeInMs: leftMs };
 }
 
