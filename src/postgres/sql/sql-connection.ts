@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { Client, type ClientConfig } from 'pg';
-import { type Deadline, onCancel, remainingMs } from '../../system/deadline.ts';
+import { atMost, type Deadline, onCancel, remainingMs } from '../../system/deadline.ts';
 import { reasonOf } from '../job-failure.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
 import type { Login } from '../options.ts';
@@ -182,14 +182,30 @@ export class SqlConnection {
   }
 }
 
-/** Opens a connection for `work`, and always closes it. */
+/** Each host gets a share of the time, so that a silent one does not hide the others. */
+async function openFirstHost(place: SqlPlace, purpose: string, deadline: Deadline): Promise<SqlConnection> {
+  const hosts = place.host.startsWith('/') ? [place.host] : place.host.split(',');
+  if (hosts.length === 1) return await SqlConnection.open(place, purpose, deadline);
+  const failures: string[] = [];
+  for (const host of hosts) {
+    const shareMs = remainingMs(deadline) / (hosts.length - failures.length);
+    try {
+      return await SqlConnection.open({ ...place, host }, purpose, atMost(deadline, shareMs));
+    } catch (error) {
+      failures.push(`${host}: ${reasonOf(error)}`);
+    }
+  }
+  throw new SqlFailure(failures.join('; '), undefined);
+}
+
+/** Opens a connection for `work`, and always closes it. As in libpq, the host may be a comma-separated list. */
 export async function withConnection<T>(
   place: SqlPlace,
   purpose: string,
   deadline: Deadline,
   work: (connection: SqlConnection) => Promise<T>,
 ): Promise<T> {
-  const connection = await SqlConnection.open(place, purpose, deadline);
+  const connection = await openFirstHost(place, purpose, deadline);
   try {
     return await work(connection);
   } finally {

@@ -174,10 +174,14 @@ describe('setting data aside', () => {
     await clear();
   });
 
-  test('a clone that times out removes its files from a tablespace', async () => {
-    const slow = await bench.member('slow', { basebackupOptions: [...b.options.basebackupOptions, '--max-rate=32'] });
-    const cut = slow.run(copy(), { withinMs: 4_000 });
-    await eventually('the tablespace is being filled', () => readdirSync(space).length > 0);
+  test.each([
+    ['host', '127.0.0.1'],
+    ['list', '127.0.0.2,127.0.0.1'],
+  ])('a clone from a %s that times out removes its files from a tablespace', async (name, host) => {
+    const slow = await bench.member(name, { basebackupOptions: [...b.options.basebackupOptions, '--max-rate=32'] });
+    const from = { ...copy().from, upstream: { ...copy().from.upstream, host } };
+    const cut = slow.run({ ...copy(), from }, { withinMs: 4_000 });
+    await eventually('the tablespace is being filled', () => existsSync(space) && readdirSync(space).length > 0);
     expect(readFileSync(join(slow.options.stateDir, 'clone-tablespaces'), 'utf8')).toBe(space);
     expect(await cut).toMatchObject({ kind: 'failed' });
     expect(readdirSync(space)).toEqual([]);
