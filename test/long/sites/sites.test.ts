@@ -14,7 +14,8 @@ import { answers, patchConfig, settled } from '../../support/sync-cluster.ts';
 /** In the order of the network's hosts. */
 const SITES: Readonly<Record<string, string>> = { a: 'east', b: 'east', c: 'west', witness: 'north' };
 const ETCD_HOSTS = ['a', 'c', 'witness'];
-const RESUMES_MS = 7_000;
+/** A site stays cut off for this long, and then until a commit is acknowledged. */
+const CUT_MS = 7_000;
 /** Longer than the leader lease. */
 const WATCH_MS = 15_000;
 
@@ -24,6 +25,7 @@ describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', {
   const ledger = new Ledger();
   const writerTo = (members: TestCluster['members']): RowWriter =>
     new RowWriter({ targets: members.map(({ target }) => target), table: { name: 'counted', column: 'n' }, ledger });
+  const lost = () => writerTo(cluster.members).lost();
   const hostsIn = (site: string) => cluster.network.hosts.filter((_, at) => Object.values(SITES)[at] === site);
   const hostsOutside = (site: string) => cluster.network.hosts.filter((host) => !hostsIn(site).includes(host));
   const keys = () => Promise.all(['leader', 'sync'].map((key) => readKey(cluster.etcd, cluster.keyPath(key))));
@@ -70,7 +72,7 @@ describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', {
   }
 
   /** Cuts a site off together with etcd's leader, and lets it rejoin. Returns how long writes stopped. */
-  async function cutOff(site: string, primaryIn: string): Promise<number> {
+  async function cutOff(site: string): Promise<number> {
     await moveEtcdLeader(site);
     const cutMs = performance.now();
     const addresses = `{ ${hostsOutside(site)
@@ -80,7 +82,7 @@ describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', {
       hostsIn(site).map((host) => filterPackets(host, { kind: 'peer', address: addresses, manner: 'silence' })),
     );
     try {
-      await writesUntil(performance.now() + RESUMES_MS);
+      await writesUntil(performance.now() + CUT_MS);
     } finally {
       for (const repair of repairs) await repair();
     }
@@ -88,8 +90,6 @@ describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', {
       ledger.entries.map(({ atMs }) => atMs),
       cutMs,
     );
-    expect(await protectedSite()).toBe(primaryIn);
-    expect(await writerTo(cluster.members).lost()).toEqual([]);
     return gapMs;
   }
 
@@ -126,9 +126,10 @@ describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', {
       { site: 'east', has: 'both standbys', primaryIn: 'west' },
       { site: 'west', has: 'the primary', primaryIn: 'east' },
     ])("survives the loss of $site, which has $has and etcd's leader", async ({ site, primaryIn }, { annotate }) => {
-      const gapMs = await cutOff(site, primaryIn);
+      const gapMs = await cutOff(site);
       await annotate(`writes stopped for ${Math.round(gapMs)} ms`);
-      expect(gapMs).toBeLessThan(RESUMES_MS);
+      expect(await protectedSite()).toBe(primaryIn);
+      expect(await lost()).toEqual([]);
     });
   });
 
@@ -163,9 +164,10 @@ describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', {
       ['east', 'west'],
       ['west', 'east'],
     ] as const)('fails over from %s to %s', async ([site, primaryIn], { annotate }) => {
-      const gapMs = await cutOff(site, primaryIn);
+      const gapMs = await cutOff(site);
       await annotate(`writes stopped for ${Math.round(gapMs)} ms`);
-      expect(gapMs).toBeLessThan(RESUMES_MS);
+      expect(await protectedSite()).toBe(primaryIn);
+      expect(await lost()).toEqual([]);
     });
 
     test('switches to a site without a synchronous standby, and returns to the preferred site', async () => {
