@@ -43,7 +43,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
        npm run bench -- stack    [--runs N] [--seconds S] [--fault ${STACK_WORKLOADS.join('|')}]...
        npm run bench -- tables   [--runs N] [--sizes 20000]
-       npm run bench -- tune     [--runs N] [--seconds S] [--fault ${TUNE_VARIANTS.join('|')}]...
+       npm run bench -- tune     [--seconds S] [--fault ${TUNE_VARIANTS.join('|')}]...
        npm run bench -- upgrade  [--sizes 1,10 (GB)] [--fault data]
        npm run bench -- report
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
@@ -69,7 +69,7 @@ const { positionals, values } = parseArgs({
     pooled: { type: 'boolean', default: false },
     'peer-runs': { type: 'string' },
     runs: { type: 'string' },
-    seconds: { type: 'string', default: '30' },
+    seconds: { type: 'string' },
     mode: { type: 'string', multiple: true },
     fault: { type: 'string', multiple: true, default: [] },
     sizes: { type: 'string' },
@@ -127,7 +127,8 @@ function faults(ids: readonly string[] = [START, ...FAULTS.map(({ id }) => id)])
 }
 
 const runs = count(values.runs ?? (positionals[0] === 'stability' ? '3' : '5'), '--runs');
-const seconds = count(values.seconds, '--seconds');
+// A tuned server starts its first timed checkpoint after ten minutes.
+const seconds = count(values.seconds ?? (positionals[0] === 'tune' ? '780' : '30'), '--seconds');
 const journal = new Journal(values.journal);
 
 async function stability(): Promise<void> {
@@ -189,7 +190,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
   stack: () => measureStack({ runs, seconds, only: faults(STACK_WORKLOADS), journal, say }),
   tables: () => measureTables({ sizes: sizes([20_000]), runs, journal, say }),
-  tune: () => measureTuning({ runs, seconds, only: faults(TUNE_VARIANTS), journal, say }),
+  tune: () => measureTuning({ seconds, only: faults(TUNE_VARIANTS), journal, say }),
   upgrade: () => measureUpgrade({ sizes: sizes([1, 10]), only: faults(['data']), journal, say }),
   report: () => writeReport(values.journal, REPORT_FOLDER),
 };

@@ -1,5 +1,5 @@
 // Runs pgbench to its end and reads its summary.
-import { execFile } from 'node:child_process';
+import { type ChildProcess, execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DEBIAN_BIN_DIR } from '../src/local/cluster/product.ts';
@@ -12,16 +12,24 @@ export interface PgbenchResult {
   readonly latencyMs: number;
 }
 
+interface RunningPgbench {
+  readonly child: ChildProcess;
+  readonly result: Promise<PgbenchResult>;
+}
+
 const GRACE_S = 60;
 
-export async function timePgbench(target: SqlTarget, seconds: number, args: readonly string[]): Promise<PgbenchResult> {
+export function startPgbench(target: SqlTarget, seconds: number, args: readonly string[]): RunningPgbench {
   const { host, port, user, password } = target;
   const env = { PGHOST: host, PGPORT: String(port), PGUSER: user, PGPASSWORD: password, LC_ALL: 'C' };
-  const { stdout } = await promisify(execFile)(
-    join(DEBIAN_BIN_DIR, 'pgbench'),
-    ['--no-vacuum', `--time=${seconds}`, ...args],
-    { env, timeout: (seconds + GRACE_S) * 1_000 },
-  );
+  const running = promisify(execFile)(join(DEBIAN_BIN_DIR, 'pgbench'), ['--no-vacuum', `--time=${seconds}`, ...args], {
+    env,
+    timeout: (seconds + GRACE_S) * 1_000,
+  });
+  return { child: running.child, result: running.then(({ stdout }) => parseSummary(stdout)) };
+}
+
+function parseSummary(stdout: string): PgbenchResult {
   const numberAfter = (label: string): number => {
     const text = new RegExp(`${label} ([\\d.]+)`).exec(stdout)?.[1];
     if (text === undefined) throw new Error(`pgbench printed no summary:\n${stdout}`);

@@ -1,4 +1,7 @@
 // pgbench on one member: with PostgreSQL's defaults, after `kornakctl tune`, and without each group of its proposals.
+// A shared machine's speed drifts by more than the variants differ. Each therefore has its own server, and their clients take short turns.
+import type { ChildProcess } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { fill } from '../lab/writer/pgbench.ts';
 import type { Member } from '../src/local/cluster/member.ts';
@@ -7,10 +10,10 @@ import { runChecked } from '../src/local/process/run.ts';
 import { until } from '../src/local/wait.ts';
 import { BenchCluster } from './cluster.ts';
 import type { Journal } from './journal.ts';
-import { timePgbench } from './pgbench.ts';
+import { startPgbench } from './pgbench.ts';
 
 interface TuneOrder {
-  readonly runs: number;
+  /** For all variants together. */
   readonly seconds: number;
   /** If empty, every variant. */
   readonly only: readonly string[];
@@ -18,11 +21,22 @@ interface TuneOrder {
   readonly say: (line: string) => void;
 }
 
+interface Server {
+  readonly variant: string;
+  readonly member: Member;
+}
+
+interface Counters {
+  readonly bytes: number;
+  readonly checkpoints: number;
+}
+
 type ServerSettings = Readonly<Record<string, string>>;
 
 /** About 900 MB, seven times the default shared_buffers. */
 const SCALE = 60;
 const CLIENTS = ['--client=16', '--protocol=prepared'];
+const TURN_MS = 1_000;
 const CHECKPOINT_MS = 300_000;
 const MEMORY = /^(shared_buffers|effective_cache_size|(maintenance_)?work_mem)$/;
 const WAL = /wal|checkpoint/;
@@ -39,31 +53,34 @@ const VARIANTS: Readonly<Record<string, (name: string) => boolean>> = {
 export const TUNE_VARIANTS = Object.keys(VARIANTS);
 
 export async function measureTuning(order: TuneOrder): Promise<void> {
-  const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'off', members: 1, etcdMembers: 1 });
+  const clusters: BenchCluster[] = [];
+  const servers: Server[] = [];
   try {
-    const member = cluster.member('n1');
-    await member.edit({ postgresql: { parameters: { shared_buffers: null } } });
-    member.start();
-    await cluster.healthy();
-    const defaults = await readSettings(member);
-    order.say(await runChecked(KORNAK.ctl(member.file, 'tune', '--storage', 'ssd', '--restart', '--force')));
-    const proposals = Object.entries(await readSettings(member)).filter(([name, value]) => defaults[name] !== value);
-    await fill(cluster, SCALE);
-    await member.sql('checkpoint', [], CHECKPOINT_MS);
-    const variants = Object.entries(VARIANTS).filter(([name]) => order.only.length === 0 || order.only.includes(name));
-    for (let run = 0; run < order.runs; run += 1) {
-      // Every other round is reversed, so that the aging of the tables favors no variant.
-      for (const [variant, isTuned] of run % 2 === 0 ? variants : variants.toReversed()) {
-        const values = proposals.map(
-          ([name, value]) => [name, isTuned(name) ? value : String(defaults[name])] as const,
-        );
-        await restartWith(member, Object.fromEntries(values));
-        await measure(member, variant, order);
-      }
+    for (const [variant, isTuned] of Object.entries(VARIANTS)) {
+      if (order.only.length > 0 && !order.only.includes(variant)) continue;
+      const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'off', members: 1, etcdMembers: 1 });
+      clusters.push(cluster);
+      servers.push({ variant, member: await startVariant(cluster, isTuned) });
     }
+    await compare(servers, order);
   } finally {
-    await cluster.stop();
+    await Promise.all(clusters.map((cluster) => cluster.stop()));
   }
+}
+
+async function startVariant(cluster: BenchCluster, isTuned: (name: string) => boolean): Promise<Member> {
+  const member = cluster.member('n1');
+  await member.edit({ postgresql: { parameters: { shared_buffers: null } } });
+  member.start();
+  await cluster.healthy();
+  const defaults = await readSettings(member);
+  await runChecked(KORNAK.ctl(member.file, 'tune', '--storage', 'ssd', '--restart', '--force'));
+  const tuned = await readSettings(member);
+  const reverted = Object.entries(defaults).filter(([name, value]) => tuned[name] !== value && !isTuned(name));
+  await restartWith(member, Object.fromEntries(reverted));
+  await fill(cluster, SCALE);
+  await member.sql('checkpoint', [], CHECKPOINT_MS);
+  return member;
 }
 
 async function readSettings(member: Member): Promise<ServerSettings> {
@@ -82,23 +99,54 @@ async function restartWith(member: Member, parameters: ServerSettings): Promise<
 }
 
 /** A final checkpoint counts as part of the run, so that writes that were only postponed are no gain. */
-async function measure(member: Member, settings: string, { seconds, journal, say }: TuneOrder): Promise<void> {
-  const counters = async (): Promise<{ readonly bytes: number; readonly checkpoints: number }> => {
-    const [row] = await member.sql(
-      "select pg_current_wal_lsn() - '0/0' as bytes, checkpoints_timed + checkpoints_req as count from pg_stat_bgwriter",
+async function compare(servers: readonly Server[], { seconds, journal, say }: TuneOrder): Promise<void> {
+  // This restarts each server's checkpoint_timeout at the same moment.
+  await Promise.all(servers.map(({ member }) => member.sql('checkpoint', [], CHECKPOINT_MS)));
+  const ready = await Promise.all(servers.map(async (it) => ({ ...it, before: await readCounters(it.member) })));
+  const runs = ready.map((it) => ({ ...it, ...startPgbench(it.member.target, seconds, CLIENTS) }));
+  const [turnsMs] = await Promise.all([
+    takeTurns(runs.map(({ child }) => child)),
+    Promise.allSettled(runs.map(({ result }) => result)),
+  ]);
+  for (const { variant, member, before, child, result } of runs) {
+    const { transactions } = await result;
+    const after = await readCounters(member);
+    const startMs = performance.now();
+    await member.sql('checkpoint', [], CHECKPOINT_MS);
+    const tps = Math.round((transactions * 1_000) / ((turnsMs.get(child) ?? 0) + performance.now() - startMs));
+    const walBytes = Math.round((after.bytes - before.bytes) / transactions);
+    const checkpoints = after.checkpoints - before.checkpoints;
+    journal.add('tune', KORNAK, { settings: variant, tps, walBytes, checkpoints, seconds });
+    say(
+      `${variant.padEnd(15)} ${tps} tps, ${walBytes} bytes of WAL per transaction, ${checkpoints} checkpoints under load`,
     );
-    return { bytes: Number(row?.['bytes']), checkpoints: Number(row?.['count']) };
-  };
-  const before = await counters();
-  const startMs = performance.now();
-  const { transactions } = await timePgbench(member.target, seconds, CLIENTS);
-  await member.sql('checkpoint', [], CHECKPOINT_MS);
-  const tps = Math.round((transactions * 1_000) / (performance.now() - startMs));
-  const after = await counters();
-  const walBytes = Math.round((after.bytes - before.bytes) / transactions);
-  const checkpoints = after.checkpoints - before.checkpoints - 1;
-  journal.add('tune', KORNAK, { settings, tps, walBytes, checkpoints, seconds });
-  say(
-    `${settings.padEnd(15)} ${tps} tps, ${walBytes} bytes of WAL per transaction, ${checkpoints} checkpoints under load`,
+  }
+}
+
+/** Lets one client run at a time, in random order, until all have exited. Returns how long each ran. */
+async function takeTurns(clients: readonly ChildProcess[]): Promise<ReadonlyMap<ChildProcess, number>> {
+  const turnsMs = new Map<ChildProcess, number>();
+  for (const client of clients) client.kill('SIGSTOP');
+  while (clients.some(isRunning)) {
+    const round = clients.filter(isRunning).map((client) => ({ client, rank: Math.random() }));
+    for (const { client } of round.toSorted((a, b) => a.rank - b.rank)) {
+      const startMs = performance.now();
+      client.kill('SIGCONT');
+      await sleep(TURN_MS);
+      client.kill('SIGSTOP');
+      turnsMs.set(client, (turnsMs.get(client) ?? 0) + performance.now() - startMs);
+    }
+  }
+  return turnsMs;
+}
+
+function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode === null && signalCode === null;
+}
+
+async function readCounters(member: Member): Promise<Counters> {
+  const [row] = await member.sql(
+    "select pg_current_wal_lsn() - '0/0' as bytes, checkpoints_timed + checkpoints_req as count from pg_stat_bgwriter",
   );
+  return { bytes: Number(row?.['bytes']), checkpoints: Number(row?.['count']) };
 }

@@ -11,7 +11,7 @@ import type { SqlTarget } from '../../src/local/writer/session.ts';
 import { createAuthority, issueCertificate } from '../../src/setup/tls/authority.ts';
 import { BenchCluster } from '../cluster.ts';
 import type { Journal } from '../journal.ts';
-import { type PgbenchResult, timePgbench } from '../pgbench.ts';
+import { type PgbenchResult, startPgbench } from '../pgbench.ts';
 import { summarise } from '../summary.ts';
 
 interface StackOrder {
@@ -76,7 +76,7 @@ async function compare(
   const rows = Object.entries(paths).map(([path, target]) => ({ path, target, results: [] as PgbenchResult[] }));
   for (let run = 0; run < runs; run += 1)
     for (const { target, results } of rows)
-      results.push(await timePgbench(target, seconds, [...args, 'sslmode=require']));
+      results.push(await startPgbench(target, seconds, [...args, 'sslmode=require']).result);
   for (const { path, results } of rows) {
     const tps = summarise(results.map((result) => Math.round(result.tps)));
     const latencyMs = summarise(results.map((result) => result.latencyMs)).median;
