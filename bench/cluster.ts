@@ -46,9 +46,9 @@ export class BenchCluster extends Cluster {
 
   /** When this resolves, etcd is running and no agent has been started. */
   static async prepare(order: ClusterOrder): Promise<BenchCluster> {
-    const { product, members = 3, etcdMembers = 3, etcdFrontUrl } = order;
-    // Patroni 3.0 has no quorum mode.
-    const mode = order.mode === 'quorum' && product === 'patroni' ? 'on' : order.mode;
+    const { product, mode, members = 3, etcdMembers = 3, etcdFrontUrl } = order;
+    if (mode === 'quorum' && product === 'patroni' && / [1-3]\./.test(PRODUCTS.patroni.version()))
+      throw new Error('quorum mode needs Patroni 4 or newer: set KORNAK_TEST_PATRONI, or use --mode on');
     const options: ClusterOptions = {
       scope: 'bench',
       members: Array.from({ length: members }, (_, index) => `n${index + 1}`),
