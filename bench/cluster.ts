@@ -90,6 +90,14 @@ export class BenchCluster extends Cluster {
     await super.stop();
   }
 
+  /** Undefined while there are two. A replaced primary that still runs lacks the new rows, and still lists its former standbys. */
+  override async findPrimary(except?: Member): Promise<Member | undefined> {
+    const members = this.members.filter((member) => member !== except);
+    const areStandbys = await Promise.all(members.map((member) => member.isStandby()));
+    const primaries = members.filter((_, at) => areStandbys[at] === false);
+    return primaries.length === 1 ? primaries[0] : undefined;
+  }
+
   /** Waits until every standby streams and, in a synchronous mode, commits wait for one of them. */
   whole(): Promise<Member> {
     const ask = async (): Promise<Member | undefined> => {

@@ -1,0 +1,22 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { BenchCluster } from '../../../bench/cluster.ts';
+import { FAULTS } from '../../../bench/failover/faults.ts';
+import { once } from '../../../bench/failover/once.ts';
+import { namespacesMissing } from '../../../lab/network/namespaces.ts';
+
+test.skipIf(namespacesMissing() !== undefined).for(FAULTS.filter(({ id }) => id === 'leader-cut-off'))(
+  'the benchmark counts rows on the new primary, although the replaced one still runs and is asked first',
+  { retry: 0 },
+  async (fault) => {
+    const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'on', hasHosts: true });
+    onTestFinished(() => cluster.stop());
+    cluster.member('n1').start();
+    for (const member of cluster.others(await cluster.primary())) member.start();
+
+    const { lost, acknowledged } = await once(cluster, fault);
+
+    const [row] = await (await cluster.healthy()).sql('select count(*) from bench');
+    expect(Number(row?.['count'])).toBeGreaterThanOrEqual(acknowledged);
+    expect(lost).toBe(0);
+  },
+);
