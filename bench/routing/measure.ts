@@ -2,6 +2,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { BACKENDS } from '../../src/features/routing/haproxy/config.ts';
+import { observeServers } from '../../src/features/routing/haproxy/runtime-socket.ts';
 import type { Member } from '../../src/local/cluster/member.ts';
 import { SUPERVISE } from '../../src/local/cluster/member-processes.ts';
 import { KORNAK } from '../../src/local/cluster/product.ts';
@@ -127,6 +129,11 @@ async function resumption(rig: Rig, checks = 'router'): Promise<Outcome> {
   const resumedMs: number[] = [];
   try {
     for (let run = 0; run < Math.ceil(rig.runs / 2); run += 1) {
+      // Otherwise the role could return to a former primary that HAProxy still considers up.
+      await until('HAProxy knows one primary', async () => {
+        const servers = await observeServers(rig.proxies.socket);
+        return servers.filter(({ backend, isUp }) => backend === BACKENDS.write && isUp).length === 1;
+      });
       const startedAtMs = Date.now();
       const primary = await switchOver(rig);
       await clients.served();
