@@ -41,6 +41,11 @@ export function concernsOneMember(message: string): boolean {
   return /not supported for learner|too many requests/.test(message);
 }
 
+/** The member is running, and will answer once it follows a new raft leader. */
+export function isElection(message: string): boolean {
+  return /no leader|leader changed/.test(message);
+}
+
 /**
  * etcd checks its quota before and again while it applies a write. A write that fails only the second check is still applied, and
  * gets the same error as one that was refused.

@@ -1,6 +1,7 @@
 // Divides the timeout of one call among the endpoints, starting with the preferred one, so that a hung endpoint leaves time for the
 // others. An endpoint that fails is no longer preferred, and one that answers in its place is.
 import type { CancelTimer, Clock } from '../ports/clock.ts';
+import { isElection } from './gateway-error.ts';
 import type { Gateway } from './gateway.ts';
 
 export type Try<T> =
@@ -123,7 +124,7 @@ export class Rotation {
   ): Promise<Ending<T> | undefined> {
     const nowMs = this.#clock.bootMs();
     if (nowMs >= state.endMs || this.#isClosed) return this.#spent(state);
-    const shareMs = shareOf(state.endMs - nowMs, triesLeft);
+    const shareMs = Math.min(shareOf(state.endMs - nowMs, triesLeft), shareLimitMs(state, gateway));
     const tried = state.mayRepeat
       ? await this.#tryConcurrently(state, gateway, shareMs, attempt(gateway, state.endMs))
       : await attempt(gateway, nowMs + shareMs);
@@ -187,6 +188,12 @@ function finalOf<T>(trying: Promise<Try<T>>): Promise<Try<T>> {
 
 function shareOf(leftMs: number, tries: number): number {
   return Math.min(leftMs, Math.max(leftMs / tries, SHARE_MS_MIN));
+}
+
+/** While other members hold an election, a silent one is probably their dead leader, so they are asked again soon. */
+function shareLimitMs({ failures, mayRepeat }: CallState<unknown>, gateway: Gateway): number {
+  const areOthersElecting = [...failures].some(([name, why]) => name !== gateway.name && isElection(why));
+  return mayRepeat && areOthersElecting ? SHARE_MS_MIN : Infinity;
 }
 
 function unreachable(): never {

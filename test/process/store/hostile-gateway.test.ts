@@ -97,6 +97,19 @@ describe.concurrent('a gateway that sends invalid responses', () => {
     expect((await storeOn([first.endpoint, second.endpoint]).txn(write, { budgetMs: 5_000 })).kind).toBe('done');
   });
 
+  it.each(['no leader', 'leader changed'])('%s: a read does not wait for the dead leader', async (text) => {
+    let isElected = false;
+    const survivor = () =>
+      answering((_, response) =>
+        isElected ? json(response, 200, { header }) : json(response, 503, { error: `etcdserver: ${text}`, code: 14 }),
+      );
+    const dead = await answering(() => {
+      isElected = true;
+    });
+    const store = storeOn([await survivor(), await survivor(), dead].map(({ endpoint }) => endpoint));
+    expect((await store.range('k', { budgetMs: 5_000 })).kind).toBe('ok');
+  });
+
   it('a write to a full database is unknown unless a read proves that it had no effect', async () => {
     const full = { code: 8, message: 'etcdserver: mvcc: database space exceeded' };
     const gateway = await answering((_, response) => json(response, 429, full));
