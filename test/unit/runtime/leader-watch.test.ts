@@ -104,6 +104,22 @@ test.each([
   expect(woken.includes('checked the lease of the unresponsive leader')).toBe(wakes);
 });
 
+test.each([
+  { name: 'times out is repeated at once', tookMs: 300, gapMs: 300 },
+  { name: 'fails at once is repeated after a pause', tookMs: 0, gapMs: 100 },
+])('a lease request that $name', async ({ tookMs, gapMs }) => {
+  const askedMs: number[] = [];
+  const leaseRemaining = (): Promise<LeaseRemaining> => {
+    askedMs.push(clock.nowMs);
+    return new Promise((resolve) => clock.after(tookMs, () => resolve({ kind: 'unanswered', why: 'no leader' })));
+  };
+  new LeaderWatch({ peers, store: { leaseRemaining }, clock, wake: () => undefined }).watch(LEADER);
+  sink().onBeat(BEAT);
+  const overdueMs = clock.nowMs + 300;
+  await clock.advance(1_200);
+  expect(askedMs.slice(0, 3).map((atMs) => atMs - overdueMs)).toEqual([0, gapMs, 2 * gapMs]);
+});
+
 test('a late beat stops the probes', async () => {
   sink().onBeat(BEAT);
   await clock.advance(500);
