@@ -150,6 +150,11 @@ export class SqlConnection {
     return typeof found === 'string' ? found : undefined;
   }
 
+  /** The agent's sessions turn default_transaction_read_only off, so only recovery makes them read-only. */
+  async isStandby(deadline: Deadline): Promise<boolean> {
+    return (await this.value('SHOW transaction_read_only', 'transaction_read_only', deadline)) === 'on';
+  }
+
   onEnd(listener: () => void): void {
     this.#client.once('end', listener);
   }
@@ -182,6 +187,17 @@ export class SqlConnection {
   }
 }
 
+async function openPrimary(place: SqlPlace, purpose: string, deadline: Deadline): Promise<SqlConnection> {
+  const connection = await SqlConnection.open(place, purpose, deadline);
+  try {
+    if (await connection.isStandby(deadline)) throw new SqlFailure('it is a standby', undefined);
+    return connection;
+  } catch (error) {
+    connection.destroy();
+    throw error;
+  }
+}
+
 /** Each host gets a share of the time, so that a silent one does not hide the others. */
 async function openFirstHost(place: SqlPlace, purpose: string, deadline: Deadline): Promise<SqlConnection> {
   const hosts = place.host.startsWith('/') ? [place.host] : place.host.split(',');
@@ -190,7 +206,7 @@ async function openFirstHost(place: SqlPlace, purpose: string, deadline: Deadlin
   for (const host of hosts) {
     const shareMs = remainingMs(deadline) / (hosts.length - failures.length);
     try {
-      return await SqlConnection.open({ ...place, host }, purpose, atMost(deadline, shareMs));
+      return await openPrimary({ ...place, host }, purpose, atMost(deadline, shareMs));
     } catch (error) {
       failures.push(`${host}: ${reasonOf(error)}`);
     }
@@ -198,7 +214,7 @@ async function openFirstHost(place: SqlPlace, purpose: string, deadline: Deadlin
   throw new SqlFailure(failures.join('; '), undefined);
 }
 
-/** Opens a connection for `work`, and always closes it. As in libpq, the host may be a comma-separated list. */
+/** Opens a connection for `work`, and always closes it. Of a comma-separated list of hosts, it uses the primary, as streaming does. */
 export async function withConnection<T>(
   place: SqlPlace,
   purpose: string,

@@ -17,13 +17,12 @@ export async function inspectRemote(place: SqlPlace, deadline: Deadline): Promis
   }
 }
 
-/** The agent's sessions turn default_transaction_read_only off, so only recovery makes them read-only. */
 export async function remoteState(place: SqlPlace, deadline: Deadline): Promise<RemoteState> {
   try {
-    const readOnly = await withConnection(place, 'inspection', deadline, (connection) =>
-      connection.value('SHOW transaction_read_only', 'transaction_read_only', deadline),
+    const isStandby = await withConnection(place, 'inspection', deadline, (connection) =>
+      connection.isStandby(deadline),
     );
-    return { state: readOnly === 'on' ? 'standby' : 'primary' };
+    return { state: isStandby ? 'standby' : 'primary' };
   } catch (error) {
     return isRefused(error) ? { state: 'stopped' } : { state: 'unknown', reason: reasonOf(error) };
   }
