@@ -190,7 +190,10 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
   stack: () => measureStack({ runs, seconds, only: faults(STACK_WORKLOADS), journal, say }),
   tables: () => measureTables({ sizes: sizes([20_000]), runs, journal, say }),
-  tune: () => measureTuning({ seconds, only: faults(TUNE_VARIANTS), journal, say }),
+  tune: () =>
+    values.runs === undefined
+      ? measureTuning({ seconds, only: faults(TUNE_VARIANTS), journal, say })
+      : refuse('tune makes one run: use --seconds instead of --runs'),
   upgrade: () => measureUpgrade({ sizes: sizes([1, 10]), only: faults(['data']), journal, say }),
   report: () => writeReport(values.journal, REPORT_FOLDER),
 };
