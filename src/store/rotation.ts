@@ -124,7 +124,7 @@ export class Rotation {
   ): Promise<Ending<T> | undefined> {
     const nowMs = this.#clock.bootMs();
     if (nowMs >= state.endMs || this.#isClosed) return this.#spent(state);
-    const shareMs = Math.min(shareOf(state.endMs - nowMs, triesLeft), shareLimitMs(state, gateway));
+    const shareMs = Math.min(shareOf(state.endMs - nowMs, triesLeft), shareLimitMs(state, gateway, this.size));
     const tried = state.mayRepeat
       ? await this.#tryConcurrently(state, gateway, shareMs, attempt(gateway, state.endMs))
       : await attempt(gateway, nowMs + shareMs);
@@ -190,10 +190,10 @@ function shareOf(leftMs: number, tries: number): number {
   return Math.min(leftMs, Math.max(leftMs / tries, SHARE_MS_MIN));
 }
 
-/** While other members hold an election, a silent one is probably their dead leader, so they are asked again soon. */
-function shareLimitMs({ failures, mayRepeat }: CallState<unknown>, gateway: Gateway): number {
-  const areOthersElecting = [...failures].some(([name, why]) => name !== gateway.name && isElection(why));
-  return mayRepeat && areOthersElecting ? SHARE_MS_MIN : Infinity;
+/** While most members hold an election, a silent one is probably their dead leader, so they are asked again soon. */
+function shareLimitMs({ failures, mayRepeat }: CallState<unknown>, gateway: Gateway, endpoints: number): number {
+  const electing = [...failures].filter(([name, why]) => name !== gateway.name && isElection(why));
+  return mayRepeat && electing.length > endpoints / 2 ? SHARE_MS_MIN : Infinity;
 }
 
 function unreachable(): never {

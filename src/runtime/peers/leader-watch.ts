@@ -186,8 +186,9 @@ class TermWatch {
       // If the lease was not renewed in the last second, any further answer may be enough for a decision.
       if (isUnrenewed(this.lease) || isUnrenewed(before)) wake('checked the lease of the unresponsive leader');
     }
-    // An etcd election shows on a lease for only a second, so a timeout counts as the pause.
-    const waitedMs = answer.kind === 'unanswered' ? clock.bootMs() - askedMs : 0;
+    // The lease's reset by an etcd election is visible for about a second. Until it is seen, retry immediately after a timeout.
+    const isUrgent = answer.kind === 'unanswered' && standingRearm(this.lease) === undefined;
+    const waitedMs = isUrgent ? clock.bootMs() - askedMs : 0;
     this.later('lease', Math.max(0, this.pauseMs(sinceMs) - waitedMs), () => void this.askLease(sinceMs));
   }
 }

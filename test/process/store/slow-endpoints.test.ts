@@ -43,6 +43,19 @@ test('an endpoint that never answers leaves time for the others', async () => {
   expect(await store.keepAlive('7', { budgetMs: BUDGET_MS })).toMatchObject({ kind: 'alive' });
 });
 
+test('one member without a leader does not shorten the wait for a slow one', async () => {
+  const own = await Promise.all([
+    fakeGateway((_, response) => json(response, 503, { error: 'etcdserver: no leader', code: 14 })),
+    fakeGateway((_, response) => void setTimeout(() => json(response, 200, { header }), 600)),
+    fakeGateway(() => undefined),
+  ]);
+  gateways.push(...own);
+  const store = new EtcdStore({ endpoints: own.map(({ endpoint }) => endpoint), clock: realClock });
+  stores.push(store);
+  expect(await store.range('k', { budgetMs: 20_000 })).toMatchObject({ kind: 'ok' });
+  expect(own.map(({ paths }) => paths.length)).toEqual([1, 1, 0]);
+});
+
 test('the call is unanswered if no endpoint answers', async () => {
   const store = await answeringAfter(undefined, undefined, undefined);
   const answer = await store.keepAlive('7', { budgetMs: BUDGET_MS });

@@ -120,6 +120,22 @@ test.each([
   expect(askedMs.slice(0, 3).map((atMs) => atMs - overdueMs)).toEqual([0, gapMs, 2 * gapMs]);
 });
 
+test('a timeout restarts the watch of a reset lease, because the leader could not renew either', async () => {
+  const delaysMs = [0, 301];
+  const reset = { kind: 'alive', remainingMs: 3_000, grantedMs: 3_000, sentAtMs: 0 } as const;
+  const leaseRemaining = (): Promise<LeaseRemaining> => {
+    const delayMs = delaysMs.shift() ?? 0;
+    const answer = delayMs > 0 ? ({ kind: 'unanswered', why: 'timed out' } as const) : reset;
+    return new Promise((resolve) => clock.after(delayMs, () => resolve(answer)));
+  };
+  const own = new LeaderWatch({ peers, store: { leaseRemaining }, clock, wake: () => undefined });
+  own.watch(LEADER);
+  sink().onBeat(BEAT);
+  const overdueMs = clock.nowMs + 300;
+  await clock.advance(950);
+  expect(own.signs()?.lease?.rearm?.sinceMs).toBeGreaterThan(overdueMs);
+});
+
 test('a late beat stops the probes', async () => {
   sink().onBeat(BEAT);
   await clock.advance(500);
