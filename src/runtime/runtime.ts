@@ -25,6 +25,8 @@ import { type Parts, type RuntimePorts, wire } from './wiring.ts';
 import { decisionLines, type LastLogged } from './decision-log.ts';
 
 const EXIT_BROKEN = 70;
+/** Bounds the repeats of one observation. A restore has fewer phases than this. */
+const REPEATS_MAX = 5;
 
 /** Steps whose transaction compares or writes the member key. */
 const WRITES_MEMBER: ReadonlySet<StepKind> = new Set(['putVote', 'withdrawVote', 'releaseKey']);
@@ -66,6 +68,7 @@ class Agent implements Runtime {
   private readonly shortcut = new ElectionShortcut();
   private postmaster: PostmasterId | undefined;
   private isStalled = false;
+  private restoreRevision: number | undefined;
   private undone: Undone | undefined;
   private memberValue: { readonly data: MemberData; readonly text: string } | undefined;
   private cycle = 0;
@@ -173,11 +176,20 @@ class Agent implements Runtime {
   private async observe(): Promise<Observation> {
     if (this.parts.jobs.ended() !== undefined) this.shortcut.noteChange();
     const unchanged = this.shortcut.take(this.parts.clock.bootMs());
-    const observation = await observe(this.parts, this.undone?.step.kind, unchanged);
+    let observation = await observe(this.parts, this.undone?.step.kind, unchanged);
+    for (let repeats = 0; repeats < REPEATS_MAX && this.mayPredateRestore(observation); repeats += 1)
+      observation = await observe(this.parts, this.undone?.step.kind);
     this.postmaster = observation.postgres.postmaster;
     const volumes = known(observation.postgres.health.storage) ?? [];
     this.isStalled = volumes.some(({ state }) => state === 'stalled');
     return observation;
+  }
+
+  /** A restore replaces a stopped server's data and then changes its key. That key must not be combined with the old data. */
+  private mayPredateRestore({ postgres }: Observation): boolean {
+    const before = this.restoreRevision;
+    this.restoreRevision = this.parts.mirror.get(this.parts.keys.restore)?.modRevision;
+    return postgres.postmaster === undefined && this.restoreRevision !== before;
   }
 
   /** Applies and logs the parts of a decision that must take effect before its first step. */

@@ -169,6 +169,28 @@ test('a change in etcd wakes the loop immediately', async () => {
   expect(last()?.cluster).toMatchObject({ kind: 'seen', value: { leader: { name: 'bob' } } });
 });
 
+test.each(['during', 'just after'])(
+  'a restore that commits %s an observation is seen with its new data',
+  async (when) => {
+    const restored: LocalPostgres = { ...look, postmaster: undefined, health: { ...look.health, leftovers: 0 } };
+    look = { ...restored, data: { kind: 'unfinished', work: 'rewind' } };
+    await clock.advance(2_000);
+    const commit = async (): Promise<void> => {
+      beforeLooking = () => Promise.resolve();
+      seenNow = [];
+      look = restored;
+      store.write(keys.restore, '{"version":1,"run":{"id":"r1","member":"ada","phase":"starting"}}');
+      await Promise.resolve();
+    };
+    if (when === 'during') beforeLooking = commit;
+    runtime.wake('test');
+    await clock.advance(1);
+    if (when !== 'during') await commit();
+    await clock.advance(500);
+    expect(new Set(seenNow.map(({ postgres }) => postgres.data.kind))).toEqual(new Set(['cluster']));
+  },
+);
+
 test('a shutdown stays a request until the plan exits, and then the loop stops', async () => {
   await clock.advance(100);
   steps = ({ requests }) => (requests.length > 0 ? [{ kind: 'exit', code: 0, why: 'asked to shut down' }] : []);
