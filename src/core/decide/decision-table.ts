@@ -169,7 +169,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('Y55'),
     },
     starting: {
-      held: rules('Y10 Y50 L50 C90'),
+      held: rules('Y10 Y50 Y55 L50 C90'),
       named: rules('Y50 L10'),
       other: rules('Y50'),
       nobody: rules('Y50'),
