@@ -116,6 +116,11 @@ export const RESTORE_ERRORS = {
     message: '{path} is a symbolic link that the PostgreSQL account cannot read',
     hint: 'replace the link with a file, or make its target readable; the cluster keeps its data',
   }),
+  dataUnfinished: defineError({
+    code: 'KN0229',
+    message: '{dataDir} holds the files of an unfinished {work}, so the restore was rolled back',
+    hint: 'restore on another member with --member, or try again when the agent has moved these files aside or replaced them',
+  }),
 
   backupDamaged: defineError({
     code: 'KN0230',

@@ -85,7 +85,7 @@ async function controlDigest({ dataDir }: PostgresOptions): Promise<string | und
     .digest('hex')}\n`;
 }
 
-export async function clearUnfinished(options: PostgresOptions): Promise<void> {
+export async function clearUnfinished(options: Pick<PostgresOptions, 'stateDir'>): Promise<void> {
   await removeFile(markOf(options));
   await removeFile(coveredOf(options));
 }
@@ -105,6 +105,6 @@ function markOf(options: Pick<PostgresOptions, 'stateDir'>): string {
   return join(options.stateDir, 'unfinished');
 }
 
-function coveredOf(options: PostgresOptions): string {
+function coveredOf(options: Pick<PostgresOptions, 'stateDir'>): string {
   return `${markOf(options)}-control`;
 }

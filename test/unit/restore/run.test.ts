@@ -157,7 +157,13 @@ class Rig {
       publish: () => undefined,
       log: { log: () => undefined },
     };
-    return { context, member: {}, dataDir: `${this.dir}/data`, binaries: {}, signal } as unknown as Host;
+    return {
+      context,
+      member: { stateDir: this.dir },
+      dataDir: `${this.dir}/data`,
+      binaries: {},
+      signal,
+    } as unknown as Host;
   }
 
   #copy({ signal }: Host): IncomingCopy {
@@ -184,6 +190,23 @@ class Rig {
 const UNCHANGED = { dirs: { data: 'old' }, phase: undefined, hasJournal: false, mayExpire: true };
 const RESTORED = { ...UNCHANGED, dirs: { data: 'new', 'data.before-restore-r1': 'old' } };
 const failure = (code: string) => ({ problem: { code } });
+
+test('a restore is rolled back if the stop interrupts a rewind on its member', async () => {
+  const rig = await Rig.start();
+  rig.during.set('promote', () => writeFileSync(`${rig.dir}/unfinished`, 'rewind\n'));
+  await expect(rig.run()).rejects.toMatchObject(failure('KN0229'));
+  expect(await rig.state()).toEqual(UNCHANGED);
+  expect(existsSync(`${rig.dir}/unfinished`)).toBe(true);
+});
+
+test('the marker of a clone that left no files does not apply to the restored data', async () => {
+  const rig = await Rig.start();
+  rmSync(`${rig.dir}/data/rows`);
+  writeFileSync(`${rig.dir}/unfinished`, 'clone\n');
+  await rig.run();
+  expect((await rig.state()).dirs).toEqual({ data: 'new' });
+  expect(existsSync(`${rig.dir}/unfinished`)).toBe(false);
+});
 
 test('a restore keeps expiry away, and starts a timeline above those of the cluster and the archive', async () => {
   const rig = await Rig.start();

@@ -6,6 +6,8 @@ import { holdFor, HOLDS } from '../../../core/operations/holds.ts';
 import { isCommitted } from '../../../core/stop/writes.ts';
 import { RESTORE_ERRORS, RESUME_OR_UNDO } from '../../../errors/features/restore.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { isEmptyDirectory } from '../../../postgres/data/data-directory.ts';
+import { clearUnfinished, unfinishedWork } from '../../../postgres/data/unfinished-mark.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
@@ -28,6 +30,14 @@ const CLONE_BYTES_PER_MS = 10_000;
 
 export function keptLabelOf(id: string): string {
   return `before-restore-${id}`;
+}
+
+/** With the marker, the agent would move the restored data aside. Without it, an undo could start the half-written files. */
+async function settleUnfinishedWork({ member, dataDir }: Host): Promise<void> {
+  const work = await unfinishedWork(member);
+  if (work === undefined) return;
+  if (!(await isEmptyDirectory(dataDir))) throw new Refusal(RESTORE_ERRORS.dataUnfinished({ dataDir, work }));
+  await clearUnfinished(member);
 }
 
 export class Run {
@@ -120,6 +130,7 @@ export class Run {
     await this.#copy.kill();
     if (aboveTimeline === undefined || !(await this.#copy.finishPromotion(this.#journal, aboveTimeline)))
       await this.#recoverAndPromote();
+    await settleUnfinishedWork(this.#host);
     const view = await readView(this.#host);
     const { initialize, last } = view;
     const data = await this.#copy.adopt(this.#journal, initialize.value);
