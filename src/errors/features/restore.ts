@@ -118,8 +118,8 @@ export const RESTORE_ERRORS = {
   }),
   dataUnfinished: defineError({
     code: 'KN0229',
-    message: '{dataDir} holds the files of an unfinished {work}, so the restore was rolled back',
-    hint: 'restore on another member with --member, or try again when the agent has moved these files aside or replaced them',
+    message: '{dataDir} holds the files of an unfinished rewind or clone, so the restore was rolled back',
+    hint: 'restore on another member with --member, or try again; if the agent does not move these files aside, move them yourself first',
   }),
 
   backupDamaged: defineError({

@@ -43,7 +43,7 @@ export async function emptyTablespaces(options: PostgresOptions): Promise<void> 
   for (const path of await noted(options)) if (!(await isEmptyDirectory(path))) await emptyDirectory(path);
 }
 
-export async function forgetTablespaces(options: PostgresOptions): Promise<void> {
+export async function forgetTablespaces(options: Pick<PostgresOptions, 'stateDir'>): Promise<void> {
   await removeFile(fileOf(options));
 }
 
@@ -99,6 +99,6 @@ async function write(options: PostgresOptions, paths: readonly string[]): Promis
   await writeFileIfChanged({ path: fileOf(options), mode: 0o600, owner: options.runAs }, paths.join('\0'));
 }
 
-function fileOf(options: PostgresOptions): string {
+function fileOf(options: Pick<PostgresOptions, 'stateDir'>): string {
   return join(options.stateDir, 'clone-tablespaces');
 }

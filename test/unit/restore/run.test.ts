@@ -203,9 +203,11 @@ test('the marker of a clone that left no files does not apply to the restored da
   const rig = await Rig.start();
   rmSync(`${rig.dir}/data/rows`);
   writeFileSync(`${rig.dir}/unfinished`, 'clone\n');
+  writeFileSync(`${rig.dir}/clone-tablespaces`, `${rig.dir}/space`);
   await rig.run();
   expect((await rig.state()).dirs).toEqual({ data: 'new' });
   expect(existsSync(`${rig.dir}/unfinished`)).toBe(false);
+  expect(existsSync(`${rig.dir}/clone-tablespaces`)).toBe(false);
 });
 
 test('a restore keeps expiry away, and starts a timeline above those of the cluster and the archive', async () => {

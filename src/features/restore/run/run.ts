@@ -6,6 +6,7 @@ import { holdFor, HOLDS } from '../../../core/operations/holds.ts';
 import { isCommitted } from '../../../core/stop/writes.ts';
 import { RESTORE_ERRORS, RESUME_OR_UNDO } from '../../../errors/features/restore.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { forgetTablespaces } from '../../../postgres/clone/clone-tablespaces.ts';
 import { isEmptyDirectory } from '../../../postgres/data/data-directory.ts';
 import { clearUnfinished, unfinishedWork } from '../../../postgres/data/unfinished-mark.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
@@ -34,9 +35,9 @@ export function keptLabelOf(id: string): string {
 
 /** With the marker, the agent would move the restored data aside. Without it, an undo could start the half-written files. */
 async function settleUnfinishedWork({ member, dataDir }: Host): Promise<void> {
-  const work = await unfinishedWork(member);
-  if (work === undefined) return;
-  if (!(await isEmptyDirectory(dataDir))) throw new Refusal(RESTORE_ERRORS.dataUnfinished({ dataDir, work }));
+  if ((await unfinishedWork(member)) === undefined) return;
+  if (!(await isEmptyDirectory(dataDir))) throw new Refusal(RESTORE_ERRORS.dataUnfinished({ dataDir }));
+  await forgetTablespaces(member);
   await clearUnfinished(member);
 }
 
