@@ -4,6 +4,7 @@ import { certificatesOf } from '../credentials/complete-secrets.ts';
 import { agentFiles, etcdAccessFiles, routerFiles } from './agent-files.ts';
 import { type Blueprint, runsGate } from './blueprint.ts';
 import { statedKeys } from './dynamic-config.ts';
+import { endpointsFile } from './endpoints-file.ts';
 import { etcdFiles } from './etcd-files.ts';
 import { firewallFiles } from './firewall-files.ts';
 import { keepalivedFiles } from './keepalived-files.ts';
@@ -71,7 +72,7 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
   };
   const files = [
     ...certificateFiles(host, blueprint),
-    ...(isNode || isProxy ? [authority, ...etcdAccessFiles(blueprint)] : []),
+    ...(isNode || isProxy ? [authority, endpointsFile(blueprint), ...etcdAccessFiles(blueprint)] : []),
     ...(host.roles.includes('etcd') ? etcdFiles(host, blueprint) : []),
     ...(isNode ? agentFiles(host, blueprint) : []),
     ...(isProxy

@@ -1,0 +1,47 @@
+// /etc/kornak/endpoints.json: the addresses at which clients reach a cluster. Setup writes it on every node and proxy host.
+import { z } from 'zod';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import { CONNECT_ERRORS } from '../../errors/ctl/connect.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { readIfPresent } from '../../system/write-file.ts';
+
+export const ENDPOINTS_FILE = '/etc/kornak/endpoints.json';
+
+const PORT = z.int().min(1).max(65_535);
+const HOST = z.object({ name: z.string(), address: z.string() });
+
+const ENDPOINTS = z.object({
+  version: z.literal(1),
+  cluster: z.string(),
+  /** The CA of the servers' certificates, which name every address in this file. */
+  caFile: z.string().optional(),
+  /** PostgreSQL itself. */
+  nodes: z.array(HOST.extend({ port: PORT })),
+  proxy: z
+    .object({
+      hosts: z.array(HOST).min(1),
+      virtualIp: z.string().optional(),
+      writePort: PORT,
+      readPort: PORT,
+      poolPort: PORT,
+      /** Named prepared statements work on the pooled port. False if PgBouncer's version is unknown. */
+      poolPrepares: z.boolean(),
+    })
+    .optional(),
+  /** The users of the cluster file. The owners of databases come first. */
+  users: z.array(z.object({ name: z.string(), database: z.string() })),
+});
+
+export type Endpoints = z.infer<typeof ENDPOINTS>;
+
+/** Undefined if this machine has no such file for `cluster`. Throws Refusal if the file cannot be used. */
+export async function readEndpoints(cluster: string, path = ENDPOINTS_FILE): Promise<Endpoints | undefined> {
+  const text = await readIfPresent(path).catch((error: NodeJS.ErrnoException) => {
+    throw new Refusal(CONNECT_ERRORS.unreadableEndpoints({ path, reason: error.code ?? error.message }));
+  });
+  if (text === undefined) return undefined;
+  const { data } = ENDPOINTS.safeParse(recordFromJson(text));
+  if (data === undefined)
+    throw new Refusal(CONNECT_ERRORS.unreadableEndpoints({ path, reason: 'it is damaged or from a newer release' }));
+  return data.cluster === cluster ? data : undefined;
+}
