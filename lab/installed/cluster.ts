@@ -1,0 +1,184 @@
+// The cluster that setup installs, on three machines without systemd or SSH, and a fourth for the application.
+import { readFileSync } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Workspace } from '../cluster/workspace.ts';
+import { machineAddress } from '../machines/machines.ts';
+import { type NamespaceHost, namespacesMissing, Network } from '../network/namespaces.ts';
+import { PACKAGE_ROOT } from '../../src/local/paths.ts';
+import { findProgram } from '../../src/local/process/launch.ts';
+import { run, runChecked, type RunOptions, type RunResult } from '../../src/local/process/run.ts';
+import { until } from '../../src/local/wait.ts';
+import { InstalledNode } from './node.ts';
+
+const NAMES = ['pg1', 'pg2', 'pg3'];
+const CLUSTER_FILE = `cluster: shop
+nodes: { ${NAMES.map((name) => `${name}: ${machineAddress(name)}`).join(', ')} }
+databases: { shop: { owner: shop } }`;
+const HEALTHY_WITHIN_MS = 120_000;
+const LOG_DIR = join(PACKAGE_ROOT, 'build/results/installed');
+
+/** What `setup apply` does after the cluster has formed. */
+const CREATE_ACCESS = `kornakctl database create shop --force
+kornakctl user create shop --database shop --access owner --password-file shop.secrets/users/shop.password --force
+export PGPASSWORD=$(cat shop.secrets/superuser.password) PGSSLMODE=verify-full PGSSLROOTCERT=/etc/kornak/tls/ca.crt
+kornakctl pgbouncer generate --create-auth --auth-file /etc/kornak/secrets/pgbouncer-users.txt`;
+
+interface ListedMember {
+  readonly name: string;
+  readonly role: string;
+  readonly state: string;
+}
+
+/** Returns why the cluster cannot run here, or undefined if it can. */
+export function installedMissing(): string | undefined {
+  const programs = ['etcd', 'haproxy', 'pgbouncer', 'keepalived', 'nft', 'curl', 'psql', 'pg_lsclusters', 'pgrep'];
+  const missing = programs.filter((program) => findProgram(program) === undefined);
+  return missing.length > 0 ? `not installed: ${missing.join(', ')}` : namespacesMissing();
+}
+
+export class InstalledCluster {
+  readonly nodes: readonly InstalledNode[];
+  /** The application's machine, 10.0.0.5. It sees this computer's files. */
+  readonly app: NamespaceHost;
+  /** Has cluster.yml and shop.secrets. */
+  readonly dir: string;
+  readonly caFile: string;
+  readonly #workspace: Workspace;
+
+  /** The guide's cluster, with the database and user `shop`. `more` is added to its cluster file. */
+  static async create(more = ''): Promise<InstalledCluster> {
+    const workspace = await Workspace.create(true);
+    let cluster: InstalledCluster | undefined;
+    try {
+      const network = await Network.create(workspace.name, ['ops', ...NAMES].map(machineAddress));
+      cluster = new InstalledCluster(workspace, network);
+      await cluster.#install(more);
+      return cluster;
+    } catch (error) {
+      await (cluster ?? workspace).remove();
+      throw error;
+    }
+  }
+
+  private constructor(workspace: Workspace, network: Network) {
+    const [app, ...hosts] = network.hosts;
+    if (app === undefined) throw new Error('the network has no host');
+    this.app = app;
+    this.nodes = hosts.map((host, index) => new InstalledNode(`pg${index + 1}`, host, network, workspace.dir));
+    this.dir = workspace.dir;
+    this.caFile = join(workspace.dir, 'shop.secrets/ca.crt');
+    this.#workspace = workspace;
+  }
+
+  /** That of the user `shop`. */
+  get password(): string {
+    return readFileSync(join(this.dir, 'shop.secrets/users/shop.password'), 'utf8').trim();
+  }
+
+  at(name: string): InstalledNode {
+    const node = this.nodes.find((each) => each.name === name);
+    if (node === undefined) throw new Error(`the cluster has no node named ${name}`);
+    return node;
+  }
+
+  /** Runs a program on the application's machine, with the password in PGPASSWORD. */
+  onApp(command: readonly string[], options: RunOptions = {}): Promise<RunResult> {
+    return run([...this.app.enter, ...command], { ...options, env: { PGPASSWORD: this.password, ...options.env } });
+  }
+
+  /** A libpq URL for one address, without the keepalives that `kornakctl connect` prints. */
+  url(address: string, port: number): string {
+    return `postgresql://shop@${address}:${port}/shop?sslmode=verify-full&sslrootcert=${this.caFile}&connect_timeout=10`;
+  }
+
+  /** Runs SQL as the application. A failure rejects. */
+  async sql(url: string, query: string): Promise<string> {
+    const { code, stdout, stderr } = await this.onApp(['psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', url], {
+      input: query,
+    });
+    if (code !== 0) throw new Error(`"${query}" failed: ${stderr}`);
+    return stdout.trim();
+  }
+
+  /** The body of a successful answer of a node's REST API, as the application's machine gets it. */
+  api({ address }: InstalledNode, path: string): Promise<string> {
+    const curl = ['curl', '-sSf', '--max-time', '5', '--noproxy', '*', '--cacert', this.caFile];
+    return runChecked([...this.app.enter, ...curl, `https://${address}:8008${path}`]);
+  }
+
+  primary(): Promise<InstalledNode> {
+    return until('a node is the primary', () => this.#findPrimary(), HEALTHY_WITHIN_MS);
+  }
+
+  /** Waits until every node that is on streams from the primary, at least one synchronously, and leads clients to it. Returns the primary. */
+  healthy(): Promise<InstalledNode> {
+    const check = async (): Promise<InstalledNode | undefined> => {
+      const primary = await this.#protectedPrimary();
+      if (primary === undefined) return undefined;
+      const urls = this.nodes.flatMap(({ isOn, address }) =>
+        isOn ? [this.url(address, 5000), this.url(address, 6432)] : [],
+      );
+      for (const url of urls) if ((await this.sql(url, 'SELECT pg_is_in_recovery()')) !== 'f') return undefined;
+      return primary;
+    };
+    return until('the cluster is healthy', check, HEALTHY_WITHIN_MS);
+  }
+
+  /** Makes `node` the primary. If it is not the synchronous standby, the one that is stops for a moment. */
+  async lead(node: InstalledNode): Promise<void> {
+    const primary = await this.healthy();
+    if (primary === node) return;
+    const standby = (await this.#members(primary)).find(({ role }) => role === 'sync_standby')?.name ?? node.name;
+    if (standby !== node.name) {
+      await this.at(standby).stop('kornak');
+      const isChosen = ({ name, role }: ListedMember): boolean => name === node.name && role === 'sync_standby';
+      await until(`${node.name} is synchronous`, async () => (await this.#members(primary)).some(isChosen));
+    }
+    await node.run(`kornakctl switchover --force --candidate ${node.name}`);
+    await this.at(standby).start('kornak');
+    await this.healthy();
+  }
+
+  /** The running nodes that have this address, such as the virtual IP. */
+  async holdersOf(address: string): Promise<readonly InstalledNode[]> {
+    const shown = await Promise.all(this.nodes.map((node) => node.try(`ip -brief address show to ${address}`)));
+    return this.nodes.filter((_, index) => shown[index]?.stdout.includes(address));
+  }
+
+  /** First saves all logs in build/results/installed/. */
+  async remove(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.cut()));
+    const logs = await run(['find', this.dir, '-name', '*.log', '-exec', 'tail', '-v', '-n', '5000', '{}', '+']);
+    await mkdir(LOG_DIR, { recursive: true });
+    await writeFile(join(LOG_DIR, `${new Date().toISOString()}.log`), logs.stdout);
+    await this.#workspace.remove();
+  }
+
+  async #install(more: string): Promise<void> {
+    const file = join(this.dir, 'cluster.yml');
+    await writeFile(file, `${CLUSTER_FILE}\n${more}\n`);
+    await runChecked(['kornakctl', 'setup', 'render', file, '--out', join(this.dir, 'out')]);
+    await Promise.all(this.nodes.map((node) => node.install().then(() => node.boot())));
+    const primary = await until('the cluster has formed', () => this.#protectedPrimary(), HEALTHY_WITHIN_MS);
+    await primary.run(CREATE_ACCESS);
+    await this.healthy();
+  }
+
+  #findPrimary(): Promise<InstalledNode> {
+    const running = this.nodes.filter(({ isOn }) => isOn);
+    return Promise.any(running.map((node) => this.api(node, '/primary').then(() => node)));
+  }
+
+  async #protectedPrimary(): Promise<InstalledNode | undefined> {
+    const primary = await this.#findPrimary();
+    const members = await this.#members(primary);
+    const replicas = members.filter(({ name, state }) => state === 'streaming' && this.at(name).isOn);
+    const isComplete = replicas.length === this.nodes.filter(({ isOn }) => isOn).length - 1;
+    return isComplete && replicas.some(({ role }) => role.endsWith('_standby')) ? primary : undefined;
+  }
+
+  async #members(node: InstalledNode): Promise<readonly ListedMember[]> {
+    return (JSON.parse(await this.api(node, '/cluster')) as { members: ListedMember[] }).members;
+  }
+}
