@@ -62,10 +62,11 @@ export default defineConfig({
       project('process', 20_000, { isolate: false }),
       project('seeds', 240_000, { isolate: false }),
       project('launch', 60_000),
-      // A busy machine can stall for longer than a lease. The summary names every test that needed its retry.
+      // These tests have no PostgreSQL, and a busy machine can stall for longer than their leases. The summary names each retry.
       project('contract', 60_000, { retry: 1 }),
-      project('integration', 240_000, { retry: 1 }),
-      project('long', 240_000, { retry: 1 }),
+      // Never retry these: a lost commit or a second primary comes from a race, and may show only as a wait that runs out.
+      project('integration', 240_000),
+      project('long', 240_000),
     ],
   },
 });

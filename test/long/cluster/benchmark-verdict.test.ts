@@ -7,7 +7,6 @@ import { until } from '../../../src/local/wait.ts';
 
 test.skipIf(namespacesMissing() !== undefined).for(FAULTS.filter(({ id }) => id === 'leader-cut-off'))(
   'the benchmark counts rows on the new primary, although the replaced one still runs and is asked first',
-  { retry: 0 },
   async (fault) => {
     const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'on', hasHosts: true });
     onTestFinished(() => cluster.stop());

@@ -21,7 +21,7 @@ function problems({ shown, options }: GuideStep, { code, output }: Outcome): rea
   ];
 }
 
-describe.skipIf(machinesMissing())('the guide', { retry: 0, timeout: 600_000 }, () => {
+describe.skipIf(machinesMissing())('the guide', { timeout: 600_000 }, () => {
   let lab: GuideLab;
 
   beforeAll(async () => {

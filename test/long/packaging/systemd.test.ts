@@ -27,7 +27,7 @@ postgresql:
     unix_socket_directories: /var/run/postgresql
 `;
 
-describe.skipIf(machinesMissing() ?? !hasPrograms('micromamba'))('the package under systemd', { retry: 0 }, () => {
+describe.skipIf(machinesMissing() ?? !hasPrograms('micromamba'))('the package under systemd', () => {
   let room: MachineRoom;
   let machine: Machine;
   let packageFile: string;

@@ -61,7 +61,7 @@ async function startByHand(lab: SetupLab, agent: string, store: string): Promise
   }
 }
 
-describe.skipIf(machinesMissing())('adopting a cluster', { retry: 0, timeout: 600_000 }, () => {
+describe.skipIf(machinesMissing())('adopting a cluster', { timeout: 600_000 }, () => {
   it.each(CASES)('takes over $agent on $store', async ({ agent, store, edit, interruptAt, restarts }) => {
     const lab = await SetupLab.create(3);
     onTestFinished(() => lab.remove());

@@ -12,7 +12,7 @@ const [INIT = '', EDIT = '', APPLY = '', BACKUP = ''] = [...PAGE.matchAll(/```sh
 );
 const START =
   'sed -i s/^manual/auto/ /etc/postgresql/*/main/start.conf; systemctl daemon-reload; systemctl restart postgresql';
-const OPTIONS = { retry: 0, timeout: 400_000 };
+const OPTIONS = { timeout: 400_000 };
 
 async function startStockServer(lab: SetupLab, settings: string): Promise<Client> {
   await lab

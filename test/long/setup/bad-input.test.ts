@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
-describe.skipIf(machinesMissing())('hosts that are not ready', { retry: 0 }, () => {
+describe.skipIf(machinesMissing())('hosts that are not ready', () => {
   let lab: SetupLab;
 
   beforeAll(async () => {

@@ -9,7 +9,7 @@ const WRITE = 'CREATE TEMP TABLE t () ON COMMIT DROP';
 /** Longer than three failed checks and the gate's 10 s together. */
 const OUTAGE_S = 25;
 
-describe.skipIf(machinesMissing())('clients with a list of hosts', { retry: 0, timeout: 300_000 }, () => {
+describe.skipIf(machinesMissing())('clients with a list of hosts', { timeout: 300_000 }, () => {
   let lab: SetupLab;
   let client: Client;
 

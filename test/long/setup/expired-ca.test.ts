@@ -12,7 +12,7 @@ const NODES = [1, 2, 3];
 const FILE = clusterFile(NODES, 'proxy: {virtual_ip: 10.0.0.100}');
 const REPLACE = 'kornakctl setup replace-ca cluster.yml --force';
 
-describe.skipIf(machinesMissing())('a cluster with an expired CA', { retry: 0, timeout: 300_000 }, () => {
+describe.skipIf(machinesMissing())('a cluster with an expired CA', { timeout: 300_000 }, () => {
   let lab: SetupLab;
   let client: Client;
   const onAll = (script: string) => Promise.all(NODES.map((node) => lab.node(node).run(script)));

@@ -13,7 +13,7 @@ proxy: {pgbouncer: {default_pool_size: 7}}`;
 const HAS_RULES = 'nft list table inet kornak | grep "dport 5432 drop"';
 const PSQL = 'cd /; runuser -u postgres -- psql -XAt';
 
-describe.skipIf(machinesMissing())('a host from setup', { retry: 0, timeout: 300_000 }, () => {
+describe.skipIf(machinesMissing())('a host from setup', { timeout: 300_000 }, () => {
   let room: MachineRoom;
   let host: Machine;
 

@@ -7,7 +7,7 @@ import { addressOf, type Client, clusterFile, SetupLab } from '../../support/set
 
 const namesOf = (nodes: readonly number[]): readonly string[] => nodes.map((node) => `pg${node}`);
 
-describe.skipIf(machinesMissing())('a cluster from a two-line file', { retry: 0, timeout: 600_000 }, () => {
+describe.skipIf(machinesMissing())('a cluster from a two-line file', { timeout: 600_000 }, () => {
   let lab: SetupLab;
   let client: Client;
   let lost: number;

@@ -10,7 +10,7 @@ const NODES = [1, 2, 3];
 const VERSION = `postgresql: {version: ${major}}`;
 const SHOW_VERSION = "SELECT current_setting('server_version_num')::int / 10000";
 
-describe.skipIf(machinesMissing() ?? !existsSync(prefix))('a new major version', { retry: 0, timeout: 600_000 }, () => {
+describe.skipIf(machinesMissing() ?? !existsSync(prefix))('a new major version', { timeout: 600_000 }, () => {
   let lab: SetupLab;
   let client: Client;
   const onNodes = (script: string, nodes = NODES) => Promise.all(nodes.map((node) => lab.node(node).run(script)));

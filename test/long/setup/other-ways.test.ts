@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
-describe.skipIf(machinesMissing())('kornakctl setup', { retry: 0, timeout: 600_000 }, () => {
+describe.skipIf(machinesMissing())('kornakctl setup', { timeout: 600_000 }, () => {
   it('builds a cluster with --local on one machine after another', async () => {
     const lab = await SetupLab.create(3);
     onTestFinished(() => lab.remove());

@@ -16,7 +16,7 @@ const LOAD = `${LOGIN}; touch loading; insert='INSERT INTO load DEFAULT VALUES;'
     while [ -e loading ]; do psql -X -h $host -p $port -c "$insert" || date; sleep 1; done &
   done; done; wait; touch ended) </dev/null >>commits 2>>errors &`;
 
-describe.skipIf(machinesMissing())('replacing the CA', { retry: 0, timeout: 400_000 }, () => {
+describe.skipIf(machinesMissing())('replacing the CA', { timeout: 400_000 }, () => {
   let lab: SetupLab;
   let client: Client;
   let started: string;

@@ -12,7 +12,7 @@ const ADDRESS = '10.0.0.100';
 const FILE = clusterFile(NODES, `proxy: {virtual_ip: ${ADDRESS}}\nfirewall: true`);
 const KEEPALIVED_LOG = 'journalctl --quiet --boot --output=cat --unit=kornak-keepalived';
 
-describe.skipIf(machinesMissing())('a cluster with a virtual IP', { retry: 0, timeout: 600_000 }, () => {
+describe.skipIf(machinesMissing())('a cluster with a virtual IP', { timeout: 600_000 }, () => {
   let lab: SetupLab;
   let client: Client;
   let load: ReconnectingClient;

@@ -19,7 +19,7 @@ const CUT_MS = 7_000;
 /** Longer than the leader lease. */
 const WATCH_MS = 15_000;
 
-describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', { retry: 0 }, () => {
+describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', () => {
   let cluster: TestCluster;
   let writers: readonly RowWriter[] = [];
   const ledger = new Ledger();
