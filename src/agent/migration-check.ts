@@ -1,7 +1,7 @@
 // Keeps the agent out of a cluster that Patroni still manages through another store.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { apiClient } from '../api/client.ts';
-import { identifyMembers, namesRunning } from '../client/identify-members.ts';
+import { identifyMembers, namesRunning } from '../client/members/identify.ts';
 import type { LocalConfig } from '../config/local-config.ts';
 import { peerAccessOf } from '../config/peer-access.ts';
 import { keysBelow } from '../core/layout/keys.ts';

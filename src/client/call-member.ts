@@ -12,7 +12,7 @@ import { type JsonRecord, isRecord } from '../core/model/json-record.ts';
 
 /** A feature's routes are declared in its own folder, so only their prefix is checked here. */
 type FeaturePath = { readonly path: `/kornak/${FeatureName}${string}` };
-type HealthPath = { readonly path: '/primary' | '/standby-leader' };
+type HealthPath = { readonly path: '/leader' | '/primary' | '/standby-leader' };
 
 export type MemberCall = Omit<ApiCall, 'url'> & (Route | FeaturePath | HealthPath);
 

@@ -7,10 +7,18 @@ import type { PeerStatus } from '../../core/model/observation.ts';
 /** Parses Patroni's status document. Undefined if it has no WAL position, which counts as no answer. */
 export function peerStatusFrom(text: string): PeerStatus | undefined {
   const document = recordFromJson(text);
-  if (document === undefined) return undefined;
-  // The field kept the name `xlog` from before PostgreSQL 10. A few Patroni versions wrote `wal`.
+  return document && positionsIn(document) && peerFields(document);
+}
+
+/** The field kept the name `xlog` from before PostgreSQL 10. A few Patroni versions wrote `wal`. */
+function positionsIn(document: JsonRecord): JsonRecord | undefined {
   const xlog = fieldOf(document, 'xlog') ?? fieldOf(document, 'wal');
-  if (!isRecord(xlog)) return undefined;
+  return isRecord(xlog) ? xlog : undefined;
+}
+
+/** The part of a status document that the HA loop uses. */
+export function peerFields(document: JsonRecord): PeerStatus {
+  const xlog = positionsIn(document) ?? {};
   const role = textField(document, 'role') ?? 'uninitialized';
   return {
     role: role === 'master' ? 'primary' : role,

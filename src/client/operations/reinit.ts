@@ -1,12 +1,14 @@
 // Replaces the data of replicas with a new copy. Their old data directories are moved aside.
-import { countField, isList, textField } from '../../core/layout/fields.ts';
+import { isList, textField } from '../../core/layout/fields.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/model/json-record.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { callMember, documentOf, errorOf, type MemberOutcome, statusOf } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
+import { probeMember } from '../members/probe.ts';
+import type { MemberStatus } from '../members/status.ts';
 import { memberNames } from '../read-cluster.ts';
 
 export interface ReinitRequest {
@@ -93,12 +95,12 @@ export async function* completedCopies(
 async function isComplete(awaited: PendingCopy, client: Client, observer: Observer): Promise<boolean> {
   const { member } = awaited;
   const { name } = member;
-  const status = await ask(member, '/patroni', client);
-  const state = textField(status, 'state');
+  const { status } = await probeMember(member, client, { budgetMs: ASK_MS });
+  const state = status?.state;
   const nowMs = observer.now().getTime();
-  if (state === 'creating replica') {
+  if (status?.state === 'creating replica') {
     awaited.answeredMs = nowMs;
-    followCopy(awaited, below(status, 'kornak'), observer);
+    followCopy(awaited, status, observer);
     return false;
   }
   if (state?.endsWith('failed') === true) throw new Refusal(CTL_ERRORS.reinitStartFailed({ name, state }));
@@ -108,13 +110,12 @@ async function isComplete(awaited: PendingCopy, client: Client, observer: Observ
 }
 
 /** A Patroni member reports no progress, so only the time limit applies to it. */
-function followCopy(awaited: PendingCopy, status: JsonRecord, observer: Observer): void {
+function followCopy(awaited: PendingCopy, { job, repair }: MemberStatus, observer: Observer): void {
   const { name } = awaited.member;
-  const [job, healing] = [below(status, 'job'), below(status, 'healing')];
-  const [progress, percent, why] = [textField(job, 'progress'), countField(job, 'percent'), textField(healing, 'why')];
+  const [{ progress, percent }, { why, attempt }] = [job, repair];
   observer.progress(`${name}: ${progress ?? why ?? 'creating replica'}`, percent && percent / 100);
   if (progress !== undefined || why === undefined) awaited.workedMs = awaited.answeredMs;
-  noteTry(awaited, countField(healing, 'try'));
+  noteTry(awaited, attempt);
   if (awaited.answeredMs - awaited.workedMs > IDLE_MS || awaited.retries >= TRIES_MAX)
     throw new Refusal(CTL_ERRORS.reinitStuck({ name, detail: why ?? 'no reason was reported' }));
 }
@@ -127,20 +128,12 @@ function noteTry(awaited: PendingCopy, number: number | undefined): void {
 
 /** False if the member does not answer. Throws if it has no copy: a restarted agent loses the request and starts on its old data. */
 async function isCopyConfirmed(member: Member, client: Client): Promise<boolean> {
-  const explanation = await ask(member, '/kornak/explain', client);
+  const explanation = documentOf(
+    await callMember(member, { method: 'GET', path: '/kornak/explain', budgetMs: ASK_MS }, client),
+  );
   const { events } = explanation;
   // Patroni answers an unknown path with its status document.
   if (!isList(events)) return textField(explanation, 'state') !== undefined;
   if (events.some((event) => isRecord(event) && event['kind'] === 'member.cloned')) return true;
   throw new Refusal(CTL_ERRORS.reinitLost({ name: member.name }));
-}
-
-async function ask(member: Member, path: '/patroni' | '/kornak/explain', client: Client): Promise<JsonRecord> {
-  const reply = await callMember(member, { method: 'GET', path, budgetMs: ASK_MS }, client);
-  return documentOf(reply);
-}
-
-function below(record: JsonRecord, name: string): JsonRecord {
-  const value = record[name];
-  return isRecord(value) ? value : {};
 }

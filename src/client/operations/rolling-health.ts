@@ -1,13 +1,13 @@
 // Runs before each step of a rolling restart, so that two members are never down at once.
 import { isDeepStrictEqual } from 'node:util';
-import { isList, lsnField, textField } from '../../core/layout/fields.ts';
-import { type JsonRecord, isRecord } from '../../core/model/json-record.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
-import { allowsSite, siteOf, sitePolicyOf } from '../../core/model/sites.ts';
+import { siteOf } from '../../core/model/sites.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
-import { callMember, documentOf } from '../call-member.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Client, Observer } from '../client.ts';
+import { probeMember } from '../members/probe.ts';
+import { canTakeOver, followsLeader, isDelayed, lagsByDesign, promotableStandbys } from '../members/roles.ts';
+import type { MemberStatus } from '../members/status.ts';
 import { tryRead } from '../read-cluster.ts';
 import type { MemberState } from './rolling-order.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
@@ -27,8 +27,8 @@ export interface HealthyCluster {
 }
 
 interface MemberWithStatus extends Member {
-  /** Empty if the member does not answer. */
-  readonly status: JsonRecord;
+  /** Undefined if the member does not answer. */
+  readonly status: MemberStatus | undefined;
 }
 
 const PACE_MS = 1_000;
@@ -48,7 +48,7 @@ export async function waitUntilHealthy(
     const { view } = reading;
     assertRestartable(view);
     const all = await Promise.all(view.members.map((member) => asked(member, client)));
-    mark ??= positionOf(all.find(({ name }) => name === view.leader?.name));
+    mark ??= all.find(({ name }) => name === view.leader?.name)?.status?.lsn;
     const troubles = [clusterTrouble(view, names), ...all.map((member) => memberTrouble(member, all, view, mark))];
     return troubles.find(Boolean) ?? { view, states: all.map((member) => memberStateOf(member, view)) };
   };
@@ -74,13 +74,8 @@ export function assertRestartable({ config, members, failover }: ClusterView): v
 }
 
 async function asked(member: Member, client: Client): Promise<MemberWithStatus> {
-  const reply = await callMember(member, { method: 'GET', path: '/patroni', budgetMs: ASK_MS }, client);
-  return { ...member, status: documentOf(reply) };
-}
-
-function positionOf(member: MemberWithStatus | undefined): bigint | undefined {
-  const xlog = member?.status['xlog'];
-  return isRecord(xlog) ? (lsnField(xlog, 'location') ?? lsnField(xlog, 'replayed_location')) : undefined;
+  const { status } = await probeMember(member, client, { budgetMs: ASK_MS });
+  return { ...member, status };
 }
 
 function clusterTrouble(view: ClusterView, names: readonly string[]): string | undefined {
@@ -95,11 +90,6 @@ function clusterTrouble(view: ClusterView, names: readonly string[]): string | u
   return sync.value.voters.length < wanted ? 'too few standbys are synchronous' : undefined;
 }
 
-/** The standbys that can be promoted. */
-export function promotableStandbys(view: ClusterView): readonly Member[] {
-  return view.members.filter((member) => member.name !== view.leader?.name && mayLead(member, view));
-}
-
 function memberTrouble(
   member: MemberWithStatus,
   all: readonly MemberWithStatus[],
@@ -107,68 +97,50 @@ function memberTrouble(
   mark = 0n,
 ): string | undefined {
   const { name, data, status } = member;
-  if (status['state'] !== 'running') return `${name} is ${textField(status, 'state') ?? 'not answering'}`;
+  if (status === undefined) return `${name} is not answering`;
+  if (status.state !== 'running') return `${name} is ${status.state}`;
   if ((data.kornak?.settings?.revision ?? Infinity) < view.config.revision)
     return `${name} has not validated the new configuration yet`;
   if (name !== view.leader?.name) return standbyTrouble(member, all, mark);
-  return status['role'] === 'replica' ? `${name} has not been promoted yet` : undefined;
+  return status.role === 'replica' ? `${name} has not been promoted yet` : undefined;
 }
 
-function isDelayed({ data }: Member): boolean {
-  return data.kornak?.replayStall === 'delayed';
-}
-
-/** After a restart, a delayed replica streams only once it has replayed the WAL that it already has, which takes as long as its delay. */
-function standbyTrouble(member: MemberWithStatus, all: readonly MemberWithStatus[], mark: bigint): string | undefined {
-  const { name, data } = member;
-  if (data.tags?.['nostream'] || isDelayed(member)) return undefined;
-  const senders = all.flatMap(({ status: { replication } }) =>
-    isList(replication) ? replication.filter(isRecord) : [],
-  );
-  if (!senders.some((it) => it['application_name'] === name && it['state'] === 'streaming'))
-    return `${name} is not streaming`;
-  return isNeverLeader(data.tags) || (positionOf(member) ?? 0n) >= mark ? undefined : `${name} has not caught up`;
+/** The upstream's senders show whether a standby streams, because older versions of Patroni do not report it themselves. */
+function standbyTrouble(
+  { name, data, status }: MemberWithStatus,
+  all: readonly MemberWithStatus[],
+  mark: bigint,
+): string | undefined {
+  const sender = all
+    .flatMap((each) => each.status?.senders ?? [])
+    .find((it) => it.name === name && it.state === 'streaming');
+  if (!followsLeader({ ...data, state: 'running', replicationState: sender?.state })) return `${name} is not streaming`;
+  const mayLag = lagsByDesign(data) || isNeverLeader(data.tags);
+  return mayLag || (status?.lsn ?? 0n) >= mark ? undefined : `${name} has not caught up`;
 }
 
 function isSynchronous({ config: { value } }: ClusterView): boolean {
   return value !== undefined && value.synchronousMode !== 'off';
 }
 
-function isInExcludedSite({ name, data }: Member, { config, members, leader }: ClusterView): boolean {
-  const policy = sitePolicyOf(config.value?.synchronousCrossSite ?? 'any', siteOf(members, leader?.name));
-  return name !== leader?.name && !allowsSite(policy, data.site);
-}
-
-function mayLead(member: Member, view: ClusterView): boolean {
-  const { tags = {}, kornak } = member.data;
-  if (isDelayed(member)) return false;
-  const isNeverVoter = Boolean(tags['nosync'] ?? Number(tags['sync_priority']) <= 0) || isInExcludedSite(member, view);
-  return (
-    kornak?.unfit === undefined && !isNeverLeader(tags) && !tags['nostream'] && !(isSynchronous(view) && isNeverVoter)
-  );
-}
-
 /** The members' states as their keys show them, which is enough for a plan. */
 export function publishedStates(view: ClusterView): readonly MemberState[] {
-  return view.members.map((member) => {
-    const status = {
-      pending_restart: member.data.pendingRestart,
-      pending_restart_reason: member.data.pendingRestartReason,
-    };
-    return memberStateOf({ ...member, status }, view);
-  });
+  return view.members.map((member) => ({
+    ...memberStateOf({ ...member, status: undefined }, view),
+    pending: member.data.pendingRestart && (member.data.pendingRestartReason ?? {}),
+  }));
 }
 
-function memberStateOf(member: MemberWithStatus, view: ClusterView): MemberState {
-  const { name, status } = member;
-  const reasons = isRecord(status['pending_restart_reason']) ? status['pending_restart_reason'] : {};
+function memberStateOf({ name, data, status }: MemberWithStatus, view: ClusterView): MemberState {
+  const leads = name === view.leader?.name;
+  const leaderSite = leads ? undefined : siteOf(view.members, view.leader?.name);
   return {
     name,
-    leads: name === view.leader?.name,
-    mayLead: mayLead(member, view) && status['watchdog_failed'] !== true,
+    leads,
+    mayLead: canTakeOver({ ...data, watchdogFailed: status?.watchdogFailed }, view.config.value, leaderSite),
     isVoter: view.sync.value.voters.includes(name),
-    isDelayed: isDelayed(member),
-    startedAt: textField(status, 'postmaster_start_time') ?? '',
-    pending: status['pending_restart'] === true ? reasons : undefined,
+    isDelayed: isDelayed(data),
+    startedAt: status?.startedAt ?? '',
+    pending: status?.pendingRestart,
   };
 }

@@ -9,10 +9,11 @@ import type { Warning } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { failureDetail, memberRefusal } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
+import { promotableStandbys } from '../members/roles.ts';
 import type { OperationRequest, RunningOperation } from '../record/operation.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
 import { restartMember } from './restart.ts';
-import { assertRestartable, promotableStandbys, publishedStates, waitUntilHealthy } from './rolling-health.ts';
+import { assertRestartable, publishedStates, waitUntilHealthy } from './rolling-health.ts';
 import { awaitsReplay, type MemberState, nextStep, type Step } from './rolling-order.ts';
 import { planLeaderChange, runLeaderChange } from './switchover.ts';
 

@@ -1,9 +1,7 @@
 // Switchover and manual failover. The agents carry out the request; this module sends it and waits until the new primary accepts writes.
 import type { ApiReply } from '../../api/client.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
-import { isList } from '../../core/layout/fields.ts';
 import type { ClusterView, FailoverRequest, Member } from '../../core/model/cluster.ts';
-import { isRecord } from '../../core/model/json-record.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { holdFor } from '../../core/operations/holds.ts';
@@ -27,6 +25,7 @@ import type { Problem, Warning } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { callMember, documentOf, failureDetail, memberRefusal, statusOf } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
+import { memberStatusFrom } from '../members/status.ts';
 import { memberNames, tryRead } from '../read-cluster.ts';
 import type { OperationRequest } from '../record/operation.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
@@ -310,7 +309,6 @@ async function probe(
 function areCommitsBlocked({ config: { value } }: ClusterView, status: ApiReply): boolean {
   if (value === undefined || value.paused || value.synchronousMode === 'off' || !value.synchronousModeStrict)
     return false;
-  const { replication } = documentOf(status);
-  const senders = isList(replication) ? replication.filter(isRecord) : [];
-  return !senders.some((sender) => sender['sync_state'] === 'sync' || sender['sync_state'] === 'quorum');
+  const senders = memberStatusFrom(documentOf(status))?.senders ?? [];
+  return !senders.some(({ syncState }) => syncState === 'sync' || syncState === 'quorum');
 }

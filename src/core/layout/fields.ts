@@ -30,6 +30,18 @@ export function countField(record: JsonRecord, name: string): number | undefined
   return countFrom(fieldOf(record, name));
 }
 
+/** Empty if the field is not an object. */
+export function recordField(record: JsonRecord | undefined, name: string): JsonRecord {
+  const value = record && fieldOf(record, name);
+  return isRecord(value) ? value : {};
+}
+
+/** The objects in a list. */
+export function recordsField(record: JsonRecord, name: string): readonly JsonRecord[] {
+  const value = fieldOf(record, name);
+  return isList(value) ? value.filter(isRecord) : [];
+}
+
 export function lsnField(record: JsonRecord, name: string): Lsn | undefined {
   return lsnFrom(fieldOf(record, name));
 }

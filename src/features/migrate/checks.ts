@@ -1,6 +1,5 @@
 // Decides what a migration may do next, from its record and from what the members report.
-import { type IdentifiedMember, namesRunning } from '../../client/identify-members.ts';
-import { countField, textField } from '../../core/layout/fields.ts';
+import { type IdentifiedMember, namesRunning } from '../../client/members/identify.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Migration } from '../../core/model/migration.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
@@ -15,8 +14,7 @@ export interface MigrationState {
 
 /** Undefined unless PostgreSQL is running. */
 export function roleOf({ status }: IdentifiedMember): string | undefined {
-  const role = status['state'] === 'running' ? textField(status, 'role') : undefined;
-  return role === 'master' ? 'primary' : role;
+  return status?.state === 'running' ? status.role : undefined;
 }
 
 export function whyNotRunning(member: IdentifiedMember): string | undefined {
@@ -28,9 +26,9 @@ export function whyNotRunning(member: IdentifiedMember): string | undefined {
 export function roleChange({ leader, timeline, systemId }: Migration, member: IdentifiedMember): string | undefined {
   const [{ name, status }, role] = [member, roleOf(member)];
   if (role === undefined) return undefined;
-  if (status['database_system_identifier'] !== systemId) return `${name} has another system identifier`;
+  if (status?.systemId !== systemId) return `${name} has another system identifier`;
   if ((role === 'primary') !== (name === leader)) return `${name} is running as a ${role}`;
-  const current = countField(status, 'timeline') ?? timeline;
+  const current = status.timeline ?? timeline;
   return current > timeline ? `${name} is on timeline ${current} instead of ${timeline}` : undefined;
 }
 
@@ -42,7 +40,7 @@ function whyNotJoined({ migration, view }: MigrationState, { name }: IdentifiedM
 
 /** Until the primary's Patroni holds the lock in the old store again, a resume would start an election there. */
 function whyNotBack({ status }: IdentifiedMember): string | undefined {
-  return status['cluster_unlocked'] === true ? 'Patroni does not see a leader yet' : undefined;
+  return status?.isUnlocked === true ? 'Patroni does not see a leader yet' : undefined;
 }
 
 function memberObstacle(
@@ -93,7 +91,7 @@ export function remainingStep(state: MigrationState, member: IdentifiedMember): 
   if (member.agent === undefined) return 'start Kornak once every Patroni has stopped';
   if (member.agent === 'kornak')
     return roleChange(state.migration, member) ?? whyNotRunning(member) ?? whyNotJoined(state, member);
-  return member.status['pause'] === true
+  return member.status?.isPaused === true
     ? 'stop and mask Patroni'
     : 'Patroni is not paused; run "kornakctl migrate start" again';
 }

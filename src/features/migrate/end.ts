@@ -1,5 +1,5 @@
 // Ends a migration. `finish` and `abort` each change the record first and conditionally, so only one store is ever resumed.
-import { identifyMembers, namesRunning } from '../../client/identify-members.ts';
+import { identifyMembers, namesRunning } from '../../client/members/identify.ts';
 import { currentConfig } from '../../client/operations/config-change.ts';
 import { compactJson } from '../../core/layout/compact-json.ts';
 import { encodeSync } from '../../core/layout/sync-key.ts';

@@ -1,8 +1,8 @@
 // Plans and starts a migration: pauses Patroni, and copies the keys that a paused Patroni does not change.
-import { identifyMembers, namesRunning } from '../../client/identify-members.ts';
+import { identifyMembers, namesRunning } from '../../client/members/identify.ts';
 import { unusedDynamicKeys } from '../../config/review/unused-dynamic-keys.ts';
 import { compactJson } from '../../core/layout/compact-json.ts';
-import { countField, isList, textField } from '../../core/layout/fields.ts';
+import { isList, textField } from '../../core/layout/fields.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import type { Migration } from '../../core/model/migration.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
@@ -111,7 +111,7 @@ async function unpausedMembers(
   urls: Migration['members'],
 ): Promise<readonly string[]> {
   return (await identifyMembers(scope, urls, callApi))
-    .filter(({ status }) => status['pause'] !== true)
+    .filter(({ status }) => status?.isPaused !== true)
     .map(({ name }) => name);
 }
 
@@ -164,8 +164,7 @@ async function readMembers(access: MigrationAccess, apiUrl: string): Promise<Mig
   const remedy = 'repair that member, or shut it down and wait until "patronictl list" no longer shows it';
   const down = members.find((member) => whyNotRunning(member) !== undefined);
   if (down !== undefined) throw notReady(`member ${down.name}: ${whyNotRunning(down)}`, remedy);
-  const primary = members.find(({ name }) => name === cluster.leader)?.status ?? {};
-  const [systemId, timeline] = [textField(primary, 'database_system_identifier'), countField(primary, 'timeline')];
+  const { systemId, timeline } = members.find(({ name }) => name === cluster.leader)?.status ?? {};
   if (systemId === undefined || timeline === undefined)
     throw notReady(`${cluster.leader} reports no system identifier or timeline`, 'check its log');
   const migration: Migration = { ...cluster, phase: 'pausing', systemId, timeline };

@@ -1,4 +1,6 @@
-import { type ApiReply, CONNECT_MS } from '../../api/client.ts';
+import { orAfter } from '../../client/time-limits.ts';
+
+export { lateText, orAfter, silenceOf, TIMER_SLACK_MS } from '../../client/time-limits.ts';
 
 const ANSWER_MS = 1_500;
 const pending = new Map<string, Promise<unknown>>();
@@ -16,35 +18,4 @@ export async function fromDisk<T>(key: string, read: () => Promise<T>): Promise<
     pending.set(key, reading);
   }
   return orAfter(reading, ANSWER_MS, undefined);
-}
-
-/** `fallback` if the work takes longer than `limitMs`. The work continues. */
-export async function orAfter<T, Fallback>(
-  work: Promise<T>,
-  limitMs: number,
-  fallback: Fallback,
-): Promise<T | Fallback> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<Fallback>((resolve) => {
-    timer = setTimeout(resolve, limitMs, fallback);
-  });
-  return Promise.race([work, late]).finally(() => clearTimeout(timer));
-}
-
-export function lateText(limitMs: number): string {
-  return `did not answer in ${Number((limitMs / 1000).toFixed(1))} s`;
-}
-
-/** Timers can fire slightly early. */
-export const TIMER_SLACK_MS = 20;
-
-/** Distinguishes a timeout, which a busy host causes too, from a failure. `startMs` is from `performance.now`. */
-export function silenceOf(
-  reply: Exclude<ApiReply, { kind: 'answered' }>,
-  budgetMs: number,
-  startMs: number,
-): { readonly isLate: boolean; readonly detail: string } {
-  if (reply.kind === 'late') return { isLate: true, detail: lateText(budgetMs) };
-  const isLate = reply.isUnsent === true && performance.now() - startMs >= CONNECT_MS - TIMER_SLACK_MS;
-  return { isLate, detail: isLate ? lateText(CONNECT_MS) : reply.why };
 }

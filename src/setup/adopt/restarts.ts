@@ -1,6 +1,7 @@
 // Which restarts an adoption needs, and how the primary's is done. Both follow from the running servers, so a second run repeats none.
+import { canTakeOver } from '../../client/members/roles.ts';
 import { splitListen } from '../../config/values/address.ts';
-import { flagOf, isNeverLeader } from '../../core/model/tags.ts';
+import { isNeverLeader } from '../../core/model/tags.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { COMMAND_LINE_PARAMETERS, controlledParameter } from '../../core/settings/controlled-parameters.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
@@ -73,11 +74,10 @@ export function restartMethod({ origin, settings }: Adoption, spec: ClusterSpec,
   const names = nodes.map(({ name }) => name);
   const first = whyNoReplicaYet(origin, spec, names);
   if (first !== undefined) return { kind: 'first', why: first };
-  const candidate = nodes.find(
-    ({ name, tags = {} }) => name !== origin.name && !isNeverLeader(tags) && flagOf(tags['nostream']) !== true,
-  );
+  const dynamic = decodeDynamicConfig(config).config;
+  const candidate = nodes.find((node) => node.name !== origin.name && canTakeOver(node, dynamic, origin.site));
   if (candidate === undefined) return { kind: 'inPlace', why: 'no other node can take over' };
-  const { synchronousMode, permanentSlots } = decodeDynamicConfig(config).config;
+  const { synchronousMode, permanentSlots } = dynamic;
   // A copy becomes usable only when its consumer has advanced beyond the start of the clone.
   const slot = consumerSlots(server, names).find(
     ({ name, plugin, isActive, isFailover }) => plugin === null || !isActive || isFailover || !(name in permanentSlots),

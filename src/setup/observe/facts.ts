@@ -1,4 +1,5 @@
 // What setup knows about the hosts and the cluster before it plans.
+import { followsLeader } from '../../client/members/roles.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { Hardware } from '../../features/admin/hardware.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
@@ -106,7 +107,7 @@ export interface MemberState {
   readonly role: string;
   readonly state: string;
   readonly hasPendingRestart: boolean;
-  readonly isNostream?: boolean;
+  readonly tags?: JsonRecord | undefined;
   /** It stays stopped as the way back from a major upgrade. */
   readonly isKept?: boolean;
 }
@@ -147,9 +148,11 @@ export function isServing({ role, state }: MemberState): boolean {
   return state === (role === 'Leader' ? 'running' : 'streaming');
 }
 
-/** A `nostream` replica never streams. It is in archive recovery, or only running if there is no archive. */
-export function isReady(member: MemberState): boolean {
-  return isServing(member) || (member.isNostream === true && ['in archive recovery', 'running'].includes(member.state));
+/** The leader runs, or the replica follows it. The list shows a running replica's replication state in place of its state. */
+export function isReady({ role, state, tags }: MemberState): boolean {
+  if (role === 'Leader') return state === 'running';
+  const isReplicating = state === 'streaming' || state === 'in archive recovery';
+  return followsLeader(isReplicating ? { state: 'running', replicationState: state, tags } : { state, tags });
 }
 
 export function isRunning(facts: HostFacts | undefined, unit: string): boolean {

@@ -2,7 +2,6 @@
 import { z } from 'zod';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { KEPT_TAG } from '../../core/model/restore.ts';
-import { flagOf } from '../../core/model/tags.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { type Host, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
@@ -97,7 +96,7 @@ export function parseMemberStates(output: string): readonly MemberState[] | unde
     state: row.State,
     hasPendingRestart: row['Pending restart'] === '*',
     isKept: row.Tags?.[KEPT_TAG] === true,
-    isNostream: flagOf(row.Tags?.['nostream']) === true,
+    tags: row.Tags,
   }));
 }
 

@@ -1,9 +1,8 @@
 // Warns about a layout that would not survive the loss of a site, wherever the primary is at that time.
+import { canTakeOver } from '../../client/members/roles.ts';
 import { keepsMajority } from '../../core/explain/site-loss.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { siteNames, wantsRemote } from '../../core/model/sites.ts';
-import { isNeverSync } from '../../core/model/sync-tags.ts';
-import { isNeverLeader } from '../../core/model/tags.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { blocksCommits } from '../../core/topology/possible-standby.ts';
@@ -34,11 +33,10 @@ function* outages(site: string, hosts: readonly Host[], config: DynamicConfig): 
   const etcd = hostsWith('etcd', hosts).map((host) => host.site);
   if (etcd.length > 0 && keepsMajority({ size: etcd.length, sites: etcd }, site) === false)
     yield 'etcd would lose its majority. Spread etcd.hosts over three sites; a small machine that runs only etcd is enough in the third.';
-  const isSynchronous = config.synchronousMode !== 'off';
   const nodes = hostsWith('database', hosts)
     .filter((host) => host.site !== site)
     .map((host) => ({ name: host.name, data: host }));
-  const able = nodes.filter(({ data: { tags } }) => !isNeverLeader(tags) && !(isSynchronous && isNeverSync(tags)));
+  const able = nodes.filter(({ data }) => canTakeOver(data, config));
   if (able.length === 0) yield 'no node in another site can be promoted. Add one, or change its tags.';
   else if (able.some((node) => blocksCommits(node, nodes, config)))
     yield 'no synchronous standby would remain, so synchronous_mode_strict would block commits. Add a node that synchronous_cross_site allows.';

@@ -1,8 +1,8 @@
 // Decides whether the cluster can do without a host. It does no I/O.
+import { canTakeOver } from '../../client/members/roles.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { allowsSite, sitePolicyOf } from '../../core/model/sites.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
-import { flagOf, isNeverLeader } from '../../core/model/tags.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { type ClusterSpec, type Host, hostsWith, type Role } from '../cluster-file/cluster-spec.ts';
 import { type EtcdMember, isReady, leaderOf, type MemberState } from '../observe/facts.ts';
@@ -104,10 +104,9 @@ function standbysOf(primary: Pick<Host, 'name'>, spec: ClusterSpec, health: Heal
 
 /** The nodes that a switchover can promote. */
 export function successorsOf(leader: Pick<Host, 'name'>, spec: ClusterSpec, health: Health): readonly Host[] {
-  return standbysOf(leader, spec, health).filter(
-    ({ tags }) =>
-      !isNeverLeader(tags) && (isSynchronous(health) ? !isNeverSync(tags) : flagOf(tags?.['nostream']) !== true),
-  );
+  const { config } = decodeDynamicConfig(health.config);
+  const site = spec.hosts.find(({ name }) => name === leader.name)?.site;
+  return othersWith('database', leader, spec).filter((host) => canTakeOver(host, config, site));
 }
 
 export function isSynchronousStandby({ role }: MemberState): boolean {

@@ -115,7 +115,7 @@ describe('version', () => {
       clusters: { batman: BATMAN },
       api: ({ url }) =>
         url.includes(':38008')
-          ? ok({ server_version: 150018, patroni: { version: '4.1.4' } })
+          ? ok({ state: 'running', server_version: 150018, patroni: { version: '4.1.4' } })
           : { kind: 'unreachable', why: 'refused' },
     });
     const opening = { terminal: session.terminal, open: () => Promise.resolve(session) };
@@ -308,7 +308,7 @@ describe('explain', () => {
 });
 
 describe('bootstrap', () => {
-  const WHO = { patroni: { scope: 'batman', name: 'postgresql0' } };
+  const WHO = { state: 'stopped', patroni: { scope: 'batman', name: 'postgresql0' } };
   const own = 'http://127.0.0.1:8008/patroni';
   const options = { cluster: 'batman', member: undefined };
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { promotableStandbys } from '../../../src/client/operations/rolling-health.ts';
+import { promotableStandbys } from '../../../src/client/members/roles.ts';
 import type { ClusterView, MemberData } from '../../../src/core/model/cluster.ts';
 import { siteFindings, siteReport } from '../../../src/features/monitor/doctor/checks/sites.ts';
 import type { EtcdHealth } from '../../../src/features/monitor/etcd/etcd-health.ts';

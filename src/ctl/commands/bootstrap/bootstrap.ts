@@ -1,4 +1,5 @@
 import { type ApiReply, withPath } from '../../../api/client.ts';
+import { memberStatusFrom } from '../../../client/members/status.ts';
 import { countField, isList, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
@@ -6,7 +7,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import type { Session } from '../../session.ts';
 import type { StoredEvent } from '../../../core/explain/failover-chain.ts';
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
-import { failedRequest } from '../../../client/call-member.ts';
+import { documentOf, failedRequest } from '../../../client/call-member.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { readExisting } from '../../../client/read-cluster.ts';
 
@@ -57,8 +58,7 @@ async function statusOf(
 ): Promise<{ readonly name: string }> {
   const reply = await callApi({ method: 'GET', url: at(apiUrl, '/patroni'), budgetMs: ASK_MS });
   if (reply.kind !== 'answered') throw new Refusal(CTL_ERRORS.memberUnreachable({ name: apiUrl, detail: reply.why }));
-  const document = recordFromJson(reply.body)?.['patroni'];
-  const [scope, name] = isRecord(document) ? [textField(document, 'scope'), textField(document, 'name')] : [];
+  const { scope, name } = memberStatusFrom(documentOf(reply)) ?? {};
   if (scope === undefined || name === undefined) throw new Refusal(CTL_ERRORS.notAnAgent({ url: apiUrl }));
   if (scope !== cluster) throw new Refusal(CTL_ERRORS.otherCluster({ url: apiUrl, scope, cluster }));
   return { name };

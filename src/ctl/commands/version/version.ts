@@ -1,6 +1,6 @@
 import { callMember, documentOf } from '../../../client/call-member.ts';
-import { countField, recordFromJson, textField } from '../../../core/layout/fields.ts';
-import { isRecord } from '../../../core/model/json-record.ts';
+import { memberStatusFrom } from '../../../client/members/status.ts';
+import { textField } from '../../../core/layout/fields.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { serverVersion } from '../../../core/model/server-version.ts';
 import { type Session, readOrWarn } from '../../session.ts';
@@ -52,9 +52,7 @@ async function versionsOf({ data }: Member, { callApi }: Session): Promise<strin
   if (data.apiUrl === undefined) return 'failed to get version: the member has not published an api_url';
   const reply = await callApi({ method: 'GET', url: data.apiUrl, budgetMs: BUDGET_MS });
   if (reply.kind !== 'answered') return `failed to get version: ${reply.why}`;
-  const document = recordFromJson(reply.body) ?? {};
-  const agent = isRecord(document['patroni']) ? textField(document['patroni'], 'version') : undefined;
-  const server = countField(document, 'server_version');
+  const { agentVersion: agent, serverVersion: server } = memberStatusFrom(documentOf(reply)) ?? {};
   return `Patroni ${agent ?? 'unknown'} PostgreSQL ${server === undefined ? 'unknown' : serverVersion(server)}`;
 }
 

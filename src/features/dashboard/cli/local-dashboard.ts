@@ -8,7 +8,7 @@ import { type CtlOptions, loadKornakSection } from '../../../client/ctl-config.t
 import type { Session } from '../../../ctl/session.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { formatProblem } from '../../../errors/problem.ts';
-import { findMembers } from '../../monitor/find-members.ts';
+import { findMembers } from '../../../client/members/find.ts';
 import { Dashboard } from '../dashboard.ts';
 import { listen, type Listener } from '../server/listen.ts';
 import { newPasswordHash } from '../server/passwords.ts';

@@ -8,7 +8,7 @@ import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { shellCommand } from '../../../system/shell-quote.ts';
-import { findMembers } from '../find-members.ts';
+import { findMembers } from '../../../client/members/find.ts';
 import { plain, plainJson } from '../text.ts';
 import { leaderOf, type StatsOptions } from './show-stats.ts';
 import { preloads, type MemberStatements } from '../stats/statements.ts';

@@ -5,7 +5,7 @@ import { localStamp } from '../../../ctl/output/local-time.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { findMembers, memberNamed, requireMembers } from '../find-members.ts';
+import { findMembers, memberNamed, requireMembers } from '../../../client/members/find.ts';
 import { errorText } from '../query.ts';
 import { plain, plainJson } from '../text.ts';
 import { DEFAULT_LINES, inTimeOrder, LINES_MAX, type LogEntry, type MemberLogs } from '../logs/logs.ts';

@@ -5,7 +5,7 @@ import type { Session } from '../../../ctl/session.ts';
 import { watched } from '../../../ctl/terminal/watched.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { findMembers, type FoundMembers, memberNamed, requireMembers } from '../find-members.ts';
+import { findMembers, type FoundMembers, memberNamed, requireMembers } from '../../../client/members/find.ts';
 import { plain, plainJson, withPlainErrors } from '../text.ts';
 import { type Block, blockLines, statsBlocks, type Style } from './print-stats.ts';
 import type { Stats, StatsView } from '../stats/stats.ts';

@@ -1,4 +1,5 @@
 // Waits until the cluster has a primary, and every running member follows it.
+import { followsLeader, isRunningPrimary } from '../../../client/members/roles.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { isKeptForUndo } from '../../../core/model/restore.ts';
@@ -33,13 +34,16 @@ export interface Unhealthy {
 /** `minTimeline` tells the restored primary from a member key that is not up to date. */
 export function whyUnhealthy(view: ClusterView, minTimeline: number): Unhealthy | undefined {
   const leader = leaderMember(view);
-  const { role, state, timeline = 0 } = leader?.data ?? {};
-  if (role !== 'primary' || state !== 'running' || timeline < minTimeline) {
+  const { state, timeline = 0 } = leader?.data ?? {};
+  if (!isRunningPrimary(leader?.data) || timeline < minTimeline) {
     const reason = leader === undefined ? 'it has no leader' : `the state of ${leader.name} is "${state}"`;
     return { phase: STARTING, reason, states: [reason], cloning: [], isStuck: false };
   }
   const late = view.members.filter(
-    (member) => member.name !== leader?.name && !isKeptForUndo(member) && !follows(member, timeline),
+    (member) =>
+      member.name !== leader?.name &&
+      !isKeptForUndo(member) &&
+      !(followsLeader(member.data) && member.data.timeline === timeline),
   );
   if (late.length === 0) return undefined;
   return {
@@ -71,11 +75,6 @@ export class ProgressWatch {
     for (const state of states) this.#seen.add(state);
     return isNew || cloning.some((name) => (this.#clones.get(name) ?? 0) <= CLONES_MAX);
   }
-}
-
-function follows({ data }: Member, timeline: number): boolean {
-  const isReplicating = data.replicationState === 'streaming' || data.tags?.['nostream'] === true;
-  return data.state === 'running' && data.timeline === timeline && isReplicating;
 }
 
 /** `onRebuild` is called once, when only replicas are still awaited. */

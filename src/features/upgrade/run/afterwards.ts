@@ -1,4 +1,5 @@
 // What follows the start of the new version. Clients are served again, so a failure here is a note and fails nothing.
+import { followsLeader, isRunningPrimary } from '../../../client/members/roles.ts';
 import type { RunningOperation } from '../../../client/record/operation.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
@@ -29,8 +30,7 @@ const OUTDATED = `SELECT quote_ident(name) AS name FROM pg_available_extensions 
 
 /** False while the cluster is being stopped. */
 export function hasPrimary(view: ClusterView | undefined): boolean {
-  const data = view && unfinishedRestore(view) === undefined ? leaderMember(view)?.data : undefined;
-  return data?.role === 'primary' && data.state === 'running';
+  return view !== undefined && unfinishedRestore(view) === undefined && isRunningPrimary(leaderMember(view)?.data);
 }
 
 export async function awaitPrimary(site: Site, version: number): Promise<void> {
@@ -90,7 +90,7 @@ export async function afterStart(
 async function awaitReplicas({ context, signal }: Site, linked: readonly string[]): Promise<readonly string[]> {
   const late = (): readonly string[] =>
     (context.cluster().view?.members ?? [])
-      .filter(({ name, data }) => linked.includes(name) && data.replicationState !== 'streaming')
+      .filter(({ name, data }) => linked.includes(name) && !followsLeader(data))
       .map(({ name }) => name);
   await poll(() => late().length === 0 || undefined, POLL_MS, deadlineIn(context.clock, WAIT_MS, signal));
   return late().map((name) => `${name} does not stream yet. See "kornakctl explain".`);

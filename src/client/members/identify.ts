@@ -1,14 +1,14 @@
 // Finds out whether Patroni or Kornak answers at each member's address. It needs no store.
-import { type CallApi, withPath } from '../api/client.ts';
-import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
-import { documentOf } from './call-member.ts';
+import { type CallApi, withPath } from '../../api/client.ts';
+import { documentOf } from '../call-member.ts';
+import { type MemberStatus, memberStatusFrom } from './status.ts';
 
 export interface IdentifiedMember {
   readonly name: string;
   /** Undefined if neither answers for this cluster. */
   readonly agent: 'patroni' | 'kornak' | undefined;
-  /** The response to `GET /patroni`. Empty without an agent. */
-  readonly status: JsonRecord;
+  /** Undefined without an agent. */
+  readonly status: MemberStatus | undefined;
   /** Why there is no agent. */
   readonly why?: string;
 }
@@ -37,15 +37,15 @@ async function identify(scope: string, url: string, callApi: CallApi): Promise<O
   const get = (path: string): ReturnType<CallApi> =>
     callApi({ method: 'GET', url: withPath(url, path) ?? url, budgetMs: CALL_MS });
   const reply = await get('/kornak/recovery');
-  if (reply.kind !== 'answered') return { agent: undefined, status: {}, why: reply.why };
+  if (reply.kind !== 'answered') return { agent: undefined, status: undefined, why: reply.why };
   const document = documentOf(reply);
-  const { patroni } = document;
-  if (isRecord(patroni) && String(patroni['scope']) === scope) return { agent: 'patroni', status: document };
+  const status = memberStatusFrom(document);
+  if (status?.scope === scope) return { agent: 'patroni', status };
   if (document['scope'] === scope || reply.code !== undefined)
-    return { agent: 'kornak', status: documentOf(await get('/patroni')) };
+    return { agent: 'kornak', status: memberStatusFrom(documentOf(await get('/patroni'))) };
   return {
     agent: undefined,
-    status: {},
+    status: undefined,
     why: `the response (status ${reply.status}) is not from a member of ${scope}`,
   };
 }
