@@ -157,6 +157,11 @@ export const DYNAMIC_SETTINGS = {
     description:
       'Time that replicas wait for the last leader after a total outage of an asynchronous cluster. The default is primary_start_timeout. With 0 they do not wait, as in Patroni, and commits that only the last leader has are lost.',
   }),
+  maxReadLagMs: optionalDuration({
+    key: 'kornak.max_read_lag',
+    description:
+      "A replica that is further behind gets no new connections on HAProxy's read port. If unset or 0, there is no limit.",
+  }),
   preferredSite: {
     key: 'kornak.preferred_site',
     types: ['text'],

@@ -11,7 +11,7 @@ import { makePlan, type PlanInput } from '../plan/make-plan.ts';
 import { accountActions } from '../plan/postgres-account.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
 import type { Blueprint } from '../render/blueprint.ts';
-import { configPatch, initialConfig } from '../render/dynamic-config.ts';
+import { configPatch, initialConfig, statedPatch, withEssentials } from '../render/dynamic-config.ts';
 import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
 import { PATHS, type Unit, UNITS } from '../render/layout.ts';
 import { consumerSlots, hasOwnArchiving, listItems, SOCKET_DIR } from './import.ts';
@@ -144,10 +144,12 @@ class AdoptionPlanner {
     const { origin, record } = this.#adoption;
     const { agent } = origin.server;
     const configPath = agent?.kind === 'Kornak' ? agent.configPath : PATHS.member;
+    const config = this.#input.observation.cluster?.config ?? this.#adoption.oldCluster?.config;
+    const stated = statedPatch({}, this.#blueprint);
     return on(origin, { kind: 'systemRoles' }, ...(record.changesStore ? [{ kind: 'startMigration' } as const] : []), {
       kind: 'pauseCluster',
       configPath,
-      patch: configPatch({}, this.#blueprint),
+      patch: config === undefined ? stated : withEssentials(stated, config),
     });
   }
 

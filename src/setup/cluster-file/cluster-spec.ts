@@ -60,6 +60,7 @@ export interface ProxySpec {
   readonly statsPort: number;
   readonly pgbouncer: Readonly<Record<string, string>>;
   readonly prefersLocalReads: boolean;
+  readonly maxReadLagMs: number | undefined;
   readonly hasGate: boolean;
   readonly virtualIp: string | undefined;
   /** Further names or addresses under which clients reach the proxies. */

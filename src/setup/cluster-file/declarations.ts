@@ -9,7 +9,17 @@ import {
   type Place,
   plainSection,
 } from '../../config/settings/declaration.ts';
-import { flag, freeMap, integer, lines, oneOf, parseMap, parseText, text } from '../../config/settings/kinds.ts';
+import {
+  duration,
+  flag,
+  freeMap,
+  integer,
+  lines,
+  oneOf,
+  parseMap,
+  parseText,
+  text,
+} from '../../config/settings/kinds.ts';
 import { hostPortText, splitHostPort } from '../../config/values/address.ts';
 import { CROSS_SITE_POLICIES } from '../../core/model/sites.ts';
 import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
@@ -152,6 +162,12 @@ const PROXY = plainSection({
     key: 'prefer_local_reads',
     default: false,
     description: "Send reads to the replicas in the proxy's own site while it has any.",
+  }),
+  maxReadLagMs: duration({
+    key: 'max_read_lag',
+    max: 86_400,
+    description:
+      'A replica that is further behind gets no new connections on the read port. 0 means no limit. New clusters are created with 10 s.',
   }),
   hasGate: flag({
     key: 'gate',

@@ -55,6 +55,7 @@ nodes:
 #  names: [db.example.com]
 #  write_port: 5000
 #  read_port: 5001
+#  max_read_lag: 10 # seconds; a replica that is further behind gets no new connections
 #  pool_port: 6432
 #  pgbouncer: { default_pool_size: 20, max_client_conn: 1000 }
 

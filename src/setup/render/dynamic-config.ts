@@ -1,8 +1,9 @@
 // The dynamic configuration. Setup keeps the values that the cluster file states, and writes its defaults only into a new cluster,
-// so that later changes with edit-config or tune stay.
+// so that later changes with edit-config or tune stay. The exception is ESSENTIAL_PARAMETERS, which it adds wherever they are unset.
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { siteNames } from '../../core/model/sites.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
+import { KEEPALIVES } from '../../features/routing/keepalives.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { proposeTuning } from '../tune/propose.ts';
 import type { Blueprint } from './blueprint.ts';
@@ -10,6 +11,30 @@ import type { Blueprint } from './blueprint.ts';
 type Path = readonly string[];
 
 const MAX_CONNECTIONS = 200;
+const MAX_READ_LAG_S = 10;
+
+/** For every cluster. Without them, a transaction that came through a dead proxy keeps its locks for two hours. */
+const ESSENTIAL_PARAMETERS = {
+  tcp_keepalives_idle: KEEPALIVES.idleS,
+  tcp_keepalives_interval: KEEPALIVES.intervalS,
+  tcp_keepalives_count: KEEPALIVES.count,
+};
+
+/** In a running cluster, these would need a restart, or change its logs or its vacuuming. */
+const NEW_CLUSTER_PARAMETERS = {
+  max_connections: MAX_CONNECTIONS,
+  password_encryption: 'scram-sha-256',
+  hot_standby_feedback: 'on',
+  shared_preload_libraries: 'pg_stat_statements',
+  // It would keep the text of statements such as ALTER ROLE ... PASSWORD.
+  'pg_stat_statements.track_utility': 'off',
+  track_io_timing: 'on',
+  log_line_prefix: '%m [%p] %q%u@%d ',
+  log_lock_waits: 'on',
+  log_min_duration_statement: '1s',
+  log_parameter_max_length: 0,
+  log_temp_files: '10MB',
+};
 
 /** Doctor finds the site of any other etcd member from the node on its host. */
 function etcdOnlySites(hosts: ClusterSpec['hosts']): JsonRecord {
@@ -28,34 +53,39 @@ function siteConfig({ crossSite, preferredSite }: ClusterSpec['postgres'], hosts
   };
 }
 
-function statedConfig({ postgres, hosts, backup }: ClusterSpec): JsonRecord {
+function statedConfig({ postgres, hosts, backup, proxy }: ClusterSpec): JsonRecord {
   // A single node has no standby. This counts as stated, so that the default returns with the second node.
   const { parameters, synchronousMode = hostsWith('database', hosts).length === 1 ? 'off' : undefined } = postgres;
-  return {
+  const config = {
     ...(synchronousMode !== undefined && {
       synchronous_mode: synchronousMode === 'quorum' ? 'quorum' : synchronousMode === 'on',
     }),
     ...siteConfig(postgres, hosts),
     postgresql: { parameters: { ...(backup !== undefined && { archive_mode: 'on' }), ...parameters } },
   };
+  if (proxy.maxReadLagMs === undefined) return config;
+  return withValue(config, ['kornak', 'max_read_lag'], proxy.maxReadLagMs / 1000);
 }
 
 export function initialConfig({ spec, hardware }: Pick<Blueprint, 'spec' | 'hardware'>): JsonRecord {
   // Tuning or synchronous mode could slow the clients of an adopted server.
-  if (spec.adopt !== undefined)
-    return mergePatch({ failsafe_mode: true, postgresql: { use_pg_rewind: true } }, statedConfig(spec)).value;
+  if (spec.adopt !== undefined) {
+    const postgresql = { use_pg_rewind: true, parameters: unsetIn(spec.postgres.parameters, ESSENTIAL_PARAMETERS) };
+    return mergePatch({ failsafe_mode: true, postgresql }, statedConfig(spec)).value;
+  }
   const maxConnections = Number(spec.postgres.parameters['max_connections']) || MAX_CONNECTIONS;
   const tuning =
     hardware === undefined ? [] : proposeTuning({ hardware, workload: spec.postgres.workload, maxConnections });
-  const parameters = {
-    max_connections: MAX_CONNECTIONS,
-    password_encryption: 'scram-sha-256',
+  const parameters = unsetIn(spec.postgres.parameters, {
+    ...ESSENTIAL_PARAMETERS,
+    ...NEW_CLUSTER_PARAMETERS,
     ...Object.fromEntries(tuning.map(({ name, value }) => [name, value])),
-  };
+  });
   const defaults = {
     synchronous_mode: true,
     ...(siteNames(hostsWith('database', spec.hosts)).length > 1 && { synchronous_cross_site: 'prefer_remote' }),
     failsafe_mode: true,
+    kornak: { max_read_lag: MAX_READ_LAG_S },
     postgresql: { use_pg_rewind: true, parameters },
   };
   return mergePatch(defaults, statedConfig(spec)).value;
@@ -67,8 +97,22 @@ export function statedKeys(spec: ClusterSpec): readonly Path[] {
   return leaves(statedConfig(spec), []);
 }
 
-/** The merge patch for /config, empty if nothing changes. A key that the file no longer states returns to its default. */
+/** The merge patch for /config, empty if nothing changes. */
 export function configPatch(
+  current: JsonRecord,
+  blueprint: Pick<Blueprint, 'spec' | 'hardware' | 'dynamicKeys'>,
+): JsonRecord {
+  return withEssentials(statedPatch(current, blueprint), current);
+}
+
+/** Adds the essential parameters that `current` would still lack after `patch`. */
+export function withEssentials(patch: JsonRecord, current: JsonRecord): JsonRecord {
+  const missing = unsetIn(parametersIn(mergePatch(current, patch).value), ESSENTIAL_PARAMETERS);
+  return Object.keys(missing).length === 0 ? patch : mergePatch(patch, { postgresql: { parameters: missing } }).value;
+}
+
+/** The changes that the cluster file asks for. A key that it no longer states returns to its default. */
+export function statedPatch(
   current: JsonRecord,
   blueprint: Pick<Blueprint, 'spec' | 'hardware' | 'dynamicKeys'>,
 ): JsonRecord {
@@ -84,6 +128,12 @@ export function configPatch(
 export function parametersIn(config: JsonRecord): JsonRecord {
   const parameters = valueAt(config, ['postgresql', 'parameters']);
   return isRecord(parameters) ? parameters : {};
+}
+
+/** PostgreSQL ignores the letter case of a parameter's name. */
+function unsetIn(parameters: JsonRecord, defaults: JsonRecord): JsonRecord {
+  const names = new Set(Object.keys(parameters).map((name) => name.toLowerCase()));
+  return Object.fromEntries(Object.entries(defaults).filter(([name]) => !names.has(name)));
 }
 
 function valueAt(map: JsonRecord, path: Path): unknown {

@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { type HostPort, hostPortText } from '../../../config/values/address.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { KEEPALIVES } from '../keepalives.ts';
 import { isHost, type RoutedMember } from '../members.ts';
 import { plainWord } from '../plain-word.ts';
 
@@ -112,10 +113,12 @@ const DEFAULTS_SECTION = [
   'timeout client 24d',
   'timeout server 24d',
   'timeout client-fin 30s',
-  'option clitcpka',
-  'option srvtcpka',
-  'clitcpka-idle 60s',
-  'srvtcpka-idle 60s',
+  ...['clitcpka', 'srvtcpka'].flatMap((side) => [
+    `option ${side}`,
+    `${side}-idle ${KEEPALIVES.idleS}s`,
+    `${side}-intvl ${KEEPALIVES.intervalS}s`,
+    `${side}-cnt ${KEEPALIVES.count}`,
+  ]),
   '# Without retries, a client learns at once that a server is down, and its next attempt can reach the new primary.',
   'retries 0',
   `default-server init-addr libc,none "\${${OPTIONS_VARIABLE}[*]}"`,

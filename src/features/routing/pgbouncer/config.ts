@@ -3,6 +3,7 @@ import type { HostPort } from '../../../config/values/address.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { HAPROXY_DEFAULTS } from '../haproxy/config.ts';
+import { KEEPALIVES } from '../keepalives.ts';
 import { isHost } from '../members.ts';
 import { plainWord } from '../plain-word.ts';
 import { AUTH_QUERY, AUTH_USER } from './auth-sql.ts';
@@ -128,9 +129,9 @@ function poolSettings({ poolSize, maxConnections, version }: PgbouncerOptions): 
     server_connect_timeout: 5,
     // A whole TLS record. The default of 4096 splits each record of a large result into four.
     pkt_buf: 16_384,
-    tcp_keepidle: 10,
-    tcp_keepintvl: 5,
-    tcp_keepcnt: 3,
+    tcp_keepidle: KEEPALIVES.idleS,
+    tcp_keepintvl: KEEPALIVES.intervalS,
+    tcp_keepcnt: KEEPALIVES.count,
     log_connections: 0,
     log_disconnections: 0,
   };

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import { configPatch, initialConfig, parametersIn } from '../../../src/setup/render/dynamic-config.ts';
+import { blueprintOf, refusalOf, specOf } from './fixtures.ts';
+
+const fileWith = (text = '') => blueprintOf(specOf([1, 2, 3], text));
+const configWith = (parameters: JsonRecord) => ({ postgresql: { parameters } });
+
+test('an existing cluster gets keepalives, and none of the defaults for new clusters', () => {
+  expect(configPatch({ ttl: 30 }, fileWith())).toEqual(
+    configWith({ tcp_keepalives_idle: 10, tcp_keepalives_interval: 5, tcp_keepalives_count: 3 }),
+  );
+});
+
+test("a cluster's own keepalives stay, whether they are in /config or in the file", () => {
+  const file = fileWith('postgresql: {parameters: {tcp_keepalives_count: 9}}');
+  expect(configPatch(configWith({ TCP_Keepalives_Idle: 0 }), file)).toEqual(
+    configWith({ tcp_keepalives_interval: 5, tcp_keepalives_count: 9 }),
+  );
+});
+
+test('the file replaces a default in any letter case', () => {
+  const parameters = parametersIn(initialConfig(fileWith('postgresql: {parameters: {Log_Temp_Files: 1GB}}')));
+  const names = Object.keys(parameters).filter((name) => name.toLowerCase() === 'log_temp_files');
+  expect(names.map((name) => parameters[name])).toEqual(['1GB']);
+});
+
+test.each([
+  ['2min', 120],
+  ['0', 0],
+])('max_read_lag: %s replaces the default', (text, seconds) => {
+  const patch = configPatch(initialConfig(fileWith()), fileWith(`proxy: {max_read_lag: ${text}}`));
+  expect(patch).toEqual({ kornak: { max_read_lag: seconds } });
+});
+
+test.each(['-1', '16MB', 'soon'])('max_read_lag cannot be %s', (text) => {
+  expect(refusalOf(() => fileWith(`proxy: {max_read_lag: ${text}}`))?.code).toBe('KN0801');
+});
