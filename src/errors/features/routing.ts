@@ -209,6 +209,16 @@ export const ROUTING_ERRORS = {
     message: 'there is no offline router named {router}',
     hint: 'see "kornakctl routing status"; a running router must be stopped first',
   }),
+  noPools: defineError({
+    code: 'KN0466',
+    message: 'no PgBouncer is registered for this cluster',
+    hint: "run RECONNECT in each PgBouncer's admin console, or set kornak.routing.pgbouncer where it runs",
+  }),
+  notReconnected: defineError({
+    code: 'KN0467',
+    message: '{done} of {total} PgBouncers replace their server connections; there was no answer from {proxies}',
+    hint: 'see "kornakctl routing status"; where the router is stopped or older than 0.4.0, run RECONNECT in the admin console of PgBouncer',
+  }),
 
   // The gate.
   gateUsage: defineError({

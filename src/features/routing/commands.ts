@@ -41,9 +41,8 @@ const haproxyCommand: CommandDefinition = (program, parts) => {
 };
 
 const pgbouncerCommand: CommandDefinition = (program, parts) => {
-  program
-    .command('pgbouncer')
-    .description('Generate a PgBouncer configuration')
+  const pgbouncer = program.command('pgbouncer').description('Generate a PgBouncer configuration, or clean its pools');
+  pgbouncer
     .command('generate [cluster]')
     .description('Print pgbouncer.ini, with transaction pooling and SCRAM authentication')
     .option('--bind <address>', 'address to listen on (default: all)')
@@ -81,6 +80,15 @@ const pgbouncerCommand: CommandDefinition = (program, parts) => {
       withSession(program, parts, async (session, cluster: string | undefined, flags: PgbouncerFlags) => {
         const { generatePgbouncer } = await import('./cli/pgbouncer.ts');
         return generatePgbouncer(cluster, flags, session);
+      }),
+    );
+  pgbouncer
+    .command('reconnect [cluster]')
+    .description('Replace the server connections of every PgBouncer, to drop settings that a client left in the pool')
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined) => {
+        const { cleanPools } = await import('./cli/routing.ts');
+        return cleanPools(cluster, session);
       }),
     );
 };

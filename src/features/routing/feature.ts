@@ -4,6 +4,7 @@ import type { Feature, FeatureContext, FeatureMetric } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { ClientHold } from './client-hold.ts';
+import { reconnectPools } from './reconnect.ts';
 import { proxyId, registeredProxies, routingStatus } from './records.ts';
 import { Router } from './router.ts';
 import type { ProxyReport } from './status.ts';
@@ -45,6 +46,12 @@ export const routingFeature: Feature<'routing', Routing> = {
         await hold.end();
         return ok({});
       },
+    },
+    {
+      method: 'POST',
+      path: '/reconnect',
+      doc: 'Makes every registered PgBouncer replace its server connections, each when its transaction has ended.',
+      handle: async (_, { context }) => ok({ reconnected: await reconnectPools(context) }),
     },
     {
       method: 'DELETE',

@@ -1,7 +1,8 @@
 // The feature's keys in etcd. Routers and the leader communicate only through them, so a router needs no listening port.
-//   proxies/ID  what a router last reported about a proxy
-//   online/ID   exists while that router is alive
-//   holds/ID    the leader's request to hold clients
+//   proxies/ID     what a router last reported about a proxy
+//   online/ID      exists while that router is alive
+//   holds/ID       the leader's request to hold clients
+//   reconnects/ID  a request to replace PgBouncer's server connections
 import { countField, textField } from '../../core/layout/fields.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
@@ -53,6 +54,12 @@ export function currentHold(keys: RoutingKeys): Hold | undefined {
   return id === undefined || term === undefined || pauseMs === undefined ? undefined : { id, term, pauseMs };
 }
 
+export function reconnectRequests(keys: RoutingKeys): readonly string[] {
+  return keys
+    .list('reconnects/')
+    .flatMap(({ value }) => (value['version'] === VERSION && textField(value, 'id')) || []);
+}
+
 function withState(proxy: ProxyIdentity & ProxyReport, isOnline: boolean): ProxyStatus {
   if (!isOnline) return { ...proxy, state: 'offline', problem: ROUTING_ERRORS.routerOffline({ router: proxy.router }) };
   if (proxy.problem !== undefined || proxy.hold?.state === 'failed') return { ...proxy, state: 'failing' };
@@ -60,7 +67,7 @@ function withState(proxy: ProxyIdentity & ProxyReport, isOnline: boolean): Proxy
 }
 
 function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefined {
-  const { version, kind, readsFrom } = value;
+  const { version, kind, readsFrom, reconnects } = value;
   const [router, address] = [textField(value, 'router'), textField(value, 'address')];
   if (version !== VERSION || (kind !== 'haproxy' && kind !== 'pgbouncer')) return undefined;
   if (router === undefined || address === undefined) return undefined;
@@ -75,6 +82,7 @@ function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefin
     waiting: countField(value, 'waiting'),
     waitTimeoutSeconds: countField(value, 'waitTimeoutSeconds'),
     longestWaitSeconds: countField(value, 'longestWaitSeconds'),
+    reconnects: Array.isArray(reconnects) ? reconnects.map(String) : undefined,
     hold: decodeAnswer(value['hold']),
     problem: decodeProblem(value['problem']),
   };

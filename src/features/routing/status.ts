@@ -17,6 +17,8 @@ export interface ProxyReport {
   readonly upstream?: string | undefined;
   /** PgBouncer: its answer to the leader's request to hold clients. */
   readonly hold?: { readonly id: string; readonly state: 'draining' | 'paused' | 'failed' } | undefined;
+  /** PgBouncer: the open requests to replace its server connections that it has carried out. */
+  readonly reconnects?: readonly string[] | undefined;
   /** PgBouncer: the clients that wait for a server connection, read every few seconds. Absent while it holds clients. */
   readonly waiting?: number | undefined;
   /** PgBouncer: how long the first of them has waited. */

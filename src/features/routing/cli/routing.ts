@@ -1,6 +1,7 @@
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import { recordFromJson } from '../../../core/layout/fields.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
+import type { Member } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
@@ -48,11 +49,23 @@ function rowOf({ router, kind, address, state, writesTo, upstream, readsFrom = [
   return [router, kind, address, state, writesTo ?? upstream ?? '', readsFrom.join(', ')].map(oneLine);
 }
 
-export async function forgetRouter(named: string | undefined, router: string, session: Session): Promise<number> {
+async function anyMember(named: string | undefined, session: Session): Promise<Member> {
   const cluster = namedCluster(named, session);
   const { view } = await readExisting(cluster, session);
   const member = view.members.find(({ name }) => name === view.leader?.name) ?? view.members[0];
   if (member === undefined) throw new Refusal(ROUTING_ERRORS.noMembers({ cluster }));
+  return member;
+}
+
+export async function cleanPools(named: string | undefined, session: Session): Promise<number> {
+  const call = { feature: 'routing', method: 'POST', path: '/reconnect' } as const;
+  const { reconnected } = await callFeature<{ reconnected: string[] }>(session, await anyMember(named, session), call);
+  session.terminal.out(oneLine(`Success: new transactions get new server connections from ${reconnected.join(', ')}`));
+  return 0;
+}
+
+export async function forgetRouter(named: string | undefined, router: string, session: Session): Promise<number> {
+  const member = await anyMember(named, session);
   const path = `/routers/${encodeURIComponent(router)}`;
   await callFeature(session, member, { feature: 'routing', method: 'DELETE', path });
   session.terminal.out(`Success: removed the proxies of ${router}`);

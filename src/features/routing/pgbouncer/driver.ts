@@ -6,7 +6,7 @@ import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { type DriverContext, problemOf, type ProxyDriver } from '../driver.ts';
 import { routedMembers, runningPrimary } from '../members.ts';
-import { currentHold, registeredProxies } from '../records.ts';
+import { currentHold, reconnectRequests, registeredProxies } from '../records.ts';
 import type { ProxyIdentity, ProxyReport } from '../status.ts';
 import { AdminConsole, type ConsoleLogin } from './console.ts';
 import { pointFileAt } from './databases-file.ts';
@@ -43,6 +43,7 @@ export class PgbouncerDriver implements ProxyDriver {
   /** The value of server_login_retry that has yet to be restored. */
   #loginRetryS: number | undefined;
   #haproxyPid: number | undefined;
+  #reconnects: readonly string[] = [];
   #queue: Queue = {};
   #queueReadMs = -Infinity;
 
@@ -65,7 +66,8 @@ export class PgbouncerDriver implements ProxyDriver {
       await this.#useNewRoute(admin, report);
       await this.#leaveOldHaproxy(admin);
       await this.#readQueue(admin, id !== undefined);
-      return { ...report, ...this.#queue, hold: id === undefined || state === undefined ? undefined : { id, state } };
+      const hold = id === undefined || state === undefined ? undefined : { id, state };
+      return { ...report, ...this.#queue, hold, reconnects: await this.#reconnect(admin) };
     } catch (error) {
       const isHolding = id !== undefined && (this.#pause?.leftMs ?? 0) > 0;
       if (isHolding) this.#context.wake(RETRY_MS);
@@ -110,6 +112,14 @@ export class PgbouncerDriver implements ProxyDriver {
     // At the router's start too, because it may have missed a reload.
     if (pid !== this.#haproxyPid) await admin.query('RECONNECT');
     this.#haproxyPid = pid;
+  }
+
+  /** PgBouncer closes each server connection when its transaction has ended, so no client notices. */
+  async #reconnect(admin: AdminConsole): Promise<ProxyReport['reconnects']> {
+    const requests = reconnectRequests(this.#context.keys);
+    if (requests.some((id) => !this.#reconnects.includes(id))) await admin.query('RECONNECT');
+    this.#reconnects = requests;
+    return requests.length === 0 ? undefined : requests;
   }
 
   /** Clients that a planned stop holds are not a queue, and neither are they just after it. */
