@@ -12,7 +12,7 @@ import { loadScheduler, loadTable, type OpenDump, openDump } from './load.ts';
 import { restoredName } from './names.ts';
 import type { DumpRestoreRequest } from './request.ts';
 import { createMissingRoles } from './roles.ts';
-import { createScratch, dropScratches, dropSubscriptions, newScratchName } from './scratch.ts';
+import { admitPgbouncer, createScratch, dropScratches, dropSubscriptions, newScratchName } from './scratch.ts';
 import type { DumpedDatabase, DumpRestored } from './status.ts';
 import { countRows } from './table.ts';
 import { type Context, type Task, type Tools, withTools } from './tools.ts';
@@ -53,6 +53,7 @@ export async function restoreDump(context: Context, request: DumpRestoreRequest,
         };
       await dump.load(scratch, '--jobs=2');
       await tools.sql(scratch, dropSubscriptions);
+      await tools.sql(scratch, admitPgbouncer);
       task.progress({ phase: 'counting rows' });
       const rows = await tools.sql(scratch, countRows);
       await task.passPointOfNoReturn();

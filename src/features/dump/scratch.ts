@@ -5,6 +5,7 @@ import { reasonOf } from '../../postgres/job-failure.ts';
 import { literal } from '../../postgres/sql/sql-connection.ts';
 import { isOver } from '../../system/deadline.ts';
 import type { Query } from '../feature.ts';
+import { AUTH_FUNCTION_SQL, AUTH_USER } from '../routing/pgbouncer/auth-sql.ts';
 import type { DumpedDatabase } from './status.ts';
 import type { Context, Tools } from './tools.ts';
 
@@ -40,6 +41,12 @@ export async function dropSubscriptions(query: Query): Promise<void> {
     await query(`ALTER SUBSCRIPTION ${name} SET (slot_name = NONE)`);
     await query(`DROP SUBSCRIPTION ${name}`);
   }
+}
+
+/** Neither template0 nor a dump has PgBouncer's lookup function. */
+export async function admitPgbouncer(query: Query): Promise<void> {
+  await query('SET session_replication_role = replica');
+  if ((await query('SELECT FROM pg_roles WHERE rolname = $1', [AUTH_USER])).length > 0) await query(AUTH_FUNCTION_SQL);
 }
 
 /**

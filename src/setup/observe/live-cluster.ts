@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { KEPT_TAG } from '../../core/model/restore.ts';
-import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
+import { AUTH_USER, HAS_HIDDEN_LOOKUP } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { type Host, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { binDir, passwordPath, PATHS } from '../render/layout.ts';
@@ -30,7 +30,7 @@ const CATALOG = z.object({
 const CATALOG_SQL = `SELECT json_build_object(
   'roles', (SELECT json_object_agg(rolname, ARRAY(SELECT pg_get_userbyid(roleid) FROM pg_auth_members WHERE member = r.oid)) FROM pg_roles r),
   'databases', (SELECT json_agg(datname) FROM pg_database),
-  'hasPoolerAccess', CASE WHEN to_regproc('${AUTH_USER}.lookup') IS NULL THEN false ELSE
+  'hasPoolerAccess', CASE WHEN NOT ${HAS_HIDDEN_LOOKUP} THEN false ELSE
     (SELECT bool_and(has_database_privilege('${AUTH_USER}', oid, 'CONNECT')) FROM pg_database WHERE datallowconn AND datconnlimit <> -2) END,
   'dataBytes', pg_tablespace_size('pg_default'))`;
 

@@ -1,5 +1,6 @@
 // Reads the roles and databases that a change of access depends on.
 import type { LocalMember } from '../../feature.ts';
+import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 
 export type RunSql = LocalMember['sql'];
 
@@ -46,7 +47,7 @@ const ROLES = `
 const DATABASES = `SELECT datname::text AS name, pg_get_userbyid(datdba)::text AS owner FROM pg_database ORDER BY 1`;
 
 const CONTENTS = `
-  SELECT ARRAY(SELECT nspname::text FROM pg_namespace WHERE nspname !~ '^pg_' AND nspname <> 'information_schema' ORDER BY 1) AS schemas,
+  SELECT ARRAY(SELECT nspname::text FROM pg_namespace WHERE nspname !~ '^pg_' AND nspname NOT IN ('information_schema', '${AUTH_USER}') ORDER BY 1) AS schemas,
     ARRAY(SELECT DISTINCT rolname::text FROM pg_default_acl, aclexplode(defaclacl) a, pg_roles r, pg_database
       WHERE r.oid = a.grantee AND datname = current_database() AND defaclrole = datdba AND defaclobjtype = 'r') AS "defaultGrantees"`;
 

@@ -17,22 +17,51 @@ END $$;
 ALTER ROLE ${AUTH_USER} LOGIN PASSWORD '${scramVerifier(password)}';`;
 }
 
+const LOOKUP = `${AUTH_USER}.lookup(text)`;
+
+/** An expression: PgBouncer can look up passwords in this database. */
+export const HAS_LOOKUP = `pg_catalog.to_regrole('${AUTH_USER}') IS NOT NULL AND pg_catalog.to_regproc('${AUTH_USER}.lookup') IS NOT NULL`;
+
+/** An expression. A function from an earlier release, or from a dump, is not hidden. */
+export const HAS_HIDDEN_LOOKUP = `EXISTS (SELECT FROM pg_catalog.pg_depend WHERE deptype = 'e'
+  AND classid = 'pg_catalog.pg_proc'::pg_catalog.regclass AND objid = pg_catalog.to_regproc('${AUTH_USER}.lookup'))`;
+
+/** Makes the schema and the function ordinary objects, so that pg_upgrade keeps them. */
+export const UNHIDE_LOOKUP_SQL = `SET search_path = pg_catalog, pg_temp;
+DO $$ BEGIN
+  IF ${HAS_HIDDEN_LOOKUP} THEN
+    ALTER EXTENSION plpgsql DROP FUNCTION ${LOOKUP};
+    ALTER EXTENSION plpgsql DROP SCHEMA ${AUTH_USER};
+  END IF;
+END $$;`;
+
 /**
- * Run it in every database, as a superuser. It can be repeated. The owners and the search path are set explicitly, because
- * the owner of a database could have created objects with these names, or a type that hides `text`.
+ * Run it in every database, as a superuser and in one transaction. It can be repeated.
+ *
+ * pg_dump leaves out the members of a built-in extension, but not their privileges. So both objects keep the default ones: the role owns
+ * the schema, and the function checks who has logged in. The owner of the database could have set a default role, or have created objects
+ * with these names or a type that hides `text`.
  */
-export const AUTH_FUNCTION_SQL = `SET search_path = pg_catalog, pg_temp;
+export const AUTH_FUNCTION_SQL = `SET role = none;
+${UNHIDE_LOOKUP_SQL}
 CREATE SCHEMA IF NOT EXISTS ${AUTH_USER};
-ALTER SCHEMA ${AUTH_USER} OWNER TO CURRENT_USER;
+ALTER SCHEMA ${AUTH_USER} OWNER TO ${AUTH_USER};
 CREATE OR REPLACE FUNCTION ${AUTH_USER}.lookup(wanted text) RETURNS TABLE (username text, password text)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
   SELECT rolname::text, rolpassword FROM pg_catalog.pg_authid
-  WHERE rolname = wanted AND rolcanlogin AND (rolvaliduntil IS NULL OR rolvaliduntil > now())
+  WHERE session_user = '${AUTH_USER}' AND rolname = wanted AND rolcanlogin AND (rolvaliduntil IS NULL OR rolvaliduntil > now())
 $$;
-ALTER FUNCTION ${AUTH_USER}.lookup(text) OWNER TO CURRENT_USER;
-REVOKE ALL ON FUNCTION ${AUTH_USER}.lookup(text) FROM PUBLIC;
-GRANT USAGE ON SCHEMA ${AUTH_USER} TO ${AUTH_USER};
-GRANT EXECUTE ON FUNCTION ${AUTH_USER}.lookup(text) TO ${AUTH_USER};
-DO $$ BEGIN
-  EXECUTE pg_catalog.format('GRANT CONNECT ON DATABASE %I TO ${AUTH_USER}', pg_catalog.current_database());
-END $$;`;
+ALTER FUNCTION ${LOOKUP} OWNER TO CURRENT_USER;
+DO $$ DECLARE other text; BEGIN
+  FOR other IN SELECT DISTINCT grantee::regrole::text FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace,
+    aclexplode(proacl || nspacl) WHERE p.oid = '${LOOKUP}'::regprocedure AND grantee <> 0
+  LOOP
+    EXECUTE format('REVOKE ALL ON SCHEMA ${AUTH_USER} FROM PUBLIC, %s CASCADE', other);
+    EXECUTE format('REVOKE ALL ON FUNCTION ${LOOKUP} FROM %s CASCADE', other);
+  END LOOP;
+  EXECUTE format('GRANT CONNECT ON DATABASE %I TO ${AUTH_USER}', current_database());
+END $$;
+GRANT ALL ON SCHEMA ${AUTH_USER} TO ${AUTH_USER};
+GRANT EXECUTE ON FUNCTION ${LOOKUP} TO PUBLIC, CURRENT_USER;
+ALTER EXTENSION plpgsql ADD SCHEMA ${AUTH_USER};
+ALTER EXTENSION plpgsql ADD FUNCTION ${LOOKUP};`;

@@ -15,6 +15,7 @@ import { BULK_MS, type Host, readView } from '../../restore/host.ts';
 import { inEachDatabase, SUBSCRIPTIONS } from '../check/facts.ts';
 import { hasBackups } from '../check/survey.ts';
 import { JOBS } from '../data/pg-upgrade.ts';
+import { setLookupHidden } from '../data/pooler-lookup.ts';
 import { runTool, withMemberLogin } from '../data/programs.ts';
 import { KEEPS_LOGICAL_SINCE } from '../data/replication.ts';
 import { closeWorkshop } from '../data/workshop.ts';
@@ -75,6 +76,7 @@ export async function afterStart(
     await attempt('waiting for the replicas', () => awaitReplicas(host, linked));
     await stopOf(host, journal.id).release();
     await closeWorkshop(host);
+    await attempt("hiding PgBouncer's lookup function from dumps", () => setLookupHidden(host, true).then(() => []));
     await attempt('rebuilding the statistics', () => analyze(host));
     await attempt('starting a full backup', () => startBackup(host));
     await context.keys.update('completed', () => ({ version: 1, system_id: to.system_id }));

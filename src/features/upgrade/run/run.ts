@@ -19,6 +19,7 @@ import { needsLinkedReplica, originLimit } from '../check/review.ts';
 import { assertPrimary, hasBackups, type Survey } from '../check/survey.ts';
 import { completeNew, parkOld, placesOf, removeNew } from '../data/directories.ts';
 import { type PgUpgrade, pgUpgrade } from '../data/pg-upgrade.ts';
+import { setLookupHidden } from '../data/pooler-lookup.ts';
 import { controlOf, type Hosts, stepFailure } from '../data/programs.ts';
 import {
   assertDrained,
@@ -122,6 +123,7 @@ export class Run {
     await workshop.initdb(next, places.newDir, walHome && placesOf(walHome, to).newDir);
     const { systemId } = await controlOf(next, places.newDir);
     const journal = { ...opened, to: { ...opened.to, system_id: systemId } };
+    await setLookupHidden(old, false);
     await this.#checkpoint();
     await withNewKey(old, async (key, oid) => {
       this.sender = new Sender(key);
@@ -278,6 +280,7 @@ export class Run {
       if (!isCommitted) context.publish({ kind: 'upgrade.failed', text, level: 'ERROR', problem: cause });
       await this.#releaseClients();
     }
+    await setLookupHidden(site, true).catch((failure: unknown) => logFailure(context.log, 'upgrade', failure));
     throw new Refusal(
       UPGRADE_ERRORS.rolledBack({ version: plan.from, reason: `${cause.message} (${cause.code})`, remedy: cause.hint }),
     );

@@ -1,0 +1,13 @@
+// PgBouncer's lookup function is hidden from pg_dump, on which pg_upgrade relies. It is visible for the time of an upgrade.
+import { AUTH_FUNCTION_SQL, HAS_LOOKUP, UNHIDE_LOOKUP_SQL } from '../../routing/pgbouncer/auth-sql.ts';
+import { inEachDatabase } from '../check/facts.ts';
+import type { Site } from '../journal.ts';
+
+const SQL_MS = 30_000;
+
+export async function setLookupHidden(site: Site, isHidden: boolean): Promise<void> {
+  const { member, signal } = site;
+  const script = isHidden ? AUTH_FUNCTION_SQL : UNHIDE_LOOKUP_SQL;
+  for (const { database } of await inEachDatabase(site, `SELECT WHERE ${HAS_LOOKUP}`))
+    await member.sql({ timeoutMs: SQL_MS, signal, database }, (query) => query(script));
+}
