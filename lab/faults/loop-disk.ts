@@ -1,7 +1,7 @@
-// A small ext4 file system on a loop device that can be frozen, filled or made read-only. A timer process thaws and
-// unmounts it even if the test dies, because a process blocked in a frozen file system cannot be killed.
+// A small ext4 file system on a loop device that can be frozen, filled, broken or made read-only. A timer process thaws
+// and unmounts it even if the test dies, because a process blocked in a frozen file system cannot be killed.
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -44,6 +44,7 @@ export class LoopDisk {
   readonly #sizeMiB: number;
   readonly #reaper: ChildProcess | undefined;
   #thawer: ChildProcess | undefined;
+  #isBroken = false;
 
   constructor(image: string, path: string, owner: string, options: LoopDiskOptions = {}) {
     this.path = path;
@@ -65,6 +66,25 @@ export class LoopDisk {
   async thaw(): Promise<void> {
     await run('fsfreeze', ['-u', this.path]);
     this.#thawer?.kill('SIGKILL');
+    this.#thawer = undefined;
+  }
+
+  /** Drops all writes that were not synced. Until `remount`, further I/O fails with EIO. Needs xfs_io. */
+  async break(): Promise<void> {
+    if (this.#isBroken) return;
+    // On a path that is not mounted, xfs_io would shut down the file system around it.
+    const device = (await run('findmnt', ['-n', '-o', 'SOURCE', '--mountpoint', this.path])).stdout.trim();
+    const image = (await run('losetup', ['-n', '-O', 'BACK-FILE', device])).stdout.trim();
+    if (image !== realpathSync(this.#image)) throw new Error(`${this.path} is not a mount of ${this.#image}`);
+    if (this.#thawer !== undefined) await this.thaw();
+    await run('xfs_io', ['-x', '-c', 'shutdown', this.path]);
+    this.#isBroken = true;
+  }
+
+  /** Mounts the disk again, which replays its journal. No process may be using it. */
+  async remount(): Promise<void> {
+    await this.#unmount();
+    this.#mount();
   }
 
   /** As the kernel does when it finds the file system damaged. */
@@ -81,9 +101,7 @@ export class LoopDisk {
 
   /** Runs fsck, as a reboot would. No process may be using the disk. */
   async repair(): Promise<void> {
-    await run('umount', [this.path]);
-    // A concurrent `ip -n` holds a copy of every mount. Mounting before it exits would reuse the read-only file system.
-    await until('the loop device is detached', async () => (await run('losetup', ['-j', this.#image])).stdout === '');
+    await this.#unmount();
     // 1: errors were corrected.
     await run('e2fsck', ['-f', '-y', this.#image]).catch((error: unknown) => {
       if (!(error instanceof Error && 'code' in error && error.code === 1)) throw error;
@@ -122,6 +140,19 @@ export class LoopDisk {
     throw new Error(`${this.path} could not be filled`);
   }
 
+  /** Leaves no free block, so that even a small file cannot be written. */
+  async fillCompletely(): Promise<void> {
+    await this.fill();
+    const append = ['if=/dev/zero', `of=${join(this.path, FILLER)}`, 'bs=1k', 'oflag=append', 'conv=notrunc'];
+    // Writing back releases the blocks that delayed allocation had reserved.
+    for (let pass = 0; pass < 2; pass += 1) {
+      await run('sync', ['-f', this.path]);
+      await run('dd', append, { env: { ...process.env, LC_ALL: 'C' } }).catch((error: unknown) => {
+        if (!String(error).includes('No space left')) throw error;
+      });
+    }
+  }
+
   unfill(): void {
     rmSync(join(this.path, FILLER), { force: true });
   }
@@ -141,9 +172,17 @@ export class LoopDisk {
     rmSync(join(this.path, 'lost+found'), { recursive: true });
     execFileSync('chown', [`${this.#owner}:`, this.path]);
     execFileSync('chmod', ['700', this.path]);
+    execFileSync('sync', ['-f', this.path]);
+  }
+
+  async #unmount(): Promise<void> {
+    await until(`${this.path} is unmounted`, () => run('umount', [this.path]));
+    // A concurrent `ip -n` holds a copy of every mount. Mounting before it exits would reuse the damaged file system.
+    await until('the loop device is detached', async () => (await run('losetup', ['-j', this.#image])).stdout === '');
   }
 
   #mount(): void {
+    this.#isBroken = false;
     execFileSync('mount', ['-o', 'loop,errors=remount-ro', this.#image, this.path], { stdio: 'pipe' });
   }
 }

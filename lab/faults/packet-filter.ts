@@ -5,7 +5,15 @@ import { runChecked } from '../../src/local/process/run.ts';
 /** silence: packets are dropped. reset: the sender gets a TCP reset. */
 export type Manner = 'silence' | 'reset';
 
+/** Which packets a damaged link drops. A packet must match every field, so `{}` drops all. */
+export interface LinkDamage {
+  readonly percent?: number;
+  /** As on a path whose MTU is too small and that sends no ICMP error. */
+  readonly largerThanBytes?: number;
+}
+
 export type PacketFault =
+  | { readonly kind: 'from'; readonly address: string; readonly damage: LinkDamage }
   | { readonly kind: 'incoming'; readonly manner: Manner }
   | { readonly kind: 'outgoing'; readonly manner: Manner }
   | { readonly kind: 'ports'; readonly ports: readonly number[]; readonly manner: Manner }
@@ -43,6 +51,11 @@ async function remove(host: Host, table: string): Promise<void> {
 }
 
 function rulesOf(what: PacketFault): { readonly incoming: readonly string[]; readonly outgoing: readonly string[] } {
+  if (what.kind === 'from') {
+    const { percent = 100, largerThanBytes = 0 } = what.damage;
+    const share = percent < 100 ? `numgen random mod 100 < ${percent}` : '';
+    return { incoming: [`ip saddr ${what.address} meta length > ${largerThanBytes} ${share} drop`], outgoing: [] };
+  }
   if (what.kind === 'loss') {
     const rule = `numgen random mod 100 < ${what.percent} drop`;
     return { incoming: [rule], outgoing: [rule] };
