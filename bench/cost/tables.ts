@@ -1,5 +1,6 @@
 // The time of `kornakctl stats tables` in a database with many tables.
-import { type Stats, TABLE_SORTS } from '../../src/features/monitor/stats/stats.ts';
+import { TABLE_SORTS } from '../../src/features/monitor/choices.ts';
+import type { Stats } from '../../src/features/monitor/stats/stats.ts';
 import { prepareCluster } from '../../lab/cluster/cluster.ts';
 import type { Member } from '../../src/local/cluster/member.ts';
 import { KORNAK } from '../../src/local/cluster/product.ts';

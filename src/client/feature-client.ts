@@ -1,7 +1,8 @@
 // Calls the routes of a feature on a member, and follows its tasks.
-import type { ApiCall, ApiReply } from '../api/client.ts';
-import type { FeatureName } from '../config/features/index.ts';
+import type { ApiReply } from '../api/client.ts';
+import { parseJson } from '../core/layout/compact-json.ts';
 import { recordFromJson, textField } from '../core/layout/fields.ts';
+import { oneLine } from '../core/layout/one-line.ts';
 import type { Member } from '../core/model/cluster.ts';
 import type { TaskRecord } from '../core/model/task.ts';
 import { HOST_ERRORS } from '../errors/features/host.ts';
@@ -10,12 +11,14 @@ import { Refusal } from '../system/refusal.ts';
 import { callMember, failedRequest } from './call-member.ts';
 import type { Client, Observer } from './client.ts';
 import { progressText } from '../core/operations/record.ts';
+import type { FeatureEndpoint, SchemaOf, TaskEndpoint } from './endpoint.ts';
 
-export interface FeatureCall {
-  readonly feature: FeatureName;
-  readonly method?: ApiCall['method'];
-  /** Relative to /kornak/FEATURE. It may have a query. */
-  readonly path: string;
+export interface FeatureCall<Body = never>
+  extends
+    Omit<FeatureEndpoint<Body>, 'method' | 'response'>,
+    Partial<Pick<FeatureEndpoint<Body>, 'method' | 'response'>> {
+  /** They fill the parameters in the path, and the rest form the query. Undefined ones are left out. */
+  readonly params?: Readonly<Record<string, string | number | boolean | undefined>>;
   readonly body?: unknown;
   readonly budgetMs?: number;
 }
@@ -29,19 +32,32 @@ const POLL_MAX_MS = 400;
 /** How long a member may be unreachable while its task is being followed. */
 const SILENCE_MS = 60_000;
 
-/** Returns the JSON response, whose type the caller states. Throws Refusal with the feature's own code and hint. */
+/** Returns the checked response. Throws Refusal with the feature's own code and hint. */
 export async function callFeature<Body>(
   client: Pick<Client, 'callApi'>,
   member: Member,
-  { feature, method = 'GET', path, body, budgetMs = BUDGET_MS }: FeatureCall,
+  { feature, method = 'GET', path, params = {}, body, response, budgetMs = BUDGET_MS }: FeatureCall<Body>,
 ): Promise<Body> {
-  const reply = await callMember(member, { method, path: `/kornak/${feature}${path}`, body, budgetMs }, client);
+  const target = `/kornak/${feature}${withParameters(path, params)}` as const;
+  const reply = await callMember(member, { method, path: target, body, budgetMs }, client);
   if (reply.kind !== 'answered') throw failedRequest(member.name, reply);
   // Patroni and Kornak 0.1 answer an unknown GET with their status, and other methods with 501.
   if (reply.feature === undefined && reply.status !== 401 && reply.status !== 403 && reply.status !== 429)
     throw new Refusal(HOST_ERRORS.unsupported({ name: member.name, feature }));
   if (reply.status >= 400) throw refusalOf(member.name, reply);
-  return JSON.parse(reply.body) as Body;
+  if (response === undefined) return JSON.parse(reply.body) as Body;
+  return checked(response, parseJson(reply.body)?.value, member, `response to ${method} /kornak/${feature}${path}`);
+}
+
+/** Returns the value itself, with the fields and the enumeration values that a newer member has added. */
+function checked<Body>(schema: SchemaOf<Body>, value: unknown, { name }: Member, subject: string): Body {
+  const { error } = schema.safeParse(value, { reportInput: true });
+  const issue = error?.issues.find(
+    (it) => !(it.code === 'invalid_value' && it.values.length > 1 && typeof it.input === 'string'),
+  );
+  if (issue === undefined) return value as Body;
+  const detail = oneLine(`${issue.path.join('.') || 'body'}: ${issue.message}`);
+  throw new Refusal(HOST_ERRORS.invalidResponse({ name, subject, detail }));
 }
 
 function refusalOf(name: string, reply: ApiReply & { readonly kind: 'answered' }): Refusal {
@@ -51,9 +67,9 @@ function refusalOf(name: string, reply: ApiReply & { readonly kind: 'answered' }
   return new Refusal({ code: code as ErrorCode, message, hint });
 }
 
-export interface StartedTask {
+export interface StartedTask<Result> {
   readonly member: Member;
-  readonly feature: FeatureName;
+  readonly endpoint: TaskEndpoint<Result>;
   readonly started: TaskRecord;
   /** Called with the latest state after each poll. */
   readonly onTask?: (task: TaskRecord) => void;
@@ -62,7 +78,7 @@ export interface StartedTask {
 /** Reports the task's progress until it ends, and returns its result. Throws Refusal unless it succeeded. */
 export async function awaitTask<Result>(
   client: Pick<Client, 'callApi'>,
-  { member, feature, started, onTask }: StartedTask,
+  { member, endpoint, started, onTask }: StartedTask<Result>,
   observer: Observer,
 ): Promise<Result> {
   let task = started;
@@ -75,7 +91,7 @@ export async function awaitTask<Result>(
     ) {
       showProgress(observer, task);
       await observer.sleep(pauseMs);
-      const now = await readTask(client, member, feature, task.id);
+      const now = await readTask(client, member, taskCall(endpoint, task.id));
       const nowMs = observer.now().getTime();
       if (typeof now !== 'string') [task, heardAtMs] = [now, nowMs];
       else if (nowMs - heardAtMs > SILENCE_MS)
@@ -86,18 +102,27 @@ export async function awaitTask<Result>(
     observer.progress(undefined);
   }
   if (task.problem !== undefined) throw new Refusal(task.problem);
-  return task.result as Result;
+  return resultOf(endpoint, task, member);
+}
+
+/** The checked result of a task that has succeeded. */
+export function resultOf<Result>({ result }: TaskEndpoint<Result>, task: TaskRecord, member: Member): Result {
+  return checked(result, task.result, member, `result for task ${task.id} (${task.state})`);
+}
+
+/** The call that reads a task of the endpoint's feature. */
+export function taskCall({ feature, response }: TaskEndpoint, id: string): FeatureCall<TaskRecord> {
+  return { feature, method: 'GET', path: '/tasks/:id', params: { id }, response };
 }
 
 /** Returns the reason if the member does not answer. */
 async function readTask(
   client: Pick<Client, 'callApi'>,
   member: Member,
-  feature: FeatureName,
-  id: string,
+  call: FeatureCall<TaskRecord>,
 ): Promise<TaskRecord | string> {
   try {
-    return await callFeature<TaskRecord>(client, member, { feature, path: `/tasks/${id}` });
+    return await callFeature(client, member, call);
   } catch (error) {
     if (!(error instanceof Refusal) || error.problem.code === HOST_ERRORS.noTask.code) throw error;
     return error.message;
@@ -108,10 +133,13 @@ export function showProgress(observer: Pick<Observer, 'progress'>, { state, kind
   observer.progress(state === 'running' ? progressText(progress ?? { phase: kind }) : undefined, progress?.fraction);
 }
 
-/** A path with those parameters that have a value. */
-export function withParameters(path: string, values: Readonly<Record<string, string | number | undefined>>): string {
-  const given = Object.entries(values).flatMap(([name, value]) =>
-    value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
+function withParameters(template: string, params: NonNullable<FeatureCall['params']>): string {
+  const segments = template.split('/');
+  const path = segments
+    .map((it) => (it.startsWith(':') ? encodeURIComponent(params[it.slice(1)] ?? '') : it))
+    .join('/');
+  const query = Object.entries(params).flatMap(([name, value]) =>
+    value === undefined || segments.includes(`:${name}`) ? [] : [`${name}=${encodeURIComponent(value)}`],
   );
-  return given.length === 0 ? path : `${path}?${given.join('&')}`;
+  return query.length === 0 ? path : `${path}?${query.join('&')}`;
 }

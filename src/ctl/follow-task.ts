@@ -1,5 +1,5 @@
+import type { TaskEndpoint } from '../client/endpoint.ts';
 import { awaitTask } from '../client/feature-client.ts';
-import type { FeatureName } from '../config/features/index.ts';
 import type { Member } from '../core/model/cluster.ts';
 import type { TaskRecord } from '../core/model/task.ts';
 import type { Session } from './session.ts';
@@ -8,8 +8,8 @@ import type { Session } from './session.ts';
 export function followTask<Result>(
   session: Pick<Session, 'callApi' | 'terminal'>,
   member: Member,
-  feature: FeatureName,
+  endpoint: TaskEndpoint<Result>,
   started: TaskRecord,
 ): Promise<Result> {
-  return awaitTask(session, { member, feature, started }, session.terminal);
+  return awaitTask(session, { member, endpoint, started }, session.terminal);
 }

@@ -42,6 +42,7 @@ export interface FeatureRoute<State> {
   readonly doc: string;
   readonly body?: z.ZodType;
   readonly query?: z.ZodType;
+  readonly response?: z.ZodType;
   /** A thrown `KornakError` becomes status 409 with its code, message and hint. The agent waits 60 s at most. */
   handle(request: RouteRequest, state: State): FeatureReply | Promise<FeatureReply>;
 }
@@ -79,7 +80,7 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   readonly signal: AbortSignal;
   /** Runs when the feature stops. The host waits 3 s at most. It does not run if the host is killed. */
   onStop(cleanUp: () => void | Promise<void>): void;
-  /** Calls any member's REST API with this machine's credentials. See `callMember` and `callFeature` in src/ctl. */
+  /** Calls any member's REST API with this machine's credentials. See `callMember` and `callFeature` in src/client. */
   readonly callApi: CallApi;
   readonly dcs: ClusterAccess[Name];
   readonly keys: FeatureKeys;

@@ -1,21 +1,27 @@
-// Declares a feature's routes, each with the schemas of its body and its query.
+// Declares a feature's routes, each with the schemas of its body, its query and its response.
 import type { z } from 'zod';
+import type { SchemaOf } from '../client/endpoint.ts';
 import type { FeatureReply } from '../core/model/feature-messages.ts';
 import { HOST_ERRORS } from '../errors/features/host.ts';
 import type { FeatureRoute, RouteRequest } from './feature.ts';
-import { refused } from './reply.ts';
+import { refused, type Reply } from './reply.ts';
 
 export interface ValidRequest<Body, Query> extends Omit<RouteRequest, 'body' | 'query'> {
   readonly body: Body;
   readonly query: Query;
 }
 
-export interface RouteDefinition<State, Body, Query> extends Pick<FeatureRoute<State>, 'method' | 'path' | 'doc'> {
+export interface RouteDefinition<State, Body, Query, Response = unknown> extends Pick<
+  FeatureRoute<State>,
+  'method' | 'path' | 'doc'
+> {
   /** Use `z.strictObject` where a mistyped field, such as `dry_run`, would do harm. */
   readonly body?: z.ZodType<Body>;
   /** It also receives the parameters in the path. All values arrive as text. */
   readonly query?: z.ZodType<Query>;
-  handle(request: ValidRequest<Body, Query>, state: State): FeatureReply | Promise<FeatureReply>;
+  /** It comes with `method` and `path` from the feature's api.ts. */
+  readonly response?: SchemaOf<Response>;
+  handle(request: ValidRequest<Body, Query>, state: State): NoInfer<Reply<Response> | Promise<Reply<Response>>>;
 }
 
 /** The first thing that is wrong with a request. */
@@ -28,8 +34,8 @@ export interface Invalid {
   readonly detail: string;
 }
 
-export type DefineRoute<State> = <Body = unknown, Query = unknown>(
-  definition: RouteDefinition<State, Body, Query>,
+export type DefineRoute<State> = <Body = unknown, Query = unknown, Response = unknown>(
+  definition: RouteDefinition<State, Body, Query, Response>,
 ) => FeatureRoute<State>;
 
 /** `reject` builds the feature's response to an invalid request, with its own status and error code. The default is 400. */
@@ -37,7 +43,7 @@ export function routesOf<State>(
   reject: (invalid: Invalid, request: RouteRequest) => FeatureReply = ({ detail }) =>
     refused(400, HOST_ERRORS.invalidRequest({ detail })),
 ): DefineRoute<State> {
-  return <Body, Query>(definition: RouteDefinition<State, Body, Query>) => ({
+  return <Body, Query, Response>(definition: RouteDefinition<State, Body, Query, Response>) => ({
     ...definition,
     handle(request, state) {
       const [body, query] = [

@@ -59,13 +59,19 @@ export function openApiDocument(version: string, featureRoutes: readonly Feature
         ...line,
       };
   }
+  const features = featurePaths(featureRoutes);
   const headers = { ErrorCode: { description: 'A code from docs/reference/errors.md.', schema: TEXT } };
   const securitySchemes = { basic: { type: 'http', scheme: 'basic' } };
   return {
     openapi: '3.1.0',
     info: { title: 'Kornak', version },
-    paths: { ...paths, ...featurePaths(featureRoutes) },
-    components: { schemas: componentSchemas(), headers, responses: FEATURE_RESPONSES, securitySchemes },
+    paths: { ...paths, ...features.paths },
+    components: {
+      schemas: { ...componentSchemas(), ...features.schemas },
+      headers,
+      responses: FEATURE_RESPONSES,
+      securitySchemes,
+    },
   };
 }
 

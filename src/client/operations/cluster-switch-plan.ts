@@ -1,5 +1,6 @@
 // Reads and checks the two clusters of a switchover between clusters.
 import { randomUUID } from 'node:crypto';
+import { z } from 'zod';
 import { reportFrom, type SwitchReport } from '../../core/cluster-switch/report.ts';
 import {
   leaderReport,
@@ -18,10 +19,10 @@ import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { CLUSTER_SWITCH_ERRORS } from '../../errors/cluster-switch.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
-import type { Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { callMember, documentOf, failedRequest, failureDetail, listedAnswer } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
+import { endpointsOf, PROBLEM, type Shape } from '../endpoint.ts';
 import { callFeature } from '../feature-client.ts';
 import { readExisting } from '../read-cluster.ts';
 
@@ -41,12 +42,14 @@ export interface ClusterSwitchPlan extends Pair {
 }
 
 /** The part of the backup feature's status that is needed here. */
-interface BackupStatus {
-  readonly configured: boolean;
-  readonly problems: readonly Problem[];
-  readonly listing: { readonly repository: string; readonly stanza: string } | null;
-  readonly archive: { readonly failing: boolean; readonly lag_segments: number } | null;
-}
+/** The part of the backup feature's status that the plan needs. */
+const BACKUP_STATUS = z.object({
+  configured: z.boolean(),
+  problems: z.array(PROBLEM),
+  listing: z.object({ repository: z.string(), stanza: z.string() }).nullable(),
+  archive: z.object({ failing: z.boolean(), lag_segments: z.number() }).nullable(),
+});
+type BackupStatus = Shape<typeof BACKUP_STATUS>;
 
 export const POLL_MS = 100;
 const REPORT_MS = { leader: 5_000, replica: 1_000 };
@@ -145,7 +148,7 @@ async function backupStatus({ name, client }: SwitchCluster): Promise<BackupStat
     const { view, featureKeys } = await client.dcs.read(name);
     const leader = leaderMember(view);
     if (leader === undefined || (featureKeys?.('backup') ?? []).length === 0) return undefined;
-    const status = await callFeature<BackupStatus>(client, leader, { feature: 'backup', path: '/status' });
+    const status = await callFeature(client, leader, endpointsOf('backup').endpoint('GET', '/status', BACKUP_STATUS));
     return status.configured ? status : undefined;
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;

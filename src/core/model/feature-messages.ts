@@ -17,10 +17,10 @@ export interface FeatureRequest {
   readonly caller?: string | undefined;
 }
 
-export interface FeatureReply {
+export interface FeatureReply<Body = unknown> {
   readonly status: number;
   /** Sent as JSON. */
-  readonly body: unknown;
+  readonly body: Body;
 }
 
 /** A member's own state after its last HA cycle. */

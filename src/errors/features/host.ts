@@ -101,4 +101,9 @@ export const HOST_ERRORS = {
     message: 'the request is invalid: {detail}',
     hint: 'openapi.json describes the body and the parameters of each route',
   }),
+  invalidResponse: defineError({
+    code: 'KN0021',
+    message: 'member {name} sent an invalid {subject}: {detail}',
+    hint: 'a change may have taken effect, so check before you repeat it; compare the versions with "kornakctl version", and use the kornakctl of that member',
+  }),
 };

@@ -1,12 +1,13 @@
 // Physical backups with pgBackRest: the routes.
 import { z } from 'zod';
-import type { FeatureReply } from '../../core/model/feature-messages.ts';
+import type { TaskRecord } from '../../core/model/task.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { within } from '../../system/deadline.ts';
 import type { Feature } from '../feature.ts';
-import { accepted, ok, refused } from '../reply.ts';
+import { accepted, ok, refused, type Reply } from '../reply.ts';
 import { routesOf } from '../route.ts';
+import { BACKUP_API } from './api.ts';
 import { takeOverArchive } from './archive/takeover.ts';
 import { runBackup, takeBackup } from './operations/backup.ts';
 import { drill } from './operations/drill.ts';
@@ -17,6 +18,7 @@ import { type JobKind, type Service, startOnReplica, startOnRequest, type Work }
 import { verify } from './operations/verify.ts';
 import { emptyStatus, metricsOf, statusOf } from './report.ts';
 import { startService } from './service.ts';
+import { BACKUP_TYPE } from './status.ts';
 
 interface State {
   readonly name: string;
@@ -28,7 +30,6 @@ interface State {
 const LIST_MS = 50_000;
 
 const TEXT = z.string().regex(/^[^\0]+$/, 'must be text');
-const TYPE = z.enum(['full', 'diff', 'incr']);
 const LABEL = z
   .string()
   .regex(/^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$/, 'must be the label of a backup, such as 20240116-010000F');
@@ -43,7 +44,7 @@ const LINK = z.object({
   database: TEXT,
 });
 
-function invalid({ detail }: { readonly detail: string }): FeatureReply {
+function invalid({ detail }: { readonly detail: string }): Reply<never> {
   return refused(400, BACKUP_ERRORS.invalidRequest({ detail }));
 }
 
@@ -54,18 +55,17 @@ function serviceOf({ service }: State): Service {
   return service;
 }
 
-async function start(state: State, kind: JobKind, caller: string | undefined, work: Work): Promise<FeatureReply> {
+async function start(state: State, kind: JobKind, caller: string | undefined, work: Work): Promise<Reply<TaskRecord>> {
   return accepted((await startOnRequest(serviceOf(state), kind, caller, work)).record());
 }
 
-async function startPart(state: State, kind: JobKind, parent: string, work: Work): Promise<FeatureReply> {
+async function startPart(state: State, kind: JobKind, parent: string, work: Work): Promise<Reply<TaskRecord>> {
   return accepted((await startOnReplica(serviceOf(state), kind, parent, work)).record());
 }
 
 const OPERATOR_ROUTES = [
   route({
-    method: 'GET',
-    path: '/backups',
+    ...BACKUP_API.list,
     doc: 'Read the repository, and list the backups, the restorable ranges and the gaps.',
     async handle(_, state) {
       const { setup, watcher } = serviceOf(state);
@@ -76,38 +76,37 @@ const OPERATOR_ROUTES = [
     },
   }),
   route({
-    method: 'POST',
-    path: '/backups',
+    ...BACKUP_API.create,
     doc: 'Start a backup. Optional fields: `type` (full, diff or incr), `member` and `start_over`.',
-    body: z.strictObject({ type: TYPE.default('full'), member: TEXT.optional(), start_over: z.boolean().optional() }),
+    body: z.strictObject({
+      type: BACKUP_TYPE.default('full'),
+      member: TEXT.optional(),
+      start_over: z.boolean().optional(),
+    }),
     handle: ({ body, caller }, state) =>
       start(state, 'backup', caller, (operation) => takeBackup(operation, { ...body, startsOver: body.start_over })),
   }),
   route({
-    method: 'POST',
-    path: '/verify',
+    ...BACKUP_API.verify,
     doc: 'Start checking all checksums in the repository, and the archive for gaps.',
     body: z.strictObject({}),
     handle: ({ caller }, state) => start(state, 'verify', caller, verify),
   }),
   route({
-    method: 'POST',
-    path: '/expire',
+    ...BACKUP_API.expire,
     doc: 'Start applying the retention. Optional fields: `label`, to expire that backup, and `dry_run`.',
     body: z.strictObject({ label: LABEL.optional(), dry_run: z.boolean().default(false) }),
     handle: ({ body: { label, dry_run: isDryRun }, caller }, state) =>
       start(state, 'expire', caller, (operation) => expireOnRequest(operation, { label, isDryRun })),
   }),
   route({
-    method: 'POST',
-    path: '/drill',
+    ...BACKUP_API.drill,
     doc: 'Start a restore drill. Optional fields: `label` and `member`.',
     body: z.strictObject({ label: LABEL.optional(), member: TEXT.optional() }),
     handle: ({ body, caller }, state) => start(state, 'drill', caller, (operation) => drill(operation, body)),
   }),
   route({
-    method: 'POST',
-    path: '/take-over',
+    ...BACKUP_API.takeOver,
     doc: "On a promoted standby cluster: start archiving into its source's stanza, and apply the retention to it.",
     body: z.strictObject({}),
     handle: async (_, state) => ok(await takeOverArchive(serviceOf(state))),
@@ -117,8 +116,7 @@ const OPERATOR_ROUTES = [
 /** Kornak 0.2 refuses unknown fields, so a primary must not send it new ones. */
 const REPLICA_ROUTES = [
   route({
-    method: 'POST',
-    path: '/replica/certificate',
+    ...BACKUP_API.replicaCertificate,
     doc: 'For the primary: create a client certificate for the next backup.',
     async handle(_, state) {
       const { setup } = serviceOf(state);
@@ -128,26 +126,23 @@ const REPLICA_ROUTES = [
     },
   }),
   route({
-    method: 'POST',
-    path: '/replica/backup',
+    ...BACKUP_API.replicaBackup,
     doc: 'For the primary: start a backup on this replica.',
-    body: z.object({ task: TEXT, type: TYPE, link: LINK }),
+    body: z.object({ task: TEXT, type: BACKUP_TYPE, link: LINK }),
     handle: ({ body: { task, type, link } }, state) =>
       startPart(state, 'backup', task, async (operation) =>
         runBackup(operation, type, await standbyOptions(operation.setup, link, operation.deadline)),
       ),
   }),
   route({
-    method: 'POST',
-    path: '/replica/drill',
+    ...BACKUP_API.replicaDrill,
     doc: 'For the primary: start a drill on this replica.',
     body: z.object({ task: TEXT, label: LABEL, timeline: z.int(), last_segment: SEGMENT }),
     handle: ({ body: { task, ...plan } }, state) =>
       startPart(state, 'drill', task, (operation) => runDrill(operation, plan)),
   }),
   route({
-    method: 'POST',
-    path: '/replica/archive',
+    ...BACKUP_API.replicaArchive,
     doc: 'For the primary: archive those of the listed WAL segments that this replica has.',
     body: z.object({ files: z.array(SEGMENT) }),
     handle: async ({ body: { files } }, state) => ok(await serviceOf(state).watcher.supply(files)),
@@ -157,12 +152,11 @@ const REPLICA_ROUTES = [
 export const backupFeature: Feature<'backup', State> = {
   name: 'backup',
   routes: [
-    {
-      method: 'GET',
-      path: '/status',
+    route({
+      ...BACKUP_API.status,
       doc: 'The last backup, verification and drill, the state of the WAL archive, and any problems.',
       handle: (_, { name, service }) => ok(service === undefined ? emptyStatus(name) : statusOf(service)),
-    },
+    }),
     ...OPERATOR_ROUTES,
     ...REPLICA_ROUTES,
   ],

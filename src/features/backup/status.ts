@@ -1,117 +1,164 @@
-// The responses of GET /kornak/backup/status and GET /kornak/backup/backups. Times are ISO 8601 in UTC.
-import type { Problem } from '../../errors/problem.ts';
+// The responses of the backup feature, and the results of its tasks. Times are ISO 8601 in UTC.
+import { z } from 'zod';
+import { PROBLEM, type Shape } from '../../client/endpoint.ts';
 
-export type BackupType = 'full' | 'diff' | 'incr';
+export const BACKUP_TYPE = z.enum(['full', 'diff', 'incr']);
+export type BackupType = Shape<typeof BACKUP_TYPE>;
 
-export interface BackupEntry {
-  readonly label: string;
-  readonly type: BackupType;
-  readonly started_at: string;
-  readonly finished_at: string;
-  readonly timeline: number;
-  readonly start_lsn: string;
-  readonly stop_lsn: string;
-  readonly database_bytes: number;
-  /** What this backup added to the repository. */
-  readonly repository_bytes: number;
-  /**
-   * - ok: its WAL is in the archive, and no damage is known.
-   * - missing_wal: the archive lacks WAL that it needs to become consistent.
-   * - damaged: a verification or a drill found damaged files in it, or in a backup that it depends on.
-   * - page_errors: the database had pages with invalid checksums.
-   * - other_timeline: it was taken on a branch that the cluster has left, as after a restore to an earlier time.
-   */
-  readonly state: 'ok' | 'missing_wal' | 'damaged' | 'page_errors' | 'other_timeline';
-}
+const BACKUP_ENTRY = z
+  .object({
+    label: z.string(),
+    type: BACKUP_TYPE,
+    started_at: z.string(),
+    finished_at: z.string(),
+    timeline: z.number(),
+    start_lsn: z.string(),
+    stop_lsn: z.string(),
+    database_bytes: z.number(),
+    /** What this backup added to the repository. */
+    repository_bytes: z.number(),
+    /**
+     * - ok: its WAL is in the archive, and no damage is known.
+     * - missing_wal: the archive lacks WAL that it needs to become consistent.
+     * - damaged: a verification or a drill found damaged files in it, or in a backup that it depends on.
+     * - page_errors: the database had pages with invalid checksums.
+     * - other_timeline: it was taken on a branch that the cluster has left, as after a restore to an earlier time.
+     */
+    state: z.enum(['ok', 'missing_wal', 'damaged', 'page_errors', 'other_timeline']),
+  })
+  .meta({ id: 'BackupEntry' });
+export type BackupEntry = Shape<typeof BACKUP_ENTRY>;
 
 /** Any moment from `from` to `to` can be restored. */
-export interface RestorableRange {
-  readonly from: string;
+const RESTORABLE_RANGE = z.object({
+  from: z.string(),
   /** When the last segment of the range was archived. Its last commit may be earlier. */
-  readonly to: string;
-  readonly from_lsn: string;
-  readonly to_lsn: string;
+  to: z.string(),
+  from_lsn: z.string(),
+  to_lsn: z.string(),
   /** The backups in this range, oldest first. */
-  readonly backups: readonly string[];
-}
+  backups: z.array(z.string()),
+});
+export type RestorableRange = Shape<typeof RESTORABLE_RANGE>;
 
 /** Consecutive WAL segments that are missing from the archive, or one missing timeline history file. */
-export interface ArchiveGap {
-  readonly first: string;
-  readonly last: string;
-  readonly files: number;
+const ARCHIVE_GAP = z.object({
+  first: z.string(),
+  last: z.string(),
+  files: z.number(),
   /** A backup was taken after the gap, so the newest state can be restored. */
-  readonly is_covered: boolean;
-}
+  is_covered: z.boolean(),
+});
+export type ArchiveGap = Shape<typeof ARCHIVE_GAP>;
 
-export interface BackupListing {
-  /** A directory, or s3://BUCKET/PREFIX. */
-  readonly repository: string;
-  readonly stanza: string;
-  readonly encrypted: boolean;
-  /** Oldest first. */
-  readonly backups: readonly BackupEntry[];
-  /** Those from before a `stanza-upgrade`, if any. Only the plan of a restore checks their WAL. */
-  readonly before_upgrade?: readonly (Omit<BackupEntry, 'state'> & { readonly postgresql_version: number })[];
-  /** Oldest first. Each gap ends a range. */
-  readonly restorable: readonly RestorableRange[];
-  readonly gaps: readonly ArchiveGap[];
-}
+export const BACKUP_LISTING = z
+  .object({
+    /** A directory, or s3://BUCKET/PREFIX. */
+    repository: z.string(),
+    stanza: z.string(),
+    encrypted: z.boolean(),
+    /** Oldest first. */
+    backups: z.array(BACKUP_ENTRY),
+    /** Those from before a `stanza-upgrade`, if any. Only the plan of a restore checks their WAL. */
+    before_upgrade: z.array(BACKUP_ENTRY.omit({ state: true }).extend({ postgresql_version: z.number() })).optional(),
+    /** Oldest first. Each gap ends a range. */
+    restorable: z.array(RESTORABLE_RANGE),
+    gaps: z.array(ARCHIVE_GAP),
+  })
+  .meta({ id: 'BackupListing' });
+export type BackupListing = Shape<typeof BACKUP_LISTING>;
 
 /** The outcome of a backup, a verification or a drill. */
-export interface RunRecord {
-  readonly ok: boolean;
-  readonly member: string;
-  readonly started_at: string;
-  readonly finished_at: string;
-  readonly duration_ms: number;
-  /** The backup that was taken or restored. */
-  readonly label?: string | undefined;
-  readonly problem?: Problem | undefined;
-}
+const RUN_RECORD = z
+  .object({
+    ok: z.boolean(),
+    member: z.string(),
+    started_at: z.string(),
+    finished_at: z.string(),
+    duration_ms: z.number(),
+    /** The backup that was taken or restored. */
+    label: z.string().optional(),
+    problem: PROBLEM.optional(),
+  })
+  .meta({ id: 'RunRecord' });
+export type RunRecord = Shape<typeof RUN_RECORD>;
 
-export interface ArchiveStatus {
+const ARCHIVE_STATUS = z.object({
   /** The primary's last attempt to archive failed. */
-  readonly failing: boolean;
+  failing: z.boolean(),
   /** From pg_stat_archiver. */
-  readonly failed_count: number;
-  readonly last_archived_wal: string | null;
-  readonly last_archived_at: string | null;
+  failed_count: z.number(),
+  last_archived_wal: z.string().nullable(),
+  last_archived_at: z.string().nullable(),
   /** Complete segments that wait to be archived. */
-  readonly lag_segments: number;
-  readonly lag_bytes: number;
+  lag_segments: z.number(),
+  lag_bytes: z.number(),
   /** How long the oldest of them has waited. 0 if there is none. */
-  readonly lag_seconds: number;
-}
+  lag_seconds: z.number(),
+});
+export type ArchiveStatus = Shape<typeof ARCHIVE_STATUS>;
 
-export interface MemberReadiness {
-  readonly name: string;
+const MEMBER_READINESS = z.object({
+  name: z.string(),
   /** Why the member could not archive and back up as the leader. Null if it could. */
-  readonly problem: Problem | null;
-}
+  problem: PROBLEM.nullable(),
+});
+export type MemberReadiness = Shape<typeof MEMBER_READINESS>;
 
 /** Ask the primary: only it knows `archive`, and the others read the repository less often. */
-export interface BackupStatus {
+export const BACKUP_STATUS = z.object({
   /** False if no repository is set. Everything else is empty then. */
-  readonly configured: boolean;
+  configured: z.boolean(),
   /** The member that answered. */
-  readonly member: string;
+  member: z.string(),
   /** Everything that needs attention now, most urgent first. */
-  readonly problems: readonly Problem[];
-  readonly members: readonly MemberReadiness[];
+  problems: z.array(PROBLEM),
+  members: z.array(MEMBER_READINESS),
   /** The repository as it was last read. Null until it has been read. */
-  readonly listing: BackupListing | null;
+  listing: BACKUP_LISTING.nullable(),
   /** The newest backup whose state is ok. */
-  readonly last_backup: BackupEntry | null;
+  last_backup: BACKUP_ENTRY.nullable(),
   /** The last attempt to back up, which may have failed. */
-  readonly last_attempt: RunRecord | null;
-  readonly last_verify: RunRecord | null;
-  readonly last_drill: RunRecord | null;
-  readonly last_successful_drill: RunRecord | null;
+  last_attempt: RUN_RECORD.nullable(),
+  last_verify: RUN_RECORD.nullable(),
+  last_drill: RUN_RECORD.nullable(),
+  last_successful_drill: RUN_RECORD.nullable(),
   /** Null on a replica. */
-  readonly archive: ArchiveStatus | null;
+  archive: ARCHIVE_STATUS.nullable(),
   /** The operation that is running. Follow it at /kornak/backup/tasks/ID on that member. */
-  readonly running: { readonly kind: string; readonly member: string; readonly task: string } | null;
+  running: z.object({ kind: z.string(), member: z.string(), task: z.string() }).nullable(),
   /** The next run of each schedule that is on: full, diff, incr, verify or drill. */
-  readonly next_runs: Readonly<Record<string, string>>;
-}
+  next_runs: z.record(z.string(), z.string()),
+});
+export type BackupStatus = Shape<typeof BACKUP_STATUS>;
+
+export const BACKUP_RESULT = RUN_RECORD.extend({
+  backup: BACKUP_ENTRY,
+  expired: z.array(z.string()),
+  /** Deviations from the request. */
+  notes: z.array(z.string()),
+});
+export type BackupResult = Shape<typeof BACKUP_RESULT>;
+
+export const VERIFY_RESULT = RUN_RECORD.extend({ backups: z.number(), wal_segments: z.number() });
+export type VerifyResult = Shape<typeof VERIFY_RESULT>;
+
+export const EXPIRE_RESULT = z.object({ expired: z.array(z.string()), dry_run: z.boolean() });
+export type ExpireResult = Shape<typeof EXPIRE_RESULT>;
+
+export const DRILL_FACTS = z.object({
+  /** From the start of the restore until the copy accepted writes. */
+  restore_ms: z.number(),
+  replayed_lsn: z.string(),
+  /** Null if no commit followed the backup. */
+  last_commit_at: z.string().nullable(),
+  amcheck: z.enum(['passed', 'skipped']),
+  queries: z.number(),
+});
+export type DrillFacts = Shape<typeof DRILL_FACTS>;
+
+export const DRILL_RESULT = RUN_RECORD.extend(DRILL_FACTS.shape);
+export type DrillResult = Shape<typeof DRILL_RESULT>;
+
+export const TAKEOVER = z.object({ repository: z.string(), stanza: z.string(), was_held: z.boolean() });
+export type Takeover = Shape<typeof TAKEOVER>;

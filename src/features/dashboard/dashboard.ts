@@ -4,13 +4,13 @@ import type { Member } from '../../core/model/cluster.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { callMember, failedRequest, listedAnswer } from '../../client/call-member.ts';
-import { callFeature, withParameters } from '../../client/feature-client.ts';
+import { callFeature, type FeatureCall } from '../../client/feature-client.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { MONITOR_API, statsCall } from '../monitor/api.ts';
 import { withoutSecretValues } from '../monitor/secrets.ts';
-import type { StatsData } from '../monitor/stats/stats.ts';
 import { Operations } from './actions/operations.ts';
 import { Hub } from './hub.ts';
 import type { ConfigDocument, DatabaseSessions, EffectiveSetting, Role, StatsTable, StatsTopic } from './protocol.ts';
@@ -118,9 +118,9 @@ export class Dashboard {
   }
 
   async stats(topic: StatsTopic, name: string, database: string | undefined): Promise<StatsTable> {
-    const path = withParameters(`/stats/${topic}`, { sort: topic === 'tables' ? 'size' : undefined, database });
+    const call = statsCall(topic, { sort: topic === 'tables' ? 'size' : undefined, database });
     try {
-      return statsTable(topic, await this.#fromMonitor<StatsData[StatsTopic]>(topic, name, path));
+      return statsTable(topic, await this.#fromMonitor(topic, name, call));
     } catch (error) {
       if (!(error instanceof Refusal) || error.problem.code !== MONITOR_ERRORS.statementsOff.code) throw error;
       return { columns: [], rows: [], note: `${error.problem.message}; ${error.problem.hint}.` };
@@ -128,27 +128,27 @@ export class Dashboard {
   }
 
   databases(name: string): Promise<readonly string[]> {
-    return this.#fromMonitor('databases', name, '/databases');
+    return this.#fromMonitor('databases', name, MONITOR_API.databases);
   }
 
   async sessions(name: string, all: boolean, role: Role): Promise<DatabaseSessions> {
-    const path = withParameters('/sessions', { limit: SESSIONS_SHOWN, all: String(all) });
-    return shownSessions(await this.#fromMonitor('sessions', name, path), role);
+    const call = { ...MONITOR_API.sessions, params: { limit: SESSIONS_SHOWN, all } };
+    return shownSessions(await this.#fromMonitor('sessions', name, call), role);
   }
 
-  #fromMonitor<T>(topic: keyof typeof CACHE_MS, name: string, path: string): Promise<T> {
-    return this.#shared(
-      topic,
-      name,
-      (member) => callFeature<T>(this.source, member, { feature: 'monitor', path }),
-      path,
-    );
+  #fromMonitor<T>(topic: keyof typeof CACHE_MS, name: string, call: FeatureCall<T>): Promise<T> {
+    return this.#shared(topic, name, (member) => callFeature(this.source, member, call), JSON.stringify(call.params));
   }
 
-  #shared<T>(topic: keyof typeof CACHE_MS, name: string, ask: (member: Member) => Promise<T>, path = ''): Promise<T> {
+  #shared<T>(
+    topic: keyof typeof CACHE_MS,
+    name: string,
+    ask: (member: Member) => Promise<T>,
+    variant = '',
+  ): Promise<T> {
     const member = this.#monitor.reachable().find((it) => it.name === name);
     if (member === undefined) return Promise.reject(new Refusal(DASHBOARD_ERRORS.noMemberAnswers({ name })));
-    const key = `${topic} ${name} ${path}`;
+    const key = `${topic} ${name} ${variant}`;
     for (const [each, { untilMs }] of this.#cache) if (performance.now() >= untilMs) this.#cache.delete(each);
     const cached = this.#cache.get(key);
     if (cached !== undefined) return cached.answer as Promise<T>;

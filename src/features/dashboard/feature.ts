@@ -1,6 +1,8 @@
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
+import { routesOf } from '../route.ts';
+import { DASHBOARD_API } from './api.ts';
 import { type CounterReader, sharedCounters } from './counters.ts';
 import type { MemberDashboard } from './member-dashboard.ts';
 import type { DashboardStatus } from './status.ts';
@@ -15,36 +17,34 @@ interface State {
 const RECONCILE_MS = 2_000;
 const OFF: DashboardStatus = { url: null, login_required: false, problem: null };
 
+const route = routesOf<State>();
+
 export const dashboardFeature: Feature<'dashboard', State> = {
   name: 'dashboard',
   routes: [
-    {
-      method: 'GET',
-      path: '/status',
+    route({
+      ...DASHBOARD_API.status,
       doc: "The address of this member's dashboard, and why it is not served as configured.",
       handle: (_, { dashboard }) => ok(dashboard?.status() ?? OFF),
-    },
-    {
-      method: 'GET',
-      path: '/counters',
+    }),
+    route({
+      ...DASHBOARD_API.counters,
       doc: "This member's activity counters, wait events and disk use, for the dashboard's charts.",
       async handle(_, { context: { name }, counters }) {
         const found = await counters();
         return found ? ok(found) : refused(503, DASHBOARD_ERRORS.noMemberAnswers({ name: `PostgreSQL on ${name}` }));
       },
-    },
-    {
-      method: 'GET',
-      path: '/history',
+    }),
+    route({
+      ...DASHBOARD_API.lastHour,
       doc: "The last hour of the charts, as this member's dashboard has sampled it.",
       handle: (_, { dashboard }) => ok(dashboard?.history?.lastHour ?? []),
-    },
-    {
-      method: 'GET',
-      path: '/history/day',
+    }),
+    route({
+      ...DASHBOARD_API.lastDay,
       doc: 'The last 24 hours of the charts. Samples older than an hour are merged.',
       handle: (_, { dashboard }) => ok(dashboard?.history?.samples ?? []),
-    },
+    }),
   ],
   start(context) {
     const state: State = { context, counters: sharedCounters(context.member) };

@@ -193,17 +193,19 @@ export interface SiteRow {
 /** Values by member name. `waits` is by kind of wait, and `poolQueue` by PgBouncer's host. */
 export type Series = Readonly<Record<string, number>>;
 
-export type SampleField =
-  | 'lagBytes'
-  | 'transactionsPerS'
-  | 'connections'
-  | 'walBytesPerS'
-  | 'waits'
-  | 'lockWaits'
-  | 'checkpointBytesPerS'
-  | 'cacheHitPercent'
-  | 'diskUsedPercent'
-  | 'poolQueue';
+export const SAMPLE_FIELDS = [
+  'lagBytes',
+  'transactionsPerS',
+  'connections',
+  'walBytesPerS',
+  'waits',
+  'lockWaits',
+  'checkpointBytesPerS',
+  'cacheHitPercent',
+  'diskUsedPercent',
+  'poolQueue',
+] as const;
+export type SampleField = (typeof SAMPLE_FIELDS)[number];
 
 /** One point of the charts. */
 export interface Sample extends Readonly<Partial<Record<SampleField, Series>>> {

@@ -1,23 +1,38 @@
 // The responses of the routes below /kornak/dashboard.
+import { z } from 'zod';
+import type { SchemaOf, Shape } from '../../client/endpoint.ts';
+import { type Sample, SAMPLE_FIELDS, type SampleField } from './protocol.ts';
 
-export interface DashboardStatus {
+export const DASHBOARD_STATUS = z.object({
   /** The dashboard's address, or null if this member serves none. */
-  readonly url: string | null;
+  url: z.string().nullable(),
   /** False if no users are configured. */
-  readonly login_required: boolean;
+  login_required: z.boolean(),
   /** Why the dashboard is not served as configured. */
-  readonly problem: { readonly code: string; readonly message: string; readonly hint: string } | null;
-}
+  problem: z.object({ code: z.string(), message: z.string(), hint: z.string() }).nullable(),
+});
+export type DashboardStatus = Shape<typeof DASHBOARD_STATUS>;
 
-export interface ActivityCounters {
+export const ACTIVITY_COUNTERS = z.object({
   /** Commits and rollbacks in all databases since the statistics were reset. */
-  readonly transactions: number;
-  readonly connections: number;
+  transactions: z.number(),
+  connections: z.number(),
   /** Active sessions by wait event type, with `CPU` for none and `SyncRep` apart. Kornak 0.2 lacks this and the following fields. */
-  readonly waits?: Readonly<Record<string, number>>;
-  readonly blocks_hit?: number;
-  readonly blocks_fetched?: number;
-  readonly checkpoint_bytes?: number;
+  waits: z.record(z.string(), z.number()).optional(),
+  blocks_hit: z.number().optional(),
+  blocks_fetched: z.number().optional(),
+  checkpoint_bytes: z.number().optional(),
   /** Of the fullest file system that the member writes to. */
-  readonly disk_used_percent?: number;
-}
+  disk_used_percent: z.number().optional(),
+});
+export type ActivityCounters = Shape<typeof ACTIVITY_COUNTERS>;
+
+const SERIES = z.record(z.string(), z.number()).exactOptional();
+
+export const SAMPLES: SchemaOf<readonly Sample[]> = z
+  .array(
+    z
+      .object({ at: z.number(), spanMs: z.number().exactOptional() })
+      .extend(Object.fromEntries(SAMPLE_FIELDS.map((field) => [field, SERIES])) as Record<SampleField, typeof SERIES>),
+  )
+  .meta({ id: 'Samples' });

@@ -14,6 +14,7 @@ import type { Feature, FeatureMetric } from '../feature.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { nextRun, runIfDue } from '../schedule.ts';
+import { DUMP_API } from './api.ts';
 import { createDump } from './create.ts';
 import { directoryOf, listDumps } from './directory.ts';
 import { DUMP_REQUEST, RESTORE_REQUEST } from './request.ts';
@@ -30,29 +31,25 @@ const route = routesOf<Context>(({ detail }) => refused(409, DUMP_ERRORS.usage({
 export const dumpFeature: Feature<'dump', Context> = {
   name: 'dump',
   routes: [
-    {
-      method: 'GET',
-      path: '/status',
+    route({
+      ...DUMP_API.status,
       doc: 'The outcome of the last dump, and the time of the next one.',
       handle: (_, context) => ok(statusOf(context)),
-    },
-    {
-      method: 'GET',
-      path: '/dumps',
+    }),
+    route({
+      ...DUMP_API.list,
       doc: 'The dumps that this member can read.',
       handle: async (_, context) => ok(await listDumps(context)),
-    },
+    }),
     route({
-      method: 'POST',
-      path: '/dumps',
+      ...DUMP_API.create,
       doc: 'Dump the primary, or only the `databases` in the body. Returns a task.',
       body: DUMP_REQUEST,
       handle: async ({ body, caller }, context) =>
         accepted((await startDump(context, body.databases, caller)).record()),
     }),
     route({
-      method: 'POST',
-      path: '/restore',
+      ...DUMP_API.restore,
       doc: 'Restore `database` or `table` from `dump` or `file`, under the name `as`. Returns a task.',
       body: RESTORE_REQUEST,
       async handle({ body: request, caller }, context) {

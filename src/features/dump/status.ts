@@ -1,49 +1,57 @@
 // The responses of the dump feature. Times are ISO 8601 in UTC.
-import type { Problem } from '../../errors/problem.ts';
+import { z } from 'zod';
+import { PROBLEM, type Shape } from '../../client/endpoint.ts';
 
-export interface DumpedDatabase {
-  readonly name: string;
+const DUMPED_DATABASE = z.object({
+  name: z.string(),
   /** In the dump's directory, in pg_dump's custom format. */
-  readonly file: string;
-  readonly bytes: number;
-  readonly owner: string;
+  file: z.string(),
+  bytes: z.number(),
+  owner: z.string(),
   /** The encoding and locale, as options of CREATE DATABASE. */
-  readonly options: Readonly<Record<string, string>>;
-}
+  options: z.record(z.string(), z.string()),
+});
+export type DumpedDatabase = Shape<typeof DUMPED_DATABASE>;
 
 /** Also the contents of manifest.json, with `version: 1`. */
-export interface Dump {
-  /** The start time, such as 20240116T020000Z. */
-  readonly id: string;
-  readonly member: string;
-  readonly started_at: string;
-  readonly finished_at: string;
-  readonly databases: readonly DumpedDatabase[];
-}
+export const DUMP = z
+  .object({
+    /** The start time, such as 20240116T020000Z. */
+    id: z.string(),
+    member: z.string(),
+    started_at: z.string(),
+    finished_at: z.string(),
+    databases: z.array(DUMPED_DATABASE),
+  })
+  .meta({ id: 'Dump' });
+export type Dump = Shape<typeof DUMP>;
 
-export interface DumpListing {
-  readonly directory: string;
+export const DUMP_LISTING = z.object({
+  directory: z.string(),
   /** Oldest first. */
-  readonly dumps: readonly Dump[];
-}
+  dumps: z.array(DUMP),
+});
+export type DumpListing = Shape<typeof DUMP_LISTING>;
 
-export interface DumpRestored {
+export const DUMP_RESTORED = z.object({
   /** The dump's id, or the file. */
-  readonly source: string;
-  readonly database: string;
+  source: z.string(),
+  database: z.string(),
   /** Null if a whole database was restored. */
-  readonly table: string | null;
-  readonly created_roles: readonly string[];
+  table: z.string().nullable(),
+  created_roles: z.array(z.string()),
   /** In the table with its partitions or children, or in all tables of the database. Kornak 0.2 sends neither field. */
-  readonly rows?: number;
-  readonly notes?: readonly string[];
-}
+  rows: z.number().optional(),
+  notes: z.array(z.string()).optional(),
+});
+export type DumpRestored = Shape<typeof DUMP_RESTORED>;
 
-export interface DumpStatus {
-  readonly configured: boolean;
+export const DUMP_STATUS = z.object({
+  configured: z.boolean(),
   /** From etcd, so every member gives the same answer. */
-  readonly last_success_at: string | null;
+  last_success_at: z.string().nullable(),
   /** Why the last attempt failed. Null if it succeeded. */
-  readonly problem: Problem | null;
-  readonly next_run: string | null;
-}
+  problem: PROBLEM.nullable(),
+  next_run: z.string().nullable(),
+});
+export type DumpStatus = Shape<typeof DUMP_STATUS>;

@@ -1,4 +1,5 @@
 // Finds the route for a request, and declares the routes that every feature has.
+import { TASK } from '../../client/endpoint.ts';
 import type { FeatureRequest } from '../../core/model/feature-messages.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { FeatureRoute, RouteRequest } from '../feature.ts';
@@ -14,13 +15,21 @@ export const TASK_ROUTES: readonly FeatureRoute<HostedOperations>[] = [
   {
     method: 'GET',
     path: '/tasks',
+    response: TASK.array(),
     doc: 'The recent tasks of this member, newest first.',
     handle: (_, tasks) => ok(tasks.tasks()),
   },
-  { method: 'GET', path: '/tasks/:id', doc: 'One task, with its progress or its result.', handle: getTask },
+  {
+    method: 'GET',
+    path: '/tasks/:id',
+    response: TASK,
+    doc: 'One task, with its progress or its result.',
+    handle: getTask,
+  },
   {
     method: 'DELETE',
     path: '/tasks/:id',
+    response: TASK,
     doc: 'Cancels a running task.',
     handle(request, tasks) {
       tasks.cancel(request.params['id'] ?? '', request.caller ?? 'an unknown user');

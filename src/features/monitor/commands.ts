@@ -8,13 +8,22 @@ import {
   type WatchFlags,
   watchIntervalMs,
 } from '../../ctl/shared-options.ts';
+import {
+  DEFAULT_LIMIT,
+  DEFAULT_SESSIONS,
+  LIMIT_MAX,
+  LINES_MAX,
+  LOG_SOURCES,
+  QUERY_SORTS,
+  SESSION_ACTIONS,
+  STATS_VIEWS,
+  TABLE_SORTS,
+} from './choices.ts';
 import type { DoctorOptions } from './cli/show-doctor.ts';
-import { LINES_MAX, LOG_SOURCES } from './logs/logs.ts';
 import type { LogsOptions } from './cli/show-logs.ts';
 import type { SessionsOptions, SignalOptions } from './cli/show-sessions.ts';
 import type { StatsOptions } from './cli/show-stats.ts';
-import { DEFAULT_SESSIONS, SESSION_ACTIONS } from './sessions/sessions.ts';
-import { DEFAULT_LIMIT, LIMIT_MAX, QUERY_SORTS, STATS_VIEWS, type StatsView, TABLE_SORTS } from './stats/stats.ts';
+import type { StatsView } from './stats/stats.ts';
 import { withPlainErrors } from './text.ts';
 
 const VIEWS: Readonly<Record<StatsView, string>> = {

@@ -1,8 +1,10 @@
+import type { JsonRecord } from '../../core/model/json-record.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Feature, FeatureContext, LocalMember } from '../feature.ts';
-import { ok, refused } from '../reply.ts';
-import { type RouteDefinition, routesOf } from '../route.ts';
+import { ok, refused, type Reply } from '../reply.ts';
+import { routesOf } from '../route.ts';
+import { MONITOR_API } from './api.ts';
 import { diagnoseFromMember, sitesFromMember } from './doctor/from-member.ts';
 import { inspectMember } from './doctor/inspect-member.ts';
 import { collectMemberFacts } from './facts/collect.ts';
@@ -12,7 +14,8 @@ import { LOGS_QUERY, SESSIONS_QUERY, SIGNAL_BODY, SIGNAL_QUERY, STATS_QUERY } fr
 import { secretsIn, withoutSecretText, withoutSecretValues } from './secrets.ts';
 import { listSessions, signalSession } from './sessions/local-sessions.ts';
 import { collectStats, databasesOf, serverOf } from './stats/collect-stats.ts';
-import { type MemberStatements, createStatementsExtension, statementsState } from './stats/statements.ts';
+import { createStatementsExtension, statementsState } from './stats/statements.ts';
+import type { MemberStatements } from './stats/stats.ts';
 
 interface Monitor {
   readonly context: FeatureContext<'monitor'>;
@@ -25,9 +28,9 @@ const route = routesOf<Monitor | undefined>(({ field: name, message: expected },
   return refused(400, MONITOR_ERRORS.invalidParameter({ name, value, expected }));
 });
 
-function onMember<Query>(
-  answer: (monitor: Monitor, query: Query) => unknown,
-): RouteDefinition<Monitor | undefined, unknown, Query>['handle'] {
+function onMember<Query, Body>(
+  answer: (monitor: Monitor, query: Query) => Body | Promise<Body>,
+): (request: { readonly query: Query }, monitor: Monitor | undefined) => Promise<Reply<Body>> {
   return async ({ query }, monitor) => {
     if (monitor === undefined) throw new KornakError(MONITOR_ERRORS.noLocalMember());
     return ok(await answer(monitor, query));
@@ -41,34 +44,29 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
     context.member && { context, member: context.member, logs: new LogSources(context, context.member) },
   routes: [
     route({
-      method: 'GET',
-      path: '/status',
+      ...MONITOR_API.status,
       doc: "This member's disks, certificates, replication, slots and WAL archiver.",
       handle: onMember(({ member }) => collectMemberFacts(member)),
     }),
     route({
-      method: 'GET',
-      path: '/stats/:view',
+      ...MONITOR_API.stats,
       doc: 'Statistics of this member: replication, wal, slots, connections, queries, tables or locks. Parameters: limit, sort, database, all.',
       query: STATS_QUERY,
       handle: onMember(({ member }, query) => collectStats(member, query.view, query)),
     }),
     route({
-      method: 'GET',
-      path: '/databases',
+      ...MONITOR_API.databases,
       doc: 'The names of the databases that accept connections, without templates.',
       handle: onMember(({ member }) => databasesOf(serverOf(member), undefined)),
     }),
     route({
-      method: 'GET',
-      path: '/sessions',
+      ...MONITOR_API.sessions,
       doc: "This member's sessions, in the order of the blocking tree. Parameters: limit, pid, database, all.",
       query: SESSIONS_QUERY,
       handle: onMember(({ member }, query) => listSessions(member, query)),
     }),
     routesOf<Monitor | undefined>()({
-      method: 'POST',
-      path: '/sessions/:pid/:action',
+      ...MONITOR_API.signal,
       doc: "Cancels the query of a session (`cancel`) or ends it (`end`), if `started_at` is the session's start time.",
       query: SIGNAL_QUERY,
       body: SIGNAL_BODY,
@@ -80,14 +78,12 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
       },
     }),
     route({
-      method: 'GET',
-      path: '/statements',
+      ...MONITOR_API.statements,
       doc: 'Whether pg_stat_statements is installed, loaded and created on this member.',
       handle: onMember(statements),
     }),
     route({
-      method: 'POST',
-      path: '/statements',
+      ...MONITOR_API.enableStatements,
       doc: 'Creates the pg_stat_statements extension. Send it to the primary.',
       handle: onMember(async (monitor) => {
         await serverOf(monitor.member).sql(createStatementsExtension);
@@ -95,14 +91,12 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
       }),
     }),
     route({
-      method: 'GET',
-      path: '/parameters',
+      ...MONITOR_API.parameters,
       doc: 'The PostgreSQL parameters that differ from their defaults, with secrets masked.',
       handle: onMember(parameters),
     }),
     route({
-      method: 'GET',
-      path: '/logs',
+      ...MONITOR_API.logs,
       doc: "This host's logs in time order. Parameters: since, until, lines, source, and after (the cursor of an earlier response).",
       query: LOGS_QUERY,
       handle: onMember(({ logs, member }, query) => collectLogs(logs, member.config(), query)),
@@ -126,8 +120,7 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
       handle: onMember(({ context, member }) => inspectMember(context, member)),
     }),
     route({
-      method: 'GET',
-      path: '/clock',
+      ...MONITOR_API.clock,
       doc: "This member's time, in milliseconds since 1970.",
       handle: onMember(() => ({ clock_ms: Date.now() })),
     }),
@@ -141,14 +134,17 @@ async function statements({ member }: Monitor): Promise<MemberStatements> {
   return { member: name, is_set_locally: isSetLocally, ...(await serverOf(member).sql(statementsState)) };
 }
 
-async function parameters({ member }: Monitor): Promise<unknown> {
+async function parameters({ member }: Monitor): Promise<JsonRecord> {
   const rows = await serverOf(member).sql((query) =>
     query(
       `select name, current_setting(name) as value from pg_settings where source not in ('default', 'client', 'session') order by 1`,
     ),
   );
   const secrets = secretsIn(member.config());
-  return withoutSecretValues(
-    Object.fromEntries(rows.map(({ name, value }) => [String(name), withoutSecretText(String(value), secrets)])),
+  return Object.fromEntries(
+    rows.map(({ name, value }) => [
+      String(name),
+      withoutSecretValues(withoutSecretText(String(value), secrets), String(name)),
+    ]),
   );
 }

@@ -1,9 +1,17 @@
 // The schemas of the monitor's requests. Each message says what the parameter must be.
 import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { DEFAULT_LINES, LINES_MAX, LOG_SOURCES } from './logs/logs.ts';
-import { SESSION_ACTIONS } from './sessions/sessions.ts';
-import { LIMIT_MAX, QUERY_SORTS, STATS_VIEWS, type StatsView, TABLE_SORTS } from './stats/stats.ts';
+import {
+  DEFAULT_LINES,
+  LIMIT_MAX,
+  LINES_MAX,
+  LOG_SOURCES,
+  QUERY_SORTS,
+  SESSION_ACTIONS,
+  STATS_VIEWS,
+  TABLE_SORTS,
+} from './choices.ts';
+import type { StatsView } from './stats/stats.ts';
 
 const SORTS: Partial<Record<StatsView, readonly string[]>> = { queries: QUERY_SORTS, tables: TABLE_SORTS };
 const CURSOR = z.object({ atMs: z.int().min(0), positions: z.record(z.string(), z.int().min(0)) });

@@ -3,6 +3,7 @@ import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import type { Feature } from '../feature.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
+import { RESTORE_API } from './api.ts';
 import { archiveCurrentWal } from './archive-wal.ts';
 import { RESTORE_REQUEST } from './request.ts';
 import { Restorer } from './restorer.ts';
@@ -15,60 +16,51 @@ export const restoreFeature: Feature<'restore', Restorer> = {
   name: 'restore',
   routes: [
     route({
-      method: 'GET',
-      path: '/status',
+      ...RESTORE_API.status,
       doc: 'The unfinished restore, the last one on this member, and the copy that is open for inspection.',
       handle: async (_, restorer) => ok(await restorer.status()),
     }),
     route({
-      method: 'POST',
-      path: '/plan',
+      ...RESTORE_API.plan,
       doc: 'Plan a restore without changing anything. The body has `target`: `{"kind": "time", "value": "2024-01-16T12:00:00Z"}`.',
       body: RESTORE_REQUEST,
       handle: async ({ body }, restorer) => ok(await restorer.plan(body)),
     }),
     route({
-      method: 'POST',
-      path: '/start',
+      ...RESTORE_API.start,
       doc: 'Start a restore on this member, with the same body as for a plan. Returns a task.',
       body: RESTORE_REQUEST,
       handle: async ({ body, caller }, restorer) => accepted(await restorer.start(body, caller)),
     }),
     route({
-      method: 'POST',
-      path: '/resume',
+      ...RESTORE_API.resume,
       doc: 'Continue an interrupted restore. Returns a task.',
       handle: async ({ caller }, restorer) => accepted(await restorer.resume(caller)),
     }),
     route({
-      method: 'POST',
-      path: '/undo',
+      ...RESTORE_API.undo,
       doc: 'Undo a restore. `action` must be the `undo` field of the status. Returns a task.',
       body: z.object({ action: z.enum(['abort', 'switch_back']) }),
       handle: async ({ body, caller }, restorer) => accepted(await restorer.undo(body.action, caller)),
     }),
     route({
-      method: 'DELETE',
-      path: '/inspection',
+      ...RESTORE_API.endInspection,
       doc: 'Stop and delete the copy that is open for inspection.',
       handle: async (_, restorer) => ok({ removed: await restorer.endInspection() }),
     }),
     route({
-      method: 'GET',
-      path: '/replication',
+      ...RESTORE_API.replication,
       doc: 'The subscriptions and logical slots on this member, for the plan of a restore.',
       handle: async (_, restorer) => ok(await liveReplication(await restorer.host())),
     }),
     route({
-      method: 'GET',
-      path: '/versions/:major',
+      ...RESTORE_API.version,
       doc: 'Whether this member could run that version of PostgreSQL, for the plan of a restore.',
       query: z.object({ major: z.string().regex(/^\d\d$/) }),
       handle: async ({ query: { major } }, restorer) => ok(await checkVersion(await restorer.host(), Number(major))),
     }),
     route({
-      method: 'POST',
-      path: '/archive-wal',
+      ...RESTORE_API.archiveWal,
       doc: "Finish the primary's current WAL segment, and wait until it is archived.",
       handle: async (_, restorer) => ok({ archived: await archiveCurrentWal(await restorer.host()) }),
     }),

@@ -44,8 +44,9 @@ const TARGET_CHECKS: Readonly<Record<Target['kind'], readonly [isValid: (value: 
 const TEXT = z.string().regex(/^\P{Cc}+$/u, 'must be text without control characters');
 const PATH = TEXT.startsWith('/', 'must be an absolute path');
 
+export const TARGET_KIND = z.enum(['time', 'lsn', 'name', 'xid', 'latest']);
 const TARGET = z
-  .object({ kind: z.enum(['time', 'lsn', 'name', 'xid', 'latest']), value: z.string().default('') })
+  .object({ kind: TARGET_KIND, value: z.string().default('') })
   .superRefine(({ kind, value }, context) => {
     const [isValid, rule] = TARGET_CHECKS[kind];
     if (!isValid(value)) context.addIssue(rule);

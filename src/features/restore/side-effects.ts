@@ -4,12 +4,7 @@ import { confLine, withoutSettings } from '../../postgres/conf/postgresql-conf.t
 import { replaceIfChanged } from '../../system/write-file.ts';
 import { librariesFor, SCHEDULERS, schedulersAmong } from './copy/server-settings.ts';
 import { type Host, readAsPostgres } from './host.ts';
-
-/** Each entry is text for the operator. */
-export interface Replication {
-  readonly subscriptions: readonly string[];
-  readonly logical_slots: readonly string[];
-}
+import type { Replication } from './status.ts';
 
 export const REPLICATION = `SELECT
   ARRAY(SELECT format('%I in database %I (slot %s)', subname, datname, coalesce(subslotname, 'NONE'))

@@ -1,93 +1,120 @@
 // The responses of the restore feature. Times are ISO 8601 in UTC.
-import type { RestoreRun } from '../../core/model/restore.ts';
-import type { TaskRecord } from '../../core/model/task.ts';
-import type { Target } from './request.ts';
+import { z } from 'zod';
+import { type Shape, TASK } from '../../client/endpoint.ts';
+import { RESTORE_PHASES } from '../../core/model/restore.ts';
+import { TARGET_KIND } from './request.ts';
 
-export interface RestorePlan {
-  readonly cluster: string;
-  readonly member: string;
+const TARGET = z.object({ kind: TARGET_KIND, value: z.string() });
+const RESTORE_RUN = z.object({
+  kind: z.string().exactOptional(),
+  id: z.string(),
+  member: z.string(),
+  phase: z.enum(RESTORE_PHASES),
+});
+
+export const RESTORE_PLAN = z.object({
+  cluster: z.string(),
+  member: z.string(),
   /** new_cluster: the data comes from another cluster, or this one has never had any. */
-  readonly mode: 'in_place' | 'new_cluster' | 'inspect';
-  readonly target: Target;
-  readonly timeline: number;
-  readonly source: string;
-  readonly backup: { readonly label: string; readonly finished_at: string; readonly bytes: number };
-  readonly wal: {
-    readonly first: string;
-    readonly last: string;
+  mode: z.enum(['in_place', 'new_cluster', 'inspect']),
+  target: TARGET,
+  timeline: z.number(),
+  source: z.string(),
+  backup: z.object({ label: z.string(), finished_at: z.string(), bytes: z.number() }),
+  wal: z.object({
+    first: z.string(),
+    last: z.string(),
     /** The first missing segment, if the archive continues after it. The target may lie before it. */
-    readonly gap: string | null;
-  };
+    gap: z.string().nullable(),
+  }),
   /** The members whose data is replaced. */
-  readonly replaces: readonly string[];
+  replaces: z.array(z.string()),
   /** At most this much of the current WAL follows the target. Null if that cannot be known in advance. */
-  readonly discarded_wal_bytes: number | null;
-  readonly data_dir: string;
-  readonly notes: readonly string[];
-}
+  discarded_wal_bytes: z.number().nullable(),
+  data_dir: z.string(),
+  notes: z.array(z.string()),
+});
+export type RestorePlan = Shape<typeof RESTORE_PLAN>;
 
-export interface RestoreOutcome {
-  readonly id: string;
-  readonly member: string;
-  /** undone: the cluster has the data that it had before the restore. */
-  readonly outcome: 'restored' | 'undone';
-  /** Null if the data was never replaced. */
-  readonly timeline: number | null;
-  /** Where recovery stopped, in PostgreSQL's words. */
-  readonly stopped: string | null;
-  /** The directory that keeps the replaced data. */
-  readonly kept: string | null;
-  /** What was turned off in a copy of another cluster. */
-  readonly notes?: readonly string[] | undefined;
-}
+export const RESTORE_OUTCOME = z
+  .object({
+    id: z.string(),
+    member: z.string(),
+    /** undone: the cluster has the data that it had before the restore. */
+    outcome: z.enum(['restored', 'undone']),
+    /** Null if the data was never replaced. */
+    timeline: z.number().nullable(),
+    /** Where recovery stopped, in PostgreSQL's words. */
+    stopped: z.string().nullable(),
+    /** The directory that keeps the replaced data. */
+    kept: z.string().nullable(),
+    /** What was turned off in a copy of another cluster. */
+    notes: z.array(z.string()).optional(),
+  })
+  .meta({ id: 'RestoreOutcome' });
+export type RestoreOutcome = Shape<typeof RESTORE_OUTCOME>;
 
-export interface Inspection {
-  readonly member: string;
-  readonly target: Target;
-  readonly stopped: string;
-  readonly port: number;
-  readonly user: string;
+export const INSPECTION = z.object({
+  member: z.string(),
+  target: TARGET,
+  stopped: z.string(),
+  port: z.number(),
+  user: z.string(),
   /** The system account that runs PostgreSQL. */
-  readonly account: string;
+  account: z.string(),
   /** Only that account can connect here. It needs no password. */
-  readonly socket_dir: string;
-  readonly data_dir: string;
-}
+  socket_dir: z.string(),
+  data_dir: z.string(),
+});
+export type Inspection = Shape<typeof INSPECTION>;
 
 /** Where the cluster's WAL ended when a restore stopped it. */
-export interface LeaderPosition {
-  readonly member: string;
-  readonly timeline: number;
-  readonly lsn: string;
+const LEADER_POSITION = z.object({
+  member: z.string(),
+  timeline: z.number(),
+  lsn: z.string(),
   /** False if the leader did not shut down cleanly. It may have written more. */
-  readonly is_final: boolean;
-}
+  is_final: z.boolean(),
+});
+export type LeaderPosition = Shape<typeof LEADER_POSITION>;
 
 /** The last time that this member replaced the cluster's data. */
-export interface LastSwitch {
-  readonly id: string;
-  readonly at: string;
-  readonly timeline: number;
+const LAST_SWITCH = z.object({
+  id: z.string(),
+  at: z.string(),
+  timeline: z.number(),
   /** Absent in records of version 0.2.0. */
-  readonly system_id?: string;
+  system_id: z.string().optional(),
   /** The timeline that the cluster left. */
-  readonly previous_timeline: number | null;
+  previous_timeline: z.number().nullable(),
   /** Absent in records of version 0.2.0. */
-  readonly leader_position?: LeaderPosition | null;
+  leader_position: LEADER_POSITION.nullish(),
   /** The cluster's own WAL archive, if it was restored from a base backup. */
-  readonly wal_archive?: string | undefined;
+  wal_archive: z.string().optional(),
   /** Null if it undid a restore. */
-  readonly target: Target | null;
-  readonly kept: string | null;
-}
+  target: TARGET.nullable(),
+  kept: z.string().nullable(),
+});
+export type LastSwitch = Shape<typeof LAST_SWITCH>;
 
-export interface RestoreStatus {
+export const RESTORE_STATUS = z.object({
   /** The restore that has not finished, on any member. */
-  readonly unfinished: RestoreRun | null;
+  unfinished: RESTORE_RUN.nullable(),
   /** The task that is running on this member. */
-  readonly task: TaskRecord | null;
+  task: TASK.nullable(),
   /** What `undo` would do: stop a restore that has not replaced the data, or bring the replaced data back. */
-  readonly undo: 'abort' | 'switch_back' | null;
-  readonly last: LastSwitch | null;
-  readonly inspection: Inspection | null;
-}
+  undo: z.enum(['abort', 'switch_back']).nullable(),
+  last: LAST_SWITCH.nullable(),
+  inspection: INSPECTION.nullable(),
+});
+export type RestoreStatus = Shape<typeof RESTORE_STATUS>;
+
+export const VERSION_CHECK = z.object({
+  /** Why the member cannot run that version. */
+  obstacle: z.string().nullable(),
+});
+export type VersionCheck = Shape<typeof VERSION_CHECK>;
+
+/** Each entry is text for the operator. */
+export const REPLICATION = z.object({ subscriptions: z.array(z.string()), logical_slots: z.array(z.string()) });
+export type Replication = Shape<typeof REPLICATION>;

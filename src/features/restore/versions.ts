@@ -8,9 +8,11 @@ import { directoryVersion } from '../../postgres/data/data-directory.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';
+import { RESTORE_API } from './api.ts';
 import { refusedSettings } from './copy/server-settings.ts';
 import { type Host, within } from './host.ts';
 import type { RestoreRequest } from './request.ts';
+import type { VersionCheck } from './status.ts';
 
 const FIND_MS = 30_000;
 const ASK_MS = 10_000;
@@ -49,11 +51,11 @@ export async function assertVersion(
   await withVersion(host, theirs);
   if (inspect === true) return;
   // A restore must work when members are lost, so one that does not answer is no obstacle.
-  const call = { feature: 'restore', path: `/versions/${theirs}`, budgetMs: ASK_MS } as const;
+  const call = { ...RESTORE_API.version, params: { major: theirs }, budgetMs: ASK_MS };
   const others = view.members.filter(({ name }) => name !== member);
   const answers = await Promise.all([
     checkVersion(host, theirs),
-    ...others.map((each) => callFeature<VersionCheck>(host.context, each, call).catch(() => undefined)),
+    ...others.map((each) => callFeature(host.context, each, call).catch(() => undefined)),
   ]);
   const obstacles = answers.flatMap((answer) => answer?.obstacle ?? []);
   if (obstacles.length > 0)
@@ -61,11 +63,6 @@ export async function assertVersion(
       obstacles.join('; '),
       `install PostgreSQL ${theirs} on every member, and remove the settings that it does not know`,
     );
-}
-
-interface VersionCheck {
-  /** Why the member cannot run that version. */
-  readonly obstacle: string | null;
 }
 
 export async function checkVersion(host: Host, major: number): Promise<VersionCheck> {

@@ -5,6 +5,7 @@ import { Refusal } from '../../system/refusal.ts';
 import type { Feature, FeatureRoute } from '../feature.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
+import { UPGRADE_API } from './api.ts';
 import { MEMBER_STEP, STEP_OF, UPGRADE_REQUEST } from './protocol.ts';
 import { Upgrader } from './upgrader.ts';
 
@@ -12,8 +13,7 @@ const route = routesOf<Upgrader>(({ detail }) => refused(400, UPGRADE_ERRORS.usa
 
 function actionRoute(action: 'resume' | 'undo' | 'finish', doc: string): FeatureRoute<Upgrader> {
   return route({
-    method: 'POST',
-    path: `/${action}`,
+    ...UPGRADE_API[action],
     doc: `${doc} Returns a task.`,
     body: STEP_OF,
     handle: async ({ body: { parent }, caller }, upgrader) =>
@@ -25,22 +25,19 @@ export const upgradeFeature: Feature<'upgrade', Upgrader> = {
   name: 'upgrade',
   routes: [
     route({
-      method: 'GET',
-      path: '/status',
+      ...UPGRADE_API.status,
       doc: "This member's part in a major upgrade, and the task that it is running.",
       handle: async (_, upgrader) => ok(await upgrader.status()),
     }),
     route({
-      method: 'POST',
-      path: '/plan',
+      ...UPGRADE_API.plan,
       doc: 'On the primary: check every member for an upgrade to the version `to`. Returns a task, whose result is the plan.',
       body: UPGRADE_REQUEST.extend({ rehearse: z.boolean().optional() }),
       handle: async ({ body, caller }, upgrader) =>
         accepted(await upgrader.plan(body, { parent: body.parent, requestedBy: caller })),
     }),
     route({
-      method: 'POST',
-      path: '/start',
+      ...UPGRADE_API.start,
       doc: 'On the primary: check again, and upgrade the cluster. Returns a task.',
       body: UPGRADE_REQUEST,
       handle: async ({ body, caller }, upgrader) =>
@@ -50,15 +47,13 @@ export const upgradeFeature: Feature<'upgrade', Upgrader> = {
     actionRoute('undo', 'On the kept member: return to the old version, and discard every commit since the upgrade.'),
     actionRoute('finish', 'On the primary: remove the old files on every member.'),
     route({
-      method: 'POST',
-      path: '/member',
+      ...UPGRADE_API.step,
       doc: 'For the primary: run one step on this member. The response has no `result` while the step is running.',
       body: MEMBER_STEP,
       handle: async ({ body }, { participant }) => ok({ result: await participant.answer(body) }),
     }),
     route({
-      method: 'GET',
-      path: '/parts/:name',
+      ...UPGRADE_API.part,
       doc: 'For a replica: an encrypted part of the upgraded files.',
       query: z.object({ name: z.string().regex(/^(probe|manifest|0|[1-9]\d*)$/) }),
       handle: async ({ query: { name } }, upgrader) => ok({ data: await upgrader.part(name) }),

@@ -5,6 +5,7 @@ import { deadlineIn, poll, within } from '../../system/deadline.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import type { ClusterStop } from '../host/cluster-stop.ts';
 import { type Host, hostOf, readView } from '../restore/host.ts';
+import { UPGRADE_API } from './api.ts';
 import { checkMember } from './check/member-check.ts';
 import {
   completeNew,
@@ -207,11 +208,7 @@ export class Participant {
     if (key === undefined)
       throw transferFailure(`the agent of ${context.name} was restarted, and no longer has the key`);
     if (primary === undefined) throw transferFailure('the upgrade has ended');
-    const { data } = await callOn<{ data: string }>(this.#site, primary, {
-      feature: 'upgrade',
-      path: `/parts/${name}`,
-      budgetMs: FETCH_MS,
-    });
+    const { data } = await callOn(this.#site, primary, { ...UPGRADE_API.part, params: { name }, budgetMs: FETCH_MS });
     return unseal(key, name, data);
   }
 }

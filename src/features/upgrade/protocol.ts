@@ -1,7 +1,6 @@
 // The requests and responses of /kornak/upgrade.
 import { z } from 'zod';
-import type { TaskRecord } from '../../core/model/task.ts';
-import type { Problem } from '../../errors/problem.ts';
+import { PROBLEM, type Shape, TASK } from '../../client/endpoint.ts';
 
 const MAJOR = z.int().min(10).max(99);
 const BIN_DIR = z.string().regex(/^\/[^\0]*$/, 'must be an absolute path');
@@ -62,67 +61,77 @@ export const MEMBER_STEP = z.discriminatedUnion('step', [
 export type MemberStep = z.infer<typeof MEMBER_STEP>;
 export type StepOf<Name extends MemberStep['step']> = Extract<MemberStep, { step: Name }>;
 
-export interface MemberReport {
-  readonly problems: readonly Problem[];
-  readonly warnings: readonly string[];
+export const MEMBER_REPORT = z.object({
+  problems: z.array(PROBLEM),
+  warnings: z.array(z.string()),
   /** The new programs' version, such as `18.1`. */
-  readonly release?: string;
-  readonly is_delayed?: boolean;
-  readonly has_checksums?: boolean;
-}
+  release: z.string().optional(),
+  is_delayed: z.boolean().optional(),
+  has_checksums: z.boolean().optional(),
+});
+export type MemberReport = Shape<typeof MEMBER_REPORT>;
 
-export interface StepResults {
-  readonly check: MemberReport;
-  readonly prepare: true;
-  readonly replay: true;
+export const STEP_RESULTS = z.object({
+  check: MEMBER_REPORT,
+  prepare: z.literal(true),
+  replay: z.literal(true),
   /** Whether the member stopped at exactly that checkpoint. */
-  readonly hold: boolean;
-  readonly link: true;
+  hold: z.boolean(),
+  link: z.literal(true),
   /** Whether there was anything to remove. */
-  readonly finish: boolean;
-}
+  finish: z.boolean(),
+});
+export type StepResults = Shape<typeof STEP_RESULTS>;
 
-export interface MemberPlan {
-  readonly name: string;
-  readonly action: 'upgrade' | 'link' | 'clone' | 'keep';
+const MEMBER_PLAN = z.object({
+  name: z.string(),
+  action: z.enum(['upgrade', 'link', 'clone', 'keep']),
   /** Why it is cloned. */
-  readonly reason?: string | undefined;
-}
+  reason: z.string().optional(),
+});
+export type MemberPlan = Shape<typeof MEMBER_PLAN>;
 
-export interface UpgradePlan {
-  readonly from: number;
-  readonly to: number;
-  readonly members: readonly MemberPlan[];
-  readonly holds_clients: boolean;
+export const UPGRADE_PLAN = z.object({
+  from: z.number(),
+  to: z.number(),
+  members: z.array(MEMBER_PLAN),
+  holds_clients: z.boolean(),
   /** From the last rehearsal. Null if there was none. */
-  readonly expected_wait_ms: number | null;
-  readonly warnings: readonly string[];
+  expected_wait_ms: z.number().nullable(),
+  warnings: z.array(z.string()),
   /** The upgrade is refused unless this is empty. */
-  readonly problems: readonly Problem[];
-}
+  problems: z.array(PROBLEM),
+});
+export type UpgradePlan = Shape<typeof UPGRADE_PLAN>;
 
-export interface UpgradeOutcome {
-  readonly outcome: 'upgraded' | 'undone' | 'finished';
-  /** The major version that the cluster runs now. */
-  readonly version: number;
-  readonly members?: readonly MemberPlan[];
-  /** From the request to hold clients until the new primary was running. */
-  readonly stopped_ms?: number;
-  readonly pg_upgrade_ms?: number;
-  /** What is left for the operator. */
-  readonly notes: readonly string[];
-}
+export const UPGRADE_OUTCOME = z
+  .object({
+    outcome: z.enum(['upgraded', 'undone', 'finished']),
+    /** The major version that the cluster runs now. */
+    version: z.number(),
+    members: z.array(MEMBER_PLAN).optional(),
+    /** From the request to hold clients until the new primary was running. */
+    stopped_ms: z.number().optional(),
+    pg_upgrade_ms: z.number().optional(),
+    /** What is left for the operator. */
+    notes: z.array(z.string()),
+  })
+  .meta({ id: 'UpgradeOutcome' });
+export type UpgradeOutcome = Shape<typeof UPGRADE_OUTCOME>;
 
-export interface UpgradeStatus {
+export const UPGRADE_STATUS = z.object({
   /** The upgrade, undo or finish that is running on this member. */
-  readonly task: TaskRecord | null;
+  task: TASK.nullable(),
   /** This member's part in an upgrade, until it is rolled back or finished. */
-  readonly part: {
-    readonly role: 'primary' | 'replica' | 'kept';
-    readonly stage: string;
-    readonly from: number;
-    readonly to: number;
-    /** When the old version stopped. */
-    readonly stopped_at: string | null;
-  } | null;
-}
+  part: z
+    .object({
+      role: z.enum(['primary', 'replica', 'kept']),
+      stage: z.string(),
+      from: z.number(),
+      to: z.number(),
+      /** When the old version stopped. */
+      stopped_at: z.string().nullable(),
+    })
+    .nullable(),
+});
+export type UpgradeStatus = Shape<typeof UPGRADE_STATUS>;

@@ -1,8 +1,8 @@
 // stats, doctor and logs on a real cluster. test/long/monitor has a test for each finding.
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { STATS_VIEWS } from '../../../src/features/monitor/choices.ts';
 import type { LogEntry } from '../../../src/features/monitor/logs/logs.ts';
-import { STATS_VIEWS } from '../../../src/features/monitor/stats/stats.ts';
 import { KORNAK } from '../../../src/local/cluster/product.ts';
 import { launch } from '../../../src/local/process/launch.ts';
 import { runChecked } from '../../../src/local/process/run.ts';

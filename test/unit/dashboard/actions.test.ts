@@ -103,12 +103,16 @@ test('a slow switchover stays running on every dashboard, excludes a rolling res
 
 test('a backup is followed on a leader that writes no operation record', async () => {
   const cluster = new MockCluster();
-  const task = { id: '1', kind: 'backup', member: 'pg1', state: 'running', started_at: new Date().toISOString() };
+  const at = new Date().toISOString();
+  const task = { version: 1, id: '1', kind: 'backup', member: 'pg1', state: 'running', started_at: at };
+  const times = { started_at: at, finished_at: at };
+  const extent = { timeline: 1, start_lsn: '0/1', stop_lsn: '0/2', database_bytes: 1, repository_bytes: 1 };
+  const backup = { label: 'F1', type: 'full', state: 'ok', ...times, ...extent };
   cluster.routes['POST /kornak/backup/backups'] = () => task;
   cluster.routes['GET /kornak/backup/tasks/1'] = () => ({
     ...task,
     state: 'succeeded',
-    result: { backup: { label: 'F1' } },
+    result: { ok: true, member: 'pg1', ...times, duration_ms: 0, backup, expired: [], notes: [] },
   });
   const done = await (await operationsOn(cluster)).run({ kind: 'backup', type: 'full' });
   expect(done).toMatchObject({ title: 'Full backup', user: 'alice', state: 'succeeded', lines: ['Created backup F1'] });

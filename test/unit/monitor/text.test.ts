@@ -3,7 +3,7 @@ import { shellWords } from '../../../src/config/values/shell-words.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { secretsIn, withoutSecretText, withoutSecretValues } from '../../../src/features/monitor/secrets.ts';
 import { librariesToSet } from '../../../src/features/monitor/cli/enable-statements.ts';
-import type { MemberStatements } from '../../../src/features/monitor/stats/statements.ts';
+import type { MemberStatements } from '../../../src/features/monitor/stats/stats.ts';
 import { plainJson } from '../../../src/features/monitor/text.ts';
 import { shellCommand } from '../../../src/system/shell-quote.ts';
 

@@ -1,4 +1,6 @@
 // demote-cluster and promote-cluster: change the dynamic configuration and wait until it has taken effect.
+import { z } from 'zod';
+import { endpointsOf } from '../../../client/endpoint.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { lsnToText } from '../../../core/model/lsn.ts';
@@ -115,11 +117,10 @@ async function settleArchive(
       );
     return;
   }
-  const call = { feature: 'backup', method: 'POST', path: '/take-over', body: {}, budgetMs: TAKEOVER_MS } as const;
+  const endpoint = endpointsOf('backup').endpoint('POST', '/take-over', z.object({ stanza: z.string() }));
+  const call = { ...endpoint, body: {}, budgetMs: TAKEOVER_MS };
   try {
-    terminal.out(
-      `This cluster archives into stanza ${(await callFeature<{ stanza: string }>(session, leader, call)).stanza}`,
-    );
+    terminal.out(`This cluster archives into stanza ${(await callFeature(session, leader, call)).stanza}`);
   } catch (error) {
     terminal.talk('The cluster is promoted, but the takeover failed. To repeat it, run "kornakctl backup take-over".');
     throw error;

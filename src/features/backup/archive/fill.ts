@@ -12,6 +12,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import { historyFileName } from '../../../postgres/wal/history-file.ts';
 import { type Deadline, isOver, poll } from '../../../system/deadline.ts';
 import { problemOf } from '../../host/problem-of.ts';
+import { BACKUP_API } from '../api.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
 import { IMPATIENT } from '../pgbackrest/catalog.ts';
@@ -94,15 +95,9 @@ function runningReplicas({ context }: Setup): readonly Member[] {
 
 async function ask(setup: Setup, member: Member, files: readonly string[]): Promise<readonly string[]> {
   const { context } = setup;
-  const call = {
-    feature: 'backup',
-    method: 'POST',
-    path: '/replica/archive',
-    body: { files },
-    budgetMs: ANSWER_MS,
-  } as const;
+  const call = { ...BACKUP_API.replicaArchive, body: { files }, budgetMs: ANSWER_MS };
   try {
-    return await callFeature<readonly string[]>(context, member, call);
+    return await callFeature(context, member, call);
   } catch (error) {
     // The agent has refused it, and not the feature.
     const isDenied = problemOf('backup', error).code === CTL_ERRORS.memberRefused.code;

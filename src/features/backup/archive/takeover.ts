@@ -9,12 +9,7 @@ import type { Service } from '../operations/start.ts';
 import { readCatalog } from '../pgbackrest/catalog.ts';
 import { putRecord, recordAt } from '../records.ts';
 import { inheritedTimeline } from '../../../core/model/cluster-switch.ts';
-
-export interface Takeover {
-  readonly repository: string;
-  readonly stanza: string;
-  readonly was_held: boolean;
-}
+import type { Takeover } from '../status.ts';
 
 const READ_MS = 45_000;
 const PROMOTION_MS = 10_000;

@@ -5,6 +5,7 @@ import { callFeature } from '../../../client/feature-client.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { BACKUP_API } from '../api.ts';
 import { gapToText } from '../archive/coverage.ts';
 import type { BackupListing } from '../status.ts';
 import { readLocally } from './local-listing.ts';
@@ -47,11 +48,7 @@ async function read(
   try {
     const session = await open(options);
     const leader = await leaderOf(flags.cluster, session);
-    return await callFeature<BackupListing>(session, leader, {
-      feature: 'backup',
-      path: '/backups',
-      budgetMs: LIST_MS,
-    });
+    return await callFeature(session, leader, { ...BACKUP_API.list, budgetMs: LIST_MS });
   } catch (error) {
     if (!(error instanceof KornakError)) throw error;
     const { code, message } = error.problem;

@@ -1,17 +1,14 @@
 // kornakctl backup create, verify, expire and drill.
+import type { TaskEndpoint } from '../../../client/endpoint.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import type { TaskRecord } from '../../../core/model/task.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
 import { followTask } from '../../../ctl/follow-task.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { Takeover } from '../archive/takeover.ts';
-import type { BackupResult } from '../operations/backup.ts';
-import type { DrillResult } from '../operations/drill.ts';
-import type { ExpireResult } from '../operations/expire.ts';
-import type { VerifyResult } from '../operations/verify.ts';
+import { BACKUP_API } from '../api.ts';
+import type { BackupResult, DrillResult, ExpireResult, VerifyResult } from '../status.ts';
 import { leaderOf, reportingFailure, timeToText } from './shared.ts';
 
 export interface OperationFlags {
@@ -58,53 +55,55 @@ function drillLines(result: DrillResult): readonly string[] {
   ];
 }
 
-const OPERATIONS = {
-  create: { path: '/backups', lines: backupLines },
-  verify: { path: '/verify', lines: verifyLines },
-  expire: { path: '/expire', lines: expireLines },
-  drill: { path: '/drill', lines: drillLines },
-} as const;
+interface Results {
+  readonly create: BackupResult;
+  readonly verify: VerifyResult;
+  readonly expire: ExpireResult;
+  readonly drill: DrillResult;
+}
 
-export type OperationName = keyof typeof OPERATIONS;
+export type OperationName = keyof Results;
 
-export function runOperation(name: OperationName, flags: OperationFlags, session: Session): Promise<number> {
+const OPERATIONS: {
+  readonly [Name in OperationName]: readonly [
+    TaskEndpoint<Results[Name]>,
+    (result: Results[Name]) => readonly string[],
+  ];
+} = {
+  create: [BACKUP_API.create, backupLines],
+  verify: [BACKUP_API.verify, verifyLines],
+  expire: [BACKUP_API.expire, expireLines],
+  drill: [BACKUP_API.drill, drillLines],
+};
+
+export function runOperation<Name extends OperationName>(
+  name: Name,
+  flags: OperationFlags,
+  session: Session,
+): Promise<number> {
   const { terminal } = session;
-  const { path, lines } = OPERATIONS[name];
+  const [endpoint, lines] = OPERATIONS[name];
   const { type, member, label, dryRun, json: isJson = false } = flags;
   return reportingFailure(terminal, isJson, async () => {
     const leader = await leaderOf(flags.cluster, session);
     if (name === 'expire' && label !== undefined && !dryRun && !flags.force)
       await confirmExpiry(session, leader, label);
-    const task = await start(session, leader, path, {
-      type,
-      member,
-      label,
-      dry_run: dryRun,
-      start_over: flags.startOver,
-    });
+    const body = { type, member, label, dry_run: dryRun, start_over: flags.startOver };
+    const task = await callFeature(session, leader, { ...endpoint, body });
     if (!flags.wait) {
       const started = `Started ${task.kind} on ${leader.name} as task ${task.id}; "kornakctl backup status" shows its progress`;
       terminal.out(isJson ? JSON.stringify({ ok: true, task }) : started);
       return 0;
     }
-    const result = await followTask<BackupResult & DrillResult & VerifyResult & ExpireResult>(
-      session,
-      leader,
-      'backup',
-      task,
-    );
+    const result = await followTask(session, leader, endpoint, task);
     terminal.out(isJson ? JSON.stringify({ ...result, ok: true }) : lines(result).join('\n'));
     return 0;
   });
 }
 
-function start(session: Session, leader: Member, path: string, body: object): Promise<TaskRecord> {
-  return callFeature<TaskRecord>(session, leader, { feature: 'backup', method: 'POST', path, body });
-}
-
 async function confirmExpiry(session: Session, leader: Member, label: string): Promise<void> {
-  const trial = await start(session, leader, '/expire', { label, dry_run: true });
-  const { expired } = await followTask<ExpireResult>(session, leader, 'backup', trial);
+  const trial = await callFeature(session, leader, { ...BACKUP_API.expire, body: { label, dry_run: true } });
+  const { expired } = await followTask(session, leader, BACKUP_API.expire, trial);
   if (!(await session.terminal.confirm(`Delete ${expired.join(', ')} and the WAL that only they need?`)))
     throw new Refusal(BACKUP_ERRORS.cancelled({ operation: 'expire' }));
 }
@@ -117,13 +116,7 @@ export function takeOver(flags: OperationFlags, session: Session): Promise<numbe
       "This cluster's retention will delete the source's old backups. Has the source stopped using the stanza?";
     if (!flags.force && !(await terminal.confirm(question)))
       throw new Refusal(BACKUP_ERRORS.cancelled({ operation: 'the takeover' }));
-    const result = await callFeature<Takeover>(session, leader, {
-      feature: 'backup',
-      method: 'POST',
-      path: '/take-over',
-      body: {},
-      budgetMs: 60_000,
-    });
+    const result = await callFeature(session, leader, { ...BACKUP_API.takeOver, body: {}, budgetMs: 60_000 });
     const text = `This cluster ${result.was_held ? 'now' : 'already'} archives into stanza ${result.stanza} in ${result.repository}`;
     terminal.out(flags.json === true ? JSON.stringify({ ...result, ok: true }) : text);
     return 0;

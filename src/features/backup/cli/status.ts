@@ -1,11 +1,12 @@
 // kornakctl backup status. It exits with 1 if anything needs attention.
 import type { TaskRecord } from '../../../core/model/task.ts';
-import { callFeature } from '../../../client/feature-client.ts';
+import { callFeature, taskCall } from '../../../client/feature-client.ts';
 import { durationText } from '../../../core/model/units.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { formatProblem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { BACKUP_API } from '../api.ts';
 import type { ArchiveStatus, BackupStatus, RunRecord } from '../status.ts';
 import { rangeLines } from './list.ts';
 import { leaderOf, reportingFailure, timeToText } from './shared.ts';
@@ -13,11 +14,9 @@ import { leaderOf, reportingFailure, timeToText } from './shared.ts';
 export function status(cluster: string | undefined, isJson: boolean, session: Session): Promise<number> {
   return reportingFailure(session.terminal, isJson, async () => {
     const leader = await leaderOf(cluster, session);
-    const found = await callFeature<BackupStatus>(session, leader, { feature: 'backup', path: '/status' });
+    const found = await callFeature(session, leader, BACKUP_API.status);
     if (!found.configured) throw new Refusal(BACKUP_ERRORS.notConfigured());
-    const task =
-      found.running &&
-      (await callFeature<TaskRecord>(session, leader, { feature: 'backup', path: `/tasks/${found.running.task}` }));
+    const task = found.running && (await callFeature(session, leader, taskCall(BACKUP_API.create, found.running.task)));
     session.terminal.out(isJson ? JSON.stringify(found) : statusLines(found, task).join('\n'));
     return found.problems.length === 0 ? 0 : 1;
   });

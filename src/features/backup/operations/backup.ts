@@ -4,8 +4,9 @@ import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { isOver } from '../../../system/deadline.ts';
 import { problemOf } from '../../host/problem-of.ts';
+import { BACKUP_API } from '../api.ts';
 import { fractionFromLine, runPgBackRest } from '../pgbackrest/run.ts';
-import type { BackupEntry, BackupType, RunRecord } from '../status.ts';
+import type { BackupResult, BackupType } from '../status.ts';
 import { effectiveType, expiryRefusal } from './choices.ts';
 import type { Operation } from './start.ts';
 import { chooseReplica, runOnReplica } from './delegate.ts';
@@ -19,13 +20,6 @@ export interface BackupRequest {
   readonly member?: string | undefined;
   /** Start an empty repository where one with backups used to be. */
   readonly startsOver?: boolean | undefined;
-}
-
-export interface BackupResult extends RunRecord {
-  readonly backup: BackupEntry;
-  readonly expired: readonly string[];
-  /** Deviations from the request. */
-  readonly notes: readonly string[];
 }
 
 /** Failures that are not the replica's. */
@@ -92,7 +86,7 @@ async function copy(
   try {
     findings.member = replica.name;
     return await withServer(operation, replica, (link) =>
-      runOnReplica<string>(operation, replica, 'backup', { type, link }),
+      runOnReplica(operation, replica, 'backup', { ...BACKUP_API.replicaBackup, body: { type, link } }),
     );
   } catch (error) {
     const problem = problemOf('backup', error);

@@ -1,7 +1,7 @@
 // Hands the heavy part of an operation to a replica.
+import type { TaskEndpoint } from '../../../client/endpoint.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import type { TaskRecord } from '../../../core/model/task.ts';
-import { callFeature } from '../../../client/feature-client.ts';
+import { callFeature, resultOf, taskCall } from '../../../client/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
@@ -48,13 +48,13 @@ export async function runOnReplica<Result>(
   operation: Operation,
   replica: Member,
   kind: 'backup' | 'drill',
-  body: object,
+  call: TaskEndpoint<Result> & { readonly body: object },
 ): Promise<Result> {
   const { keys, name, log } = operation.setup.context;
   const { id } = operation.task;
   await putRecord(keys, 'operation', { kind, member: name, task: id });
   try {
-    return await startAndFollow(operation, replica, `/replica/${kind}`, body);
+    return await startAndFollow(operation, replica, call, call.body);
   } finally {
     await keys
       .update('operation', (value) => (value?.['task'] === id ? undefined : value))
@@ -73,16 +73,16 @@ export async function withdrawStaleDelegation({ context, isPrimary }: Setup): Pr
 async function startAndFollow<Result>(
   { setup: { context }, task, deadline }: Operation,
   replica: Member,
-  path: string,
+  endpoint: TaskEndpoint<Result>,
   body: object,
 ): Promise<Result> {
   const unusable = (error: unknown): KornakError =>
     new KornakError(BACKUP_ERRORS.replicaUnusable({ member: replica.name, detail: reasonOf(error) }));
-  const start = { feature: 'backup', method: 'POST', path, body: { ...body, task: task.id } } as const;
-  let record = await callFeature<TaskRecord>(context, replica, start).catch((error: unknown) => {
+  const start = { ...endpoint, body: { ...body, task: task.id } };
+  let record = await callFeature(context, replica, start).catch((error: unknown) => {
     throw unusable(error);
   });
-  const follow = { feature: 'backup', path: `/tasks/${record.id}`, budgetMs: CALL_MS } as const;
+  const follow = { ...taskCall(endpoint, record.id), budgetMs: CALL_MS };
   for (let heardAtMs = context.clock.bootMs(); record.state === 'running';) {
     if (record.progress !== undefined)
       task.progress({ ...record.progress, phase: `${record.progress.phase} on ${replica.name}` });
@@ -92,12 +92,12 @@ async function startAndFollow<Result>(
         BACKUP_ERRORS[deadline.signal.aborted ? 'cancelled' : 'timedOut']({ operation: record.kind }),
       );
     try {
-      record = await callFeature<TaskRecord>(context, replica, follow);
+      record = await callFeature(context, replica, follow);
       heardAtMs = context.clock.bootMs();
     } catch (error) {
       if (context.clock.bootMs() - heardAtMs > SILENCE_MS) throw unusable(error);
     }
   }
-  if (record.problem === undefined) return record.result as Result;
+  if (record.problem === undefined) return resultOf(endpoint, record, replica);
   throw record.state === 'interrupted' ? unusable(record.problem.message) : new KornakError(record.problem);
 }

@@ -2,12 +2,13 @@
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { problemOf } from '../../host/problem-of.ts';
+import { BACKUP_API } from '../api.ts';
 import { gapToText } from '../archive/coverage.ts';
 import type { Inspection } from '../archive/inspect.ts';
-import type { RunRecord } from '../status.ts';
+import type { DrillFacts, DrillResult } from '../status.ts';
 import type { Operation } from './start.ts';
 import { chooseReplica, runOnReplica } from './delegate.ts';
-import { type DrillFacts, type DrillPlan, runDrill } from './run-drill.ts';
+import { type DrillPlan, runDrill } from './run-drill.ts';
 import { type Findings, recorded } from './recorded.ts';
 
 export interface DrillRequest {
@@ -15,8 +16,6 @@ export interface DrillRequest {
   readonly label?: string | undefined;
   readonly member?: string | undefined;
 }
-
-export type DrillResult = RunRecord & DrillFacts;
 
 /** The latest backup is chosen even if it is known to be bad, so that an older one cannot hide that. */
 export function planDrill(
@@ -71,7 +70,7 @@ async function runSomewhere(
   if (replica === undefined) return runDrill(operation, plan);
   findings.member = replica.name;
   try {
-    return await runOnReplica<DrillFacts>(operation, replica, 'drill', plan);
+    return await runOnReplica(operation, replica, 'drill', { ...BACKUP_API.replicaDrill, body: plan });
   } catch (error) {
     if (member !== undefined || problemOf('backup', error).code !== BACKUP_ERRORS.replicaUnusable.code) throw error;
     findings.member = operation.setup.context.name;

@@ -8,6 +8,7 @@ import { logFailure, problemOf } from '../../host/problem-of.ts';
 import type { BackupContext } from '../member/setup.ts';
 import { checkProgram, isAtLeast, runPgBackRest } from '../pgbackrest/run.ts';
 import { changeState, type RepositoryState } from '../records.ts';
+import type { ExpireResult } from '../status.ts';
 import { expiryRefusal, retentionArguments } from './choices.ts';
 import type { Operation, Service } from './start.ts';
 
@@ -15,11 +16,6 @@ export interface ExpireRequest {
   /** Expire this backup and those that depend on it. */
   readonly label?: string | undefined;
   readonly isDryRun?: boolean;
-}
-
-export interface ExpireResult {
-  readonly expired: readonly string[];
-  readonly dry_run: boolean;
 }
 
 const OVERDUE_MS = 86_400_000;

@@ -27,6 +27,7 @@ import { WalPath } from '../archive/coverage.ts';
 import { freeBytes, RESERVE_BYTES } from '../disk-watch.ts';
 import type { Setup } from '../member/setup.ts';
 import { runAttached } from '../pgbackrest/run.ts';
+import type { DrillFacts } from '../status.ts';
 import type { Operation } from './start.ts';
 
 export interface DrillPlan {
@@ -34,16 +35,6 @@ export interface DrillPlan {
   readonly timeline: number;
   /** Replay ends with this segment. */
   readonly last_segment: string;
-}
-
-export interface DrillFacts {
-  /** From the start of the restore until the copy accepted writes. */
-  readonly restore_ms: number;
-  readonly replayed_lsn: string;
-  /** Null if no commit followed the backup. */
-  readonly last_commit_at: string | null;
-  readonly amcheck: 'passed' | 'skipped';
-  readonly queries: number;
 }
 
 const AMCHECK_SINCE = 14;

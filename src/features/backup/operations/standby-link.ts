@@ -9,6 +9,7 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { atMost, type Deadline, poll, within } from '../../../system/deadline.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
+import { BACKUP_API } from '../api.ts';
 import type { Setup } from '../member/setup.ts';
 import { configFiles } from '../pgbackrest/repository.ts';
 import { runAttached, withoutOverrides } from '../pgbackrest/run.ts';
@@ -66,11 +67,7 @@ export async function withServer<T>(
   const [host, { port }] = [leaderHost(setup), context.settings()];
   const [certificate, peer] = await Promise.all([
     newIdentity(setup, 'kornak-primary', host),
-    callFeature<{ readonly certificate: string }>(context, replica, {
-      feature: 'backup',
-      method: 'POST',
-      path: '/replica/certificate',
-    }),
+    callFeature(context, replica, BACKUP_API.replicaCertificate),
     assertFree(host, port),
   ]).catch((error: unknown) => {
     throw new KornakError(BACKUP_ERRORS.replicaUnusable({ member: replica.name, detail: reasonOf(error) }));

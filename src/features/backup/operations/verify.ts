@@ -3,14 +3,9 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { coverageOf, gapToText } from '../archive/coverage.ts';
 import { runPgBackRest } from '../pgbackrest/run.ts';
-import type { RunRecord } from '../status.ts';
+import type { VerifyResult } from '../status.ts';
 import type { Operation } from './start.ts';
 import { recorded } from './recorded.ts';
-
-export interface VerifyResult extends RunRecord {
-  readonly backups: number;
-  readonly wal_segments: number;
-}
 
 const NAMES_MAX = 100;
 const NAMES_SHOWN = 5;

@@ -31,7 +31,8 @@ import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import type { Warning } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { BackupStatus, BackupType } from '../../backup/status.ts';
+import { BACKUP_API } from '../../backup/api.ts';
+import type { BackupType } from '../../backup/status.ts';
 import { planSignal, runSignal } from '../../monitor/sessions/signal.ts';
 import { shownProblem } from '../failure.ts';
 import type { Action, ConfigDocument, Overview, Plan } from '../protocol.ts';
@@ -229,14 +230,11 @@ const BACKUP_CONTENT = {
 } as const;
 
 function backup(type: BackupType, { cluster, view, client }: ActionFacts): PlannedAction {
-  const [member, feature] = [leaderMember(view), 'backup'] as const;
+  const member = leaderMember(view);
   if (member === undefined) throw new Refusal(BACKUP_ERRORS.noLeader({ cluster }));
   return {
     async preview() {
-      const { listing, running, problems } = await callFeature<BackupStatus>(client, member, {
-        feature,
-        path: '/status',
-      });
+      const { listing, running, problems } = await callFeature(client, member, BACKUP_API.status);
       return {
         steps: [
           `Copy ${BACKUP_CONTENT[type]} to ${listing?.repository ?? 'the repository'}. The cluster stays online.`,
@@ -251,16 +249,11 @@ function backup(type: BackupType, { cluster, view, client }: ActionFacts): Plann
     },
     // The leader owns the record. Its task is followed as well, because Kornak 0.2 writes none.
     async run({ observer, onChange, requestedBy = '' }) {
-      const started = await callFeature<TaskRecord>(client, member, {
-        feature,
-        method: 'POST',
-        path: '/backups',
-        body: { type },
-      });
+      const started = await callFeature(client, member, { ...BACKUP_API.create, body: { type } });
       const onTask = (task: TaskRecord): void =>
         onChange?.({ ...task, detail: type, requested_by: requestedBy, excludes: [] });
       onTask(started);
-      await awaitTask(client, { member, feature, started, onTask }, observer);
+      await awaitTask(client, { member, endpoint: BACKUP_API.create, started, onTask }, observer);
     },
   };
 }

@@ -1,5 +1,5 @@
 // The last 24 hours of the charts, in memory. Samples older than an hour are merged, so there are about 1,050 in all.
-import type { Sample, SampleField, Series } from '../protocol.ts';
+import { type Sample, SAMPLE_FIELDS, type SampleField, type Series } from '../protocol.ts';
 import type { ActivityCounters } from '../status.ts';
 
 export const SAMPLE_MS = 10_000;
@@ -125,7 +125,7 @@ function mergedBefore(endAt: number, samples: readonly Sample[]): readonly Sampl
 }
 
 function mergedSample(at: number, samples: readonly Sample[]): Sample {
-  const fields = (Object.keys(MERGERS) as SampleField[]).map((field) => {
+  const fields = SAMPLE_FIELDS.map((field) => {
     const all = samples.map((sample) => sample[field] ?? {});
     const names = [...new Set(all.flatMap((series) => Object.keys(series)))];
     return [

@@ -1,10 +1,10 @@
 // Collects the points of the charts from all members.
 import type { Member } from '../../../core/model/cluster.ts';
-import { callFeature } from '../../../client/feature-client.ts';
+import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
 import type { RoutingStatus } from '../../routing/status.ts';
+import { DASHBOARD_API } from '../api.ts';
 import type { Sample, Series } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
-import type { ActivityCounters } from '../status.ts';
 import type { ClusterMonitor } from './cluster-monitor.ts';
 import type { MemberCounters } from './history.ts';
 import { memberRows } from './members.ts';
@@ -15,11 +15,10 @@ const BUDGET_MS = 4_000;
 function ask<Body>(
   source: DashboardSource,
   member: Member | undefined,
-  path: string,
-  feature: 'dashboard' | 'routing' = 'dashboard',
+  call: FeatureCall<Body>,
 ): Promise<Body | undefined> {
   if (member === undefined) return Promise.resolve(undefined);
-  return callFeature<Body>(source, member, { feature, path, budgetMs: BUDGET_MS }).catch(() => undefined);
+  return callFeature(source, member, { ...call, budgetMs: BUDGET_MS }).catch(() => undefined);
 }
 
 export function collectCounters(source: DashboardSource, monitor: ClusterMonitor): Promise<readonly MemberCounters[]> {
@@ -29,7 +28,7 @@ export function collectCounters(source: DashboardSource, monitor: ClusterMonitor
       const location = facts.probes.get(name)?.answer?.status?.location;
       const member = reachable.find((it) => it.name === name);
       const local = member?.name === source.name ? source.local : undefined;
-      const counters = await (local?.counters() ?? ask<ActivityCounters>(source, member, '/counters'));
+      const counters = await (local?.counters() ?? ask(source, member, DASHBOARD_API.counters));
       const walPosition = location === undefined ? undefined : Number(location);
       return { ...counters, name, lagBytes, walPosition };
     }),
@@ -40,7 +39,9 @@ export function collectCounters(source: DashboardSource, monitor: ClusterMonitor
 export async function poolQueues(source: DashboardSource, monitor: ClusterMonitor): Promise<Series> {
   const member = monitor.reachable().findLast(({ data }) => data.kornak !== undefined);
   const proxies =
-    source.local?.proxies() ?? (await ask<RoutingStatus>(source, member, '/status', 'routing'))?.proxies ?? [];
+    source.local?.proxies() ??
+    (await ask<RoutingStatus>(source, member, { feature: 'routing', path: '/status' }))?.proxies ??
+    [];
   return Object.fromEntries(
     proxies.flatMap((it) => (it.state === 'ok' && it.waiting !== undefined ? [[it.router, it.waiting]] : [])),
   );
@@ -51,8 +52,7 @@ export async function earlierSamples(source: DashboardSource, members: readonly 
   const histories = await Promise.all(
     members.map(
       async (member) =>
-        (await ask<readonly Sample[]>(source, member, '/history/day')) ??
-        ask<readonly Sample[]>(source, member, '/history'),
+        (await ask(source, member, DASHBOARD_API.lastDay)) ?? ask(source, member, DASHBOARD_API.lastHour),
     ),
   );
   return histories.map((samples) => samples ?? []).toSorted((a, b) => b.length - a.length)[0] ?? [];

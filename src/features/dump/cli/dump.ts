@@ -2,7 +2,6 @@
 import { resolve } from 'node:path';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import type { TaskRecord } from '../../../core/model/task.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { sizeText } from '../../../core/model/units.ts';
@@ -14,8 +13,9 @@ import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { withJsonFailure } from '../../backup/cli/shared.ts';
+import { DUMP_API } from '../api.ts';
 import { checkedRestore, type DumpRestoreRequest, usageError } from '../request.ts';
-import type { Dump, DumpListing, DumpRestored } from '../status.ts';
+import type { Dump } from '../status.ts';
 
 export interface ListFlags {
   readonly json?: boolean;
@@ -65,22 +65,15 @@ function namesOf({ databases }: Dump): readonly string[] {
 async function runCreate(named: string | undefined, flags: CreateFlags, session: Session): Promise<number> {
   const leader = leaderOf(await viewOf(named, session), named, session);
   const body = { databases: flags.database };
-  const task = await callFeature<TaskRecord>(session, leader, {
-    feature: 'dump',
-    method: 'POST',
-    path: '/dumps',
-    body,
-  });
+  const task = await callFeature(session, leader, { ...DUMP_API.create, body });
   if (!flags.wait) return print(session, flags, task, `Started task ${task.id} on ${leader.name}.`);
-  const dump = await followTask<Dump>(session, leader, 'dump', task);
+  const dump = await followTask(session, leader, DUMP_API.create, task);
   return print(session, flags, dump, `Dump ${dump.id} is complete: ${namesOf(dump).join(', ')} (${sizeOf(dump)}).`);
 }
 
 /** Asks every member, because the directory may not be shared. Oldest first. */
 async function findDumps(members: readonly Member[], session: Session): Promise<readonly Found[]> {
-  const answers = await Promise.allSettled(
-    members.map((member) => callFeature<DumpListing>(session, member, { feature: 'dump', path: '/dumps' })),
-  );
+  const answers = await Promise.allSettled(members.map((member) => callFeature(session, member, DUMP_API.list)));
   const [first] = answers;
   if (first?.status === 'rejected' && answers.every(({ status }) => status === 'rejected')) throw first.reason;
   const found = new Map<string, Found>();
@@ -131,13 +124,8 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
             .map(({ name }) => name),
         };
   const member = holders.includes(leader.name) ? leader : (members.find(({ name }) => name === holders[0]) ?? leader);
-  const task = await callFeature<TaskRecord>(session, member, {
-    feature: 'dump',
-    method: 'POST',
-    path: '/restore',
-    body: checkedRestore(body),
-  });
-  const result = await followTask<DumpRestored>(session, member, 'dump', task);
+  const task = await callFeature(session, member, { ...DUMP_API.restore, body: checkedRestore(body) });
+  const result = await followTask(session, member, DUMP_API.restore, task);
   const what = result.table === null ? '' : `table ${result.table} in `;
   const roles = result.created_roles.length === 0 ? '' : ` Created roles: ${result.created_roles.join(', ')}.`;
   const rows = result.rows === undefined ? '' : `\nRows: ${result.rows}`;

@@ -8,14 +8,16 @@ import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { HIDDEN } from '../../../core/settings/mask.ts';
 import { callMember, failureDetail } from '../../../client/call-member.ts';
-import { callFeature } from '../../../client/feature-client.ts';
+import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
 import { ownVersion } from '../../../client/own-version.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import type { EffectiveValue } from '../../../ports/config-api.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { MONITOR_API, statsCall } from '../api.ts';
+import { LINES_MAX, LOG_SOURCES } from '../choices.ts';
 import type { FoundMembers } from '../find-members.ts';
-import { inTimeOrder, LINES_MAX, LOG_SOURCES, type LogEntry, type MemberLogs } from '../logs/logs.ts';
+import { inTimeOrder, type LogEntry } from '../logs/logs.ts';
 import { logLine } from './show-logs.ts';
 import { errorText } from '../query.ts';
 import { withoutSecretText, withoutSecretValues } from '../secrets.ts';
@@ -36,7 +38,7 @@ const BUDGET_MS = 12_000;
 const TAR_MS = 60_000;
 const ARCHIVE_BYTES_MAX = 256 * 1024 * 1024;
 /** Views with query text are left out, because it may contain personal data. */
-const VIEWS = ['replication', 'wal', 'slots'];
+const VIEWS = ['replication', 'wal', 'slots'] as const;
 
 /** Returns the path. An existing file is never replaced. */
 export async function writeBundle(
@@ -116,8 +118,8 @@ async function memberFiles(
   const { status, explanation, inspection } = evidence.members.find(({ name }) => name === member.name) ?? {};
   const attempt = <T>(what: string, work: Promise<T>): Promise<T | undefined> =>
     work.catch((error: unknown) => void missing.push(`Not collected: ${what} of ${member.name}: ${errorText(error)}`));
-  const feature = <T>(path: string): Promise<T> =>
-    callFeature<T>(session, member, { feature: 'monitor', path, budgetMs: BUDGET_MS });
+  const feature = <T>(call: FeatureCall<T>): Promise<T> =>
+    callFeature(session, member, { ...call, budgetMs: BUDGET_MS });
   const document = async (path: '/patroni' | '/kornak/explain' | '/kornak/config'): Promise<unknown> => {
     const reply = await callMember(member, { method: 'GET', path, budgetMs: BUDGET_MS }, session);
     if (reply.kind !== 'answered' || !/^[[{]/.test(reply.body)) throw new Error(failureDetail(reply));
@@ -131,14 +133,17 @@ async function memberFiles(
       explain: document('/kornak/explain'),
       settings: document('/kornak/config').then(settingsByKey),
     }),
-    ...(inspection && { inspection: Promise.resolve(inspection), parameters: feature('/parameters') }),
-    ...(inspection && Object.fromEntries(VIEWS.map((view) => [view, feature(`/stats/${view}`)]))),
+    ...(inspection && { inspection: Promise.resolve(inspection), parameters: feature(MONITOR_API.parameters) }),
+    ...(inspection && Object.fromEntries(VIEWS.map((view) => [view, feature(statsCall(view))]))),
   }).map(async ([name, work]) =>
     json(`members/${fileName(member.name)}/${name}.json`, (await attempt(name, work)) ?? null),
   );
   // One request for each source, so that a busy log does not crowd out the others.
   const logs = (inspection === undefined ? [] : LOG_SOURCES).map(async (source) => {
-    const found = await attempt(`${source} log`, feature<MemberLogs>(`/logs?source=${source}&lines=${LINES_MAX}`));
+    const found = await attempt(
+      `${source} log`,
+      feature({ ...MONITOR_API.logs, params: { source, lines: LINES_MAX } }),
+    );
     missing.push(...(found?.notes ?? []).map(({ text }) => `Not collected: ${source} log of ${member.name}: ${text}`));
     return found?.entries ?? [];
   });

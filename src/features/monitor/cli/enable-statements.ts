@@ -9,11 +9,12 @@ import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { shellCommand } from '../../../system/shell-quote.ts';
 import { findMembers } from '../../../client/members/find.ts';
+import { MONITOR_API } from '../api.ts';
+import type { MemberStatements } from '../stats/stats.ts';
 import { plain, plainJson } from '../text.ts';
 import { leaderOf, type StatsOptions } from './show-stats.ts';
-import { preloads, type MemberStatements } from '../stats/statements.ts';
+import { preloads } from '../stats/statements.ts';
 
-const PATH = { feature: 'monitor', path: '/statements' } as const;
 const CONFIG_MS = 15_000;
 const APPLIED_WITHIN_MS = 30_000;
 const POLL_MS = 500;
@@ -25,7 +26,7 @@ export async function enableStatements(options: StatsOptions, session: Session):
   const states = await statesOf(found.members, session);
   const libraries = librariesToSet(states);
   if ((states.find(({ member }) => member === leader.name)?.schema ?? null) === null)
-    await callFeature(session, leader, { ...PATH, method: 'POST' });
+    await callFeature(session, leader, MONITOR_API.enableStatements);
   if (libraries !== undefined) {
     await setLibraries(leader, libraries, session);
     await untilApplied(found.members, session);
@@ -53,7 +54,7 @@ export async function enableStatements(options: StatsOptions, session: Session):
 /** Leaves out the members that run Patroni or an older Kornak. */
 async function statesOf(members: readonly Member[], session: Session): Promise<readonly MemberStatements[]> {
   const states = members.map((member) =>
-    callFeature<MemberStatements>(session, member, PATH).catch((error: unknown) => {
+    callFeature(session, member, MONITOR_API.statements).catch((error: unknown) => {
       if (error instanceof Refusal && error.problem.code === HOST_ERRORS.unsupported.code) return undefined;
       throw error;
     }),

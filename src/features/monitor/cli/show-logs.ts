@@ -1,14 +1,16 @@
 import type { Member } from '../../../core/model/cluster.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
-import { withParameters, callFeature } from '../../../client/feature-client.ts';
+import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
 import { localStamp } from '../../../ctl/output/local-time.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { findMembers, memberNamed, requireMembers } from '../../../client/members/find.ts';
+import { MONITOR_API } from '../api.ts';
+import { DEFAULT_LINES, LINES_MAX } from '../choices.ts';
 import { errorText } from '../query.ts';
 import { plain, plainJson } from '../text.ts';
-import { DEFAULT_LINES, inTimeOrder, LINES_MAX, type LogEntry, type MemberLogs } from '../logs/logs.ts';
+import { inTimeOrder, type LogEntry, type MemberLogs } from '../logs/logs.ts';
 
 export interface LogsOptions {
   readonly cluster: string | undefined;
@@ -118,14 +120,10 @@ class LogReader {
     this.#arrived.push(...(logs?.entries ?? []));
   }
 
-  async #ask(member: Member, parameters: Parameters<typeof withParameters>[1]): Promise<MemberLogs | undefined> {
-    const path = withParameters('/logs', { ...parameters, source: this.#options.source.join(',') || undefined });
+  async #ask(member: Member, parameters: FeatureCall['params']): Promise<MemberLogs | undefined> {
+    const params = { ...parameters, source: this.#options.source.join(',') || undefined };
     try {
-      const logs = await callFeature<MemberLogs>(this.#session, member, {
-        feature: 'monitor',
-        path,
-        budgetMs: BUDGET_MS,
-      });
+      const logs = await callFeature(this.#session, member, { ...MONITOR_API.logs, params, budgetMs: BUDGET_MS });
       this.#cursors.set(member.name, logs.cursor);
       this.#warn(
         member,

@@ -1,14 +1,15 @@
 import type { Member } from '../../../core/model/cluster.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
-import { withParameters, callFeature } from '../../../client/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { watched } from '../../../ctl/terminal/watched.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { findMembers, type FoundMembers, memberNamed, requireMembers } from '../../../client/members/find.ts';
+import { statsCall } from '../api.ts';
 import { plain, plainJson, withPlainErrors } from '../text.ts';
 import { type Block, blockLines, statsBlocks, type Style } from './print-stats.ts';
-import type { Stats, StatsView } from '../stats/stats.ts';
+import type { StatsView } from '../stats/stats.ts';
 
 export interface MemberChoice {
   readonly cluster: string | undefined;
@@ -34,13 +35,8 @@ export interface StatsOptions extends ViewOptions {
 
 export function showStats(options: StatsOptions, session: Session): Promise<number> {
   const { view, database, limit, sort, all } = options;
-  const path = withParameters(`/stats/${view}`, { database, limit, sort, all: all && 'true' });
-  return showView(
-    options,
-    session,
-    (member) => callFeature<Stats>(session, member, { feature: 'monitor', path }),
-    statsBlocks<StatsView>,
-  );
+  const call = statsCall(view, { database, limit, sort, all });
+  return showView(options, session, (member) => callFeature(session, member, call), statsBlocks<StatsView>);
 }
 
 /** Each round of a watch looks for the leader again, so it follows a failover. */

@@ -1,14 +1,17 @@
 // The libraries that sort text on this host. An index that was built with another version may give wrong results.
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
 import type { Query } from '../../feature.ts';
 import { jsonRows, selectRow } from '../query.ts';
 
-export interface CollationFacts {
+export const COLLATION_FACTS = z.object({
   /** Null if the cluster has no collation that depends on the library. */
-  readonly libc: string | null;
-  readonly icu: string | null;
+  libc: z.string().nullable(),
+  icu: z.string().nullable(),
   /** The recorded version is replicated. So if two members sort a database differently, at least one of them lists it. */
-  readonly mismatches: readonly { readonly database: string; readonly recorded: string; readonly actual: string }[];
-}
+  mismatches: z.array(z.object({ database: z.string(), recorded: z.string(), actual: z.string() })),
+});
+export type CollationFacts = Shape<typeof COLLATION_FACTS>;
 
 const DATABASES = `
   select datname as database, datcollversion as recorded, pg_database_collation_actual_version(oid) as actual

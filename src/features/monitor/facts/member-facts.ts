@@ -1,117 +1,137 @@
 // What one member knows about itself.
-import type { CollationFacts } from './collations.ts';
-import type { OutdatedProgram } from './programs.ts';
-import type { WorkloadFacts } from './workload.ts';
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
+import { COLLATION_FACTS } from './collations.ts';
+import { OUTDATED_PROGRAM } from './programs.ts';
+import { WORKLOAD_FACTS } from './workload.ts';
 
-export interface MemberFacts {
-  readonly member: string;
-  /** The member's clock when the facts were complete, in milliseconds since 1970. */
-  readonly clock_ms: number;
-  readonly disks: readonly DiskFacts[];
-  readonly certificates: readonly CertificateFacts[];
-  /** The paths that are missing from `disks` and `certificates` because they could not be read. */
-  readonly unreadable?: { readonly disks: readonly string[]; readonly certificates: readonly string[] };
-  /** Null if PostgreSQL did not answer. `postgres_error` then has the reason. */
-  readonly postgres: PostgresFacts | null;
-  readonly postgres_error: string | null;
-  /** Set if the reason is that this time limit ran out. */
-  readonly postgres_timeout_ms?: number;
-  /** PostgreSQL refused the login because it has no free connection. */
-  readonly is_full?: boolean;
-  /** Each is absent if it could not be read, and in Kornak 0.2. */
-  readonly workload?: WorkloadFacts | undefined;
-  readonly collations?: CollationFacts | undefined;
-  readonly outdated_programs?: readonly OutdatedProgram[] | undefined;
-  /** Why `workload` or `collations` is absent although PostgreSQL answered. */
-  readonly query_errors?: readonly string[];
-  /** The alerts have taken `workload` from the previous reading. */
-  readonly is_workload_stale?: true;
-}
+const DISK_USE = z.enum(['data', 'wal', 'tablespace', 'state', 'log']);
+export type DiskUse = Shape<typeof DISK_USE>;
 
 /** One file system. */
-export interface DiskFacts {
-  readonly path: string;
-  readonly uses: readonly DiskUse[];
+const DISK_FACTS = z.object({
+  path: z.string(),
+  uses: z.array(DISK_USE),
   /** Both exclude the space that is reserved for root. */
-  readonly total_bytes: number;
-  readonly free_bytes: number;
-}
-
-export type DiskUse = 'data' | 'wal' | 'tablespace' | 'state' | 'log';
+  total_bytes: z.number(),
+  free_bytes: z.number(),
+});
+export type DiskFacts = Shape<typeof DISK_FACTS>;
 
 /** The certificate that expires first in a file. For a file with several authorities, it is the one that expires last. */
-export interface CertificateFacts {
+const CERTIFICATE_FACTS = z.object({
   /** The setting that names the file, such as `restapi.certfile`. */
-  readonly setting: string;
-  readonly path: string;
-  readonly subject: string;
-  readonly expires_at: string;
-}
-
-export interface PostgresFacts {
-  /** 150018 is 15.18. */
-  readonly version: number;
-  readonly is_in_recovery: boolean;
-  readonly is_replay_paused: boolean;
-  readonly replication: readonly ReplicationRow[];
-  readonly receiver: ReceiverFacts | null;
-  readonly slots: readonly SlotRow[];
-  readonly archiver: ArchiverFacts;
-  /** The TLS files that the server uses, by parameter name. */
-  readonly tls_files: Readonly<Record<string, string>>;
-}
+  setting: z.string(),
+  path: z.string(),
+  subject: z.string(),
+  expires_at: z.string(),
+});
+export type CertificateFacts = Shape<typeof CERTIFICATE_FACTS>;
 
 /** A standby or another client that streams WAL from this server. */
-export interface ReplicationRow {
-  readonly name: string;
-  readonly client_addr: string | null;
-  readonly state: string;
-  readonly sync_state: string;
-  readonly sync_priority: number;
-  readonly write_lag_bytes: number | null;
-  readonly flush_lag_bytes: number | null;
-  readonly replay_lag_bytes: number | null;
-  /** PostgreSQL reports no time while the standby is idle and has caught up. */
-  readonly write_lag_seconds: number | null;
-  readonly flush_lag_seconds: number | null;
-  readonly replay_lag_seconds: number | null;
-}
+export const REPLICATION_ROW = z
+  .object({
+    name: z.string(),
+    client_addr: z.string().nullable(),
+    state: z.string(),
+    sync_state: z.string(),
+    sync_priority: z.number(),
+    write_lag_bytes: z.number().nullable(),
+    flush_lag_bytes: z.number().nullable(),
+    replay_lag_bytes: z.number().nullable(),
+    /** PostgreSQL reports no time while the standby is idle and has caught up. */
+    write_lag_seconds: z.number().nullable(),
+    flush_lag_seconds: z.number().nullable(),
+    replay_lag_seconds: z.number().nullable(),
+  })
+  .meta({ id: 'ReplicationRow' });
 
-export interface ReceiverFacts {
-  readonly status: string;
-  readonly sender_host: string | null;
-  readonly sender_port: number | null;
-  readonly slot_name: string | null;
-  /** WAL that has been received and not yet replayed. */
-  readonly unreplayed_bytes: number | null;
-  readonly last_message_seconds: number | null;
-}
+export const RECEIVER_FACTS = z
+  .object({
+    status: z.string(),
+    sender_host: z.string().nullable(),
+    sender_port: z.number().nullable(),
+    slot_name: z.string().nullable(),
+    /** WAL that has been received and not yet replayed. */
+    unreplayed_bytes: z.number().nullable(),
+    last_message_seconds: z.number().nullable(),
+  })
+  .meta({ id: 'ReceiverFacts' });
+export type ReceiverFacts = Shape<typeof RECEIVER_FACTS>;
 
-export interface SlotRow {
-  readonly name: string;
-  readonly type: 'physical' | 'logical';
-  readonly plugin: string | null;
-  readonly database: string | null;
-  readonly is_active: boolean;
-  readonly is_temporary: boolean;
-  /** reserved, extended, unreserved or lost. */
-  readonly wal_status: string | null;
-  readonly retained_bytes: number | null;
-  /** The number of transactions by which the slot holds back vacuum. */
-  readonly xmin_age: number | null;
-}
+export const SLOT_ROW = z
+  .object({
+    name: z.string(),
+    type: z.enum(['physical', 'logical']),
+    plugin: z.string().nullable(),
+    database: z.string().nullable(),
+    is_active: z.boolean(),
+    is_temporary: z.boolean(),
+    /** reserved, extended, unreserved or lost. */
+    wal_status: z.string().nullable(),
+    retained_bytes: z.number().nullable(),
+    /** The number of transactions by which the slot holds back vacuum. */
+    xmin_age: z.number().nullable(),
+  })
+  .meta({ id: 'SlotRow' });
+export type SlotRow = Shape<typeof SLOT_ROW>;
 
-export interface ArchiverFacts {
-  /** Whether this server archives in its current role. */
-  readonly is_enabled: boolean;
-  /** WAL is waiting, and the last attempt to archive it failed. */
-  readonly is_failing: boolean;
-  readonly waiting_files: number;
-  readonly oldest_waiting_seconds: number | null;
-  readonly archived_count: number;
-  readonly failed_count: number;
-  readonly last_archived_wal: string | null;
-  readonly last_archived_at: string | null;
-  readonly last_failed_wal: string | null;
-  readonly last_failed_at: string | null;
-}
+export const ARCHIVER_FACTS = z
+  .object({
+    /** Whether this server archives in its current role. */
+    is_enabled: z.boolean(),
+    /** WAL is waiting, and the last attempt to archive it failed. */
+    is_failing: z.boolean(),
+    waiting_files: z.number(),
+    oldest_waiting_seconds: z.number().nullable(),
+    archived_count: z.number(),
+    failed_count: z.number(),
+    last_archived_wal: z.string().nullable(),
+    last_archived_at: z.string().nullable(),
+    last_failed_wal: z.string().nullable(),
+    last_failed_at: z.string().nullable(),
+  })
+  .meta({ id: 'ArchiverFacts' });
+export type ArchiverFacts = Shape<typeof ARCHIVER_FACTS>;
+
+const POSTGRES_FACTS = z.object({
+  /** 150018 is 15.18. */
+  version: z.number(),
+  is_in_recovery: z.boolean(),
+  is_replay_paused: z.boolean(),
+  replication: z.array(REPLICATION_ROW),
+  receiver: RECEIVER_FACTS.nullable(),
+  slots: z.array(SLOT_ROW),
+  archiver: ARCHIVER_FACTS,
+  /** The TLS files that the server uses, by parameter name. */
+  tls_files: z.record(z.string(), z.string()),
+});
+export type PostgresFacts = Shape<typeof POSTGRES_FACTS>;
+
+export const MEMBER_FACTS = z
+  .object({
+    member: z.string(),
+    /** The member's clock when the facts were complete, in milliseconds since 1970. */
+    clock_ms: z.number(),
+    disks: z.array(DISK_FACTS),
+    certificates: z.array(CERTIFICATE_FACTS),
+    /** The paths that are missing from `disks` and `certificates` because they could not be read. */
+    unreadable: z.object({ disks: z.array(z.string()), certificates: z.array(z.string()) }).optional(),
+    /** Null if PostgreSQL did not answer. `postgres_error` then has the reason. */
+    postgres: POSTGRES_FACTS.nullable(),
+    postgres_error: z.string().nullable(),
+    /** Set if the reason is that this time limit ran out. */
+    postgres_timeout_ms: z.number().optional(),
+    /** PostgreSQL refused the login because it has no free connection. */
+    is_full: z.boolean().optional(),
+    /** Each is absent if it could not be read, and in Kornak 0.2. */
+    workload: WORKLOAD_FACTS.optional(),
+    collations: COLLATION_FACTS.optional(),
+    outdated_programs: z.array(OUTDATED_PROGRAM).optional(),
+    /** Why `workload` or `collations` is absent although PostgreSQL answered. */
+    query_errors: z.array(z.string()).optional(),
+    /** The alerts have taken `workload` from the previous reading. */
+    is_workload_stale: z.literal(true).optional(),
+  })
+  .meta({ id: 'MemberFacts' });
+export type MemberFacts = Shape<typeof MEMBER_FACTS>;

@@ -1,6 +1,8 @@
 // Finds the member's programs that still run from a binary that an update has replaced.
 import { readFile, readlink, realpath, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
 import { livePostmaster, pidFrom } from '../../../postgres/control/find-postmaster.ts';
 import { isDefined } from '../../../system/is-defined.ts';
 import { readProcess, title } from '../../../system/process-table.ts';
@@ -8,10 +10,8 @@ import { readIfPresent } from '../../../system/write-file.ts';
 
 const SERVICES = ['etcd', 'haproxy', 'pgbouncer'] as const;
 
-export interface OutdatedProgram {
-  readonly program: 'postgres' | 'agent' | (typeof SERVICES)[number];
-  readonly path: string;
-}
+export const OUTDATED_PROGRAM = z.object({ program: z.enum(['postgres', 'agent', ...SERVICES]), path: z.string() });
+export type OutdatedProgram = Shape<typeof OUTDATED_PROGRAM>;
 
 const DELETED = ' (deleted)';
 const TICK_MS = 10;

@@ -1,93 +1,100 @@
 // What applications do to a server: its connections, lock waits and open transactions, and how far vacuum is behind. The query reads
 // shared memory, two small catalogs and a directory. It returns no query text, because these facts end up in notifications.
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
 import type { Query } from '../../feature.ts';
 import { jsonRows, selectRow } from '../query.ts';
 import { seconds } from './postgres-facts.ts';
 
-export interface WorkloadFacts {
-  readonly connections: ConnectionFacts;
-  /** The CONNECTION LIMIT of a role or a database that is closest to being reached. */
-  readonly fullest_limit: ConnectionLimit | null;
-  /** Null if no session has waited for a second. */
-  readonly lock_queue: LockQueue | null;
-  /** Both leave out vacuum, index builds, backups and dumps. */
-  readonly oldest_transaction: SessionFacts | null;
-  readonly longest_idle_transaction: SessionFacts | null;
-  readonly oldest_prepared: PreparedFacts | null;
-  readonly oldest_xid: DatabaseAge;
-  readonly oldest_multixact: DatabaseAge;
-  /** Large multixacts use up this space long before their IDs are old. */
-  readonly multixact_members_percent: number;
-  /** The owner of the oldest transaction ID that vacuum must keep. */
-  readonly vacuum_holder: VacuumHolder | null;
-  /** Most recent first. */
-  readonly checksum_failures: readonly ChecksumFailures[];
-}
-
-export interface ConnectionFacts {
+const CONNECTION_FACTS = z.object({
   /** `max_connections` without the reserved ones. */
-  readonly limit: number;
-  readonly used: number;
-  readonly idle: number;
-  readonly idle_in_transaction: number;
-  readonly waiting_for_lock: number;
-  readonly top_user: string | null;
-}
+  limit: z.number(),
+  used: z.number(),
+  idle: z.number(),
+  idle_in_transaction: z.number(),
+  waiting_for_lock: z.number(),
+  top_user: z.string().nullable(),
+});
+export type ConnectionFacts = Shape<typeof CONNECTION_FACTS>;
 
-export interface ConnectionLimit {
-  readonly kind: 'role' | 'database';
-  readonly name: string;
-  readonly used: number;
-  readonly limit: number;
-}
+const CONNECTION_LIMIT = z.object({
+  kind: z.enum(['role', 'database']),
+  name: z.string(),
+  used: z.number(),
+  limit: z.number(),
+});
 
-export interface SessionFacts {
-  readonly pid: number;
-  readonly user: string | null;
-  readonly database: string | null;
-  readonly application: string | null;
-  /** For a background process, its type. */
-  readonly state: string;
-  readonly transaction_seconds: number | null;
-  readonly state_seconds: number | null;
-}
+const SESSION_FACTS = z
+  .object({
+    pid: z.number(),
+    user: z.string().nullable(),
+    database: z.string().nullable(),
+    application: z.string().nullable(),
+    /** For a background process, its type. */
+    state: z.string(),
+    transaction_seconds: z.number().nullable(),
+    state_seconds: z.number().nullable(),
+  })
+  .meta({ id: 'SessionFacts' });
+export type SessionFacts = Shape<typeof SESSION_FACTS>;
 
-export interface LockQueue {
-  readonly waiting: number;
+const LOCK_QUEUE = z.object({
+  waiting: z.number(),
   /** How long the statement of the median waiter has run. */
-  readonly wait_seconds: number;
+  wait_seconds: z.number(),
   /** The session at the head of that waiter's queue. Null if it has just ended, or is a prepared transaction. */
-  readonly blocker: SessionFacts | null;
-  readonly is_blocker_prepared: boolean;
-}
+  blocker: SESSION_FACTS.nullable(),
+  is_blocker_prepared: z.boolean(),
+});
+export type LockQueue = Shape<typeof LOCK_QUEUE>;
 
-export interface PreparedFacts {
-  readonly gid: string;
-  readonly owner: string | null;
-  readonly database: string;
-  readonly seconds: number;
+const PREPARED_FACTS = z.object({
+  gid: z.string(),
+  owner: z.string().nullable(),
+  database: z.string(),
+  seconds: z.number(),
   /** The number of all prepared transactions. */
-  readonly total: number;
-}
+  total: z.number(),
+});
 
-export interface DatabaseAge {
-  readonly database: string;
-  readonly age: number;
-}
+const DATABASE_AGE = z.object({ database: z.string(), age: z.number() });
+export type DatabaseAge = Shape<typeof DATABASE_AGE>;
 
-export interface VacuumHolder {
-  readonly kind: 'session' | 'standby' | 'prepared transaction' | 'replication slot';
+const VACUUM_HOLDER = z.object({
+  kind: z.enum(['session', 'standby', 'prepared transaction', 'replication slot']),
   /** For a session, its pid. */
-  readonly name: string;
-  readonly age: number;
-}
+  name: z.string(),
+  age: z.number(),
+});
+export type VacuumHolder = Shape<typeof VACUUM_HOLDER>;
 
-export interface ChecksumFailures {
+const CHECKSUM_FAILURES = z.object({
   /** Null for the shared catalogs. */
-  readonly database: string | null;
-  readonly count: number;
-  readonly seconds_ago: number;
-}
+  database: z.string().nullable(),
+  count: z.number(),
+  seconds_ago: z.number(),
+});
+
+export const WORKLOAD_FACTS = z.object({
+  connections: CONNECTION_FACTS,
+  /** The CONNECTION LIMIT of a role or a database that is closest to being reached. */
+  fullest_limit: CONNECTION_LIMIT.nullable(),
+  /** Null if no session has waited for a second. */
+  lock_queue: LOCK_QUEUE.nullable(),
+  /** Both leave out vacuum, index builds, backups and dumps. */
+  oldest_transaction: SESSION_FACTS.nullable(),
+  longest_idle_transaction: SESSION_FACTS.nullable(),
+  oldest_prepared: PREPARED_FACTS.nullable(),
+  oldest_xid: DATABASE_AGE,
+  oldest_multixact: DATABASE_AGE,
+  /** Large multixacts use up this space long before their IDs are old. */
+  multixact_members_percent: z.number(),
+  /** The owner of the oldest transaction ID that vacuum must keep. */
+  vacuum_holder: VACUUM_HOLDER.nullable(),
+  /** Most recent first. */
+  checksum_failures: z.array(CHECKSUM_FAILURES),
+});
+export type WorkloadFacts = Shape<typeof WORKLOAD_FACTS>;
 
 function firstRow(select: string): string {
   return `(select to_json(r) from (${select} limit 1) r)`;
@@ -143,7 +150,7 @@ const CHAIN = `
     order by a.wait_event_type is not distinct from 'Lock', a.xact_start nulls first limit 1) blocker
   where depth < 8`;
 
-const LOCK_QUEUE = `
+const LOCK_QUEUE_SQL = `
   select (select count(*) from waiters) as waiting, ${seconds('now() - query_start')} as wait_seconds,
     ${firstRow(`${SESSIONS} where pid = (select pid from chain where depth > 0 order by depth desc limit 1)`)} as blocker,
     exists (select from chain where pid = 0) as is_blocker_prepared
@@ -154,7 +161,7 @@ const PREPARED = `
   from pg_prepared_xacts order by prepared`;
 
 /** Every snapshot is as old as the oldest running transaction, so among equals the owner of the transaction ID comes first. */
-const VACUUM_HOLDER = `
+const VACUUM_HOLDER_SQL = `
   select kind, name, age(id) as age from (
     select 'prepared transaction' as kind, gid as name, transaction as id, 0 as rank from pg_prepared_xact()
     union all select 'session', pid::text, backend_xid, 0 from activity
@@ -176,7 +183,7 @@ const MULTIXACT_MEMBERS = `
   select 100 * count(*) * 32 * (current_setting('block_size')::int / 20 * 4) / ${2 ** 32}
   from pg_ls_dir('pg_multixact/members') where current_setting('server_version_num')::int < 190000`;
 
-const CHECKSUM_FAILURES = `
+const CHECKSUM_FAILURES_SQL = `
   select datname as database, checksum_failures as count, ${seconds('now() - checksum_last_failure')} as seconds_ago
   from pg_stat_database where checksum_failures > 0 order by 3 limit 10`;
 
@@ -191,15 +198,15 @@ const WORKLOAD = `
   transactions as (${TRANSACTIONS})
   select ${firstRow(CONNECTIONS)} as connections,
     ${firstRow(FULLEST_LIMIT)} as fullest_limit,
-    ${firstRow(LOCK_QUEUE)} as lock_queue,
+    ${firstRow(LOCK_QUEUE_SQL)} as lock_queue,
     ${firstRow('select * from transactions order by transaction_seconds desc')} as oldest_transaction,
     ${firstRow(`select * from transactions where state like 'idle in transaction%' order by state_seconds desc`)} as longest_idle_transaction,
     ${firstRow(PREPARED)} as oldest_prepared,
     ${oldestDatabase('age(datfrozenxid)')} as oldest_xid,
     ${oldestDatabase('mxid_age(datminmxid)')} as oldest_multixact,
     (${MULTIXACT_MEMBERS}) as multixact_members_percent,
-    ${firstRow(VACUUM_HOLDER)} as vacuum_holder,
-    ${jsonRows(CHECKSUM_FAILURES)} as checksum_failures`;
+    ${firstRow(VACUUM_HOLDER_SQL)} as vacuum_holder,
+    ${jsonRows(CHECKSUM_FAILURES_SQL)} as checksum_failures`;
 
 export function workloadFacts(query: Query): Promise<WorkloadFacts> {
   return selectRow<WorkloadFacts>(query, WORKLOAD);

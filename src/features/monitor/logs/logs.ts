@@ -1,30 +1,31 @@
 // The response of `GET /kornak/monitor/logs`.
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
+import { LOG_SOURCES } from '../choices.ts';
 
-export const LOG_SOURCES = ['agent', 'postgres', 'etcd', 'haproxy'] as const;
 export type LogSource = (typeof LOG_SOURCES)[number];
 
-export const DEFAULT_LINES = 200;
-export const LINES_MAX = 10_000;
-
-export interface LogEntry {
+const LOG_ENTRY = z.object({
   /** ISO 8601 in UTC, so the texts sort by time. */
-  readonly time: string;
-  readonly member: string;
-  readonly source: LogSource;
+  time: z.string(),
+  member: z.string(),
+  source: z.enum(LOG_SOURCES),
   /** Without its timestamp. It may have several lines. */
-  readonly text: string;
-}
+  text: z.string(),
+});
+export type LogEntry = Shape<typeof LOG_ENTRY>;
 
-export interface MemberLogs {
+export const MEMBER_LOGS = z.object({
   /** Oldest first. */
-  readonly entries: readonly LogEntry[];
+  entries: z.array(LOG_ENTRY),
   /** Older entries of the requested period were left out. */
-  readonly is_truncated: boolean;
+  is_truncated: z.boolean(),
   /** Logs that exist but could not be read in full. */
-  readonly notes: readonly { readonly source: LogSource; readonly text: string }[];
+  notes: z.array(z.object({ source: z.enum(LOG_SOURCES), text: z.string() })),
   /** Pass it as `after` to get only newer entries. */
-  readonly cursor: string;
-}
+  cursor: z.string(),
+});
+export type MemberLogs = Shape<typeof MEMBER_LOGS>;
 
 /** A message from one source. */
 export interface LogRecord {

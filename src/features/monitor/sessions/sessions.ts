@@ -1,55 +1,59 @@
 // The documents of `/kornak/monitor/sessions`, and the blocking tree.
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
+import { DEFAULT_SESSIONS, SESSION_ACTIONS } from '../choices.ts';
 
-export const SESSION_ACTIONS = ['cancel', 'end'] as const;
 export type SessionAction = (typeof SESSION_ACTIONS)[number];
-export const DEFAULT_SESSIONS = 30;
 
-export interface ServerSession {
+const SERVER_SESSION = z.object({
   /** 0 stands for the prepared transactions, which have no process. */
-  readonly pid: number;
+  pid: z.number(),
   /** In UTC, with microseconds. Together with the pid, it identifies the session. */
-  readonly started_at: string | null;
-  readonly query_started_at: string | null;
-  readonly backend_type: string;
-  readonly database: string | null;
-  readonly user: string | null;
-  readonly application: string | null;
-  readonly client_addr: string | null;
-  readonly state: string | null;
-  readonly wait_event: string | null;
+  started_at: z.string().nullable(),
+  query_started_at: z.string().nullable(),
+  backend_type: z.string(),
+  database: z.string().nullable(),
+  user: z.string().nullable(),
+  application: z.string().nullable(),
+  client_addr: z.string().nullable(),
+  state: z.string().nullable(),
+  wait_event: z.string().nullable(),
   /** The lock that it waits for. */
-  readonly lock: { readonly mode: string; readonly target: string; readonly relation: number | null } | null;
-  readonly blocked_by: readonly number[];
+  lock: z.object({ mode: z.string(), target: z.string(), relation: z.number().nullable() }).nullable(),
+  blocked_by: z.array(z.number()),
   /** Its transaction has committed locally, and no synchronous standby has confirmed it yet. */
-  readonly waits_for_standby: boolean;
-  readonly is_kornak: boolean;
-  readonly session_seconds: number | null;
-  readonly transaction_seconds: number | null;
-  readonly state_seconds: number | null;
+  waits_for_standby: z.boolean(),
+  is_kornak: z.boolean(),
+  session_seconds: z.number().nullable(),
+  transaction_seconds: z.number().nullable(),
+  state_seconds: z.number().nullable(),
   /** The running query, or else the last one. */
-  readonly query: string | null;
-}
+  query: z.string().nullable(),
+});
+export type ServerSession = Shape<typeof SERVER_SESSION>;
 
-export interface TreeSession extends ServerSession {
+const TREE_SESSION = SERVER_SESSION.extend({
   /** It waits for the nearest row above it with a lower depth. */
-  readonly depth: number;
+  depth: z.number(),
   /** The sessions that wait for it, directly or through others. */
-  readonly blocking_count: number;
-}
+  blocking_count: z.number(),
+});
+export type TreeSession = Shape<typeof TREE_SESSION>;
 
-export interface SessionList {
-  readonly member: string;
-  readonly taken_at: string;
-  readonly max_connections: number;
+export const SESSION_LIST = z.object({
+  member: z.string(),
+  taken_at: z.string(),
+  max_connections: z.number(),
   /** The counts cover all client connections, whatever the filters. */
-  readonly total: number;
-  readonly active: number;
-  readonly idle_in_transaction: number;
-  readonly waiting_for_lock: number;
+  total: z.number(),
+  active: z.number(),
+  idle_in_transaction: z.number(),
+  waiting_for_lock: z.number(),
   /** The sessions that match the filters, but are beyond the limit. */
-  readonly omitted_count: number;
-  readonly rows: readonly TreeSession[];
-}
+  omitted_count: z.number(),
+  rows: z.array(TREE_SESSION),
+});
+export type SessionList = Shape<typeof SESSION_LIST>;
 
 export interface SessionFilter {
   readonly limit?: number | undefined;
@@ -66,10 +70,11 @@ export interface SignalRequest {
   readonly allow_unreplicated?: boolean | undefined;
 }
 
-export interface SignalResult {
+export const SIGNAL_RESULT = z.object({
   /** False if the process has received the signal, but has not yet acted on it. */
-  readonly has_stopped: boolean;
-}
+  has_stopped: z.boolean(),
+});
+export type SignalResult = Shape<typeof SIGNAL_RESULT>;
 
 /** In a queue, each session is blocked by all those ahead of it. */
 const BLOCKERS_MAX = 20;

@@ -1,9 +1,10 @@
 // Plans and requests the cancelling of a query or the end of a session, for kornakctl and the dashboard.
 import type { Client } from '../../../client/client.ts';
-import { callFeature, withParameters } from '../../../client/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { MONITOR_API } from '../api.ts';
 import {
   canBeSignalled,
   type ServerSession,
@@ -11,7 +12,6 @@ import {
   type SessionFilter,
   type SessionList,
   type SignalRequest,
-  type SignalResult,
   type TreeSession,
 } from './sessions.ts';
 
@@ -41,8 +41,10 @@ export function fetchSessions(
   member: Member,
   { limit, pid, database, all }: SessionFilter,
 ): Promise<SessionList> {
-  const path = withParameters('/sessions', { limit, pid, database, all: all === true ? 'true' : undefined });
-  return callFeature(client, member, { feature: 'monitor', path });
+  return callFeature(client, member, {
+    ...MONITOR_API.sessions,
+    params: { limit, pid, database, all: all || undefined },
+  });
 }
 
 export function sessionText({ pid, user, database, application, client_addr: client }: ServerSession): string {
@@ -97,8 +99,8 @@ export async function planSignal(client: Caller, member: Member, target: SignalT
 
 /** Throws Refusal unless the query or the session has stopped. */
 export async function runSignal(client: Caller, member: Member, { action, pid, ...body }: SignalTarget): Promise<void> {
-  const call = { feature: 'monitor', method: 'POST', path: `/sessions/${pid}/${action}`, body } as const;
-  if ((await callFeature<SignalResult>(client, member, call)).has_stopped) return;
+  const call = { ...MONITOR_API.signal, params: { pid, action }, body };
+  if ((await callFeature(client, member, call)).has_stopped) return;
   const detail = 'it has received the signal, but is still running';
   throw new Refusal(MONITOR_ERRORS.signalUnconfirmed({ pid, member: member.name, detail }));
 }

@@ -3,14 +3,15 @@ import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { isTooManyConnections } from '../../../postgres/sql/sql-connection.ts';
 import type { LocalMember, Query } from '../../feature.ts';
+import { DEFAULT_LIMIT, QUERY_SORTS, TABLE_SORTS } from '../choices.ts';
 import { ARCHIVER, RECEIVER, REPLICATION, SLOTS, WAL_END } from '../facts/postgres-facts.ts';
 import type { StatsQuery } from '../requests.ts';
 import { errorText, jsonRows, selectRow, selectRows } from '../query.ts';
 import { secretsIn, withoutSecretText } from '../secrets.ts';
 import { connectionStats, lockStats, relationNames } from './activity.ts';
 import { statementStats } from './statements.ts';
-import { DEFAULT_LIMIT, QUERY_SORTS, type Stats, type StatsData, type StatsRequest } from './stats.ts';
-import { type StatsView, TABLE_SORTS } from './stats.ts';
+import type { Stats, StatsData, StatsRequest } from './stats.ts';
+import type { StatsView } from './stats.ts';
 import { type DatabaseTables, databaseTables, topTables } from './tables.ts';
 
 interface Server {

@@ -2,28 +2,9 @@
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Query } from '../../feature.ts';
+import type { QUERY_SORTS } from '../choices.ts';
 import { jsonRows, selectRow } from '../query.ts';
-import type { QUERY_SORTS, StatsData, StatsRequest } from './stats.ts';
-
-/** The response of `GET /kornak/monitor/statements`. */
-export interface MemberStatements extends StatementsState {
-  readonly member: string;
-  readonly is_set_locally: boolean;
-}
-
-export interface StatementsState {
-  /** The extension's files are installed. */
-  readonly is_available: boolean;
-  /** The running server has preloaded the library. */
-  readonly is_loaded: boolean;
-  /** The schema of the extension in the agent's database, quoted. Null if it has not been created. */
-  readonly schema: string | null;
-  /** shared_preload_libraries as the next restart will apply it. */
-  readonly preload: string;
-  readonly is_set_by_alter_system: boolean;
-  /** Versions before 1.8 (PostgreSQL 13) have other column names, even on a newer server. */
-  readonly has_exec_columns: boolean;
-}
+import type { StatementsState, StatsData, StatsRequest } from './stats.ts';
 
 const STATE = `
   with entry as (

@@ -1,14 +1,10 @@
 // The responses of `GET /kornak/monitor/stats/VIEW`, which `kornakctl stats VIEW --json` prints unchanged.
-import type { ArchiverFacts, ReceiverFacts, ReplicationRow, SlotRow } from '../facts/member-facts.ts';
+import { z } from 'zod';
+import type { SchemaOf, Shape } from '../../../client/endpoint.ts';
+import { STATS_VIEWS } from '../choices.ts';
+import { ARCHIVER_FACTS, RECEIVER_FACTS, REPLICATION_ROW, SLOT_ROW } from '../facts/member-facts.ts';
 
-export const STATS_VIEWS = ['replication', 'wal', 'slots', 'connections', 'queries', 'tables', 'locks'] as const;
 export type StatsView = (typeof STATS_VIEWS)[number];
-
-/** The first of each list is the default. */
-export const QUERY_SORTS = ['mean', 'total', 'calls', 'rows'] as const;
-export const TABLE_SORTS = ['dead', 'size', 'live', 'writes', 'scans', 'name'] as const;
-export const DEFAULT_LIMIT = 20;
-export const LIMIT_MAX = 5_000;
 
 export interface StatsRequest {
   /** The number of rows, for connections, queries, tables and locks. */
@@ -29,110 +25,134 @@ export type Stats<View extends StatsView = StatsView> = {
   } & StatsData[Each];
 }[View];
 
-/** Kornak 0.2 does not send the optional fields. */
-export interface StatsData {
-  readonly replication: { readonly receiver: ReceiverFacts | null; readonly rows: readonly ReplicationRow[] };
-  readonly wal: WalStats;
-  readonly slots: { readonly rows: readonly SlotRow[] };
-  readonly connections: ConnectionCounts & { readonly rows: readonly SessionRow[] };
-  readonly queries: {
-    /** How many of Kornak's own statements were left out. */
-    readonly own_count?: number;
-    readonly rows: readonly QueryRow[];
-  };
-  readonly tables: {
-    readonly table_count: number;
-    readonly database_count?: number;
-    /** Databases that could not be read. */
-    readonly skipped: readonly {
-      readonly database: string;
-      readonly reason: string;
-      readonly is_out_of_time?: boolean;
-    }[];
-    readonly rows: readonly TableRow[];
-  };
-  readonly locks: { readonly waiting_count: number; readonly rows: readonly LockRow[] };
-}
-
-export interface WalStats {
-  readonly lsn: string;
+const WAL_STATS = z.object({
+  lsn: z.string(),
   /** The size of the files in pg_wal. */
-  readonly directory_bytes: number;
-  readonly file_count: number;
-  readonly max_wal_size_bytes: number;
-  readonly retained_by_slots_bytes: number;
-  readonly since_checkpoint_bytes: number;
-  readonly last_checkpoint_at: string;
-  readonly archiver: ArchiverFacts;
-}
+  directory_bytes: z.number(),
+  file_count: z.number(),
+  max_wal_size_bytes: z.number(),
+  retained_by_slots_bytes: z.number(),
+  since_checkpoint_bytes: z.number(),
+  last_checkpoint_at: z.string(),
+  archiver: ARCHIVER_FACTS,
+});
 
 /** Client connections to all databases, except the one that asks. */
-export interface ConnectionCounts {
-  readonly max_connections: number;
-  readonly total: number;
-  readonly active: number;
-  readonly idle: number;
-  readonly idle_in_transaction: number;
-  readonly waiting_for_lock: number;
-}
+const CONNECTION_COUNTS = z.object({
+  max_connections: z.number(),
+  total: z.number(),
+  active: z.number(),
+  idle: z.number(),
+  idle_in_transaction: z.number(),
+  waiting_for_lock: z.number(),
+});
 
-export interface SessionRow {
-  readonly pid: number;
-  readonly database: string | null;
-  readonly user: string | null;
-  readonly application: string;
-  readonly client_addr: string | null;
-  readonly state: string | null;
-  readonly wait_event: string | null;
-  readonly transaction_seconds: number | null;
-  readonly state_seconds: number | null;
-  readonly query: string | null;
-}
+const SESSION_ROW = z.object({
+  pid: z.number(),
+  database: z.string().nullable(),
+  user: z.string().nullable(),
+  application: z.string(),
+  client_addr: z.string().nullable(),
+  state: z.string().nullable(),
+  wait_event: z.string().nullable(),
+  transaction_seconds: z.number().nullable(),
+  state_seconds: z.number().nullable(),
+  query: z.string().nullable(),
+});
 
-export interface QueryRow {
+const QUERY_ROW = z.object({
   /** Text, because it needs 64 bits. */
-  readonly query_id: string | null;
-  readonly database: string | null;
-  readonly user: string | null;
-  readonly calls: number;
-  readonly total_ms: number;
-  readonly mean_ms: number;
-  readonly max_ms: number;
-  readonly rows: number;
-  readonly cache_hit_percent: number | null;
-  readonly query: string | null;
-}
+  query_id: z.string().nullable(),
+  database: z.string().nullable(),
+  user: z.string().nullable(),
+  calls: z.number(),
+  total_ms: z.number(),
+  mean_ms: z.number(),
+  max_ms: z.number(),
+  rows: z.number(),
+  cache_hit_percent: z.number().nullable(),
+  query: z.string().nullable(),
+});
+export type QueryRow = Shape<typeof QUERY_ROW>;
 
-export interface TableRow {
-  readonly database: string;
-  readonly schema: string;
-  readonly table: string;
+const TABLE_ROW = z.object({
+  database: z.string(),
+  schema: z.string(),
+  table: z.string(),
   /** With indexes and TOAST. Null while the table is locked exclusively. */
-  readonly total_bytes: number | null;
-  readonly live_rows: number;
+  total_bytes: z.number().nullable(),
+  live_rows: z.number(),
   /** The counters are neither replicated nor restored. `estimate` is the planner's, and `unknown` means that it has none. */
-  readonly live_rows_source?: 'counter' | 'estimate' | 'unknown';
-  readonly dead_rows: number;
-  readonly inserted: number;
-  readonly updated: number;
-  readonly deleted: number;
-  readonly seq_scans: number;
-  readonly index_scans: number;
-  readonly last_vacuum_at: string | null;
-  readonly last_analyze_at: string | null;
-}
+  live_rows_source: z.enum(['counter', 'estimate', 'unknown']).optional(),
+  dead_rows: z.number(),
+  inserted: z.number(),
+  updated: z.number(),
+  deleted: z.number(),
+  seq_scans: z.number(),
+  index_scans: z.number(),
+  last_vacuum_at: z.string().nullable(),
+  last_analyze_at: z.string().nullable(),
+});
+export type TableRow = Shape<typeof TABLE_ROW>;
 
 /** A session that waits for a lock, or that blocks another. Sessions that only block come first. */
-export interface LockRow {
+const LOCK_ROW = z.object({
   /** 0 is a prepared transaction. */
-  readonly pid: number;
-  readonly blocked_by: readonly number[];
-  readonly database: string | null;
-  readonly user: string | null;
-  readonly state: string | null;
+  pid: z.number(),
+  blocked_by: z.array(z.number()),
+  database: z.string().nullable(),
+  user: z.string().nullable(),
+  state: z.string().nullable(),
   /** The lock that the session waits for. */
-  readonly mode: string | null;
-  readonly target: string | null;
-  readonly transaction_seconds: number | null;
-  readonly query: string | null;
+  mode: z.string().nullable(),
+  target: z.string().nullable(),
+  transaction_seconds: z.number().nullable(),
+  query: z.string().nullable(),
+});
+
+/** Kornak 0.2 does not send the optional fields. */
+const STATS_DATA = z.object({
+  replication: z.object({ receiver: RECEIVER_FACTS.nullable(), rows: z.array(REPLICATION_ROW) }),
+  wal: WAL_STATS,
+  slots: z.object({ rows: z.array(SLOT_ROW) }),
+  connections: CONNECTION_COUNTS.extend({ rows: z.array(SESSION_ROW) }),
+  queries: z.object({
+    /** How many of Kornak's own statements were left out. */
+    own_count: z.number().optional(),
+    rows: z.array(QUERY_ROW),
+  }),
+  tables: z.object({
+    table_count: z.number(),
+    database_count: z.number().optional(),
+    /** Databases that could not be read. */
+    skipped: z.array(z.object({ database: z.string(), reason: z.string(), is_out_of_time: z.boolean().optional() })),
+    rows: z.array(TABLE_ROW),
+  }),
+  locks: z.object({ waiting_count: z.number(), rows: z.array(LOCK_ROW) }),
+});
+export type StatsData = Shape<typeof STATS_DATA>;
+
+export function statsSchema<View extends StatsView>(view: View): SchemaOf<Stats<View>> {
+  const { shape } = STATS_DATA.shape[view];
+  const schema: z.ZodType = z.object({ view: z.literal(view), member: z.string(), taken_at: z.string(), ...shape });
+  return schema as SchemaOf<Stats<View>>;
 }
+
+const STATEMENTS_STATE = z.object({
+  /** The extension's files are installed. */
+  is_available: z.boolean(),
+  /** The running server has preloaded the library. */
+  is_loaded: z.boolean(),
+  /** The schema of the extension in the agent's database, quoted. Null if it has not been created. */
+  schema: z.string().nullable(),
+  /** shared_preload_libraries as the next restart will apply it. */
+  preload: z.string(),
+  is_set_by_alter_system: z.boolean(),
+  /** Versions before 1.8 (PostgreSQL 13) have other column names, even on a newer server. */
+  has_exec_columns: z.boolean(),
+});
+export type StatementsState = Shape<typeof STATEMENTS_STATE>;
+
+/** The response of `GET /kornak/monitor/statements`. */
+export const MEMBER_STATEMENTS = STATEMENTS_STATE.extend({ member: z.string(), is_set_locally: z.boolean() });
+export type MemberStatements = Shape<typeof MEMBER_STATEMENTS>;

@@ -9,8 +9,9 @@ import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { withJsonFailure } from '../../backup/cli/shared.ts';
+import { RESTORE_API } from '../api.ts';
 import type { RestoreRequest } from '../request.ts';
-import type { Inspection, RestoreOutcome, RestorePlan, RestoreStatus } from '../status.ts';
+import { INSPECTION } from '../status.ts';
 import { memberToRestoreOn, memberWithRecord } from './choose-member.ts';
 import { confirmPlan, print } from './confirm.ts';
 import { actionOf, requestOf, type RestoreFlags } from './flags.ts';
@@ -49,12 +50,12 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
   return 0;
 }
 
-function call<Body>({ session, member }: Command, what: Omit<FeatureCall, 'feature'>): Promise<Body> {
-  return callFeature<Body>(session, member, { feature: 'restore', budgetMs: CALL_MS, ...what });
+function call<Body>({ session, member }: Command, what: FeatureCall<Body>): Promise<Body> {
+  return callFeature(session, member, { budgetMs: CALL_MS, ...what });
 }
 
-function post<Body = TaskRecord>(command: Command, path: string, body: unknown = {}): Promise<Body> {
-  return call<Body>(command, { method: 'POST', path, body });
+function post<Body>(command: Command, endpoint: FeatureCall<Body>, body: unknown = {}): Promise<Body> {
+  return call(command, { ...endpoint, body });
 }
 
 function confirm(command: Command, lines: readonly string[], plan: object, question?: string): Promise<boolean> {
@@ -63,37 +64,37 @@ function confirm(command: Command, lines: readonly string[], plan: object, quest
 
 async function start(command: Command, request: RestoreRequest): Promise<void> {
   const { session, member, cluster } = command;
-  const plan = await post<RestorePlan>(command, '/plan', request);
+  const plan = await post(command, RESTORE_API.plan, request);
   const question = plan.mode === 'inspect' ? undefined : `Restore cluster ${cluster}?`;
   if (!(await confirm(command, planLines(plan, request.exclusive === true), plan, question))) return;
-  const task = await post(command, '/start', request);
+  const task = await post(command, RESTORE_API.start, request);
   if (plan.mode !== 'inspect') return finish(command, { plan }, task);
-  const result = await followTask<Inspection>(session, member, 'restore', task);
+  const result = await followTask(session, member, { ...RESTORE_API.start, result: INSPECTION }, task);
   print(command, inspectionLines(result), { plan, result });
 }
 
 /** The cluster may have accepted commits since the operator confirmed the restore, so an interrupted one is confirmed again. */
 async function resume(command: Command): Promise<void> {
   const { session, cluster, flags } = command;
-  const status = flags.force === true ? undefined : await call<RestoreStatus>(command, { path: '/status' });
+  const status = flags.force === true ? undefined : await call(command, RESTORE_API.status);
   if (status?.task === null && status.undo === 'abort') {
     session.terminal.talk('Resuming discards every commit after the target, including those since the interruption.');
     if (!(await session.terminal.confirm(`Resume the restore of cluster ${cluster}?`)))
       throw new Refusal(RESTORE_ERRORS.notConfirmed());
   }
-  await finish(command, {}, await post(command, '/resume'));
+  await finish(command, {}, await post(command, RESTORE_API.resume));
 }
 
 async function undo(command: Command): Promise<void> {
   const { member, cluster } = command;
-  const status = await call<RestoreStatus>(command, { path: '/status' });
+  const status = await call(command, RESTORE_API.status);
   if (status.undo === null) {
     const reason = `no restore is unfinished, and ${member.name} does not keep the data from before the last one`;
     throw new Refusal(RESTORE_ERRORS.nothingToContinue({ action: 'undo', reason }));
   }
   const question = status.undo === 'abort' ? undefined : `Return cluster ${cluster} to its earlier data?`;
   if (await confirm(command, undoLines(status, member.name), status, question))
-    await finish(command, { plan: status }, await post(command, '/undo', { action: status.undo }));
+    await finish(command, { plan: status }, await post(command, RESTORE_API.undo, { action: status.undo }));
 }
 
 async function finish(command: Command, document: object, task: TaskRecord): Promise<void> {
@@ -101,7 +102,7 @@ async function finish(command: Command, document: object, task: TaskRecord): Pro
   session.terminal.talk(
     `This runs on ${member.name} even if you interrupt the command. "kornakctl restore --resume" waits again.`,
   );
-  const result = await followTask<RestoreOutcome>(session, member, 'restore', task).catch((error: unknown) => {
+  const result = await followTask(session, member, RESTORE_API.resume, task).catch((error: unknown) => {
     if (!(error instanceof Refusal) || !LOST.has(error.problem.code)) throw error;
     throw new Refusal(RESTORE_ERRORS.interrupted({ member: member.name, detail: error.message }));
   });
@@ -110,9 +111,7 @@ async function finish(command: Command, document: object, task: TaskRecord): Pro
 
 async function endInspections(command: Command, members: readonly Member[]): Promise<void> {
   const answers = await Promise.allSettled(
-    members.map((member) =>
-      call<{ removed: boolean }>({ ...command, member }, { method: 'DELETE', path: '/inspection' }),
-    ),
+    members.map((member) => call({ ...command, member }, RESTORE_API.endInspection)),
   );
   const removed = members
     .filter((_, index) => answers[index]?.status === 'fulfilled' && answers[index].value.removed)

@@ -10,6 +10,7 @@ import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../backup/archive/coverage.ts';
 import { withDiskWatch } from '../../backup/disk-watch.ts';
+import { RESTORE_API } from '../api.ts';
 import type { Host } from '../host.ts';
 import type { Tablespace } from '../plan/catalog.ts';
 import { assertSameSystem, type Survey, survey } from '../plan/survey.ts';
@@ -124,12 +125,7 @@ async function extract(host: Host, request: RestoreRequest, preparation: Prepara
   // If this fails, recovery may still find the WAL on this member, or not need it.
   const archiving =
     primary &&
-    callFeature(host.context, primary, {
-      feature: 'restore',
-      method: 'POST',
-      path: '/archive-wal',
-      budgetMs: ARCHIVE_MS,
-    }).catch((error: unknown) =>
+    callFeature(host.context, primary, { ...RESTORE_API.archiveWal, budgetMs: ARCHIVE_MS }).catch((error: unknown) =>
       host.context.log.log('WARNING', `could not archive the current WAL: ${reasonOf(error)}`),
     );
   const phase = host.drill === undefined ? `restoring backup ${route.backup.label}` : 'restoring files';

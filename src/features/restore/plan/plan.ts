@@ -5,12 +5,13 @@ import { isKeptForUndo } from '../../../core/model/restore.ts';
 import { whyNotStoppable } from '../../../core/stop/obstacles.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../backup/archive/coverage.ts';
+import { RESTORE_API } from '../api.ts';
 import { linksIn, walHomeOf } from '../copy/places.ts';
 import { librariesIn, memberSetting, schedulersAmong } from '../copy/server-settings.ts';
 import type { Host } from '../host.ts';
 import { readRecord } from '../records.ts';
 import type { RestoreRequest, Target } from '../request.ts';
-import { replacementNotes, type Replication, separationNotes } from '../side-effects.ts';
+import { replacementNotes, separationNotes } from '../side-effects.ts';
 import { registrationWarning } from '../source/registration.ts';
 import type { RestorePlan } from '../status.ts';
 import { isOfUpgradedCluster } from '../versions.ts';
@@ -96,8 +97,8 @@ function timelineNote({ problem, ifBeyond }: Discarded, { timeline }: RestoreReq
 /** The original's primary knows the names. A restore must not depend on its answer. */
 async function sideEffectNotes(host: Host, { view, origin, isSeparate }: Survey): Promise<readonly string[]> {
   const primary = runningPrimary(origin);
-  const call = { feature: 'restore', path: '/replication', budgetMs: ASK_MS } as const;
-  const replication = primary && (await callFeature<Replication>(host.context, primary, call).catch(() => undefined));
+  const call = { ...RESTORE_API.replication, budgetMs: ASK_MS };
+  const replication = primary && (await callFeature(host.context, primary, call).catch(() => undefined));
   if (!isSeparate) return replacementNotes(replication);
   const name = 'shared_preload_libraries';
   const setting = origin.config.value?.parameters[name];

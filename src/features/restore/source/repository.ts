@@ -6,6 +6,7 @@ import { callFeature } from '../../../client/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { BACKUP_API } from '../../backup/api.ts';
 import { type Catalog as RepositoryCatalog, segmentBytesOf } from '../../backup/archive/coverage.ts';
 import { readBackup, readCatalog, readInfo } from '../../backup/pgbackrest/catalog.ts';
 import { locationOf, stanzaOf } from '../../backup/pgbackrest/config.ts';
@@ -93,8 +94,8 @@ function descriptionOf({ stanza, location }: Repository): string {
 /** As far as the backup feature on this member knows. A restore must not depend on its answer. */
 async function backupStatus({ context }: Host): Promise<BackupStatus | undefined> {
   const self = context.cluster().view?.members.find(({ name }) => name === context.name);
-  const call = { feature: 'backup', path: '/status', budgetMs: STATUS_MS } as const;
-  return self && (await callFeature<BackupStatus>(context, self, call).catch(() => undefined));
+  const call = { ...BACKUP_API.status, budgetMs: STATUS_MS };
+  return self && (await callFeature(context, self, call).catch(() => undefined));
 }
 
 /** Only a verification finds damaged WAL, and reports it as a gap. A segment that was stored since then has filled the gap. */

@@ -5,7 +5,7 @@ import { countField } from '../../../core/layout/fields.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { BackupListing } from '../../backup/status.ts';
+import { BACKUP_API } from '../../backup/api.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import { type Host, readView } from '../../restore/host.ts';
 import { settingsFor } from '../../restore/source/repository-settings.ts';
@@ -130,7 +130,7 @@ function fullBackupsKept(site: Site): number | undefined {
 
 async function backupAgeMs(host: Host): Promise<number | undefined> {
   if (!hasBackups(host)) return undefined;
-  const { backups } = await callOn<BackupListing>(host, host.context.name, { feature: 'backup', path: '/backups' });
+  const { backups } = await callOn(host, host.context.name, BACKUP_API.list);
   const last = backups.findLast(({ state }) => state === 'ok');
   return last === undefined ? Infinity : Date.now() - Date.parse(last.finished_at);
 }

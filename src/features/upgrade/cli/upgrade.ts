@@ -1,4 +1,5 @@
 // `kornakctl upgrade`. The work runs as a task on a member, so it continues if this command is interrupted.
+import type { TaskEndpoint } from '../../../client/endpoint.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { PARENT_VARIABLE } from '../../../client/operator-identity.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
@@ -12,8 +13,9 @@ import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { timeToText, withJsonFailure } from '../../backup/cli/shared.ts';
 import { confirmPlan, print } from '../../restore/cli/confirm.ts';
+import { UPGRADE_API } from '../api.ts';
 import { clusterObstacle, refusalOf } from '../check/review.ts';
-import type { UpgradeOutcome, UpgradePlan, UpgradeStatus } from '../protocol.ts';
+import type { UpgradeStatus } from '../protocol.ts';
 import { hasPrimary } from '../run/afterwards.ts';
 import { outcomeLines, planLines } from './texts.ts';
 
@@ -79,11 +81,11 @@ async function start(command: Command): Promise<void> {
     keep: flags.keep,
     disable_subscriptions: flags.disableSubscriptions,
   };
-  const planning = await post(command, primary, '/plan', { ...request, rehearse: flags.rehearse });
-  const plan = await followTask<UpgradePlan>(session, primary, 'upgrade', planning);
+  const planning = await post(command, primary, UPGRADE_API.plan, { ...request, rehearse: flags.rehearse });
+  const plan = await followTask(session, primary, UPGRADE_API.plan, planning);
   if (plan.problems.length > 0) throw new Refusal(refusalOf(plan.problems));
   if (!(await confirm(command, planLines(cluster, plan), plan, `Upgrade cluster ${cluster}?`))) return;
-  const task = await post(command, primary, '/start', request);
+  const task = await post(command, primary, UPGRADE_API.start, request);
   session.terminal.talk(
     `This runs on ${primary.name} even if you interrupt the command. "kornakctl upgrade --resume" waits again.`,
   );
@@ -102,7 +104,7 @@ async function resume(command: Command): Promise<void> {
     const isSettled = hasPrimary(view) && statuses.some(({ member }) => member.name === view.leader?.name);
     if (isSettled || terminal.now().getTime() > endMs) {
       terminal.progress(undefined);
-      return follow(command, leaderOf(view), await post(command, leaderOf(view), '/resume'));
+      return follow(command, leaderOf(view), await post(command, leaderOf(view), UPGRADE_API.resume));
     }
     terminal.progress('waiting for a primary');
     await terminal.sleep(POLL_MS);
@@ -122,7 +124,7 @@ async function undo(command: Command): Promise<void> {
   ];
   const plan = { member: member.name, ...part };
   if (await confirm(command, lines, plan, `Return cluster ${command.cluster} to PostgreSQL ${part.from}?`))
-    await follow(command, member, await post(command, member, '/undo'), plan);
+    await follow(command, member, await post(command, member, UPGRADE_API.undo), plan);
 }
 
 async function finish(command: Command): Promise<void> {
@@ -136,7 +138,7 @@ async function finish(command: Command): Promise<void> {
       : `${name} deletes its old data directory, with any server logs in it.`,
   );
   if (await confirm(command, lines, { members }, `Finish the upgrade of cluster ${command.cluster}?`))
-    await follow(command, primary, await post(command, primary, '/finish'), { members });
+    await follow(command, primary, await post(command, primary, UPGRADE_API.finish), { members });
 }
 
 function leaderOf(view: ClusterView): Member {
@@ -152,15 +154,15 @@ async function statusesOf({ session, view }: Command): Promise<readonly (Upgrade
   const answers = await Promise.allSettled(
     view.members.map(async (member) => ({
       member,
-      ...(await callFeature<UpgradeStatus>(session, member, { feature: 'upgrade', path: '/status' })),
+      ...(await callFeature(session, member, UPGRADE_API.status)),
     })),
   );
   return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
 }
 
-function post({ session }: Command, member: Member, path: string, fields: object = {}): Promise<TaskRecord> {
+function post({ session }: Command, member: Member, endpoint: TaskEndpoint, fields: object = {}): Promise<TaskRecord> {
   const body = { ...fields, parent: process.env[PARENT_VARIABLE] || undefined };
-  return callFeature<TaskRecord>(session, member, { feature: 'upgrade', method: 'POST', path, body });
+  return callFeature(session, member, { ...endpoint, body });
 }
 
 function confirm(
@@ -178,7 +180,7 @@ function confirm(
 }
 
 async function follow(command: Command, member: Member, task: TaskRecord, plan?: object): Promise<void> {
-  const result = await followTask<UpgradeOutcome>(command.session, member, 'upgrade', task).catch((error: unknown) => {
+  const result = await followTask(command.session, member, UPGRADE_API.start, task).catch((error: unknown) => {
     if (!(error instanceof Refusal) || !LOST.has(error.problem.code)) throw error;
     throw new Refusal(UPGRADE_ERRORS.interrupted({ member: member.name, detail: error.message }));
   });

@@ -4,12 +4,12 @@ import type { RunningOperation } from '../../../client/record/operation.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { unfinishedRestore } from '../../../core/model/restore.ts';
-import type { TaskRecord } from '../../../core/model/task.ts';
 import { holdFor } from '../../../core/operations/holds.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { BACKUP_API } from '../../backup/api.ts';
 import type { BackupListing } from '../../backup/status.ts';
 import { BULK_MS, type Host, readView } from '../../restore/host.ts';
 import { inEachDatabase, SUBSCRIPTIONS } from '../check/facts.ts';
@@ -117,16 +117,14 @@ async function analyze(host: Host): Promise<readonly string[]> {
 export async function startBackup(site: Site): Promise<readonly string[]> {
   const { context, signal } = site;
   if (!hasBackups(site)) return [];
-  const call = { feature: 'backup', path: '/backups' } as const;
-  const read = (): Promise<BackupListing> => callOn(site, context.name, call);
+  const read = (): Promise<BackupListing> => callOn(site, context.name, BACKUP_API.list);
   const { backups } =
     (await poll(() => read().catch(() => undefined), RETRY_MS, deadlineIn(context.clock, WAIT_MS, signal))) ??
     (await read());
   // The backup feature may have been quicker. Another full backup would expire those from before the upgrade.
   if (backups.some(({ state }) => state === 'ok')) return [];
   const running = context.operations.list().find(({ kind, state }) => kind === 'backup' && state === 'running');
-  const { id } =
-    running ?? (await callOn<TaskRecord>(site, context.name, { ...call, method: 'POST', body: { type: 'full' } }));
+  const { id } = running ?? (await callOn(site, context.name, { ...BACKUP_API.create, body: { type: 'full' } }));
   return [`A full backup has started as operation ${id}. New commits can be restored only once it has finished.`];
 }
 

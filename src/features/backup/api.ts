@@ -1,0 +1,29 @@
+// The routes below /kornak/backup, for their handlers and their callers.
+import { z } from 'zod';
+import { endpointsOf } from '../../client/endpoint.ts';
+import {
+  BACKUP_LISTING,
+  BACKUP_RESULT,
+  BACKUP_STATUS,
+  DRILL_FACTS,
+  DRILL_RESULT,
+  EXPIRE_RESULT,
+  TAKEOVER,
+  VERIFY_RESULT,
+} from './status.ts';
+
+const { endpoint, task } = endpointsOf('backup');
+
+export const BACKUP_API = {
+  status: endpoint('GET', '/status', BACKUP_STATUS),
+  list: endpoint('GET', '/backups', BACKUP_LISTING),
+  create: task('/backups', BACKUP_RESULT),
+  verify: task('/verify', VERIFY_RESULT),
+  expire: task('/expire', EXPIRE_RESULT),
+  drill: task('/drill', DRILL_RESULT),
+  takeOver: endpoint('POST', '/take-over', TAKEOVER),
+  replicaCertificate: endpoint('POST', '/replica/certificate', z.object({ certificate: z.string() })),
+  replicaBackup: task('/replica/backup', z.string()),
+  replicaDrill: task('/replica/drill', DRILL_FACTS),
+  replicaArchive: endpoint('POST', '/replica/archive', z.array(z.string())),
+};
