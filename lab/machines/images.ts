@@ -17,7 +17,7 @@ export interface Image {
 
 const SERVERS = 'postgresql pgbackrest etcd-server etcd-client haproxy pgbouncer nftables procps ca-certificates';
 /** The repository has these too, but no image installs them. */
-const OPTIONAL = 'keepalived logrotate needrestart';
+const OPTIONAL = 'keepalived logrotate needrestart postgresql-postgis';
 
 /** Writes the index of the apt repository in the working directory. */
 export const INDEX_REPOSITORY =

@@ -165,7 +165,12 @@ export const SETUP_ERRORS = {
   packageUnavailable: defineError({
     code: 'KN0825',
     message: '{host} needs the package {name}, but {detail}',
-    hint: 'add an apt repository that has it (apt.postgresql.org has every PostgreSQL version), or use etcd.existing or another postgresql.version',
+    hint: 'add an apt repository that has it (apt.postgresql.org has every PostgreSQL version and most extensions), or use etcd.existing or another postgresql.version',
+  }),
+  extensionMissing: defineError({
+    code: 'KN0898',
+    message: 'an extension in the cluster file is not installed on {host}, which lacks {files}',
+    hint: 'correct its name, or name its Debian package in databases.DATABASE.extensions.NAME.packages',
   }),
   noPackageFile: defineError({
     code: 'KN0826',

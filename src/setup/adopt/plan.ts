@@ -4,7 +4,7 @@ import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
 import { isRunning, leaderOf, type ObservedHost } from '../observe/facts.ts';
-import { accessActions } from '../plan/cluster-steps.ts';
+import { accessActions, applicationActions } from '../plan/cluster-steps.ts';
 import { HostModel } from '../plan/host-model.ts';
 import { installActions } from '../plan/install-steps.ts';
 import { makePlan, type PlanInput } from '../plan/make-plan.ts';
@@ -166,7 +166,10 @@ class AdoptionPlanner {
         'Start the other services',
         observation.hosts.flatMap((host) => this.#start(host, others)),
       ),
-      serial('Create databases and users', on(this.#adoption.origin, ...accessActions(base.spec, undefined))),
+      serial(
+        'Create databases and users',
+        on(this.#adoption.origin, ...accessActions(base.spec, undefined), ...applicationActions(base.spec, undefined)),
+      ),
     ];
   }
 

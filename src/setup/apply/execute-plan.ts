@@ -8,11 +8,12 @@ import { SERVICES } from '../remote/services.ts';
 import { watchdogScript } from '../render/agent-files.ts';
 import { UNITS } from '../render/layout.ts';
 import { UPDATE_EXECUTORS } from '../update/actions.ts';
-import { createDatabase, createUser, grantPoolerAccess } from './access-actions.ts';
+import { alterUser, createDatabase, createExtension, createUser, grantPoolerAccess } from './access-actions.ts';
 import * as cluster from './cluster-actions.ts';
 import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
 import {
   accountScript,
+  checkExtensions,
   checkParameters,
   dataDirectoryScript,
   filesScript,
@@ -48,6 +49,7 @@ const EXECUTORS: Executors = {
   createAccount: (runner, { uid, gid }) => runner.change(accountScript(uid, gid)),
   checkParameters,
   checkPgbouncer: (runner) => runner.change(pgbouncerTrialScript(runner.context.spec.proxy.pgbouncer)),
+  checkExtensions: (runner, { files }) => checkExtensions(runner, files),
   watchdogDevice: (runner, { device }) => runner.change(watchdogScript(device)),
   dataDirectory: (runner, { path }) => runner.change(dataDirectoryScript(path)),
   repositoryDirectory: (runner, { path }) => runner.change(repositoryDirectoryScript(path)),
@@ -75,6 +77,8 @@ const EXECUTORS: Executors = {
   majorUpgrade: (runner, { to }) => cluster.majorUpgrade(runner, to),
   createDatabase: (runner, { database }) => createDatabase(runner, database),
   createUser: (runner, { user }) => createUser(runner, user),
+  alterUser: (runner, { name, changes }) => alterUser(runner, name, changes),
+  createExtension: (runner, { name, database }) => createExtension(runner, name, database),
   poolerAccess: grantPoolerAccess,
 };
 

@@ -1,11 +1,13 @@
 // Packages, files and services.
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { settingLines } from '../../features/routing/pgbouncer/config.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
+import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { linesOf, sha256 } from '../observe/host-facts.ts';
 import { unmaskStockScript } from '../observe/stock-services.ts';
 import { misspelledParameters } from '../plan/preflight.ts';
@@ -87,6 +89,13 @@ export async function checkParameters(runner: StepRunner): Promise<void> {
   const { stdout } = await runner.try(`${binDir(fixed['postgresql.version'])}/postgres --describe-config | cut -f 1`);
   const [problem] = misspelledParameters(runner.host, spec, linesOf(stdout.toLowerCase()));
   if (problem !== undefined) throw new Refusal(problem);
+}
+
+export async function checkExtensions(runner: StepRunner, files: readonly string[]): Promise<void> {
+  const present = linesOf((await runner.try(shellCommand('ls', ...files))).stdout);
+  const missing = files.filter((path) => !present.includes(path)).join(', ');
+  if (missing !== '')
+    throw new Refusal(SETUP_ERRORS.extensionMissing({ host: hostLabel(runner.host), files: missing }));
 }
 
 /** PgBouncer cannot check a file, so this starts one that has only a private socket. */

@@ -7,6 +7,7 @@ import type { WatchdogMode } from '../../core/model/watchdog.ts';
 import type { GroupAccess } from '../../features/admin/roles/plan-database.ts';
 import type { Workload } from '../tune/propose.ts';
 import type { AdoptSpec } from './adopt-section.ts';
+import type { ExtensionSpec } from './extensions.ts';
 
 export const ROLES = ['database', 'etcd', 'proxy'] as const;
 export type Role = (typeof ROLES)[number];
@@ -73,6 +74,14 @@ export interface UserSpec {
   readonly access: GroupAccess;
 }
 
+/** Setup leaves alone what is undefined. */
+export interface RoleOptions {
+  readonly name: string;
+  readonly canCreateDb: boolean | undefined;
+  readonly connectionLimit: number | undefined;
+  readonly settings: Readonly<Record<string, string>> | undefined;
+}
+
 export interface DashboardSpec {
   readonly port: number;
   /** `password` names a file in the secrets directory. */
@@ -89,6 +98,8 @@ export interface ClusterSpec {
   readonly databases: readonly string[];
   /** The owners of the databases come first. An owner of several has an entry for each. */
   readonly users: readonly UserSpec[];
+  readonly roleOptions: readonly RoleOptions[];
+  readonly extensions: readonly ExtensionSpec[];
   /** Networks in CIDR notation. */
   readonly clients: readonly string[];
   readonly existingEtcd: ExistingEtcd | undefined;

@@ -1,31 +1,15 @@
 // Every key of the cluster file. The reader and the JSON Schema derive from this.
 import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
 import { BACKUP_SETTINGS } from '../../config/features/backup.ts';
-import {
-  type Declared,
-  InvalidValue,
-  kind,
-  type LocalSetting,
-  type Place,
-  plainSection,
-} from '../../config/settings/declaration.ts';
-import {
-  duration,
-  flag,
-  freeMap,
-  integer,
-  lines,
-  oneOf,
-  parseMap,
-  parseText,
-  text,
-} from '../../config/settings/kinds.ts';
+import { InvalidValue, kind, type LocalSetting, type Place, plainSection } from '../../config/settings/declaration.ts';
+import { duration, flag, freeMap, integer, lines, oneOf, parseText, text } from '../../config/settings/kinds.ts';
 import { hostPortText, splitHostPort } from '../../config/values/address.ts';
 import { CROSS_SITE_POLICIES } from '../../core/model/sites.ts';
 import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
 import { isHost } from '../../features/routing/members.ts';
 import { PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
 import { ADOPT_SECTION } from './adopt-section.ts';
+import { DATABASES_SECTION, USERS_SECTION } from './database-sections.ts';
 import { nodeTags } from './node-tags.ts';
 import { DASHBOARD_SECTION, LOG_SECTION, PGBOUNCER_SECTION, WATCHDOG_SECTION } from './service-sections.ts';
 import {
@@ -39,10 +23,8 @@ import {
   parseHostName,
   parseName,
   parseNetwork,
-  parseSqlName,
   plainPath,
   secretReference,
-  sqlName,
 } from './value-kinds.ts';
 
 const port = (key: string, fallback: number, description: string): LocalSetting<number> =>
@@ -73,14 +55,6 @@ function serviceHosts(description: string): Collection<readonly (string | HostEn
     Array.isArray(value) ? value.map(parseName) : decodeHosts(value, place),
   );
   return { ...keepingEmpty(declare({ key: 'hosts', example: '[node-1, node-2, node-3]', description })), item: HOST };
-}
-
-function sqlObjects<Item>(item: LocalSetting<Item>, info: Declared & { default: unknown }): Collection<Named<Item>> {
-  const expand = (entry: unknown) => parseMap(entry ?? {});
-  const declare = kind({ types: ['map'] }, (value, place) =>
-    decodeNamed(value, place, { parseKey: parseSqlName, item, expand }),
-  );
-  return { ...declare(info), item };
 }
 
 /** A feature's section. It is kept as written, and checked after its secrets are filled in. */
@@ -186,18 +160,6 @@ const PROXY = plainSection({
   }),
 });
 
-const DATABASE = plainSection({
-  owner: sqlName({ key: 'owner', description: "The user with an owner's rights. The default is the database's name." }),
-})({ key: 'database', default: {}, description: 'A database.' });
-
-const USER = plainSection({
-  database: sqlName({ key: 'database', isRequired: true, example: 'app', description: 'One of databases.' }),
-  access: oneOf(
-    'read-write',
-    'read-only',
-  )({ key: 'access', default: 'read-write', description: 'What the user may do.' }),
-})({ key: 'user', isRequired: true, description: 'A user.' });
-
 const FIREWALL = plainSection({
   isEnabled: flag({ key: 'enabled', default: true, description: "Restrict the cluster's ports with nftables." }),
   admins: listOf(parseNetwork)({
@@ -237,12 +199,8 @@ export const CLUSTER_FILE = plainSection({
   nodes: NODES,
   adopt: ADOPT_SECTION,
   postgres: POSTGRESQL({ key: 'postgresql', default: {}, description: 'PostgreSQL.' }),
-  databases: sqlObjects(DATABASE, {
-    key: 'databases',
-    default: { app: {} },
-    description: 'Databases to create, by name.',
-  }),
-  users: sqlObjects(USER, { key: 'users', default: {}, description: 'Further users to create, by name.' }),
+  databases: DATABASES_SECTION,
+  users: USERS_SECTION,
   clients: keepingEmpty(
     listOf(parseNetwork)({
       key: 'allowed_clients',

@@ -17,8 +17,9 @@ import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { groupName, GROUPS } from '../../features/admin/roles/plan-database.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { type ClusterSpec, type Host, PORTS, SYSTEM_ROLES } from './cluster-spec.ts';
+import { type ClusterSpec, type Host, PORTS, SYSTEM_ROLES, type UserSpec } from './cluster-spec.ts';
 import { CLUSTER_FILE, type ClusterFile } from './declarations.ts';
+import { extensionSpec } from './extensions.ts';
 import { checkFeatureSection } from './feature-sections.ts';
 import { hbaDefect, hbaRules } from './hba-line.ts';
 import { assignRoles } from './host-roles.ts';
@@ -34,6 +35,10 @@ const OVERLAPS_STOCK_CLUSTER = /^\/var\/lib(\/postgresql(\/\d+(\/main(\/.*)?)?)?
 /** Every built-in parameter with such a name takes a number. */
 const NUMERIC_PARAMETERS =
   /^((max|min|tcp|bgwriter|checkpoint|log_min_duration)_\w+|\w+_(age|after|buffers|concurrency|cost|delay|factor|fraction|interval|limit|mem|memory|multiplier|naptime|rate|size|statistics_target|temp_files|threshold|timeout|workers))$/i;
+const NOT_A_NUMBER = [
+  'is not a number, or has an unknown unit',
+  'write it like 2.5GB; the units are B, kB, MB, GB, TB, us, ms, s, min, h and d',
+] as const;
 const FINDINGS_SHOWN = 20;
 
 export async function readClusterFile(path: string): Promise<ClusterSpec> {
@@ -72,7 +77,15 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
       remedy: 'add repository.path or repository.s3',
     });
   checkFeatureSection(ALERTS_SETTINGS, spec.alerts, report);
-  const checks = [databaseMistakes, userMistakes, postgresMistakes, parameterMistakes, hbaMistakes, virtualIpMistakes];
+  const checks = [
+    databaseMistakes,
+    userMistakes,
+    roleSettingMistakes,
+    postgresMistakes,
+    parameterMistakes,
+    hbaMistakes,
+    virtualIpMistakes,
+  ];
   for (const [where, reason, remedy] of checks.flatMap((mistakesIn) => [...mistakesIn(spec)]))
     refuse(report, 'invalidValue', { path: where, reason, remedy });
   check();
@@ -121,17 +134,28 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     log,
     postgres: { ...postgres, pgHba: postgres.pgHba ?? [] },
     databases: file.databases.map((database) => database.name),
-    users: [
-      ...file.databases.map(
-        (each) => ({ name: each.owner ?? each.name, database: each.name, access: 'owner' }) as const,
-      ),
-      ...users,
-    ],
+    users: usersOf(file),
+    roleOptions: users,
+    extensions: file.databases.flatMap((each) => each.extensions.map((written) => extensionSpec(each.name, written))),
     clients: file.clients ?? defaultClients(file.nodes.map(({ address }) => address)),
     existingEtcd: file.etcd.existing,
     firewall: firewall?.isEnabled === true ? firewall : undefined,
     ssh: { ...ssh, identityFile: local(ssh.identityFile), configFile: local(ssh.configFile) },
   };
+}
+
+/** An entry for an owner that asks for no further access only has options. */
+function usersOf({ databases, users }: ClusterFile): readonly UserSpec[] {
+  const owners = databases.map(({ name, owner = name }): UserSpec => ({
+    name: owner,
+    database: name,
+    access: 'owner',
+  }));
+  const others = users.flatMap(({ name, database, access }) => {
+    const isOwner = owners.some((each) => each.name === name && each.database === (database ?? each.database));
+    return isOwner && access === undefined ? [] : { name, database: database ?? '', access: access ?? 'read-write' };
+  });
+  return [...owners, ...others];
 }
 
 /** The neighbors of a public address are strangers. */
@@ -146,7 +170,13 @@ function defaultClients(addresses: readonly string[]): readonly string[] {
 
 type Mistake = readonly [path: Path, reason: string, remedy: string];
 
-function* databaseMistakes({ databases }: ClusterSpec): Generator<Mistake> {
+function* databaseMistakes({ databases, extensions }: ClusterSpec): Generator<Mistake> {
+  for (const { database } of extensions.filter(({ name }) => name === 'pg_cron').slice(1))
+    yield [
+      ['databases', database, 'extensions'],
+      'pg_cron can be in only one database',
+      'use cron.schedule_in_database',
+    ];
   for (const name of databases) {
     if (RESERVED_DATABASES.has(name) || name.startsWith('pg_'))
       yield [['databases', name], 'is a reserved name', 'choose another name'];
@@ -161,14 +191,21 @@ function* userMistakes({ databases, users }: ClusterSpec): Generator<Mistake> {
     const path = access === 'owner' ? ['databases', database] : ['users', name];
     if (RESERVED_ROLES.has(name) || name.startsWith('pg_') || groups.includes(name))
       yield [path, `the user name ${name} is reserved`, 'choose another name'];
-    if (!databases.includes(database))
+    if (database === '') yield [path, 'has no database', 'add database, with one of the names in databases'];
+    else if (!databases.includes(database))
       yield [[...path, 'database'], 'is not one of the databases', 'add it to databases'];
     if (
       access !== 'owner' &&
       users.some((each) => each.name === name && each.database === database && each.access === 'owner')
     )
-      yield [path, `already owns ${database}`, 'remove it from users'];
+      yield [path, `already owns ${database}`, 'remove its access'];
   }
+}
+
+function* roleSettingMistakes({ roleOptions }: ClusterSpec): Generator<Mistake> {
+  for (const { name, settings = {} } of roleOptions)
+    for (const [key, value] of Object.entries(settings))
+      if (isInvalidNumber(key, value)) yield [['users', name, 'settings', key], ...NOT_A_NUMBER];
 }
 
 function* parameterMistakes({ postgres }: ClusterSpec): Generator<Mistake> {
@@ -179,12 +216,7 @@ function* parameterMistakes({ postgres }: ClusterSpec): Generator<Mistake> {
     if (OWN_PARAMETERS.test(key)) yield [path, 'is set by Kornak on each node', 'remove it'];
     else if (typeof value === 'object')
       yield [path, 'must be text, a number or a boolean', 'write a list as one text with commas'];
-    else if (problem === undefined && isInvalidNumber(key, value))
-      yield [
-        path,
-        'is not a number, or has an unknown unit',
-        'write it like 2.5GB; the units are B, kB, MB, GB, TB, us, ms, s, min, h and d',
-      ];
+    else if (problem === undefined && isInvalidNumber(key, value)) yield [path, ...NOT_A_NUMBER];
     // After the semicolon, the reason says what the agent would use instead.
     else if (problem !== undefined) yield [path, problem.reason.replace(/;.*/, ''), 'correct or remove it'];
   }

@@ -36,8 +36,9 @@ nodes:
 
 # The default is one database, app, with the user app. Passwords are generated into my-cluster.secrets/users.
 #databases:
-#  shop: { owner: shop }
+#  shop: { owner: shop, extensions: [pg_trgm] }
 #users:
+#  shop: { createdb: true, connection_limit: 150, settings: { statement_timeout: 30s } }
 #  reports: { database: shop, access: read-only }
 
 # The default is the /24 of each node that has a private address.

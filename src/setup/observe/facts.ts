@@ -68,6 +68,8 @@ export interface HostFacts {
   readonly accounts?: Accounts;
   /** The watchdog devices that belong to postgres. */
   readonly watchdogs?: readonly string[];
+  /** The control files and libraries of the file's extensions that exist. */
+  readonly extensionFiles?: readonly string[];
   /** The context of each parameter, such as `postmaster`. Empty until PostgreSQL is installed. */
   readonly parameters: ReadonlyMap<string, string>;
 }
@@ -112,11 +114,21 @@ export interface MemberState {
   readonly isKept?: boolean;
 }
 
+export interface RoleState {
+  readonly canCreateDb: boolean;
+  readonly connectionLimit: number;
+  /** As NAME=VALUE. */
+  readonly settings: readonly string[];
+}
+
 export interface Catalog {
   /** Each role with the roles that it is a member of. */
   readonly roles: Readonly<Record<string, readonly string[]>>;
   readonly databases: readonly string[];
   readonly hasPoolerAccess: boolean;
+  readonly roleStates?: Readonly<Record<string, RoleState>>;
+  /** Those of the database postgres and of the databases in the file. */
+  readonly extensions?: ReadonlyMap<string, readonly string[]>;
 }
 
 export interface LiveCluster {

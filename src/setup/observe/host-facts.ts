@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { shellQuote } from '../../system/shell-quote.ts';
 import { type ClusterSpec, repositoryPath } from '../cluster-file/cluster-spec.ts';
+import { extensionFiles } from '../cluster-file/extensions.ts';
 import { parseServiceStates, SERVICES } from '../remote/services.ts';
 import { CONFIG_DIR, defaultDataDir, PATHS, UNIT_DIR, UNITS } from '../render/layout.ts';
 import { parseManifest } from '../render/manifest.ts';
@@ -61,6 +62,7 @@ export function factsScript(spec: ClusterSpec): string {
       pid=$(head -n 1 "$dir/postmaster.pid" 2>/dev/null)
       echo "$dir|$(od -An -tu8 -N8 "$dir/global/pg_control" 2>/dev/null | xargs)|$(cat "/proc/\${pid:-0}/comm" 2>/dev/null)|$(head -c 2 "$dir/PG_VERSION" 2>/dev/null)"
     done`,
+    extensionFiles: `ls -d ${spec.extensions.flatMap((each) => extensionFiles(each, '*')).join(' ')} 2>/dev/null`,
     etcdData: `ls ${PATHS.etcdData}/member/wal 2>/dev/null`,
     parameters: `newest=$(ls -v /usr/lib/postgresql/${postgres.version ?? '*'}/bin/postgres 2>/dev/null | tail -n 1)
       [ -z "$newest" ] || "$newest" --describe-config | cut -f 1,2`,
@@ -101,6 +103,7 @@ export function parseFacts(output: string): HostFacts {
     dataDirs: lines('dataDirs').map(parseDataDir),
     hasFirewallDrift: section('firewallDrift') === 'yes',
     watchdogs: lines('watchdogs'),
+    extensionFiles: lines('extensionFiles'),
     accounts: parseAccounts(lines),
     hasEtcdData: section('etcdData') !== '',
     parameters: new Map([...pairs('parameters')].map(([parameter, context]) => [parameter.toLowerCase(), context])),

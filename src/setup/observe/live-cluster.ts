@@ -8,7 +8,7 @@ import { type Host, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { binDir, passwordPath, PATHS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import type { LiveCluster, MemberState } from './facts.ts';
-import { parseSections, sectionsScript } from './host-facts.ts';
+import { linesOf, parseSections, sectionsScript } from './host-facts.ts';
 
 const MEMBERS = z.array(
   z.object({
@@ -24,14 +24,25 @@ const CATALOG = z.object({
   roles: z.record(z.string(), z.array(z.string())),
   databases: z.array(z.string()),
   hasPoolerAccess: z.boolean(),
+  roleStates: z.record(
+    z.string(),
+    z.object({ canCreateDb: z.boolean(), connectionLimit: z.number(), settings: z.array(z.string()) }),
+  ),
   dataBytes: z.number(),
 });
+
+const CONTENTS = z.object({ database: z.string(), extensions: z.array(z.string()), hasLookup: z.boolean() });
+
+const CONTENTS_SQL = `SELECT json_build_object('database', current_database(),
+  'extensions', ARRAY(SELECT extname FROM pg_extension), 'hasLookup', ${HAS_HIDDEN_LOOKUP})`;
 
 const CATALOG_SQL = `SELECT json_build_object(
   'roles', (SELECT json_object_agg(rolname, ARRAY(SELECT pg_get_userbyid(roleid) FROM pg_auth_members WHERE member = r.oid)) FROM pg_roles r),
   'databases', (SELECT json_agg(datname) FROM pg_database),
   'hasPoolerAccess', CASE WHEN NOT ${HAS_HIDDEN_LOOKUP} THEN false ELSE
     (SELECT bool_and(has_database_privilege('${AUTH_USER}', oid, 'CONNECT')) FROM pg_database WHERE datallowconn AND datconnlimit <> -2) END,
+  'roleStates', (SELECT json_object_agg(rolname, json_build_object('canCreateDb', rolcreatedb, 'connectionLimit', rolconnlimit,
+    'settings', coalesce(rolconfig, '{}'))) FROM pg_roles),
   'dataBytes', pg_tablespace_size('pg_default'))`;
 
 /** Statements may contain password verifiers. */
@@ -71,11 +82,20 @@ export function psqlOnHost(hostWord: string, fixed: FixedSettings, database = 'p
   return `${password} PGHOST=${hostWord} ${variables.join(' ')} ${binDir(fixed['postgresql.version'])}/psql -XAtqw -v ON_ERROR_STOP=1`;
 }
 
-export function clusterScript(nodes: readonly Host[], fixed: FixedSettings): string {
+/** Sets the shell variable `primary` to the primary's address. */
+export function findPrimary(nodes: readonly Host[], fixed: FixedSettings): string {
+  return `primary=$(${psqlOnPrimary(nodes, fixed)} -c ${shellQuote(String.raw`\echo :HOST`)})`;
+}
+
+export function clusterScript(nodes: readonly Host[], fixed: FixedSettings, databases: readonly string[]): string {
+  const contents = ['postgres', ...databases].map(
+    (database) => `${psqlOnHost('"$primary"', fixed, database)} -c ${shellQuote(CONTENTS_SQL)} || :`,
+  );
   return sectionsScript({
     members: LIST_MEMBERS,
     config: kornakctl('show-config'),
     catalog: `${psqlOnPrimary(nodes, fixed)} -c ${shellQuote(CATALOG_SQL)}`,
+    contents: [`${findPrimary(nodes, fixed)} || exit`, ...contents].join('\n'),
   });
 }
 
@@ -83,7 +103,13 @@ export function clusterScript(nodes: readonly Host[], fixed: FixedSettings): str
 export function parseCluster(output: string): LiveCluster | undefined {
   const section = parseSections(output);
   const members = parseMemberStates(section('members'));
-  const catalog = CATALOG.safeParse(jsonOf(section('catalog'))).data;
+  const shared = CATALOG.safeParse(jsonOf(section('catalog'))).data;
+  const contents = linesOf(section('contents')).flatMap((line) => CONTENTS.safeParse(jsonOf(line)).data ?? []);
+  const catalog = shared && {
+    ...shared,
+    hasPoolerAccess: shared.hasPoolerAccess && contents.every(({ hasLookup }) => hasLookup),
+    extensions: new Map(contents.map(({ database, extensions }) => [database, extensions])),
+  };
   const { map } = readYaml(section('config'), 'show-config');
   const config = map === undefined || Object.keys(map).length === 0 ? undefined : map;
   return members && { members, config, catalog, dataBytes: catalog?.dataBytes ?? 0 };

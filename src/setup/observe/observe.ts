@@ -82,7 +82,7 @@ export async function readCluster(
     ),
     firstAnswer(configured, async (host) => {
       const fixed = host.facts?.manifest?.fixed;
-      return fixed && parseCluster(await answerOf(shellFor(host), clusterScript(members, fixed)));
+      return fixed && parseCluster(await answerOf(shellFor(host), clusterScript(members, fixed, spec.databases)));
     }),
   ]);
   return { etcd, cluster };

@@ -7,6 +7,7 @@ import { type ClusterSpec, type Host, hostsWith, type Role, type UserSpec } from
 import type { Catalog, LiveCluster, Observation } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, parametersIn } from '../render/dynamic-config.ts';
+import { roleChanges } from './role-options.ts';
 import type { Action } from './step.ts';
 
 /** `contexts` says which parameters need a restart. */
@@ -49,6 +50,24 @@ export function accessActions(spec: ClusterSpec, catalog: Catalog | undefined): 
     ...databases.map((database) => ({ kind: 'createDatabase', database }) as const),
     ...users.map((user) => ({ kind: 'createUser', user, isNew: !roles.has(user.name) }) as const),
     ...(needsPooler ? [{ kind: 'poolerAccess' } as const] : []),
+  ];
+}
+
+/** These come last, so that a value that PostgreSQL rejects leaves a cluster to which clients can connect. */
+export function applicationActions(spec: ClusterSpec, catalog: Catalog | undefined): readonly Action[] {
+  const states = new Map(Object.entries(catalog?.roleStates ?? {}));
+  const isNew = spec.adopt === undefined && !spec.databases.some((name) => catalog?.databases.includes(name));
+  // `kornakctl stats queries` reads it there.
+  const statements = isNew ? [{ name: 'pg_stat_statements', database: 'postgres' }] : [];
+  return [
+    ...[...statements, ...spec.extensions]
+      .filter(({ name, database }) => catalog?.extensions?.get(database)?.includes(name) !== true)
+      .map(({ name, database }) => ({ kind: 'createExtension', name, database }) as const),
+    ...spec.roleOptions
+      .map(
+        (role) => ({ kind: 'alterUser', name: role.name, changes: roleChanges(role, states.get(role.name)) }) as const,
+      )
+      .filter(({ changes }) => changes.length > 0),
   ];
 }
 

@@ -1,6 +1,7 @@
 // Packages, the stock services that come with them, and the place for the data.
 import { settingLines } from '../../features/routing/pgbouncer/config.ts';
 import { type ClusterSpec, repositoryPath } from '../cluster-file/cluster-spec.ts';
+import { extensionFiles } from '../cluster-file/extensions.ts';
 import { isRunning, type ObservedHost, ownSystemId, type StockService } from '../observe/facts.ts';
 import { REPLACEMENTS, STOCK_UNITS, stockClusterUnit } from '../observe/stock-services.ts';
 import { portsOf } from '../render/firewall-files.ts';
@@ -69,8 +70,16 @@ export function installActions(
     ...(isNewNode && dataDir !== undefined ? [{ kind: 'dataDirectory', path: dataDir } as const] : []),
     ...(isNewNode && backupDir !== undefined ? [{ kind: 'repositoryDirectory', path: backupDir } as const] : []),
     ...(needsCheck ? [{ kind: 'checkParameters' } as const] : []),
+    ...extensionChecks(host, spec, version),
     ...trialActions(host, spec),
   ];
+}
+
+/** PostgreSQL does not start without a preloaded library, and a replica without an extension fails only after a failover. */
+function extensionChecks({ roles, facts }: ObservedHost, spec: ClusterSpec, version: number): readonly Action[] {
+  const needed = new Set(spec.extensions.flatMap((each) => extensionFiles(each, version)));
+  const files = [...needed].filter((path) => facts.extensionFiles?.includes(path) !== true);
+  return roles.includes('database') && files.length > 0 ? [{ kind: 'checkExtensions', files }] : [];
 }
 
 /** Otherwise `systemctl restart etcd` would appear to work, and start an idle server. One that could run beside ours is left to its user. */

@@ -6,7 +6,7 @@ import { isReady, isServing, leaderOf, type LeavingHost, type Observation, ownSy
 import type { Blueprint } from '../render/blueprint.ts';
 import { finalBlueprint, hostSetup, KORNAK_PACKAGE, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
-import { accessActions, cleanupActions, settingsActions } from './cluster-steps.ts';
+import { accessActions, applicationActions, cleanupActions, settingsActions } from './cluster-steps.ts';
 import { EtcdModel } from './etcd-model.ts';
 import { HostModel } from './host-model.ts';
 import { hostNotes } from './host-notes.ts';
@@ -278,7 +278,7 @@ class Planner {
     );
     const contexts = new Map(this.#models.flatMap(({ facts }) => [...facts.parameters]));
     const settings = cluster === undefined ? [] : settingsActions(cluster, this.#interim, contexts);
-    const access = accessActions(this.#final.spec, cluster?.catalog);
+    const access = [accessActions, applicationActions].flatMap((plan) => plan(this.#final.spec, cluster?.catalog));
     const isChanging =
       settings.length + access.length > 0 || this.#models.some((model) => this.#surplus(model).length > 0);
     if (isChanging)

@@ -25,6 +25,7 @@ const TITLES: Titles = {
   createAccount: ({ uid }) => `create the account postgres with the user ID ${uid}`,
   checkParameters: () => 'check the names in postgresql.parameters',
   checkPgbouncer: () => 'try the settings in proxy.pgbouncer',
+  checkExtensions: () => 'check that the extensions are installed',
   watchdogDevice: ({ device }) =>
     `give ${device} to postgres${device === '/dev/watchdog' ? ', and load softdog if it is missing' : ''}`,
   dataDirectory: ({ path }) => `let postgres create ${path} and ${stateDirOf(path)}`,
@@ -54,6 +55,8 @@ const TITLES: Titles = {
   createDatabase: ({ database }) => `create database ${database} and its roles`,
   createUser: ({ user, isNew }) =>
     `${isNew ? 'create' : 'update'} user ${user.name}, with ${user.access} access to ${user.database}`,
+  alterUser: ({ name, changes }) => `change user ${name}: ${changes.map(({ shown }) => shown).join('; ')}`,
+  createExtension: ({ name, database }) => `create extension ${name} in ${database}`,
   poolerAccess: () => 'let PgBouncer look up passwords in every database',
 };
 

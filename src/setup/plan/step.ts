@@ -6,6 +6,7 @@ import type { ExistingFile } from '../observe/facts.ts';
 import type { Unit } from '../render/layout.ts';
 import type { ManagedFile } from '../render/managed-file.ts';
 import type { UpdateAction } from '../update/steps.ts';
+import type { RoleChange } from './role-options.ts';
 
 export interface FileChange {
   readonly path: string;
@@ -25,6 +26,7 @@ export type Action =
   /** Repeats a check that needs PostgreSQL to be installed. */
   | { readonly kind: 'checkParameters' }
   | { readonly kind: 'checkPgbouncer' }
+  | { readonly kind: 'checkExtensions'; readonly files: readonly string[] }
   | { readonly kind: 'watchdogDevice'; readonly device: string }
   | { readonly kind: 'dataDirectory'; readonly path: string }
   | { readonly kind: 'repositoryDirectory'; readonly path: string }
@@ -52,6 +54,8 @@ export type Action =
   | { readonly kind: 'createDatabase'; readonly database: string }
   /** A user that is not new keeps its password. */
   | { readonly kind: 'createUser'; readonly user: UserSpec; readonly isNew: boolean }
+  | { readonly kind: 'alterUser'; readonly name: string; readonly changes: readonly RoleChange[] }
+  | { readonly kind: 'createExtension'; readonly name: string; readonly database: string }
   | { readonly kind: 'poolerAccess' };
 
 export type Step = Action & { readonly host: Host };

@@ -5,6 +5,7 @@ import { siteNames } from '../../core/model/sites.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { KEEPALIVES } from '../../features/routing/keepalives.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
+import { extensionParameters } from '../cluster-file/extensions.ts';
 import { proposeTuning } from '../tune/propose.ts';
 import type { Blueprint } from './blueprint.ts';
 
@@ -71,7 +72,7 @@ export function initialConfig({ spec, hardware }: Pick<Blueprint, 'spec' | 'hard
   // Tuning or synchronous mode could slow the clients of an adopted server.
   if (spec.adopt !== undefined) {
     const postgresql = { use_pg_rewind: true, parameters: unsetIn(spec.postgres.parameters, ESSENTIAL_PARAMETERS) };
-    return mergePatch({ failsafe_mode: true, postgresql }, statedConfig(spec)).value;
+    return withExtensions(mergePatch({ failsafe_mode: true, postgresql }, statedConfig(spec)).value, {}, spec);
   }
   const maxConnections = Number(spec.postgres.parameters['max_connections']) || MAX_CONNECTIONS;
   const tuning =
@@ -88,7 +89,13 @@ export function initialConfig({ spec, hardware }: Pick<Blueprint, 'spec' | 'hard
     kornak: { max_read_lag: MAX_READ_LAG_S },
     postgresql: { use_pg_rewind: true, parameters },
   };
-  return mergePatch(defaults, statedConfig(spec)).value;
+  return withExtensions(mergePatch(defaults, statedConfig(spec)).value, {}, spec);
+}
+
+/** Adds what the extensions need, and `current` would still lack after `patch`. */
+function withExtensions(patch: JsonRecord, current: JsonRecord, { extensions }: ClusterSpec): JsonRecord {
+  const parameters = extensionParameters(extensions, parametersIn(mergePatch(current, patch).value));
+  return Object.keys(parameters).length === 0 ? patch : mergePatch(patch, { postgresql: { parameters } }).value;
 }
 
 export function statedKeys(spec: ClusterSpec): readonly Path[] {
@@ -102,7 +109,7 @@ export function configPatch(
   current: JsonRecord,
   blueprint: Pick<Blueprint, 'spec' | 'hardware' | 'dynamicKeys'>,
 ): JsonRecord {
-  return withEssentials(statedPatch(current, blueprint), current);
+  return withExtensions(withEssentials(statedPatch(current, blueprint), current), current, blueprint.spec);
 }
 
 /** Adds the essential parameters that `current` would still lack after `patch`. */

@@ -35,6 +35,7 @@ export function packagesOf({ roles }: Host, spec: ClusterSpec, version: number):
       `postgresql-${version}`,
       'pgbackrest',
       ...(spec.adopt?.packages ?? []).map((name) => forVersion(name, version)),
+      ...spec.extensions.flatMap(({ packages }) => packages.map((name) => forVersion(name, version))),
     ],
     etcd: ['etcd-server', 'etcd-client'],
     proxy: [

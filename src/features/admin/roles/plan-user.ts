@@ -20,6 +20,8 @@ export interface UserSpec {
   readonly verifier?: string | undefined;
   readonly grant?: Grant | undefined;
   readonly isReplication?: boolean | undefined;
+  /** Further attributes that an existing user may have. */
+  readonly tolerated?: readonly string[];
 }
 
 /** An existing user can gain access to another database. Any other difference throws Refusal. */
@@ -33,7 +35,8 @@ export function planUser(user: UserSpec, catalog: Catalog): readonly SqlStep[] {
     const create = `CREATE ROLE ${identifier(name)} ${attributes.join(' ')} ${passwordClause(verifier)}`;
     return stepOf([create, ...grantStatements(name, grant, catalog)]);
   }
-  const difference = differenceOf(role, attributes, grant, catalog);
+  const kept = role.attributes.filter((each) => user.tolerated?.includes(each));
+  const difference = differenceOf(role, [...attributes, ...kept], grant, catalog);
   if (difference !== undefined) throw new Refusal(ADMIN_ERRORS.roleConflict({ name, difference }));
   if (verifier !== undefined && verifier !== role.verifier) throw new Refusal(ADMIN_ERRORS.otherPassword({ name }));
   const hasAccess = grantsOf(role, catalog).some(({ database }) => database === grant?.database);

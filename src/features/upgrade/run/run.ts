@@ -19,7 +19,7 @@ import { needsLinkedReplica, originLimit } from '../check/review.ts';
 import { assertPrimary, hasBackups, type Survey } from '../check/survey.ts';
 import { completeNew, parkOld, placesOf, removeNew } from '../data/directories.ts';
 import { type PgUpgrade, pgUpgrade } from '../data/pg-upgrade.ts';
-import { setLookupHidden } from '../data/pooler-lookup.ts';
+import { hideLookupAgain, setLookupHidden } from '../data/pooler-lookup.ts';
 import { controlOf, type Hosts, stepFailure } from '../data/programs.ts';
 import {
   assertDrained,
@@ -280,7 +280,7 @@ export class Run {
       if (!isCommitted) context.publish({ kind: 'upgrade.failed', text, level: 'ERROR', problem: cause });
       await this.#releaseClients();
     }
-    await setLookupHidden(site, true).catch((failure: unknown) => logFailure(context.log, 'upgrade', failure));
+    await hideLookupAgain(site);
     throw new Refusal(
       UPGRADE_ERRORS.rolledBack({ version: plan.from, reason: `${cause.message} (${cause.code})`, remedy: cause.hint }),
     );
