@@ -6,6 +6,7 @@ import { DASHBOARD_COMMANDS } from '../features/dashboard/commands.ts';
 import { DUMP_COMMANDS } from '../features/dump/commands.ts';
 import { MIGRATE_COMMANDS } from '../features/migrate/commands.ts';
 import { MONITOR_COMMANDS } from '../features/monitor/commands.ts';
+import { PROBE_COMMANDS } from '../features/probe/commands.ts';
 import { RESTORE_COMMANDS } from '../features/restore/commands.ts';
 import { ROUTING_COMMANDS } from '../features/routing/commands.ts';
 import { UPGRADE_COMMANDS } from '../features/upgrade/commands.ts';
@@ -17,6 +18,7 @@ export const COMMANDS: readonly CommandDefinition[] = [
   ...CLUSTER_COMMANDS,
   ...MONITOR_COMMANDS,
   ...ALERTS_COMMANDS,
+  ...PROBE_COMMANDS,
   ...BACKUP_COMMANDS,
   ...RESTORE_COMMANDS,
   ...UPGRADE_COMMANDS,

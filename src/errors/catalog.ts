@@ -16,6 +16,7 @@ import { DUMP_ERRORS } from './features/dump.ts';
 import { HOST_ERRORS } from './features/host.ts';
 import { MIGRATE_ERRORS } from './features/migrate.ts';
 import { MONITOR_ERRORS } from './features/monitor.ts';
+import { PROBE_ERRORS } from './features/probe.ts';
 import { RESTORE_ERRORS } from './features/restore.ts';
 import { ROUTING_ERRORS } from './features/routing.ts';
 import { SETUP_ERRORS } from './features/setup.ts';
@@ -56,6 +57,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Routing', prefix: 'KN04', errors: ROUTING_ERRORS },
   { title: 'Consul', prefix: 'KN049', errors: CONSUL_ERRORS },
   { title: 'Alerts', prefix: 'KN05', errors: ALERTS_ERRORS },
+  { title: 'The client probe', prefix: 'KN05', errors: PROBE_ERRORS },
   { title: 'Statistics, logs and doctor', prefix: 'KN06', errors: MONITOR_ERRORS },
   { title: 'Tuning, users, TLS and firewall', prefix: 'KN07', errors: ADMIN_ERRORS },
   { title: 'Installation', prefix: 'KN08', errors: SETUP_ERRORS },

@@ -12,6 +12,7 @@ export const FEATURES: Required<Registry> = {
   routing: async () => (await import('./routing/feature.ts')).routingFeature,
   consul: async () => (await import('./consul/feature.ts')).consulFeature,
   alerts: async () => (await import('./alerts/feature.ts')).alertsFeature,
+  probe: async () => (await import('./probe/feature.ts')).probeFeature,
   monitor: async () => (await import('./monitor/feature.ts')).monitorFeature,
   admin: async () => (await import('./admin/feature.ts')).adminFeature,
   dashboard: async () => (await import('./dashboard/feature.ts')).dashboardFeature,

@@ -9,6 +9,7 @@ import { CONSUL_SETTINGS } from './consul.ts';
 import { DASHBOARD_SETTINGS } from './dashboard.ts';
 import { DUMP_SETTINGS } from './dump.ts';
 import { MONITOR_SETTINGS } from './monitor.ts';
+import { PROBE_SETTINGS } from './probe.ts';
 import { RESTORE_SETTINGS } from './restore.ts';
 import { ROUTING_SETTINGS } from './routing.ts';
 import { UPGRADE_SETTINGS } from './upgrade.ts';
@@ -21,6 +22,7 @@ export const FEATURE_SETTINGS = {
   routing: ROUTING_SETTINGS,
   consul: CONSUL_SETTINGS,
   alerts: ALERTS_SETTINGS,
+  probe: PROBE_SETTINGS,
   monitor: MONITOR_SETTINGS,
   admin: ADMIN_SETTINGS,
   dashboard: DASHBOARD_SETTINGS,

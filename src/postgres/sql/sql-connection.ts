@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { Client, type ClientConfig } from 'pg';
-import { atMost, type Deadline, onCancel, remainingMs } from '../../system/deadline.ts';
+import { atMost, type Deadline, onCancel, remainingMs, within } from '../../system/deadline.ts';
 import { reasonOf } from '../job-failure.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
 import type { Login } from '../options.ts';
@@ -21,6 +21,8 @@ export interface SqlPlace {
   readonly replication?: 'database' | 'true';
   /** The server's major version, if it is known. That saves a round trip. */
   readonly majorVersion?: number | undefined;
+  /** Leaves the session's settings as an application gets them. PgBouncer accepts no others at login. */
+  readonly keepsDefaults?: boolean;
 }
 
 /** A named statement is prepared once per connection. */
@@ -35,7 +37,7 @@ export type Sql = Pick<SqlConnection, 'query' | 'value'>;
 /** An error from PostgreSQL or from the connection to it. */
 export class SqlFailure extends Error {
   override readonly name = 'SqlFailure';
-  /** SQLSTATE or the system's code (ECONNREFUSED, ENOENT); undefined for a missed deadline. */
+  /** SQLSTATE or the system's code (ECONNREFUSED, ENOENT); undefined for a missed deadline. With `keepsDefaults`, a silent host gives ETIMEDOUT. */
   readonly code: string | undefined;
 
   constructor(message: string, code: string | undefined) {
@@ -94,7 +96,8 @@ export class SqlConnection {
     deadline: Deadline,
   ): Promise<SqlConnection> {
     const ssl = transport === 'tls' && (await tlsInTime(place, deadline));
-    const socket = new Socket();
+    let isReached = false;
+    const socket = new Socket().once('connect', () => (isReached = true));
     const client = new Client({
       ...clientConfig(place, purpose, socket),
       ssl,
@@ -112,13 +115,15 @@ export class SqlConnection {
       await client.connect();
       // A physical replication connection accepts no SQL.
       const needsSet = place.replication !== 'true' && place.majorVersion !== connection.majorVersion;
-      const timeouts = needsSet ? newerTimeouts(connection.majorVersion) : [];
+      const timeouts = needsSet && place.keepsDefaults !== true ? newerTimeouts(connection.majorVersion) : [];
       if (timeouts.length > 0) await client.query(timeouts.map((name) => `SET ${name} = 0`).join('; '));
     };
     await connection
       .#within(connect(), deadline, `connecting to ${place.host}:${place.port}`)
       .catch((error: unknown) => {
         connection.destroy();
+        if (!isReached && place.keepsDefaults === true && codeOf(error) === undefined)
+          throw new SqlFailure(reasonOf(error), 'ETIMEDOUT');
         throw error;
       });
     return connection;
@@ -157,6 +162,17 @@ export class SqlConnection {
 
   onEnd(listener: () => void): void {
     this.#client.once('end', listener);
+  }
+
+  /** Notices have the SQLSTATE of success. Their severity is translated, so it cannot tell them from warnings. */
+  onWarning(listener: (message: string) => void): void {
+    this.#client.on('notice', ({ code, message = '' }) => code !== '00000' && listener(message));
+  }
+
+  /** Unlike `destroy`, it ends the session in order, so that neither a proxy nor the server logs a lost connection. */
+  async close(deadline: Deadline): Promise<void> {
+    if (this.#isOpen) await within(this.#client.end(), deadline);
+    this.destroy();
   }
 
   destroy(): void {
@@ -242,7 +258,7 @@ function clientConfig(place: SqlPlace, purpose: string, socket: Socket): ClientC
     application_name: `Kornak ${purpose}`,
     stream: () => socket,
     enableChannelBinding: place.login.options?.['channel_binding'] === 'require',
-    options: sessionOptions(STATEMENT_TIMEOUT_MS, place.majorVersion),
+    ...(place.keepsDefaults !== true && { options: sessionOptions(STATEMENT_TIMEOUT_MS, place.majorVersion) }),
     replication: place.replication,
   };
   return config;

@@ -1,0 +1,32 @@
+// `kornakctl probe`. It exits with 1 if an endpoint or the commit fails.
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { oneLine } from '../../../core/layout/one-line.ts';
+import { prettyTable } from '../../../ctl/output/pretty-table.ts';
+import type { Session } from '../../../ctl/session.ts';
+import { withJsonFailure } from '../../backup/cli/shared.ts';
+import { runLines } from '../report.ts';
+import { requestRun } from '../request.ts';
+import { failuresOf, type ProbeRun } from '../status.ts';
+
+export interface ProbeFlags {
+  readonly repair?: boolean;
+  readonly json?: boolean;
+}
+
+const COLUMNS = ['Endpoint', 'Host', 'Address', 'Login'].map((title) => ({ title }));
+
+export const probe = withJsonFailure(async (named: string | undefined, flags: ProbeFlags, session: Session) => {
+  const cluster = namedCluster(named, session);
+  const { view } = await readExisting(cluster, session);
+  const run = await requestRun(session, { cluster, view }, flags.repair === true);
+  session.terminal.out(flags.json === true ? JSON.stringify(run) : [table(cluster, run), ...runLines(run)].join('\n'));
+  return failuresOf(run).length > 0 ? 1 : 0;
+});
+
+function table(cluster: string, { member, endpoints }: ProbeRun): string {
+  if (endpoints.length === 0) return 'The client probe is off, so no endpoint was tried.';
+  const rows = endpoints.map(({ kind, host, address, failure, latency_ms: latencyMs }) =>
+    [kind, host, address, failure === undefined ? `${latencyMs} ms` : `fails at ${failure.hop}`].map(oneLine),
+  );
+  return prettyTable(COLUMNS, rows, oneLine(` Cluster: ${cluster} (from ${member}) `));
+}

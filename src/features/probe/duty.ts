@@ -1,0 +1,122 @@
+// Chooses the member that probes. A replica is preferred: it sees the primary fail, and spares it the client's half of each login.
+import type { ClusterView } from '../../core/model/cluster.ts';
+import { deadlineIn, pause } from '../../system/deadline.ts';
+import type { FeatureContext, HeldKey, LocalMember } from '../feature.ts';
+import { runningPrimary } from '../routing/members.ts';
+import { Prober } from './prober.ts';
+import { readPassword } from './repair.ts';
+
+const LEASE_MS = 8_000;
+const TICK_MS = 500;
+/** A member that is less suited leaves a vacancy to the streaming replicas for this long. */
+const DEFER_MS = 3_000;
+/** It offers them the work again after this long. They may have the probe off, or run an earlier release. */
+const OFFER_MS = 600_000;
+const PASSWORD_RETRY_MS = 2_000;
+const QUIET_FAILURES = 4;
+/** A standby cluster may never receive the probe's database, and each attempt adds a line to the server's log. */
+const PASSWORD_RETRY_MAX_MS = 60_000;
+
+function streamingReplicas({ members, leader }: ClusterView): readonly string[] {
+  return members
+    .filter(({ name, data }) => name !== leader?.name && data.replicationState === 'streaming')
+    .map(({ name }) => name);
+}
+
+export class Duty {
+  prober: Prober | undefined;
+  readonly #context: FeatureContext<'probe'>;
+  readonly #member: LocalMember;
+  #held: HeldKey | undefined;
+  /** When this member took the key, and which replicas did not. */
+  #taken = { atMs: 0, replicas: '' };
+  #vacantSinceMs: number | undefined;
+  /** On the wall clock. */
+  #probedUntilMs = 0;
+  #passwordRead = { notBeforeMs: 0, failures: 0 };
+
+  constructor(context: FeatureContext<'probe'>, member: LocalMember) {
+    this.#context = context;
+    this.#member = member;
+  }
+
+  /** Call it regularly. Without etcd, the prober continues and no other member starts. */
+  async review(): Promise<void> {
+    const { view, isCurrent } = this.#context.cluster();
+    if (!this.#context.settings().isEnabled) return this.#resign();
+    if (view === undefined || !isCurrent) return;
+    if (this.prober !== undefined && this.#held?.lost.aborted === false) return this.#continue(this.prober, view);
+    const holder = this.#context.keys.get('prober')?.value['member'];
+    if (holder === undefined) return this.#apply(view);
+    if (holder !== this.#context.name) this.prober = undefined;
+    this.#vacantSinceMs = undefined;
+    this.#probedUntilMs = Date.parse(this.#context.clock.wallAt());
+  }
+
+  async #continue(prober: Prober, view: ClusterView): Promise<void> {
+    await prober.save();
+    if (this.#shouldOffer(prober, view)) return this.#resign();
+    await prober.readInstalled();
+    if (prober.isLockedOut) prober.password = (await this.#password()) ?? prober.password;
+    else this.#passwordRead = { notBeforeMs: 0, failures: 0 };
+  }
+
+  /** A new primary first sees the outage end. A replica that does not stream may be cut off, and must not speak for the clients. */
+  #shouldOffer(prober: Prober, view: ClusterView): boolean {
+    const { name, clock } = this.#context;
+    const [replicas, primary] = [streamingReplicas(view), runningPrimary(view)];
+    if (primary === undefined || replicas.includes(name)) return false;
+    if (primary === name && (replicas.length === 0 || prober.blocked() !== undefined)) return false;
+    if (primary !== name && !prober.tracker.used.some(({ streak }) => streak?.isConfirmed)) return false;
+    return replicas.join() !== this.#taken.replicas || clock.bootMs() - this.#taken.atMs > OFFER_MS;
+  }
+
+  async #apply(view: ClusterView): Promise<void> {
+    const { name, clock, keys } = this.#context;
+    this.#vacantSinceMs ??= clock.bootMs();
+    if (this.prober === undefined && clock.bootMs() - this.#vacantSinceMs < this.#deferralMs(view)) return;
+    const password = this.prober?.password ?? (await this.#password());
+    if (password === undefined) return;
+    const prober = this.prober ?? new Prober(this.#context, password, this.#probedUntilMs);
+    await prober.readInstalled();
+    this.#held = await keys.hold('prober', { version: 1, member: name }, LEASE_MS);
+    this.#passwordRead = { notBeforeMs: 0, failures: 0 };
+    if (this.#held === undefined) return;
+    this.#taken = { atMs: clock.bootMs(), replicas: streamingReplicas(view).join() };
+    this.#vacantSinceMs = undefined;
+    if (this.prober === undefined) void this.#run(prober);
+  }
+
+  #deferralMs(view: ClusterView): number {
+    const replicas = streamingReplicas(view);
+    if (replicas.includes(this.#context.name)) return 0;
+    if (view.leader?.name !== this.#context.name) return 2 * DEFER_MS;
+    return replicas.length > 0 ? DEFER_MS : 0;
+  }
+
+  async #run(prober: Prober): Promise<void> {
+    const { clock, signal } = this.#context;
+    this.prober = prober;
+    while (this.prober === prober && !signal.aborted) {
+      prober.tick();
+      await pause(TICK_MS, deadlineIn(clock, TICK_MS, signal));
+    }
+  }
+
+  async #password(): Promise<Prober['password'] | undefined> {
+    const [{ notBeforeMs, failures }, nowMs] = [this.#passwordRead, this.#context.clock.bootMs()];
+    if (nowMs < notBeforeMs || this.#member.status()?.state !== 'running') return undefined;
+    const delayMs = Math.min(PASSWORD_RETRY_MS * failures, PASSWORD_RETRY_MAX_MS);
+    this.#passwordRead = { notBeforeMs: nowMs + delayMs, failures: failures + 1 };
+    // At first, the primary is still creating the database.
+    return readPassword(this.#member).catch((error: unknown) => (failures === QUIET_FAILURES ? Promise.reject(error) : undefined));
+  }
+
+  async #resign(): Promise<void> {
+    const held = this.#held;
+    if (this.prober !== undefined) this.#probedUntilMs = Date.parse(this.#context.clock.wallAt());
+    this.prober = undefined;
+    this.#held = undefined;
+    await held?.release();
+  }
+}

@@ -1,0 +1,65 @@
+// The endpoints that the probe tries.
+import type { Endpoints } from '../../client/connect/endpoints.ts';
+import type { FeatureSettings } from '../../config/features/index.ts';
+import { type HostPort, hostPortText } from '../../config/values/address.ts';
+import type { ClusterView } from '../../core/model/cluster.ts';
+import { routedMembers } from '../routing/members.ts';
+import { type EndpointStatus, VIRTUAL_IP } from './status.ts';
+
+export interface Endpoint extends Pick<EndpointStatus, 'kind' | 'host' | 'address'> {
+  readonly target: HostPort;
+  readonly caFile: string | undefined;
+  readonly mustWrite: boolean;
+  /** Applications do not use it. It shows whether a failure is the proxies' or PostgreSQL's. */
+  readonly isForDiagnosis: boolean;
+}
+
+export interface EndpointSources {
+  readonly settings: Pick<FeatureSettings['probe'], 'pool' | 'write' | 'read' | 'caFile'>;
+  readonly installed: Endpoints | undefined;
+  readonly leader: Leader | undefined;
+  readonly isStandbyCluster: boolean;
+}
+
+export interface Leader {
+  readonly name: string;
+  readonly postgres: HostPort;
+}
+
+export function leaderIn(view: ClusterView | undefined): Leader | undefined {
+  return view && routedMembers(view).find(({ name }) => name === view.leader?.name);
+}
+
+export function isStandby(view: ClusterView | undefined): boolean {
+  return view?.config.value?.standbyCluster !== undefined;
+}
+
+/** The leader's port is one endpoint, whichever member leads. */
+export function endpointKey({ kind, address }: Pick<Endpoint, 'kind' | 'address'>): string {
+  return kind === 'direct' ? kind : `${kind} ${address}`;
+}
+
+/** In a standby cluster, the proxies' ports for writing lead nowhere by design. */
+export function endpointsOf({ settings, installed, leader, isStandbyCluster }: EndpointSources): readonly Endpoint[] {
+  const endpoint = (kind: Endpoint['kind'], host: string, target: HostPort): Endpoint => ({
+    kind,
+    host,
+    address: hostPortText(target),
+    target,
+    caFile: settings.caFile ?? installed?.caFile,
+    mustWrite: kind !== 'read' && !isStandbyCluster,
+    isForDiagnosis: false,
+  });
+  const installedOf = (kind: 'pool' | 'write' | 'read'): readonly Endpoint[] => {
+    if (installed?.proxy === undefined) return [];
+    const { hosts, virtualIp, [`${kind}Port` as const]: port } = installed.proxy;
+    const all = [...hosts, ...(virtualIp === undefined ? [] : [{ name: VIRTUAL_IP, address: virtualIp }])];
+    return all.map(({ name, address }) => endpoint(kind, name, { host: address, port }));
+  };
+  const proxies = (isStandbyCluster ? (['read'] as const) : (['pool', 'write', 'read'] as const)).flatMap(
+    (kind) => settings[kind]?.map((target) => endpoint(kind, target.host, target)) ?? installedOf(kind),
+  );
+  if (leader === undefined) return proxies;
+  const isForDiagnosis = proxies.some(({ mustWrite }) => mustWrite);
+  return [...proxies, { ...endpoint('direct', leader.name, leader.postgres), isForDiagnosis }];
+}

@@ -1,0 +1,152 @@
+// The work of the one member that probes. Attempts run independently, so an endpoint that hangs delays no other.
+import { type Endpoints, readEndpoints } from '../../client/connect/endpoints.ts';
+import type { ClusterView } from '../../core/model/cluster.ts';
+import type { Redacted } from '../../core/model/redacted.ts';
+import type { FeatureContext } from '../feature.ts';
+import { runningPrimary } from '../routing/members.ts';
+import { Commits, replicationOf } from './commits.ts';
+import { type Endpoint, endpointsOf, isStandby, type Leader, leaderIn } from './endpoints.ts';
+import { timeText } from './history.ts';
+import { isPoolPaused, mayWrite, plannedWork } from './planned.ts';
+import { Recorder } from './recorder.ts';
+import { ProbeSession, type Reading } from './session.ts';
+import { type Blocked, Tracker } from './tracker.ts';
+
+export class Prober {
+  readonly tracker: Tracker;
+  readonly commits: Commits;
+  password: Redacted<string>;
+  readonly #context: FeatureContext<'probe'>;
+  readonly #recorder: Recorder;
+  #installed: { readonly endpoints: Endpoints | undefined; readonly readAtMs: number } | undefined;
+  /** The last one, while there is none. */
+  #leader: Leader | undefined;
+  #primary: string | undefined;
+  #replication = '';
+  /** What PgBouncer's connections for the probe logged in with. */
+  #pooled: Pick<Required<Reading>, 'reloadedAt' | 'lookupRole'> | undefined;
+  #isReconnecting = false;
+  #notedAtMs: number;
+
+  constructor(context: FeatureContext<'probe'>, password: Redacted<string>, probedUntilMs: number) {
+    this.#context = context;
+    this.password = password;
+    this.#recorder = new Recorder(context, probedUntilMs);
+    this.#notedAtMs = context.clock.bootMs();
+    const { endpoints, commit_failure: failure } = this.#recorder.inherited ?? {};
+    this.tracker = new Tracker(() => context.settings(), endpoints);
+    this.commits = new Commits(() => context.settings());
+    this.commits.failing = failure && { failure, sinceMs: this.#notedAtMs, isConfirmed: true };
+  }
+
+  /** The probe's own role or database does not work. */
+  get isLockedOut(): boolean {
+    return this.tracker.statuses('latest').some(({ kind, failure }) => kind !== 'read' && failure?.hop === 'probe');
+  }
+
+  /** Whether `blocked` says anything about applications. */
+  get observesWrites(): boolean {
+    const isTried = this.tracker.statuses('latest').some(({ kind, state }) => kind !== 'read' && state !== 'new');
+    return isTried && this.tracker.hasTriedAll && !this.isLockedOut && !isStandby(this.#context.cluster().view);
+  }
+
+  blocked(): Blocked | undefined {
+    const { failing } = this.commits;
+    const isCommitBlocked = failing !== undefined && failing.failure.hop !== 'probe';
+    return this.tracker.blocked() ?? (isCommitBlocked ? { ...failing, cause: failing.failure.message } : undefined);
+  }
+
+  /** Setup changes the list without a reload. If it is unreadable, the last one stays in use. */
+  async readInstalled(): Promise<void> {
+    const readAtMs = this.#context.clock.bootMs();
+    if (readAtMs - (this.#installed?.readAtMs ?? -Infinity) < this.#context.settings().intervalMs) return;
+    this.#installed = { endpoints: await readEndpoints(this.#context.scope), readAtMs };
+  }
+
+  /** Starts the attempts that are due. */
+  tick(): void {
+    const context = this.#context;
+    const [{ view }, nowMs] = [context.cluster(), context.clock.bootMs()];
+    if (view === undefined || this.#installed === undefined) return;
+    this.#follow(view, nowMs);
+    const sources = { settings: context.settings(), installed: this.#installed.endpoints, leader: this.#leader };
+    this.tracker.setEndpoints(endpointsOf({ ...sources, isStandbyCluster: isStandby(view) }), nowMs);
+    if (!mayWrite(context)) this.commits.suspend();
+    this.#note();
+    if (this.#isReconnecting) return;
+    for (const endpoint of this.tracker.start(nowMs, isPoolPaused(context))) void this.#attempt(endpoint, nowMs);
+  }
+
+  async save(): Promise<void> {
+    if (!this.tracker.hasTriedAll) return;
+    const { failing } = this.commits;
+    await this.#recorder.save({
+      endpoints: [...this.tracker.statuses('confirmed')],
+      ...(failing?.isConfirmed === true && { commit_failure: failing.failure }),
+    });
+  }
+
+  #follow(view: ClusterView, nowMs: number): void {
+    const [before, leader] = [this.#leader, leaderIn(view) ?? this.#leader];
+    const [primary, replication] = [runningPrimary(view), replicationOf(view)];
+    if (before !== undefined && leader?.name !== before.name) {
+      this.#pooled = undefined;
+      this.tracker.leaderChanged(nowMs);
+    }
+    if (primary !== this.#primary) this.tracker.sweep();
+    if (replication !== this.#replication) this.tracker.hurry();
+    [this.#leader, this.#primary, this.#replication] = [leader, primary, replication];
+  }
+
+  async #attempt(endpoint: Endpoint, startedMs: number): Promise<void> {
+    const { clock } = this.#context;
+    const { timeoutMs } = this.#context.settings();
+    const session = new ProbeSession(endpoint, { password: this.password, timeoutMs, clock });
+    const login = await session.logIn();
+    const counts = this.tracker.finish(endpoint, startedMs, login, clock.bootMs());
+    this.#note();
+    if (counts && login.reading !== undefined && endpoint.mustWrite) {
+      if (endpoint.kind === 'pool' && this.#isPoolStale(login.reading)) await this.#reconnect(session, login.reading);
+      else await this.#commitIfDue(session, login.reading);
+    }
+    await session.close();
+  }
+
+  async #commitIfDue(session: ProbeSession, reading: Reading): Promise<void> {
+    const { clock } = this.#context;
+    if (!mayWrite(this.#context) || !this.commits.start(reading, this.#replication, clock.bootMs())) return;
+    this.commits.finish(await session.commit(), clock.bootMs());
+    if (this.commits.failing?.isConfirmed === false) this.tracker.hurry();
+    this.#note();
+  }
+
+  /** PgBouncer's open connections would hide a new pg_hba.conf, or a change of its role, for an hour. */
+  #isPoolStale({ reloadedAt = 0, lookupRole }: Reading): boolean {
+    return this.#pooled === undefined || reloadedAt > this.#pooled.reloadedAt || lookupRole !== this.#pooled.lookupRole;
+  }
+
+  async #reconnect(session: ProbeSession, { reloadedAt = 0, lookupRole = null }: Reading): Promise<void> {
+    this.#isReconnecting = true;
+    // This may also end the sessions of the attempts that are running.
+    this.tracker.sweep(true);
+    this.#pooled = { reloadedAt, lookupRole };
+    if (!(await session.endPooledSessions())) this.#pooled = undefined;
+    this.#isReconnecting = false;
+  }
+
+  #note(): void {
+    const context = this.#context;
+    if (isStandby(context.cluster().view)) this.#recorder.clearHistory();
+    if (!this.observesWrites) return;
+    const [nowMs, blocked] = [context.clock.bootMs(), this.blocked()];
+    this.#recorder.noteGap(nowMs - this.#notedAtMs);
+    this.#notedAtMs = nowMs;
+    this.#recorder.note(
+      blocked && {
+        started_at: timeText(Date.parse(context.clock.wallAt()) - (nowMs - blocked.sinceMs)),
+        cause: this.#primary === undefined ? 'the cluster had no primary' : blocked.cause,
+        planned: plannedWork(context),
+      },
+    );
+  }
+}
