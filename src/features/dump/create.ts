@@ -6,6 +6,7 @@ import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { PROBE_NAME } from '../probe/schema.ts';
 import { runProgram } from '../../system/run-program.ts';
 import { exists, syncDirectory, writeFileIfChanged } from '../../system/write-file.ts';
 import { freeBytes, RESERVE_BYTES } from '../backup/disk-watch.ts';
@@ -35,7 +36,7 @@ export function createDump(context: Context, named: readonly string[], task: Tas
     const all = (await tools.sql(undefined, (query) => query(DATABASES))) as unknown as readonly (Database & {
       template: boolean;
     })[];
-    const usual = configured.length > 0 ? configured : all.filter(({ template }) => !template).map(({ name }) => name);
+    const usual = configured.length > 0 ? configured : all.filter(({ template, name }) => !template && name !== PROBE_NAME).map(({ name }) => name);
     const chosen = [...new Set(named.length > 0 ? named : usual)].map((database) => {
       const { name, owner, options } = all.find((each) => each.name === database) ?? {};
       if (name === undefined || owner === undefined || options === undefined)

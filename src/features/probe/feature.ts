@@ -1,17 +1,17 @@
 // The client probe: logs in through each endpoint and commits, as an application does. The HA loop never reads its results.
-import { z } from 'zod';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { PROBE_ERRORS } from '../../errors/features/probe.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Feature, FeatureContext, LocalMember } from '../feature.ts';
 import { ok } from '../reply.ts';
 import { routesOf } from '../route.ts';
+import { PROBE_API } from './api.ts';
 import { currentProbeStatus } from './current-status.ts';
 import { Duty } from './duty.ts';
 import { timeText } from './history.ts';
 import { probeMetrics } from './metrics.ts';
 import { runProbe } from './run.ts';
-import type { ProbeRun, ProbeStatus } from './status.ts';
+import { type ProbeRun, type ProbeStatus, RUN_REQUEST, type RunRequest } from './status.ts';
 import { Upkeep } from './upkeep.ts';
 
 interface State {
@@ -40,17 +40,15 @@ export const probeFeature: Feature<'probe', State> = {
   },
   routes: [
     route({
-      method: 'GET',
-      path: '/status',
+      ...PROBE_API.status,
       doc: 'The state of each endpoint, and the outages of the last 24 hours.',
       handle: (_, state) => ok(status(state)),
     }),
     route({
-      method: 'POST',
-      path: '/run',
-      doc: "Tries every endpoint once. With `repair`, the primary first repairs the probe's and PgBouncer's roles.",
-      body: z.strictObject({ repair: z.boolean().optional() }),
-      handle: async ({ body }, state) => ok(await run(body.repair === true, state)),
+      ...PROBE_API.run,
+      doc: "Tries every endpoint once, unless `probe` is false. With `repair`, the primary first repairs the probe's and PgBouncer's roles.",
+      body: RUN_REQUEST,
+      handle: async ({ body }, state) => ok(await run(body, state)),
     }),
   ],
 };
@@ -66,9 +64,9 @@ function status({ context, duty }: State): ProbeStatus {
 }
 
 /** PgBouncer's role is repaired even if the probe is off. */
-async function run(repair: boolean, { context, member, upkeep }: State): Promise<ProbeRun> {
+async function run({ repair, probe }: RunRequest, { context, member, upkeep }: State): Promise<ProbeRun> {
   const { isEnabled } = context.settings();
   if (!isEnabled && !repair) throw new Refusal(PROBE_ERRORS.off({ member: context.name }));
-  const repairs = repair ? [...(await upkeep.repairAll())] : [];
-  return { member: context.name, repairs, endpoints: [], ...(isEnabled && (await runProbe(context, member, repair))) };
+  const repairs = repair ? await upkeep.repairAll() : [];
+  return { member: context.name, repairs, endpoints: [], ...(isEnabled && probe && (await runProbe(context, member, repair))) };
 }

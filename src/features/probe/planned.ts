@@ -16,8 +16,9 @@ export function isPoolPaused(context: Context): boolean {
   return context.cluster().isCurrent && currentHold(context.keysOf('routing')) !== undefined;
 }
 
-/** In maintenance mode, an operator may rely on a server that nothing writes to. */
+/** In maintenance mode, an operator may rely on a server that nothing writes to. An upgrade moves PgBouncer's lookup function itself. */
 export function mayWrite(context: Context): boolean {
   const { view } = context.cluster();
-  return view?.config.value?.paused === false && !isStandby(view) && plannedWork(context) === undefined;
+  const isUpgrading = context.operations.list().some(({ kind, state }) => kind === 'upgrade' && state === 'running');
+  return view?.config.value?.paused === false && !isUpgrading && !isStandby(view) && plannedWork(context) === undefined;
 }

@@ -81,7 +81,7 @@ export class Prober {
     if (!this.tracker.hasTriedAll) return;
     const { failing } = this.commits;
     await this.#recorder.save({
-      endpoints: [...this.tracker.statuses('confirmed')],
+      endpoints: this.tracker.statuses('confirmed'),
       ...(failing?.isConfirmed === true && { commit_failure: failing.failure }),
     });
   }

@@ -10,7 +10,7 @@ import { runSteps } from '../admin/roles/change.ts';
 import { isVerifierOf, scramVerifier } from '../admin/roles/scram.ts';
 import { passwordClause } from '../admin/roles/steps.ts';
 import type { LocalMember } from '../feature.ts';
-import { AUTH_FUNCTION_SQL, AUTH_USER, DATABASES_SQL } from '../routing/pgbouncer/auth-sql.ts';
+import { AUTH_FUNCTION_SQL, AUTH_USER, DATABASES_SQL, HAS_HIDDEN_LOOKUP } from '../routing/pgbouncer/auth-sql.ts';
 import { passwordInAuthFile } from '../routing/pgbouncer/config.ts';
 import { IS_COMPLETE_SQL, PASSWORD_SQL, PROBE_NAME, SCHEMA_SQL } from './schema.ts';
 
@@ -20,7 +20,7 @@ type Row = Record<string, unknown>;
 const SQL_MS = 10_000;
 /** Before PostgreSQL 15, CREATE DATABASE waits for two checkpoints. */
 const CREATE_DATABASE_MS = 600_000;
-const HAS_LOOKUP_SQL = `SELECT has_database_privilege('${AUTH_USER}', current_database(), 'CONNECT')
+const HAS_LOOKUP_SQL = `SELECT ${HAS_HIDDEN_LOOKUP} AND has_database_privilege('${AUTH_USER}', current_database(), 'CONNECT')
   AND has_schema_privilege('${AUTH_USER}', pronamespace, 'USAGE') AND has_function_privilege('${AUTH_USER}', oid, 'EXECUTE') AS works
   FROM pg_proc WHERE oid = to_regproc('${AUTH_USER}.lookup')`;
 

@@ -3,6 +3,7 @@
 //   state    the state of each endpoint, written when one changes
 //   history  the outages of the last 24 hours
 import { z } from 'zod';
+import type { Shape } from '../../client/endpoint.ts';
 import type { FeatureKeys } from '../feature.ts';
 
 const TIME = z.iso.datetime();
@@ -63,6 +64,8 @@ export const PROBE_STATUS = z.object({
   last_commit: z.object({ at: TIME, latency_ms: z.number() }).optional(),
 });
 
+export const RUN_REQUEST = z.strictObject({ repair: z.boolean().default(false), probe: z.boolean().default(true) });
+
 /** One attempt through every endpoint, made on request. */
 export const PROBE_RUN = z.object({
   member: z.string(),
@@ -72,13 +75,14 @@ export const PROBE_RUN = z.object({
   commit: z.object({ latency_ms: z.number().optional(), failure: FAILURE.optional() }).optional(),
 });
 
-export type ProbeFailure = z.infer<typeof FAILURE>;
-export type EndpointStatus = z.infer<typeof ENDPOINT>;
-export type Outage = z.infer<typeof OUTAGE>;
-export type StoredState = z.infer<typeof STORED_STATE>;
-export type ProbeHistory = z.infer<typeof HISTORY>;
-export type ProbeStatus = z.infer<typeof PROBE_STATUS>;
-export type ProbeRun = z.infer<typeof PROBE_RUN>;
+export type ProbeFailure = Shape<typeof FAILURE>;
+export type EndpointStatus = Shape<typeof ENDPOINT>;
+export type Outage = Shape<typeof OUTAGE>;
+export type StoredState = Shape<typeof STORED_STATE>;
+export type ProbeHistory = Shape<typeof HISTORY>;
+export type ProbeStatus = Shape<typeof PROBE_STATUS>;
+export type RunRequest = Shape<typeof RUN_REQUEST>;
+export type ProbeRun = Shape<typeof PROBE_RUN>;
 
 export const VIRTUAL_IP = 'the virtual IP';
 

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { type Shape, TASK } from '../../client/endpoint.ts';
 import { RESTORE_PHASES } from '../../core/model/restore.ts';
+import { PROBE_RUN } from '../probe/status.ts';
 import { TARGET_KIND } from './request.ts';
 
 const TARGET = z.object({ kind: TARGET_KIND, value: z.string() });
@@ -50,6 +51,10 @@ export const RESTORE_OUTCOME = z
     kept: z.string().nullable(),
     /** What was turned off in a copy of another cluster. */
     notes: z.array(z.string()).optional(),
+    /** What was repaired for clients, and whether each endpoint works. */
+    probe: PROBE_RUN.optional(),
+    /** Why that is unknown. */
+    probe_error: z.string().optional(),
   })
   .meta({ id: 'RestoreOutcome' });
 export type RestoreOutcome = Shape<typeof RESTORE_OUTCOME>;

@@ -27,7 +27,7 @@ const REPLACED_KEYS = {
   restapi: /^(listen|connect_address|authentication|certfile|keyfile.*|cafile)$/,
   postgresql:
     /^(listen|connect_address|(data|config|bin)_dir|custom_conf|authentication|pgpass|use_unix_socket.*|parameters|pg_hba|pg_ident)$/,
-  kornak: /^(verify_peers|backup|alerts)$/,
+  kornak: /^(verify_peers|backup|alerts|probe)$/,
 };
 
 export function listItems(text: string | undefined): readonly string[] {

@@ -230,6 +230,7 @@ function sectionsOf({ primary, members, config }: Source, nodes: JsonRecord, kee
       member: memberSettings(server, host.address),
       backup: settingAt(local, 'kornak.backup'),
       alerts: settingAt(local, 'kornak.alerts'),
+      probe: settingAt(local, 'kornak.probe'),
       watchdog: textAt(local, 'watchdog.mode') === 'required' ? settingAt(local, 'watchdog') : undefined,
     }),
     keep,

@@ -106,6 +106,7 @@ export interface ClusterSpec {
   /** As in a member's file, with `{secret: NAME}` in place of each secret. */
   readonly backup: JsonRecord | undefined;
   readonly alerts: JsonRecord | undefined;
+  readonly probe: JsonRecord | undefined;
   readonly dashboard: DashboardSpec | undefined;
   readonly watchdog:
     | { readonly mode: WatchdogMode; readonly device: string; readonly safetyMarginS: number }

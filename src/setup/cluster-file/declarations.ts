@@ -1,6 +1,7 @@
 // Every key of the cluster file. The reader and the JSON Schema derive from this.
 import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
 import { BACKUP_SETTINGS } from '../../config/features/backup.ts';
+import { PROBE_SETTINGS } from '../../config/features/probe.ts';
 import { InvalidValue, kind, type LocalSetting, type Place, plainSection } from '../../config/settings/declaration.ts';
 import { duration, flag, freeMap, integer, lines, oneOf, parseText, text } from '../../config/settings/kinds.ts';
 import { hostPortText, splitHostPort } from '../../config/values/address.ts';
@@ -211,6 +212,7 @@ export const CLUSTER_FILE = plainSection({
   proxy: PROXY({ key: 'proxy', default: {}, description: 'HAProxy and PgBouncer.' }),
   backup: featureSection(BACKUP_SETTINGS, "As kornak.backup in a member's file. Write each secret as {secret: NAME}."),
   alerts: featureSection(ALERTS_SETTINGS, "As kornak.alerts in a member's file. Write each secret as {secret: NAME}."),
+  probe: featureSection(PROBE_SETTINGS, "As kornak.probe in a member's file, except that enabled is true by default."),
   dashboard: DASHBOARD_SECTION,
   watchdog: WATCHDOG_SECTION,
   log: LOG_SECTION,

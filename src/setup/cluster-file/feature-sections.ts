@@ -9,10 +9,11 @@ import { secretNameIn } from './value-kinds.ts';
 const CREDENTIAL_HEADER = /auth|cookie|credential|key|signature/i;
 
 /** As below `kornak` in a member's file. `listen` is the dashboard's address on that member. */
-export function featureSections({ backup, alerts, dashboard }: ClusterSpec, listen?: string): JsonRecord {
-  if (dashboard === undefined) return { backup, alerts };
+export function featureSections({ backup, alerts, probe, dashboard }: ClusterSpec, listen?: string): JsonRecord {
+  const sections = { backup, alerts, probe: { enabled: true, ...probe } };
+  if (dashboard === undefined) return sections;
   const users = dashboard.users.map(({ name, role, password }) => ({ name, role, password: { secret: password } }));
-  return { backup, alerts, dashboard: { listen, users, host_names: dashboard.hostNames } };
+  return { ...sections, dashboard: { listen, users, host_names: dashboard.hostNames } };
 }
 
 /** Replaces each `{secret: NAME}`. */

@@ -3,6 +3,7 @@ import { BlockList, isIPv4 } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
 import { BACKUP_SETTINGS, hasRepository } from '../../config/features/backup.ts';
+import { PROBE_SETTINGS } from '../../config/features/probe.ts';
 import { finding, formatFinding, type Path } from '../../config/finding.ts';
 import { refuse, type Report } from '../../config/report.ts';
 import type { LocalInfo } from '../../config/settings/declaration.ts';
@@ -15,6 +16,7 @@ import { integerFromText } from '../../core/settings/quantity.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { groupName, GROUPS } from '../../features/admin/roles/plan-database.ts';
+import { PROBE_NAME } from '../../features/probe/schema.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, PORTS, SYSTEM_ROLES, type UserSpec } from './cluster-spec.ts';
@@ -25,8 +27,8 @@ import { hbaDefect, hbaRules } from './hba-line.ts';
 import { assignRoles } from './host-roles.ts';
 import { secretNameIn } from './value-kinds.ts';
 
-const RESERVED_ROLES = new Set([...Object.values(SYSTEM_ROLES), AUTH_USER, 'pgbouncer', 'public', 'none']);
-const RESERVED_DATABASES = new Set(['postgres', 'template0', 'template1', 'pgbouncer']);
+const RESERVED_ROLES = new Set([...Object.values(SYSTEM_ROLES), AUTH_USER, PROBE_NAME, 'pgbouncer', 'public', 'none']);
+const RESERVED_DATABASES = new Set(['postgres', 'template0', 'template1', 'pgbouncer', PROBE_NAME]);
 /** Setup or the agent sets these on each node. */
 const OWN_PARAMETERS =
   /^(listen_addresses|port|cluster_name|data_directory|unix_socket_directories|ssl|ssl_(cert|key|ca)_file)$/;
@@ -77,6 +79,7 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
       remedy: 'add repository.path or repository.s3',
     });
   checkFeatureSection(ALERTS_SETTINGS, spec.alerts, report);
+  checkFeatureSection(PROBE_SETTINGS, spec.probe, report);
   const checks = [
     databaseMistakes,
     userMistakes,
@@ -129,6 +132,7 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     proxy,
     backup,
     alerts,
+    probe: file.probe,
     dashboard,
     watchdog,
     log,

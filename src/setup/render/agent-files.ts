@@ -3,6 +3,7 @@ import { hostPortText } from '../../config/values/address.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
+import { authFileLine } from '../../features/routing/pgbouncer/config.ts';
 import { type Host, hostsWith, PORTS, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
@@ -65,7 +66,13 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
     reloads: [UNITS.agent],
     isInitial: true as const,
   }));
-  return [...passwords, ...agentDropIns(blueprint), { ...yamlFile(PATHS.member, merged, UNITS.agent), secretKeys }];
+  return [...passwords, ...poolerPassword(host, blueprint), ...agentDropIns(blueprint), { ...yamlFile(PATHS.member, merged, UNITS.agent), secretKeys }];
+}
+
+/** Any node may have to repair PgBouncer's role after a restore. A proxy host has this file already. */
+function poolerPassword({ roles }: Host, { spec, secrets }: Blueprint): readonly ManagedFile[] {
+  if (roles.includes('proxy') || hostsWith('proxy', spec.hosts).length === 0) return [];
+  return [privateFile(PATHS.pgbouncerUsers, authFileLine(secretLine(secrets, 'pgbouncer.password')))];
 }
 
 function agentDropIns({ spec: { watchdog }, fixed }: Blueprint): readonly ManagedFile[] {

@@ -18,7 +18,7 @@ const COLUMNS = ['Endpoint', 'Host', 'Address', 'Login'].map((title) => ({ title
 export const probe = withJsonFailure(async (named: string | undefined, flags: ProbeFlags, session: Session) => {
   const cluster = namedCluster(named, session);
   const { view } = await readExisting(cluster, session);
-  const run = await requestRun(session, { cluster, view }, flags.repair === true);
+  const run = await requestRun(session, { cluster, view }, { repair: flags.repair === true, probe: true });
   session.terminal.out(flags.json === true ? JSON.stringify(run) : [table(cluster, run), ...runLines(run)].join('\n'));
   return failuresOf(run).length > 0 ? 1 : 0;
 });

@@ -1,4 +1,5 @@
 // What `kornakctl restore` prints.
+import { runLines } from '../../probe/report.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { shellQuote } from '../../../system/shell-quote.ts';
@@ -81,7 +82,7 @@ function reachText({ leader_position: position }: LastSwitch, member: string): s
 }
 
 export function outcomeLines(cluster: string, result: RestoreOutcome): readonly string[] {
-  const { outcome, member, timeline, stopped, kept, notes = [] } = result;
+  const { outcome, member, timeline, stopped, kept, notes = [], probe, probe_error: probeError } = result;
   if (timeline === null) return [`The restore was undone. The data of ${cluster} was not changed.`];
   const done = outcome === 'restored' ? `Restored ${cluster}; recovery stopped ${stopped}.` : 'The restore was undone.';
   return [
@@ -93,6 +94,8 @@ export function outcomeLines(cluster: string, result: RestoreOutcome): readonly 
           `The replaced data is in ${kept} on ${member}. "kornakctl restore --undo" returns to it until you delete it.`,
         ]),
     ...notes,
+    ...(probe === undefined ? [] : runLines(probe)),
+    ...(probeError === undefined ? [] : [`Warning: no endpoint was tried: ${probeError}. Run "kornakctl probe --repair".`]),
   ];
 }
 

@@ -21,6 +21,7 @@ import { type Journal, writeRecord } from '../records.ts';
 import { targetText } from '../request.ts';
 import type { RestoreOutcome } from '../status.ts';
 import { awaitCluster } from './await-cluster.ts';
+import { ClientAccess } from './client-access.ts';
 import { type IncomingCopy, incomingCopy } from './incoming-copy.ts';
 
 const STOPPED = { recovery: RESUME_OR_UNDO, hold: holdFor('cluster stop') };
@@ -79,7 +80,10 @@ export class Run {
     await this.#orInterrupted(this.#switch(promoted));
     // The HA loop does the rest, even if this process dies.
     await this.#orInterrupted(this.#operation.save({ recovery: undefined }));
-    await awaitCluster(this.#host, promoted.timeline, this.#operation.progress, () => this.#holdForRebuild());
+    const access = new ClientAccess(this.#host);
+    await awaitCluster(this.#host, promoted.timeline, this.#operation.progress, () => this.#holdForRebuild().then(() => access.repair()));
+    // The probe does not commit while the cluster counts as stopped.
+    await this.#holdForRebuild();
     await this.#stop.release();
     await writeRecord(this.#host, 'journal', undefined);
     const { id, request, stopped = null, notes } = this.#journal;
@@ -94,6 +98,7 @@ export class Run {
       stopped,
       kept: await this.#keptDir(),
       notes,
+      ...(await access.verify()),
     };
   }
 

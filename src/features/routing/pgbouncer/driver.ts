@@ -8,6 +8,7 @@ import { type DriverContext, problemOf, type ProxyDriver } from '../driver.ts';
 import { routedMembers, runningPrimary } from '../members.ts';
 import { currentHold, reconnectRequests, registeredProxies } from '../records.ts';
 import type { ProxyIdentity, ProxyReport } from '../status.ts';
+import { AuthFileWatch } from './auth-file-watch.ts';
 import { AdminConsole, type ConsoleLogin } from './console.ts';
 import { pointFileAt } from './databases-file.ts';
 import { Pause, type PauseOptions } from './pause.ts';
@@ -33,6 +34,7 @@ export class PgbouncerDriver implements ProxyDriver {
   readonly #databasesFile: string | undefined;
   readonly #context: DriverContext;
   readonly #pauseOptions: PauseOptions;
+  readonly #authFile = new AuthFileWatch();
   #admin: AdminConsole | undefined;
   #pause: Pause | undefined;
   /** The request that was last taken up. Undefined until the record of an earlier router has been read. */
@@ -66,6 +68,7 @@ export class PgbouncerDriver implements ProxyDriver {
       await this.#useNewRoute(admin, report);
       await this.#leaveOldHaproxy(admin);
       await this.#readQueue(admin, id !== undefined);
+      if (id === undefined) await this.#authFile.check(admin, this.#context.clock.bootMs());
       const hold = id === undefined || state === undefined ? undefined : { id, state };
       return { ...report, ...this.#queue, hold, reconnects: await this.#reconnect(admin) };
     } catch (error) {

@@ -1,0 +1,28 @@
+// The end of `setup apply`: repair the probe's and PgBouncer's roles, and try every endpoint as a client.
+import { recordFromJson } from '../../core/layout/fields.ts';
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { PROBE_ERRORS } from '../../errors/features/probe.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import { runLines } from '../../features/probe/report.ts';
+import { failuresOf, PROBE_RUN } from '../../features/probe/status.ts';
+import type { Host } from '../cluster-file/cluster-spec.ts';
+import { kornakctl } from '../observe/live-cluster.ts';
+import { accessProblem } from '../observe/observe.ts';
+import type { ShellFor } from '../remote/connections.ts';
+
+const PROBE_MS = 90_000;
+
+/** Returns false if a repair, an endpoint or the commit failed. A node with an earlier release cannot run it, which is only a warning. */
+export async function runFinalProbe(node: Host, shellFor: ShellFor, terminal: Terminal): Promise<boolean> {
+  terminal.progress('running kornakctl probe');
+  const result = await shellFor(node).run(kornakctl('probe', '--repair', '--json'), PROBE_MS);
+  if (result.kind !== 'exited') throw new KornakError(accessProblem(node, result));
+  const { data: run } = PROBE_RUN.safeParse(recordFromJson(result.stdout));
+  if (run === undefined) {
+    const why = result.stderr.trim();
+    terminal.talk(`Warning: no endpoint was tried, because "kornakctl probe" failed on ${node.name}:\n${why}`);
+    return !why.includes(PROBE_ERRORS.repairFailed.code);
+  }
+  for (const line of runLines(run)) terminal.out(line);
+  return failuresOf(run).length === 0;
+}
