@@ -36,7 +36,10 @@ export function createDump(context: Context, named: readonly string[], task: Tas
     const all = (await tools.sql(undefined, (query) => query(DATABASES))) as unknown as readonly (Database & {
       template: boolean;
     })[];
-    const usual = configured.length > 0 ? configured : all.filter(({ template, name }) => !template && name !== PROBE_NAME).map(({ name }) => name);
+    const usual =
+      configured.length > 0
+        ? configured
+        : all.filter(({ template, name }) => !template && name !== PROBE_NAME).map(({ name }) => name);
     const chosen = [...new Set(named.length > 0 ? named : usual)].map((database) => {
       const { name, owner, options } = all.find((each) => each.name === database) ?? {};
       if (name === undefined || owner === undefined || options === undefined)

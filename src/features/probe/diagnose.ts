@@ -55,10 +55,9 @@ function serverFailure(code: string, detail: string): ProbeFailure {
 function nextHop({ kind, host }: Endpoint, all: readonly Tried[]): Tried | undefined {
   if (kind === 'read' || kind === 'direct') return undefined;
   const haproxy = all.find(({ endpoint }) => endpoint.kind === 'write' && endpoint.host === host);
-  if (kind === 'pool' && haproxy?.error !== undefined) return haproxy;
+  if (kind === 'pool' && haproxy !== undefined) return haproxy;
   if (all.some(({ endpoint, error }) => endpoint.kind === kind && error === undefined)) return undefined;
-  const direct = all.find(({ endpoint }) => endpoint.kind === 'direct');
-  return kind === 'pool' && haproxy !== undefined && !OWN_OBJECTS.has(direct?.error?.code ?? '') ? undefined : direct;
+  return all.find(({ endpoint }) => endpoint.kind === 'direct');
 }
 
 function failure(hop: ProbeFailure['hop'], { code, message, hint }: Problem): ProbeFailure {

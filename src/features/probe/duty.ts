@@ -109,7 +109,9 @@ export class Duty {
     const delayMs = Math.min(PASSWORD_RETRY_MS * failures, PASSWORD_RETRY_MAX_MS);
     this.#passwordRead = { notBeforeMs: nowMs + delayMs, failures: failures + 1 };
     // At first, the primary is still creating the database.
-    return readPassword(this.#member).catch((error: unknown) => (failures === QUIET_FAILURES ? Promise.reject(error) : undefined));
+    return readPassword(this.#member).catch((error: unknown) =>
+      failures === QUIET_FAILURES ? Promise.reject(error) : undefined,
+    );
   }
 
   async #resign(): Promise<void> {

@@ -68,5 +68,10 @@ async function run({ repair, probe }: RunRequest, { context, member, upkeep }: S
   const { isEnabled } = context.settings();
   if (!isEnabled && !repair) throw new Refusal(PROBE_ERRORS.off({ member: context.name }));
   const repairs = repair ? await upkeep.repairAll() : [];
-  return { member: context.name, repairs, endpoints: [], ...(isEnabled && probe && (await runProbe(context, member, repair))) };
+  return {
+    member: context.name,
+    repairs,
+    endpoints: [],
+    ...(isEnabled && probe && (await runProbe(context, member, repair))),
+  };
 }

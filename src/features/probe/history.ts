@@ -34,7 +34,7 @@ export function withOutage(
   if (last?.ended_at === null) {
     if (current !== undefined) return history;
     const ended = { ...last, ended_at: latest(last.started_at, timeText(nowMs)) };
-    return { ...history, outages: history.outages.with(-1, ended) };
+    return { ...history, outages: [...history.outages.slice(0, -1), ended] };
   }
   if (current === undefined) return history;
   const startedAt = latest(current.started_at, last?.ended_at ?? history.since);

@@ -22,8 +22,16 @@ export function probeMetrics(prober: Prober): readonly FeatureMetric[] {
     metric('kornak_probe_latency_seconds', 'Duration of the last login and its query.', latency),
     metric('kornak_probe_write_available', '0 while applications have no working way to write.', isAvailable),
     metric('kornak_probe_commit_attempts_total', 'Commits tried.', one(commits.attempts)),
-    metric('kornak_probe_commit_successes_total', 'Commits confirmed in time and without a warning.', one(commits.successes)),
-    metric('kornak_probe_commit_latency_seconds', 'Duration of the last successful commit.', one(seconds(commits.last?.latencyMs))),
+    metric(
+      'kornak_probe_commit_successes_total',
+      'Commits confirmed in time and without a warning.',
+      one(commits.successes),
+    ),
+    metric(
+      'kornak_probe_commit_latency_seconds',
+      'Duration of the last successful commit.',
+      one(seconds(commits.last?.latencyMs)),
+    ),
   ];
 }
 

@@ -16,7 +16,11 @@ const SETTLE_MS = 10_000;
 const RETRY_MS = 1_000;
 
 /** With `settles`, it repeats a failed attempt, and then waits for the prober to agree, so that a `doctor` after it does too. */
-export async function runProbe(context: FeatureContext<'probe'>, member: LocalMember, settles: boolean): Promise<Result> {
+export async function runProbe(
+  context: FeatureContext<'probe'>,
+  member: LocalMember,
+  settles: boolean,
+): Promise<Result> {
   const [{ clock, signal }, { view }, settings] = [context, context.cluster(), context.settings()];
   const installed = await readEndpoints(context.scope);
   const endpoints = endpointsOf({ settings, installed, leader: leaderIn(view), isStandbyCluster: isStandby(view) });
@@ -36,9 +40,11 @@ export async function runProbe(context: FeatureContext<'probe'>, member: LocalMe
 }
 
 export async function tryAll(endpoints: readonly Endpoint[], access: Access, commits: boolean): Promise<Result> {
-  const inSession = <T>(endpoint: Endpoint, work: (session: ProbeSession) => Promise<T>): Promise<T> => {
+  const inSession = async <T>(endpoint: Endpoint, work: (session: ProbeSession) => Promise<T>): Promise<T> => {
     const session = new ProbeSession(endpoint, access);
-    return work(session).finally(() => session.close());
+    const result = await work(session);
+    await session.close();
+    return result;
   };
   const tried = await Promise.all(
     endpoints.map(async (endpoint) => {

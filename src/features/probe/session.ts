@@ -96,7 +96,9 @@ export class ProbeSession {
       const isLate = clock.bootMs() - startMs > 0.9 * timeoutMs;
       const hasWaited = await this.#endWaitingSessions();
       if (!isLate) return { error: { ...failure, code: CODES.lost } };
-      return { error: { code: hasWaited ? CODES.unconfirmed : undefined, detail: `no answer in ${timeoutMs / 1000} s` } };
+      return {
+        error: { code: hasWaited ? CODES.unconfirmed : undefined, detail: `no answer in ${timeoutMs / 1000} s` },
+      };
     }
   }
 

@@ -81,7 +81,7 @@ export type Outage = Shape<typeof OUTAGE>;
 export type StoredState = Shape<typeof STORED_STATE>;
 export type ProbeHistory = Shape<typeof HISTORY>;
 export type ProbeStatus = Shape<typeof PROBE_STATUS>;
-export type RunRequest = Shape<typeof RUN_REQUEST>;
+export type RunRequest = z.infer<typeof RUN_REQUEST>;
 export type ProbeRun = Shape<typeof PROBE_RUN>;
 
 export const VIRTUAL_IP = 'the virtual IP';
@@ -89,7 +89,9 @@ export const VIRTUAL_IP = 'the virtual IP';
 const KIND_NAMES = { pool: 'PgBouncer', write: 'the write port', read: 'the read port', direct: 'PostgreSQL' };
 
 export function endpointName({ kind, host, address }: Pick<EndpointStatus, 'kind' | 'host' | 'address'>): string {
-  return address.includes(`${host}:`) ? `${KIND_NAMES[kind]} at ${address}` : `${KIND_NAMES[kind]} on ${host} (${address})`;
+  return address.includes(`${host}:`)
+    ? `${KIND_NAMES[kind]} at ${address}`
+    : `${KIND_NAMES[kind]} on ${host} (${address})`;
 }
 
 /** Reads only memory. */
@@ -106,7 +108,9 @@ export function probeStatus(keys: Pick<FeatureKeys, 'get'>): ProbeStatus {
  * or on a list of hosts, so a working port of another kind does not help it.
  */
 export function blockingEndpoints(endpoints: readonly EndpointStatus[]): readonly EndpointStatus[] {
-  const used = endpoints.filter(({ kind, state, failure }) => kind !== 'read' && state !== 'new' && failure?.hop !== 'probe');
+  const used = endpoints.filter(
+    ({ kind, state, failure }) => kind !== 'read' && state !== 'new' && failure?.hop !== 'probe',
+  );
   const groupOf = ({ kind, host }: EndpointStatus): string => `${kind} ${host === VIRTUAL_IP}`;
   const working = new Set(used.filter(({ state }) => state === 'ok').map(groupOf));
   return used.filter((endpoint) => !working.has(groupOf(endpoint)));

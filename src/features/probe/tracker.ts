@@ -180,7 +180,8 @@ export class Tracker {
   }
 
   #newEntry(endpoint: Endpoint, nowMs: number): Tracked {
-    const { state = 'new', failure } = this.#inherited.find((each) => endpointKey(each) === endpointKey(endpoint)) ?? {};
+    const { state = 'new', failure } =
+      this.#inherited.find((each) => endpointKey(each) === endpointKey(endpoint)) ?? {};
     return {
       endpoint,
       startedMs: 0,

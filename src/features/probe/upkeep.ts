@@ -40,7 +40,9 @@ export class Upkeep {
 
   #isSuspect(): boolean {
     const { prober, endpoints, commit_failure: commit } = probeStatus(this.#context.keys);
-    return prober === null || commit?.hop === 'probe' || endpoints.some(({ failure }) => SUSPECT_HOPS.has(failure?.hop));
+    return (
+      prober === null || commit?.hop === 'probe' || endpoints.some(({ failure }) => SUSPECT_HOPS.has(failure?.hop))
+    );
   }
 
   async #alone(repair: () => Promise<readonly string[]>): Promise<readonly string[]> {

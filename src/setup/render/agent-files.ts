@@ -66,7 +66,12 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
     reloads: [UNITS.agent],
     isInitial: true as const,
   }));
-  return [...passwords, ...poolerPassword(host, blueprint), ...agentDropIns(blueprint), { ...yamlFile(PATHS.member, merged, UNITS.agent), secretKeys }];
+  return [
+    ...passwords,
+    ...poolerPassword(host, blueprint),
+    ...agentDropIns(blueprint),
+    { ...yamlFile(PATHS.member, merged, UNITS.agent), secretKeys },
+  ];
 }
 
 /** Any node may have to repair PgBouncer's role after a restore. A proxy host has this file already. */

@@ -95,7 +95,9 @@ export function outcomeLines(cluster: string, result: RestoreOutcome): readonly 
         ]),
     ...notes,
     ...(probe === undefined ? [] : runLines(probe)),
-    ...(probeError === undefined ? [] : [`Warning: no endpoint was tried: ${probeError}. Run "kornakctl probe --repair".`]),
+    ...(probeError === undefined
+      ? []
+      : [`Warning: no endpoint was tried: ${probeError}. Run "kornakctl probe --repair".`]),
   ];
 }
 

@@ -81,7 +81,9 @@ export class Run {
     // The HA loop does the rest, even if this process dies.
     await this.#orInterrupted(this.#operation.save({ recovery: undefined }));
     const access = new ClientAccess(this.#host);
-    await awaitCluster(this.#host, promoted.timeline, this.#operation.progress, () => this.#holdForRebuild().then(() => access.repair()));
+    await awaitCluster(this.#host, promoted.timeline, this.#operation.progress, () =>
+      this.#holdForRebuild().then(() => access.repair()),
+    );
     // The probe does not commit while the cluster counts as stopped.
     await this.#holdForRebuild();
     await this.#stop.release();

@@ -23,7 +23,8 @@ export class AuthFileWatch {
     // The file may be on another machine, or hidden from this account.
     const changedMs = (await stat(this.#file.path).catch(() => undefined))?.ctimeMs;
     this.#changedMs ??= changedMs;
-    if (changedMs === undefined || changedMs === this.#changedMs || Math.abs(Date.now() - changedMs) < REREAD_MS) return;
+    if (changedMs === undefined || changedMs === this.#changedMs || Math.abs(Date.now() - changedMs) < REREAD_MS)
+      return;
     if ((await admin.query('SHOW DATABASES')).some(({ name }) => name === PROBE_NAME))
       await admin.query(`RECONNECT ${PROBE_NAME}`);
     this.#changedMs = changedMs;
