@@ -3,7 +3,7 @@ import { observeApi, type ObservedRequest } from './observe-api.ts';
 import { released } from './released.ts';
 
 const before = released('api') as Record<string, ObservedRequest>;
-const added = released('api', '0.2.0') as Record<string, readonly string[]>;
+const added = [released('api', '0.2.0'), released('api', '0.3.0')] as Record<string, readonly string[]>[];
 let now: Record<string, ObservedRequest>;
 
 beforeAll(async () => {
@@ -12,7 +12,7 @@ beforeAll(async () => {
 
 test.each(Object.entries(before))('%s keeps its statuses, fields and metrics', (request, { statuses, fields }) => {
   expect(now[request]?.statuses).toMatchObject(statuses);
-  const missing = [...fields, ...(added[request] ?? [])].filter(
+  const missing = [...fields, ...added.flatMap((release) => release[request] ?? [])].filter(
     (field) => now[request]?.fields.includes(field) !== true,
   );
   expect(missing).toEqual([]);

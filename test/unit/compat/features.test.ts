@@ -16,8 +16,8 @@ import { released } from './released.ts';
 const FILES = released('tasks', '0.2.0') as Record<string, string>;
 const surface = await observeSurface();
 
-test.each(['commands', 'routes', 'settings'] as const)('all %s of release 0.2.0 still exist', (part) => {
-  const before = (released('surface', '0.2.0') as Surface)[part];
+test.each(['commands', 'routes', 'settings'] as const)('all released %s still exist', (part) => {
+  const before = (['0.2.0', '0.3.0'] as const).flatMap((version) => (released('surface', version) as Surface)[part]);
   expect(before.filter((line) => !surface[part].includes(line))).toEqual([]);
 });
 
