@@ -1,23 +1,21 @@
 // `kornakctl setup plan` and `kornakctl setup apply`.
-import { join } from 'node:path';
-import { hostPortText } from '../config/values/address.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { KornakError } from '../errors/kornak-error.ts';
-import { supportsPreparedStatements } from '../features/routing/pgbouncer/config.ts';
 import { Refusal } from '../system/refusal.ts';
-import { shellQuote } from '../system/shell-quote.ts';
 import { executePlan } from './apply/execute-plan.ts';
 import { recorded } from './apply/recorded.ts';
-import { type Host, hostLabel, hostsWith, type ProxySpec } from './cluster-file/cluster-spec.ts';
+import { type Host, hostLabel, hostsWith } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
-import { authorityNotes, userPasswordName } from './credentials/complete-secrets.ts';
+import { connectionLines } from './connection-lines.ts';
+import { authorityNotes } from './credentials/complete-secrets.ts';
 import { saveKnownHosts, saveSecrets } from './credentials/directory.ts';
 import { kornakctl } from './observe/live-cluster.ts';
 import { accessProblem } from './observe/observe.ts';
 import { planId, planLines } from './plan/plan-text.ts';
 import { type PlanOptions, type Prepared, preparePlan } from './prepare-plan.ts';
 import { type ShellFor, withConnections } from './remote/connections.ts';
+import { endpointsOf } from './render/endpoints-file.ts';
 
 export interface ShowOptions extends PlanOptions {
   readonly verbose?: boolean;
@@ -52,7 +50,7 @@ export function apply(options: ApplyOptions, terminal: Terminal): Promise<number
     if (!plan.isComplete || node === undefined) return 0;
     await saveKnownHosts(secretsDir, base.spec.hosts);
     const isHealthy = await runDoctor(node, hasSteps, shellFor, terminal);
-    for (const line of [...connectionLines(prepared), ...poolerLines(prepared)]) terminal.out(line);
+    for (const line of connectionLines(endpointsOf(base), secretsDir)) terminal.out(line);
     if (!isHealthy) throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));
     return 0;
   });
@@ -125,46 +123,4 @@ export async function runDoctor(
     }
     await terminal.sleep(DOCTOR.pauseMs);
   }
-}
-
-function entryPoints(hosts: readonly Host[], { virtualIp }: ProxySpec): readonly string[] {
-  return virtualIp === undefined ? hosts.map(({ address }) => address) : [virtualIp];
-}
-
-function poolerLines({ base: { spec, versions } }: Prepared): readonly string[] {
-  const { poolPort, writePort } = spec.proxy;
-  return hostsWith('proxy', spec.hosts)
-    .flatMap(({ name }) => versions?.get(name)?.get('pgbouncer') ?? [])
-    .filter((version) => !supportsPreparedStatements(version))
-    .slice(0, 1)
-    .map(
-      (version) =>
-        `Note: PgBouncer ${version} on port ${poolPort} does not support named prepared statements. Turn them off in the driver, use port ${writePort}, or install PgBouncer 1.21 or later.`,
-    );
-}
-
-function connectionLines({ base: { spec }, secretsDir }: Prepared): readonly string[] {
-  const { name = 'postgres', database = 'postgres' } = spec.users[0] ?? {};
-  const proxies = hostsWith('proxy', spec.hosts);
-  const hosts = proxies.length > 0 ? proxies : hostsWith('database', spec.hosts);
-  const port = proxies.length > 0 ? spec.proxy.poolPort : spec.postgres.port;
-  const addresses = entryPoints(hosts, spec.proxy)
-    .map((host) => hostPortText({ host, port }))
-    .join(',');
-  const rootCertificate = encodeURIComponent(join(secretsDir, 'ca.crt')).replaceAll('%2F', '/');
-  const query = `sslmode=verify-full&sslrootcert=${rootCertificate}&connect_timeout=3${proxies.length > 0 ? '' : '&target_session_attrs=read-write'}`;
-  const passwordFile = join(secretsDir, spec.users.length > 0 ? userPasswordName(name) : 'superuser.password');
-  const { writePort, readPort } = spec.proxy;
-  return [
-    '',
-    `Connect to ${spec.name} with:`,
-    `  postgresql://${encodeURIComponent(name)}@${addresses}/${encodeURIComponent(database)}?${query}`,
-    `The password is in ${shellQuote(passwordFile)}.`,
-    ...(proxies.length > 0
-      ? [
-          `Port ${port} pools ${spec.proxy.pgbouncer['pool_mode'] ?? 'transaction'}s. Use ${writePort} for sessions on the primary, and ${readPort} for the replicas.`,
-        ]
-      : []),
-    'To manage the cluster, run kornakctl as root on any of its nodes. Start with "kornakctl list".',
-  ];
 }

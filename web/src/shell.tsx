@@ -10,6 +10,7 @@ import logo from './logo.svg';
 import { ActionsPage } from './pages/actions.tsx';
 import { BackupsPage } from './pages/backups.tsx';
 import { ConfigurationPage } from './pages/configuration.tsx';
+import { ConnectPage } from './pages/connect.tsx';
 import { EventsPage } from './pages/events.tsx';
 import { OverviewPage } from './pages/overview.tsx';
 import { PerformancePage } from './pages/performance.tsx';
@@ -24,6 +25,7 @@ const PAGES = [
   { hash: '#/sessions', title: 'Sessions', Page: SessionsPage },
   { hash: '#/backups', title: 'Backups', Page: BackupsPage },
   { hash: '#/configuration', title: 'Configuration', Page: ConfigurationPage },
+  { hash: '#/connect', title: 'Connect', Page: ConnectPage },
   { hash: '#/actions', title: 'Actions', Page: ActionsPage },
 ] as const;
 

@@ -1,5 +1,6 @@
 import type { CommandDefinition } from '../command-definition.ts';
 import { bootstrapCommand } from './bootstrap/command.ts';
+import { connectCommand } from './connect/command.ts';
 import { divergenceCommand } from './divergence/command.ts';
 import { dsnCommand } from './dsn/command.ts';
 import { editConfigCommand } from './edit-config/command.ts';
@@ -28,6 +29,7 @@ export const CLUSTER_COMMANDS: readonly CommandDefinition[] = [
   historyCommand,
   eventsCommand,
   operationsCommand,
+  connectCommand,
   dsnCommand,
   queryCommand,
   versionCommand,

@@ -7,6 +7,7 @@ import { recordFromJson, textField } from '../../../core/layout/fields.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { actionFrom } from '../actions/action.ts';
+import { requestedRecipe } from '../connect.ts';
 import type { Dashboard } from '../dashboard.ts';
 import { failureOf } from '../failure.ts';
 import type { SessionInfo, StatsTopic } from '../protocol.ts';
@@ -85,6 +86,7 @@ function addReadRoutes(app: Hono<Env>, dashboard: Dashboard): void {
   get('history', () => dashboard.history.lastHour);
   get('history/day', () => dashboard.history.samples);
   get('config', () => dashboard.configDocument());
+  get('connect', (_, { req }) => requestedRecipe(dashboard.source, req.query()));
   get('settings', (member) => dashboard.settings(member));
   get('databases', (member) => dashboard.databases(member));
   get('sessions', (member, { req, var: { visitor } }) =>

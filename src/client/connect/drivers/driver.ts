@@ -1,0 +1,21 @@
+import type { Target } from '../target.ts';
+
+export interface Driver {
+  readonly language: string;
+  /** What the text needs, and where it goes. */
+  readonly usage: string;
+  readonly pooledNote?: string;
+  /** `no-send-timeout`: its runtime cannot set TCP_USER_TIMEOUT, and the kernel sends no keepalives while data is in flight. */
+  readonly limit?: 'one-host' | 'no-send-timeout';
+  readonly text: (target: Target) => string;
+}
+
+/** Joins lines, and leaves out those whose condition is false. */
+export function lines(...parts: readonly (string | false)[]): string {
+  return parts.filter((part) => part !== false).join('\n');
+}
+
+/** A literal for Python, JavaScript, Java, Go or YAML. Rails runs its YAML through ERB, whose tags start with `<`. */
+export function literal(value: string | number): string {
+  return JSON.stringify(value).replaceAll('<', String.raw`\u003c`);
+}

@@ -1,0 +1,57 @@
+import { commonOptions, PAUSE_SECONDS, type Target, urlOf } from '../target.ts';
+import { type Driver, literal } from './driver.ts';
+
+const SERVER_TYPES = { 'read-write': 'primary', 'prefer-standby': 'preferSecondary' } as const;
+
+export const JDBC: Driver = {
+  language: 'java',
+  usage: 'Save this as Database.java. It needs Java 11 and pgJDBC 42.7 or later.',
+  limit: 'no-send-timeout',
+  text: (target) => `import com.zaxxer.hikari.HikariDataSource;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import javax.net.SocketFactory;
+import jdk.net.ExtendedSocketOptions;
+
+public class Database {
+    public static HikariDataSource pool() {
+        var pool = new HikariDataSource();
+        pool.setJdbcUrl(${literal(jdbcUrl(target))});
+        pool.setUsername(${literal(target.user)});
+        pool.setPassword(System.getenv("PGPASSWORD"));
+        pool.setConnectionTimeout(${PAUSE_SECONDS * 1000});
+        pool.addDataSourceProperty("socketFactory", Keepalives.class.getName());
+        return pool;
+    }
+
+    /** With tcpKeepAlive alone, Linux sends the first keepalive after two hours. */
+    public static class Keepalives extends SocketFactory {
+        public Socket createSocket() throws IOException {
+            return new Socket()
+                .setOption(ExtendedSocketOptions.TCP_KEEPIDLE, 1)
+                .setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, 1)
+                .setOption(ExtendedSocketOptions.TCP_KEEPCOUNT, ${target.silenceSeconds});
+        }
+
+        // pgJDBC does not call these.
+        public Socket createSocket(String h, int p) { throw new UnsupportedOperationException(); }
+        public Socket createSocket(InetAddress h, int p) { throw new UnsupportedOperationException(); }
+        public Socket createSocket(String h, int p, InetAddress l, int q) { throw new UnsupportedOperationException(); }
+        public Socket createSocket(InetAddress h, int p, InetAddress l, int q) { throw new UnsupportedOperationException(); }
+    }
+}`,
+};
+
+/** connectTimeout limits only the TCP handshake. socketTimeout is not set, because it would end long queries. */
+function jdbcUrl(target: Target): string {
+  const { addresses, database, sessionAttributes } = target;
+  const options = {
+    ...commonOptions({ ...target, sessionAttributes: undefined }),
+    targetServerType: sessionAttributes && SERVER_TYPES[sessionAttributes],
+    connectTimeout: 2,
+    tcpKeepAlive: 'true',
+    prepareThreshold: target.prepares ? undefined : 0,
+  };
+  return `jdbc:${urlOf({ addresses, database }, options)}`;
+}

@@ -1,0 +1,46 @@
+import { commonOptions, type Target, urlOf } from '../target.ts';
+import { type Driver, literal } from './driver.ts';
+
+export const PGX: Driver = {
+  language: 'go',
+  usage: 'This needs pgx 5 and Go 1.23 or later, on Linux.',
+  text: (target) => `package main
+
+import (
+	"context"
+	"errors"
+	"net"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+func newPool(ctx context.Context) (*pgxpool.Pool, error) {
+	config, err := pgxpool.ParseConfig(${literal(pgxUrl(target))})
+	if err != nil {
+		return nil, err
+	}
+	dialer := net.Dialer{
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second},
+		Control: func(_, _ string, conn syscall.RawConn) error {
+			const tcpUserTimeout = 18
+			var optionErr error
+			err := conn.Control(func(fd uintptr) {
+				optionErr = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, ${target.silenceSeconds * 1000})
+			})
+			return errors.Join(err, optionErr)
+		},
+	}
+	config.ConnConfig.DialFunc = dialer.DialContext
+	return pgxpool.NewWithConfig(ctx, config)
+}`,
+};
+
+function pgxUrl(target: Target): string {
+  return urlOf(target, {
+    ...commonOptions(target),
+    connect_timeout: target.loginSeconds,
+    default_query_exec_mode: target.prepares ? undefined : 'cache_describe',
+  });
+}
