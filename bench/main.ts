@@ -4,6 +4,7 @@ import { namespacesMissing } from '../lab/network/namespaces.ts';
 import { isSyncMode, type SyncMode } from '../lab/cluster/member-config.ts';
 import { type ProductName, PRODUCTS } from '../src/local/cluster/product.ts';
 import { BACKUP_PARTS, measureBackup } from './backup/measure.ts';
+import { measureDrivers } from './drivers.ts';
 import { measureFailover, START } from './failover/measure.ts';
 import { FAULTS } from './failover/faults.ts';
 import { GROWTH_PARTS, measureGrowth } from './growth/measure.ts';
@@ -28,6 +29,7 @@ import { measureUpgrade } from './upgrade.ts';
 
 const DISTURBANCE_IDS = SETUPS.flatMap(({ disturbances }) => disturbances.map(({ id }) => id));
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy] [--pooled]
+       npm run bench -- drivers  [--runs N] [--pooled]
        npm run bench -- stability [--runs N] [--mode on|quorum|off] [--fault ID]... [--no-peer]
        npm run bench -- growth   [--runs N] [--fault ${GROWTH_PARTS.join('|')}]... [--sizes N,N]
        npm run bench -- idle     [--peer patroni] [--seconds S] [--sizes 2,3,5,9]
@@ -165,6 +167,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
         isPeerAtOnce: values['peer-at-once'],
       });
   },
+  drivers: () => measureDrivers({ runs: count(values.runs ?? '3', '--runs'), isPooled: values.pooled, journal, say }),
   stability,
   growth: () => {
     const given = values.sizes === undefined ? undefined : sizes([]);

@@ -1,0 +1,133 @@
+// Real drivers on the installed cluster, each with the settings that `kornakctl connect` prints on a node.
+import { mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { InstalledCluster } from '../installed/cluster.ts';
+import type { InstalledNode } from '../installed/node.ts';
+import type { DriverName } from '../../src/client/connect/choices.ts';
+import { RETRIES_SYSCTL } from '../../src/client/connect/recipe.ts';
+import { runChecked } from '../../src/local/process/run.ts';
+import { until } from '../../src/local/wait.ts';
+import { shellCommand } from '../../src/system/shell-quote.ts';
+import { type ClientCommand, DriverClient } from './client.ts';
+import { buildClient } from './programs.ts';
+import { DriverWriter } from './writer.ts';
+
+const VIRTUAL_IP = '10.0.0.100';
+/** 200 connections is what `setup apply` gives a cluster. `setup render` does not tune. */
+const CLUSTER_FILE = `proxy: { virtual_ip: ${VIRTUAL_IP} }\npostgresql: { parameters: { max_connections: 200 } }`;
+
+/** With `request`, every driver sends the same statement with one parameter, and prepares it if it normally would. */
+const SCHEMA = `CREATE TABLE writes (id uuid PRIMARY KEY);
+CREATE FUNCTION request(query text, OUT result text) LANGUAGE plpgsql AS 'BEGIN EXECUTE query INTO result; END'`;
+
+export interface ClientChoice {
+  readonly driver: DriverName;
+  /** For `kornakctl connect`. */
+  readonly flags?: readonly string[];
+  /** Runs on a machine with the sysctl that the command's warning names. */
+  readonly hasSysctl?: boolean;
+}
+
+export class DriverLab {
+  readonly cluster: InstalledCluster;
+  readonly #running: { stop(): void }[] = [];
+
+  static async create(): Promise<DriverLab> {
+    const cluster = await InstalledCluster.create(CLUSTER_FILE);
+    try {
+      await runChecked([...cluster.otherApp.enter, 'sysctl', RETRIES_SYSCTL]);
+      await until('the virtual IP answers', () => cluster.sql(cluster.url(VIRTUAL_IP, 5000), 'SELECT 1'));
+      await cluster.sql(cluster.url((await cluster.primary()).address, 5000), SCHEMA);
+      return new DriverLab(cluster);
+    } catch (error) {
+      await cluster.remove();
+      throw error;
+    }
+  }
+
+  private constructor(cluster: InstalledCluster) {
+    this.cluster = cluster;
+  }
+
+  printed({ driver, flags = [] }: ClientChoice): Promise<string> {
+    const node = this.cluster.nodes.find(({ isOn }) => isOn) ?? this.cluster.at('pg1');
+    return node.run(shellCommand('kornakctl', 'connect', '--driver', driver, '--ca-file', this.cluster.caFile, ...flags));
+  }
+
+  /** One at a time, so that the compilers do not starve the cluster. */
+  async build(choices: readonly ClientChoice[]): Promise<readonly ClientCommand[]> {
+    const { app, otherApp, password } = this.cluster;
+    const built: ClientCommand[] = [];
+    for (const choice of choices) {
+      const { driver, flags = [], hasSysctl = false } = choice;
+      const name = [driver, ...flags].join(' ');
+      const dir = await mkdtemp(join(this.cluster.dir, `${name.replaceAll(/\W+/g, '-')}-`));
+      const command = await buildClient(driver, await this.printed(choice), dir);
+      const { launchPrefix } = hasSysctl ? otherApp : app;
+      built.push({ name, dir, command: [...launchPrefix, ...command], env: { PGPASSWORD: password } });
+    }
+    return built;
+  }
+
+  async start(command: ClientCommand): Promise<DriverClient> {
+    const client = await DriverClient.start(command);
+    this.#running.push(client);
+    return client;
+  }
+
+  /** Returns clients that have answered one request. */
+  async connect(choices: readonly ClientChoice[]): Promise<readonly DriverClient[]> {
+    const clients: DriverClient[] = [];
+    for (const command of await this.build(choices)) {
+      const client = await this.start(command);
+      await client.request('SELECT 1');
+      clients.push(client);
+    }
+    return clients;
+  }
+
+  write(client: DriverClient, lineFor = (id: string) => `INSERT INTO writes VALUES ('${id}') RETURNING 1`): DriverWriter {
+    const writer = new DriverWriter(client, lineFor);
+    this.#running.push(writer);
+    return writer;
+  }
+
+  /** The acknowledged ids that the primary does not have. */
+  async lost(writers: readonly DriverWriter[], table = 'writes'): Promise<readonly string[]> {
+    const ids = writers.flatMap(({ acknowledged }) => acknowledged.map(({ id }) => id));
+    const primary = await this.cluster.primary();
+    const stored = new Set((await primary.sql(`SELECT id FROM ${table}`)).split('\n'));
+    return ids.filter((id) => !stored.has(id));
+  }
+
+  /** Gives `node` the primary and the virtual IP. Returns the flags for a host list that starts with it. */
+  async concentrateOn(node: InstalledNode): Promise<readonly string[]> {
+    const { cluster } = this;
+    await cluster.lead(node);
+    const others = cluster.nodes.filter((each) => each !== node);
+    await until(`only ${node.name} has the virtual IP`, async () => {
+      const holders = await cluster.holdersOf(VIRTUAL_IP);
+      for (const other of others) if (holders.includes(other)) await other.stop('kornak-keepalived');
+      return holders.length === 1 && holders[0] === node;
+    });
+    await until('the virtual IP answers', () => cluster.sql(cluster.url(VIRTUAL_IP, 5000), 'SELECT 1'));
+    for (const other of others) await other.start('kornak-keepalived');
+    return ['--host', [node, ...others].map(({ address }) => address).join(',')];
+  }
+
+  /** Sends a command, such as PAUSE, to the console of every PgBouncer. */
+  async sendToPools(command: string): Promise<void> {
+    const psql = shellCommand('psql', '-X', '-p', '6432', '-U', 'pgbouncer', '-c', command);
+    const script = `setpriv --reuid=postgres --regid=postgres --init-groups ${psql}`;
+    await Promise.all(this.cluster.nodes.map((node) => node.run(script)));
+  }
+
+  stopClients(): void {
+    for (const each of this.#running.splice(0)) each.stop();
+  }
+
+  async remove(): Promise<void> {
+    this.stopClients();
+    await this.cluster.remove();
+  }
+}

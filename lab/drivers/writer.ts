@@ -1,0 +1,54 @@
+// Writes through a client, and does nothing about an error except to send the next request.
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { holdsWithin } from '../../src/local/wait.ts';
+import type { DriverClient } from './client.ts';
+
+const INTERVAL_MS = 100;
+
+export class DriverWriter {
+  readonly name: string;
+  readonly acknowledged: { readonly id: string; readonly sentMs: number; readonly atMs: number }[] = [];
+  readonly errors: string[] = [];
+  #isStopped = false;
+
+  /** `lineFor` gives the request that stores an id. */
+  constructor(client: DriverClient, lineFor: (id: string) => string) {
+    this.name = client.name;
+    void this.#write(client, lineFor);
+  }
+
+  /** Waits for a request that is sent from now on to succeed. */
+  writesWithin(withinMs: number): Promise<boolean> {
+    const startMs = performance.now();
+    return holdsWithin(() => (this.acknowledged.at(-1)?.sentMs ?? 0) > startMs, withinMs);
+  }
+
+  /** The longest time between two acknowledgements that ended after `sinceMs`. */
+  longestGapMs(sinceMs: number): number {
+    const times = this.acknowledged.map(({ atMs }) => atMs);
+    return Math.max(0, ...times.map((atMs, index) => (atMs > sinceMs ? atMs - (times[index - 1] ?? sinceMs) : 0)));
+  }
+
+  /** A request that is still running is not counted. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  async #write(client: DriverClient, lineFor: (id: string) => string): Promise<void> {
+    while (!this.#isStopped) {
+      const [id, sentMs] = [randomUUID(), performance.now()];
+      await client.request(lineFor(id)).then(
+        () => this.#isStopped || this.acknowledged.push({ id, sentMs, atMs: performance.now() }),
+        (error: unknown) => this.#isStopped || this.errors.push(String(error)),
+      );
+      await sleep(INTERVAL_MS);
+    }
+  }
+}
+
+/** The names of the writers that do not write again in time, each with its last error. */
+export async function stalled(writers: readonly DriverWriter[], withinMs = 60_000): Promise<readonly string[]> {
+  const writes = await Promise.all(writers.map((writer) => writer.writesWithin(withinMs)));
+  return writers.filter((_, index) => writes[index] === false).map(({ name, errors }) => errors.at(-1) ?? name);
+}
