@@ -138,7 +138,9 @@ function driverTable(results: readonly Result[]): readonly string[] {
 }
 
 function outageText(results: readonly Result[], route: Subject['route']): string {
-  const { n, min, median, max } = summarise(results.filter((each) => each.route === route).map((each) => each.outageMs));
+  const { n, min, median, max } = summarise(
+    results.filter((each) => each.route === route).map((each) => each.outageMs),
+  );
   if (n === 0) return '';
   return min === Infinity ? `${seconds(min)} s` : `${seconds(median)} s (${seconds(min)} to ${seconds(max)})`;
 }

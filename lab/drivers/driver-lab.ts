@@ -51,7 +51,9 @@ export class DriverLab {
 
   printed({ driver, flags = [] }: ClientChoice): Promise<string> {
     const node = this.cluster.nodes.find(({ isOn }) => isOn) ?? this.cluster.at('pg1');
-    return node.run(shellCommand('kornakctl', 'connect', '--driver', driver, '--ca-file', this.cluster.caFile, ...flags));
+    return node.run(
+      shellCommand('kornakctl', 'connect', '--driver', driver, '--ca-file', this.cluster.caFile, ...flags),
+    );
   }
 
   /** One at a time, so that the compilers do not starve the cluster. */
@@ -86,7 +88,10 @@ export class DriverLab {
     return clients;
   }
 
-  write(client: DriverClient, lineFor = (id: string) => `INSERT INTO writes VALUES ('${id}') RETURNING 1`): DriverWriter {
+  write(
+    client: DriverClient,
+    lineFor = (id: string) => `INSERT INTO writes VALUES ('${id}') RETURNING 1`,
+  ): DriverWriter {
     const writer = new DriverWriter(client, lineFor);
     this.#running.push(writer);
     return writer;

@@ -1,4 +1,4 @@
-// The cluster that setup installs, on three machines without systemd or SSH, and a fourth for the application.
+// The cluster that setup installs, on three machines without systemd or SSH, and two for applications.
 import { readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,6 +12,7 @@ import { until } from '../../src/local/wait.ts';
 import { InstalledNode } from './node.ts';
 
 const NAMES = ['pg1', 'pg2', 'pg3'];
+const OTHER_APP_ADDRESS = '10.0.0.6';
 const CLUSTER_FILE = `cluster: shop
 nodes: { ${NAMES.map((name) => `${name}: ${machineAddress(name)}`).join(', ')} }
 databases: { shop: { owner: shop } }`;
@@ -41,6 +42,8 @@ export class InstalledCluster {
   readonly nodes: readonly InstalledNode[];
   /** The application's machine, 10.0.0.5. It sees this computer's files. */
   readonly app: NamespaceHost;
+  /** A second one, for clients that need other kernel settings. */
+  readonly otherApp: NamespaceHost;
   /** Has cluster.yml and shop.secrets. */
   readonly dir: string;
   readonly caFile: string;
@@ -51,7 +54,10 @@ export class InstalledCluster {
     const workspace = await Workspace.create(true);
     let cluster: InstalledCluster | undefined;
     try {
-      const network = await Network.create(workspace.name, ['ops', ...NAMES].map(machineAddress));
+      const network = await Network.create(workspace.name, [
+        OTHER_APP_ADDRESS,
+        ...['ops', ...NAMES].map(machineAddress),
+      ]);
       cluster = new InstalledCluster(workspace, network);
       await cluster.#install(more);
       return cluster;
@@ -62,9 +68,10 @@ export class InstalledCluster {
   }
 
   private constructor(workspace: Workspace, network: Network) {
-    const [app, ...hosts] = network.hosts;
-    if (app === undefined) throw new Error('the network has no host');
+    const [otherApp, app, ...hosts] = network.hosts;
+    if (app === undefined || otherApp === undefined) throw new Error('the network has no host');
     this.app = app;
+    this.otherApp = otherApp;
     this.nodes = hosts.map((host, index) => new InstalledNode(`pg${index + 1}`, host, network, workspace.dir));
     this.dir = workspace.dir;
     this.caFile = join(workspace.dir, 'shop.secrets/ca.crt');

@@ -5,7 +5,16 @@ import axe from 'axe-core';
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
 import { expect } from 'vitest';
 
-export const PAGES = ['Overview', 'Events', 'Performance', 'Sessions', 'Backups', 'Configuration', 'Connect', 'Actions'] as const;
+export const PAGES = [
+  'Overview',
+  'Events',
+  'Performance',
+  'Sessions',
+  'Backups',
+  'Configuration',
+  'Connect',
+  'Actions',
+] as const;
 export const DESKTOP = { width: 1280, height: 800 };
 export const PHONE = { width: 375, height: 740 };
 

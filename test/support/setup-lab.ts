@@ -110,10 +110,10 @@ export class SetupLab {
       .toSorted();
   }
 
-  /** A client on the operator's machine, with the connection string and the password file that `apply` printed. */
+  /** A client of the pool on the operator's machine, with the connection string and the password file that `apply` printed. */
   client(output: string): Client {
     const [, url = '', passwordFile = ''] = /(postgresql:\/\/\S+)\nThe password is in (\S+)\.$/m.exec(output) ?? [];
-    return new Client(this.operator, url, passwordFile);
+    return new Client(this.operator, url, passwordFile).onPort(6432);
   }
 }
 
@@ -130,7 +130,7 @@ export class Client {
 
   /** The same client for another port of the same hosts. */
   onPort(port: number): Client {
-    return new Client(this.#machine, this.url.replaceAll(':6432', `:${port}`), this.#passwordFile);
+    return new Client(this.#machine, this.url.replaceAll(/:(5000|6432)/g, `:${port}`), this.#passwordFile);
   }
 
   sql(text: string): Promise<string> {

@@ -133,7 +133,7 @@ export function urlOf(
   options: Options = {},
 ): string {
   const query = entriesOf(options)
-    .map(([name, value]) => `${name}=${encoded(String(value)).replaceAll('%2F', '/')}`)
+    .map(([name, value]) => `${name}=${encoded(String(value)).replaceAll(/%2[CF]/g, decodeURIComponent)}`)
     .join('&');
   const login = user === undefined ? '' : `${encoded(user)}@`;
   return `postgresql://${login}${addresses.map(hostPortText).join(',')}/${encoded(database)}${query && `?${query}`}`;

@@ -102,7 +102,8 @@ describe.skipIf(installedMissing() ?? driversMissing())('the printed settings', 
     const { primary, clients } = await connectThroughPrimary([]);
     const hanging = unexpected(clients, 'SELECT 1 FROM pg_sleep(600)', /: error /);
     // After a second, the requests have been acknowledged, so only keepalives can find the dead host.
-    const asleep = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND query_start < now() - '1s'::interval";
+    const asleep =
+      "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND query_start < now() - '1s'::interval";
     await until('all queries run', async () => Number(await primary.sql(asleep)) === clients.length);
     await primary.cut();
     expect(await hanging).toEqual([]);

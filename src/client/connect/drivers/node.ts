@@ -58,7 +58,10 @@ export const POSTGRES_JS: Driver = {
 };
 
 function login({ database, user, caFile }: Target): readonly (string | false)[] {
-  return [...properties({ database, user }), caFile !== undefined && `  ssl: { ca: readFileSync(${literal(caFile)}) },`];
+  return [
+    ...properties({ database, user }),
+    caFile !== undefined && `  ssl: { ca: readFileSync(${literal(caFile)}) },`,
+  ];
 }
 
 function properties(options: Options): readonly string[] {

@@ -1,4 +1,4 @@
-import { commonOptions, type Target, urlOf } from '../target.ts';
+import { commonOptions, hostOptions, type Target, urlOf } from '../target.ts';
 import { type Driver, literal } from './driver.ts';
 
 export const PGX: Driver = {
@@ -37,10 +37,15 @@ func newPool(ctx context.Context) (*pgxpool.Pool, error) {
 }`,
 };
 
+/** The hosts are in the query, because Go's URL parser refuses a list of IPv6 addresses. */
 function pgxUrl(target: Target): string {
-  return urlOf(target, {
-    ...commonOptions(target),
-    connect_timeout: target.loginSeconds,
-    default_query_exec_mode: target.prepares ? undefined : 'cache_describe',
-  });
+  return urlOf(
+    { ...target, addresses: [] },
+    {
+      ...hostOptions(target),
+      ...commonOptions(target),
+      connect_timeout: target.loginSeconds,
+      default_query_exec_mode: target.prepares ? undefined : 'cache_describe',
+    },
+  );
 }
