@@ -7,6 +7,7 @@ import { ownVersion } from '../src/client/own-version.ts';
 import { ctlProgram } from '../src/cli/program.ts';
 import { TASK_ROUTES } from '../src/features/host/routes.ts';
 import { FEATURES } from '../src/features/registry.ts';
+import { connectingPage } from './docs-connecting.mjs';
 import { table, writeOrCheck } from './generated.mjs';
 
 const code = (text) => `\`${text}\``;
@@ -72,4 +73,5 @@ writeOrCheck('docs:interfaces', {
   'openapi.json': `${JSON.stringify(openApiDocument(ownVersion(), featureRoutes), null, 2)}\n`,
   'docs/reference/rest.md': rest,
   'docs/reference/kornakctl.md': ctl,
+  ...connectingPage(),
 });

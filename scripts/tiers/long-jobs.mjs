@@ -29,7 +29,7 @@ const PROGRAMS = [
 /** The tests that boot machines, which run Debian 12 by default. */
 const ON_MACHINES = /^(guide\/|setup\/|packaging\/systemd)/;
 /** The tests that depend on the version of etcd, a proxy or pgBackRest. */
-const VERSION_DEPENDENT = /^(backup|restore|routing|failsafe)\/|etcd/;
+const VERSION_DEPENDENT = /^(backup|drivers|restore|routing|failsafe)\/|etcd/;
 const FASTER_VERSION_DEPENDENT = [
   vitest('etcd/contract', '--project', 'contract', '--no-file-parallelism'),
   ...['backup', 'restore', 'routing'].map((area) => vitest(`${area}/integration`, `test/integration/${area}/`)),

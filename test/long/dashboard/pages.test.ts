@@ -60,6 +60,19 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     await inspectAll(page, 'healthy');
   });
 
+  test('show the settings for the chosen driver, or why there are none', async () => {
+    const { page } = await visit(new MockCluster());
+    await openPage(page, 'Connect');
+    await page.getByLabel('Driver').selectOption('django');
+    await page.getByRole('button', { name: 'Read-only' }).click();
+    await page.getByText('"target_session_attrs": "prefer-standby"').waitFor();
+    await inspect(page, 'connect');
+    await page.setViewportSize(PHONE);
+    await inspect(page, 'connect-phone');
+    await page.getByRole('button', { name: 'Pooled' }).click();
+    await page.getByText('KN2282').waitFor();
+  });
+
   test('show the sites, and what the loss of each would do', async () => {
     const cluster = withFeatures(new MockCluster());
     for (const [name, member] of Object.entries(cluster.members))
