@@ -98,8 +98,13 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
       stop();
       drainOutput(code, chunks, 0);
     });
-    child.on('close', (code) => settle(end, code));
+    child.on('close', (code) => settle(program === 'nice' && niceFailed(code, stderr) ? 'notStarted' : end, code));
   });
+}
+
+/** nice could not execute the program that it wraps. */
+function niceFailed(code: number | null, stderr: string): boolean {
+  return (code === 126 || code === 127) && stderr.startsWith('nice:');
 }
 
 /** undefined: the agent's own. Many programs fail in a directory that was deleted or that they cannot search, such as root's home. */

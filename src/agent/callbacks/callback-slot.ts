@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import type { Log } from '../../ports/log.ts';
+import { atNormalPriority } from '../../system/as-account.ts';
 import { userEnvironment } from '../../system/child-environment.ts';
 import { UNKILLABLE } from '../../system/run-program.ts';
 import { spawned } from '../../system/spawned.ts';
@@ -78,7 +79,8 @@ export class CallbackSlot {
   }
 
   #start({ title, words, timeoutMs }: CallbackProgram): void {
-    const [command = '', ...args] = words;
+    const [program = '', ...rest] = words;
+    const [command, args] = atNormalPriority(program, rest);
     const startedMs = performance.now();
     const env = userEnvironment(process.env, undefined);
     const child = spawned(() => spawn(command, args, { detached: true, env, stdio: ['ignore', 'pipe', 'pipe'] }));
@@ -90,7 +92,7 @@ export class CallbackSlot {
       settle(`could not be killed (pid ${child.pid}); no longer waiting for it. ${UNKILLABLE}`, false);
     const running: Running = { title, pid: child.pid, ended: undefined, giveUp };
     this.#running = running;
-    this.#log.log('INFO', `callback ${title}: started`, { program: command });
+    this.#log.log('INFO', `callback ${title}: started`, { program });
     let tail = '';
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (chunk: string) => {

@@ -155,7 +155,7 @@ export function killGroup(pid: number | undefined): void {
 
 async function lowerPriority(pid: number): Promise<void> {
   try {
-    setPriority(pid, Math.min(getPriority() + NICE_INCREMENT, NICE_MAX));
+    setPriority(pid, Math.min(Math.max(getPriority(), 0) + NICE_INCREMENT, NICE_MAX));
     await writeFile(`/proc/${pid}/oom_score_adj`, OOM_SCORE);
   } catch {
     // The host has already exited, or a container forbids the change.

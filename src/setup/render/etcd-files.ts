@@ -3,7 +3,7 @@ import { clientUrl, peerUrl } from '../observe/etcd-members.ts';
 import type { Blueprint } from './blueprint.ts';
 import { ETCD_DIR, PATHS, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
-import { AFTER_NETWORK, KEEP_RUNNING, sandbox, unitFile } from './unit-file.ts';
+import { AFTER_NETWORK, cpuPriority, KEEP_RUNNING, sandbox, unitFile } from './unit-file.ts';
 
 export function etcdFiles({ name, address }: Host, { spec, secrets, etcdHosts }: Blueprint): readonly ManagedFile[] {
   const tls = (prefix: string) => ({
@@ -32,6 +32,7 @@ export function etcdFiles({ name, address }: Host, { spec, secrets, etcdHosts }:
     { ...publicFile(PATHS.etcdInitial, initialCluster(etcdHosts, 'new')), isInitial: true },
     // The restart of a single member would be an outage of etcd.
     { ...sandbox(UNITS.etcd, ['MemoryDenyWriteExecute=yes']), ...(etcdHosts.length > 1 && { restarts }) },
+    cpuPriority(UNITS.etcd),
     unitFile(
       UNITS.etcd,
       'etcd for Kornak',

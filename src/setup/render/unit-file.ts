@@ -26,6 +26,11 @@ export function dropIn(unit: string, name: string, lines: readonly string[]): Ma
   return publicFile(`${UNIT_DIR}/${unit}.d/kornak-${name}.conf`, [`# ${GENERATED}`, ...lines, ''].join('\n'));
 }
 
+/** Puts a service before PostgreSQL's queries. The weight counts where systemd controls the CPU, and the nice value elsewhere. */
+export function cpuPriority(unit: Unit): ManagedFile {
+  return dropIn(unit, 'priority', ['[Service]', 'CPUWeight=1000', 'Nice=-10']);
+}
+
 /** Never add RemoveIPC: for a service that runs as postgres, it would delete PostgreSQL's shared memory. */
 const SANDBOX = [
   'NoNewPrivileges=yes',

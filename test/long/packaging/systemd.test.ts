@@ -70,6 +70,11 @@ describe.skipIf(machinesMissing() ?? !hasPrograms('micromamba'))('the package un
     expect(await machine.run(`ps -o oomadj= --pid ${server} --ppid ${server} | sort -u`)).toBe('0');
   });
 
+  test('gives the agent CPU priority, but not PostgreSQL', async () => {
+    expect(await machine.run(`ps -o nice= -p ${await show('MainPID')}`)).toBe('-10');
+    expect(await machine.run('ps -o nice= -C postgres | sort -u')).toBe('0');
+  });
+
   test('logs with the priorities of the journal', async () => {
     const warnings = await machine.run('journalctl --quiet --identifier=kornak --priority=warning');
     expect(warnings).toContain('WARNING');
