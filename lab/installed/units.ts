@@ -37,7 +37,8 @@ export function serviceScript(name: string, unit: string): string {
     ...values('Environment').map((assignments) => `export ${assignments}`),
     ...values('EnvironmentFile').map((file) => `. ${file}`),
     ...commands('ExecStartPre'),
-    `${commands('ExecStart').join('')} & MAINPID=$!; echo $MAINPID >/run/units/${name}.pid`,
+    // These machines have no syslog.
+    `${commands('ExecStart').join('').replace('--dont-fork', '$& --log-console')} & MAINPID=$!; echo $MAINPID >/run/units/${name}.pid`,
     ...commands('ExecStartPost'),
     'wait $MAINPID',
     ...commands('ExecStopPost'),

@@ -1,35 +1,24 @@
 // The virtual IP. Every proxy host with a route to the primary has the same high priority, and every other the same low one. VRRP takes
 // the address from a running host only for a strictly higher priority, so it moves only to gain a route, and never moves back.
+// Priorities do not reach a host that is cut off, so a second check makes it give up the address by itself.
 import { isIPv6 } from 'node:net';
 import {
   KEEPALIVED_DIR as RUN_DIR,
   VIRTUAL_IP_FILE,
   type VirtualIpRecord,
 } from '../../features/monitor/doctor/virtual-ip.ts';
-import { BACKENDS } from '../../features/routing/haproxy/config.ts';
 import { type Host, hostsWith, isSameHost, type ProxySpec } from '../cluster-file/cluster-spec.ts';
 import { type Blueprint, networkOf } from './blueprint.ts';
 import { PATHS, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
-import { AFTER_NETWORK, sandbox, unitFile } from './unit-file.ts';
+import { AFTER_NETWORK, cpuPriority, sandbox, unitFile } from './unit-file.ts';
+import { BUSY_S, connectedFunction, routeFunction } from './virtual-ip-checks.ts';
 
 const INTERFACES = `${RUN_DIR}/interfaces.conf`;
 const TABLE = 'inet kornak_virtual_ip';
+/** keepalived counts a check that takes longer as failed. Until then, the last result stays in effect. */
+const CHECK_S = 3 * BUSY_S;
 const HELPER = `/bin/bash ${PATHS.virtualIpScript}`;
-
-/**
- * Defines the bash function `has_route`. It needs no privilege, and neither etcd, the router nor the gate. The gate leaves the loopback
- * address open. Columns 18 and 37 of HAProxy's statistics are a server's state and its last check.
- */
-export function routeFunction({ statsPort, poolPort }: ProxySpec): string {
-  return String.raw`has_route() (
-  # HAProxy has exactly one checked server for writes.
-  exec 3<>/dev/tcp/127.0.0.1/${statsPort} && printf 'GET /;csv HTTP/1.0\r\n\r\n' >&3 &&
-    timeout 2 awk -F, '$1 == "${BACKENDS.write}" && $2 != "BACKEND" && $18 ~ /^UP/ && $37 !~ /INI/ {up++} END {exit up != 1}' <&3 &&
-    # PgBouncer answers a request for GSS encryption, which needs no login and works during a pause.
-    exec 3<>/dev/tcp/127.0.0.1/${poolPort} && printf '\x00\x00\x00\x08\x04\xd2\x16\x30' >&3 && read -r -n 1 -t 2 <&3
-) 2>/dev/null`;
-}
 
 /** Prints the interface on whose network the address is, or nothing. `word` is a shell word. */
 export function interfaceScript(word: string): string {
@@ -47,9 +36,10 @@ export function keepalivedFiles(host: Host, blueprint: Blueprint): readonly Mana
   const peers = hostsWith('proxy', blueprint.hosts).filter((each) => !isSameHost(each, host));
   return [
     ...forDoctor,
-    publicFile(PATHS.virtualIpScript, helperScript(host, address, proxy)),
+    publicFile(PATHS.virtualIpScript, helperScript(host, peers, address, proxy)),
     { ...publicFile(PATHS.keepalived, keepalivedConfig(host, peers, address)), reloads: [UNITS.keepalived] },
     keepalivedUnit(address),
+    cpuPriority(UNITS.keepalived),
     sandbox(UNITS.keepalived, [
       'CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW CAP_SETUID CAP_SETGID CAP_KILL',
       'RestrictAddressFamilies=AF_PACKET',
@@ -66,14 +56,23 @@ global_defs {
     enable_script_security
     script_user nobody
     max_auto_priority -1
+    vrrp_priority -10
 }
 
 vrrp_script route {
     script "${HELPER} check"
     interval 1
-    timeout 3
+    timeout ${CHECK_S}
     weight 150
     init_fail
+}
+
+# Without a weight, a failure takes the host out of the election.
+vrrp_script connected {
+    script "${HELPER} connected"
+    interval 1
+    timeout ${CHECK_S}
+    fall 5
 }
 
 vrrp_instance kornak {
@@ -88,7 +87,8 @@ vrrp_instance kornak {
     higher_prio_send_advert true
     garp_master_delay 1
     garp_lower_prio_delay 1
-    garp_master_refresh 10
+    # This wins the clients back from a host that was cut off.
+    garp_master_refresh 1
     unicast_src_ip ${host.address}
     check_unicast_src
     unicast_peer {
@@ -99,18 +99,22 @@ ${peers.map((peer) => `        ${peer.address}`).join('\n')}
     }
     track_script {
         route
+        connected
     }
     notify_backup "${HELPER} disconnect" root
+    notify_fault "${HELPER} disconnect" root
 }
 `;
 }
 
-function helperScript(host: Host, address: string, proxy: ProxySpec): string {
+function helperScript(host: Host, peers: readonly Host[], address: string, proxy: ProxySpec): string {
   return String.raw`# ${GENERATED}
 set -eu
 address=${address}
 
-${routeFunction(proxy)}
+${routeFunction(proxy, BUSY_S)}
+
+${connectedFunction(proxy, peers)}
 
 # Sessions on an address that has left would keep their transactions open.
 disconnect() { ss -HKtn src "[$address]" >/dev/null; }
@@ -123,6 +127,7 @@ clean() {
 
 case $1 in
   check) has_route ;;
+  connected) is_connected ;;
   disconnect | clean) "$1" ;;
   prepare)
     clean

@@ -14,7 +14,7 @@ import { kornakctl, LIST_MEMBERS, parseCluster, psqlOnPrimary } from '../observe
 import { accessProblem, answerOf, firstAnswer } from '../observe/observe.ts';
 import { SERVICES } from '../remote/services.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
-import { routeFunction } from '../render/keepalived-files.ts';
+import { routeFunction } from '../render/virtual-ip-checks.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import { compareVersions, type PackageState, type Program } from './packages.ts';
