@@ -43,7 +43,7 @@ export const HEALTH_CHECK: Endpoint = {
   method: 'GET',
   path: '/',
   ...CHECK,
-  doc: 'Health check: 200 if the member has the role or state that the path names (primary, leader, replica, read-only, health, sync, …), otherwise 503. Accepts lag=SIZE, replication_state=STATE, site=SITE and tag_NAME=VALUE.',
+  doc: 'Health check: 200 if the member has the role or state that the path names (primary, leader, replica, read-only, health, sync, …), otherwise 503. Accepts lag=SIZE, replication_state=STATE, site=SITE and tag_NAME=VALUE. With stale=drain, a replica beyond kornak.max_read_lag returns 404.',
   handle: getHealth,
 };
 

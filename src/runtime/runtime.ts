@@ -8,6 +8,7 @@ import type { PostmasterId } from '../core/model/local-postgres.ts';
 import type { Observation, Self } from '../core/model/observation.ts';
 import type { Decision, StepKind } from '../core/model/plan.ts';
 import { known } from '../core/model/seen.ts';
+import { noteReadLag } from '../core/model/read-lag.ts';
 import type { CycleTiming, Snapshot } from '../core/model/snapshot.ts';
 import type { Keys } from '../core/layout/keys.ts';
 import { type Problem, problemFields } from '../errors/problem.ts';
@@ -249,6 +250,7 @@ class Agent implements Runtime {
       clusterEvents: () => journalEntries(keys.events, mirror.journalKeys()),
       config: config(),
       lastCluster: this.lastCluster,
+      readLag: noteReadLag(this.runtimeApi.snapshot()?.readLag, observation, config().loopWaitMs),
       healing: decision.memory.healing,
       unreadySlots: decision.memory.slots.readiness?.unready,
       mayBeReplaced: decision.plan.mayBeReplaced === true,

@@ -33,8 +33,9 @@ export const HEALTH_SHAPE: Shape = {
     lag,
     replication_state: 'Required replication state of a replica.',
     site: 'Required site. The checks for the leader ignore it.',
+    stale: '`drain`: a replica that would pass, but is beyond `kornak.max_read_lag`, returns 404.',
   },
-  answers: { 200: statusSchema, 503: statusSchema },
+  answers: { 200: statusSchema, 404: statusSchema, 503: statusSchema },
 };
 
 export const SHAPES: Readonly<Record<string, Shape>> = {

@@ -2,7 +2,16 @@
 import { lagLimit, type Query, tagsMatch } from '../http/query.ts';
 import { isServingPrimary, leaderPosition, type Situation } from './situation.ts';
 
-/** Whether the health check at `path` passes. */
+/** The status of the health check at `path`. HAProxy takes 404 to mean: keep the sessions, but send no new ones. */
+export function healthStatus(path: string, query: Query, situation: Situation | undefined): 200 | 404 | 503 {
+  if (situation === undefined || !isHealthy(path, query, situation)) return 503;
+  return query.values.get('stale') === 'drain' && isStale(situation) ? 404 : 200;
+}
+
+function isStale({ leads, role, readLagMs, config: { maxReadLagMs = 0 } }: Situation): boolean {
+  return !leads && role === 'replica' && maxReadLagMs > 0 && readLagMs > maxReadLagMs;
+}
+
 export function isHealthy(path: string, query: Query, situation: Situation): boolean {
   const check = CHECKS.find(({ matches }) => matches(path));
   if (check === undefined) return false;

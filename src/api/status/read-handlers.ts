@@ -4,7 +4,7 @@ import { API_ERRORS } from '../../errors/api.ts';
 import { type Answer, bare, errorText, json, page } from '../http/answer.ts';
 import { clusterDocument } from './cluster-document.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
-import { isHealthy } from './health.ts';
+import { healthStatus } from './health.ts';
 import { exposition } from '../metrics/exposition.ts';
 import { OWN_METRICS, readingOf } from '../metrics/own-metrics.ts';
 import { PATRONI_METRICS } from '../metrics/patroni-metrics.ts';
@@ -12,9 +12,7 @@ import { isAlive, isReady } from './probes.ts';
 import { statusDocument, unknownStatus } from './status-document.ts';
 
 export function getHealth({ path, query }: ApiRequest, context: HandlerContext): Answer {
-  const { situation } = context;
-  const isGood = situation !== undefined && isHealthy(path, query, situation);
-  return json(isGood ? 200 : 503, documentOf(context));
+  return json(healthStatus(path, query, context.situation), documentOf(context));
 }
 
 export function getStatus(_: ApiRequest, context: HandlerContext): Answer {

@@ -4,6 +4,7 @@ import type { Healing } from '../../core/model/healing.ts';
 import { stateOfJob } from '../../core/model/state-of-job.ts';
 import type { SqlStatus } from '../../core/model/local-postgres.ts';
 import type { Observation } from '../../core/model/observation.ts';
+import { readLagMs } from '../../core/model/read-lag.ts';
 import { replicationStateOf } from '../../core/model/replication-state.ts';
 import { known } from '../../core/model/seen.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
@@ -27,6 +28,8 @@ export interface Situation {
   readonly state: string;
   readonly role: string;
   readonly replicationState: string | undefined;
+  /** The age of a replica's data. Infinite if it is unknown. */
+  readonly readLagMs: number;
   readonly syncStandby: 'sync_standby' | 'quorum_standby' | undefined;
   readonly isStandbyCluster: boolean;
   readonly isPaused: boolean;
@@ -65,6 +68,7 @@ export function situationOf(snapshot: Snapshot, nowMs: number): Situation {
     state: stateOf(snapshot),
     role: roleOf(observation, lastView, leads && isStandbyCluster),
     replicationState: replicationStateOf(sql),
+    readLagMs: readLagMs(snapshot.readLag, nowMs),
     syncStandby: syncStandbyOf(observation, view, config),
     isStandbyCluster,
     isPaused: config.paused,

@@ -3,6 +3,7 @@ import type { ClusterView, MemberData } from './cluster.ts';
 import type { ClusterEvent } from './event.ts';
 import type { Healing } from './healing.ts';
 import type { Observation } from './observation.ts';
+import type { ReadLag } from './read-lag.ts';
 import type { RuleId } from './rule.ts';
 import type { Problem } from '../../errors/problem.ts';
 
@@ -31,6 +32,7 @@ export interface Snapshot {
   readonly config: DynamicConfig;
   /** The last known view of the cluster, and the boot-clock time at which etcd last answered while that view was current. */
   readonly lastCluster: { readonly view: ClusterView; readonly atMs: number } | undefined;
+  readonly readLag?: ReadLag | undefined;
   /** The repair in progress, if this member is not replicating. */
   readonly healing?: Healing | undefined;
   /** Copied logical slots that are not known to be ready for a failover; undefined if this member has no copies. */

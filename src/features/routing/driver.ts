@@ -1,4 +1,5 @@
 // What the router needs from each kind of proxy.
+import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { FeatureContext } from '../feature.ts';
 import { problemOf as featureProblemOf } from '../host/problem-of.ts';
@@ -16,6 +17,8 @@ export interface ProxyDriver {
 
 export interface DriverContext extends Pick<FeatureContext, 'name' | 'cluster' | 'clock' | 'log' | 'publish' | 'dir'> {
   readonly keys: RoutingKeys;
+  /** A linearizable read, unlike `cluster`. Rejects if etcd does not answer. */
+  readonly readCluster: () => Promise<ClusterView>;
   /** The last report of the HAProxy that the same router updates, without the detour through etcd. */
   readonly localHaproxy: () => ProxyReport | undefined;
   /** Asks for another `sync`, now or after a delay. */

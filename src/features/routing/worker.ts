@@ -35,6 +35,7 @@ export class ProxyWorker {
       dir,
       keys,
       cluster: () => context.cluster(),
+      readCluster: async () => (await context.dcs.read(context.scope)).view,
       publish: (event) => context.publish(event),
       localHaproxy: siblings.localHaproxy,
       wake: (delayMs) => this.wake(delayMs),

@@ -19,6 +19,8 @@ export class DriverRig {
   readonly events: (string | undefined)[] = [];
   keys: readonly FeatureKey[] = [];
   isCurrent = true;
+  /** The watch may look healthy while reads get no answer. */
+  answersReads = true;
   haproxy: ReturnType<DriverContext['localHaproxy']>;
   #view = view({ members: [] });
 
@@ -31,6 +33,7 @@ export class DriverRig {
     wake: () => undefined,
     publish: ({ problem }) => void this.events.push(problem?.code),
     cluster: () => ({ view: this.#view, isCurrent: this.isCurrent, journals: () => [] }),
+    readCluster: () => (this.answersReads ? Promise.resolve(this.#view) : new Promise(() => undefined)),
     keys: { list: (prefix) => this.keys.filter(({ key }) => key.startsWith(prefix)) },
   };
 

@@ -10,7 +10,7 @@ import { HaproxyDriver } from '../../../src/features/routing/haproxy/driver.ts';
 import { readWorker } from '../../../src/features/routing/haproxy/runtime-socket.ts';
 import { routedMembers } from '../../../src/features/routing/members.ts';
 import { freePorts } from '../../../src/local/network/ports.ts';
-import { until } from '../../../src/local/wait.ts';
+import { holdsWithin, until } from '../../../src/local/wait.ts';
 import { member, view } from '../../support/core-builders.ts';
 import { NEEDS_PROXIES } from '../../support/routing.ts';
 import { asNobody, DriverRig, listening } from './driver-rig.ts';
@@ -31,10 +31,12 @@ async function setUp(edit = (text: string): string => text, site?: string) {
   const tls = { ca: readFileSync(caFile), cert: readFileSync(certFile), key: readFileSync(keyFile), requestCert: true };
   const [socket, clientCertFile] = [join(rig.dir, 'socket'), join(rig.dir, 'client.pem')];
   writeFileSync(clientCertFile, Buffer.concat([tls.cert, tls.key]));
-  const truth = { primary: 'a', lagging: [] as string[] };
+  const truth = { primary: 'a', lagging: [] as string[], isSilent: false };
   const mock = async (name: string, host = '127.0.0.1'): Promise<Member> => {
     const api = createHttpsServer(tls, ({ url }, response) => {
-      const isAsked = url === '/replica?lag=1024' || url === `/replica?lag=1024&site=${name}%27s+site`;
+      if (truth.isSilent) return;
+      const isAsked =
+        url === '/replica?lag=1024&stale=drain' || url === `/replica?lag=1024&site=${name}%27s+site&stale=drain`;
       const isReplica = truth.primary !== name && isAsked && !truth.lagging.includes(name);
       response.writeHead((url === '/primary' ? truth.primary === name : isReplica) ? 200 : 503).end();
     });
@@ -113,6 +115,23 @@ describe.skipIf(NEEDS_PROXIES[0])('HAProxy', () => {
     rig.isCurrent = true;
     expect(await driver.sync()).toMatchObject({ writesTo: 'b', isReady: true });
     expect(await nameBehind(writePort)).toBe('b');
+  });
+
+  test.each(['etcd stops answering', 'it has answered 503'])('keeps a silent primary until %s', async (end) => {
+    const { rig, truth, driver, reaches, writePort } = await setUp((text) =>
+      text.replace('inter 2s', 'inter 500ms').replace('timeout check 2s', 'timeout check 500ms'),
+    );
+    const isDown = async () => (await driver.sync()).writesTo === undefined;
+    await reaches(writePort, 'a');
+    truth.isSilent = true;
+    expect(await holdsWithin(isDown, 7_000)).toBe(false);
+    if (end === 'etcd stops answering') rig.answersReads = false;
+    else {
+      Object.assign(truth, { isSilent: false, primary: '' });
+      await until('it has', async () => (await readWorker(join(rig.dir, 'socket'))).servers[0]?.lastCheck === 'denied');
+      truth.isSilent = true;
+    }
+    expect(await holdsWithin(isDown, 10_000)).toBe(true);
   });
 
   test('learns of added, moved and removed members without a reload, and again after a restart', async () => {

@@ -11,6 +11,7 @@ const PRIMARY: Server = {
   checkAddress: address,
   isUp: true,
   isDisabled: false,
+  isDraining: false,
   lastCheck: 'passed',
 };
 const running = (...servers: Partial<Server>[]): HaproxyState => ({

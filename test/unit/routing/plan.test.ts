@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ClusterView, MemberData } from '../../../src/core/model/cluster.ts';
-import { healthCommands } from '../../../src/features/routing/haproxy/plan.ts';
+import { healthCommands, keepCommands } from '../../../src/features/routing/haproxy/plan.ts';
 import type { Server } from '../../../src/features/routing/haproxy/runtime-socket.ts';
 import { routedMembers } from '../../../src/features/routing/members.ts';
 import { leaderKey, member, view } from '../../support/core-builders.ts';
@@ -16,13 +16,37 @@ function cluster(leader: string | undefined, data: Record<string, Partial<Member
   return view({ leader: leader === undefined ? undefined : leaderKey(leader), members });
 }
 
-function commands(seen: ClusterView, states: Record<string, Partial<Server>>, isChangeRecent = true) {
+function commands(
+  seen: ClusterView,
+  states: Record<string, Partial<Server>>,
+  isChangeRecent = true,
+  confirmed?: ClusterView,
+) {
   const servers = Object.entries(states).map(([name, state]): Server => {
     const address = { host: name, port: 5432 };
-    return { backend: 'primary', name, address, checkAddress: address, isDisabled: false, ...DOWN, ...state };
+    return {
+      backend: 'primary',
+      name,
+      address,
+      checkAddress: address,
+      isDisabled: false,
+      isDraining: false,
+      ...DOWN,
+      ...state,
+    };
   });
-  const situation = { view: seen, members: routedMembers(seen), servers, isChangeRecent };
-  return healthCommands({ ...situation, resolve: (host) => [host] }).map((it) => it.replace('set server ', ''));
+  const situation = {
+    view: seen,
+    members: routedMembers(seen),
+    servers,
+    isChangeRecent,
+    isPrimaryNew: isChangeRecent,
+    resolve: (host: string) => [host],
+  };
+  const confirmation = confirmed && { view: confirmed, paths: servers.map((it) => `${it.backend}/${it.name}`) };
+  return [...healthCommands(situation), ...keepCommands(situation, confirmation)].map((it) =>
+    it.replace('set server ', ''),
+  );
 }
 
 const promoted = cluster('b', { b: PRIMARY });
@@ -53,9 +77,17 @@ test('a replica that HAProxy has not checked yet goes down', () => {
   expect(commands(promoted, { a: { isUp: true, lastCheck: 'none' }, b: UP }, false)).toEqual(['primary/a health down']);
 });
 
-test('the leader stays up while its agent is being replaced', () => {
-  expect(commands(promoted, { b: { isUp: true, lastCheck: 'refused' } }, false)).toEqual(['primary/b health up']);
-});
+test.each(['refused', 'silent'] as const)(
+  'a leader whose check is %s stays up only while etcd confirms it',
+  (lastCheck) => {
+    const b = { isUp: true, lastCheck };
+    expect(commands(promoted, { b }, false, promoted)).toEqual(['primary/b health up']);
+    expect(commands(promoted, { b }, false)).toEqual([]);
+    expect(commands(promoted, { b }, false, cluster('a', { a: PRIMARY, b: PRIMARY }))).toEqual([]);
+    expect(commands(promoted, { a: UP, b }, false, promoted)).toEqual([]);
+    expect(commands(promoted, { b: { lastCheck } }, false, promoted)).toEqual([]);
+  },
+);
 
 test("an operator's maintenance mode is respected", () => {
   expect(commands(promoted, { b: { isDisabled: true } })).toEqual([]);

@@ -1,6 +1,6 @@
 // Decides whether a port refuses new connections. libpq tries its next host after a refusal, but not after a proxy has accepted.
 import { BACKENDS } from '../haproxy/config.ts';
-import type { Server } from '../haproxy/runtime-socket.ts';
+import { type Server, takesConnections } from '../haproxy/runtime-socket.ts';
 
 export type Traffic = keyof typeof BACKENDS;
 
@@ -32,7 +32,7 @@ export function decidePort(traffic: Traffic, before: PortState, seen: GateObserv
   const { haproxy, isPaused, nowMs } = seen;
   if (haproxy.kind === 'unknown') return { ...before, isClosed: false };
   if (haproxy.kind === 'running') {
-    const up = haproxy.servers.filter(({ isUp, isDisabled }) => isUp && !isDisabled);
+    const up = haproxy.servers.filter(takesConnections);
     const checked = up.filter(({ lastCheck }) => lastCheck !== 'none');
     if (hasRoute(traffic, checked)) return { isClosed: false, noRouteSinceMs: undefined };
     // After a start or a reload, every server counts as up until its first check ends.

@@ -171,8 +171,16 @@ function backends({ members, maxLagBytes, site }: HaproxyOptions): readonly (rea
     const query = new URLSearchParams({
       ...(maxLagBytes !== undefined && { lag: String(maxLagBytes) }),
       ...filter,
+      stale: 'drain',
     }).toString();
-    return [`backend ${name}`, 'balance leastconn', ...checks(`/replica${query && `?${query}`}`), ...servers];
+    return [
+      `backend ${name}`,
+      'balance leastconn',
+      ...checks(`/replica?${query}`),
+      '# A replica beyond kornak.max_read_lag keeps its sessions, and gets no new ones.',
+      'http-check disable-on-404',
+      ...servers,
+    ];
   };
   return [
     [`backend ${BACKENDS.write}`, ...checks('/primary'), ...servers],

@@ -1,7 +1,4 @@
 // Keeps one HAProxy up to date through its runtime socket.
-import { once } from 'node:events';
-import { connect } from 'node:net';
-import type { HostPort } from '../../../config/values/address.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -14,6 +11,7 @@ import { NameCache } from './name-cache.ts';
 import {
   addCommands,
   healthCommands,
+  keepCommands,
   memberOf,
   missingServers,
   moveCommands,
@@ -22,7 +20,8 @@ import {
   type Situation,
   writeServerOf,
 } from './plan.ts';
-import { readServerOptions, readWorker, runCommands, type Server } from './runtime-socket.ts';
+import { readServerOptions, readWorker, runCommands, type Server, takesConnections } from './runtime-socket.ts';
+import { SilentAgents } from './silent-agents.ts';
 
 export interface HaproxySettings {
   readonly socket: string;
@@ -31,15 +30,16 @@ export interface HaproxySettings {
 
 /** Longer than the interval of the checks, after which they have seen a change too. */
 const RECENT_MS = 3_000;
-const PROBE_MS = 300;
 
 export class HaproxyDriver implements ProxyDriver {
   readonly identity: ProxyIdentity;
   readonly #settings: HaproxySettings;
   readonly #context: DriverContext;
   readonly #names = new NameCache();
+  readonly #silentAgents: SilentAgents;
   #pid: number | undefined;
   #roles = { text: '', sinceMs: 0 };
+  #primary = { text: '', sinceMs: 0 };
   /** Since when each server has had no member and has been down. */
   #absentSinceMs = new Map<string, number>();
 
@@ -47,6 +47,7 @@ export class HaproxyDriver implements ProxyDriver {
     this.identity = { kind: 'haproxy', router: context.name, address: settings.socket };
     this.#settings = settings;
     this.#context = context;
+    this.#silentAgents = new SilentAgents(context);
   }
 
   async sync(): Promise<ProxyReport> {
@@ -54,9 +55,10 @@ export class HaproxyDriver implements ProxyDriver {
     const { view, isCurrent } = this.#context.cluster();
     if (view === undefined) return {};
     let situation = this.#situation(view, servers);
+    const confirmation = this.#silentAgents.confirmation(servers);
     // Without etcd, HAProxy's checks know more than the router does.
     if (!isCurrent) return reportOf(situation);
-    const health = healthCommands(await withPrimaryProbed(situation));
+    const health = [...healthCommands(situation), ...keepCommands(situation, confirmation)];
     if (health.length > 0) {
       await runCommands(this.#settings.socket, health);
       situation = { ...situation, servers: await this.#read() };
@@ -77,10 +79,13 @@ export class HaproxyDriver implements ProxyDriver {
     const nowMs = this.#context.clock.bootMs();
     const text = JSON.stringify([view.leader, view.members.map(({ name, data }) => [name, data.role, data.state])]);
     if (text !== this.#roles.text) this.#roles = { text, sinceMs: nowMs };
+    const primary = JSON.stringify([view.leader?.term, runningPrimary(view)]);
+    if (primary !== this.#primary.text) this.#primary = { text: primary, sinceMs: nowMs };
     const members = routedMembers(view);
     this.#names.keepOnly(members.flatMap(({ postgres, api }) => [postgres.host, api.host]));
     const isChangeRecent = nowMs - this.#roles.sinceMs < RECENT_MS;
-    return { view, members, servers, resolve: (host) => this.#names.resolve(host), isChangeRecent };
+    const isPrimaryNew = nowMs - this.#primary.sinceMs < RECENT_MS;
+    return { view, members, servers, resolve: (host) => this.#names.resolve(host), isChangeRecent, isPrimaryNew };
   }
 
   async #updateMembers(situation: Situation): Promise<void> {
@@ -124,31 +129,10 @@ export class HaproxyDriver implements ProxyDriver {
   }
 }
 
-/** A refused check is forgiven while an agent is replaced. If PostgreSQL cannot be reached either, the check has really failed. */
-async function withPrimaryProbed(situation: Situation): Promise<Situation> {
-  const primary = writeServerOf(runningPrimary(situation.view), situation);
-  if (primary?.isUp !== true || primary.lastCheck !== 'refused' || situation.isChangeRecent) return situation;
-  if (await acceptsConnections(primary.address)) return situation;
-  return {
-    ...situation,
-    servers: situation.servers.with(situation.servers.indexOf(primary), { ...primary, lastCheck: 'failed' }),
-  };
-}
-
-function acceptsConnections({ host, port }: HostPort): Promise<boolean> {
-  const socket = connect(port, host);
-  return once(socket, 'connect', { signal: AbortSignal.timeout(PROBE_MS) })
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.destroy());
-}
-
 function reportOf(situation: Situation): ProxyReport {
   const serving = (backend: string): readonly string[] =>
     situation.servers
-      .filter((server) => server.backend === backend && server.isUp && !server.isDisabled)
+      .filter((server) => server.backend === backend && takesConnections(server))
       .map((server) => memberOf(server, situation)?.name ?? server.name);
   const writers = serving(BACKENDS.write);
   const readers = [serving(LOCAL_BACKEND), serving(BACKENDS.read)].find((names) => names.length > 0);

@@ -1,5 +1,5 @@
-// Decides which runtime commands bring HAProxy in line with the cluster. The router only speeds up what HAProxy's own checks
-// would do. It never uses maintenance mode to steer clients, because that would outlast a router that dies.
+// Decides which runtime commands bring HAProxy in line with the cluster. HAProxy's own checks undo any change of a server's
+// health within seconds. The router never uses maintenance mode to steer clients, because that would outlast a router that dies.
 import type { HostPort } from '../../../config/values/address.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type RoutedMember, runningPrimary } from '../members.ts';
@@ -15,6 +15,16 @@ export interface Situation {
   readonly resolve: (host: string) => readonly string[];
   /** A role has just changed, so the checks are out of date. At other times the checks win, because the view may be stale. */
   readonly isChangeRecent: boolean;
+  /** The primary itself has just been promoted or started, so its last check may be from before that. */
+  readonly isPrimaryNew: boolean;
+}
+
+/** Recent evidence about servers whose agents do not answer. */
+export interface Confirmation {
+  /** From a linearizable read. */
+  readonly view: ClusterView;
+  /** The servers whose PostgreSQL accepts connections, and whose agent's last answer was not an error status. */
+  readonly paths: readonly string[];
 }
 
 /** By name, or by address in a configuration that uses other names. */
@@ -42,11 +52,37 @@ export function healthCommands(situation: Situation): readonly string[] {
   ];
 }
 
-function shouldGoUp({ isUp, lastCheck }: Server, { isChangeRecent, servers }: Situation): boolean {
-  const isAnyPassing = servers.some((it) => it.backend === BACKENDS.write && it.lastCheck === 'passed');
-  // The agent is being replaced and its leader lock is still valid. This resets the count of failed checks.
-  if (isUp) return isChangeRecent ? lastCheck !== 'passed' : lastCheck === 'refused' && !isAnyPassing;
-  return isChangeRecent || lastCheck === 'none';
+function shouldGoUp({ isUp, lastCheck }: Server, { isPrimaryNew }: Situation): boolean {
+  return isUp ? isPrimaryNew && lastCheck !== 'passed' : isPrimaryNew || lastCheck === 'none';
+}
+
+export function isUnanswered({ lastCheck }: Server): boolean {
+  return lastCheck === 'refused' || lastCheck === 'silent';
+}
+
+/**
+ * Keeps the sessions of servers whose agents do not answer. Each command only resets the count of failed checks, so it must be
+ * repeated. A replica gets no new connections meanwhile, because its lag is unknown.
+ */
+export function keepCommands(situation: Situation, confirmation: Confirmation | undefined): readonly string[] {
+  if (confirmation === undefined) return [];
+  // Either view may be the newer one.
+  const views = [situation.view, confirmation.view];
+  const hasRival = situation.servers.some((it) => it.backend === BACKENDS.write && it.lastCheck === 'passed');
+  return situation.servers
+    .filter((it) => it.isUp && !it.isDisabled && isUnanswered(it) && confirmation.paths.includes(pathOf(it)))
+    .flatMap((server) => {
+      const name = memberOf(server, situation)?.name;
+      if (name === undefined) return [];
+      const health = `set server ${pathOf(server)} health`;
+      if (server.backend !== BACKENDS.write)
+        return views.every((view) => isRunningReplica(name, view)) ? [`${health} stopping`] : [];
+      return !hasRival && views.every((view) => runningPrimary(view) === name) ? [`${health} up`] : [];
+    });
+}
+
+function isRunningReplica(member: string, { leader, members }: ClusterView): boolean {
+  return member !== leader?.name && members.some(({ name, data }) => name === member && data.state === 'running');
 }
 
 function shouldGoDown(server: Server, primary: Server | undefined, situation: Situation): boolean {

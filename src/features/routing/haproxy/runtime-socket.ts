@@ -14,8 +14,13 @@ export interface Server {
   readonly isUp: boolean;
   /** An operator has put it in maintenance or drain mode. */
   readonly isDisabled: boolean;
-  /** `refused`: the check's port or its host rejects connections. `none`: it has not been checked yet. */
-  readonly lastCheck: 'passed' | 'failed' | 'refused' | 'none';
+  /** It is up and keeps its sessions, but its check keeps new ones away. */
+  readonly isDraining: boolean;
+  /**
+   * `refused`: the check's port or its host rejects connections. `silent`: the port accepts them, but no answer comes. `denied`: the
+   * agent answered with an error status. `none`: it has not been checked yet.
+   */
+  readonly lastCheck: 'passed' | 'failed' | 'refused' | 'silent' | 'denied' | 'none';
 }
 
 const TIMEOUT_MS = 2_000;
@@ -24,7 +29,7 @@ const REPLY_MAX = 16 * 1024 * 1024;
 const SUCCESS =
   /^(|New server registered\.|Server deleted\.|(IP changed|no need to change|nothing changed|port changed).*)$/;
 /** Values in the output of "show servers state". */
-const [OP_STOPPED, ADMIN_FORCED_MAINT, ADMIN_FORCED_DRAIN] = ['0', 0x01, 0x08];
+const [OP_STOPPED, OP_STOPPING, ADMIN_FORCED_MAINT, ADMIN_FORCED_DRAIN] = ['0', '3', 0x01, 0x08];
 /** By srv_check_status; all other values are failures. srv_check_result is of no use, because each new check clears it. */
 const CHECK_STATUSES: Readonly<Record<string, Server['lastCheck']>> = {
   0: 'none', // UNK
@@ -32,10 +37,17 @@ const CHECK_STATUSES: Readonly<Record<string, Server['lastCheck']>> = {
   6: 'passed', // L4OK
   8: 'refused', // L4CON
   9: 'passed', // L6OK
+  10: 'silent', // L6TOUT
+  12: 'silent', // L7TOUT
   15: 'passed', // L7OK
   16: 'passed', // L7OKC
+  17: 'denied', // L7STS
   20: 'passed', // PROCOK
 };
+
+export function takesConnections({ isUp, isDisabled, isDraining }: Server): boolean {
+  return isUp && !isDisabled && !isDraining;
+}
 
 export interface Worker {
   readonly pid: number | undefined;
@@ -90,6 +102,7 @@ function serverFrom(field: (column: string) => string): Server {
     address,
     checkAddress: { host: checkHost === '-' ? address.host : checkHost, port: Number(field('srv_check_port')) },
     isUp: field('srv_op_state') !== OP_STOPPED,
+    isDraining: field('srv_op_state') === OP_STOPPING,
     isDisabled: (Number(field('srv_admin_state')) & (ADMIN_FORCED_MAINT | ADMIN_FORCED_DRAIN)) !== 0,
     lastCheck: CHECK_STATUSES[field('srv_check_status')] ?? 'failed',
   };
