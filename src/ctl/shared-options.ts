@@ -69,3 +69,15 @@ function secondsToMs(text: string): number {
     throw new InvalidArgumentError(`It must be a number of seconds between 0 and ${SECONDS_MAX}.`);
   return seconds * 1000;
 }
+
+export function memberUrlOption(): Option {
+  return new Option(
+    '--member-url <url>',
+    "a member's REST API, to find the members while etcd is down; may be repeated",
+  )
+    .default([])
+    .argParser((url: string, earlier: readonly string[]) => {
+      if (/^https?:\/\/[^@]+$/.test(url) && URL.canParse(url)) return [...earlier, url];
+      throw new InvalidArgumentError('It must be a URL such as http://10.0.0.1:8008.');
+    });
+}

@@ -1,10 +1,13 @@
+import { memberStatusFrom } from '../../src/client/members/status.ts';
 import { featureSettingsOf } from '../../src/config/features/feature-settings.ts';
 import type { FeatureSettings } from '../../src/config/features/index.ts';
 import type { ClusterView } from '../../src/core/model/cluster.ts';
-import type { Facts } from '../../src/features/alerts/conditions/facts.ts';
-import { type Verdict, verdictOf } from '../../src/features/alerts/conditions/finding.ts';
-import type { Probe } from '../../src/features/alerts/probe.ts';
+import type { OperationRecord } from '../../src/core/operations/record.ts';
+import type { Located } from '../../src/features/alerts/cli/check-result.ts';
 import { EMPTY_LEDGER, type Incident, type Ledger } from '../../src/features/alerts/ledger/ledger.ts';
+import type { MemberFacts } from '../../src/features/health/facts/member-facts.ts';
+import { type History, membersFrom, type MemberSnapshot, type Snapshot } from '../../src/features/health/snapshot.ts';
+import { type Verdict, verdictOf } from '../../src/features/health/verdict.ts';
 import { at, leaderKey, member, view } from './core-builders.ts';
 
 /** Decodes `kornak.alerts` of a member's file. Throws if it is invalid. */
@@ -16,10 +19,31 @@ export function alertSettings(alerts: object = {}): FeatureSettings['alerts'] {
 
 export const NOW_MS = Date.parse('2030-01-10T00:00:00Z');
 
-/** Evaluates the whole catalog, with these settings of `kornak.alerts`. */
-export function verdictFor(facts: Partial<Facts>, alerts: object = {}): Verdict {
-  const settings = alertSettings(alerts);
-  return verdictOf({ nowMs: NOW_MS, limits: () => settings, ...facts });
+export const NO_HISTORY: History = {
+  leaderSilentMs: 0,
+  pausedMs: 0,
+  isNewCluster: false,
+  events: () => [],
+  windowMs: 60_000,
+};
+
+/** `servers` is short for members of which only the facts are known. */
+export type Parts = Partial<Snapshot> & { readonly servers?: readonly MemberFacts[] };
+
+export function snapshotFor({ members = [], servers = [], ...parts }: Parts, alerts: object = {}): Snapshot {
+  const all = membersFrom(parts.view, [...members, ...servers.map((facts) => ({ name: facts.member, facts }))]);
+  return { cluster: 'c', nowMs: NOW_MS, limits: alertSettings(alerts), members: all, ...parts };
+}
+
+/** Evaluates the alerts, with these settings of `kornak.alerts`. */
+export function verdictFor(parts: Parts, alerts: object = {}): Verdict {
+  return verdictOf(snapshotFor({ history: NO_HISTORY, ...parts }, alerts));
+}
+
+/** What check has read from etcd. */
+export function located(keys: ClusterView | undefined, operations: readonly OperationRecord[] = []): Located {
+  const reading = keys && { view: keys, operations: () => operations };
+  return { cluster: 'main', isComplete: true, reading, etcdError: keys ? undefined : 'etcd is unreachable' };
 }
 
 export function incident(more: Partial<Incident> = {}): Incident {
@@ -50,15 +74,16 @@ export function healthyView(more: Partial<ClusterView> = {}): ClusterView {
   });
 }
 
+export type Answer = Partial<
+  MemberSnapshot & Record<'isPrimary' | 'isWritable' | 'isReachable' | 'isStreaming', boolean>
+>;
+
 /** A streaming replica by default. */
-export function probe(name: string, more: Partial<Probe> = {}): Probe {
-  return {
-    name,
-    isPrimary: false,
-    isWritable: false,
-    isReachable: true,
-    isStreaming: true,
-    detail: 'replica running',
-    ...more,
-  };
+export function probe(name: string, answer: Answer = {}): MemberSnapshot {
+  const { isPrimary = false, isWritable = isPrimary, isReachable = true, isStreaming = true, ...more } = answer;
+  if (!isReachable) return { name, why: 'refused', ...more };
+  const document = isWritable
+    ? { role: 'primary' }
+    : { role: 'replica', replication_state: isStreaming && 'streaming' };
+  return { name, status: memberStatusFrom({ state: 'running', ...document }), isLeader: isPrimary, ...more };
 }

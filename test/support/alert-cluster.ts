@@ -1,8 +1,8 @@
 // Waits for the notifications of a real cluster.
 import { expect } from 'vitest';
-import type { AlertName } from '../../src/features/alerts/catalog.ts';
 import type { Notification } from '../../src/features/alerts/channels/notification.ts';
 import type { AlertsStatus } from '../../src/features/alerts/status.ts';
+import type { ConditionName } from '../../src/features/health/catalog.ts';
 import { type TestMember, until } from './kornak-cluster.ts';
 import type { HttpReceiver } from './receivers.ts';
 
@@ -20,7 +20,7 @@ export function quickAlerts({ url }: HttpReceiver, more: object = {}): Record<st
 }
 
 /** Waits for a notification of this alert that arrives from now on. */
-export function nextFiring(http: HttpReceiver, alert: AlertName, member?: TestMember): Promise<Notification> {
+export function nextFiring(http: HttpReceiver, alert: ConditionName, member?: TestMember): Promise<Notification> {
   const known = new Set(http.notifications().map(({ id }) => id));
   const matches = (each: Notification): boolean =>
     each.alert === alert && !known.has(each.id) && each.member === (member?.name ?? null);

@@ -138,13 +138,19 @@ export const ALERTS_SETTINGS = plainSection({
     min: 1,
     description: 'Time that a client must have waited in PgBouncer before `pool_queue` fires.',
   }),
+  pauseAgeMs: duration({
+    key: 'pause_age',
+    default: '2h',
+    min: 1,
+    description: 'Time in maintenance mode after which `paused_too_long` fires.',
+  }),
   collectIntervalMs: duration({
     key: 'collect_interval',
     default: 30,
     min: 1,
     max: 3600,
     description:
-      "Time between two readings of sessions, disks, slots, the archiver, certificates, backups and etcd's quota.",
+      'Time between two readings of sessions, disks, slots, the archiver, certificates, backups, etcd and the virtual IP.',
   }),
   runbookUrl: pageUrl({
     key: 'runbook_url',

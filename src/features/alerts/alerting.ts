@@ -1,16 +1,17 @@
 // The evaluation loop of one member: observe, consult the other members, fire or resolve, and send.
 import { deadlineIn, within } from '../../system/deadline.ts';
 import type { FeatureContext } from '../feature.ts';
-import { ALERTS } from './catalog.ts';
+import { CONDITIONS } from '../health/catalog.ts';
+import { membersFrom } from '../health/snapshot.ts';
+import { type Finding, type Verdict, verdictOf } from '../health/verdict.ts';
 import { channelOf } from './channels/channel.ts';
 import { Heartbeat } from './channels/heartbeat.ts';
 import type { Sender } from './channels/notification.ts';
 import { Outbox, type OutboxParts } from './channels/outbox.ts';
 import { Collector } from './collector.ts';
-import { type Finding, type Verdict, verdictOf } from './conditions/finding.ts';
 import { withHold } from './holds.ts';
-import { type Ledger, mergeLedgers, pruned } from './ledger/ledger.ts';
 import type { LedgerFile } from './ledger/ledger-file.ts';
+import { type Ledger, mergeLedgers, pruned } from './ledger/ledger.ts';
 import { withQueued } from './ledger/queue.ts';
 import { withRemembered, withView } from './ledger/roster.ts';
 import { type Change, isContradicted, isDue, pendingChanges, withChange } from './ledger/transitions.ts';
@@ -33,7 +34,7 @@ export class Alerting {
   readonly #observer: Observer;
   #outboxes: readonly Outbox[] = [];
   #channelSettings: unknown;
-  #observation: Observation = { facts: {}, unreachable: [] };
+  #observation: Observation = { parts: { members: [] }, unreachable: [] };
   #pending: readonly Change[] = [];
   #round: Promise<void> | undefined;
   #isNew = true;
@@ -159,12 +160,15 @@ export class Alerting {
   }
 
   #verdict(): Verdict {
-    const settings = this.context.settings();
+    const [{ readings }, { parts }] = [this.collector, this.#observation];
+    const members = membersFrom(parts.view, [...parts.members, ...(readings.members ?? [])]);
     return verdictOf({
-      ...this.collector.readings,
-      ...this.#observation.facts,
+      ...readings,
+      ...parts,
+      members,
+      cluster: this.context.scope,
       nowMs: this.wallMs,
-      limits: () => settings,
+      limits: this.context.settings(),
     });
   }
 
@@ -191,8 +195,9 @@ export class Alerting {
       ledger = withChange(ledger, change, scope, Math.round(this.wallMs - (clock.bootMs() - change.sinceMs)));
       const { alert, member, summary } = change.subject;
       const fields = { alert, ...(member !== '' && { affected: member }) };
-      if (change.kind === 'fire') log.log('WARNING', `alert "${ALERTS[alert].title}" is firing: ${summary}`, fields);
-      else log.log('INFO', `alert "${ALERTS[alert].title}" is resolved`, fields);
+      if (change.kind === 'fire')
+        log.log('WARNING', `alert "${CONDITIONS[alert].title}" is firing: ${summary}`, fields);
+      else log.log('INFO', `alert "${CONDITIONS[alert].title}" is resolved`, fields);
     }
     await this.commit(ledger);
   }

@@ -1,16 +1,23 @@
-// The readings that cost too much for every evaluation: this member's resources and, on the leader, etcd's quota and the backups.
-import { isFeatureConfigured } from '../../config/features/feature-settings.ts';
+// The readings that cost too much for every evaluation: this member's resources, the virtual IP and, on the leader, etcd and the backups.
 import { callFeature } from '../../client/feature-client.ts';
+import { isFeatureConfigured } from '../../config/features/feature-settings.ts';
 import type { BackupStatus } from '../backup/status.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
-import { type EtcdProbe, memberEtcdProbe } from '../monitor/etcd/etcd-probe.ts';
-import { collectMemberFacts } from '../monitor/facts/collect.ts';
-import type { MemberFacts } from '../monitor/facts/member-facts.ts';
-import { unmanagedPrimaries } from '../monitor/facts/unmanaged-primaries.ts';
+import { type EtcdProbe, memberEtcdProbe } from '../health/etcd/etcd-probe.ts';
+import { collectMemberFacts } from '../health/facts/collect.ts';
+import type { Inspection } from '../health/facts/inspection.ts';
+import type { MemberFacts } from '../health/facts/member-facts.ts';
+import type { ServedCertificate } from '../health/facts/served-certificate.ts';
+import { unmanagedPrimaries } from '../health/facts/unmanaged-primaries.ts';
+import { inspectVirtualIp } from '../health/facts/virtual-ip.ts';
+import type { MemberSnapshot, Snapshot } from '../health/snapshot.ts';
 import { routingStatus } from '../routing/records.ts';
-import type { Readings } from './conditions/facts.ts';
+
+type Readings = Partial<Snapshot>;
 
 const REQUEST_MS = 4_000;
+/** etcd's certificates cost a TLS handshake each, so they are read rarely unless one is expiring. */
+const CERTIFICATES_MS = 300_000;
 
 /** An overloaded server answers only now and then. One missed reading must not start the delay of its alerts again. */
 export function withEarlierWorkload(facts: MemberFacts, earlier: MemberFacts | undefined): MemberFacts {
@@ -28,6 +35,7 @@ export class Collector {
   #running: Promise<void> | undefined;
   /** Kept for its connections, until the member's configuration changes. */
   #etcd: { readonly config: unknown; readonly probe: EtcdProbe } | undefined;
+  #certificates: { readonly atMs: number; readonly list: readonly ServedCertificate[] } | undefined;
 
   constructor(context: FeatureContext<'alerts'>) {
     this.#context = context;
@@ -57,11 +65,9 @@ export class Collector {
   async #collect(member: LocalMember): Promise<void> {
     const status = member.status();
     const readings = await Promise.allSettled<Readings>([
-      collectMemberFacts(member).then((facts) => ({
-        members: [withEarlierWorkload(facts, this.#readings.members?.[0])],
-      })),
+      this.#members(member),
       // A full etcd may leave the cluster without a leader.
-      status?.isLeader === true || status?.leader === undefined ? this.#quota(member) : {},
+      status?.isLeader === true || status?.leader === undefined ? this.#etcdHealth(member) : {},
       status?.isPrimary === true ? this.#backups() : {},
       status?.leader === undefined ? {} : this.#secondPrimaries(member, status.leader),
     ]);
@@ -71,19 +77,56 @@ export class Collector {
     );
   }
 
+  async #members(member: LocalMember): Promise<Readings> {
+    const [facts, views] = await Promise.all([collectMemberFacts(member), this.#virtualIp()]);
+    const own = { name: this.#context.name, facts: withEarlierWorkload(facts, this.#readings.members?.[0]?.facts) };
+    return { members: [own, ...views] };
+  }
+
+  /** The others are asked only if this member cannot connect, to distinguish its own network from a dead address. */
+  async #virtualIp(): Promise<readonly MemberSnapshot[]> {
+    const context = this.#context;
+    const own = { name: context.name, virtualIp: (await inspectVirtualIp()) ?? null };
+    if (typeof own.virtualIp?.error !== 'string') return [own];
+    const call = { feature: 'monitor', path: '/inspection', budgetMs: REQUEST_MS } as const;
+    const others = (context.cluster().view?.members ?? [])
+      .filter(({ name }) => name !== context.name)
+      .map(async (other) => {
+        const inspection = await callFeature<Inspection>(context, other, call).catch(() => undefined);
+        return { name: other.name, virtualIp: inspection?.virtual_ip };
+      });
+    return [own, ...(await Promise.all(others))];
+  }
+
   /** Leaves out the leader, because this reading may still be in use after a failover has replaced it. */
   async #secondPrimaries(member: LocalMember, leader: string): Promise<Readings> {
     return { unmanagedPrimaries: await unmanagedPrimaries(this.#context, member, leader) };
   }
 
-  async #quota(member: LocalMember): Promise<Readings> {
+  async #etcdHealth(member: LocalMember): Promise<Readings> {
     const config = member.config();
     if (this.#etcd?.config !== config) {
       this.#etcd?.probe.close();
-      this.#etcd = undefined;
+      [this.#etcd, this.#certificates] = [undefined, undefined];
       this.#etcd = { config, probe: await memberEtcdProbe(config, this.#context.clock) };
     }
-    return { etcd: await this.#etcd.probe.health(REQUEST_MS) };
+    const { probe } = this.#etcd;
+    const [etcd, certificates] = await Promise.all([probe.health(REQUEST_MS), this.#etcdCertificates(probe)]);
+    return { etcd, certificates };
+  }
+
+  /** An endpoint that does not answer keeps its last certificate. */
+  async #etcdCertificates(probe: EtcdProbe): Promise<readonly ServedCertificate[]> {
+    const { atMs = -Infinity, list = [] } = this.#certificates ?? {};
+    const nowMs = this.#context.clock.bootMs();
+    const soonMs = Date.now() + this.#context.settings().certificateExpiryMs;
+    if (nowMs - atMs < CERTIFICATES_MS && list.every(({ expires_at: at }) => Date.parse(at) > soonMs)) return list;
+    const read = await probe.certificates(REQUEST_MS / 2);
+    this.#certificates = {
+      atMs: nowMs,
+      list: [...new Map([...list, ...read].map((each) => [each.url, each])).values()],
+    };
+    return this.#certificates.list;
   }
 
   #backupsOff(): Readings {

@@ -1,11 +1,11 @@
 import { type Command, CommanderError, InvalidArgumentError } from 'commander';
 import { oneLine } from '../../core/layout/one-line.ts';
 import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
-import { durationOption } from '../../ctl/shared-options.ts';
+import { durationOption, memberUrlOption } from '../../ctl/shared-options.ts';
 import type { CheckOptions } from './cli/check.ts';
+import type { GenerateOptions } from './cli/generate.ts';
 import type { ListOptions } from './cli/list.ts';
 import type { ClusterOption, SilenceOptions, TestOptions } from './cli/manage.ts';
-import type { GenerateOptions } from './cli/generate.ts';
 
 const UNKNOWN_EXIT = 3;
 
@@ -16,6 +16,7 @@ const checkCommand: CommandDefinition = (program, { open, done, terminal }) => {
       'Print one line for Nagios, Icinga or Zabbix, and exit with 0 (OK), 1 (WARNING), 2 (CRITICAL) or 3 (UNKNOWN)',
     )
     .addOption(durationOption('-t, --timeout <duration>', 'answer within this time', '10s'))
+    .addOption(memberUrlOption())
     .option('--json', 'print a JSON object')
     .exitOverride((error) => {
       if (error.exitCode === 0) throw error;
@@ -70,7 +71,9 @@ const alertsCommand: CommandDefinition = (program, parts) => {
   );
   alerts
     .command('runbook [alert]')
-    .description('Print what an alert means, whether data is at risk, and what to do. It needs no cluster')
+    .description(
+      'Print what an alert or a finding of doctor means, whether data is at risk, and what to do. It needs no cluster',
+    )
     .action(async (alert: string | undefined) => {
       parts.terminal.out(await (await import('./cli/runbook.ts')).runbookText(alert));
       parts.done(0);

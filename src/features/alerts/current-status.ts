@@ -1,10 +1,10 @@
 // A member's alerts as the REST API and the metrics show them.
 import type { FeatureMetric } from '../feature.ts';
+import { ALERT_NAMES, CONDITIONS, runbookReference } from '../health/catalog.ts';
+import { byCause, keyOf, type Subject } from '../health/verdict.ts';
 import type { Alerting } from './alerting.ts';
-import { ALERT_NAMES, ALERTS, runbookReference } from './catalog.ts';
-import { keyOf, type Subject } from './conditions/finding.ts';
 import type { Incident, Silence } from './ledger/ledger.ts';
-import { isSilenced, rankOf } from './ledger/queue.ts';
+import { isSilenced } from './ledger/queue.ts';
 import { isActive, plainSummary } from './ledger/transitions.ts';
 import type { AlertsStatus, AlertStatus, ChannelStatus, SilenceStatus } from './status.ts';
 
@@ -17,7 +17,7 @@ export function statusOf(alerting: Alerting): AlertsStatus {
   const active = ledger.incidents.filter(isActive);
   const shown = (incident: Incident): AlertStatus => {
     const { id, alert, member, startedMs, resolvedMs } = incident;
-    const { title, severity, hint } = ALERTS[alert];
+    const { title, severity, hint } = CONDITIONS[alert];
     const { summary } = (isActive(incident) ? current.get(keyOf(incident)) : undefined) ?? incident;
     return {
       id,
@@ -35,13 +35,18 @@ export function statusOf(alerting: Alerting): AlertsStatus {
   };
   return {
     member: sender.name,
-    alerts: active.toSorted((a, b) => rankOf(b) - rankOf(a) || a.startedMs - b.startedMs).map(shown),
+    alerts: byCause(active.map((each) => ({ ...each, causes: current.get(keyOf(each))?.causes }))).flatMap(
+      ({ cause, consequences }) => [
+        shown(cause),
+        ...consequences.map((each) => ({ ...shown(each), caused_by: cause.id })),
+      ],
+    ),
     pending: [...current.values()]
       .filter((finding) => !active.some((incident) => keyOf(incident) === keyOf(finding)))
       .map(({ alert, member, summary }) => ({
         alert,
-        title: ALERTS[alert].title,
-        severity: ALERTS[alert].severity,
+        title: CONDITIONS[alert].title,
+        severity: CONDITIONS[alert].severity,
         member,
         summary: plainSummary(summary),
         held_by: alerting.pending.find(({ subject }) => keyOf(subject) === keyOf({ alert, member }))?.heldBy,

@@ -1,8 +1,8 @@
 // Planned work holds back the alerts that it causes.
 import { holdLimitMs } from '../../core/operations/holds.ts';
 import type { OperationRecord } from '../../core/operations/record.ts';
-import { ALERTS } from './catalog.ts';
-import type { Subject } from './conditions/finding.ts';
+import { CONDITIONS } from '../health/catalog.ts';
+import type { Subject } from '../health/verdict.ts';
 import type { Change } from './ledger/transitions.ts';
 import type { HeldBy } from './status.ts';
 
@@ -12,8 +12,11 @@ export function holderOf(
   operations: readonly OperationRecord[],
   lastedMs = 0,
 ): HeldBy | undefined {
-  if (ALERTS[alert].isNeverHeld === true) return undefined;
-  const holder = operations.find((record) => lastedMs < holdLimitMs(record, alert, member));
+  const { isNeverHeld = false, heldWith = alert } = CONDITIONS[alert];
+  if (isNeverHeld) return undefined;
+  const holder = operations.find((record) =>
+    [alert, heldWith].some((name) => lastedMs < holdLimitMs(record, name, member)),
+  );
   return holder && { operation: holder.id, kind: holder.kind };
 }
 

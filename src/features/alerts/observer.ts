@@ -1,17 +1,19 @@
 // Gathers what this member can see in every round.
 import { storedEventsOf } from '../../api/status/stored-event.ts';
+import { memberAt } from '../../client/members/find.ts';
+import { probeMember } from '../../client/members/probe.ts';
+import { isDemotedForSwitch } from '../../core/model/cluster-switch.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { FeatureContext } from '../feature.ts';
-import type { Facts } from './conditions/facts.ts';
-import type { Ledger } from './ledger/ledger.ts';
+import { frozenLeader } from '../health/conditions/primary.ts';
+import { isServing, isSilent, type MemberSnapshot, type Snapshot } from '../health/snapshot.ts';
+import type { KnownMember, Ledger } from './ledger/ledger.ts';
 import { addressesOf } from './ledger/roster.ts';
 import { isActive } from './ledger/transitions.ts';
-import { type Address, frozenLeader, hasOtherClaim, type Probe, probeMember, withServerAnswer } from './probe.ts';
-import { topologyOf } from './topology.ts';
-import { isDemotedForSwitch } from '../../core/model/cluster-switch.ts';
+import { hasOtherClaim, withServerAnswer } from './probe.ts';
 
 export interface Observation {
-  readonly facts: Omit<Facts, 'nowMs' | 'limits'>;
+  readonly parts: Pick<Snapshot, 'view' | 'roster' | 'members' | 'history'>;
   /** The members that have just failed to answer. */
   readonly unreachable: readonly string[];
 }
@@ -22,7 +24,8 @@ const PROBE_MS = 2_000;
 
 export class Observer {
   readonly #context: FeatureContext<'alerts'>;
-  #primary: { readonly probe: Probe; readonly atMs: number } | undefined;
+  #primary: { readonly probe: MemberSnapshot; readonly atMs: number } | undefined;
+  #pausedSinceMs: number | undefined;
   #silentLeader: { readonly term: number; readonly sinceMs: number } | undefined;
 
   constructor(context: FeatureContext<'alerts'>) {
@@ -40,19 +43,24 @@ export class Observer {
     const view = currentView(this.#context);
     const { name: self, member } = this.#context;
     const reachesEtcd = member?.status()?.isEtcdReachable ?? view !== undefined;
-    // A cluster that is being created has no primary yet.
-    const isUnknown = view === undefined ? probes.length === 0 : ledger.systemId === '';
+    const nowMs = this.#context.clock.bootMs();
+    if (view !== undefined)
+      this.#pausedSinceMs = view.config.value?.paused === true ? (this.#pausedSinceMs ?? nowMs) : undefined;
     const events = () => storedEventsOf(this.#context.cluster().journals());
     return {
-      facts: {
+      parts: {
         view,
-        topology: view && topologyOf(view, ledger.roster),
-        probes: isUnknown ? undefined : probes,
-        leaderSilentMs: this.#leaderSilentMs(probes, view),
-        withoutEtcd: reachesEtcd ? [] : [self],
-        recent: { events, windowMs: this.#context.settings().failoverWindowMs },
+        roster: ledger.roster,
+        members: [...probes, { name: self, etcdError: reachesEtcd ? null : 'no answer' }],
+        history: {
+          leaderSilentMs: this.#leaderSilentMs(probes, view),
+          pausedMs: nowMs - (this.#pausedSinceMs ?? nowMs),
+          isNewCluster: view !== undefined && ledger.systemId === '',
+          events,
+          windowMs: this.#context.settings().failoverWindowMs,
+        },
       },
-      unreachable: probes.filter(({ isReachable }) => !isReachable).map(({ name }) => name),
+      unreachable: probes.filter(isSilent).map(({ name }) => name),
     };
   }
 
@@ -68,33 +76,37 @@ export class Observer {
   }
 
   /** Asks the known primary first. This member is asked over HTTP too, because its agent may hang while this process runs. */
-  async #probe(members: readonly Address[], asksAll: boolean): Promise<readonly Probe[]> {
+  async #probe(members: readonly KnownMember[], asksAll: boolean): Promise<readonly MemberSnapshot[]> {
     const { callApi, clock } = this.#context;
     const atMs = clock.bootMs();
     const known = this.#primary;
     if (!asksAll && known !== undefined && atMs - known.atMs < PROBE_INTERVAL_MS) return [known.probe];
-    const ask = (some: readonly Address[]): Promise<Probe[]> =>
-      Promise.all(some.map((member) => probeMember(member, callApi, PROBE_MS)));
+    const ask = (some: readonly KnownMember[]): Promise<MemberSnapshot[]> =>
+      Promise.all(
+        some.map(({ name, apiUrl }) =>
+          probeMember(memberAt(name, apiUrl), { callApi }, { budgetMs: PROBE_MS, checksLock: true }),
+        ),
+      );
     const probes = await ask(members.filter(({ name }) => name === known?.probe.name));
-    if (probes[0]?.isPrimary !== true) this.#primary = undefined;
+    if (!probes.some((each) => isServing(each))) this.#primary = undefined;
     if (asksAll || this.#primary === undefined)
       probes.push(...(await ask(members.filter(({ name }) => name !== known?.probe.name))));
-    const probe = probes.find(({ isPrimary }) => isPrimary);
+    const probe = probes.find((each) => isServing(each));
     this.#primary = probe && { probe, atMs };
     const checked = probe === undefined ? await Promise.all(probes.map((each) => this.#askServer(each))) : probes;
     return checked.toSorted((a, b) => a.name.localeCompare(b.name));
   }
 
   /** The last known address will do, because etcd may be silent too. */
-  #askServer(probe: Probe): Promise<Probe> {
+  #askServer(probe: MemberSnapshot): Promise<MemberSnapshot> {
     const published = this.#context.cluster().view?.members.find(({ name }) => name === probe.name)?.data.connUrl;
     return withServerAnswer(probe, published ?? this.#context.member?.status()?.connUrls?.[probe.name], PROBE_MS);
   }
 
-  #leaderSilentMs(probes: readonly Probe[], view: ClusterView | undefined): number {
+  #leaderSilentMs(probes: readonly MemberSnapshot[], view: ClusterView | undefined): number {
     const nowMs = this.#context.clock.bootMs();
     const leader = view?.leader;
-    if (leader === undefined || probes.some(({ name, isReachable }) => isReachable && name === leader.name))
+    if (leader === undefined || probes.some(({ name, status }) => status !== undefined && name === leader.name))
       this.#silentLeader = undefined;
     else if (this.#silentLeader?.term !== leader.term) this.#silentLeader = { term: leader.term, sinceMs: nowMs };
     return nowMs - (this.#silentLeader?.sinceMs ?? nowMs);

@@ -1,6 +1,5 @@
 import type { FeatureContext } from '../feature.ts';
-import type { Address } from './probe.ts';
-import type { Ledger } from './ledger/ledger.ts';
+import type { KnownMember, Ledger } from './ledger/ledger.ts';
 import { addressesOf } from './ledger/roster.ts';
 import { fetchReport, type Report, type ReportQuery } from './report.ts';
 
@@ -55,11 +54,11 @@ export class Peers {
     if (member !== undefined) await this.#fetch(member, {});
   }
 
-  #others(): readonly Address[] {
+  #others(): readonly KnownMember[] {
     return addressesOf(this.#ledger()).filter(({ name }) => name !== this.#context.name);
   }
 
-  async #fetch(member: Address, query: ReportQuery): Promise<void> {
+  async #fetch(member: KnownMember, query: ReportQuery): Promise<void> {
     const report = await fetchReport(member.apiUrl, this.#context.callApi, query, FETCH_MS);
     // The address of a removed member may belong to another cluster by now.
     if ('why' in report || report.member !== member.name || !this.#isSameCluster(report.ledger)) {

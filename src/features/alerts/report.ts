@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { type CallApi, withPath } from '../../api/client.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { ALERT_NAMES } from './catalog.ts';
+import { ALERT_NAMES } from '../health/catalog.ts';
 import { LEDGER, listOf } from './ledger/ledger.ts';
 
 const REPORT = z.object({
@@ -10,7 +10,14 @@ const REPORT = z.object({
   member: z.string(),
   /** It has just reached the primary itself. */
   seesPrimary: z.boolean(),
-  findings: listOf(z.object({ alert: z.enum(ALERT_NAMES), member: z.string(), summary: z.string() })),
+  findings: listOf(
+    z.object({
+      alert: z.enum(ALERT_NAMES),
+      member: z.string(),
+      summary: z.string(),
+      causes: listOf(z.string()).optional(),
+    }),
+  ),
   /** The ids of its channels. */
   channels: listOf(z.string()),
   replicaLagBytes: z.number(),

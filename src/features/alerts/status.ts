@@ -1,10 +1,11 @@
 // The responses of /kornak/alerts/…. Times are ISO 8601.
-import type { AlertName, Severity } from './catalog.ts';
+import type { ConditionName } from '../health/catalog.ts';
+import type { Severity } from '../health/condition.ts';
 
 /** `GET /kornak/alerts/status`. Alerts and silences cover the whole cluster. The rest describes the member that answers. */
 export interface AlertsStatus {
   readonly member: string;
-  /** Active alerts, the most severe first. */
+  /** Active alerts, the most urgent cause first, each followed by its consequences. */
   readonly alerts: readonly AlertStatus[];
   /** Problems that have not yet lasted long enough to fire, or that planned work holds back. */
   readonly pending: readonly PendingStatus[];
@@ -19,7 +20,7 @@ export interface AlertsStatus {
 export interface AlertStatus {
   /** The same on every member, and in the "firing" and "resolved" notifications of one occurrence. */
   readonly id: string;
-  readonly alert: AlertName;
+  readonly alert: ConditionName;
   readonly title: string;
   readonly severity: Severity;
   /** The affected member, or empty if the alert is about the cluster. */
@@ -32,6 +33,8 @@ export interface AlertStatus {
   readonly started_at: string;
   readonly resolved_at?: string | undefined;
   readonly is_silenced: boolean;
+  /** The id of the active alert that explains this one. */
+  readonly caused_by?: string | undefined;
 }
 
 export interface PendingStatus extends Pick<AlertStatus, 'alert' | 'title' | 'severity' | 'member' | 'summary'> {
@@ -56,7 +59,7 @@ export interface SilenceStatus {
 }
 
 export interface SilenceRequest {
-  readonly alert: AlertName | 'all';
+  readonly alert: ConditionName | 'all';
   readonly seconds: number;
   readonly member?: string | undefined;
   readonly reason?: string | undefined;

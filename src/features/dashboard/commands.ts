@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from 'commander';
 import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
-import { memberUrlOption } from '../monitor/commands.ts';
+import { memberUrlOption } from '../../ctl/shared-options.ts';
 
 interface DashboardFlags {
   readonly port?: number;

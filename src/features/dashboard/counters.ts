@@ -1,7 +1,7 @@
 // What a member reports for the charts. It is read only when a dashboard asks, and takes no lock.
 import type { LocalMember } from '../feature.ts';
-import { diskFacts } from '../monitor/facts/disks.ts';
-import { selectRow } from '../monitor/query.ts';
+import { diskFacts } from '../health/facts/disks.ts';
+import { selectRow } from '../query.ts';
 import type { ActivityCounters } from './status.ts';
 
 const SQL_MS = 3_000;

@@ -1,10 +1,10 @@
 // Everything that the pages show, and when it is refreshed. With no page open, only the charts are sampled.
+import { callMember, failedRequest, listedAnswer } from '../../client/call-member.ts';
+import { callFeature, type FeatureCall } from '../../client/feature-client.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
-import { callMember, failedRequest, listedAnswer } from '../../client/call-member.ts';
-import { callFeature, type FeatureCall } from '../../client/feature-client.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
@@ -96,7 +96,7 @@ export class Dashboard {
   }
 
   configDocument(): ConfigDocument {
-    const { raw, revision = 0 } = this.#monitor.facts().view?.config ?? {};
+    const { raw, revision = 0 } = this.#monitor.lastView?.config ?? {};
     if (raw === undefined) throw new Refusal(CTL_ERRORS.noConfigKey({ cluster: this.source.cluster }));
     return { yaml: yamlBlock(withoutSecrets(raw)), revision };
   }

@@ -64,6 +64,8 @@ export interface Overview {
     readonly isReachable: boolean;
     readonly isFailsafe: boolean;
     readonly lastSeenAt?: number | undefined;
+    /** Set if some of its members are down, such as `2 of 3 members`. */
+    readonly degraded?: string | undefined;
   };
   readonly configRevision: number;
 }
@@ -131,6 +133,9 @@ export interface Issue {
   readonly isSilenced?: boolean | undefined;
   /** The kind of the planned operation that holds back its notification. */
   readonly heldBy?: string | undefined;
+  /** Its condition and member, as `condition/member`. */
+  readonly subject?: string | undefined;
+  readonly consequences?: readonly Issue[] | undefined;
 }
 
 export interface Proxy {
@@ -175,8 +180,17 @@ export interface Reports {
   readonly sites: Report<readonly SiteRow[]>;
   readonly alerts: Report<readonly Issue[]>;
   readonly findings: Report<readonly Issue[]>;
+  readonly quorum: Report<Quorum>;
   readonly proxies: Report<readonly ProxyHost[]>;
   readonly backups: Report<Backups>;
+}
+
+/** etcd's members. */
+export interface Quorum {
+  readonly size: number;
+  readonly healthy: number;
+  /** The members with whose machine etcd would lose its quorum. */
+  readonly dependsOn: readonly string[];
 }
 
 /** What the loss of a site would do. */

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { endpointsOf } from '../../client/endpoint.ts';
 import type { FeatureCall } from '../../client/feature-client.ts';
 import { STATS_VIEWS } from './choices.ts';
-import { MEMBER_FACTS } from './facts/member-facts.ts';
+import { MEMBER_FACTS } from '../health/facts/member-facts.ts';
 import { MEMBER_LOGS } from './logs/logs.ts';
 import { SESSION_LIST, SIGNAL_RESULT } from './sessions/sessions.ts';
 import { MEMBER_STATEMENTS, type Stats, statsSchema, type StatsView } from './stats/stats.ts';

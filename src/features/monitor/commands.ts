@@ -5,6 +5,7 @@ import {
   addWatchOptions,
   collect,
   durationOption,
+  memberUrlOption,
   type WatchFlags,
   watchIntervalMs,
 } from '../../ctl/shared-options.ts';
@@ -178,18 +179,6 @@ export const MONITOR_COMMANDS: readonly CommandDefinition[] = [
   statsCommand,
   sessionsCommand,
 ];
-
-export function memberUrlOption(): Option {
-  return new Option(
-    '--member-url <url>',
-    "a member's REST API, to find the members while etcd is down; may be repeated",
-  )
-    .default([])
-    .argParser((url: string, earlier: readonly string[]) => {
-      if (/^https?:\/\/[^@]+$/.test(url) && URL.canParse(url)) return [...earlier, url];
-      throw new InvalidArgumentError('It must be a URL such as http://10.0.0.1:8008.');
-    });
-}
 
 /** In `doctor --bundle billing`, the option would take the name of the cluster as its value. */
 function bundlePath(text: string): string {

@@ -7,7 +7,7 @@ import { routesOf } from '../route.ts';
 import { MONITOR_API } from './api.ts';
 import { diagnoseFromMember, sitesFromMember } from './doctor/from-member.ts';
 import { inspectMember } from './doctor/inspect-member.ts';
-import { collectMemberFacts } from './facts/collect.ts';
+import { collectMemberFacts } from '../health/facts/collect.ts';
 import { collectLogs } from './logs/collect-logs.ts';
 import { LogSources } from './logs/sources.ts';
 import { LOGS_QUERY, SESSIONS_QUERY, SIGNAL_BODY, SIGNAL_QUERY, STATS_QUERY } from './requests.ts';

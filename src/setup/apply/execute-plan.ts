@@ -19,9 +19,9 @@ import {
   filesScript,
   install,
   pgbouncerTrialScript,
-  repositoryDirectoryScript,
   reloadScript,
   replaceAgent,
+  repositoryDirectoryScript,
   restartScript,
   startScript,
   stopScript,
@@ -38,7 +38,14 @@ interface PlanPart extends Plan {
   readonly count?: { readonly finished: number; readonly total: number };
 }
 
-const PROXY_UNITS: ReadonlySet<string> = new Set([UNITS.haproxy, UNITS.pgbouncer, UNITS.router]);
+/** The services whose restart raises alerts of their own. */
+const HOST_UNITS: ReadonlySet<string> = new Set([
+  UNITS.haproxy,
+  UNITS.pgbouncer,
+  UNITS.router,
+  UNITS.keepalived,
+  UNITS.etcd,
+]);
 
 const EXECUTORS: Executors = {
   ...UPDATE_EXECUTORS,
@@ -132,7 +139,10 @@ function holdAt(step: Step, lane: readonly Step[]): Hold | undefined {
   const members = [step.host.name];
   const begun = lane.slice(0, lane.indexOf(step) + 1).filter(({ host }) => host.name === step.host.name);
   const restarted = begun.flatMap((each) => (each.kind === 'restart' ? [each.unit] : []));
-  if (begun.some(({ kind }) => kind === 'reboot') || restarted.some((unit) => PROXY_UNITS.has(unit)))
+  if (
+    begun.some(({ kind }) => kind === 'reboot' || kind === 'joinEtcd') ||
+    restarted.some((unit) => HOST_UNITS.has(unit))
+  )
     return holdFor('host restart', { members });
   const stopsPostgres = begun.some(({ kind }) => kind === 'switchover' || kind === 'restartMember');
   return stopsPostgres || restarted.includes(UNITS.agent) ? holdFor('member restart', { members }) : undefined;

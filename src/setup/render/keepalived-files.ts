@@ -6,7 +6,7 @@ import {
   KEEPALIVED_DIR as RUN_DIR,
   VIRTUAL_IP_FILE,
   type VirtualIpRecord,
-} from '../../features/monitor/doctor/virtual-ip.ts';
+} from '../../features/health/facts/virtual-ip.ts';
 import { type Host, hostsWith, isSameHost, type ProxySpec } from '../cluster-file/cluster-spec.ts';
 import { type Blueprint, networkOf } from './blueprint.ts';
 import { PATHS, UNITS } from './layout.ts';

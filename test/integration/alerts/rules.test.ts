@@ -3,8 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { runbookText } from '../../../src/features/alerts/cli/runbook.ts';
 import { monitoringFiles } from '../../../src/features/alerts/cli/generate.ts';
+import { runbookText } from '../../../src/features/alerts/cli/runbook.ts';
+import { ALERT_NAMES, CONDITIONS } from '../../../src/features/health/catalog.ts';
 import { run } from '../../../src/local/process/run.ts';
 import { alertSettings } from '../../support/alert-builders.ts';
 import { HAS_PROMETHEUS, scratchDirectory } from '../../support/prometheus.ts';
@@ -107,39 +108,10 @@ const CASES: readonly (readonly [string, Series, readonly string[]])[] = [
     { 'a kornak_alert_channel_failing': constant(1), 'a kornak_alert_queue_length': constant(2) },
     ['ChannelFailing a'],
   ],
-  repeated('multiple_primaries', 'MultiplePrimaries'),
-  repeated('member_down', 'MemberDown', 'b'),
-  repeated('failover', 'Failover'),
-  repeated('restored', 'Restored'),
-  repeated('sync_degraded', 'SyncDegraded'),
-  repeated('etcd_quota', 'EtcdQuota'),
-  repeated('slot_retention', 'SlotRetention', 'a'),
-  repeated('disk_filling', 'DiskFilling', 'b'),
-  repeated('archiving_failing', 'ArchivingFailing', 'a'),
-  repeated('archive_held', 'ArchiveHeld'),
-  repeated('backup_too_old', 'BackupTooOld'),
-  repeated('expiry_failing', 'ExpiryFailing'),
-  repeated('drill_failed', 'DrillFailed'),
-  repeated('connections_exhausted', 'ConnectionsExhausted', 'b'),
-  repeated('connections_high', 'ConnectionsHigh', 'b'),
-  repeated('postgres_slow', 'PostgresSlow', 'b'),
-  repeated('lock_queue', 'LockQueue', 'b'),
-  repeated('idle_transaction', 'IdleTransaction', 'b'),
-  repeated('long_transaction', 'LongTransaction', 'b'),
-  repeated('prepared_transaction', 'PreparedTransaction', 'b'),
-  repeated('wraparound', 'Wraparound'),
-  repeated('wraparound_imminent', 'WraparoundImminent'),
-  repeated('checksum_failure', 'ChecksumFailure', 'b'),
-  repeated('collation_mismatch', 'CollationMismatch', 'b'),
-  repeated('outdated_binary', 'OutdatedBinary', 'b'),
-  repeated('proxy_failing', 'ProxyFailing'),
-  repeated('proxy_offline', 'ProxyOffline'),
-  repeated('pool_queue', 'PoolQueue'),
-  repeated('no_candidate', 'NoCandidate'),
-  repeated('sync_not_remote', 'SyncNotRemote'),
-  repeated('verify_failed', 'VerifyFailed'),
-  repeated('member_cannot_archive', 'MemberCannotArchive', 'b'),
-  repeated('certificate_expiring', 'CertificateExpiring', 'b'),
+  ...ALERT_NAMES.filter((name) => !['no_primary', 'replica_lagging', 'etcd_unreachable'].includes(name)).map((name) => {
+    const rule = name.replaceAll(/(?:^|_)(.)/g, (_, letter: string) => letter.toUpperCase());
+    return repeated(name, rule, CONDITIONS[name].about === 'member' ? 'b' : undefined);
+  }),
 ];
 
 function ruleTest([name, changes, firing]: (typeof CASES)[number]): unknown {

@@ -5,7 +5,7 @@ import type { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
 import { proxiesFor } from '../../../lab/proxy/cluster-proxies.ts';
-import type { AlertName } from '../../../src/features/alerts/catalog.ts';
+import type { ConditionName } from '../../../src/features/health/catalog.ts';
 import { PGBOUNCER_DEFAULTS } from '../../../src/features/routing/pgbouncer/config.ts';
 import { DEBIAN_BIN_DIR } from '../../../src/local/cluster/product.ts';
 import type { Proxies } from '../../../src/local/proxy/proxies.ts';
@@ -62,7 +62,7 @@ function firing(): Readonly<Record<string, string>> {
   return Object.fromEntries(open.map(({ alert, summary }) => [alert, summary]));
 }
 
-async function expectFiring(expected: Partial<Record<AlertName, RegExp>>): Promise<void> {
+async function expectFiring(expected: Partial<Record<ConditionName, RegExp>>): Promise<void> {
   await holdsWithin(() => Object.keys(expected).every((alert) => alert in firing()), WITHIN_MS);
   for (const [alert, text] of Object.entries(expected)) expect.soft(firing()[alert] ?? '', alert).toMatch(text);
 }

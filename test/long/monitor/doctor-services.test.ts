@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { servedCertificate } from '../../../src/features/monitor/doctor/served-certificate.ts';
+import { servedCertificate } from '../../../src/features/health/facts/served-certificate.ts';
 import type { LogEntry } from '../../../src/features/monitor/logs/logs.ts';
 import { backupSettings } from '../../../lab/backup/repository.ts';
 import { KORNAK } from '../../../src/local/cluster/product.ts';

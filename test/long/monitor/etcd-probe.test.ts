@@ -1,6 +1,6 @@
 // The etcd probe against an etcd with authentication, where a cluster's user is not root.
 import { expect, it, onTestFinished } from 'vitest';
-import { EtcdProbe } from '../../../src/features/monitor/etcd/etcd-probe.ts';
+import { EtcdProbe } from '../../../src/features/health/etcd/etcd-probe.ts';
 import { startEtcd } from '../../../src/local/etcd/etcd-cluster.ts';
 import { realClock } from '../../support/real-clock.ts';
 

@@ -5,7 +5,7 @@ import type { LocalConfig } from '../../../src/config/local-config.ts';
 import { MONITOR_ERRORS } from '../../../src/errors/features/monitor.ts';
 import { activityCounters } from '../../../src/features/dashboard/counters.ts';
 import type { FeatureEvent, LocalMember } from '../../../src/features/feature.ts';
-import { postgresFacts } from '../../../src/features/monitor/facts/postgres-facts.ts';
+import { postgresFacts } from '../../../src/features/health/facts/postgres-facts.ts';
 import { listSessions, signalSession } from '../../../src/features/monitor/sessions/local-sessions.ts';
 import type { SessionAction, SignalRequest, TreeSession } from '../../../src/features/monitor/sessions/sessions.ts';
 import { collectStats, serverOf } from '../../../src/features/monitor/stats/collect-stats.ts';

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import type { LocalConfig } from '../../../src/config/local-config.ts';
 import type { LocalMember } from '../../../src/features/feature.ts';
 import { STATS_VIEWS, TABLE_SORTS } from '../../../src/features/monitor/choices.ts';
-import { postgresFacts } from '../../../src/features/monitor/facts/postgres-facts.ts';
+import { postgresFacts } from '../../../src/features/health/facts/postgres-facts.ts';
 import { collectStats, serverOf } from '../../../src/features/monitor/stats/collect-stats.ts';
 import { createStatementsExtension } from '../../../src/features/monitor/stats/statements.ts';
 import { until } from '../../../src/local/wait.ts';

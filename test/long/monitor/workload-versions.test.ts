@@ -3,7 +3,7 @@ import { link, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { withServerAnswer } from '../../../src/features/alerts/probe.ts';
-import { serverFacts } from '../../../src/features/monitor/facts/collect.ts';
+import { serverFacts } from '../../../src/features/health/facts/collect.ts';
 import { until } from '../../../src/local/wait.ts';
 import { literal, type SqlPlace, withConnection } from '../../../src/postgres/sql/sql-connection.ts';
 import { localPlace } from '../../../src/postgres/sql/sql-places.ts';

@@ -4,7 +4,7 @@ import { copyFile, mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { binaryNewerThan, outdatedPrograms } from '../../../src/features/monitor/facts/programs.ts';
+import { binaryNewerThan, outdatedPrograms } from '../../../src/features/health/facts/programs.ts';
 import { until } from '../../../src/local/wait.ts';
 
 test('a service is outdated from the replacement of its binary until it starts a new process', async () => {

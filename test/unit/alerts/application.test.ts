@@ -4,38 +4,23 @@ import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { ROUTING_ERRORS } from '../../../src/errors/features/routing.ts';
 import type { Problem } from '../../../src/errors/problem.ts';
 import { withEarlierWorkload } from '../../../src/features/alerts/collector.ts';
-import type { Facts } from '../../../src/features/alerts/conditions/facts.ts';
-import { keyOf } from '../../../src/features/alerts/conditions/finding.ts';
-import { topologyOf } from '../../../src/features/alerts/topology.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
-import type { MemberFacts } from '../../../src/features/monitor/facts/member-facts.ts';
-import type { SessionFacts, WorkloadFacts } from '../../../src/features/monitor/facts/workload.ts';
+import type { MemberFacts } from '../../../src/features/health/facts/member-facts.ts';
+import type { SessionFacts, WorkloadFacts } from '../../../src/features/health/facts/workload.ts';
+import { keyOf } from '../../../src/features/health/verdict.ts';
 import type { ProxyStatus } from '../../../src/features/routing/status.ts';
-import { healthyView, NOW_MS, verdictFor } from '../../support/alert-builders.ts';
+import { healthyView, NOW_MS, type Parts, verdictFor } from '../../support/alert-builders.ts';
 import { at, configKey, member, patroniMember, syncOf } from '../../support/core-builders.ts';
+import { CALM } from '../../support/health-cases.ts';
 
-const CALM: WorkloadFacts = {
-  connections: { limit: 100, used: 89, idle: 80, idle_in_transaction: 0, waiting_for_lock: 0, top_user: 'app' },
-  fullest_limit: null,
-  lock_queue: null,
-  oldest_transaction: null,
-  longest_idle_transaction: null,
-  oldest_prepared: null,
-  oldest_xid: { database: 'shop', age: 200e6 },
-  oldest_multixact: { database: 'shop', age: 400e6 },
-  multixact_members_percent: 55,
-  vacuum_holder: null,
-  checksum_failures: [],
-};
-
-function alertsOf(facts: Partial<Facts>): string[] {
+function alertsOf(facts: Parts): string[] {
   return verdictFor(facts).findings.map(({ alert }) => alert);
 }
 
-function server(more: Partial<MemberFacts>, isReplica = false): Partial<Facts> {
+function server(more: Partial<MemberFacts>, isReplica = false): Parts {
   const postgres = { is_in_recovery: isReplica, slots: [], archiver: {} } as never;
   const base = { member: 'a', clock_ms: NOW_MS, disks: [], certificates: [], postgres, postgres_error: null };
-  return { members: [{ ...base, ...more }] };
+  return { servers: [{ ...base, ...more }] };
 }
 
 function session(seconds: number | null, state = 'active'): SessionFacts {
@@ -54,11 +39,11 @@ function queue(waiting: number, seconds: number, blocker: SessionFacts): Partial
   return { lock_queue: { waiting, wait_seconds: seconds, blocker, is_blocker_prepared: false } };
 }
 
-function withB(data: Partial<MemberData>, more: Partial<ClusterView> = {}, make = member): Partial<Facts> {
+function withB(data: Partial<MemberData>, more: Partial<ClusterView> = {}, make = member): Parts {
   const b = make('b', { replicationState: 'streaming', timeline: 1, xlogLocation: at(1e9), ...data });
   const status = { optime: at(1e9), slots: {}, retainSlots: [] };
   const view = healthyView({ members: [member('a', { role: 'primary' }), b], status, ...more });
-  return { view, topology: topologyOf(view, []) };
+  return { view };
 }
 
 describe('a server', () => {
@@ -83,7 +68,11 @@ describe('a server', () => {
     ['large multixacts', { multixact_members_percent: 71 }, ['wraparound']],
     ['little room for them', { multixact_members_percent: 86 }, ['wraparound_imminent', 'wraparound']],
     ['a damaged page', { checksum_failures: [{ database: null, count: 1, seconds_ago: 9 }] }, ['checksum_failure']],
-    ['one from last month', { checksum_failures: [{ database: null, count: 1, seconds_ago: 3e6 }] }, []],
+    [
+      'one from last month',
+      { checksum_failures: [{ database: null, count: 1, seconds_ago: 3e6 }] },
+      ['checksum_failure'],
+    ],
   ])('with %s', (_, workload, expected) => {
     expect(alertsOf(server({ workload: { ...CALM, ...workload } }))).toEqual(expected);
   });
@@ -124,13 +113,13 @@ describe('a server', () => {
   });
 
   test('that answers only every other time keeps its findings in between', () => {
-    const [full] = server({ workload: { ...CALM, connections: { ...CALM.connections, used: 100 } } }).members ?? [];
-    const late = server({ postgres: null, postgres_timeout_ms: 2500 }).members ?? [];
-    const stopped = server({ postgres: null }).members ?? [];
-    expect(alertsOf({ members: late.map((each) => withEarlierWorkload(each, full)) })).toContain(
+    const [full] = server({ workload: { ...CALM, connections: { ...CALM.connections, used: 100 } } }).servers ?? [];
+    const late = server({ postgres: null, postgres_timeout_ms: 2500 }).servers ?? [];
+    const stopped = server({ postgres: null }).servers ?? [];
+    expect(alertsOf({ servers: late.map((each) => withEarlierWorkload(each, full)) })).toContain(
       'connections_exhausted',
     );
-    expect(alertsOf({ members: stopped.map((each) => withEarlierWorkload(each, full)) })).toEqual([]);
+    expect(alertsOf({ servers: stopped.map((each) => withEarlierWorkload(each, full)) })).toEqual([]);
   });
 
   test.each([
@@ -154,7 +143,7 @@ describe('the only replica', () => {
   const kornak = { protocol: 1, can: [], replayStall: 'blocked' } as const;
   const unlisted = { config: configKey({ synchronous_mode: true }), sync: { value: syncOf('a', [], 0), revision: 1 } };
 
-  test.each<[string, Partial<Facts>, RegExp]>([
+  test.each<[string, Parts, RegExp]>([
     ['is healthy', withB({}), /^$/],
     ['runs Patroni', withB({}, {}, patroniMember), /^$/],
     ['published its position a while ago', withB({ xlogLocation: at(0.99e9) }), /^$/],
@@ -173,7 +162,7 @@ describe('the only replica', () => {
 
   const problem = BACKUP_ERRORS.restartPending({ member: 'b', scope: 'shop' });
 
-  test.each<[string, Partial<Facts>, Problem | null, boolean]>([
+  test.each<[string, Parts, Problem | null, boolean]>([
     ['by itself', {}, null, true],
     ['like the primary', {}, problem, false],
     ['just after backups were turned on', { backupsOnForMs: 0 }, null, false],

@@ -1,14 +1,19 @@
 import { expect, test } from 'vitest';
-import type { Finding } from '../../../src/features/alerts/conditions/finding.ts';
-import { type Probe, probeMember } from '../../../src/features/alerts/probe.ts';
-import { checkLine, checkResult, type MemberAnswer } from '../../../src/features/alerts/cli/check-result.ts';
-import type { Located } from '../../../src/features/alerts/cli/find-members.ts';
-import { healthyView, ledger, probe } from '../../support/alert-builders.ts';
+import { memberAt } from '../../../src/client/members/find.ts';
+import { probeMember } from '../../../src/client/members/probe.ts';
+import {
+  checkLine,
+  checkResult,
+  type Located,
+  type MemberAnswer,
+} from '../../../src/features/alerts/cli/check-result.ts';
+import type { Finding } from '../../../src/features/health/verdict.ts';
+import { type Answer, healthyView, ledger, located, probe } from '../../support/alert-builders.ts';
 
-const WITH_ETCD: Located = { view: healthyView(), members: [] };
-const WITHOUT_ETCD: Located = { view: undefined, members: [], etcdError: 'etcd is unreachable' };
+const WITH_ETCD: Located = located(healthyView());
+const WITHOUT_ETCD: Located = located(undefined);
 
-function answer(name: string, more: Partial<Probe> = {}, findings: readonly Finding[] = []): MemberAnswer {
+function answer(name: string, more: Answer = {}, findings: readonly Finding[] = []): MemberAnswer {
   const report = {
     version: 1,
     member: name,
@@ -24,7 +29,7 @@ function answer(name: string, more: Partial<Probe> = {}, findings: readonly Find
 const primary = (findings: readonly Finding[] = []): MemberAnswer =>
   answer('a', { isPrimary: true, isStreaming: false }, findings);
 const dead = (name: string): MemberAnswer => ({
-  probe: probe(name, { isReachable: false, isStreaming: false, detail: 'refused' }),
+  probe: probe(name, { isReachable: false, isStreaming: false, why: 'refused' }),
   report: { why: 'refused' },
 });
 const finding = (alert: Finding['alert'], member = ''): Finding => ({ alert, member, summary: 'x|y\nz' });
@@ -42,7 +47,7 @@ test.each<[string, Located, MemberAnswer[], string]>([
     'a dead replica',
     WITH_ETCD,
     [primary(), dead('b')],
-    'WARNING - main: member down (b): its agent does not answer: refused |',
+    'WARNING - main: member down (b): the agent of member b does not answer |',
   ],
   [
     'text with a line break and a bar',
@@ -69,12 +74,12 @@ test.each<[string, Located, MemberAnswer[], string]>([
     WITH_ETCD,
     [
       {
-        probe: { ...dead('a').probe, isLate: true, detail: 'did not answer in 3 s' },
+        probe: { ...dead('a').probe, isLate: true, why: 'did not answer in 3 s' },
         report: { why: 'did not answer in 3 s' },
       },
       answer('b'),
     ],
-    'WARNING - main: member down (a): its agent did not answer in 3 s, and may only be slow |',
+    'WARNING - main: member down (a): the agent of leader a did not answer in 3 s, and may only be slow |',
   ],
   ['nothing reachable', WITHOUT_ETCD, [], 'UNKNOWN - main: etcd is unreachable, and no member answered'],
   [
@@ -83,17 +88,25 @@ test.each<[string, Located, MemberAnswer[], string]>([
     [{ ...primary(), report: { why: 'HTTP 401' } }],
     'UNKNOWN - main: cannot check a: HTTP 401 |',
   ],
-])('%s', (_, located, answers, start) => {
-  expect(checkLine(checkResult('main', located, answers)).slice(0, start.length)).toBe(start);
+])('%s', (_, found, answers, start) => {
+  expect(checkLine(checkResult(found, answers)).slice(0, start.length)).toBe(start);
 });
 
 test.each([
   ['primary', 'running', 'CRITICAL'],
   ['master', 'running', 'CRITICAL'],
-  ['primary', 'stopped', 'OK'],
+  ['primary', 'stopped', 'WARNING'],
   ['replica', 'running', 'OK'],
 ])('a second member without the leader lock that is a %s and %s gives %s', async (role, state, expected) => {
-  const reply = { kind: 'answered', status: 503, body: JSON.stringify({ role, state }) } as const;
-  const second = await probeMember({ name: 'b', apiUrl: 'http://b:8008/patroni' }, () => Promise.resolve(reply), 1);
-  expect(checkResult('main', WITH_ETCD, [primary(), { ...answer('b'), probe: second }]).state).toBe(expected);
+  const reply = {
+    kind: 'answered',
+    status: 503,
+    body: JSON.stringify({ role, state, replication_state: 'streaming' }),
+  } as const;
+  const second = await probeMember(
+    memberAt('b', 'http://b:8008/patroni'),
+    { callApi: () => Promise.resolve(reply) },
+    { budgetMs: 1, checksLock: true },
+  );
+  expect(checkResult(WITH_ETCD, [primary(), { ...answer('b'), probe: second }]).state).toBe(expected);
 });

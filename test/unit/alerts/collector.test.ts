@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { memberAt } from '../../../src/client/members/find.ts';
 import { Collector } from '../../../src/features/alerts/collector.ts';
-import { sharedSettings } from '../../../src/features/alerts/shared-settings.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
-import { memberAt } from '../../../src/features/monitor/find-members.ts';
+import { sharedSettings } from '../../../src/features/health/shared-settings.ts';
 import { verdictFor } from '../../support/alert-builders.ts';
 
 const EMPTY = { repository: '/backups', stanza: 'c', encrypted: false, backups: [], restorable: [], gaps: [] };

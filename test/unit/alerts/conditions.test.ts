@@ -1,23 +1,24 @@
 import { describe, expect, test } from 'vitest';
+import { memberAt } from '../../../src/client/members/find.ts';
+import { probeMember } from '../../../src/client/members/probe.ts';
 import type { StoredEvent } from '../../../src/core/explain/failover-chain.ts';
 import type { ClusterView, MemberData } from '../../../src/core/model/cluster.ts';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
-import type { Facts } from '../../../src/features/alerts/conditions/facts.ts';
-import { keyOf, type Verdict } from '../../../src/features/alerts/conditions/finding.ts';
-import { hasOtherClaim, probeMember } from '../../../src/features/alerts/probe.ts';
-import { topologyOf } from '../../../src/features/alerts/topology.ts';
-import { emptyStatus } from '../../../src/features/backup/report.ts';
 import type { KnownMember } from '../../../src/features/alerts/ledger/ledger.ts';
+import { hasOtherClaim } from '../../../src/features/alerts/probe.ts';
+import { emptyStatus } from '../../../src/features/backup/report.ts';
 import type { BackupEntry, BackupStatus, RunRecord } from '../../../src/features/backup/status.ts';
-import type { MemberFacts } from '../../../src/features/monitor/facts/member-facts.ts';
-import { healthyView, NOW_MS, probe, verdictFor } from '../../support/alert-builders.ts';
+import type { MemberFacts } from '../../../src/features/health/facts/member-facts.ts';
+import { isServing } from '../../../src/features/health/snapshot.ts';
+import { keyOf, type Verdict } from '../../../src/features/health/verdict.ts';
+import { healthyView, NO_HISTORY, NOW_MS, type Parts, probe, verdictFor } from '../../support/alert-builders.ts';
 import { at, configKey, member, patroniMember, syncOf } from '../../support/core-builders.ts';
 
 const keysOf = ({ findings }: Verdict): string[] => findings.map(keyOf);
 
 describe('members', () => {
   const verdict = (view: Partial<ClusterView>, roster: KnownMember[] = []): Verdict =>
-    verdictFor({ view: healthyView(view), topology: topologyOf(healthyView(view), roster) }, { replica_lag: 100 });
+    verdictFor({ view: healthyView(view), roster }, { replica_lag: 100 });
   const withB = (data: Partial<MemberData>, make = member): Partial<ClusterView> => ({
     members: [
       member('a', { role: 'primary' }),
@@ -37,7 +38,11 @@ describe('members', () => {
     ['a cluster that is being created', { ...withB({ state: 'stopped' }), initialize: { value: '', revision: 1 } }, []],
     ['lag at the threshold', withB({ replayLsn: at(900) }), []],
     ['lag above the threshold', withB({ replayLsn: at(899) }), ['replica_lagging/b']],
-    ['a replica that does not stream', withB({ replicationState: 'in archive recovery' }), ['replica_lagging/b']],
+    [
+      'a replica that does not stream',
+      withB({ replicationState: 'in archive recovery' }),
+      ['no_replica_streaming/', 'replica_lagging/b'],
+    ],
     [
       'a delayed replica',
       withB({ replayLsn: at(1), receiveLsn: at(1000), tags: { nofailover: true, noloadbalance: true } }),
@@ -50,8 +55,12 @@ describe('members', () => {
     ],
     ['an old Patroni', { members: [member('a'), patroniMember('b', { xlogLocation: at(1000) })] }, []],
     ['enough synchronous standbys', sync({}, ['B']), []],
-    ['no synchronous standby', sync({}, []), ['sync_degraded/']],
-    ['a dead standby in strict mode', sync({ synchronous_mode_strict: true }, ['gone']), ['sync_degraded/']],
+    ['no synchronous standby', sync({}, []), ['no_sync_standby/', 'sync_degraded/']],
+    [
+      'a dead standby in strict mode',
+      sync({ synchronous_mode_strict: true }, ['gone']),
+      ['commits_blocked/', 'sync_degraded/'],
+    ],
     ['a quorum of one where two are wanted', sync({ synchronous_node_count: 2 }, ['b', 'c'], 1), ['sync_degraded/']],
   ])('%s', (_, view, expected) => {
     expect(keysOf(verdict(view))).toEqual(expected);
@@ -66,8 +75,12 @@ describe('members', () => {
 
   test.each<[object, Partial<MemberData>, string[]]>([
     [{ host: 'source' }, { replicationState: 'streaming' }, []],
-    [{ host: 'source' }, {}, ['replica_lagging/a']],
-    [{ host: 'source', restore_command: 'x' }, { replicationState: 'in archive recovery' }, ['replica_lagging/a']],
+    [{ host: 'source' }, {}, ['no_replica_streaming/', 'replica_lagging/a']],
+    [
+      { host: 'source', restore_command: 'x' },
+      { replicationState: 'in archive recovery' },
+      ['no_replica_streaming/', 'replica_lagging/a'],
+    ],
     [{ restore_command: 'x' }, { replicationState: 'in archive recovery' }, []],
     [{ host: 'source' }, { state: 'stopped' }, ['member_down/a']],
   ])('a standby leader with the source %j and %j', (source, data, expected) => {
@@ -101,14 +114,14 @@ describe('more than one primary', () => {
   const subject = { alert: 'multiple_primaries', member: '' } as const;
 
   test('names the member that holds the leader lock', () => {
-    expect(verdictFor({ probes: [leader, probe('b', { isWritable: true }), probe('c')] }).findings).toEqual([
+    expect(verdictFor({ members: [leader, probe('b', { isWritable: true }), probe('c')] }).findings).toEqual([
       { ...subject, summary: 'a and b run as primaries; a holds the leader lock' },
     ]);
   });
 
   test('is resolved only when every member answers', () => {
-    expect(verdictFor({ probes: [leader, probe('b')] }).covers(subject)).toBe(true);
-    expect(verdictFor({ probes: [leader, probe('b', { isReachable: false })] }).covers(subject)).toBe(false);
+    expect(verdictFor({ members: [leader, probe('b')] }).covers(subject)).toBe(true);
+    expect(verdictFor({ members: [leader, probe('b', { isReachable: false })] }).covers(subject)).toBe(false);
   });
 
   test.each<[Partial<MemberData>, boolean]>([
@@ -122,7 +135,7 @@ describe('more than one primary', () => {
 });
 
 describe('no primary', () => {
-  const noPrimarySummary = (facts: Partial<Facts>) =>
+  const noPrimarySummary = (facts: Parts) =>
     verdictFor(facts).findings.find(({ alert }) => alert === 'no_primary')?.summary;
   const probes = [probe('a', { isReachable: false, isStreaming: false }), probe('b')];
 
@@ -135,11 +148,14 @@ describe('no primary', () => {
     [503, { role: 'primary', state: 'running' }, false],
   ])('status %i with %j is a primary: %s', async (status, body, isPrimary) => {
     const callApi = () => Promise.resolve({ kind: 'answered', status, body: JSON.stringify(body) } as const);
-    expect(await probeMember({ name: 'a', apiUrl: 'http://a/patroni' }, callApi, 1)).toMatchObject({ isPrimary });
+    const answer = await probeMember(memberAt('a', 'http://a/patroni'), { callApi }, { budgetMs: 1, checksLock: true });
+    expect(isServing(answer)).toBe(isPrimary);
   });
 
   test('does not wait for the lock of a dead leader to expire', () => {
-    expect(noPrimarySummary({ probes, view: healthyView(), leaderSilentMs: 5_000 })).toContain('a: unreachable');
+    expect(
+      noPrimarySummary({ members: probes, view: healthyView(), history: { ...NO_HISTORY, leaderSilentMs: 5_000 } }),
+    ).toContain('a: unreachable');
   });
 
   test.each<[string, ClusterView | undefined, boolean, boolean]>([
@@ -150,7 +166,7 @@ describe('no primary', () => {
     ['etcd is silent too, and no replica streams', undefined, false, true],
   ])('the leader times out, and %s', (_, view, isStreaming, isOutage) => {
     const late = probe('a', { isReachable: false, isStreaming: false, isLate: true });
-    expect(noPrimarySummary({ view, probes: [late, probe('b', { isStreaming })] }) !== undefined).toBe(isOutage);
+    expect(noPrimarySummary({ view, members: [late, probe('b', { isStreaming })] }) !== undefined).toBe(isOutage);
   });
 
   test.each<[string, boolean, ClusterView | undefined, boolean]>([
@@ -159,7 +175,7 @@ describe('no primary', () => {
     ['answers, although no replica streams', true, healthyView(), false],
   ])("the leader's agent times out, and its PostgreSQL %s", (_, doesServerAnswer, view, isStreaming) => {
     const late = probe('a', { isReachable: false, isStreaming: false, isLate: true, doesServerAnswer });
-    expect(noPrimarySummary({ view, probes: [late, probe('b', { isStreaming })] }) === undefined).toBe(
+    expect(noPrimarySummary({ view, members: [late, probe('b', { isStreaming })] }) === undefined).toBe(
       doesServerAnswer,
     );
   });
@@ -168,18 +184,20 @@ describe('no primary', () => {
     const view = healthyView({
       members: [member('a', { role: 'primary', kornak: { protocol: 1, can: [], unfit: 'hung' } })],
     });
-    expect(noPrimarySummary({ view, probes: [probe('a', { isPrimary: true })] })).toContain('hangs');
+    expect(noPrimarySummary({ view, members: [probe('a', { isPrimary: true })] })).toContain('hangs');
   });
 
   test('a leader that keeps renewing its lock is alive', () => {
-    expect(noPrimarySummary({ probes, view: healthyView(), leaderSilentMs: 36_000 })).toBeUndefined();
+    expect(
+      noPrimarySummary({ members: probes, view: healthyView(), history: { ...NO_HISTORY, leaderSilentMs: 36_000 } }),
+    ).toBeUndefined();
   });
 
   test('a primary may run without its agent in maintenance mode', () => {
     const view = healthyView({ config: configKey({ pause: true }), leader: undefined });
-    expect(noPrimarySummary({ probes, view, leaderSilentMs: 0 })).toBeUndefined();
+    expect(noPrimarySummary({ members: probes, view })).toBeUndefined();
     const idle = [probes[0] ?? probe('a'), probe('b', { isStreaming: false })];
-    expect(noPrimarySummary({ probes: idle, view, leaderSilentMs: 0 })).toContain('maintenance mode');
+    expect(noPrimarySummary({ members: idle, view })).toContain('maintenance mode');
   });
 });
 
@@ -199,7 +217,7 @@ describe('failover', () => {
   const findings = (events: StoredEvent[], afterMs = 0) =>
     verdictFor({
       view: healthyView({ history: { value: history, revision: 1 } }),
-      recent: { events: () => events, windowMs: 60_000 },
+      history: { ...NO_HISTORY, events: () => events },
       nowMs: NOW_MS + afterMs,
     }).findings;
 
@@ -231,13 +249,13 @@ describe('resources', () => {
   });
 
   test('disks and certificates are checked while PostgreSQL is down, and nothing that needs it is resolved', () => {
-    const verdict = verdictFor({ members: [facts(150, '2030-01-09T00:00:00Z')] });
-    expect(verdict.findings.map(({ summary }) => summary)).toEqual([
-      'the file system of /data is 85% full, with 150 bytes free',
-      '/a.crt (restapi.certfile) expired at 2030-01-09T00:00:00Z',
+    const verdict = verdictFor({ servers: [facts(150, '2030-01-09T00:00:00Z')] });
+    expect(verdict.details.map(({ symptom }) => symptom.summary).toReversed()).toEqual([
+      'the file system of /data on a is 85% full, with 150 bytes free',
+      '/a.crt (restapi.certfile) on a expired at 2030-01-09T00:00:00Z',
     ]);
     expect(verdict.covers({ alert: 'archiving_failing', member: 'a' })).toBe(false);
-    expect(keysOf(verdictFor({ members: [facts(151, '2030-01-24T00:00:00Z')] }))).toEqual([]);
+    expect(keysOf(verdictFor({ servers: [facts(151, '2030-01-24T00:00:00Z')] }))).toEqual([]);
   });
 
   test.each([
@@ -248,14 +266,14 @@ describe('resources', () => {
     const isResolved = (paths: string[]): boolean => {
       const unreadable = { disks: [], certificates: [], [kind]: paths };
       const given = { ...facts(900, '2031-01-01T00:00:00Z'), postgres, unreadable };
-      return verdictFor({ members: [given] }).covers({ alert, member: 'a' });
+      return verdictFor({ servers: [given] }).covers({ alert, member: 'a' });
     };
     expect([isResolved([]), isResolved(['/other'])]).toEqual([true, false]);
   });
 
   test("etcd's NOSPACE alarm fires whatever its size, and an unknown size resolves nothing", () => {
     const health = { has_quorum: true, endpoints: [], member_count: 1, alarms: [] };
-    expect(keysOf(verdictFor({ etcd: { ...health, alarms: ['NOSPACE'] } }))).toEqual(['etcd_quota/']);
+    expect(keysOf(verdictFor({ etcd: { ...health, alarms: ['NOSPACE'] } }))).toEqual(['etcd_full/', 'etcd_quota/']);
     expect(verdictFor({ etcd: health }).covers({ alert: 'etcd_quota', member: '' })).toBe(false);
   });
 });

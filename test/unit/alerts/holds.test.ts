@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { type Hold, holdFor, HOLDS } from '../../../src/core/operations/holds.ts';
 import type { OperationRecord } from '../../../src/core/operations/record.ts';
-import { ALERT_NAMES, type AlertName, ALERTS } from '../../../src/features/alerts/catalog.ts';
 import { checkResult } from '../../../src/features/alerts/cli/check-result.ts';
 import { withHold } from '../../../src/features/alerts/holds.ts';
 import type { Incident } from '../../../src/features/alerts/ledger/ledger.ts';
 import { type Change, isDue, pendingChanges } from '../../../src/features/alerts/ledger/transitions.ts';
-import { alertSettings, healthyView, incident, ledger, probe } from '../../support/alert-builders.ts';
+import { ALERT_NAMES, type ConditionName, CONDITIONS } from '../../../src/features/health/catalog.ts';
+import { alertSettings, healthyView, incident, ledger, located, probe } from '../../support/alert-builders.ts';
 
 const SETTINGS = alertSettings();
 const SWITCHOVER = holdFor('switchover', { members: ['a'] });
@@ -18,7 +18,7 @@ function operation(hold: Hold | undefined, state: OperationRecord['state'] = 'ru
 }
 
 /** The second in which the alert of a lasting problem fires. */
-function firesAt(alert: AlertName, member: string, recordAt: (second: number) => OperationRecord): number {
+function firesAt(alert: ConditionName, member: string, recordAt: (second: number) => OperationRecord): number {
   const verdict = { findings: [{ alert, member, summary: '' }], covers: () => true };
   let pending: readonly Change[] = [];
   for (let second = 0; second < 1_000; second += 1) {
@@ -31,12 +31,18 @@ function firesAt(alert: AlertName, member: string, recordAt: (second: number) =>
   return Infinity;
 }
 
-test.each<[string, AlertName, string, number, OperationRecord]>([
+test.each<[string, ConditionName, string, number, OperationRecord]>([
   ['a switchover', 'no_primary', '', 30, operation(SWITCHOVER)],
   ['a restart of b', 'member_down', 'b', 90, operation(RESTART)],
   ['a restart of b', 'member_down', 'c', 15, operation(RESTART)],
   ['a restart of b', 'no_primary', '', 5, operation(RESTART)],
   ['a rebuild of the replicas', 'no_primary', '', 5, operation(holdFor('replica rebuild'))],
+  ['a switchover', 'commits_blocked', '', 30, operation(SWITCHOVER)],
+  ['a restart of b', 'commits_blocked', '', 15, operation(RESTART)],
+  ['a restart of b', 'no_sync_standby', '', 90, operation(RESTART)],
+  ['a restart of b', 'etcd_member_down', '', 15, operation(RESTART)],
+  ['a restart of etcd', 'etcd_member_down', '', 600, operation(holdFor('host restart'))],
+  ['a restart of keepalived', 'keepalived_stopped', 'b', 600, operation(holdFor('host restart'))],
   ['a phase without a hold', 'no_primary', '', 5, operation(undefined)],
   ['an operation whose owner is dead', 'no_primary', '', 5, operation(SWITCHOVER, 'interrupted')],
   ['an unreadable hold', 'no_primary', '', 5, operation({ ...SWITCHOVER, limit_ms: 'long' as never })],
@@ -44,7 +50,7 @@ test.each<[string, AlertName, string, number, OperationRecord]>([
   expect(firesAt(alert, member, () => record)).toBe(second);
 });
 
-test.each<AlertName>([
+test.each<ConditionName>([
   'multiple_primaries',
   'disk_filling',
   'etcd_unreachable',
@@ -61,8 +67,12 @@ test.each(Object.keys(HOLDS) as (keyof typeof HOLDS)[])(
   'the phase "%s" names only alerts that can be held',
   (phase) => {
     const { alerts, member_alerts: memberAlerts } = holdFor(phase);
-    expect(ALERT_NAMES.filter((name) => ALERTS[name].isNeverHeld !== true)).toEqual(
-      expect.arrayContaining([...alerts, ...memberAlerts]),
+    expect(ALERT_NAMES.filter((name) => CONDITIONS[name].isNeverHeld !== true)).toEqual(
+      expect.arrayContaining([
+        ...alerts,
+        ...memberAlerts,
+        ...ALERT_NAMES.flatMap((name) => CONDITIONS[name].heldWith ?? []),
+      ]),
     );
   },
 );
@@ -80,14 +90,13 @@ test('each phase of an operation has its own limit, but a second operation does 
 test('check shows a held problem, and counts it once its alert has fired', () => {
   const check = (incidents: readonly Incident[]) => {
     const seen = { version: 1, member: 'b', seesPrimary: false, findings: [], channels: [] } as const;
-    const located = { view: healthyView({ leader: undefined }), members: [], operations: [operation(SWITCHOVER)] };
-    return checkResult('shop', located, [
+    return checkResult(located(healthyView({ leader: undefined }), [operation(SWITCHOVER)]), [
       { probe: probe('b'), report: { ...seen, replicaLagBytes: 1, ledger: ledger({ incidents }) } },
     ]);
   };
   expect(check([])).toMatchObject({
     state: 'OK',
-    summary: 'shop: no primary is expected during the switchover',
+    summary: 'main: no primary is expected during the switchover',
     held: [{ alert: 'no_primary', held_by: { operation: '1' } }],
   });
   expect(check([incident()])).toMatchObject({ state: 'CRITICAL', held: [] });

@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Finding, Verdict } from '../../../src/features/alerts/conditions/finding.ts';
-import { DELIVERY_MS, LEDGER, type Ledger, mergeLedgers, pruned } from '../../../src/features/alerts/ledger/ledger.ts';
+import { DELIVERY_MS, type Ledger, LEDGER, mergeLedgers, pruned } from '../../../src/features/alerts/ledger/ledger.ts';
 import { queueOf, withQueued, withSent } from '../../../src/features/alerts/ledger/queue.ts';
 import { FORGOTTEN_MS, withoutMember, withView } from '../../../src/features/alerts/ledger/roster.ts';
 import { requestedSilence, SILENCE_REQUEST, withSilenceEnded } from '../../../src/features/alerts/ledger/silences.ts';
@@ -12,6 +11,7 @@ import {
   pendingChanges,
   withChange,
 } from '../../../src/features/alerts/ledger/transitions.ts';
+import type { Finding, Verdict } from '../../../src/features/health/verdict.ts';
 import { healthyView, incident, ledger } from '../../support/alert-builders.ts';
 
 const UNKNOWN: Verdict = { findings: [], covers: () => false };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { storedEventsOf } from '../../../src/api/status/stored-event.ts';
-import { verdictFor } from '../../support/alert-builders.ts';
+import { NO_HISTORY, verdictFor } from '../../support/alert-builders.ts';
 import { SYSTEM_ID, view } from '../../support/core-builders.ts';
 
 const event = (kind: string, time: string) => ({
@@ -23,7 +23,7 @@ test.each([
   const restore = { value: { run: undefined, restored: { systemId: SYSTEM_ID, timeline: 2 } }, revision: 1 };
   const { findings } = verdictFor({
     view: view({ restore }),
-    recent: { events: () => storedEventsOf([JOURNAL]), windowMs: 300_000 },
+    history: { ...NO_HISTORY, events: () => storedEventsOf([JOURNAL]), windowMs: 300_000 },
     nowMs: Date.parse(`2024-01-16T${time}Z`),
   });
   expect(findings.map(({ summary }) => summary)).toEqual(expected);

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ALERTS_ERRORS } from '../../../src/errors/features/alerts.ts';
-import { ALERT_NAMES } from '../../../src/features/alerts/catalog.ts';
 import { runbookText } from '../../../src/features/alerts/cli/runbook.ts';
 import { ruleFile } from '../../../src/features/alerts/prometheus/rules.ts';
+import { CONDITION_NAMES } from '../../../src/features/health/catalog.ts';
 import { alertSettings } from '../../support/alert-builders.ts';
 
-test.each(ALERT_NAMES)('%s has one entry, without Markdown', async (alert) => {
+test.each(CONDITION_NAMES)('%s has one entry, without Markdown', async (alert) => {
   const text = await runbookText(alert);
   expect(text.split('\n')[0]).toBe(alert);
   expect(text.match(/Data at risk:/g)).toHaveLength(1);

@@ -8,6 +8,8 @@ import { type ClusterSwitch, inheritedTimeline, withStandbySection } from '../..
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { StandbyStatus } from '../../../src/core/model/local-postgres.ts';
 import { operationRefusals } from '../../../src/core/settings/new-refusals.ts';
+import { keyOf } from '../../../src/features/health/verdict.ts';
+import { healthyView, verdictFor } from '../../support/alert-builders.ts';
 import {
   at,
   configKey,
@@ -27,8 +29,6 @@ import {
   voteOf,
 } from '../../support/core-builders.ts';
 import { ruleTable } from '../../support/rule-cases.ts';
-import { keyOf } from '../../../src/features/alerts/conditions/finding.ts';
-import { healthyView, verdictFor } from '../../support/alert-builders.ts';
 
 const DEMOTED: ClusterSwitch = {
   id: '1',

@@ -43,15 +43,10 @@ describe('the sentence about health and data loss', () => {
     [
       'a silent synchronous standby',
       (it) => (it.members.pg2.answers = false),
-      'warning',
-      'pg2 is unreachable, and no replica can take over.',
+      'critical',
+      'Critical problem: no synchronous standby.',
     ],
-    [
-      'no synchronous standby',
-      (it) => (it.voters = []),
-      'warning',
-      'The cluster is running, but no replica can take over.',
-    ],
+    ['no synchronous standby', (it) => (it.voters = []), 'critical', 'Critical problem: no synchronous standby.'],
     [
       'too few quorum standbys',
       (it) => Object.assign(Object.assign(it, { voters: ['pg2', 'pg3'], quorum: 1 }).members.pg3, DEAD),

@@ -1,30 +1,30 @@
 // Cases that are hard to produce on a real cluster. test/long has a real one for each finding.
 import { describe, expect, it } from 'vitest';
+import { memberAt } from '../../../src/client/members/find.ts';
+import { memberStatusFrom } from '../../../src/client/members/status.ts';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import type { Problem } from '../../../src/errors/problem.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
 import type { RunRecord } from '../../../src/features/backup/status.ts';
-import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
-import { statusFrom } from '../../../src/features/monitor/doctor/documents.ts';
-import type { Evidence, MemberEvidence } from '../../../src/features/monitor/doctor/evidence.ts';
-import type { Inspection } from '../../../src/features/monitor/doctor/inspection.ts';
-import { OLDER } from '../../../src/features/monitor/doctor/report.ts';
+import type { EndpointHealth } from '../../../src/features/health/etcd/etcd-health.ts';
+import type { Inspection } from '../../../src/features/health/facts/inspection.ts';
+import { type MemberSnapshot, OLDER, type Snapshot } from '../../../src/features/health/snapshot.ts';
 import { reportLines } from '../../../src/features/monitor/cli/print-report.ts';
-import type { EndpointHealth } from '../../../src/features/monitor/etcd/etcd-health.ts';
-import { memberAt } from '../../../src/features/monitor/find-members.ts';
+import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
+import { alertSettings } from '../../support/alert-builders.ts';
 import { at as lsn, configKey, member as memberKey, view } from '../../support/core-builders.ts';
 
 const PRIMARY = { state: 'running', role: 'master', xlog: { location: 100 }, replication: [{ application_name: 'b' }] };
 const REPLICA = { state: 'running', role: 'replica', xlog: { replayed_location: 100 } };
 
 /** As Patroni 3.0 reports it. */
-function member(name: string, document: Record<string, unknown>, more: Partial<MemberEvidence> = {}): MemberEvidence {
-  const [key, status] = [memberAt(name, 'http://host/patroni').data, statusFrom(document)];
+function member(name: string, document: Record<string, unknown>, more: Partial<MemberSnapshot> = {}): MemberSnapshot {
+  const [key, status] = [memberAt(name, 'http://host/patroni').data, memberStatusFrom(document)];
   return {
     name,
     key,
     status,
-    error: 'refused',
+    why: 'refused',
     explanation: undefined,
     inspection: undefined,
     isOlder: true,
@@ -33,7 +33,7 @@ function member(name: string, document: Record<string, unknown>, more: Partial<M
   };
 }
 
-function evidence(members: readonly MemberEvidence[], more: Partial<Evidence> = {}): Evidence {
+function evidence(members: readonly MemberSnapshot[], more: Partial<Snapshot> = {}): Snapshot {
   const etcd = { has_quorum: true, endpoints: [], member_count: 1, alarms: [] };
   const absent = { view: undefined, etcdError: undefined, routing: undefined, backup: undefined };
   return {
@@ -41,9 +41,8 @@ function evidence(members: readonly MemberEvidence[], more: Partial<Evidence> = 
     cluster: 'c',
     nowMs: 0,
     etcd,
-    etcdUnit: 'etcd',
-    leader: 'a',
-    hasAllMembers: true,
+    limits: alertSettings(),
+    lastLeader: 'a',
     members,
     certificates: [],
     skipped: [],
@@ -51,7 +50,7 @@ function evidence(members: readonly MemberEvidence[], more: Partial<Evidence> = 
   };
 }
 
-const found = (given: Evidence): readonly string[] =>
+const found = (given: Snapshot): readonly string[] =>
   diagnose(given).findings.map(({ id, member: name }) => `${id} ${name}`);
 
 it("judges Patroni's replicas by the primary's senders, and accepts nostream", () => {
@@ -69,7 +68,7 @@ it('does not claim an outage when only the agent of the leader is silent', () =>
 });
 
 it('does not claim an outage when members may be unknown', () => {
-  const report = diagnose(evidence([member('b', REPLICA)], { hasAllMembers: false, leader: undefined }));
+  const report = diagnose(evidence([member('b', REPLICA)], { mayLackMembers: true, lastLeader: undefined }));
   expect([report.findings, report.skipped.map(({ subject }) => subject)]).toEqual([[], ['further members']]);
 });
 
@@ -157,22 +156,21 @@ it.each<[string, readonly (readonly [number, number])[], readonly string[]]>([
 });
 
 describe('a timeout', () => {
-  const explanation = { why: '', code: undefined, hint: undefined, repair: undefined, etcdError: undefined };
   const endpoint = { url: 'http://e', state: 'unreachable', error: 'did not answer in 2.5 s', is_late: true };
   const etcd = { has_quorum: false, endpoints: [endpoint as EndpointHealth], member_count: 1, alarms: [] };
-  const lateLeader = member('a', {}, { isLate: true, error: 'did not answer in 4 s' });
+  const lateLeader = member('a', {}, { isLate: true, why: 'did not answer in 4 s' });
 
-  it.each<[string, Evidence, string]>([
+  it.each<[string, Snapshot, string]>([
     ["of the leader's agent", evidence([lateLeader]), 'warning member-unreachable'],
     ['of the primary', evidence([member('a', { ...PRIMARY, state: 'unknown' })]), 'warning postgres-slow'],
     [
       'of etcd, which an agent reaches',
-      evidence([member('a', PRIMARY, { explanation })], { etcd }),
+      evidence([member('a', PRIMARY, { etcdError: null })], { etcd, etcdError: 'late' }),
       'warning etcd-slow',
     ],
     [
       'of etcd, which the agents confirm',
-      evidence([member('a', PRIMARY, { explanation: { ...explanation, etcdError: 'down' } })], { etcd }),
+      evidence([member('a', PRIMARY, { etcdError: 'down' })], { etcd, etcdError: 'late' }),
       'critical etcd-unavailable',
     ],
   ])('%s is no reason to touch a service', (_, given, expected) => {
@@ -188,7 +186,9 @@ it("never restarts the leader's agent, which would stop the primary", () => {
 });
 
 it('starts etcd in the unit that runs it', () => {
-  const { findings } = diagnose(evidence([member('a', PRIMARY)], { etcd: undefined, etcdUnit: 'kornak-etcd' }));
+  const { findings } = diagnose(
+    evidence([member('a', PRIMARY)], { etcd: undefined, etcdError: 'down', hasSetupEtcd: true }),
+  );
   expect(findings[0]?.commands).toContain('systemctl start kornak-etcd');
 });
 
@@ -219,7 +219,7 @@ describe('commands from a hint', () => {
     diagnose(evidence([member('a', PRIMARY)], { backup: { ...emptyStatus('a'), problems: [problem] } })).findings[0];
 
   it.each<[Problem, readonly string[]]>([
-    [BACKUP_ERRORS.noBackup(), ['kornakctl backup list c', 'kornakctl backup create c']],
+    [BACKUP_ERRORS.noBackup(), ['kornakctl backup create c']],
     [BACKUP_ERRORS.corrupt({ detail: '' }), ['kornakctl backup create c --type full']],
     [BACKUP_ERRORS.restartPending({ scope: 'c', member: 'a' }), ['kornakctl restart c a']],
   ])('name the cluster once: %#', (problem, commands) => {
@@ -237,7 +237,7 @@ describe('commands from a hint', () => {
     ['NAME', []],
   ])('never make a failover to %s a step', (candidate, members) => {
     const paused = view({ leader: undefined, config: configKey({ pause: true }), members });
-    const [finding] = diagnose(evidence([member('b', REPLICA)], { view: paused, leader: undefined })).findings;
+    const [finding] = diagnose(evidence([member('b', REPLICA)], { view: paused, lastLeader: undefined })).findings;
     expect(finding).toMatchObject({
       id: 'no-primary',
       fix: `Run "kornakctl resume c", or run "kornakctl failover c --candidate ${candidate}".`,
@@ -249,7 +249,7 @@ describe('commands from a hint', () => {
 describe('a fix that runs SQL', () => {
   const PAUSED = { ...REPLICA, xlog: { ...REPLICA.xlog, paused: true } };
   const SQL = "--command 'select pg_wal_replay_resume()'";
-  const inspected = (name: string, superuser: Inspection['superuser']): Partial<MemberEvidence> => ({
+  const inspected = (name: string, superuser: Inspection['superuser']): Partial<MemberSnapshot> => ({
     inspection: {
       facts: { member: name, clock_ms: 0, disks: [], certificates: [], postgres: null, postgres_error: null },
       thresholds: null,
@@ -264,7 +264,7 @@ describe('a fix that runs SQL', () => {
       unmanaged_primaries: [],
     },
   });
-  const paused = (...members: readonly MemberEvidence[]) =>
+  const paused = (...members: readonly MemberSnapshot[]) =>
     diagnose(evidence(members)).findings.find(({ id }) => id === 'replay-paused');
 
   it("reads the superuser's password from its file", () => {

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { promotableStandbys } from '../../../src/client/members/roles.ts';
 import type { ClusterView, MemberData } from '../../../src/core/model/cluster.ts';
-import { siteFindings, siteReport } from '../../../src/features/monitor/doctor/checks/sites.ts';
-import type { EtcdHealth } from '../../../src/features/monitor/etcd/etcd-health.ts';
-import { verdictFor } from '../../support/alert-builders.ts';
+import { siteReport } from '../../../src/features/health/conditions/sites.ts';
+import type { EtcdHealth } from '../../../src/features/health/etcd/etcd-health.ts';
+import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
+import { snapshotFor, verdictFor } from '../../support/alert-builders.ts';
 import { at, configKey, leaderKey, member, syncOf, view } from '../../support/core-builders.ts';
 
 const CONFIG = {
@@ -65,7 +66,11 @@ test.each([
 ])('etcd on %s keeps its majority: %j', (hosts, keeps, ids) => {
   const evidence = { cluster: 'shop', view: cluster(), etcd: etcdOn(hosts) };
   expect(siteReport(evidence).map((loss) => loss.etcd_keeps_majority)).toEqual(keeps);
-  expect(siteFindings(evidence).map(({ id }) => id)).toEqual(ids);
+  expect(
+    diagnose(snapshotFor(evidence))
+      .findings.map(({ id }) => id)
+      .filter((id) => id.startsWith('site-')),
+  ).toEqual(ids);
 });
 
 test.each([

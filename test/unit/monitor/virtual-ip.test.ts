@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { virtualIp } from '../../../src/features/monitor/doctor/checks/virtual-ip.ts';
-import type { Evidence } from '../../../src/features/monitor/doctor/evidence.ts';
-import type { VirtualIpFacts } from '../../../src/features/monitor/doctor/inspection.ts';
+import type { VirtualIpFacts } from '../../../src/features/health/facts/inspection.ts';
+import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
+import { snapshotFor } from '../../support/alert-builders.ts';
 
 const IDLE = {
   address: '10.0.0.100',
@@ -23,11 +23,11 @@ it.each<[string, (Partial<VirtualIpFacts> | undefined)[], string]>([
 ])('doctor judges the virtual IP if %s', (_, views, expected) => {
   const members = views.map((view, index) => ({
     name: `pg${index + 1}`,
-    inspection: { virtual_ip: view && { ...IDLE, ...view } },
+    virtualIp: view && { ...IDLE, ...view },
   }));
   expect(
-    virtualIp({ members } as unknown as Evidence)
-      .map(({ severity, id }) => `${severity} ${id}`)
+    diagnose(snapshotFor({ members, lastLeader: 'pg1' }))
+      .findings.map(({ severity, id }) => `${severity} ${id}`)
       .join(),
   ).toBe(expected);
 });

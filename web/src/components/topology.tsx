@@ -131,7 +131,7 @@ function MemberNode({ member }: { readonly member: MemberRow }) {
 }
 
 function Etcd({ overview: { etcd, leader } }: { readonly overview: Overview }) {
-  const { isReachable, isFailsafe, lastSeenAt } = etcd;
+  const { isReachable, isFailsafe, lastSeenAt, degraded } = etcd;
   const label = isFailsafe
     ? 'Failsafe mode'
     : !isReachable
@@ -147,8 +147,8 @@ function Etcd({ overview: { etcd, leader } }: { readonly overview: Overview }) {
       <Node
         icon="lock"
         name="etcd"
-        level={isReachable ? 'ok' : 'critical'}
-        state={isReachable ? 'Reachable' : 'Unreachable'}
+        level={isReachable ? (degraded === undefined ? 'ok' : 'warning') : 'critical'}
+        state={isReachable ? (degraded ?? 'Reachable') : 'Unreachable'}
       >
         {lastSeenAt !== undefined && `since ${clock(lastSeenAt)}`}
       </Node>

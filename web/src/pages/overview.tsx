@@ -148,7 +148,7 @@ function Issues({
 }
 
 function IssueItem({ issue, now }: { readonly issue: Issue; readonly now: number }) {
-  const { level, title, evidence, fix, commands, runbook, since, isSilenced, heldBy } = issue;
+  const { level, title, evidence, fix, commands, runbook, since, isSilenced, heldBy, consequences = [] } = issue;
   return (
     <li class={level}>
       <Icon name={level} label={level} />
@@ -161,6 +161,13 @@ function IssueItem({ issue, now }: { readonly issue: Issue; readonly now: number
         {evidence.map((line) => (
           <p class="muted note">{heading(line)}</p>
         ))}
+        {consequences.length > 0 && (
+          <ul class="consequences" aria-label="Consequences">
+            {consequences.map((each) => (
+              <li>{heading(each.title)}</li>
+            ))}
+          </ul>
+        )}
         {fix !== undefined && (
           <p>
             <span class="fix">Fix</span> <Prose text={fix} />

@@ -1,6 +1,7 @@
 // What a channel sends. A webhook and a command get the notification as JSON, and people get its text.
 import { oneLine } from '../../../core/layout/one-line.ts';
-import { ALERTS, runbookReference, type Severity } from '../catalog.ts';
+import { CONDITIONS, runbookReference } from '../../health/catalog.ts';
+import type { Severity } from '../../health/condition.ts';
 import type { QueuedNotification } from '../ledger/queue.ts';
 
 export interface Notification {
@@ -30,7 +31,7 @@ export interface Sender {
 
 export function notificationOf({ incident, status }: QueuedNotification, sender: Sender): Notification {
   const { id, alert, member, summary, startedMs, resolvedMs = startedMs } = incident;
-  const { title, severity, hint } = ALERTS[alert];
+  const { title, severity, hint } = CONDITIONS[alert];
   return {
     version: 1,
     id,

@@ -1,17 +1,19 @@
 // kornakctl check: a plugin for Nagios and compatible systems. Whatever happens, it prints one line.
+import { probeMember } from '../../../client/members/probe.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
+import type { Member } from '../../../core/model/cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { type Address, probeMember } from '../probe.ts';
 import { fetchReport } from '../report.ts';
-import { CHECK_STATES, checkLine, type CheckResult, checkResult, type MemberAnswer } from './check-result.ts';
-import { findMembers } from './find-members.ts';
+import { locateMembers } from './call-members.ts';
+import { CHECK_STATES, checkLine, checkResult, type CheckResult, type MemberAnswer } from './check-result.ts';
 
 export interface CheckOptions {
   readonly cluster: string | undefined;
   /** In milliseconds. */
   readonly timeout: number;
+  readonly memberUrl?: readonly string[];
   readonly json?: boolean;
 }
 
@@ -36,12 +38,12 @@ async function examine(options: CheckOptions, open: () => Promise<Session>): Pro
   const stepMs = STEP_SHARE * timeoutMs;
   const session = await open();
   const cluster = namedCluster(options.cluster, session);
-  const located = await findMembers(cluster, session, stepMs);
-  const answerOf = async (member: Address): Promise<MemberAnswer> => {
-    const probe = await probeMember(member, session.callApi, stepMs);
-    if (!probe.isReachable) return { probe, report: { why: probe.detail } };
+  const located = await locateMembers(cluster, session, options.memberUrl, stepMs);
+  const answerOf = async (member: Member): Promise<MemberAnswer> => {
+    const probe = await probeMember(member, session, { budgetMs: stepMs, checksLock: true });
+    if (probe.status === undefined) return { probe, report: { why: probe.why ?? '' } };
     const budgetMs = Math.max(1, endMs - performance.now());
-    return { probe, report: await fetchReport(member.apiUrl, session.callApi, { fresh: 'true' }, budgetMs) };
+    return { probe, report: await fetchReport(member.data.apiUrl ?? '', session.callApi, { fresh: 'true' }, budgetMs) };
   };
-  return checkResult(cluster, located, await Promise.all(located.members.map(answerOf)));
+  return checkResult(located, await Promise.all(located.members.map(answerOf)));
 }

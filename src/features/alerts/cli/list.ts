@@ -3,6 +3,7 @@ import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
+import { groupsOf } from '../../health/verdict.ts';
 import type { AlertsStatus, AlertStatus, AttemptHistory, PendingStatus, SilenceStatus } from '../status.ts';
 import { ask, membersOf, noAnswer } from './call-members.ts';
 
@@ -67,7 +68,12 @@ function overviewText(overview: ReturnType<typeof overviewOf>, showsResolved: bo
     ...heartbeats.map((each) => ({ ...each, name: 'heartbeat', target: '', queue: '' })),
   ];
   const sections = [
-    alerts.length === 0 ? ['No alert is firing.'] : alerts.flatMap(alertLines),
+    alerts.length === 0
+      ? ['No alert is firing.']
+      : groupsOf(alerts, ({ id }) => id).flatMap(({ cause, consequences }) => [
+          ...alertLines(cause),
+          ...consequences.map(consequenceLine),
+        ]),
     pending.map(pendingLine),
     showsResolved ? resolved.map(resolvedLine) : [],
     silences.map(silenceLine),
@@ -98,6 +104,10 @@ function alertLines(status: AlertStatus): readonly string[] {
     `  hint: ${hint}`,
     `  runbook: ${runbook}`,
   ].map(oneLine);
+}
+
+function consequenceLine({ id, alert, member, summary }: AlertStatus): string {
+  return oneLine(`  consequence: ${subjectText(alert, member)}, id ${id}: ${summary}`);
 }
 
 function pendingLine({ alert, member, summary, held_by: holder }: PendingStatus): string {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import { packageRoot } from '../../../system/package-root.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { runbookReference } from '../catalog.ts';
+import { doctorIds, isConditionName, runbookReference } from '../../health/catalog.ts';
 
 /** Relative to the package. The Debian package has the runbook in the first, and the other pages in the second. */
 const PAGE_DIRECTORIES = ['docs/operate', '../../share/doc/kornak/docs/operate'] as const;
@@ -17,10 +17,19 @@ export async function runbookText(alert: string | undefined, root = packageRoot(
     throw new Refusal(ALERTS_ERRORS.runbookUnreadable({ detail: error instanceof Error ? error.message : path }));
   });
   const entries = entriesOf(page);
-  const shown = entries.filter(({ name }) => alert === undefined || name === alert);
+  const exact = entries.filter(({ name }) => name === alert);
+  const shown =
+    exact.length > 0
+      ? exact
+      : entries.filter(({ name }) => alert === undefined || spellingsOf(name).includes(alert.replaceAll('_', '-')));
   if (alert !== undefined && shown.length === 0)
     throw new Refusal(ALERTS_ERRORS.noSuchAlert({ alert, known: entries.map(({ name }) => name).join(', ') }));
   return shown.map(({ name, body }) => `${name}\n${'-'.repeat(name.length)}\n${plainText(body, root)}`).join('\n\n');
+}
+
+/** One of doctor's ids may belong to several conditions. */
+function spellingsOf(name: string): readonly string[] {
+  return [name.replaceAll('_', '-'), ...(isConditionName(name) ? doctorIds(name) : [])];
 }
 
 function entriesOf(page: string): readonly { readonly name: string; readonly body: string }[] {

@@ -1,8 +1,8 @@
 // The state of alerting. Every member keeps a copy and merges those of the others, so alerts do not depend on etcd or on one sender.
 // Merging is commutative and idempotent: copies converge in whatever order they meet.
 import { z } from 'zod';
-import { type AlertName, isAlertName } from '../catalog.ts';
-import { keyOf } from '../conditions/finding.ts';
+import { type ConditionName, isAlertName } from '../../health/catalog.ts';
+import { keyOf } from '../../health/verdict.ts';
 
 /** How far the notifications of one incident have got on one channel. */
 export const STAGE = { queued: 0, firingSent: 1, resolvedSent: 2 } as const;
@@ -17,7 +17,7 @@ const time = z.number().min(0).max(8e15);
 /** One occurrence of an alert. */
 const INCIDENT = z.object({
   id: z.string(),
-  alert: z.custom<AlertName>((name) => typeof name === 'string' && isAlertName(name)),
+  alert: z.custom<ConditionName>((name) => typeof name === 'string' && isAlertName(name)),
   member: z.string(),
   /** Counts the occurrences of one subject. The id derives from it, so members agree on the id without talking to each other. */
   sequence: z.int().min(1),

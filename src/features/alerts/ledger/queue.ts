@@ -1,6 +1,7 @@
 // The notifications that a channel is owed. The queue is derived from the ledger, so it is bounded and shared with it.
-import { ALERTS, type Severity, severityRank } from '../catalog.ts';
-import type { Subject } from '../conditions/finding.ts';
+import { CONDITIONS, severityRank } from '../../health/catalog.ts';
+import type { Severity } from '../../health/condition.ts';
+import type { Subject } from '../../health/verdict.ts';
 import { DELIVERY_MS, type Incident, type Ledger, STAGE } from './ledger.ts';
 import { isActive } from './transitions.ts';
 
@@ -56,5 +57,5 @@ export function queueOf({ incidents }: Ledger, channel: string, nowMs: number): 
 }
 
 export function rankOf({ alert }: Subject): number {
-  return severityRank(ALERTS[alert].severity);
+  return severityRank(CONDITIONS[alert].severity);
 }

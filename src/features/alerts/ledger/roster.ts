@@ -1,6 +1,6 @@
 // The members that the cluster is expected to have. etcd forgets a member when its key expires, and may itself be down.
 import type { ClusterView } from '../../../core/model/cluster.ts';
-import { isInitialized } from '../topology.ts';
+import { isInitialized } from '../../health/topology.ts';
 import type { KnownMember, Ledger } from './ledger.ts';
 
 /** A member that was down for longer may bring a forgotten one back, which must then be forgotten again. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { oneLine } from '../../../core/layout/one-line.ts';
-import { ALERT_NAMES, ALERTS, isAlertName } from '../catalog.ts';
+import { ALERT_NAMES, CONDITIONS, isAlertName } from '../../health/catalog.ts';
 import type { SilenceRequest } from '../status.ts';
 import { type Ledger, type Silence, SILENCES_MAX } from './ledger.ts';
 
@@ -34,7 +34,7 @@ function objection(alert: string, member: string, ledger: Ledger, nowMs: number)
   if (ledger.silences.filter(({ keepMs }) => keepMs > nowMs).length >= SILENCES_MAX)
     return `there are already ${SILENCES_MAX} silences, including those that were removed before their end`;
   if (member === '') return undefined;
-  if (isAlertName(alert) && ALERTS[alert].about === 'cluster')
+  if (isAlertName(alert) && CONDITIONS[alert].about === 'cluster')
     return `${alert} is about the cluster, not about a member`;
   const names = new Set([...ledger.roster.map(({ name }) => name), ...ledger.incidents.map((each) => each.member)]);
   return names.has(member) ? undefined : `no member is named ${oneLine(member)}`;

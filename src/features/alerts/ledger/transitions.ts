@@ -1,7 +1,7 @@
 // When alerts fire and resolve.
 import { createHash } from 'node:crypto';
 import { oneLine } from '../../../core/layout/one-line.ts';
-import { type Finding, keyOf, type Subject, type Verdict } from '../conditions/finding.ts';
+import { type Finding, keyOf, type Subject, type Verdict } from '../../health/verdict.ts';
 import type { HeldBy } from '../status.ts';
 import { closeSuperseded, type Incident, latestIncidents, type Ledger } from './ledger.ts';
 

@@ -1,7 +1,7 @@
 // Alert rules for Prometheus. Those that must work while agents are down use the agents' basic metrics. The others repeat the
 // alerts that the members evaluate, so that each threshold is set in one place.
-import { ALERT_NAMES, type AlertName, ALERTS, runbookReference } from '../catalog.ts';
-import type { Condition } from '../conditions/condition.ts';
+import { ALERT_NAMES, type ConditionName, CONDITIONS, runbookReference } from '../../health/catalog.ts';
+import type { Condition } from '../../health/condition.ts';
 
 export interface RuleSettings {
   readonly replicaLagBytes: number;
@@ -30,17 +30,17 @@ function byMember(expr: string): string {
   return `max by (scope, member) (label_replace(${expr}, "member", "$1", "name", "(.*)"))`;
 }
 
-function firing(alert: AlertName): string {
+function firing(alert: ConditionName): string {
   return `max by (scope, member) (kornak_alert_firing{alert="${alert}"}) == 1`;
 }
 
-function queryOf(alert: AlertName, { replicaLagBytes }: RuleSettings): Query {
+function queryOf(alert: ConditionName, { replicaLagBytes }: RuleSettings): Query {
   const notStreaming = 'patroni_postgres_streaming == 0 and patroni_replica == 1 and patroni_postgres_running == 1';
   const lagging = byMember(`${lagQuery()} > ${replicaLagBytes} or (${notStreaming})`);
   // The basic metrics do not show whether a standby leader is meant to stream or only reads an archive.
   const lostSource = `${firing('replica_lagging')} and ${byMember('patroni_standby_leader == 1')}`;
   const stopped = byMember(`${UP} == 0 or patroni_postgres_running == 0`);
-  const direct: Partial<Record<AlertName, Query>> = {
+  const direct: Partial<Record<ConditionName, Query>> = {
     // `up` exists even when every member is down. The delay spans two scrapes, so one during a switchover raises nothing.
     // Only the members' own alert covers a primary that hangs.
     no_primary: {
@@ -62,7 +62,7 @@ function queryOf(alert: AlertName, { replicaLagBytes }: RuleSettings): Query {
   };
   const query = direct[alert];
   if (query === undefined) return { expr: firing(alert) };
-  if (ALERTS[alert].isNeverHeld === true) return query;
+  if (CONDITIONS[alert].isNeverHeld === true) return query;
   return { ...query, expr: `(${query.expr}) unless on (scope, member) kornak_alert_held{alert="${alert}"} == 1` };
 }
 
@@ -89,7 +89,7 @@ export function ruleFile(settings: RuleSettings): unknown {
   // An annotation is a template, in which a brace could start an expression.
   const runbookUrl = settings.runbookUrl?.replaceAll('{', '%7B');
   const rules = [
-    ...ALERT_NAMES.map((name) => [name, { ...ALERTS[name], ...queryOf(name, settings) }] as const),
+    ...ALERT_NAMES.map((name) => [name, { ...CONDITIONS[name], ...queryOf(name, settings) }] as const),
     ...Object.entries(PROMETHEUS_ONLY),
   ].map(([name, { title, severity, about, hint, expr, for: delay }]) => ({
     alert: `Kornak${name.replaceAll(/(?:^|_)(\w)/g, (_, letter: string) => letter.toUpperCase())}`,
@@ -97,7 +97,7 @@ export function ruleFile(settings: RuleSettings): unknown {
     for: delay,
     labels: { severity },
     annotations: {
-      summary: `{{ $labels.scope }}: ${title}${about === 'member' ? ' ({{ $labels.member }})' : ''}`,
+      summary: `{{ $labels.scope }}: ${title}${about === 'member' ? '{{ with $labels.member }} ({{ . }}){{ end }}' : ''}`,
       description: hint,
       [runbookUrl === undefined ? 'runbook' : 'runbook_url']: runbookReference(runbookUrl, name),
     },

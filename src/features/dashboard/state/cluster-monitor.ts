@@ -1,16 +1,22 @@
 // Keeps the overview and the timeline current. Each etcd read and each probe runs by itself, so that a host that does not answer
 // never delays the news from the others.
+import type { CallApi } from '../../../api/client.ts';
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
+import { callMember } from '../../../client/call-member.ts';
+import { memberAt } from '../../../client/members/find.ts';
+import { type MemberProbe, probeMember } from '../../../client/members/probe.ts';
+import { isRunningPrimary } from '../../../client/members/roles.ts';
+import { isList, recordFromJson } from '../../../core/layout/fields.ts';
 import { slotNameOf } from '../../../core/layout/slot-name.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import type { OperationRecord } from '../../../core/operations/record.ts';
-import { HOST_ERRORS } from '../../../errors/features/host.ts';
+import { sharedSettings } from '../../health/shared-settings.ts';
+import { leaderOf, membersFrom, type Snapshot } from '../../health/snapshot.ts';
+import type { Thresholds } from '../../health/thresholds.ts';
 import type { Hub } from '../hub.ts';
 import type { Overview } from '../protocol.ts';
 import type { DashboardSource, EtcdReading } from '../source.ts';
-import { type ClusterFacts, leaderOf } from './members.ts';
 import { overviewOf } from './overview.ts';
-import { eventsOf, type Probe, probe } from './probe.ts';
 import { timelineOf } from './timeline.ts';
 
 export const TICK_MS = 500;
@@ -23,15 +29,17 @@ const SETTLING_MS = 5_000;
 const REMEMBERED_MS = 30 * 60_000;
 /** Answers that arrive close together are published together. */
 const GATHER_MS = 60;
+const BUDGET_MS = 2_000;
 
 export class ClusterMonitor {
   readonly #source: DashboardSource;
   readonly #hub: Hub;
   readonly #known = new Map<string, { readonly apiUrl: string | undefined; readonly seenAt: number }>();
-  readonly #probes = new Map<string, Probe>();
+  readonly #probes = new Map<string, MemberProbe & { readonly round: number }>();
   readonly #probing = new Map<string, Promise<void>>();
   #reading: EtcdReading = { view: undefined, isCurrent: false, journals: () => [] };
   #pendingRead: Promise<void> | undefined;
+  #limits: { readonly revision: number; readonly value: Thresholds } | undefined;
   #hasRead = false;
   #etcdSeenAt: number | undefined;
   #journalRevision: number | undefined;
@@ -61,23 +69,39 @@ export class ClusterMonitor {
     await this.#probeAll();
   }
 
-  facts(): ClusterFacts {
+  /** The last keys read, even while etcd is unreachable. */
+  get lastView(): ClusterView | undefined {
+    return this.#reading.view;
+  }
+
+  /** It includes the members whose key in etcd has expired. */
+  snapshot(): Snapshot {
     const { view, isCurrent } = this.#reading;
-    const names = [...new Set([...this.#known.keys(), ...this.#retainedNames(view)])].toSorted();
-    return { view, isEtcdReachable: isCurrent, names, probes: this.#probes };
+    const parts = [...this.#known.keys(), ...this.#retainedNames(view)].map(
+      (name) => this.#probes.get(name) ?? { name },
+    );
+    if (this.#limits?.revision !== (view?.config.revision ?? 0))
+      this.#limits = { revision: view?.config.revision ?? 0, value: sharedSettings(view) };
+    return {
+      cluster: this.#source.cluster,
+      nowMs: Date.now(),
+      limits: this.#limits.value,
+      view: isCurrent ? view : undefined,
+      members: membersFrom(view, parts).toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    };
   }
 
   overview(): Overview {
-    const { alerts, findings } = this.#hub.latest('reports') ?? {};
-    const firing =
-      alerts?.state === 'ok' ? alerts.value?.filter((it) => it.level !== 'info' && it.isSilenced !== true) : undefined;
-    const critical = findings?.state === 'ok' ? findings.value?.filter((it) => it.level === 'critical') : undefined;
-    const issueCount = (firing?.length ?? 0) + (critical?.length ?? 0);
-    // As in doctor, it is no failure that Patroni or an older version does not offer the checks.
-    const hasFailedChecks = [alerts, findings].some(
-      (report) => report?.state === 'failed' && report.failure?.code !== HOST_ERRORS.unsupported.code,
-    );
-    return overviewOf({ ...this.facts(), now: Date.now(), etcdSeenAt: this.#etcdSeenAt, issueCount, hasFailedChecks });
+    const rounds = [...this.#probes.values()]
+      .filter(({ status }) => isRunningPrimary(status))
+      .map(({ round }) => round);
+    return overviewOf({
+      snapshot: { ...this.snapshot(), operations: this.#reading.isCurrent ? this.operations() : [] },
+      lastView: this.lastView,
+      etcdSeenAt: this.#etcdSeenAt,
+      reports: this.#hub.latest('reports') ?? {},
+      mayStraddleSwitchover: new Set(rounds).size === rounds.length,
+    });
   }
 
   operations(): readonly OperationRecord[] {
@@ -86,11 +110,10 @@ export class ClusterMonitor {
 
   /** The members that answered their last probe, leader first. */
   reachable(): readonly Member[] {
-    const facts = this.facts();
-    const leader = leaderOf(facts);
+    const leader = leaderOf(this.snapshot());
     return [...this.#known]
-      .filter(([name]) => this.#probes.get(name)?.answer !== undefined)
-      .map(([name, { apiUrl }]) => facts.view?.members.find((it) => it.name === name) ?? memberAt(name, apiUrl))
+      .filter(([name]) => this.#probes.get(name)?.status !== undefined)
+      .map(([name, { apiUrl = '' }]) => this.lastView?.members.find((it) => it.name === name) ?? memberAt(name, apiUrl))
       .toSorted((a, b) => Number(b.name === leader) - Number(a.name === leader));
   }
 
@@ -160,11 +183,12 @@ export class ClusterMonitor {
 
   async #probeAll(): Promise<void> {
     this.#round += 1;
+    const round = this.#round;
     for (const [name, { apiUrl }] of this.#known) {
       if (apiUrl === undefined || this.#probing.has(name)) continue;
-      const done = probe(this.#source.callApi, { name, apiUrl }, this.#round).then((result) => {
+      const done = probeMember(memberAt(name, apiUrl), this.#source, { budgetMs: BUDGET_MS }).then((result) => {
         this.#probing.delete(name);
-        this.#probes.set(name, result);
+        this.#probes.set(name, { ...result, round });
         return this.#publishSoon();
       });
       this.#probing.set(name, done);
@@ -190,8 +214,9 @@ export class ClusterMonitor {
   }
 }
 
-/** A member that is known only by its address. */
-function memberAt(name: string, apiUrl: string | undefined): Member {
-  const data = { apiUrl, connUrl: undefined, state: 'unknown', role: 'unknown', version: undefined };
-  return { name, data, leaseId: undefined, modRevision: 0 };
+/** The events in a member's memory: its own, and the last ones that it read from etcd. */
+async function eventsOf(member: Member, client: { readonly callApi: CallApi }): Promise<readonly unknown[]> {
+  const reply = await callMember(member, { method: 'GET', path: '/kornak/explain', budgetMs: BUDGET_MS }, client);
+  const { events, cluster_events: stored } = (reply.kind === 'answered' && recordFromJson(reply.body)) || {};
+  return [events, stored].filter(isList).flat();
 }

@@ -1,53 +1,31 @@
 // Combines the keys in etcd with the members' own answers into one row per member.
-import { shownMembers } from '../../../api/status/cluster-document.ts';
-import type { ClusterView, MemberData } from '../../../core/model/cluster.ts';
+import { addressOf } from '../../../api/status/cluster-document.ts';
+import type { MemberStatus } from '../../../client/members/status.ts';
+import type { MemberData } from '../../../core/model/cluster.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
-import { type Lsn, lsnToText } from '../../../core/model/lsn.ts';
+import { lsnToText } from '../../../core/model/lsn.ts';
 import { withoutSecrets } from '../../../core/settings/hidden-secrets.ts';
 import { masked } from '../../../core/settings/mask.ts';
+import { leaderOf, memberIn, type MemberSnapshot, type Snapshot } from '../../health/snapshot.ts';
+import { bytesBetween } from '../../health/topology.ts';
 import type { Level, MemberRow } from '../protocol.ts';
-import type { MemberAnswer, Probe } from './probe.ts';
-
-export interface ClusterFacts {
-  readonly view: ClusterView | undefined;
-  readonly isEtcdReachable: boolean;
-  /** All members to show, including those whose key in etcd has expired. */
-  readonly names: readonly string[];
-  readonly probes: ReadonlyMap<string, Probe>;
-}
 
 const LEADER_ROLES: ReadonlyMap<string, MemberRow['role']> = new Map([
   ['primary', 'primary'],
   ['standby_leader', 'standby leader'],
 ]);
 
-/** The holder of the leader lock. Without etcd, the member that reports itself as the leader. */
-export function leaderOf({ view, isEtcdReachable, names, probes }: ClusterFacts): string | undefined {
-  if (isEtcdReachable) return view?.leader?.name;
-  return names.find((name) => isServingAsLeader(probes.get(name)?.answer));
-}
-
-export function isServingAsLeader(answer: MemberAnswer | undefined): boolean {
-  return answer?.state === 'running' && LEADER_ROLES.has(answer.role);
-}
-
-/** The end of a primary's WAL, or how far a standby has replayed. */
-export function positionOf(answer: MemberAnswer | undefined): Lsn | undefined {
-  return answer?.status?.location ?? answer?.status?.replayedLsn;
-}
-
-export function memberRows(facts: ClusterFacts): readonly MemberRow[] {
-  const shown = facts.view === undefined ? [] : shownMembers(facts.view);
-  const leader = leaderOf(facts);
-  return facts.names.map((name) => {
-    const { data, host, port } = shown.find((member) => member.name === name) ?? {};
-    const answer = facts.probes.get(name)?.answer;
-    const link = name === leader ? {} : linkOf(name, data, leader, facts);
+export function memberRows(snapshot: Snapshot): readonly MemberRow[] {
+  const leader = leaderOf(snapshot);
+  return snapshot.members.map((member) => {
+    const { name, key: data, status: answer } = member;
+    const { host, port } = addressOf(data?.connUrl);
+    const link = name === leader ? {} : linkOf(member, leader, snapshot);
     return {
       name,
       site: data?.site,
       role: roleOf(answer, data, name === leader),
-      ...conditionOf({ probe: facts.probes.get(name), data, isLeader: name === leader }),
+      ...conditionOf(member, name === leader),
       ...link,
       ...serverFields(answer),
       address: host === undefined ? undefined : `${host}:${port}`,
@@ -57,32 +35,29 @@ export function memberRows(facts: ClusterFacts): readonly MemberRow[] {
   });
 }
 
-function roleOf(answer: MemberAnswer | undefined, data: MemberData | undefined, isLeader: boolean): MemberRow['role'] {
+function roleOf(answer: MemberStatus | undefined, data: MemberData | undefined, isLeader: boolean): MemberRow['role'] {
   if (answer === undefined) return isLeader ? (LEADER_ROLES.get(data?.role ?? '') ?? 'primary') : 'unknown';
   return LEADER_ROLES.get(answer.role) ?? (answer.role === 'replica' ? 'replica' : 'unknown');
 }
 
-interface Evidence {
-  readonly probe: Probe | undefined;
-  readonly data: MemberData | undefined;
-  readonly isLeader: boolean;
-}
-
-function conditionOf({ probe, data, isLeader }: Evidence): Pick<MemberRow, 'state' | 'level' | 'detail'> {
-  if (probe?.answer === undefined)
+function conditionOf(
+  { status: answer, key: data, why }: MemberSnapshot,
+  isLeader: boolean,
+): Pick<MemberRow, 'state' | 'level' | 'detail'> {
+  if (answer === undefined)
     return data === undefined
       ? { state: 'down', level: 'critical', detail: 'Its agent is not running or cannot reach etcd' }
       : {
           state: 'unreachable',
           level: 'critical',
-          detail: `Its REST API does not answer: ${probe?.why ?? 'it has no address'}`,
+          detail: `Its REST API does not answer: ${why ?? 'it has no address'}`,
         };
-  const { answer } = probe;
+  const activity = answer.job.progress ?? answer.repair.why;
   const state = answer.state === 'running' ? runningState(answer, isLeader) : answer.state;
-  return { state, level: levelOf(state, isLeader, data), detail: answer.activity && masked(answer.activity) };
+  return { state, level: levelOf(state, isLeader, data), detail: activity && masked(activity) };
 }
 
-function runningState({ role, replicationState }: MemberAnswer, isLeader: boolean): string {
+function runningState({ role, replicationState }: MemberStatus, isLeader: boolean): string {
   if (LEADER_ROLES.has(role)) return isLeader ? 'running' : 'running without the leader lock';
   return isLeader ? 'being promoted' : (replicationState ?? 'not streaming');
 }
@@ -94,20 +69,22 @@ function levelOf(state: string, isLeader: boolean, data: MemberData | undefined)
 }
 
 function linkOf(
-  name: string,
-  data: MemberData | undefined,
+  { name, key, status }: MemberSnapshot,
   leader: string | undefined,
-  { names, probes }: ClusterFacts,
+  snapshot: Snapshot,
 ): Pick<MemberRow, 'upstream' | 'mode' | 'lagBytes'> {
-  const senderState = (upstream: string): string | undefined => probes.get(upstream)?.answer?.senders.get(name);
-  const sender = names.find((each) => each !== name && senderState(each) !== undefined);
-  const tagged = names.find((each) => each !== name && each === data?.tags?.replicatefrom);
-  const own = probes.get(name)?.answer;
-  const isStreaming = sender !== undefined && own?.replicationState === 'streaming';
+  const others = snapshot.members.filter((each) => each.name !== name);
+  const [sender] = others.flatMap(
+    (other) =>
+      other.status?.senders
+        .filter((it) => it.name === name && it.state === 'streaming')
+        .map((it) => ({ ...it, name: other.name })) ?? [],
+  );
+  const tagged = others.find((each) => each.name === key?.tags?.replicatefrom);
   return {
-    upstream: sender ?? tagged ?? leader,
-    mode: isStreaming ? modeOf(senderState(sender)) : undefined,
-    lagBytes: leader === undefined ? undefined : bytesBetween(positionOf(own), positionOf(probes.get(leader)?.answer)),
+    upstream: (sender ?? tagged)?.name ?? leader,
+    mode: sender && status?.replicationState === 'streaming' ? modeOf(sender.syncState) : undefined,
+    lagBytes: bytesBetween(status?.lsn, memberIn(snapshot, leader)?.status?.lsn),
   };
 }
 
@@ -115,14 +92,10 @@ function modeOf(syncState: string | undefined): MemberRow['mode'] {
   return syncState === 'sync' || syncState === 'quorum' ? syncState : 'async';
 }
 
-function bytesBetween(from: Lsn | undefined, to: Lsn | undefined): number | undefined {
-  return from === undefined || to === undefined ? undefined : Math.max(0, Number(to - from));
-}
-
-function serverFields(answer: MemberAnswer | undefined): Pick<MemberRow, 'timeline' | 'lsn' | 'version'> {
-  const [position, version] = [positionOf(answer), answer?.serverVersion];
+function serverFields(answer: MemberStatus | undefined): Pick<MemberRow, 'timeline' | 'lsn' | 'version'> {
+  const [position, version] = [answer?.lsn, answer?.serverVersion];
   return {
-    timeline: answer?.status?.timeline,
+    timeline: answer?.timeline,
     lsn: position === undefined ? undefined : lsnToText(position),
     version: version === undefined ? undefined : `${Math.floor(version / 10_000)}.${version % 10_000}`,
   };

@@ -6,19 +6,27 @@ import type { PeerStatus } from '../../../core/model/observation.ts';
 import { seen, type Seen, unknown } from '../../../core/model/seen.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../../core/settings/dynamic-config.ts';
-import type { MemberRow, Overview, Verdict } from '../protocol.ts';
-import { type ClusterFacts, leaderOf, memberRows } from './members.ts';
+import { HOST_ERRORS } from '../../../errors/features/host.ts';
+import { type ConditionName, CONDITIONS } from '../../health/catalog.ts';
+import { leaderOf, memberIn, primariesOf, type Snapshot } from '../../health/snapshot.ts';
+import { verdictOf } from '../../health/verdict.ts';
+import type { MemberRow, Overview, Quorum, Reports, Verdict } from '../protocol.ts';
+import { memberRows } from './members.ts';
+import { LIVE, openProblems } from './problems.ts';
 
-export interface OverviewFacts extends ClusterFacts {
-  readonly now: number;
+interface Sources {
+  readonly snapshot: Snapshot;
+  readonly lastView: ClusterView | undefined;
   readonly etcdSeenAt: number | undefined;
-  /** Active alerts that are not silenced, and critical findings of `doctor`. */
-  readonly issueCount: number;
-  /** The alerts or the findings could not be read, so there may be more issues. */
-  readonly hasFailedChecks: boolean;
+  readonly reports: Partial<Reports>;
+  /** No two primaries have answered the same round of probes. */
+  readonly mayStraddleSwitchover: boolean;
 }
 
-interface Situation extends OverviewFacts {
+interface Situation extends Sources {
+  /** Undefined while etcd is unreachable. */
+  readonly view: ClusterView | undefined;
+  readonly quorum: Quorum | undefined;
   readonly config: DynamicConfig;
   readonly members: readonly MemberRow[];
   readonly leader: MemberRow | undefined;
@@ -38,37 +46,42 @@ const ETCD_LOSS_MS = 5_000;
 const ETCD_RECENT_MS = 30_000;
 const NAMES = new Intl.ListFormat('en');
 
-export function overviewOf(facts: OverviewFacts): Overview {
-  const { view, isEtcdReachable, probes } = facts;
+export function overviewOf(sources: Sources): Overview {
+  const { snapshot, lastView: view, reports } = sources;
+  const quorum = reports.quorum?.value;
   const config = view?.config.value ?? DEFAULT_CONFIG;
-  const members = memberRows(facts);
-  const leaderName = leaderOf(facts);
+  const members = memberRows(snapshot);
+  const leaderName = leaderOf(snapshot);
   const leader = members.find(({ name }) => name === leaderName);
-  const field = view === undefined ? [] : electionField(view, config, facts);
+  const field = view === undefined ? [] : electionField(view, config, snapshot);
   return {
-    verdict: verdictOf({ ...facts, config, members, leader, field }),
+    verdict: headlineOf({ ...sources, view: snapshot.view, quorum, config, members, leader, field }),
     leader: leaderName,
     members,
     candidates: field.filter(({ rank }) => rank !== undefined).map(({ name }) => name),
     synchronousMode: config.synchronousMode,
     isPaused: config.paused,
-    etcd: {
-      isReachable: isEtcdReachable,
-      isFailsafe: [...probes.values()].some(({ answer }) => answer?.isFailsafe),
-      lastSeenAt: isEtcdReachable ? undefined : facts.etcdSeenAt,
-    },
+    etcd: etcdOf(sources, quorum),
     configRevision: view?.config.revision ?? 0,
   };
 }
 
+function etcdOf({ snapshot: { view, members }, etcdSeenAt }: Sources, quorum: Quorum | undefined): Overview['etcd'] {
+  return {
+    isReachable: view !== undefined,
+    isFailsafe: members.some(({ status }) => status?.isFailsafe),
+    lastSeenAt: view === undefined ? etcdSeenAt : undefined,
+    degraded:
+      view && quorum && quorum.healthy < quorum.size ? `${quorum.healthy} of ${quorum.size} members` : undefined,
+  };
+}
+
 /** Ranks the replicas with the function that the members use in an election. */
-function electionField(view: ClusterView, config: DynamicConfig, { probes }: ClusterFacts): readonly Contender[] {
+function electionField(view: ClusterView, config: DynamicConfig, { members }: Snapshot): readonly Contender[] {
   const peers = new Map<string, Seen<PeerStatus>>();
-  for (const [name, { answer, why }] of probes)
-    peers.set(
-      name,
-      answer?.status === undefined ? unknown(why ?? `its state is ${answer?.state}`) : seen(answer.status, 0),
-    );
+  for (const { name, status, why } of members)
+    if (status?.lsn !== undefined) peers.set(name, seen(status, 0));
+    else if ((status ?? why) !== undefined) peers.set(name, unknown(why ?? `its state is ${status?.state}`));
   return contenders({
     view: { ...view, members: view.members.filter(({ name }) => name !== view.leader?.name) },
     peers,
@@ -77,11 +90,30 @@ function electionField(view: ClusterView, config: DynamicConfig, { probes }: Clu
   });
 }
 
-function verdictOf(situation: Situation): Verdict {
-  const outage = splitBrain(situation) ?? noService(situation);
-  if (outage !== undefined) return outage;
-  const outlook = outlookOf(situation);
-  const trouble = troubleOf(situation);
+function headlineOf(situation: Situation): Verdict {
+  const { snapshot, mayStraddleSwitchover } = situation;
+  const live = verdictOf(snapshot, LIVE);
+  const has = (name: ConditionName): boolean => live.findings.some(({ alert }) => alert === name);
+  if (has('multiple_primaries') && !mayStraddleSwitchover)
+    return {
+      level: 'critical',
+      sentence: `${NAMES.format(primariesOf(snapshot))} are running as primary at the same time, so writes can be lost.`,
+      hint: CONDITIONS.multiple_primaries.hint,
+    };
+  const isBlind = snapshot.view === undefined && situation.leader === undefined;
+  if (has('no_primary') || isBlind) return noService(situation, live.findings[0]?.summary);
+  const problems = openProblems(live, snapshot, situation.reports);
+  const [outlook, critical] = [outlookOf(situation), problems.find(({ level }) => level === 'critical')];
+  if (critical === undefined) return runningHeadline(troubleOf(situation, problems.length), outlook);
+  return {
+    level: 'critical',
+    sentence: `Critical problem: ${critical.title}.`,
+    detail: `${critical.detail}; ${outlook.clause}`,
+    hint: critical.fix,
+  };
+}
+
+function runningHeadline(trouble: string | undefined, outlook: Outlook): Verdict {
   const isSafe = outlook.clause === NO_LOSS;
   const joint = (trouble === undefined) === isSafe ? 'and' : 'but';
   return {
@@ -91,21 +123,9 @@ function verdictOf(situation: Situation): Verdict {
   };
 }
 
-/** Only answers to the same round of probes are compared, because two rounds may straddle a switchover. */
-function splitBrain({ probes }: Situation): Verdict | undefined {
-  const primaries = [...probes].filter(([, { answer }]) => answer?.role === 'primary' && answer.state === 'running');
-  if (new Set(primaries.map(([, { round }]) => round)).size === primaries.length) return undefined;
-  return {
-    level: 'critical',
-    sentence: `${NAMES.format(primaries.map(([name]) => name))} are running as primary at the same time, so writes can be lost.`,
-    hint: 'run "kornakctl doctor", and keep clients away from the member that does not hold the leader lock',
-  };
-}
-
-function noService(situation: Situation): Verdict | undefined {
-  const { view, leader, isEtcdReachable } = situation;
-  if (leader?.state === 'running') return undefined;
-  if (!isEtcdReachable || view === undefined)
+function noService(situation: Situation, detail: string | undefined): Verdict {
+  const { view, leader } = situation;
+  if (view === undefined)
     return {
       level: 'critical',
       sentence: 'Neither etcd nor a primary answers this dashboard.',
@@ -118,7 +138,13 @@ function noService(situation: Situation): Verdict | undefined {
       sentence: 'etcd has no data for this cluster.',
       hint: 'start its members, or check the cluster name and the namespace',
     };
-  return noPrimary(view, situation);
+  if (leader?.state !== 'running') return noPrimary(view, situation);
+  return {
+    level: 'critical',
+    sentence: 'The cluster has no working primary.',
+    detail,
+    hint: CONDITIONS.no_primary.hint,
+  };
 }
 
 function noPrimary(view: ClusterView, situation: Situation): Verdict {
@@ -134,26 +160,30 @@ function noPrimary(view: ClusterView, situation: Situation): Verdict {
   };
 }
 
-function troubleOf(situation: Situation): string | undefined {
-  const { isEtcdReachable, members } = situation;
-  if (!isEtcdReachable) return 'The primary is running while etcd is unreachable';
+function troubleOf(situation: Situation, issueCount: number): string | undefined {
+  const { view, members } = situation;
+  if (view === undefined) return 'The primary is running while etcd is unreachable';
   const [first, ...others] = members.filter(({ level }) => level !== 'ok');
-  if (first === undefined) return reportedTrouble(situation);
+  if (first === undefined) return reportedTrouble(situation, issueCount);
   if (others.length > 0) return `${NAMES.format([first, ...others].map(({ name }) => name))} are not replicating`;
   return /failed$|^crashed$/.test(first.state) ? `${first.name} has failed` : `${first.name} is ${first.state}`;
 }
 
-function reportedTrouble({ issueCount, hasFailedChecks }: Situation): string | undefined {
+function reportedTrouble({ reports: { alerts, findings } }: Situation, issueCount: number): string | undefined {
   if (issueCount > 0)
     return `The cluster is running with ${issueCount} open ${issueCount === 1 ? 'problem' : 'problems'}`;
+  // As in doctor, it is no failure that Patroni or an older version does not offer the checks.
+  const hasFailedChecks = [alerts, findings].some(
+    (report) => report?.state === 'failed' && report.failure?.code !== HOST_ERRORS.unsupported.code,
+  );
   return hasFailedChecks ? 'Some health checks could not run' : undefined;
 }
 
 const NO_LOSS = 'a failover now would lose no data';
 
 function outlookOf(situation: Situation): Outlook {
-  const { isEtcdReachable, config, field } = situation;
-  if (!isEtcdReachable) return outlookWithoutEtcd(situation);
+  const { view, config, field } = situation;
+  if (view === undefined) return outlookWithoutEtcd(situation);
   if (config.paused)
     return {
       clause: 'automatic failover is off',
@@ -167,12 +197,21 @@ function outlookOf(situation: Situation): Outlook {
       isDegraded: true,
       detail: field.map(({ name, bars }) => `${name}: ${bars[0]}.`).join(' ') || 'The cluster has no running replica.',
     };
-  return best.isVoter ? synchronousOutlook(best, situation) : asynchronousOutlook(best, situation);
+  return fragileQuorum(situation) ?? (best.isVoter ? synchronousOutlook : asynchronousOutlook)(best, situation);
 }
 
-function outlookWithoutEtcd({ probes, etcdSeenAt, now }: Situation): Outlook {
+function fragileQuorum({ quorum, leader }: Situation): Outlook | undefined {
+  if (leader?.state !== 'running' || quorum?.dependsOn.includes(leader.name) !== true) return undefined;
+  return {
+    clause: `no failover is possible if the machine of ${leader.name} fails`,
+    isDegraded: true,
+    detail: `etcd has ${quorum.healthy} of ${quorum.size} members, and would lose its quorum with that machine.`,
+  };
+}
+
+function outlookWithoutEtcd({ snapshot: { members, nowMs: now }, etcdSeenAt }: Situation): Outlook {
   const since = Math.max((etcdSeenAt ?? 0) + ETCD_LOSS_MS, now - ETCD_RECENT_MS);
-  const [connected] = [...probes].find(([, { answer }]) => (answer?.etcdSeenAt ?? 0) > since) ?? [];
+  const connected = members.find(({ status }) => (status?.etcdSeenAtMs ?? 0) > since)?.name;
   return connected === undefined
     ? {
         clause: 'no failover is possible',
@@ -186,9 +225,11 @@ function outlookWithoutEtcd({ probes, etcdSeenAt, now }: Situation): Outlook {
       };
 }
 
-function synchronousOutlook(best: Contender, { view, field, leader, probes }: Situation): Outlook {
+function synchronousOutlook(best: Contender, { view, field, leader, snapshot }: Situation): Outlook {
   const needed = (view?.sync.value.quorum ?? 0) + 1;
-  const running = field.filter(({ name, isVoter }) => isVoter && probes.get(name)?.answer?.state === 'running').length;
+  const running = field.filter(
+    ({ name, isVoter }) => isVoter && memberIn(snapshot, name)?.status?.state === 'running',
+  ).length;
   if (running < needed)
     return {
       clause: 'a failover now could not complete',

@@ -1,7 +1,7 @@
 // Polls the other features while a page is open.
+import { callFeature } from '../../../client/feature-client.ts';
 import { isLoopback } from '../../../config/values/address.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { callFeature } from '../../../client/feature-client.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { failureOf } from '../failure.ts';
@@ -18,6 +18,7 @@ const INTERVAL_MS: Readonly<Record<Name, number>> = {
   alerts: 15_000,
   proxies: 10_000,
   sites: 15_000,
+  quorum: 15_000,
   backups: 30_000,
   findings: 60_000,
   peers: 60_000,
@@ -32,7 +33,14 @@ export class ReportPoller {
   readonly #hub: Hub;
   readonly #dueMs = new Map<Name, number>();
   readonly #running = new Set<Name>();
-  #reports: Reports = { alerts: LOADING, findings: LOADING, proxies: LOADING, backups: LOADING, sites: LOADING };
+  #reports: Reports = {
+    alerts: LOADING,
+    findings: LOADING,
+    proxies: LOADING,
+    backups: LOADING,
+    sites: LOADING,
+    quorum: LOADING,
+  };
   #shape = '';
 
   constructor(source: DashboardSource, monitor: ClusterMonitor, hub: Hub) {
@@ -50,6 +58,8 @@ export class ReportPoller {
     const shape = JSON.stringify([
       leader,
       etcd.isReachable,
+      etcd.degraded,
+      this.#reports.alerts.value?.map(({ subject }) => subject),
       configRevision,
       members.map((it) => [it.level, it.pendingRestart, it.site && it.mode]),
     ]);

@@ -1,11 +1,13 @@
 // Reads the other features' routes, and converts their responses for the pages.
+import { callFeature } from '../../../client/feature-client.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { masked } from '../../../core/settings/mask.ts';
-import { callFeature } from '../../../client/feature-client.ts';
 import type { AlertsStatus, PendingStatus } from '../../alerts/status.ts';
 import { gapToText } from '../../backup/archive/coverage.ts';
 import type { BackupListing, BackupStatus, RunRecord } from '../../backup/status.ts';
-import type { DoctorReport } from '../../monitor/doctor/report.ts';
+import { runbookReference } from '../../health/catalog.ts';
+import { type Group, groupsOf, keyOf } from '../../health/verdict.ts';
+import { type DoctorReport, subjectOf } from '../../monitor/doctor/report.ts';
 import type { ProxyStatus, RoutingStatus } from '../../routing/status.ts';
 import type { Backups, Issue, Proxy, Reports, TimelineEntry } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
@@ -24,25 +26,20 @@ const PROXY_NAMES = { haproxy: 'HAProxy', pgbouncer: 'PgBouncer' } as const;
 
 export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } = {
   async alerts(source, member) {
-    const { alerts, pending } = await callFeature<AlertsStatus>(source, member, { feature: 'alerts', path: '/status' });
-    const firing = alerts.map(
-      ({ severity, title, member: about, summary, hint, runbook, started_at: startedAt, is_silenced: isSilenced }) => ({
-        level: severity,
-        title: about ? `${title} (${about})` : title,
-        evidence: [masked(summary)],
-        fix: hint,
-        commands: [],
-        runbook,
-        since: Date.parse(startedAt),
-        isSilenced,
-      }),
-    );
-    return [...firing, ...pending.flatMap(heldIssue)];
+    return alertsOf(await callFeature<AlertsStatus>(source, member, { feature: 'alerts', path: '/status' }));
   },
   async findings(source, member) {
     return findingsOf(
       await callFeature<DoctorReport>(source, member, { feature: 'monitor', path: '/doctor', budgetMs: DOCTOR_MS }),
     );
+  },
+  async quorum(source, member) {
+    const { etcd } = await callFeature<Pick<DoctorReport, 'etcd'>>(source, member, {
+      feature: 'monitor',
+      path: '/sites',
+      budgetMs: DOCTOR_MS,
+    });
+    return etcd && { size: etcd.size, healthy: etcd.healthy, dependsOn: etcd.depends_on };
   },
   async sites(source, member) {
     if (member.data.site === undefined) return undefined;
@@ -73,8 +70,38 @@ export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } 
   },
 };
 
+const NOTIFICATIONS_OFF: Issue = {
+  level: 'info',
+  title: 'Notifications are off',
+  evidence: ['No alert channel is active, so nobody is notified of a problem.'],
+  commands: [],
+  runbook: runbookReference(undefined, 'no_alert_channel'),
+};
+
+function nested<Item>(groups: readonly Group<Item>[], issueOf: (item: Item) => Issue): readonly Issue[] {
+  return groups.map(({ cause, consequences }) => ({ ...issueOf(cause), consequences: consequences.map(issueOf) }));
+}
+
+function alertsOf({ alerts, pending, channels }: AlertsStatus): readonly Issue[] {
+  const firing = nested(
+    groupsOf(alerts, ({ id }) => id),
+    (it) => ({
+      subject: keyOf(it),
+      level: it.severity,
+      title: it.member ? `${it.title} (${it.member})` : it.title,
+      evidence: [masked(it.summary)],
+      fix: it.hint,
+      commands: [],
+      runbook: it.runbook,
+      since: Date.parse(it.started_at),
+      isSilenced: it.is_silenced,
+    }),
+  );
+  return [...firing, ...pending.flatMap(heldIssue), ...(channels.length === 0 ? [NOTIFICATIONS_OFF] : [])];
+}
+
 /** An alert that planned work holds back is shown, but does not count as a problem. */
-function heldIssue({ title, member, summary, held_by: holder }: PendingStatus): readonly Issue[] {
+function heldIssue({ alert, title, member, summary, held_by: holder }: PendingStatus): readonly Issue[] {
   if (holder === undefined) return [];
   return [
     {
@@ -82,18 +109,22 @@ function heldIssue({ title, member, summary, held_by: holder }: PendingStatus): 
       title: member ? `${title} (${member})` : title,
       evidence: [masked(summary)],
       commands: [],
+      subject: keyOf({ alert, member }),
       heldBy: holder.kind,
     },
   ];
 }
 
-function findingsOf({ findings, skipped }: DoctorReport): readonly Issue[] {
-  const found = findings.map(({ severity, summary, evidence, fix, commands }): Issue => ({
-    level: severity === 'notice' ? 'info' : severity,
-    title: masked(summary),
-    evidence: evidence.map(masked),
-    fix,
-    commands,
+export function findingsOf({ findings, notes = [], skipped }: DoctorReport): readonly Issue[] {
+  // The alerts have their own note about channels.
+  const shown = [...findings, ...notes.filter(({ condition }) => condition !== 'no_alert_channel')];
+  const found = nested(groupsOf(shown, subjectOf), (it) => ({
+    subject: it.condition && subjectOf(it),
+    level: it.severity === 'notice' ? 'info' : it.severity,
+    title: masked(it.summary),
+    evidence: it.evidence.map(masked),
+    fix: it.fix,
+    commands: it.commands,
   }));
   const evidence = skipped.map(({ subject, reason }) => masked(`${subject}: ${reason}`));
   const incomplete: Issue = { level: 'info', title: 'Some checks could not run', evidence, commands: [] };

@@ -1,6 +1,7 @@
 // Collects the points of the charts from all members.
-import type { Member } from '../../../core/model/cluster.ts';
 import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
+import type { Member } from '../../../core/model/cluster.ts';
+import { memberIn } from '../../health/snapshot.ts';
 import type { RoutingStatus } from '../../routing/status.ts';
 import { DASHBOARD_API } from '../api.ts';
 import type { Sample, Series } from '../protocol.ts';
@@ -22,10 +23,10 @@ function ask<Body>(
 }
 
 export function collectCounters(source: DashboardSource, monitor: ClusterMonitor): Promise<readonly MemberCounters[]> {
-  const [facts, reachable] = [monitor.facts(), monitor.reachable()];
+  const [snapshot, reachable] = [monitor.snapshot(), monitor.reachable()];
   return Promise.all(
-    memberRows(facts).map(async ({ name, lagBytes }) => {
-      const location = facts.probes.get(name)?.answer?.status?.location;
+    memberRows(snapshot).map(async ({ name, lagBytes }) => {
+      const location = memberIn(snapshot, name)?.status?.location;
       const member = reachable.find((it) => it.name === name);
       const local = member?.name === source.name ? source.local : undefined;
       const counters = await (local?.counters() ?? ask(source, member, DASHBOARD_API.counters));

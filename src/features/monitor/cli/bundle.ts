@@ -5,30 +5,30 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
-import type { Member } from '../../../core/model/cluster.ts';
-import { HIDDEN } from '../../../core/settings/mask.ts';
 import { callMember, failureDetail } from '../../../client/call-member.ts';
 import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
+import type { FoundMembers } from '../../../client/members/find.ts';
 import { ownVersion } from '../../../client/own-version.ts';
+import type { Member } from '../../../core/model/cluster.ts';
+import { HIDDEN } from '../../../core/settings/mask.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import type { EffectiveValue } from '../../../ports/config-api.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import type { Snapshot } from '../../health/snapshot.ts';
+import { errorText } from '../../query.ts';
 import { MONITOR_API, statsCall } from '../api.ts';
 import { LINES_MAX, LOG_SOURCES } from '../choices.ts';
-import type { FoundMembers } from '../find-members.ts';
+import type { DoctorReport } from '../doctor/report.ts';
 import { inTimeOrder, type LogEntry } from '../logs/logs.ts';
-import { logLine } from './show-logs.ts';
-import { errorText } from '../query.ts';
 import { withoutSecretText, withoutSecretValues } from '../secrets.ts';
 import { plain } from '../text.ts';
-import type { Evidence } from '../doctor/evidence.ts';
 import { reportLines } from './print-report.ts';
-import type { DoctorReport } from '../doctor/report.ts';
+import { logLine } from './show-logs.ts';
 
 export interface Examination {
   readonly report: DoctorReport;
-  readonly evidence: Evidence;
+  readonly snapshot: Snapshot;
   readonly found: FoundMembers;
 }
 
@@ -82,9 +82,9 @@ function json(name: string, value: unknown): File {
   return [name, JSON.stringify(withoutSecretValues(value), text, 2)];
 }
 
-async function bundleFiles({ report, evidence, found }: Examination, session: Session): Promise<readonly File[]> {
+async function bundleFiles({ report, snapshot, found }: Examination, session: Session): Promise<readonly File[]> {
   const missing: string[] = [];
-  const members = await Promise.all(found.members.map((member) => memberFiles(member, evidence, session, missing)));
+  const members = await Promise.all(found.members.map((member) => memberFiles(member, snapshot, session, missing)));
   const { reading } = found;
   const width = Math.max(0, ...found.members.map(({ name }) => name.length));
   const logs = inTimeOrder(members.flatMap((each) => each.logs)).map((entry) => logLine(entry, width));
@@ -99,9 +99,9 @@ async function bundleFiles({ report, evidence, found }: Examination, session: Se
     ],
     ['logs.txt', logs.join('\n')],
     json('report.json', report),
-    json('etcd.json', evidence.etcd ?? null),
-    json('proxies.json', evidence.routing ?? null),
-    json('backups.json', evidence.backup ?? null),
+    json('etcd.json', snapshot.etcd ?? null),
+    json('proxies.json', snapshot.routing ?? null),
+    json('backups.json', snapshot.backup === 'off' ? { configured: false } : (snapshot.backup ?? null)),
     json('cluster.json', reading === undefined ? null : { ...reading.view, config: reading.config }),
     json('events.json', reading === undefined ? [] : storedEventsOf([reading.events(), reading.audit()])),
     ...members.flatMap(({ files }) => files),
@@ -111,11 +111,11 @@ async function bundleFiles({ report, evidence, found }: Examination, session: Se
 /** Adds what could not be collected to `missing`. */
 async function memberFiles(
   member: Member,
-  evidence: Evidence,
+  snapshot: Snapshot,
   session: Session,
   missing: string[],
 ): Promise<{ files: readonly File[]; logs: readonly LogEntry[] }> {
-  const { status, explanation, inspection } = evidence.members.find(({ name }) => name === member.name) ?? {};
+  const { status, explanation, inspection } = snapshot.members.find(({ name }) => name === member.name) ?? {};
   const attempt = <T>(what: string, work: Promise<T>): Promise<T | undefined> =>
     work.catch((error: unknown) => void missing.push(`Not collected: ${what} of ${member.name}: ${errorText(error)}`));
   const feature = <T>(call: FeatureCall<T>): Promise<T> =>

@@ -1,24 +1,37 @@
+import { siteLossText } from '../../health/conditions/sites.ts';
+import { groupsOf } from '../../health/verdict.ts';
+import { type DoctorReport, type Finding, SEVERITIES, subjectOf } from '../doctor/report.ts';
 import { plain } from '../text.ts';
-import { siteLossText } from '../doctor/checks/sites.ts';
-import { type DoctorReport, type Finding, SEVERITIES } from '../doctor/report.ts';
 
-export function reportLines({ cluster, members, findings, skipped, sites = [] }: DoctorReport): readonly string[] {
+export function reportLines({
+  cluster,
+  members,
+  findings,
+  notes = [],
+  skipped,
+  sites = [],
+}: DoctorReport): readonly string[] {
   const counts = SEVERITIES.flatMap((severity) => {
-    const count = findings.filter((finding) => finding.severity === severity).length;
+    const count = findings.filter((finding) => finding.severity === severity && finding.caused_by === undefined).length;
     return count === 0 ? [] : [`${count} ${severity}${count > 1 && severity !== 'critical' ? 's' : ''}`];
   });
   return [
-    ...findings.flatMap(findingLines),
+    ...groupsOf(findings, subjectOf).flatMap(({ cause, consequences }) => findingLines(cause, consequences)),
+    ...notes.flatMap((note) => findingLines(note, [])),
     ...sites.map((loss) => `If site ${loss.site} is lost: ${siteLossText(loss)}`),
     ...skipped.map(({ subject, reason }) => `Not checked: ${subject}: ${reason}`),
     `Cluster ${cluster} (${members.join(', ') || 'no members'}): ${counts.join(', ') || 'no problems found'}`,
   ].map(plain);
 }
 
-function findingLines({ id, severity, summary, evidence, fix, commands }: Finding): readonly string[] {
+function findingLines(
+  { id, severity, summary, evidence, fix, commands }: Finding,
+  consequences: readonly Finding[],
+): readonly string[] {
   return [
     `${severity.toUpperCase()} ${id}: ${summary}`,
     ...evidence.map((line) => `  - ${line}`),
+    ...consequences.map((each) => `  Consequence: ${each.summary} (${each.id})`),
     `  Fix: ${fix}`,
     ...commands.map((command) => `    ${command}`),
     '',

@@ -3,7 +3,7 @@ import { durationText, sizeText } from '../../../core/model/units.ts';
 import { csvText } from '../../../ctl/output/csv.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
-import type { ArchiverFacts, ReceiverFacts } from '../facts/member-facts.ts';
+import type { ArchiverFacts, ReceiverFacts } from '../../health/facts/member-facts.ts';
 import { plain, shortened } from '../text.ts';
 import { liveRows, tableNotes } from '../stats/notes.ts';
 import type { Stats, StatsView, TableRow } from '../stats/stats.ts';

@@ -3,9 +3,9 @@ import type { Session } from '../../../ctl/session.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { formatProblem } from '../../../errors/problem.ts';
-import { plain, plainJson, withPlainErrors } from '../text.ts';
 import { diagnose } from '../doctor/diagnose.ts';
-import { gatherEvidence } from '../doctor/gather.ts';
+import { gatherSnapshot } from '../doctor/gather.ts';
+import { plain, plainJson, withPlainErrors } from '../text.ts';
 import { reportLines } from './print-report.ts';
 
 export interface DoctorOptions {
@@ -42,14 +42,14 @@ async function examine(
   const { terminal } = session;
   const cluster = namedCluster(named, session);
   terminal.progress('checking the cluster');
-  const { evidence, found } = await gatherEvidence(cluster, session, memberUrl, timeout);
-  const report = diagnose(evidence);
+  const { snapshot, found } = await gatherSnapshot(cluster, session, memberUrl, timeout);
+  const report = diagnose(snapshot);
   terminal.progress(undefined);
   for (const line of json === true ? [plainJson(report)] : reportLines(report)) terminal.out(line);
   if (bundle !== undefined) {
     const { writeBundle } = await import('./bundle.ts');
     terminal.progress('collecting logs and settings');
-    const path = await writeBundle(bundle === true ? undefined : bundle, { report, evidence, found }, session);
+    const path = await writeBundle(bundle === true ? undefined : bundle, { report, snapshot, found }, session);
     terminal.progress(undefined);
     terminal.talk(
       plain(`Wrote ${path}. Secrets are masked, but logs can contain your data; review it before you share it.`),

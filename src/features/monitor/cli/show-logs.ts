@@ -8,7 +8,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { findMembers, memberNamed, requireMembers } from '../../../client/members/find.ts';
 import { MONITOR_API } from '../api.ts';
 import { DEFAULT_LINES, LINES_MAX } from '../choices.ts';
-import { errorText } from '../query.ts';
+import { errorText } from '../../query.ts';
 import { plain, plainJson } from '../text.ts';
 import { inTimeOrder, type LogEntry, type MemberLogs } from '../logs/logs.ts';
 

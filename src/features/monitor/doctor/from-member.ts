@@ -1,21 +1,32 @@
 import type { FeatureContext, LocalMember } from '../../feature.ts';
-import { memberEtcdProbe } from '../etcd/etcd-probe.ts';
-import { siteReport } from './checks/sites.ts';
+import { etcdQuorum } from '../../health/conditions/etcd.ts';
+import { siteReport } from '../../health/conditions/sites.ts';
+import { memberEtcdProbe } from '../../health/etcd/etcd-probe.ts';
+import { sharedSettings } from '../../health/shared-settings.ts';
+import { membersFrom } from '../../health/snapshot.ts';
 import { diagnose } from './diagnose.ts';
-import { gatherEvidence } from './gather.ts';
+import { gatherSnapshot } from './gather.ts';
 import type { DoctorReport } from './report.ts';
 
 const ETCD_MS = 3_000;
 
-/** Doctor's answer about the sites. It needs only etcd, so it can be asked often. */
+/** Doctor's answer about the sites and etcd's quorum. It needs only etcd, so it can be asked often. */
 export async function sitesFromMember(
   { scope, dcs, clock }: Pick<FeatureContext, 'scope' | 'dcs' | 'clock'>,
   member: LocalMember,
-): Promise<Pick<DoctorReport, 'sites'>> {
+): Promise<Pick<DoctorReport, 'sites' | 'etcd'>> {
   const { view } = await dcs.read(scope);
   const probe = await memberEtcdProbe(member.config(), clock);
   const etcd = await probe.health(ETCD_MS).finally(() => probe.close());
-  return { sites: siteReport({ view, etcd }) };
+  const snapshot = {
+    cluster: scope,
+    nowMs: Date.now(),
+    limits: sharedSettings(view),
+    members: membersFrom(view, []),
+    view,
+    etcd,
+  };
+  return { sites: siteReport(snapshot), etcd: etcdQuorum(snapshot) };
 }
 
 /** Runs doctor inside a feature host, with the member's own access to etcd and to the other members. */
@@ -26,5 +37,5 @@ export async function diagnoseFromMember(
   const config = member.config();
   const etcd = await memberEtcdProbe(config, context.clock);
   const access = { dcs: context.dcs, callApi: context.callApi, ownApiUrl: config.restapi.apiUrl, etcd };
-  return diagnose((await gatherEvidence(context.scope, access)).evidence);
+  return diagnose((await gatherSnapshot(context.scope, access)).snapshot);
 }

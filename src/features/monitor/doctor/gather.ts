@@ -1,23 +1,24 @@
 // Measures etcd, the members, the proxies and the backups in parallel, within a fixed time.
+import { callMember, documentOf } from '../../../client/call-member.ts';
+import type { EtcdSettings } from '../../../client/client.ts';
+import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
+import { type Access, findMembers, type FoundMembers } from '../../../client/members/find.ts';
+import { probeMember } from '../../../client/members/probe.ts';
+import { textField } from '../../../core/layout/fields.ts';
 import { keysFor } from '../../../core/layout/keys.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { callMember, documentOf } from '../../../client/call-member.ts';
-import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
-import type { EtcdSettings } from '../../../client/client.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { BackupStatus } from '../../backup/status.ts';
+import { EtcdProbe } from '../../health/etcd/etcd-probe.ts';
+import type { Inspection } from '../../health/facts/inspection.ts';
+import { type ServedCertificate, servedCertificates } from '../../health/facts/served-certificate.ts';
+import { sharedSettings } from '../../health/shared-settings.ts';
+import { type MemberSnapshot, OLDER, type Skipped, type Snapshot } from '../../health/snapshot.ts';
+import { errorText } from '../../query.ts';
 import type { RoutingStatus } from '../../routing/status.ts';
-import { EtcdProbe } from '../etcd/etcd-probe.ts';
-import { type Access, findMembers, type FoundMembers } from '../find-members.ts';
-import { errorText } from '../query.ts';
-import { silenceOf } from '../time-limits.ts';
-import { explanationFrom, statusFrom } from './documents.ts';
-import type { Evidence, MemberEvidence, ServedCertificate } from './evidence.ts';
-import type { Inspection } from './inspection.ts';
-import { hasSetupEtcd, servicePlaces, SETUP_ETCD_UNIT } from './other-services.ts';
-import { OLDER, type Skipped } from './report.ts';
-import { servedCertificate } from './served-certificate.ts';
+import { explanationFrom } from './documents.ts';
+import { hasSetupEtcd, servicePlaces } from './other-services.ts';
 
 export interface DoctorAccess extends Access {
   /** If undefined, etcd is judged only by whether the cluster can be read. A probe is closed after use. */
@@ -38,12 +39,12 @@ interface Run {
 }
 
 /** Throws Refusal only if etcd has no such cluster. */
-export async function gatherEvidence(
+export async function gatherSnapshot(
   cluster: string,
   access: DoctorAccess,
   apiUrls: readonly string[] = [],
   wantedMs = TIMEOUT_MS,
-): Promise<{ readonly evidence: Evidence; readonly found: FoundMembers }> {
+): Promise<{ readonly snapshot: Snapshot; readonly found: FoundMembers }> {
   const timeoutMs = Math.min(wantedMs, TIMEOUT_MS_MAX);
   const endMs = performance.now() + SHARES.total * timeoutMs;
   const run: Run = { access, timeoutMs, leftMs: () => Math.max(1, Math.round(endMs - performance.now())), skipped: [] };
@@ -54,80 +55,60 @@ export async function gatherEvidence(
     Promise.all(found.members.map((member) => examineMember(member, run))),
     featureStatus<RoutingStatus>('routing', found, run),
     featureStatus<BackupStatus>('backup', found, run),
-    certificatesOf(
+    servedCertificates(
       found.members.map(({ name, data }) => [name, data.apiUrl ?? '']),
-      timeoutMs,
+      SHARES.document * timeoutMs,
     ),
     hasSetupEtcd(servicePlaces(process.env, undefined)),
   ]);
   if (found.etcdError !== undefined && etcd?.has_quorum === true)
     run.skipped.push({ subject: "the cluster's keys in etcd", reason: found.etcdError });
-  const evidence = {
+  const view = found.reading?.view;
+  const inspections = members.flatMap(({ inspection }) => inspection ?? []);
+  const snapshot: Snapshot = {
     cluster,
     nowMs: Date.now(),
-    view: found.reading?.view,
+    // The leader evaluates the alerts about etcd and backups.
+    limits: { ...sharedSettings(view), ...members.find(({ name }) => name === found.leader)?.inspection?.thresholds },
+    members,
+    view,
     etcdError: found.etcdError,
+    lastLeader: found.leader,
+    mayLackMembers: !found.isComplete,
+    roster: inspections.find(({ roster }) => roster !== undefined)?.roster,
+    apiUrls: Object.fromEntries(inspections.flatMap(({ api_urls: urls = {} }) => Object.entries(urls))),
     operations: found.reading?.operations?.(),
     etcd,
-    etcdUnit: hasEtcd || members.some(({ inspection }) => inspection?.has_setup_etcd) ? SETUP_ETCD_UNIT : 'etcd',
-    leader: found.leader,
-    hasAllMembers: found.isComplete,
-    members,
     certificates: [...served, ...certificates],
     routing,
-    backup,
+    backup: backup?.configured === false ? 'off' : backup,
+    unmanagedPrimaries: inspections.flatMap((each) => each.unmanaged_primaries ?? []),
+    isFromSetup:
+      inspections.length === 0 ? hasEtcd : inspections.some((each) => each.is_from_setup ?? each.has_setup_etcd),
+    hasSetupEtcd: hasEtcd || inspections.some((each) => each.has_setup_etcd),
     skipped: run.skipped.toSorted((a, b) => a.subject.localeCompare(b.subject)),
   };
-  return { evidence, found };
+  return { snapshot, found };
 }
 
 async function examineEtcd(
   cluster: string,
   { access: { etcd }, timeoutMs }: Run,
-): Promise<Pick<Evidence, 'etcd'> & { served: readonly ServedCertificate[] }> {
+): Promise<Pick<Snapshot, 'etcd'> & { served: readonly ServedCertificate[] }> {
   if (etcd === undefined) return { etcd: undefined, served: [] };
   const probe =
     etcd instanceof EtcdProbe ? etcd : new EtcdProbe({ ...etcd, key: keysFor(etcd.namespace, cluster).leader });
   const [health, served] = await Promise.all([
     probe.health(SHARES.etcd * timeoutMs).finally(() => probe.close()),
-    certificatesOf(
-      probe.endpoints.map((url) => [null, url]),
-      timeoutMs,
-    ),
+    probe.certificates(SHARES.document * timeoutMs),
   ]);
   return { etcd: health, served };
 }
 
-async function certificatesOf(
-  servers: readonly (readonly [member: string | null, url: string])[],
-  timeoutMs: number,
-): Promise<readonly ServedCertificate[]> {
-  const found = servers.map(async ([member, url]) => {
-    const expiry = await servedCertificate(url, SHARES.document * timeoutMs);
-    return expiry === undefined ? [] : [{ ...expiry, member, url: new URL(url).origin }];
-  });
-  return (await Promise.all(found)).flat();
-}
-
-async function readStatus(
-  member: Member,
-  access: Access,
-  budgetMs: number,
-): Promise<Pick<MemberEvidence, 'status' | 'error' | 'isLate'>> {
-  const startMs = performance.now();
-  const reply = await callMember(member, { method: 'GET', path: '/patroni', budgetMs }, access);
-  if (reply.kind !== 'answered') {
-    const { isLate, detail } = silenceOf(reply, budgetMs, startMs);
-    return { status: undefined, error: detail, isLate };
-  }
-  const status = statusFrom(documentOf(reply));
-  return { status, error: status === undefined ? `HTTP ${reply.status} without a status document` : undefined };
-}
-
-async function examineMember(member: Member, run: Run): Promise<MemberEvidence> {
+async function examineMember(member: Member, run: Run): Promise<MemberSnapshot> {
   const budgetMs = Math.min(SHARES.document * run.timeoutMs, run.leftMs());
   const [answer, explained, inspected] = await Promise.all([
-    readStatus(member, run.access, budgetMs),
+    probeMember(member, run.access, { budgetMs }),
     callMember(member, { method: 'GET', path: '/kornak/explain', budgetMs }, run.access),
     inspect(member, run),
   ]);
@@ -136,11 +117,15 @@ async function examineMember(member: Member, run: Run): Promise<MemberEvidence> 
       subject: `disks, slots, archiving, clock and security of ${member.name}`,
       reason: inspected.why,
     });
+  const document = documentOf(explained);
+  const explanation = explanationFrom(document);
   return {
-    name: member.name,
     key: member.data,
     ...answer,
-    explanation: explanationFrom(documentOf(explained)),
+    explanation,
+    etcdError: explanation && (textField(document, 'store') ?? null),
+    facts: inspected.inspection?.facts,
+    virtualIp: inspected.inspection?.virtual_ip,
     inspection: inspected.inspection,
     isOlder: inspected.why === OLDER,
     clock: inspected.clock,
@@ -151,7 +136,7 @@ async function examineMember(member: Member, run: Run): Promise<MemberEvidence> 
 async function inspect(
   member: Member,
   run: Run,
-): Promise<Partial<Pick<MemberEvidence, 'inspection' | 'clock'>> & { why?: string }> {
+): Promise<Partial<Pick<MemberSnapshot, 'inspection' | 'clock'>> & { why?: string }> {
   const ask = <Body>(path: string, budgetMs: number) =>
     callFeature<Body>(run.access, member, { feature: 'monitor', path, budgetMs });
   try {

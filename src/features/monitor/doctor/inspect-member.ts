@@ -1,27 +1,39 @@
 // Answers an inspection request on the local member.
 import { realpath } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
+import { callMember, documentOf } from '../../../client/call-member.ts';
+import { memberAt } from '../../../client/members/find.ts';
+import { ownVersion } from '../../../client/own-version.ts';
+import { featureSettingsOf, isFeatureConfigured } from '../../../config/features/feature-settings.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
 import { hostPortText } from '../../../config/values/address.ts';
-import { ownVersion } from '../../../client/own-version.ts';
+import { recordField } from '../../../core/layout/fields.ts';
 import { isFirewallMissing } from '../../../system/firewall-probe.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
+import { collectMemberFacts } from '../../health/facts/collect.ts';
+import { fromDisk } from '../../health/facts/from-disk.ts';
+import {
+  type ApiProtection,
+  type HbaFacts,
+  type Inspection,
+  type Roster,
+  ROSTER,
+} from '../../health/facts/inspection.ts';
+import { unmanagedPrimaries } from '../../health/facts/unmanaged-primaries.ts';
+import { inspectVirtualIp } from '../../health/facts/virtual-ip.ts';
+import { thresholdsIn } from '../../health/thresholds.ts';
+import { jsonRows, selectRow } from '../../query.ts';
 import { INSPECT_LABEL, parked } from '../../restore/copy/places.ts';
-import { collectMemberFacts } from '../facts/collect.ts';
-import { unmanagedPrimaries } from '../facts/unmanaged-primaries.ts';
-import { recordIn } from '../find-members.ts';
 import { ownUnit } from '../logs/journal.ts';
-import { jsonRows, selectRow } from '../query.ts';
-import { thresholdsIn } from '../thresholds.ts';
-import { fromDisk } from '../time-limits.ts';
-import type { ApiProtection, HbaFacts, Inspection } from './inspection.ts';
 import { hasSetupEtcd, otherServices, servicePlaces } from './other-services.ts';
-import { inspectVirtualIp } from './virtual-ip.ts';
 
 type Context = FeatureContext<'monitor'>;
 
+/** Setup keeps it beside the member's file. */
+const SETUP_MANIFEST = 'setup.json';
+const ROSTER_MS = 1_500;
 const SQL_MS = 2_500;
 const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
   select line_number as line, type, database as databases, user_name as users, address, netmask, auth_method as method, error
@@ -30,18 +42,21 @@ const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
 export async function inspectMember(context: Context, member: LocalMember): Promise<Inspection> {
   const config = member.config();
   const places = servicePlaces(process.env, ownUnit());
-  const [facts, hba, services, hasEtcd, copy, lacksFirewall, primaries, virtualIp] = await Promise.all([
-    collectMemberFacts(member),
-    member
-      .sql({ timeoutMs: SQL_MS }, (query) => selectRow<Omit<HbaFacts, 'source'>>(query, HBA))
-      .catch(() => undefined),
-    fromDisk('other services', () => otherServices(member.dataDir, places)),
-    hasSetupEtcd(places),
-    fromDisk('inspection copy', () => inspectionCopy(member)),
-    fromDisk('firewall', isFirewallMissing),
-    unmanagedPrimaries(context, member),
-    inspectVirtualIp(),
-  ]);
+  const [facts, hba, services, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, roster] =
+    await Promise.all([
+      collectMemberFacts(member),
+      member
+        .sql({ timeoutMs: SQL_MS }, (query) => selectRow<Omit<HbaFacts, 'source'>>(query, HBA))
+        .catch(() => undefined),
+      fromDisk('other services', () => otherServices(member.dataDir, places)),
+      hasSetupEtcd(places),
+      fromDisk('inspection copy', () => inspectionCopy(member)),
+      fromDisk('firewall', isFirewallMissing),
+      unmanagedPrimaries(context, member),
+      inspectVirtualIp(),
+      fromDisk('manifest', () => exists(join(dirname(member.configPaths[0] ?? '/'), SETUP_MANIFEST))),
+      rosterOf(context, config),
+    ]);
   const alerts = featureSettingsOf(context.sources(), 'alerts');
   return {
     facts,
@@ -57,11 +72,23 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
         : { ...hba, source: hbaSource(context, config, facts.postgres?.is_in_recovery === true) },
     other_services: services ?? [],
     has_setup_etcd: hasEtcd,
+    is_from_setup: hasManifest,
+    alert_channels: 'settings' in alerts && alerts.settings.isEnabled ? alerts.settings.channels.length : 0,
+    roster,
+    api_urls: member.status()?.apiUrls,
     is_firewall_missing: lacksFirewall === true,
     virtual_ip: virtualIp,
     inspection_copy: copy ?? null,
     unmanaged_primaries: primaries,
   };
+}
+
+/** The alerts remember a dead member for longer than etcd does. A request would start them if they are not configured. */
+async function rosterOf(context: Context, { name, restapi }: LocalConfig): Promise<Roster | undefined> {
+  if (!isFeatureConfigured(context.sources(), 'alerts')) return undefined;
+  const call = { method: 'GET', path: '/kornak/alerts/report', budgetMs: ROSTER_MS } as const;
+  const report = documentOf(await callMember(memberAt(name, restapi.apiUrl), call, context));
+  return ROSTER.safeParse(recordField(report, 'ledger')['roster']).data;
 }
 
 /** Looks for the directory, because it stays when its server has stopped. */
@@ -71,7 +98,7 @@ async function inspectionCopy({ dataDir }: LocalMember): Promise<string | undefi
 }
 
 function superuserOf(context: Context, { postgresql }: LocalConfig): Inspection['superuser'] {
-  const written = ['postgresql', 'authentication', 'superuser'].reduce(recordIn, context.sources().local);
+  const written = ['postgresql', 'authentication', 'superuser'].reduce(recordField, context.sources().local);
   const file = written['password_file'];
   return {
     username: postgresql.superuser.username,

@@ -1,8 +1,9 @@
 // Finds services that would start the member's data directory behind the agent's back, typically at the next boot.
 import { readdir, readFile, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { fromDisk } from '../time-limits.ts';
-import type { OtherService } from './inspection.ts';
+import { fromDisk } from '../../health/facts/from-disk.ts';
+import type { OtherService } from '../../health/facts/inspection.ts';
+import { SETUP_ETCD_UNIT } from '../../health/fixes.ts';
 
 export interface ServicePlaces {
   /** Debian's clusters, in VERSION/NAME. */
@@ -28,9 +29,6 @@ export function servicePlaces(env: NodeJS.ProcessEnv, ownUnit: string | undefine
   ];
   return { clusterRoot: env['PG_CLUSTER_CONF_ROOT'] ?? '/etc/postgresql', unitDirs, ownUnit };
 }
-
-/** `kornakctl setup` runs etcd in its own unit. Restarting the distribution's unit there would start a second, empty etcd. */
-export const SETUP_ETCD_UNIT = 'kornak-etcd';
 
 /** False if the disk does not answer. */
 export async function hasSetupEtcd({ unitDirs }: Pick<ServicePlaces, 'unitDirs'>): Promise<boolean> {

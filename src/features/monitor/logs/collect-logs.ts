@@ -1,12 +1,19 @@
 // Answers a logs request on the local member.
+import { orAfter } from '../../../client/time-limits.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
+import { errorText } from '../../query.ts';
 import { LOG_SOURCES } from '../choices.ts';
 import type { LogsQuery } from '../requests.ts';
-import { errorText } from '../query.ts';
 import { secretsIn, withoutSecretText } from '../secrets.ts';
-import { orAfter } from '../time-limits.ts';
-import { type Cursor, inTimeOrder, type LogEntry } from './logs.ts';
-import type { LogSource, LogWindow, MemberLogs, SourceLogs } from './logs.ts';
+import {
+  type Cursor,
+  inTimeOrder,
+  type LogEntry,
+  type LogSource,
+  type LogWindow,
+  type MemberLogs,
+  type SourceLogs,
+} from './logs.ts';
 import type { LogSources } from './sources.ts';
 
 const SOURCE_MS = 5_000;

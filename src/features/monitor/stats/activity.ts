@@ -1,7 +1,7 @@
 // Sessions and their locks.
 import type { Query } from '../../feature.ts';
-import { seconds } from '../facts/postgres-facts.ts';
-import { jsonRows, selectRow } from '../query.ts';
+import { seconds } from '../../health/facts/postgres-facts.ts';
+import { jsonRows, selectRow } from '../../query.ts';
 import type { StatsData, StatsRequest } from './stats.ts';
 
 const CLIENTS = `pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid()`;

@@ -3,7 +3,7 @@ import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Query } from '../../feature.ts';
 import type { QUERY_SORTS } from '../choices.ts';
-import { jsonRows, selectRow } from '../query.ts';
+import { jsonRows, selectRow } from '../../query.ts';
 import type { StatementsState, StatsData, StatsRequest } from './stats.ts';
 
 const STATE = `

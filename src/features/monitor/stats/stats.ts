@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { SchemaOf, Shape } from '../../../client/endpoint.ts';
 import { STATS_VIEWS } from '../choices.ts';
-import { ARCHIVER_FACTS, RECEIVER_FACTS, REPLICATION_ROW, SLOT_ROW } from '../facts/member-facts.ts';
+import { ARCHIVER_FACTS, RECEIVER_FACTS, REPLICATION_ROW, SLOT_ROW } from '../../health/facts/member-facts.ts';
 
 export type StatsView = (typeof STATS_VIEWS)[number];
 

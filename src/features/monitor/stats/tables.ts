@@ -1,6 +1,6 @@
 import type { Query } from '../../feature.ts';
 import type { TABLE_SORTS } from '../choices.ts';
-import { jsonRows, selectRow } from '../query.ts';
+import { jsonRows, selectRow } from '../../query.ts';
 import type { TableRow } from './stats.ts';
 
 export type TableSort = (typeof TABLE_SORTS)[number];

@@ -1,0 +1,65 @@
+// The problems that decide the headline: what the members have reported, corrected by the dashboard's own, newer snapshot.
+import { masked } from '../../../core/settings/mask.ts';
+import { holderOf } from '../../alerts/holds.ts';
+import { type ConditionName, CONDITIONS, isAlertName, isConditionName } from '../../health/catalog.ts';
+import type { Snapshot } from '../../health/snapshot.ts';
+import { type Finding, isOutdated, keyOf, type Subject, type Verdict } from '../../health/verdict.ts';
+import type { Issue, Reports } from '../protocol.ts';
+
+/** These cannot wait for the next report of a member. */
+export const LIVE: readonly ConditionName[] = [
+  'no_primary',
+  'multiple_primaries',
+  'commits_blocked',
+  'no_replica_streaming',
+  'no_sync_standby',
+];
+
+interface OpenProblem extends Pick<Issue, 'level' | 'title' | 'fix'> {
+  readonly subject: string;
+  readonly detail: string;
+  readonly hurtsClients?: boolean | undefined;
+}
+
+/** One for each cause. Advice counts only if it is critical, and what is silenced or held does not count. */
+export function openProblems(live: Verdict, snapshot: Snapshot, reports: Partial<Reports>): readonly OpenProblem[] {
+  const [alerts = [], findings = []] = [reports.alerts, reports.findings].map((it) =>
+    it?.state === 'ok' ? it.value : [],
+  );
+  const known = new Map(
+    alerts.flatMap((it) => [it, ...(it.consequences ?? [])]).map((it) => [it.subject ?? it.title, it]),
+  );
+  const isExcused = (subject: string): boolean => {
+    const [alert, parsed] = [known.get(subject), parse(subject)];
+    if (alert !== undefined) return alert.isSilenced === true || alert.heldBy !== undefined;
+    return parsed !== undefined && holderOf(parsed, snapshot.operations ?? []) !== undefined;
+  };
+  const reported = [...findings, ...alerts]
+    .flatMap((it) => (isExcused(it.subject ?? it.title) ? (it.consequences ?? []) : [it]))
+    .flatMap((issue): readonly OpenProblem[] => {
+      const { level, title, subject = title, fix, evidence } = issue;
+      const [parsed, isAlert] = [parse(subject), known.get(subject) === issue];
+      const detail = isAlert ? evidence.join('; ') : title;
+      if (parsed === undefined) return level === 'critical' || isAlert ? [{ subject, level, title, fix, detail }] : [];
+      const counts =
+        (level === 'critical' || isAlertName(parsed.alert)) &&
+        !(LIVE.includes(parsed.alert) && isOutdated(parsed, live, snapshot));
+      return counts ? [{ ...problemOf({ ...parsed, summary: detail }), fix }] : [];
+    });
+  const current = live.findings.filter(({ alert }) => alert !== 'multiple_primaries').map(problemOf);
+  const open = [...reported, ...current].filter(({ subject, level }) => level !== 'info' && !isExcused(subject));
+  return [...new Map(open.map((each) => [each.subject, each])).values()].toSorted(
+    (a, b) => Number(b.hurtsClients ?? false) - Number(a.hurtsClients ?? false),
+  );
+}
+
+/** Undefined for a condition of another version. */
+function parse(subject: string): Subject | undefined {
+  const [alert = '', member = ''] = subject.split('/');
+  return isConditionName(alert) ? { alert, member } : undefined;
+}
+
+function problemOf(finding: Finding): OpenProblem {
+  const { severity: level, title, hint: fix, hurtsClients } = CONDITIONS[finding.alert];
+  return { subject: keyOf(finding), level, title, fix, hurtsClients, detail: masked(finding.summary) };
+}

@@ -1,0 +1,71 @@
+// The catalog of conditions. The alerts, doctor, check, the dashboard and the Prometheus rules only present what it detects. The names
+// appear in notifications, metrics and silences, and are the anchors of the runbook.
+import { type Condition, SEVERITIES, type Severity } from './condition.ts';
+import { BACKUP_CONDITIONS } from './conditions/backups.ts';
+import { CANDIDATE_CONDITIONS } from './conditions/candidates.ts';
+import { CONSISTENCY_CONDITIONS } from './conditions/consistency.ts';
+import { ETCD_CONDITIONS } from './conditions/etcd.ts';
+import { EVENT_CONDITIONS } from './conditions/events.ts';
+import { INTEGRITY_CONDITIONS } from './conditions/integrity.ts';
+import { MEMBER_CONDITIONS } from './conditions/members.ts';
+import { OPERATION_CONDITIONS } from './conditions/operations.ts';
+import { PRIMARY_CONDITIONS } from './conditions/primary.ts';
+import { PROXY_CONDITIONS } from './conditions/proxies.ts';
+import { REPLICATION_CONDITIONS } from './conditions/replication.ts';
+import { SECURITY_CONDITIONS } from './conditions/security.ts';
+import { SESSION_CONDITIONS } from './conditions/sessions.ts';
+import { SITE_CONDITIONS } from './conditions/sites.ts';
+import { STORAGE_CONDITIONS } from './conditions/storage.ts';
+import { VIRTUAL_IP_CONDITIONS } from './conditions/virtual-ip.ts';
+
+/** Findings of equal urgency keep this order. */
+const DECLARED = {
+  ...ETCD_CONDITIONS,
+  ...PRIMARY_CONDITIONS,
+  ...EVENT_CONDITIONS,
+  ...OPERATION_CONDITIONS,
+  ...MEMBER_CONDITIONS,
+  ...REPLICATION_CONDITIONS,
+  ...CANDIDATE_CONDITIONS,
+  ...SITE_CONDITIONS,
+  ...SESSION_CONDITIONS,
+  ...PROXY_CONDITIONS,
+  ...VIRTUAL_IP_CONDITIONS,
+  ...STORAGE_CONDITIONS,
+  ...INTEGRITY_CONDITIONS,
+  ...BACKUP_CONDITIONS,
+  ...CONSISTENCY_CONDITIONS,
+  ...SECURITY_CONDITIONS,
+};
+
+export type ConditionName = keyof typeof DECLARED;
+
+export const CONDITIONS: Readonly<Record<ConditionName, Condition>> = DECLARED;
+
+export const CONDITION_NAMES = Object.keys(CONDITIONS) as readonly ConditionName[];
+
+/** The conditions that notify. */
+export const ALERT_NAMES = CONDITION_NAMES.filter(isAlertName);
+
+export function isConditionName(name: string): name is ConditionName {
+  return Object.hasOwn(CONDITIONS, name);
+}
+
+export function isAlertName(name: string): name is ConditionName {
+  return isConditionName(name) && CONDITIONS[name].quiet === undefined;
+}
+
+export function doctorIds(name: ConditionName): readonly string[] {
+  return CONDITIONS[name].ids ?? [name.replaceAll('_', '-')];
+}
+
+/** Higher is worse. */
+export function severityRank(severity: Severity): number {
+  return SEVERITIES.indexOf(severity);
+}
+
+/** Where to read the runbook, or one of its entries: a link if `runbook_url` is set, and otherwise the command that prints it. */
+export function runbookReference(runbookUrl: string | undefined, entry?: string): string {
+  if (runbookUrl === undefined) return `kornakctl alerts runbook${entry === undefined ? '' : ` ${entry}`}`;
+  return entry === undefined ? runbookUrl : `${runbookUrl}#${entry}`;
+}

@@ -1,0 +1,105 @@
+// How a condition is declared. See catalog.ts for the list.
+import type { MemberFacts } from './facts/member-facts.ts';
+import { limitsOf, type MemberSnapshot, type Snapshot } from './snapshot.ts';
+import type { Thresholds } from './thresholds.ts';
+import { lostMembers, type MemberState, topologyOf } from './topology.ts';
+
+export const SEVERITIES = ['info', 'warning', 'critical'] as const;
+
+export type Severity = (typeof SEVERITIES)[number];
+
+export interface Condition {
+  readonly title: string;
+  /** Doctor shows `info` as a notice, and check ignores it. */
+  readonly severity: Severity;
+  readonly about: 'cluster' | 'member';
+  /** The first thing to do. It is the fix of a symptom that has none of its own. */
+  readonly hint: string;
+  /** Doctor's ids for it, if they are not its name with hyphens. The first is the default. */
+  readonly ids?: readonly string[];
+  /**
+   * Why it sends no notification. Only doctor and the dashboard show such a condition. `advice`: nothing has failed.
+   * `covered`: another condition notifies if it lasts or does harm. `note`: it is about an optional feature that is off.
+   */
+  readonly quiet?: 'advice' | 'covered' | 'note';
+  /** Applications fail or wait now, so it comes first among its severity. */
+  readonly hurtsClients?: true;
+  /** No planned work can hold its alert back. */
+  readonly isNeverHeld?: true;
+  /** Planned work that holds back this other alert holds it back too, even if an earlier release does that work. */
+  readonly heldWith?: string;
+  /** Pure. It leaves out the subjects that the snapshot cannot decide, whose alerts then neither fire nor resolve. */
+  readonly detect: (snapshot: Snapshot) => readonly Assessment[];
+}
+
+export type Conditions = Readonly<Record<string, Condition>>;
+
+export interface Assessment {
+  /** Empty for the cluster. */
+  readonly member: string;
+  /** Empty if there is no problem. */
+  readonly symptoms: readonly Symptom[];
+}
+
+export interface Fix {
+  readonly fix?: string;
+  /** Shell commands, in order. */
+  readonly commands?: readonly string[];
+}
+
+/** An alert lists all symptoms of its subject. Doctor shows each as a finding. */
+export interface Symptom extends Fix {
+  readonly summary: string;
+  readonly evidence?: readonly string[];
+  /** One of the condition's `ids`. */
+  readonly id?: string;
+  /** The member that a symptom of the whole cluster was seen on. */
+  readonly member?: string | undefined;
+  /** Symptoms with the same topic describe the same thing, such as one disk at two thresholds. The most urgent one is shown. */
+  readonly topic?: string;
+  /** What would explain it, as `condition/member`. It is shown below the first of these that was found too. */
+  readonly causes?: readonly string[];
+  /** Identifies an event. Each event fires once, even if the alert of the previous one is still active. */
+  readonly event?: string;
+}
+
+/** Undefined if the facts cannot decide. */
+export type Symptoms = readonly Symptom[] | undefined;
+
+export function assessed(member: string, symptoms: Symptoms): readonly Assessment[] {
+  return symptoms === undefined ? [] : [{ member, symptoms }];
+}
+
+export function wholeCluster(find: (snapshot: Snapshot) => Symptoms): Condition['detect'] {
+  return (snapshot) => assessed('', find(snapshot));
+}
+
+export function eachMember(find: (member: MemberSnapshot, snapshot: Snapshot) => Symptoms): Condition['detect'] {
+  return (snapshot) => snapshot.members.flatMap((member) => assessed(member.name, find(member, snapshot)));
+}
+
+/** For each member whose facts were read. A member's alerts read only its own. */
+export function eachServer(
+  find: (own: MemberFacts, limits: Thresholds, snapshot: Snapshot) => Symptoms,
+): Condition['detect'] {
+  return eachMember(({ name, facts }, snapshot) => facts && find(facts, limitsOf(snapshot, name), snapshot));
+}
+
+/** For each member whose state is known. */
+export function eachState(find: (member: MemberState, snapshot: Snapshot) => Symptoms): Condition['detect'] {
+  return (snapshot) => topologyOf(snapshot).members.flatMap((member) => assessed(member.name, find(member, snapshot)));
+}
+
+/** The cause of a service's failure, if all members on its machine are gone too. */
+export function lostMachine(members: readonly string[], snapshot: Snapshot): readonly string[] {
+  const lost = lostMembers(snapshot);
+  return members.every((name) => lost.includes(name)) ? members.map((name) => `member_down/${name}`) : [];
+}
+
+const LISTED_MAX = 5;
+
+/** One summary for several problems. Undefined if there are none. */
+export function listText(problems: readonly string[]): string | undefined {
+  const more = problems.length > LISTED_MAX ? [`and ${problems.length - LISTED_MAX} more`] : [];
+  return problems.length === 0 ? undefined : [...problems.slice(0, LISTED_MAX), ...more].join('; ');
+}

@@ -1,0 +1,218 @@
+// Backups. Their feature diagnoses them, and the primary reads its status.
+import { isNeverLeader } from '../../../core/model/tags.ts';
+import { durationText } from '../../../core/model/units.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import type { BackupStatus, RunRecord } from '../../backup/status.ts';
+import { type Condition, type Conditions, eachState, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
+import { bySetup, commandsIn, ctl, sentence } from '../fixes.ts';
+import type { Snapshot } from '../snapshot.ts';
+import type { MemberState } from '../topology.ts';
+
+const { archiveHeld, archivingFails, corrupt, noBackup, pageErrors, retentionOverdue, walMissing } = BACKUP_ERRORS;
+const BACKUP = {
+  about: 'cluster',
+  ids: ['backup-problem'],
+  hint: 'run "kornakctl backup status" to see the error',
+} as const;
+
+export const BACKUP_CONDITIONS = {
+  archive_held: {
+    ...BACKUP,
+    title: 'archiving on hold',
+    severity: 'critical',
+    hint: 'run "kornakctl backup take-over" if the source is stopped, or else "kornakctl edit-config -s kornak.backup.stanza=NEW_NAME"',
+    detect: ofBackups((status) => reported(status, archiveHeld)),
+  },
+  archive_gap: {
+    ...BACKUP,
+    title: 'gap in the WAL archive',
+    severity: 'critical',
+    heldWith: 'backup_too_old',
+    hint: 'run "kornakctl backup status", and take a backup unless one is running',
+    detect: ofBackups((status) => {
+      if (status.listing === null) return undefined;
+      return status.listing.gaps.some((gap) => !gap.is_covered) ? reported(status, walMissing) : [];
+    }),
+  },
+  backup_unusable: {
+    ...BACKUP,
+    title: 'backup missing or damaged',
+    severity: 'critical',
+    heldWith: 'backup_too_old',
+    // A new cluster has no backup yet, and neither has one that was just upgraded or restored.
+    detect: ofBackups((status) => {
+      const isAwaited = isNew(status) || (status.running?.kind === 'backup' && status.last_attempt?.ok !== false);
+      const found = reported(status, corrupt, pageErrors, ...(isAwaited ? [] : [noBackup]));
+      return found.length > 0 || status.last_backup !== null ? found : undefined;
+    }),
+  },
+  backup_too_old: {
+    ...BACKUP,
+    title: 'backup too old',
+    severity: 'warning',
+    ids: ['backup-problem', 'backup-old'],
+    hint: 'run "kornakctl backup status", then take a backup',
+    detect: ofBackups(tooOld),
+  },
+  expiry_failing: {
+    ...BACKUP,
+    title: 'backups not expiring',
+    severity: 'warning',
+    hint: 'run "kornakctl backup expire" to see the cause',
+    detect: ofBackups((status) => reported(status, retentionOverdue)),
+  },
+  drill_failed: {
+    ...BACKUP,
+    title: 'restore drill failed',
+    severity: 'warning',
+    detect: ofBackups(({ last_drill: run }) => failedRun('drill', run)),
+  },
+  verify_failed: {
+    ...BACKUP,
+    title: 'backup verification failed',
+    severity: 'warning',
+    detect: ofBackups(({ last_verify: run }) => failedRun('verification', run)),
+  },
+  member_cannot_archive: {
+    ...BACKUP,
+    title: 'member could not archive',
+    severity: 'warning',
+    about: 'member',
+    hint: 'run "kornakctl backup status" to see the cause',
+    detect: eachState((member, snapshot) => explained(snapshot, (status) => cannotArchive(member, status, snapshot))),
+  },
+  backup_problem: {
+    ...BACKUP,
+    title: 'backup problem',
+    severity: 'warning',
+    quiet: 'covered',
+    detect: ofBackups((status) =>
+      status.problems.map((problem) => {
+        const shown = problem.code === noBackup.code && isNew(status) ? { ...problem, ...FIRST_BACKUP } : problem;
+        return { summary: `backups: ${shown.message}`, problem, hint: shown.hint };
+      }),
+    ),
+  },
+  no_backups: {
+    title: 'no backups',
+    severity: 'info',
+    about: 'cluster',
+    quiet: 'note',
+    hint: 'unless another tool takes them, set kornak.backup.repository',
+    detect: wholeCluster((snapshot) => {
+      const summary = 'backups are not configured, and replicas do not protect against deleted or damaged data';
+      return snapshot.backup === 'off'
+        ? [{ summary, ...bySetup(snapshot, 'Add a backup section to the cluster file.') }]
+        : [];
+    }),
+  },
+} satisfies Conditions;
+
+/** Time to restart the members for archive_mode. The first backup starts by itself about a minute after that. */
+const FIRST_BACKUP_WAIT_MS = 300_000;
+
+const FIRST_BACKUP = {
+  message: 'the first backup has not been taken yet',
+  hint: 'wait for the schedule to take it, or run "kornakctl backup create"',
+};
+
+/** The commands in these hints always apply. Those in other hints are alternatives, or depend on a condition. */
+const HAS_STEPS = [noBackup, corrupt, walMissing, BACKUP_ERRORS.restartPending, BACKUP_ERRORS.recoveryFailed];
+
+/** The evidence and the fix follow from the problem. */
+type Found = readonly (Symptom & { readonly problem?: Problem | undefined; readonly hint?: string })[];
+
+function ofBackups(find: (status: BackupStatus, snapshot: Snapshot) => Found | undefined): Condition['detect'] {
+  return wholeCluster((snapshot) => explained(snapshot, (status) => find(status, snapshot)));
+}
+
+function explained(
+  { backup, cluster, isFromSetup }: Snapshot,
+  find: (status: BackupStatus) => Found | undefined,
+): Symptoms {
+  if (backup === undefined || backup === 'off') return backup && [];
+  return find(backup)?.map(({ problem, hint = problem?.hint ?? '', ...symptom }) => {
+    if (problem === undefined) return symptom;
+    const { code, message } = problem;
+    // The status repeats the problems of runs and of other members, with a prefix.
+    const index = backup.problems.includes(problem)
+      ? backup.problems.indexOf(problem)
+      : backup.problems.findIndex((it) => it.message.endsWith(message));
+    return {
+      topic:
+        code === archivingFails.code ? `archiver ${backup.member}` : `backups ${index < 0 ? symptom.summary : index}`,
+      evidence: [
+        `${backup.member} reports ${code}`,
+        `last usable backup: ${backup.last_backup?.finished_at ?? 'none'}`,
+      ],
+      fix: `${sentence(hint)}${isFromSetup === true ? ' Change backup settings only in the cluster file.' : ''}`,
+      commands: [
+        ...(HAS_STEPS.some((it) => it.code === code) ? commandsIn(hint, cluster) : []),
+        ctl('backup', 'status', cluster),
+      ],
+      ...symptom,
+    };
+  });
+}
+
+function reported({ problems }: BackupStatus, ...errors: readonly { readonly code: string }[]): Found {
+  return problems
+    .filter(({ code }) => errors.some((it) => it.code === code))
+    .map((problem) => ({ summary: problem.message, problem }));
+}
+
+function failedRun(kind: string, run: RunRecord | null): Found {
+  if (run?.ok !== false) return [];
+  const summary = `the ${kind} on ${run.member} at ${run.finished_at} failed: ${run.problem?.message ?? 'no reason was recorded'}`;
+  return [{ summary, problem: run.problem }];
+}
+
+function cannotArchive(
+  { name, state, tags }: MemberState,
+  backup: BackupStatus,
+  snapshot: Snapshot,
+): Found | undefined {
+  const problemOf = (member: string) => backup.members.find((each) => each.name === member)?.problem;
+  const problem = problemOf(name);
+  if (problem === null || isNeverLeader(tags)) return [];
+  if (problem === undefined || state !== 'running' || isInGracePeriod(backup, snapshot)) return undefined;
+  // A problem that the primary has too, such as an unreachable repository, is not this member's.
+  if (problem.code === problemOf(backup.member)?.code) return undefined;
+  const summary = `${name} would archive no WAL as the primary: ${problem.message}`;
+  const own = backup.problems.find(({ message }) => message === `on ${name}: ${problem.message}`);
+  return [{ summary, problem: own ?? problem, causes: [`member_down/${name}`] }];
+}
+
+/** No backup has been tried. */
+function isNew({ listing, last_attempt: attempt }: BackupStatus): boolean {
+  return attempt === null && (listing === null || listing.backups.length === 0);
+}
+
+function isInGracePeriod(status: BackupStatus, { limits, backupsOnForMs = 0 }: Snapshot): boolean {
+  return isNew(status) && backupsOnForMs < Math.min(FIRST_BACKUP_WAIT_MS, limits.backupAgeMs);
+}
+
+function tooOld(status: BackupStatus, snapshot: Snapshot): Found | undefined {
+  const [{ last_backup: backup, last_attempt: attempt }, { backupAgeMs }] = [status, snapshot.limits];
+  if (backup === null) return isInGracePeriod(status, snapshot) ? undefined : withoutBackup(status);
+  const ageMs = snapshot.nowMs - Date.parse(backup.finished_at);
+  if (ageMs <= backupAgeMs) return [];
+  const cause = attempt?.problem === undefined ? '' : `: ${attempt.problem.message}`;
+  return [
+    {
+      id: 'backup-old',
+      summary: `the newest usable backup, ${backup.label}, is ${durationText(ageMs)} old${cause}`,
+      evidence: [`it finished at ${backup.finished_at}`, `kornak.alerts.backup_age is ${durationText(backupAgeMs)}`],
+      fix: 'Take a backup now, and check the backup schedule.',
+      commands: [ctl('backup', 'create', snapshot.cluster)],
+    },
+  ];
+}
+
+function withoutBackup({ listing, last_attempt: attempt, running, problems }: BackupStatus): Found | undefined {
+  const problem = attempt?.problem ?? (listing === null ? problems[0] : undefined);
+  if (problem === undefined && (listing === null || running !== null)) return undefined;
+  const summary = `no usable backup is known${problem === undefined ? '' : `: ${problem.message}`}`;
+  return [{ summary, problem: problem ?? noBackup() }];
+}

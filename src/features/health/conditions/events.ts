@@ -1,0 +1,53 @@
+// Events that an operator should know of, although they are over.
+import { failoverChain, lastRoleChange, type StoredEvent } from '../../../core/explain/failover-chain.ts';
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { type Conditions, type Symptom, wholeCluster } from '../condition.ts';
+import type { History } from '../snapshot.ts';
+
+export const EVENT_CONDITIONS = {
+  failover: {
+    title: 'failover happened',
+    severity: 'info',
+    about: 'cluster',
+    hint: 'run "kornakctl explain" to see the cause',
+    detect: wholeCluster(({ view, history, nowMs }) => view && history && failover(view, history, nowMs)),
+  },
+  restored: {
+    title: 'cluster restored',
+    severity: 'info',
+    about: 'cluster',
+    hint: 'check the data, then run "kornakctl backup create"',
+    detect: wholeCluster(({ view, history, nowMs }) => view && history && restored(view, history, nowMs)),
+  },
+} satisfies Conditions;
+
+/** The history shows that a promotion happened, and the events show whether it was planned. Patroni records no events. */
+function failover(view: ClusterView, { events, windowMs }: History, nowMs: number): readonly Symptom[] {
+  const { at = '', newLeader, timeline: ended = 0 } = view.history.value?.at(-1) ?? {};
+  const atMs = Date.parse(at);
+  if (newLeader === undefined || !(Math.abs(nowMs - atMs) < windowMs)) return [];
+  const isPatroni = view.members.some(({ name, data }) => name === newLeader && data.kornak === undefined);
+  const previous = isPatroni ? 'the previous primary' : unplannedFrom(events(), newLeader, atMs);
+  if (previous === undefined) return [];
+  const summary = `${newLeader} took over from ${previous} at ${new Date(atMs).toISOString()}`;
+  const event = `${view.initialize.value ?? ''}/${ended}`;
+  return [{ summary, event }];
+}
+
+/** The replaced leader. Undefined after a switchover or a bootstrap, and if the same member became primary again. */
+function unplannedFrom(events: readonly StoredEvent[], leader: string, atMs: number): string | undefined {
+  // A restarted agent acquires its lock again, which is not the promotion in question.
+  const relevant = events.filter(({ kind, wallMs }) => kind !== 'leader.acquired' || wallMs <= atMs);
+  const change = lastRoleChange(relevant, leader);
+  if (change?.taken.member !== leader) return undefined;
+  const { isSwitchover, previous } = failoverChain(change);
+  return isSwitchover || previous === leader ? undefined : previous;
+}
+
+/** A restore or its undo has recently replaced the cluster's data. */
+function restored(view: ClusterView, { events, windowMs }: History, nowMs: number): readonly Symptom[] {
+  if (view.restore?.value?.restored === undefined) return [];
+  const last = events().findLast(({ kind }) => kind === 'restore.finished');
+  if (last === undefined || !(Math.abs(nowMs - last.wallMs) < windowMs)) return [];
+  return [{ summary: last.text, event: `restore/${last.wallAt}` }];
+}

@@ -1,0 +1,207 @@
+// The cluster has exactly one primary.
+import { isRunningPrimary } from '../../../client/members/roles.ts';
+import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
+import { leaderMember } from '../../../core/layout/decode-cluster.ts';
+import { isDemotedForSwitch } from '../../../core/model/cluster-switch.ts';
+import type { ClusterView } from '../../../core/model/cluster.ts';
+import { type Conditions, listText, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
+import { agentUnit, ctl, sentence, startUnit } from '../fixes.ts';
+import {
+  isPaused,
+  isServing,
+  isSilent,
+  leaderOf,
+  memberIn,
+  type MemberSnapshot,
+  primariesOf,
+  type Snapshot,
+} from '../snapshot.ts';
+import { silentAgent } from './members.ts';
+
+export const PRIMARY_CONDITIONS = {
+  no_primary: {
+    title: 'no primary',
+    severity: 'critical',
+    about: 'cluster',
+    ids: ['no-primary', 'member-unreachable'],
+    hint: 'run "kornakctl list" to see what prevents a failover',
+    hurtsClients: true,
+    detect: wholeCluster((snapshot) => unusableLeader(snapshot) ?? noPrimary(snapshot)),
+  },
+  multiple_primaries: {
+    title: 'more than one primary',
+    severity: 'critical',
+    about: 'cluster',
+    hint: 'keep clients away from the member without the leader lock, then run "kornakctl doctor"',
+    hurtsClients: true,
+    isNeverHeld: true,
+    detect: wholeCluster(multiplePrimaries),
+  },
+} satisfies Conditions;
+
+function asked({ members }: Snapshot): readonly MemberSnapshot[] {
+  return members.filter((member) => member.status !== undefined || isSilent(member));
+}
+
+/** For each member that answered, whether it streams. */
+function streaming({ members }: Snapshot): readonly boolean[] {
+  return members.flatMap(({ status }) => (status === undefined ? [] : [status.replicationState === 'streaming']));
+}
+
+/** A member whose agent does not answer may still accept writes, so the alert is not resolved meanwhile. */
+function multiplePrimaries(snapshot: Snapshot): Symptoms {
+  const { members, view, unmanagedPrimaries = [] } = snapshot;
+  const unmanaged = new Map(
+    unmanagedPrimaries
+      .filter(({ member }) => memberIn(snapshot, member)?.status === undefined)
+      .map(({ member, address }) => [member, address]),
+  );
+  const names = [...primariesOf(snapshot), ...unmanaged.keys()].toSorted();
+  if (names.length < 2) return asked(snapshot).length === 0 || members.some(isSilent) ? undefined : [];
+  const leaders = members.filter((member) => isServing(member, view));
+  const lock = leaders.length === 1 ? `; ${leaders[0]?.name} holds the leader lock` : '';
+  return [
+    {
+      summary: `${names.join(' and ')} run as primaries${lock}`,
+      ...multiplePrimariesAdvice(names, unmanaged, snapshot),
+    },
+  ];
+}
+
+/** `unmanaged` has the addresses of the primaries whose agent does not answer. */
+function multiplePrimariesAdvice(
+  names: readonly string[],
+  unmanaged: ReadonlyMap<string, string>,
+  snapshot: Snapshot,
+): Partial<Symptom> {
+  const { cluster, view, lastLeader } = snapshot;
+  const leader = view?.leader?.name ?? lastLeader;
+  const managed = snapshot.members.filter(({ status }) => isRunningPrimary(status));
+  const extra = names.filter((name) => name !== leader);
+  const lock = (name: string): string => (name === leader ? 'holds the leader lock' : 'does not hold the leader lock');
+  const needsResume = isPaused(snapshot);
+  const steps = [
+    leader !== undefined && names.includes(leader)
+      ? `Keep clients away from ${extra.join(' and ')}.`
+      : 'Decide which member has the data to keep.',
+    'Commits that exist only on a member without the lock are removed when it rejoins, so export any that you need first.',
+    ...(unmanaged.size > 0
+      ? [`Then start the agent on ${[...unmanaged.keys()].join(' and ')}, or stop PostgreSQL there.`]
+      : []),
+    needsResume
+      ? 'End maintenance mode, so that the agents demote the extra primary.'
+      : 'A running agent demotes the extra primary by itself.',
+  ];
+  return {
+    evidence: [
+      ...managed.map(
+        ({ name, status }) => `${name} is a primary on timeline ${status?.timeline ?? '?'} and ${lock(name)}`,
+      ),
+      ...[...unmanaged].map(
+        ([name, address]) => `${name} is a primary at ${address}, ${lock(name)}, and its agent does not answer`,
+      ),
+    ],
+    fix: steps.join(' '),
+    commands: [
+      ...(unmanaged.size > 0 ? [startUnit(agentUnit(snapshot))] : []),
+      ...(needsResume ? [ctl('resume', cluster)] : []),
+      ctl('divergence', 'list', cluster),
+    ],
+  };
+}
+
+/** Why the leader cannot commit. Its agent reports this only after it has checked that the server is not merely slow. */
+export function frozenLeader(view: ClusterView | undefined): string | undefined {
+  const leader = view && leaderMember(view);
+  const unfit = leader?.data.kornak?.unfit;
+  if (unfit !== 'hung' && unfit !== 'stalled') return undefined;
+  return `${leader?.name} holds the leader lock, but its ${unfit === 'hung' ? 'PostgreSQL hangs' : 'disk is stalled'}`;
+}
+
+/** A demoted leader would otherwise count as the primary, although both clusters may be read-only. */
+function unusableLeader(snapshot: Snapshot): Symptoms {
+  const unfinished = 'a switchover to another cluster is not finished; run "kornakctl operations show"';
+  if (isDemotedForSwitch(snapshot.view)) return [{ summary: `no member accepts writes: ${unfinished}` }];
+  const reason = frozenLeader(snapshot.view);
+  return reason === undefined ? undefined : [outage(`no member accepts writes: ${reason}`, snapshot)];
+}
+
+function noPrimary(snapshot: Snapshot): Symptoms {
+  const { members, view } = snapshot;
+  if (members.some((member) => isServing(member, view)) || runsWithoutAgent(snapshot)) return [];
+  if (isUndecided(snapshot)) return undefined;
+  const reason = view && whyNoPrimary(view)?.reason;
+  const summary = outageText(snapshot, reason);
+  if (reason !== undefined) return [outage(summary, snapshot)];
+  if (isRenewingLock(snapshot)) return [];
+  return mayBeSlow(snapshot) ? undefined : [silentLeader(summary, snapshot) ?? outage(summary, snapshot)];
+}
+
+/** A cluster that is being created has no primary yet. */
+function isUndecided(snapshot: Snapshot): boolean {
+  const { view, members, history, mayLackMembers = false } = snapshot;
+  if (mayLackMembers || history?.isNewCluster === true) return true;
+  return asked(snapshot).length === 0 && (view === undefined || members.length > 0);
+}
+
+/** While the leader has its lock or its replicas, only its agent may be out of reach, and the fix is about that. */
+function silentLeader(summary: string, snapshot: Snapshot): Symptom | undefined {
+  const leader = memberIn(snapshot, leaderOf(snapshot));
+  const mayServe =
+    snapshot.view !== undefined || snapshot.etcd?.has_quorum === true || streaming(snapshot).includes(true);
+  if (leader === undefined || !isSilent(leader) || !mayServe) return undefined;
+  const agent = silentAgent(leader, snapshot);
+  return { ...agent, summary: `${agent.summary}, and ${summary}`, member: leader.name, causes: [] };
+}
+
+function outage(summary: string, snapshot: Snapshot): Symptom {
+  const { cluster, view } = snapshot;
+  const hint =
+    view === undefined
+      ? 'restore etcd first, because no leader can be elected without it'
+      : (whyNoPrimary(view)?.hint ?? `read the log of ${view.leader?.name ?? 'the members'}`);
+  const evidence = asked(snapshot).map(({ name, status, explanation }) =>
+    status === undefined
+      ? `${name} does not answer`
+      : `${name} is ${status.state} (${status.role})${explanation ? `: ${explanation.why}` : ''}`,
+  );
+  // The commands in the hint are a choice for the operator, and some can lose data.
+  return { summary, evidence, fix: sentence(hint), commands: view === undefined ? [] : [ctl('explain', cluster)] };
+}
+
+function outageText(snapshot: Snapshot, reason: string | undefined): string {
+  const members = asked(snapshot).map(({ name, status, isLate, why }) =>
+    status === undefined
+      ? `${name}: ${isLate === true ? why : 'unreachable'}`
+      : `${name}: ${status.role} ${status.state}`,
+  );
+  const seen = `no member accepts writes (${listText(members) ?? 'no member is known'})`;
+  if (snapshot.view === undefined) return `${seen}, and etcd is unreachable`;
+  return reason === undefined ? seen : `${seen}: ${reason}`;
+}
+
+/** An agent's timeout proves nothing by itself. Its PostgreSQL decides, or else whether the replicas still stream. */
+function mayBeSlow(snapshot: Snapshot): boolean {
+  const { view, members } = snapshot;
+  const late = members.filter(({ isLate, doesServerAnswer }) => isLate === true && doesServerAnswer !== false);
+  const replicas = streaming(snapshot);
+  if (view === undefined) return late.length > 0 && !replicas.includes(false);
+  const isFollowed = replicas.length === 0 || replicas.includes(true);
+  return late.some(({ name, doesServerAnswer }) => name === view.leader?.name && (doesServerAnswer ?? isFollowed));
+}
+
+/** etcd removes a key a little after its lease has ended. */
+const EXPIRY_MARGIN_MS = 5_000;
+
+/** Only the leader's REST API is out of reach. */
+function isRenewingLock({ view, history }: Snapshot): boolean {
+  return (history?.leaderSilentMs ?? 0) > (view?.config.value?.ttlMs ?? Infinity) + EXPIRY_MARGIN_MS;
+}
+
+/** In maintenance mode, PostgreSQL keeps running after its agent has stopped. Its replicas then still stream. */
+function runsWithoutAgent(snapshot: Snapshot): boolean {
+  const { view, members } = snapshot;
+  if (view?.config.value?.paused !== true) return false;
+  const replicas = streaming(snapshot);
+  return (members.some(isSilent) || view.unguarded.length > 0) && replicas.length > 0 && !replicas.includes(false);
+}

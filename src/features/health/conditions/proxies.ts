@@ -1,0 +1,126 @@
+// The conditions of HAProxy and PgBouncer, from what their routers publish in etcd.
+import { durationText } from '../../../core/model/units.ts';
+import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { proxyName } from '../../routing/records.ts';
+import type { ProxyStatus } from '../../routing/status.ts';
+import { type Conditions, lostMachine, type Symptom, wholeCluster } from '../condition.ts';
+import { ctl, sentence, startUnit } from '../fixes.ts';
+import type { Snapshot } from '../snapshot.ts';
+
+export const PROXY_CONDITIONS = {
+  proxy_failing: {
+    title: 'proxy failing',
+    severity: 'critical',
+    about: 'cluster',
+    hint: 'run "kornakctl routing status", and start or repair that proxy',
+    hurtsClients: true,
+    detect: wholeCluster((snapshot) => {
+      const symptoms = snapshot.routing?.proxies.filter(isKnown).flatMap((it) => failing(it, snapshot) ?? []);
+      return symptoms?.length === 0 && snapshot.routing?.proxies.some(isSlow) ? undefined : symptoms;
+    }),
+  },
+  proxy_offline: {
+    title: 'proxy not reporting',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'run "kornakctl routing status", and check that host and its router',
+    detect: wholeCluster((snapshot) =>
+      snapshot.routing?.proxies.filter((it) => !isKnown(it)).map((it) => (isSlow(it) ? slow : offline)(it, snapshot)),
+    ),
+  },
+  pool_queue: {
+    title: 'clients queuing in PgBouncer',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'run "kornakctl sessions" to see what occupies the pool',
+    hurtsClients: true,
+    // Without a leader, every client waits.
+    detect: wholeCluster(
+      (snapshot) =>
+        snapshot.view?.leader && snapshot.routing?.proxies.filter(isKnown).flatMap((it) => queue(it, snapshot) ?? []),
+    ),
+  },
+} satisfies Conditions;
+
+const UNREACHABLE: ReadonlySet<string> = new Set([
+  ROUTING_ERRORS.socketMissing.code,
+  ROUTING_ERRORS.consoleUnreachable.code,
+]);
+
+function isSlow({ problem }: ProxyStatus): boolean {
+  return problem?.code === ROUTING_ERRORS.proxySlow.code;
+}
+
+function isKnown(proxy: ProxyStatus): boolean {
+  return proxy.state !== 'offline' && !isSlow(proxy);
+}
+
+/** The units are known only on the hosts that setup made. */
+function startCommands(unit: string, { isFromSetup }: Snapshot): readonly string[] {
+  return isFromSetup === true ? [startUnit(`kornak-${unit}`)] : [];
+}
+
+function slow(proxy: ProxyStatus, { cluster }: Snapshot): Symptom {
+  return {
+    summary: `${proxyName(proxy)} is slow or hangs: ${proxy.problem?.message}`,
+    evidence: ['it may still serve its clients'],
+    fix: `Check the load on ${proxy.router}, and try to connect through that proxy.`,
+    commands: [ctl('routing', 'status', cluster)],
+  };
+}
+
+function failing(proxy: ProxyStatus, snapshot: Snapshot): Symptom | undefined {
+  const { problem, writesTo, router, address, kind } = proxy;
+  const [name, primary] = [proxyName(proxy), snapshot.routing?.primary];
+  const status = ctl('routing', 'status', snapshot.cluster);
+  if (problem !== undefined)
+    return {
+      summary: `${name} is not working: ${problem.message}`,
+      evidence: [`the router on ${router} reports ${problem.code}`],
+      fix:
+        snapshot.isFromSetup === true
+          ? `Start it on ${router} if it is stopped. Otherwise run "kornakctl setup apply cluster.yml", which restores its files.`
+          : sentence(problem.hint),
+      commands: [...(UNREACHABLE.has(problem.code) ? startCommands(kind, snapshot) : []), status],
+    };
+  // A PgBouncer that connects through HAProxy does not know where its writes go.
+  if (primary === undefined || writesTo === primary || (writesTo === undefined && kind === 'pgbouncer'))
+    return undefined;
+  const route = writesTo === undefined ? 'has no route to the primary' : `sends writes to ${writesTo} instead of`;
+  return {
+    summary: `${name} ${route} ${primary}`,
+    causes: ['no_primary/'],
+    evidence: [`the router on ${router} reports this about ${address}`],
+    fix: `If this lasts, read the log of the router on ${router}.`,
+    commands: [status],
+  };
+}
+
+function offline(proxy: ProxyStatus, snapshot: Snapshot): Symptom {
+  const [{ router, address }, { cluster, isFromSetup }] = [proxy, snapshot];
+  const remove =
+    isFromSetup === true ? 'remove it from the cluster file, and run "kornakctl setup apply cluster.yml"' : 'forget it';
+  return {
+    summary: `${proxyName(proxy)} is no longer being updated`,
+    causes: lostMachine([router], snapshot),
+    evidence: [`the router on ${router} has stopped reporting about ${address}`],
+    fix: `Start the agent or the router on ${router}. If that proxy is gone for good, ${remove}.`,
+    commands: [
+      ...startCommands('router', snapshot),
+      ctl('routing', 'status', cluster),
+      ...(isFromSetup === true ? [] : [ctl('routing', 'forget', router, cluster)]),
+    ],
+  };
+}
+
+function queue(proxy: ProxyStatus, { cluster, limits: { poolWaitMs }, isFromSetup }: Snapshot): Symptom | undefined {
+  const { waiting = 0, longestWaitSeconds: seconds = 0 } = proxy;
+  if (waiting === 0 || 1000 * seconds < poolWaitMs) return undefined;
+  return {
+    summary: `${waiting} ${waiting === 1 ? 'client waits' : 'clients wait'} in ${proxyName(proxy)}, for up to ${durationText(1000 * seconds)}`,
+    causes: ['no_primary/', 'commits_blocked/'],
+    evidence: [`kornak.alerts.pool_wait is ${durationText(poolWaitMs)}`],
+    fix: `End the slow or idle transactions that occupy the pool. If there are none, check that PgBouncer is not paused and can log in, or raise default_pool_size${isFromSetup === true ? ' under proxy.pgbouncer in the cluster file' : ''}.`,
+    commands: [ctl('sessions', cluster)],
+  };
+}

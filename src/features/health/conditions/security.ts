@@ -1,0 +1,208 @@
+// Certificates, the REST API and pg_hba.conf.
+import { durationText } from '../../../core/model/units.ts';
+import {
+  assessed,
+  type Condition,
+  type Conditions,
+  eachMember,
+  type Fix,
+  type Severity,
+  type Symptoms,
+  wholeCluster,
+} from '../condition.ts';
+import type { HbaRule } from '../facts/inspection.ts';
+import { bySetup, ctl, restartEtcd } from '../fixes.ts';
+import { inspected, limitsOf, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
+
+const EXPIRY_CRITICAL_MS = 7 * 86_400_000;
+const CERTIFICATE = {
+  about: 'member',
+  ids: ['certificate-expiring'],
+  hint: 'renew the certificate; "kornakctl doctor" says how',
+} as const;
+const OPEN_API = {
+  about: 'cluster',
+  ids: ['api-unauthenticated'],
+  quiet: 'advice',
+  hint: 'set restapi.authentication with the same username and password in the file of every member, and reload them',
+} as const;
+const RESTORE_FILES = "Let setup restore the members' files.";
+
+export const SECURITY_CONDITIONS = {
+  certificate_expiry_imminent: {
+    ...CERTIFICATE,
+    title: 'certificate about to expire',
+    severity: 'critical',
+    detect: certificates(EXPIRY_CRITICAL_MS),
+  },
+  certificate_expiring: {
+    ...CERTIFICATE,
+    title: 'certificate expiring',
+    severity: 'warning',
+    detect: certificates(Infinity),
+  },
+  api_exposed: { ...OPEN_API, title: 'REST API open to the network', severity: 'critical', detect: openApi(false) },
+  api_unauthenticated: { ...OPEN_API, title: 'REST API without a login', severity: 'warning', detect: openApi(true) },
+  hba_invalid: hba('invalid', 'critical', 'has errors, so PostgreSQL will not start again', 'Correct these lines'),
+  hba_trust: hba('trust', 'critical', 'lets other hosts log in without a password', 'Replace trust with scram-sha-256'),
+  hba_local_trust: {
+    ...hba(
+      'local trust',
+      'warning',
+      'lets every account on the host log in without a password',
+      'Replace trust with peer or scram-sha-256',
+    ),
+    ids: ['hba-trust'],
+  },
+  hba_world_open: hba(
+    'open',
+    'warning',
+    'accepts logins from any address',
+    'Replace the address with the networks of your clients and members',
+  ),
+  hba_without_tls: hba(
+    'plain',
+    'info',
+    'lets other hosts connect without TLS',
+    'When the clients support them, use hostssl and scram-sha-256',
+  ),
+  peers_unverified: {
+    title: 'peers not verified',
+    severity: 'warning',
+    about: 'cluster',
+    quiet: 'advice',
+    hint: 'check that each certificate names the host in restapi.connect_address and that ctl.cacert has its authority. Then set kornak.verify_peers to true in the file of every member, and reload them',
+    detect: wholeCluster((snapshot) => {
+      const trusting = inspected(snapshot).filter(({ api }) => !api.verifies_peers);
+      if (trusting.length === 0 || !snapshot.members.some(({ key }) => key?.apiUrl?.startsWith('https:'))) return [];
+      const summary =
+        "members do not verify each other's certificates, so an impostor could obtain the REST API password";
+      const evidence = trusting.map(({ name, config_file: file }) => `${name}: kornak.verify_peers is off in ${file}`);
+      return [{ summary, evidence, commands: [ctl('reload', snapshot.cluster)], ...bySetup(snapshot, RESTORE_FILES) }];
+    }),
+  },
+  firewall_missing: {
+    title: 'firewall not loaded',
+    severity: 'warning',
+    about: 'member',
+    quiet: 'advice',
+    hint: 'load the rules there. Then find what removed them, such as a script that runs "nft flush ruleset"',
+    detect: eachMember(({ name, inspection }) => {
+      if (inspection?.is_firewall_missing !== true) return [];
+      const summary = `the firewall rules of ${name} are not loaded`;
+      const evidence = ['a test packet that the nftables table "inet kornak" drops was let through'];
+      return [{ summary, evidence, commands: ['systemctl reload-or-restart kornak-firewall'] }];
+    }),
+  },
+} satisfies Conditions;
+
+/** etcd's certificates belong to the cluster. A server keeps presenting an old certificate until it is reloaded. */
+function certificates(withinMs: number): Condition['detect'] {
+  const expiring = ({ name, facts }: MemberSnapshot, snapshot: Snapshot): Symptoms => {
+    const inFiles = (facts?.certificates ?? []).map((it) => ({
+      ...it,
+      place: `${it.path} (${it.setting}) on ${name}`,
+    }));
+    const served = (snapshot.certificates ?? [])
+      .filter((it) => (it.member ?? '') === name && !inFiles.some((file) => file.expires_at === it.expires_at))
+      .map((it) => ({ ...it, place: `the certificate presented by ${name || 'etcd'} at ${it.url}` }));
+    const limitMs = Math.min(withinMs, limitsOf(snapshot, name).certificateExpiryMs);
+    const found = [...inFiles, ...served].flatMap(({ place, subject, expires_at: at }) => {
+      const leftMs = Date.parse(at) - snapshot.nowMs;
+      if (!(leftMs < limitMs)) return [];
+      const summary = `${place} ${leftMs > 0 ? `expires in ${durationText(leftMs)}, at ${at}` : `expired at ${at}`}`;
+      return {
+        topic: place,
+        summary,
+        evidence: [`${subject || 'it'} is valid until ${at}`],
+        ...renewal(name, snapshot),
+      };
+    });
+    // Only a running server names its own certificate.
+    const isComplete = name === '' ? snapshot.certificates : facts?.postgres && !facts.unreadable?.certificates.length;
+    return found.length > 0 || isComplete ? found : undefined;
+  };
+  return (snapshot) => [...snapshot.members, { name: '' }].flatMap((it) => assessed(it.name, expiring(it, snapshot)));
+}
+
+function renewal(member: string, snapshot: Snapshot): Fix {
+  const managed = bySetup(
+    snapshot,
+    'Setup renews the certificates that it has issued. For its CA, use "kornakctl setup replace-ca".',
+  );
+  if (member !== '')
+    return {
+      fix: `Replace the certificate on ${member}, and reload the member.`,
+      commands: [ctl('reload', snapshot.cluster, member)],
+      ...managed,
+    };
+  const fix = "Replace the certificate on etcd's host, and restart etcd there.";
+  return { fix, commands: [restartEtcd(snapshot)], ...(snapshot.hasSetupEtcd && managed) };
+}
+
+function openApi(isRestricted: boolean): Condition['detect'] {
+  return wholeCluster((snapshot) => {
+    const open = inspected(snapshot).filter(({ api }) => !api.is_authenticated && api.is_restricted === isRestricted);
+    if (open.length === 0) return [];
+    const summary = `the REST API of ${open.map(({ name }) => name).join(', ')} needs no authentication, so whoever reaches it can run commands as postgres`;
+    const evidence = open.map(
+      ({ name, api, config_file: file }) =>
+        `${name} listens on ${api.listen}; ${file} has neither restapi.authentication nor restapi.verify_client`,
+    );
+    return [{ summary, evidence, commands: [ctl('reload', snapshot.cluster)], ...bySetup(snapshot, RESTORE_FILES) }];
+  });
+}
+
+function isWorldOpen({ address, netmask }: HbaRule): boolean {
+  return address === 'all' || netmask === '0.0.0.0' || netmask === '::';
+}
+
+function isLocal({ type, address }: HbaRule): boolean {
+  return type === 'local' || /^(?:localhost|samehost|127\.[\d.]+|::1)$/.test(address ?? '');
+}
+
+type Flaw = 'invalid' | 'trust' | 'local trust' | 'open' | 'plain';
+
+/** The worst one. */
+function flawOf(rule: HbaRule): Flaw | undefined {
+  if (rule.error !== null) return 'invalid';
+  if (rule.method === 'trust') return isLocal(rule) && !isWorldOpen(rule) ? 'local trust' : 'trust';
+  if (rule.method === 'reject') return undefined;
+  if (isWorldOpen(rule)) return 'open';
+  return /^host(nossl|nogssenc)?$/.test(rule.type ?? '') && !isLocal(rule) ? 'plain' : undefined;
+}
+
+function ruleText({ line, type, databases, users, address, netmask, method, error }: HbaRule): string {
+  const fields = [type, databases?.join(','), users?.join(','), address, netmask, method];
+  return `line ${line ?? '?'}: ${error ?? fields.filter((field) => typeof field === 'string').join(' ')}`;
+}
+
+function hba(flaw: Flaw, severity: Severity, problem: string, action: string): Condition {
+  const summary = `pg_hba.conf ${problem}`;
+  const detect = wholeCluster((snapshot) => {
+    const affected = inspected(snapshot).flatMap(({ name, hba: facts, config_file: file }) => {
+      const rules = facts?.rules.filter((rule) => flawOf(rule) === flaw) ?? [];
+      if (facts === null || rules.length === 0) return [];
+      const places = {
+        cluster: 'postgresql.pg_hba of the cluster configuration',
+        member: `postgresql.pg_hba of ${file} on ${name}`,
+        file: `${facts.file} on ${name}`,
+      };
+      const command =
+        facts.source === 'cluster' ? ctl('edit-config', snapshot.cluster) : ctl('reload', snapshot.cluster, name);
+      return [{ name, rules, command, place: places[facts.source] }];
+    });
+    if (affected.length === 0) return [];
+    return [
+      {
+        member: affected.length === 1 ? affected[0]?.name : undefined,
+        summary,
+        evidence: affected.flatMap(({ name, rules }) => rules.map((rule) => `${name}, ${ruleText(rule)}`)),
+        fix: `${action} in ${[...new Set(affected.map(({ place }) => place))].join(', and in ')}.`,
+        commands: [...new Set(affected.map(({ command }) => command))],
+        ...bySetup(snapshot, `${action} in allowed_clients or postgresql.pg_hba of the cluster file.`),
+      },
+    ];
+  });
+  return { title: summary, severity, about: 'cluster', quiet: 'advice', hint: action, detect };
+}

@@ -1,0 +1,239 @@
+// Disk space, and what makes WAL accumulate.
+import { slotNameOf } from '../../../core/layout/slot-name.ts';
+import { isRecord } from '../../../core/model/json-record.ts';
+import { durationText, sizeText } from '../../../core/model/units.ts';
+import {
+  type Condition,
+  type Conditions,
+  eachMember,
+  eachServer,
+  lostMachine,
+  type Symptom,
+  type Symptoms,
+} from '../condition.ts';
+import type { DiskFacts, MemberFacts, SlotRow } from '../facts/member-facts.ts';
+import { bySetup, ctl, editCommand, logsCommand, sqlFix } from '../fixes.ts';
+import { memberIn, type Snapshot } from '../snapshot.ts';
+import { isArchiverStalled, type Thresholds, usedPercent } from '../thresholds.ts';
+import { topologyOf } from '../topology.ts';
+
+const DISK_CRITICAL_PERCENT = 95;
+/** A slot that retains less is not worth naming as the cause of a full disk. */
+const RETAINED_BYTES_MIN = 16 * 1024 * 1024;
+const XMIN_AGE_MAX = 10_000_000;
+const FREE_SPACE = 'run "kornakctl stats wal" and free space, but never delete files in pg_wal';
+const SLOT = {
+  about: 'member',
+  hint: 'run "kornakctl stats slots", then start the consumer or drop the slot',
+} as const;
+
+export const STORAGE_CONDITIONS = {
+  disk_full: {
+    title: 'disk nearly full',
+    severity: 'critical',
+    about: 'member',
+    ids: ['disk-space'],
+    hint: FREE_SPACE,
+    isNeverHeld: true,
+    detect: fullDisks(
+      (disk) => usedPercent(disk) >= DISK_CRITICAL_PERCENT && disk.uses.some((use) => use !== 'log' && use !== 'state'),
+    ),
+  },
+  disk_filling: {
+    title: 'disk filling',
+    severity: 'warning',
+    about: 'member',
+    ids: ['disk-space'],
+    hint: FREE_SPACE,
+    isNeverHeld: true,
+    detect: fullDisks(() => true),
+  },
+  wal_exceeds_disk: {
+    title: 'max_wal_size exceeds the disk',
+    severity: 'warning',
+    about: 'member',
+    hint: 'lower max_wal_size, or enlarge the disk',
+    isNeverHeld: true,
+    detect: eachServer(walExceedsDisk),
+  },
+  slot_filling_disk: {
+    ...SLOT,
+    title: 'slot filling the disk',
+    severity: 'critical',
+    ids: ['slot-retention', 'slot-abandoned'],
+    detect: slots(
+      ({ bytes, isOverLimit, isAbandoned }, own) =>
+        (isOverLimit || isAbandoned) && bytes > (walDisk(own)?.free_bytes ?? Infinity),
+    ),
+  },
+  slot_retention: {
+    ...SLOT,
+    title: 'slot retaining too much WAL',
+    severity: 'warning',
+    ids: ['slot-retention', 'slot-abandoned'],
+    detect: slots(({ isOverLimit }) => isOverLimit),
+  },
+  slot_abandoned: {
+    ...SLOT,
+    title: 'slot abandoned',
+    severity: 'warning',
+    quiet: 'covered',
+    detect: slots((slot) => slot.isAbandoned && (slot.wal_status === 'lost' || (slot.xmin_age ?? 0) > XMIN_AGE_MAX)),
+  },
+  // Its consumer may only be reconnecting.
+  slot_inactive: {
+    ...SLOT,
+    title: 'slot inactive',
+    severity: 'info',
+    ids: ['slot-abandoned'],
+    quiet: 'covered',
+    detect: slots((slot) => slot.isAbandoned && slot.retained_bytes !== null),
+  },
+  archiving_failing: {
+    title: 'archiving failing',
+    severity: 'critical',
+    about: 'member',
+    hint: 'run "kornakctl logs" to see the error of archive_command',
+    detect: eachServer(failingArchiver),
+  },
+  inspection_copy: {
+    title: 'inspection copy on disk',
+    severity: 'info',
+    about: 'member',
+    quiet: 'advice',
+    hint: 'delete the copy once it is no longer needed. The command also cancels an inspection that is still being restored. If it finds no copy, check the directory and delete it yourself',
+    detect: eachMember(({ name, inspection }, { cluster }) =>
+      [inspection?.inspection_copy ?? []].flat().map((dir) => ({
+        summary: `${name} has a copy of the database from "restore --inspect"`,
+        evidence: [`it is in ${dir}, and can take as much disk space as the database`],
+        commands: [ctl('restore', cluster, '--end-inspection', '--member', name)],
+      })),
+    ),
+  },
+} satisfies Conditions;
+
+function walDisk({ disks }: MemberFacts): DiskFacts | undefined {
+  return disks.find(({ uses }) => uses.includes('wal'));
+}
+
+function fullDisks(counts: (disk: DiskFacts) => boolean): Condition['detect'] {
+  return eachServer(({ member, disks, unreadable, postgres }, limits, { cluster }) => {
+    const full = disks.filter((disk) => usedPercent(disk) >= limits.diskUsedPercent && counts(disk));
+    const isComplete = disks.length > 0 && (unreadable?.disks ?? []).length === 0;
+    if (full.length === 0 && !isComplete) return undefined;
+    const slot = postgres?.slots.find((each) => (each.retained_bytes ?? 0) >= RETAINED_BYTES_MIN);
+    return full.map((disk) => ({
+      topic: `disk ${member} ${disk.path}`,
+      summary: `the file system of ${disk.path} on ${member} is ${usedPercent(disk)}% full, with ${sizeText(disk.free_bytes)} free`,
+      evidence: [
+        `it has ${sizeText(disk.total_bytes)}, and is used for: ${disk.uses.join(', ')}`,
+        ...(slot && disk.uses.includes('wal')
+          ? [`slot ${slot.name} retains ${sizeText(slot.retained_bytes ?? 0)} of WAL`]
+          : []),
+      ],
+      fix: 'Enlarge the disk or free space. Look at WAL, tables and old data directories. Never delete files in pg_wal.',
+      commands: [
+        ctl('stats', 'wal', cluster, '--member', member),
+        ctl('stats', 'tables', cluster, '--member', member, '--sort', 'size'),
+        ctl('divergence', 'list', cluster),
+      ],
+    }));
+  });
+}
+
+function walExceedsDisk(own: MemberFacts, _: Thresholds, snapshot: Snapshot): Symptoms {
+  const [{ member }, disk, wal] = [own, walDisk(own), own.postgres?.wal];
+  if (disk === undefined || wal === undefined) return undefined;
+  const roomBytes = disk.free_bytes + wal.size_bytes;
+  if (wal.max_bytes <= roomBytes) return [];
+  const size = `${Math.max(wal.segment_bytes / 2 ** 19, Math.floor(roomBytes / 2 ** 21))}MB`;
+  return [
+    {
+      summary: `max_wal_size is ${sizeText(wal.max_bytes)}, but ${member} has room for only ${sizeText(roomBytes)} of WAL`,
+      causes: [`disk_full/${member}`, `disk_filling/${member}`],
+      evidence: [`a burst of writes can fill ${disk.path} before a checkpoint frees any WAL, which stops PostgreSQL`],
+      commands: [ctl('edit-config', snapshot.cluster, '--pg', `max_wal_size=${size}`)],
+      ...bySetup(snapshot, `Enlarge the disk, or set max_wal_size to ${size} under postgresql.parameters.`),
+    },
+  ];
+}
+
+interface Slot extends SlotRow {
+  readonly bytes: number;
+  readonly isOverLimit: boolean;
+  readonly isAbandoned: boolean;
+}
+
+function slots(counts: (slot: Slot, own: MemberFacts) => boolean): Condition['detect'] {
+  return eachServer((own, limits, snapshot) =>
+    own.postgres?.slots.flatMap((row) => {
+      const [{ member }, bytes] = [own, row.retained_bytes ?? 0];
+      const isAbandoned = !row.is_active && expectedSlots(member, snapshot)?.includes(row.name) === false;
+      if (!counts({ ...row, bytes, isAbandoned, isOverLimit: bytes > limits.slotRetentionBytes }, own)) return [];
+      const owners = topologyOf(snapshot).missing.filter((name) => slotNameOf(name) === row.name);
+      return {
+        topic: `slot ${member} ${row.name}`,
+        causes: lostMachine(owners, snapshot),
+        summary: `${row.is_active ? 'active' : 'inactive'} slot ${row.name} ${row.wal_status === 'lost' ? 'has lost its' : `retains ${sizeText(bytes)} of`} WAL on ${member}`,
+        evidence: [`kornak.alerts.slot_retention is ${sizeText(limits.slotRetentionBytes)}`],
+        fix: "Find out why the slot's consumer does not keep up. A copy on a replica follows the slot on the leader.",
+        commands: [ctl('stats', 'slots', snapshot.cluster, '--member', member)],
+        ...(isAbandoned && abandonedSlot(row, member, snapshot)),
+      };
+    }),
+  );
+}
+
+/** Replicas keep inactive copies of the leader's slots, and the slots of members are judged with those members. */
+function expectedSlots(member: string, snapshot: Snapshot): readonly string[] | undefined {
+  const { leader, missing } = topologyOf(snapshot);
+  if (snapshot.view === undefined) return undefined;
+  const names = [...snapshot.members.map(({ name }) => name), ...missing].map(slotNameOf);
+  if (leader === member) return names;
+  const permanent = Object.keys(snapshot.view.config.value?.permanentSlots ?? {});
+  const ofLeader = memberIn(snapshot, leader)?.facts?.postgres?.slots.map(({ name }) => name);
+  return ofLeader && [...names, ...permanent, ...ofLeader];
+}
+
+function abandonedSlot(slot: SlotRow, member: string, snapshot: Snapshot): Partial<Symptom> {
+  const { cluster, view } = snapshot;
+  const section = ['permanent_replication_slots', 'permanent_slots', 'slots'].find((key) => {
+    const configured = view?.config.raw?.[key];
+    return isRecord(configured) && Object.hasOwn(configured, slot.name);
+  });
+  const isLost = slot.wal_status === 'lost';
+  const fix = `${isLost ? 'Its consumer must be resynchronized' : 'Start its consumer'}. If the slot is no longer needed, remove it; the consumer cannot continue after that.`;
+  return {
+    id: 'slot-abandoned',
+    evidence: [
+      `no consumer uses this ${slot.type} slot${slot.database === null ? '' : ` in database ${slot.database}`}`,
+      ...(slot.xmin_age === null ? [] : [`it holds back vacuum by ${slot.xmin_age} transactions`]),
+      ...(section === undefined ? [] : [`it is listed under ${section} in the cluster configuration`]),
+    ],
+    ...(section === undefined
+      ? sqlFix(snapshot, member, { fix, sql: `select pg_drop_replication_slot('${slot.name}')` })
+      : { fix, commands: [editCommand(cluster, `${section}.${slot.name}=null`)] }),
+  };
+}
+
+function failingArchiver({ member, postgres }: MemberFacts, _: Thresholds, { cluster }: Snapshot): Symptoms {
+  if (postgres === null) return undefined;
+  const { archiver } = postgres;
+  if (!archiver.is_failing && !isArchiverStalled(archiver)) return [];
+  const problem = archiver.is_failing
+    ? `archiving of ${archiver.last_failed_wal ?? 'WAL'} failed`
+    : 'archiving is not keeping up';
+  return [
+    {
+      topic: `archiver ${member}`,
+      causes: ['archive_held/'],
+      summary: `${problem} on ${member}; WAL files waiting: ${archiver.waiting_files}`,
+      evidence: [
+        `the oldest has waited for ${durationText(1000 * (archiver.oldest_waiting_seconds ?? 0))}`,
+        ...(archiver.is_failing ? [`the last attempt failed at ${archiver.last_failed_at}`] : []),
+      ],
+      fix: "Correct archive_command or its destination; PostgreSQL's log has the command's error. Until then, WAL fills the disk and recent commits are in no backup.",
+      commands: [`${logsCommand(cluster, member)} --source postgres`],
+    },
+  ];
+}

@@ -1,0 +1,74 @@
+import { isTooManyConnections, SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import type { LocalMember, Query } from '../../feature.ts';
+import { errorText } from '../../query.ts';
+import { fromDisk } from './from-disk.ts';
+import { certificateFacts } from './certificates.ts';
+import { collationFacts } from './collations.ts';
+import { diskFacts } from './disks.ts';
+import type { MemberFacts } from './member-facts.ts';
+import { postgresFacts } from './postgres-facts.ts';
+import { outdatedPrograms } from './programs.ts';
+import { workloadFacts } from './workload.ts';
+
+const SQL_MS = 2_500;
+/** Applications can lock even the system catalogs, as with VACUUM FULL. */
+const LOCK_MS = 100;
+const LOCK_NOT_AVAILABLE = '55P03';
+
+type ServerFacts = Pick<
+  MemberFacts,
+  'postgres' | 'postgres_error' | 'postgres_timeout_ms' | 'is_full' | 'workload' | 'collations' | 'query_errors'
+>;
+
+/** Costs one connection, three queries and a few file system calls, so it can run every few seconds. Never rejects. */
+export async function collectMemberFacts(member: LocalMember): Promise<MemberFacts> {
+  const config = member.config();
+  const unreadable = { disks: [] as string[], certificates: [] as string[] };
+  const [disks, programs, server] = await Promise.all([
+    diskFacts(config, (path) => unreadable.disks.push(path)),
+    fromDisk('outdated programs', () => outdatedPrograms(member.dataDir)),
+    askServer(member),
+  ]);
+  const certificates = await certificateFacts(config, server.postgres?.tls_files ?? {}, (path) =>
+    unreadable.certificates.push(path),
+  );
+  return {
+    member: config.name,
+    clock_ms: Date.now(),
+    disks,
+    certificates,
+    unreadable,
+    outdated_programs: programs,
+    ...server,
+  };
+}
+
+/** If even the reserved connections are used, a WAL sender runs the queries. */
+async function askServer(member: LocalMember): Promise<ServerFacts> {
+  const startMs = performance.now();
+  let isFull = false;
+  try {
+    return await member.sql({ timeoutMs: SQL_MS }, serverFacts).catch((error: unknown) => {
+      isFull = isTooManyConnections(error);
+      if (!isFull) throw error;
+      return member.sql({ timeoutMs: SQL_MS, asWalSender: true }, serverFacts);
+    });
+  } catch (error) {
+    const failure = { postgres: null, postgres_error: errorText(error), is_full: isFull };
+    if (error instanceof SqlFailure && error.code === LOCK_NOT_AVAILABLE)
+      return { ...failure, postgres_timeout_ms: LOCK_MS };
+    // A timer may fire a little early.
+    return performance.now() - startMs > 0.9 * SQL_MS ? { ...failure, postgres_timeout_ms: SQL_MS } : failure;
+  }
+}
+
+/** A query that fails does not discard the results of the earlier ones. */
+export async function serverFacts(query: Query): Promise<ServerFacts> {
+  const errors: string[] = [];
+  const failed = (what: string) => (error: unknown) => void errors.push(`${what}: ${errorText(error)}`);
+  await query(`set lock_timeout = ${LOCK_MS}`);
+  const postgres = await postgresFacts(query);
+  const workload = await workloadFacts(query).catch(failed('sessions'));
+  const collations = await collationFacts(query, postgres.version).catch(failed('collations'));
+  return { postgres, postgres_error: null, workload, collations, query_errors: errors };
+}

@@ -1,0 +1,139 @@
+// What one member knows about itself.
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
+import { COLLATION_FACTS } from './collations.ts';
+import { OUTDATED_PROGRAM } from './programs.ts';
+import { WORKLOAD_FACTS } from './workload.ts';
+
+const DISK_USE = z.enum(['data', 'wal', 'tablespace', 'state', 'log']);
+export type DiskUse = Shape<typeof DISK_USE>;
+
+/** One file system. */
+const DISK_FACTS = z.object({
+  path: z.string(),
+  uses: z.array(DISK_USE),
+  /** Both exclude the space that is reserved for root. */
+  total_bytes: z.number(),
+  free_bytes: z.number(),
+});
+export type DiskFacts = Shape<typeof DISK_FACTS>;
+
+/** The certificate that expires first in a file. For a file with several authorities, it is the one that expires last. */
+const CERTIFICATE_FACTS = z.object({
+  /** The setting that names the file, such as `restapi.certfile`. */
+  setting: z.string(),
+  path: z.string(),
+  subject: z.string(),
+  expires_at: z.string(),
+});
+export type CertificateFacts = Shape<typeof CERTIFICATE_FACTS>;
+
+/** A standby or another client that streams WAL from this server. */
+export const REPLICATION_ROW = z
+  .object({
+    name: z.string(),
+    client_addr: z.string().nullable(),
+    state: z.string(),
+    sync_state: z.string(),
+    sync_priority: z.number(),
+    write_lag_bytes: z.number().nullable(),
+    flush_lag_bytes: z.number().nullable(),
+    replay_lag_bytes: z.number().nullable(),
+    /** PostgreSQL reports no time while the standby is idle and has caught up. */
+    write_lag_seconds: z.number().nullable(),
+    flush_lag_seconds: z.number().nullable(),
+    replay_lag_seconds: z.number().nullable(),
+  })
+  .meta({ id: 'ReplicationRow' });
+
+export const RECEIVER_FACTS = z
+  .object({
+    status: z.string(),
+    sender_host: z.string().nullable(),
+    sender_port: z.number().nullable(),
+    slot_name: z.string().nullable(),
+    /** WAL that has been received and not yet replayed. */
+    unreplayed_bytes: z.number().nullable(),
+    last_message_seconds: z.number().nullable(),
+  })
+  .meta({ id: 'ReceiverFacts' });
+export type ReceiverFacts = Shape<typeof RECEIVER_FACTS>;
+
+export const SLOT_ROW = z
+  .object({
+    name: z.string(),
+    type: z.enum(['physical', 'logical']),
+    plugin: z.string().nullable(),
+    database: z.string().nullable(),
+    is_active: z.boolean(),
+    is_temporary: z.boolean(),
+    /** reserved, extended, unreserved or lost. */
+    wal_status: z.string().nullable(),
+    retained_bytes: z.number().nullable(),
+    /** The number of transactions by which the slot holds back vacuum. */
+    xmin_age: z.number().nullable(),
+  })
+  .meta({ id: 'SlotRow' });
+export type SlotRow = Shape<typeof SLOT_ROW>;
+
+export const ARCHIVER_FACTS = z
+  .object({
+    /** Whether this server archives in its current role. */
+    is_enabled: z.boolean(),
+    /** WAL is waiting, and the last attempt to archive it failed. */
+    is_failing: z.boolean(),
+    waiting_files: z.number(),
+    oldest_waiting_seconds: z.number().nullable(),
+    archived_count: z.number(),
+    failed_count: z.number(),
+    last_archived_wal: z.string().nullable(),
+    last_archived_at: z.string().nullable(),
+    last_failed_wal: z.string().nullable(),
+    last_failed_at: z.string().nullable(),
+  })
+  .meta({ id: 'ArchiverFacts' });
+export type ArchiverFacts = Shape<typeof ARCHIVER_FACTS>;
+
+const POSTGRES_FACTS = z.object({
+  /** 150018 is 15.18. */
+  version: z.number(),
+  is_in_recovery: z.boolean(),
+  is_replay_paused: z.boolean(),
+  replication: z.array(REPLICATION_ROW),
+  receiver: RECEIVER_FACTS.nullable(),
+  slots: z.array(SLOT_ROW),
+  archiver: ARCHIVER_FACTS,
+  /** `max_wal_size`, and the size of the segments in pg_wal. Kornak 0.3 lacks it. */
+  wal: z.object({ max_bytes: z.number(), size_bytes: z.number(), segment_bytes: z.number() }).optional(),
+  /** The TLS files that the server uses, by parameter name. */
+  tls_files: z.record(z.string(), z.string()),
+});
+export type PostgresFacts = Shape<typeof POSTGRES_FACTS>;
+
+export const MEMBER_FACTS = z
+  .object({
+    member: z.string(),
+    /** The member's clock when the facts were complete, in milliseconds since 1970. */
+    clock_ms: z.number(),
+    disks: z.array(DISK_FACTS),
+    certificates: z.array(CERTIFICATE_FACTS),
+    /** The paths that are missing from `disks` and `certificates` because they could not be read. */
+    unreadable: z.object({ disks: z.array(z.string()), certificates: z.array(z.string()) }).optional(),
+    /** Null if PostgreSQL did not answer. `postgres_error` then has the reason. */
+    postgres: POSTGRES_FACTS.nullable(),
+    postgres_error: z.string().nullable(),
+    /** Set if the reason is that this time limit ran out. */
+    postgres_timeout_ms: z.number().optional(),
+    /** PostgreSQL refused the login because it has no free connection. */
+    is_full: z.boolean().optional(),
+    /** Each is absent if it could not be read, and in Kornak 0.2. */
+    workload: WORKLOAD_FACTS.optional(),
+    collations: COLLATION_FACTS.optional(),
+    outdated_programs: z.array(OUTDATED_PROGRAM).optional(),
+    /** Why `workload` or `collations` is absent although PostgreSQL answered. */
+    query_errors: z.array(z.string()).optional(),
+    /** The alerts have taken `workload` from the previous reading. */
+    is_workload_stale: z.literal(true).optional(),
+  })
+  .meta({ id: 'MemberFacts' });
+export type MemberFacts = Shape<typeof MEMBER_FACTS>;

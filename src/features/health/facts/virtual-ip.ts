@@ -1,0 +1,47 @@
+// The virtual IP of a cluster from `kornakctl setup`, as one member sees it.
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { z } from 'zod';
+import { lateText, orAfter } from '../../../client/time-limits.ts';
+import { recordFromJson } from '../../../core/layout/fields.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { exists, readIfPresent } from '../../../system/write-file.ts';
+import { fromDisk } from './from-disk.ts';
+import type { VirtualIpFacts } from './inspection.ts';
+
+/** Setup writes it on every database node. */
+export const VIRTUAL_IP_FILE = '/etc/kornak/virtual-ip.json';
+/** systemd removes it when keepalived stops. */
+export const KEEPALIVED_DIR = '/run/kornak-keepalived';
+
+const CONNECT_MS = 1_500;
+const RECORD = z.object({
+  version: z.literal(1),
+  address: z.string(),
+  port: z.number().int().min(1).max(65_535),
+  hosts: z.array(z.string()),
+});
+
+export type VirtualIpRecord = z.infer<typeof RECORD>;
+
+/** Undefined if the cluster has none. */
+export async function inspectVirtualIp(): Promise<VirtualIpFacts | undefined> {
+  const text = await fromDisk('virtual IP', () => readIfPresent(VIRTUAL_IP_FILE));
+  const { data } = RECORD.safeParse(recordFromJson(text ?? ''));
+  if (data === undefined) return undefined;
+  const { address, port, hosts } = data;
+  const socket = connect({ host: address, port });
+  const connecting = once(socket, 'connect').then(() => null, reasonOf);
+  const error = await orAfter(connecting, CONNECT_MS, lateText(CONNECT_MS));
+  socket.destroy();
+  return {
+    address,
+    hosts,
+    error,
+    is_held: Object.values(networkInterfaces())
+      .flat()
+      .some((each) => each?.address === address),
+    is_keepalived_stopped: (await fromDisk('keepalived', () => exists(KEEPALIVED_DIR))) === false,
+  };
+}

@@ -1,0 +1,233 @@
+// What applications do to a server: its connections, lock waits and open transactions, and how far vacuum is behind. The query reads
+// shared memory, two small catalogs and a directory. It returns no query text, because these facts end up in notifications.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
+import type { Query } from '../../feature.ts';
+import { jsonRows, selectRow } from '../../query.ts';
+import { seconds } from './postgres-facts.ts';
+
+const CONNECTION_FACTS = z.object({
+  /** `max_connections` without the reserved ones. */
+  limit: z.number(),
+  used: z.number(),
+  idle: z.number(),
+  idle_in_transaction: z.number(),
+  waiting_for_lock: z.number(),
+  top_user: z.string().nullable(),
+});
+export type ConnectionFacts = Shape<typeof CONNECTION_FACTS>;
+
+const CONNECTION_LIMIT = z.object({
+  kind: z.enum(['role', 'database']),
+  name: z.string(),
+  used: z.number(),
+  limit: z.number(),
+});
+
+const SESSION_FACTS = z
+  .object({
+    pid: z.number(),
+    user: z.string().nullable(),
+    database: z.string().nullable(),
+    application: z.string().nullable(),
+    /** For a background process, its type. */
+    state: z.string(),
+    transaction_seconds: z.number().nullable(),
+    state_seconds: z.number().nullable(),
+  })
+  .meta({ id: 'SessionFacts' });
+export type SessionFacts = Shape<typeof SESSION_FACTS>;
+
+const LOCK_QUEUE = z.object({
+  waiting: z.number(),
+  /** How long the statement of the median waiter has run. */
+  wait_seconds: z.number(),
+  /** The session at the head of that waiter's queue. Null if it has just ended, or is a prepared transaction. */
+  blocker: SESSION_FACTS.nullable(),
+  is_blocker_prepared: z.boolean(),
+});
+export type LockQueue = Shape<typeof LOCK_QUEUE>;
+
+const PREPARED_FACTS = z.object({
+  gid: z.string(),
+  owner: z.string().nullable(),
+  database: z.string(),
+  seconds: z.number(),
+  /** The number of all prepared transactions. */
+  total: z.number(),
+});
+
+const DATABASE_AGE = z.object({ database: z.string(), age: z.number() });
+export type DatabaseAge = Shape<typeof DATABASE_AGE>;
+
+const VACUUM_HOLDER = z.object({
+  kind: z.enum(['session', 'standby', 'prepared transaction', 'replication slot']),
+  /** For a session, its pid. */
+  name: z.string(),
+  age: z.number(),
+});
+export type VacuumHolder = Shape<typeof VACUUM_HOLDER>;
+
+const CHECKSUM_FAILURES = z.object({
+  /** Null for the shared catalogs. */
+  database: z.string().nullable(),
+  count: z.number(),
+  seconds_ago: z.number(),
+});
+
+export const WORKLOAD_FACTS = z.object({
+  /** The commits that wait for a standby, and the start of the oldest statement. Null unless that one is stuck. Kornak 0.3 lacks it. */
+  blocked_commits: z.object({ count: z.number(), seconds: z.number(), since: z.string() }).nullish(),
+  connections: CONNECTION_FACTS,
+  /** The CONNECTION LIMIT of a role or a database that is closest to being reached. */
+  fullest_limit: CONNECTION_LIMIT.nullable(),
+  /** Null if no session has waited for a second. */
+  lock_queue: LOCK_QUEUE.nullable(),
+  /** Both leave out vacuum, index builds, backups and dumps. */
+  oldest_transaction: SESSION_FACTS.nullable(),
+  longest_idle_transaction: SESSION_FACTS.nullable(),
+  oldest_prepared: PREPARED_FACTS.nullable(),
+  oldest_xid: DATABASE_AGE,
+  oldest_multixact: DATABASE_AGE,
+  /** Large multixacts use up this space long before their IDs are old. */
+  multixact_members_percent: z.number(),
+  /** The owner of the oldest transaction ID that vacuum must keep. */
+  vacuum_holder: VACUUM_HOLDER.nullable(),
+  /** Most recent first. */
+  checksum_failures: z.array(CHECKSUM_FAILURES),
+});
+export type WorkloadFacts = Shape<typeof WORKLOAD_FACTS>;
+
+function firstRow(select: string): string {
+  return `(select to_json(r) from (${select} limit 1) r)`;
+}
+
+const CONNECTIONS = `
+  select current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+      - coalesce(current_setting('reserved_connections', true)::int, 0) as limit,
+    count(*) as used,
+    count(*) filter (where state = 'idle') as idle,
+    count(*) filter (where state like 'idle in transaction%') as idle_in_transaction,
+    count(*) filter (where wait_event_type = 'Lock') as waiting_for_lock,
+    mode() within group (order by usename) as top_user
+  from activity where backend_type = 'client backend'`;
+
+/** A small limit is meant to be reached, as by a job that must not run twice. */
+const CONNECTION_LIMIT_MIN = 10;
+
+const FULLEST_LIMIT = `
+  select kind, name, count(*) as used, allowed as limit from (
+    select 'role' as kind, rolname as name, rolconnlimit as allowed from pg_authid where not rolsuper
+    union all select 'database', datname, datconnlimit from pg_database) limits
+  join (select unnest(array['role', 'database']) as kind, unnest(array[usename, datname]) as name
+    from activity where backend_type = 'client backend') clients using (kind, name)
+  where allowed >= ${CONNECTION_LIMIT_MIN} group by kind, name, allowed order by count(*)::float / allowed desc`;
+
+const SESSIONS = `
+  select pid, usename as user, datname as database, nullif(application_name, '') as application,
+    coalesce(state, backend_type) as state,
+    ${seconds('now() - xact_start')} as transaction_seconds, ${seconds('now() - state_change')} as state_seconds
+  from activity`;
+
+const TRANSACTIONS = `${SESSIONS}
+  where backend_type = 'client backend' and xact_start is not null
+    and application_name !~ '^(pg_dump|pg_restore|pg_amcheck|pgBackRest|Kornak )'
+    and pid not in (select p.pid from unnest(array['VACUUM', 'CREATE INDEX']) command, pg_stat_get_progress_info(command) p)`;
+
+/** PostgreSQL shows when a statement began, but not when its wait did. So the same commit must still wait a moment later. */
+const BLOCKED_CONFIRM_MS = 750;
+
+function blockedCommits(activity: string): string {
+  return firstRow(`
+    select count(*), min(query_start) as since, ${seconds('now() - min(query_start)')} as seconds
+    from ${activity} where wait_event = 'SyncRep' having min(query_start) < now() - interval '10 seconds'`);
+}
+
+/** Applications wait for advisory locks on purpose, as when they elect a leader. */
+const WAITERS = `
+  select pid, query_start from activity
+  where backend_type = 'client backend' and wait_event_type = 'Lock' and wait_event <> 'advisory'
+    and query_start < now() - interval '1 second'`;
+
+/**
+ * pg_blocking_pids locks the lock manager, so only one chain of blockers is followed, for a few steps. It starts at the median waiter,
+ * which is most likely in the longest queue. A prepared transaction has the pid 0.
+ */
+const CHAIN = `
+  select pid, 0 as depth from median
+  union all
+  select blocker.pid, depth + 1 from chain, lateral (
+    select b.pid from unnest(pg_blocking_pids(chain.pid)) b (pid) left join activity a using (pid)
+    order by a.wait_event_type is not distinct from 'Lock', a.xact_start nulls first limit 1) blocker
+  where depth < 8`;
+
+const LOCK_QUEUE_SQL = `
+  select (select count(*) from waiters) as waiting, ${seconds('now() - query_start')} as wait_seconds,
+    ${firstRow(`${SESSIONS} where pid = (select pid from chain where depth > 0 order by depth desc limit 1)`)} as blocker,
+    exists (select from chain where pid = 0) as is_blocker_prepared
+  from median`;
+
+const PREPARED = `
+  select gid, owner, database, ${seconds('now() - prepared')} as seconds, count(*) over () as total
+  from pg_prepared_xacts order by prepared`;
+
+/** Every snapshot is as old as the oldest running transaction, so among equals the owner of the transaction ID comes first. */
+const VACUUM_HOLDER_SQL = `
+  select kind, name, age(id) as age from (
+    select 'prepared transaction' as kind, gid as name, transaction as id, 0 as rank from pg_prepared_xact()
+    union all select 'session', pid::text, backend_xid, 0 from activity
+    union all select 'session', pid::text, backend_xmin, 1 from activity
+      where backend_type <> 'walsender' and pid not in (select pid from pg_stat_get_progress_info('VACUUM'))
+    union all select 'standby', application_name, backend_xmin, 2 from activity where backend_type = 'walsender'
+    union all select 'replication slot', slot_name::text, unnest(array[s.xmin, catalog_xmin]), 2 from pg_get_replication_slots() s) holders
+  where id is not null order by age desc, rank`;
+
+/** An interrupted DROP DATABASE leaves the connection limit -2. Vacuum ignores such a database. */
+function oldestDatabase(age: string): string {
+  return firstRow(
+    `select datname as database, ${age} as age from pg_database where datconnlimit <> -2 order by 2 desc, 1`,
+  );
+}
+
+/** Up to PostgreSQL 18, there is room for 2^32 members. A file has 32 pages, and 20 bytes hold four members. */
+const MULTIXACT_MEMBERS = `
+  select 100 * count(*) * 32 * (current_setting('block_size')::int / 20 * 4) / ${2 ** 32}
+  from pg_ls_dir('pg_multixact/members') where current_setting('server_version_num')::int < 190000`;
+
+const CHECKSUM_FAILURES_SQL = `
+  select datname as database, checksum_failures as count, ${seconds('now() - checksum_last_failure')} as seconds_ago
+  from pg_stat_database where checksum_failures > 0 order by 3 limit 10`;
+
+const WORKLOAD = `
+  with recursive activity as materialized (
+    select pid, usename, datname, application_name, backend_type, state, wait_event_type, wait_event,
+      xact_start, query_start, state_change, backend_xid, backend_xmin
+    from pg_stat_activity where pid <> pg_backend_pid()),
+  waiters as (${WAITERS}),
+  median as (select * from waiters order by query_start offset (select count(*) / 2 from waiters) limit 1),
+  chain as (${CHAIN}),
+  transactions as (${TRANSACTIONS})
+  select ${firstRow(CONNECTIONS)} as connections,
+    ${firstRow(FULLEST_LIMIT)} as fullest_limit,
+    ${firstRow(LOCK_QUEUE_SQL)} as lock_queue,
+    ${blockedCommits('activity')} as blocked_commits,
+    ${firstRow('select * from transactions order by transaction_seconds desc')} as oldest_transaction,
+    ${firstRow(`select * from transactions where state like 'idle in transaction%' order by state_seconds desc`)} as longest_idle_transaction,
+    ${firstRow(PREPARED)} as oldest_prepared,
+    ${oldestDatabase('age(datfrozenxid)')} as oldest_xid,
+    ${oldestDatabase('mxid_age(datminmxid)')} as oldest_multixact,
+    (${MULTIXACT_MEMBERS}) as multixact_members_percent,
+    ${firstRow(VACUUM_HOLDER_SQL)} as vacuum_holder,
+    ${jsonRows(CHECKSUM_FAILURES_SQL)} as checksum_failures`;
+
+export async function workloadFacts(query: Query): Promise<WorkloadFacts> {
+  const facts = await selectRow<WorkloadFacts>(query, WORKLOAD);
+  if (!facts.blocked_commits) return facts;
+  await sleep(BLOCKED_CONFIRM_MS);
+  const { later } = await selectRow<{ later: WorkloadFacts['blocked_commits'] }>(
+    query,
+    `select ${blockedCommits('pg_stat_activity')} as later`,
+  );
+  return { ...facts, blocked_commits: later?.since === facts.blocked_commits.since ? later : null };
+}

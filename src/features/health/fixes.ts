@@ -1,0 +1,93 @@
+// The commands and sentences that fixes share.
+import { shellCommand } from '../../system/shell-quote.ts';
+import type { Fix } from './condition.ts';
+import type { Snapshot } from './snapshot.ts';
+
+export function ctl(...words: readonly string[]): string {
+  return shellCommand('kornakctl', ...words);
+}
+
+/** On a cluster from setup, the fix goes through the cluster file, because setup overwrites the files on the hosts. */
+export function bySetup({ isFromSetup }: Snapshot, fix: string): Fix {
+  if (isFromSetup !== true) return {};
+  return {
+    fix: `${fix} Run the command where you keep the cluster file.`,
+    commands: [ctl('setup', 'apply', 'cluster.yml')],
+  };
+}
+
+/** `kornakctl setup` runs etcd in its own unit. Restarting the distribution's unit there would start a second, empty etcd. */
+export const SETUP_ETCD_UNIT = 'kornak-etcd';
+
+export function etcdUnit({ hasSetupEtcd }: Snapshot): string {
+  return hasSetupEtcd === true ? SETUP_ETCD_UNIT : 'etcd';
+}
+
+export function restartEtcd(snapshot: Snapshot): string {
+  return shellCommand('systemctl', 'restart', etcdUnit(snapshot));
+}
+
+/** Unlike a restart, it does nothing to a service that is running after all. */
+export function startUnit(unit: string): string {
+  return shellCommand('systemctl', 'start', unit);
+}
+
+/** The members of a cluster are installed alike, so any of them can name the unit of one that is down. */
+export function agentUnit({ members }: Pick<Snapshot, 'members'>): string {
+  const unit = members.map(({ inspection }) => inspection?.agent_unit).find((name) => typeof name === 'string');
+  return unit?.replace(/\.service$/, '') ?? 'kornak';
+}
+
+/** The fix for a timeout that no other evidence confirms as a failure. */
+export function slowFix(hosts: string, cluster: string): Fix {
+  return {
+    fix: `It may only be slow. Check the load of ${hosts} and of this machine, and the network between them. Then ask again with more time.`,
+    commands: [ctl('doctor', cluster, '--timeout', '60s')],
+  };
+}
+
+/** Shows the recent log of one member. */
+export function logsCommand(cluster: string, member: string): string {
+  return ctl('logs', cluster, '--member', member, '--since', '10m');
+}
+
+/** A fix that runs `sql` on a member as the superuser. `kornakctl query` takes no login from a configuration file. */
+export function sqlFix(
+  { cluster, members }: Snapshot,
+  member: string,
+  { fix, sql }: { readonly fix: string; readonly sql: string },
+): Fix {
+  const inspected = members.filter(({ inspection }) => inspection !== undefined);
+  const host = inspected.find(({ name }) => name === member) ?? inspected[0];
+  const { username = 'postgres', password_file: file = null } = host?.inspection?.superuser ?? {};
+  const query = ctl('query', cluster, '--member', member, '--username', username, '--command', sql);
+  if (host === undefined || file === null)
+    return { fix: `${fix} The command asks for the password of ${username}.`, commands: [`${query} --password`] };
+  return {
+    fix: `${fix} Run the command as root on ${host.name}, which has the password file.`,
+    commands: [`PGPASSWORD="$(${shellCommand('cat', file)})" ${query}`],
+  };
+}
+
+export function editCommand(cluster: string, setting: string): string {
+  return ctl('edit-config', cluster, '--set', setting);
+}
+
+/** Turns a hint from the error catalog into a sentence. */
+export function sentence(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
+}
+
+/** A quoted command that takes the name of a cluster next, but has none. */
+const WITHOUT_CLUSTER =
+  /"kornakctl (?:backup [a-z]+|bootstrap|edit-config|events|explain|failover|list|recover|restore|resume)(?="| -)/g;
+
+/** Hints leave out the cluster, so their commands would act on the default one. */
+export function withCluster(hint: string, cluster: string): string {
+  return hint.replaceAll(WITHOUT_CLUSTER, (command) => `${command} ${shellCommand(cluster)}`);
+}
+
+/** The commands that a hint quotes. Use it only if they are steps, and not alternatives. */
+export function commandsIn(hint: string, cluster: string): readonly string[] {
+  return [...withCluster(hint, cluster).matchAll(/"(kornakctl [^"]+)"/g)].map(([, command = '']) => command);
+}

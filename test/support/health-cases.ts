@@ -1,0 +1,378 @@
+// A healthy cluster as doctor measures it, and for each condition a change that causes it. a is the primary, and b its synchronous standby.
+import { memberStatusFrom } from '../../src/client/members/status.ts';
+import type { StoredEvent } from '../../src/core/explain/failover-chain.ts';
+import type { ClusterView, KornakCapabilities, MemberData } from '../../src/core/model/cluster.ts';
+import type { JsonRecord } from '../../src/core/model/json-record.ts';
+import type { OperationRecord } from '../../src/core/operations/record.ts';
+import { BACKUP_ERRORS } from '../../src/errors/features/backup.ts';
+import type { Problem } from '../../src/errors/problem.ts';
+import { emptyStatus } from '../../src/features/backup/report.ts';
+import type { BackupEntry, BackupStatus, RunRecord } from '../../src/features/backup/status.ts';
+import type { ConditionName } from '../../src/features/health/catalog.ts';
+import type { EndpointHealth } from '../../src/features/health/etcd/etcd-health.ts';
+import type { HbaRule, Inspection, VirtualIpFacts } from '../../src/features/health/facts/inspection.ts';
+import type { DiskFacts, MemberFacts, PostgresFacts } from '../../src/features/health/facts/member-facts.ts';
+import type { WorkloadFacts } from '../../src/features/health/facts/workload.ts';
+import { type History, membersFrom, type MemberSnapshot, type Snapshot } from '../../src/features/health/snapshot.ts';
+import type { ProxyStatus } from '../../src/features/routing/status.ts';
+import { alertSettings, healthyView, NOW_MS } from './alert-builders.ts';
+import { at, configKey, member, syncOf } from './core-builders.ts';
+
+const GB = 2 ** 30;
+const NAMES = ['a', 'b', 'c'] as const;
+
+/** Each part is merged into the healthy one. */
+interface MemberChange {
+  readonly key?: Partial<MemberData>;
+  readonly status?: JsonRecord;
+  readonly facts?: Partial<MemberFacts>;
+  readonly postgres?: Partial<PostgresFacts>;
+  readonly workload?: Partial<WorkloadFacts>;
+  readonly inspection?: Partial<Inspection>;
+  readonly virtualIp?: Partial<VirtualIpFacts>;
+  readonly endpoint?: Partial<EndpointHealth>;
+  readonly proxy?: Partial<ProxyStatus>;
+  readonly more?: Partial<MemberSnapshot>;
+  /** Its key has expired. */
+  readonly isGone?: true;
+}
+
+export interface Change extends Partial<Record<(typeof NAMES)[number], MemberChange>> {
+  readonly config?: object;
+  readonly view?: Partial<ClusterView>;
+  readonly alarms?: readonly string[];
+  readonly backup?: Partial<BackupStatus>;
+  readonly history?: Partial<History>;
+  readonly more?: Partial<Snapshot>;
+}
+
+export const CALM: WorkloadFacts = {
+  connections: { limit: 100, used: 89, idle: 80, idle_in_transaction: 0, waiting_for_lock: 0, top_user: 'app' },
+  fullest_limit: null,
+  lock_queue: null,
+  oldest_transaction: null,
+  longest_idle_transaction: null,
+  oldest_prepared: null,
+  oldest_xid: { database: 'shop', age: 200e6 },
+  oldest_multixact: { database: 'shop', age: 400e6 },
+  multixact_members_percent: 55,
+  vacuum_holder: null,
+  checksum_failures: [],
+};
+
+const inDays = (days: number): string => new Date(NOW_MS + days * 86_400_000).toISOString();
+const urlOf = (name: string): string => `https://${name}:8008/patroni`;
+const API = { listen: ':8008', is_authenticated: true, is_restricted: true, is_tls: true, verifies_peers: true };
+const LISTING = { repository: '', stanza: '', encrypted: false, backups: [], restorable: [], gaps: [] };
+const disk = (freeGb: number): DiskFacts => ({
+  path: '/data',
+  uses: ['data', 'wal'],
+  total_bytes: 100 * GB,
+  free_bytes: freeGb * GB,
+});
+const wal = (maxGb: number) => ({ max_bytes: maxGb * GB, size_bytes: GB, segment_bytes: 2 ** 24 });
+const backupAt = (days: number) => ({ label: 'F', finished_at: inDays(days) }) as BackupEntry;
+
+function measured(name: string, change: MemberChange): MemberSnapshot {
+  const document =
+    name === 'a'
+      ? {
+          role: 'primary',
+          xlog: { location: 1e9 },
+          replication: [{ application_name: 'b', state: 'streaming', sync_state: 'sync' }],
+        }
+      : { role: 'replica', xlog: { replayed_location: 1e9 }, replication_state: 'streaming' };
+  const postgres = {
+    is_in_recovery: name !== 'a',
+    replication: [],
+    slots: [],
+    archiver: {},
+    wal: wal(4),
+    ...change.postgres,
+  };
+  const facts: MemberFacts = {
+    member: name,
+    clock_ms: NOW_MS,
+    disks: [disk(50)],
+    certificates: [],
+    postgres: postgres as PostgresFacts,
+    postgres_error: null,
+    workload: { ...CALM, ...change.workload },
+    ...change.facts,
+  };
+  const virtualIp = {
+    address: '10.0.0.9',
+    hosts: NAMES,
+    error: null,
+    is_held: name === 'a',
+    is_keepalived_stopped: false,
+  };
+  return {
+    name,
+    facts,
+    etcdError: null,
+    clock: { minMs: 0, maxMs: 1 },
+    status: memberStatusFrom({ state: 'running', timeline: 1, ...document, ...change.status }),
+    virtualIp: { ...virtualIp, ...change.virtualIp },
+    inspection: {
+      facts,
+      thresholds: null,
+      agent_version: '1',
+      config_file: '/etc/kornak/kornak.yml',
+      superuser: { username: 'postgres', password_file: null },
+      api: API,
+      hba: null,
+      other_services: [],
+      has_setup_etcd: false,
+      inspection_copy: null,
+      unmanaged_primaries: [],
+      alert_channels: 1,
+      ...change.inspection,
+    },
+    ...change.more,
+  };
+}
+
+export function snapshotAfter(change: Change): Snapshot {
+  const present = NAMES.filter((name) => change[name]?.isGone !== true);
+  const keyFor = (name: (typeof NAMES)[number]) =>
+    member(name, {
+      apiUrl: urlOf(name),
+      timeline: 1,
+      xlogLocation: at(1e9),
+      ...(name === 'a' ? { role: 'primary' } : { replicationState: 'streaming' }),
+      ...change[name]?.key,
+    });
+  const view = healthyView({
+    members: present.map(keyFor),
+    config: configKey({ synchronous_mode: true, ...change.config }),
+    sync: { value: syncOf('a', ['b'], 0), revision: 1 },
+    status: { optime: at(1e9), slots: {}, retainSlots: NAMES },
+    ...change.view,
+  });
+  const endpoints = NAMES.map((name): EndpointHealth => ({
+    url: `https://${name}:2379`,
+    state: 'healthy',
+    error: null,
+    member_id: name,
+    version: '3.5',
+    latency_ms: 1,
+    size_bytes: 1,
+    in_use_bytes: 1,
+    quota_bytes: 100,
+    revision: 9,
+    compact_revision: 0,
+    ...change[name]?.endpoint,
+  }));
+  const proxies = NAMES.map((router): ProxyStatus => ({
+    kind: 'haproxy',
+    router,
+    address: '/s',
+    state: 'ok',
+    writesTo: 'a',
+    ...change[router]?.proxy,
+  }));
+  return {
+    cluster: 'shop',
+    nowMs: NOW_MS,
+    limits: alertSettings(),
+    view,
+    members: membersFrom(
+      view,
+      present.map((name) => measured(name, change[name] ?? {})),
+    ),
+    roster: NAMES.map((name) => ({ name, apiUrl: urlOf(name), isForgotten: false })),
+    etcd: { has_quorum: true, member_count: 3, alarms: change.alarms ?? [], endpoints },
+    certificates: [],
+    routing: { primary: 'a', proxies },
+    backup: {
+      ...emptyStatus('a'),
+      configured: true,
+      listing: LISTING,
+      last_backup: backupAt(0),
+      last_attempt: { ...FAILED, ok: true },
+      ...change.backup,
+    },
+    ...change.more,
+  };
+}
+
+const FAILED: RunRecord = { ok: false, member: 'a', started_at: '', finished_at: '', duration_ms: 1 };
+const SESSION = {
+  pid: 7,
+  user: 'app',
+  database: 'shop',
+  application: null,
+  state: 'active',
+  transaction_seconds: 4000,
+  state_seconds: 4000,
+};
+const BROKEN: MemberChange = { key: { replicationState: undefined }, status: { replication_state: undefined } };
+const NO_ADDRESS: MemberChange = { virtualIp: { error: 'EHOSTUNREACH', is_held: false } };
+export const DEAD_MACHINE: MemberChange = {
+  isGone: true,
+  endpoint: { state: 'unreachable', error: 'EHOSTUNREACH' },
+  proxy: { state: 'offline' },
+};
+
+const load = (workload: Partial<WorkloadFacts>): Change => ({ a: { workload } });
+const facts = (more: Partial<MemberFacts>): Change => ({ c: { facts: more } });
+const inspection = (more: Partial<Inspection>): Change => ({ c: { inspection: more } });
+const publishes = (more: Partial<KornakCapabilities>): MemberChange => ({
+  key: { kornak: { protocol: 1, can: [], ...more } },
+});
+const problems = ({ code }: Pick<Problem, 'code'>) => ({
+  problems: [{ code, message: 'it failed', hint: 'repair it' }],
+});
+const sites = (a: string, b: string, c?: string): Change => ({
+  a: { key: { site: a } },
+  b: { key: { site: b } },
+  c: { key: { site: c } },
+});
+const event = (kind: string): StoredEvent => ({
+  kind,
+  member: 'a',
+  wallMs: NOW_MS,
+  wallAt: '',
+  rule: '',
+  text: kind,
+  evidence: { previous: 'b' },
+});
+
+function slot(gb: number, status = 'reserved'): Change {
+  const row = {
+    name: 'cdc',
+    type: 'physical',
+    plugin: null,
+    database: null,
+    is_active: false,
+    is_temporary: false,
+  } as const;
+  return { a: { postgres: { slots: [{ ...row, xmin_age: null, wal_status: status, retained_bytes: gb * GB }] } } };
+}
+
+function hba(more: Partial<HbaRule>): Change {
+  const rule = {
+    line: 1,
+    type: 'hostssl',
+    databases: [],
+    users: [],
+    address: '10.0.0.0',
+    netmask: null,
+    method: 'md5',
+  };
+  return inspection({ hba: { file: '/hba', source: 'member', rules: [{ ...rule, error: null, ...more }] } });
+}
+
+function operation(more: Partial<OperationRecord>): Change {
+  const record = { version: 1, id: '1', kind: 'restore', member: 'a', state: 'running', started_at: '' } as const;
+  return { more: { operations: [{ ...record, requested_by: 'alice', excludes: [], ...more }] } };
+}
+
+export const CAUSES: Readonly<Record<ConditionName, Change>> = {
+  etcd_corrupt: { alarms: ['CORRUPT'] },
+  etcd_unreachable: { c: { more: { etcdError: 'refused' } } },
+  etcd_full: { alarms: ['NOSPACE'] },
+  etcd_quota: { c: { endpoint: { size_bytes: 80 } } },
+  etcd_member_down: { c: { endpoint: { state: 'unreachable' } } },
+  etcd_slow: { c: { endpoint: { latency_ms: 300 } } },
+  etcd_compaction: { a: { endpoint: { revision: 10_000 } } },
+  no_primary: { a: { isGone: true }, view: { leader: undefined } },
+  multiple_primaries: { c: { key: { role: 'primary' }, status: { role: 'primary' } } },
+  failover: {
+    view: { history: { value: [{ timeline: 1, lsn: at(5), reason: '', at: inDays(0), newLeader: 'a' }], revision: 1 } },
+    history: { events: () => [event('leader.acquired'), event('postgres.promoted')] },
+  },
+  restored: {
+    view: { restore: { value: { restored: {} }, revision: 1 } as never },
+    history: { events: () => [event('restore.finished')] },
+  },
+  operation_unfinished: operation({ state: 'interrupted', recovery: 'resume it' }),
+  operation_running: operation({}),
+  paused_too_long: { config: { pause: true }, history: { pausedMs: 7_200_000 } },
+  maintenance_mode: { config: { pause: true }, history: { pausedMs: 7_199_000 } },
+  checks_incomplete: { more: { skipped: [{ subject: 'backups', reason: 'HTTP 401' }] } },
+  queries_failed: facts({ query_errors: ['collations: lock timeout'] }),
+  no_alert_channel: inspection({ alert_channels: 0 }),
+  primary_unhealthy: { a: publishes({ unfit: 'readOnly' }) },
+  member_down: { c: DEAD_MACHINE },
+  member_starting: { c: { key: { state: 'creating replica' }, status: { state: 'creating replica' } } },
+  monitoring_refused: facts({ postgres: null, workload: undefined, postgres_error: 'wrong password' }),
+  postgres_slow: facts({ postgres: null, workload: undefined, postgres_timeout_ms: 2500 }),
+  commits_blocked: load({ blocked_commits: { count: 3, seconds: 12, since: '' } }),
+  no_replica_streaming: { config: { synchronous_mode: false }, b: BROKEN, c: BROKEN },
+  no_sync_standby: { a: { status: { replication: [] } } },
+  sync_degraded: { config: { synchronous_node_count: 2 } },
+  replica_lagging: { c: { key: { xlogLocation: at(1) }, status: { xlog: { replayed_location: 1 } } } },
+  replay_paused: { c: { status: { xlog: { replayed_location: 1e9, paused: true } } } },
+  no_candidate: { b: { key: { tags: { nofailover: true } }, status: { tags: { nofailover: true } } } },
+  sync_not_remote: { ...sites('east', 'east', 'west'), config: { synchronous_cross_site: 'prefer_remote' } },
+  site_unknown: sites('east', 'east'),
+  site_loss: sites('east', 'east', 'west'),
+  connections_exhausted: load({ connections: { ...CALM.connections, used: 100 } }),
+  connections_high: load({ connections: { ...CALM.connections, used: 90 } }),
+  lock_queue: load({ lock_queue: { waiting: 5, wait_seconds: 9, blocker: SESSION, is_blocker_prepared: false } }),
+  idle_transaction: load({ longest_idle_transaction: SESSION }),
+  long_transaction: load({ oldest_transaction: SESSION }),
+  prepared_transaction: load({ oldest_prepared: { gid: 'g', owner: 'app', database: 'shop', seconds: 601, total: 1 } }),
+  proxy_failing: { c: { proxy: { writesTo: 'b' } } },
+  proxy_offline: { c: { proxy: { state: 'offline' } } },
+  pool_queue: { c: { proxy: { kind: 'pgbouncer', waiting: 1, longestWaitSeconds: 5 } } },
+  virtual_ip_down: { a: NO_ADDRESS, b: NO_ADDRESS, c: NO_ADDRESS },
+  virtual_ip_unreachable: { c: NO_ADDRESS },
+  virtual_ip_duplicate: { c: { virtualIp: { is_held: true } } },
+  keepalived_stopped: { c: { virtualIp: { is_keepalived_stopped: true } } },
+  disk_full: facts({ disks: [disk(5)] }),
+  disk_filling: facts({ disks: [disk(15)] }),
+  wal_exceeds_disk: { c: { postgres: { wal: wal(52) } } },
+  slot_filling_disk: slot(51),
+  slot_retention: slot(3),
+  slot_abandoned: slot(0, 'lost'),
+  slot_inactive: slot(1),
+  archiving_failing: {
+    a: { postgres: { archiver: { is_failing: true, waiting_files: 1, last_failed_at: '' } as never } },
+  },
+  inspection_copy: inspection({ inspection_copy: '/copy' }),
+  wraparound_imminent: load({ multixact_members_percent: 86 }),
+  wraparound: load({ multixact_members_percent: 71 }),
+  checksum_failure: load({ checksum_failures: [{ database: null, count: 1, seconds_ago: 9 }] }),
+  collation_mismatch: facts({
+    collations: { libc: '2', icu: null, mismatches: [{ database: 'shop', recorded: '1', actual: '2' }] },
+  }),
+  outdated_binary: facts({ outdated_programs: [{ program: 'etcd', path: '/etcd' }] }),
+  archive_held: { backup: problems(BACKUP_ERRORS.archiveHeld) },
+  archive_gap: {
+    backup: { ...problems(BACKUP_ERRORS.walMissing), listing: { ...LISTING, gaps: [{ is_covered: false } as never] } },
+  },
+  backup_unusable: { backup: { problems: [BACKUP_ERRORS.noBackup()], last_backup: null, last_attempt: FAILED } },
+  backup_too_old: { backup: { last_backup: backupAt(-2) } },
+  expiry_failing: { backup: problems(BACKUP_ERRORS.retentionOverdue) },
+  drill_failed: { backup: { last_drill: FAILED } },
+  verify_failed: { backup: { last_verify: FAILED } },
+  member_cannot_archive: {
+    backup: { members: [{ name: 'c', problem: BACKUP_ERRORS.memberCannotArchive({ member: 'c' }) }] },
+  },
+  backup_problem: { backup: problems(BACKUP_ERRORS.restartPending) },
+  no_backups: { more: { backup: 'off' } },
+  competing_service: inspection({ other_services: [{ kind: 'systemd-unit', name: 'patroni.service', file: '/unit' }] }),
+  settings_rejected: { c: publishes({ settings: { refusedLocal: 'work_mem is invalid' } as never }) },
+  pending_restart: { c: { status: { pending_restart: true } } },
+  clock_skew: { c: { more: { clock: { minMs: 5000, maxMs: 5001 } } } },
+  version_mismatch: inspection({ agent_version: '2' }),
+  platform_mismatch: { c: { endpoint: { version: '3.6' } } },
+  certificate_expiry_imminent: {
+    more: { certificates: [{ member: null, url: 'https://c:2379', subject: '', expires_at: inDays(1) }] },
+  },
+  certificate_expiring: facts({
+    certificates: [{ setting: 'ctl.cacert', path: '/crt', subject: '', expires_at: inDays(8) }],
+  }),
+  api_exposed: inspection({ api: { ...API, is_authenticated: false, is_restricted: false } }),
+  api_unauthenticated: inspection({ api: { ...API, is_authenticated: false } }),
+  hba_invalid: hba({ error: 'invalid method' }),
+  hba_trust: hba({ method: 'trust' }),
+  hba_local_trust: hba({ method: 'trust', type: 'local' }),
+  hba_world_open: hba({ address: 'all' }),
+  hba_without_tls: hba({ type: 'host' }),
+  peers_unverified: inspection({ api: { ...API, verifies_peers: false } }),
+  firewall_missing: inspection({ is_firewall_missing: true }),
+};

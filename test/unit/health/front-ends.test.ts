@@ -1,0 +1,179 @@
+// Each front end gets only the parts of a snapshot that it measures itself.
+import { describe, expect, test } from 'vitest';
+import { checkResult } from '../../../src/features/alerts/cli/check-result.ts';
+import { runbookText } from '../../../src/features/alerts/cli/runbook.ts';
+import { ruleFile } from '../../../src/features/alerts/prometheus/rules.ts';
+import { overviewOf } from '../../../src/features/dashboard/state/overview.ts';
+import { findingsOf } from '../../../src/features/dashboard/state/report-readers.ts';
+import { CONDITION_NAMES, CONDITIONS, doctorIds } from '../../../src/features/health/catalog.ts';
+import { membersFrom, type MemberSnapshot, primariesOf, type Snapshot } from '../../../src/features/health/snapshot.ts';
+import { type Finding, verdictOf } from '../../../src/features/health/verdict.ts';
+import { reportLines } from '../../../src/features/monitor/cli/print-report.ts';
+import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
+import { alertSettings, ledger, located, NO_HISTORY, probe, snapshotFor } from '../../support/alert-builders.ts';
+import { CAUSES, type Change, DEAD_MACHINE, snapshotAfter } from '../../support/health-cases.ts';
+
+const RULES = (
+  ruleFile(alertSettings()) as { groups: { rules: { labels: object; annotations: { runbook: string } }[] }[] }
+).groups.flatMap(({ rules }) => rules);
+
+/** What the alerts of one member find. */
+function alertsOn(self: MemberSnapshot, full: Snapshot, change: Change): readonly Finding[] {
+  const { cluster, nowMs, limits, view, roster, routing, etcd, certificates, backup } = full;
+  const members = full.members.map(({ name, key, status, facts, etcdError, virtualIp }) => ({
+    name,
+    key,
+    ...(primariesOf(full).length !== 1 || name === 'a' ? { status } : {}),
+    ...(name === self.name && { facts, etcdError, virtualIp }),
+    ...(typeof self.virtualIp?.error === 'string' && { virtualIp }),
+  }));
+  const history = { ...NO_HISTORY, ...change.history };
+  const ofLeader = self.name === 'a' && { etcd, certificates, backup };
+  return verdictOf({ cluster, nowMs, limits, view, roster, routing, members, history, ...ofLeader }).findings;
+}
+
+function frontEnds(change: Change) {
+  const full = snapshotAfter(change);
+  const { cluster, nowMs, limits, view } = full;
+  const answers = full.members.map((self) => {
+    const findings = alertsOn(self, full, change);
+    const report = {
+      version: 1,
+      member: self.name,
+      seesPrimary: true,
+      findings,
+      channels: [],
+      ledger: ledger(),
+    } as const;
+    return {
+      probe: { name: self.name, status: self.status },
+      report: { ...report, replicaLagBytes: limits.replicaLagBytes },
+    };
+  });
+  const doctor = diagnose(full);
+  const issues = findingsOf(doctor);
+  const { etcd } = doctor;
+  const dashboard = overviewOf({
+    snapshot: {
+      cluster,
+      nowMs,
+      limits,
+      view,
+      members: membersFrom(
+        view,
+        answers.map((answer) => answer.probe),
+      ),
+    },
+    reports: {
+      findings: { state: 'ok', value: issues },
+      quorum: { state: 'ok', value: etcd && { ...etcd, dependsOn: etcd.depends_on } },
+    },
+    lastView: view,
+    etcdSeenAt: nowMs,
+    mayStraddleSwitchover: false,
+  });
+  const alerts = [...new Set(answers.flatMap(({ report }) => report.findings.map(({ alert }) => alert)))];
+  return { doctor, issues, dashboard, alerts, check: checkResult(located(view), answers) };
+}
+
+test('a healthy cluster is healthy everywhere', () => {
+  expect(frontEnds({})).toMatchObject({
+    doctor: { findings: [], notes: [] },
+    alerts: [],
+    check: { state: 'OK' },
+    dashboard: { verdict: { level: 'ok' } },
+  });
+});
+
+test.each(CONDITION_NAMES)('all front ends agree on %s', async (name) => {
+  const { severity, quiet } = CONDITIONS[name];
+  const level = severity === 'info' ? 'ok' : severity;
+  const { doctor, issues, dashboard, alerts, check } = frontEnds(CAUSES[name]);
+  const notifies = quiet === undefined;
+
+  // Doctor sees one moment, and so no past event.
+  const isPast = CAUSES[name].history?.events !== undefined;
+  const found = [...doctor.findings, ...(doctor.notes ?? [])].filter(({ id }) => doctorIds(name).includes(id));
+  expect(new Set(found.map((each) => each.severity))).toEqual(
+    new Set(isPast ? [] : [severity === 'info' ? 'notice' : severity]),
+  );
+  expect(found.some(({ condition }) => condition === name)).toBe(!isPast && name !== 'paused_too_long');
+  expect(doctor.status).toBe(level);
+  expect(reportLines(doctor).join('\n')).not.toMatch(/undefined|NaN|\[object/);
+
+  expect(notifies ? alerts.filter((alert) => alert === name) : alerts).toEqual(notifies ? [name] : []);
+  expect(check.state).toBe(notifies ? level.toUpperCase() : 'OK');
+  expect(check.problems.some(({ alert }) => alert === name)).toBe(notifies && level !== 'ok');
+  const rule = RULES.find(({ annotations }) => annotations.runbook.endsWith(` ${name}`));
+  expect(rule?.labels).toEqual(notifies ? { severity } : undefined);
+
+  expect(issues[0]?.level ?? 'info').toBe(severity);
+  expect(notifies || level === 'critical' ? [level] : [level, 'ok']).toContain(dashboard.verdict.level);
+
+  const entry = await runbookText(name);
+  expect(entry.split('\n')[2]?.toLowerCase()).toMatch(
+    new RegExp(`^${severity}${notifies ? '\\.' : ', without a notification'}`),
+  );
+  for (const id of [name.replaceAll('_', '-'), ...doctorIds(name)]) expect(await runbookText(id)).toContain(entry);
+  for (const id of isPast ? [] : doctorIds(name)) expect(entry).toContain(`"${id}"`);
+});
+
+describe('one dead machine', () => {
+  const { doctor, issues, check, dashboard } = frontEnds({ c: DEAD_MACHINE });
+
+  test('is one finding with its consequences', () => {
+    expect(doctor.findings.map(({ id, caused_by: cause }) => [id, cause])).toEqual([
+      ['member-missing', undefined],
+      ['etcd-member-down', 'member_down/c'],
+      ['proxy-offline', 'member_down/c'],
+    ]);
+    expect(reportLines(doctor).at(-1)).toMatch(/: 1 warning$/);
+    expect(issues.map(({ consequences }) => consequences?.length)).toEqual([2]);
+    expect(check.summary).toBe(
+      'main: member down (c): c is no longer registered in etcd (also: etcd member down, proxy not reporting)',
+    );
+  });
+
+  test("leaves no failover after the loss of the primary's machine", () => {
+    expect(dashboard.verdict.sentence).toContain('no failover is possible if the machine of a fails');
+    expect(dashboard.etcd.degraded).toBe('2 of 3 members');
+  });
+
+  test('does not explain a failure on another machine', () => {
+    const other = frontEnds({ c: DEAD_MACHINE, b: { proxy: { state: 'offline' } } });
+    expect(other.issues).toHaveLength(2);
+    expect(other.check.summary).toContain('HAProxy on b');
+  });
+
+  test('comes after the commits that it blocks', () => {
+    const strict = frontEnds({
+      ...CAUSES.no_sync_standby,
+      ...CAUSES.etcd_full,
+      b: DEAD_MACHINE,
+      config: { synchronous_mode_strict: true },
+    });
+    expect(strict.issues.map(({ subject }) => subject)).toEqual(['commits_blocked/', 'etcd_full/', 'member_down/b']);
+    expect(strict.check.summary).toMatch(/^main: commits blocked/);
+    expect(strict.dashboard.verdict.sentence).toContain('commits blocked');
+  });
+});
+
+test.each([false, true])(
+  "without etcd's majority, doctor says first that there is no primary (timeouts: %s)",
+  (isLate) => {
+    const members = [
+      ...['a', 'b'].map((name) => probe(name, { isReachable: false, isLate })),
+      probe('c', { isStreaming: false }),
+    ];
+    const { findings } = diagnose(snapshotFor({ members, lastLeader: 'a', etcdError: 'no leader' }));
+    expect(findings.map(({ id }) => id).slice(0, 2)).toEqual(['no-primary', 'etcd-unavailable']);
+  },
+);
+
+test.each(CONDITION_NAMES)('on a cluster from setup, the fix of %s edits no file that setup overwrites', (name) => {
+  const { findings, notes = [] } = diagnose({ ...snapshotAfter(CAUSES[name]), isFromSetup: true, hasSetupEtcd: true });
+  const fixes = [...findings, ...notes].flatMap(({ fix, commands }) => [fix, ...commands]).join('\n');
+  expect(fixes).not.toMatch(
+    /kornakctl reload|in the file of|its file\b|kornak\.yml|etcd3\.|--auto-compaction|routing forget/,
+  );
+});
