@@ -22,7 +22,7 @@ test.skipIf(refused !== undefined)(`disk_filling (${refused ?? 'on a loop device
     await quiet(member);
     const firing = nextFiring(http, 'disk_filling', member);
     await disk.fill();
-    expect((await firing).summary).toMatch(/disk\/data is (9\d|100)% full/);
+    expect((await firing).summary).toMatch(/disk\/data on \w+ is (9\d|100)% full/);
     disk.unfill();
     await expectResolved(http, await firing);
   } finally {

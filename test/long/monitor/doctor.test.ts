@@ -231,7 +231,7 @@ describe('storage', () => {
     const restore = await change(replica, { log: { dir: disk.path } });
     await disk.fill();
     const finding = await doctor.finds('disk-space');
-    expect(finding.evidence[0]).toContain(disk.path);
+    expect(finding.summary).toContain(disk.path);
     await doctor.follow(finding);
     disk.unfill();
     await doctor.findsNothing();
