@@ -30,7 +30,12 @@ function note(member: TestMember, text: string): Promise<unknown> {
 
 it('reports nothing on a healthy cluster', async () => {
   await new Doctor(leader.file).findsNothing();
-  expect(await cluster.ctl('doctor')).toMatchObject({ code: 0, stdout: 'Cluster demo (a, b): no problems found\n' });
+  expect(await cluster.ctl('doctor')).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(
+      /^NOTICE no-alert-channel[^]*NOTICE no-backups[^]*\(a, b\): no problems found\n$/,
+    ) as string,
+  });
   expect(await cluster.ctl('doctor', 'other')).toMatchObject({ code: 3, stdout: '' });
 });
 

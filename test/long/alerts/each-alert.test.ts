@@ -159,7 +159,7 @@ test('certificate_expiring, for PostgreSQL and the dashboard', async () => {
   await until('the alert names both certificates', async () => {
     const summary = (await alertsStatus(replica)).alerts[0]?.summary ?? '';
     const files = [`${cert} (ssl_cert_file)`, `${copy} (kornak.dashboard.certfile)`];
-    return files.every((file) => summary.includes(`${file} expires in 2 d`));
+    return files.every((file) => summary.includes(`${file} on ${replica.name} expires in 2 d`));
   });
   await issue(365);
   await expectResolved(http, await firing);

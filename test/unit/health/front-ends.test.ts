@@ -10,7 +10,15 @@ import { membersFrom, type MemberSnapshot, primariesOf, type Snapshot } from '..
 import { type Finding, verdictOf } from '../../../src/features/health/verdict.ts';
 import { reportLines } from '../../../src/features/monitor/cli/print-report.ts';
 import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
-import { alertSettings, ledger, located, NO_HISTORY, probe, snapshotFor } from '../../support/alert-builders.ts';
+import {
+  alertSettings,
+  ledger,
+  located,
+  NO_HISTORY,
+  NOW_MS,
+  probe,
+  snapshotFor,
+} from '../../support/alert-builders.ts';
 import { CAUSES, type Change, DEAD_MACHINE, snapshotAfter } from '../../support/health-cases.ts';
 
 const RULES = (
@@ -176,4 +184,9 @@ test.each(CONDITION_NAMES)('on a cluster from setup, the fix of %s edits no file
   expect(fixes).not.toMatch(
     /kornakctl reload|in the file of|its file\b|kornak\.yml|etcd3\.|--auto-compaction|routing forget/,
   );
+});
+
+test('one failed request of a member to etcd is only a warning in doctor', () => {
+  const change = { c: { status: { dcs_last_seen: NOW_MS / 1000 - 5 }, more: { etcdError: 'timeout' } } };
+  expect(diagnose(snapshotAfter(change)).findings).toMatchObject([{ id: 'member-without-etcd', severity: 'warning' }]);
 });

@@ -7,6 +7,7 @@ import { bySetup, etcdUnit, logsCommand, slowFix, startUnit } from '../fixes.ts'
 import { isServing, type Snapshot } from '../snapshot.ts';
 import { hostOf, membersAt } from '../topology.ts';
 
+const BRIEF_MS = 15_000;
 const SLOW_MS = 200;
 const QUOTA_CRITICAL_PERCENT = 95;
 /** A cluster under load adds about 2,000 revisions an hour. */
@@ -71,11 +72,18 @@ export const ETCD_CONDITIONS = {
   },
   etcd_slow: {
     title: 'etcd slow',
+    ids: ['etcd-slow', 'member-without-etcd'],
     severity: 'warning',
     about: 'cluster',
     quiet: 'covered',
     hint: "check the network and the load of the etcd hosts. Give etcd a disk that PostgreSQL's writes do not saturate",
-    detect: wholeCluster((snapshot) => unconfirmedOutage(snapshot) ?? (snapshot.etcd && latency(snapshot.etcd))),
+    detect: wholeCluster(
+      (snapshot) =>
+        unconfirmedOutage(snapshot) ?? [
+          ...withoutEtcd(true, snapshot),
+          ...(snapshot.etcd ? latency(snapshot.etcd) : []),
+        ],
+    ),
   },
   etcd_compaction: {
     title: 'etcd not compacted',
@@ -110,16 +118,23 @@ function reviveCommands(endpoints: readonly EndpointHealth[], unit: string): rea
 }
 
 function unreachable(snapshot: Snapshot): Symptoms {
-  const { etcd, etcdError, members, cluster } = snapshot;
+  const { etcd, etcdError, members } = snapshot;
   if (etcdError !== undefined && etcd?.has_quorum !== true)
     return unconfirmedOutage(snapshot) ? undefined : [outage(snapshot)];
   if (members.every((member) => member.etcdError === undefined)) return undefined;
+  return withoutEtcd(false, snapshot);
+}
+
+/** While the observer reaches etcd, a member that did so a moment ago may only have had one request time out. */
+function withoutEtcd(isBrief: boolean, snapshot: Snapshot): readonly Symptom[] {
+  const { members, cluster, view, nowMs } = snapshot;
   const file =
     snapshot.isFromSetup === true
       ? 'restore its settings with "kornakctl setup apply cluster.yml"'
       : 'correct the etcd3 section of its file';
-  return members.flatMap(({ name, etcdError: error }) => {
-    if (typeof error !== 'string') return [];
+  return members.flatMap(({ name, etcdError: error, status }) => {
+    const isRecent = view !== undefined && Math.abs(nowMs - (status?.etcdSeenAtMs ?? 0)) < BRIEF_MS;
+    if (typeof error !== 'string' || isRecent !== isBrief) return [];
     return {
       id: 'member-without-etcd',
       member: name,
@@ -215,7 +230,7 @@ function membersDown(etcd: EtcdHealth, snapshot: Snapshot): Symptoms {
     }));
 }
 
-function latency(etcd: EtcdHealth): Symptoms {
+function latency(etcd: EtcdHealth): readonly Symptom[] {
   const slow = healthy(etcd).filter(({ latency_ms: ms }) => (ms ?? 0) > SLOW_MS);
   const summary = 'etcd is slow, which delays a failover and can make the leader lose its lease';
   const evidence = slow.map(

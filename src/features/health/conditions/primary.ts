@@ -43,9 +43,11 @@ function asked({ members }: Snapshot): readonly MemberSnapshot[] {
   return members.filter((member) => member.status !== undefined || isSilent(member));
 }
 
-/** For each member that answered, whether it streams. */
+/** For each member that knows its state, whether it streams. */
 function streaming({ members }: Snapshot): readonly boolean[] {
-  return members.flatMap(({ status }) => (status === undefined ? [] : [status.replicationState === 'streaming']));
+  return members.flatMap(({ status }) =>
+    status === undefined || status.state === 'unknown' ? [] : [status.replicationState === 'streaming'],
+  );
 }
 
 /** A member whose agent does not answer may still accept writes, so the alert is not resolved meanwhile. */
