@@ -448,6 +448,12 @@ describe('a standby that cannot finish starting', () => {
     expect([given.rule, given.job?.kind]).toEqual(['M30', 'stop']);
   });
 
+  test('is given the new leader even if the agent has yet to withdraw a vote', () => {
+    const alone = { postgres: starting, unsettled: new Set(['vote'] as const) };
+    expect(ruled({ ...alone, job: running(start, LIMITS.startAloneMs + 1) }).rule).toBe('J10');
+    expect(ruled(alone).rule).toBe('R10');
+  });
+
   test('is waited for if it may still finish', () => {
     expect(ruled({ postgres: starting, job: running(start, 1_000) }).rule).toBe('J20');
     const fits = {

@@ -1,8 +1,9 @@
 import type { FollowTarget, Job } from '../../model/job.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { isCloneSource } from '../bootstrap/clone-source.ts';
-import { memberOf } from '../context.ts';
+import { leaderServes, memberOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { targetToFollow } from '../slots/slot-context.ts';
 import { remoteTarget } from '../standby-cluster/remote.ts';
 import { leaderToStartWith } from './rules-down.ts';
 import { whyStartCannotFinish } from '../replica/rules-heal.ts';
@@ -64,9 +65,14 @@ function startedWithout(ctx: Context, job: Extract<Job, { kind: 'startStandby' }
   const why = whyStartCannotFinish(ctx, forMs);
   if (why !== undefined) return `PostgreSQL cannot finish starting: ${why}`;
   if (forMs <= LIMITS.startAloneMs) return undefined;
-  const leader = leaderToStartWith(ctx)?.member;
+  const leader = (leaderToStartWith(ctx) ?? upstreamAfterWithdrawal(ctx))?.member;
   if (leader === undefined || leader === job.follow?.member) return undefined;
   return `PostgreSQL cannot finish starting without WAL from the new leader ${leader}`;
+}
+
+/** A new agent may not stream until it has withdrawn any vote of its predecessor, and it does not do that while a job runs. */
+function upstreamAfterWithdrawal(ctx: Context): FollowTarget | undefined {
+  return ctx.leader?.name !== ctx.me && leaderServes(ctx) ? targetToFollow(ctx) : undefined;
 }
 
 function cancel(ctx: Context): Ruling | undefined {
