@@ -1,6 +1,7 @@
 import { constants } from 'node:fs';
 import { lstat, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { withReserve } from './disk-reserve.ts';
 
 export interface FileOwner {
   readonly uid: number;
@@ -31,7 +32,11 @@ export async function replaceIfChanged(target: FileTarget, before: string | unde
   return true;
 }
 
-async function put(target: FileTarget, content: string | Uint8Array): Promise<void> {
+function put(target: FileTarget, content: string | Uint8Array): Promise<void> {
+  return withReserve(dirname(target.path), () => putOnce(target, content));
+}
+
+async function putOnce(target: FileTarget, content: string | Uint8Array): Promise<void> {
   count += 1;
   const temporary = `${dirname(target.path)}/.kornak-${process.pid}-${count}.tmp`;
   // An agent that died may have left this file, and in a container the next agent has the same pid.

@@ -1,12 +1,13 @@
 import { isAbsolute, join } from 'node:path';
 import type { VolumeHealth } from '../../core/model/health.ts';
 import type { DataDirectory } from '../../core/model/local-postgres.ts';
-import { type Seen, unknown } from '../../core/model/seen.ts';
+import { known, type Seen, unknown } from '../../core/model/seen.ts';
 import { StorageWatch, type Watched } from '../health/storage-watch.ts';
 import type { PostgresOptions } from '../options.ts';
 import { DiskHelper } from './disk-helper.ts';
 import { look } from './look.ts';
 import type { DirectoryFacts } from './protocol.ts';
+import { ReserveKeeper } from './reserve-keeper.ts';
 
 /** Determines which directories are monitored. */
 export interface DisksState {
@@ -25,12 +26,14 @@ export class Disks {
   readonly #state: () => DisksState;
   readonly #helper: DiskHelper | undefined;
   readonly #watch: StorageWatch | undefined;
+  readonly #reserve: ReserveKeeper;
   #noted: DisksState | undefined;
 
   constructor(options: PostgresOptions, state: () => DisksState, onChange: (what: string) => void) {
     const { diskProgram, clock } = options;
     this.#options = options;
     this.#state = state;
+    this.#reserve = new ReserveKeeper(options);
     this.#helper = diskProgram === undefined ? undefined : new DiskHelper(diskProgram, clock);
     this.#watch = this.#helper && new StorageWatch(this.#helper, clock, () => this.#watched(), onChange);
   }
@@ -46,6 +49,7 @@ export class Disks {
     const before = this.#noted;
     this.#noted = state;
     if (before?.runs !== state.runs || before.data !== state.data || before.logs !== state.logs) this.#watch?.tick();
+    this.#reserve.note(state.runs ? known(this.health())?.find(({ use }) => use === 'data') : undefined);
   }
 
   health(): Seen<readonly VolumeHealth[]> {
@@ -53,6 +57,7 @@ export class Disks {
   }
 
   close(): void {
+    this.#reserve.close();
     this.#watch?.close();
     this.#helper?.close();
   }
