@@ -45,6 +45,7 @@ import { inspectRemote, remoteState } from './status/inspect-remote.ts';
 import { localPlace, replicationPlace } from './sql/sql-places.ts';
 import { cannotConnectNow, type Sql, SqlConnection } from './sql/sql-connection.ts';
 import { StatusReader } from './status/status-reader.ts';
+import { ChecksumWatch } from './health/checksum-watch.ts';
 import { ServerProbe } from './health/server-probe.ts';
 import { exists } from '../system/write-file.ts';
 import { jobHas } from '../core/model/job-kinds.ts';
@@ -71,6 +72,7 @@ export class LocalServer implements Postgres {
   readonly #logicalSlots: LogicalSlotTender;
   readonly #listeners: ((what: string) => void)[] = [];
   readonly #disks: Disks;
+  readonly #checksums: ChecksumWatch;
   readonly #probe: ServerProbe | undefined;
   /** Separate queues for operations that touch the disks, because each kind can hang on its own. */
   readonly #looks = new OneAtATime();
@@ -108,6 +110,7 @@ export class LocalServer implements Postgres {
     this.#stalls = new StallWatch(options);
     this.#refused = new RefusedReceiver(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
+    this.#checksums = new ChecksumWatch(options);
     const isWatched = options.diskProgram !== undefined;
     const postmasterNow = (): PostmasterId | undefined => this.#postmaster.find();
     this.#probe = isWatched ? new ServerProbe(options.clock, localPlace(options), postmasterNow) : undefined;
@@ -409,8 +412,10 @@ export class LocalServer implements Postgres {
     try {
       // Queued, because finding a standby's timeline reads files in pg_wal.
       const answer = await this.#asks.run(() => this.#reader.read(postmaster, deadline), deadline);
-      if (answer !== undefined) this.#probe?.noteAnswer();
-      return answer === undefined ? unknown(UNRESPONSIVE.message) : seen(answer.value, this.#options.clock.bootMs());
+      if (answer === undefined) return unknown(UNRESPONSIVE.message);
+      this.#probe?.noteAnswer();
+      this.#checksums.consider();
+      return seen(answer.value, this.#options.clock.bootMs());
     } catch (error) {
       this.#refusesConnections = cannotConnectNow(error);
       if (isLoginRefusal(error)) this.#loginRefused = withHint(loginRefusal(this.#options, reasonOf(error)));

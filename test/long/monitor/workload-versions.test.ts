@@ -35,7 +35,7 @@ describe.for(installed)('facts on PostgreSQL %i', (version) => {
   function facts(place: Partial<SqlPlace> = {}): ReturnType<typeof serverFacts> {
     const deadline = deadlineIn(realClock, 20_000);
     return withConnection({ ...localPlace(server.options), ...place }, 'test', deadline, (connection) =>
-      serverFacts((text, values = []) => connection.query({ text, values: [...values] }, deadline)),
+      serverFacts((text, values = []) => connection.query({ text, values: [...values] }, deadline), server.options),
     );
   }
 

@@ -1,3 +1,4 @@
+import type { RecordPlace } from '../../../postgres/health/checksum-failures.ts';
 import { isTooManyConnections, SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import type { LocalMember, Query } from '../../feature.ts';
 import { errorText } from '../../query.ts';
@@ -46,12 +47,13 @@ export async function collectMemberFacts(member: LocalMember): Promise<MemberFac
 /** If even the reserved connections are used, a WAL sender runs the queries. */
 async function askServer(member: LocalMember): Promise<ServerFacts> {
   const startMs = performance.now();
+  const ask = (query: Query): Promise<ServerFacts> => serverFacts(query, member);
   let isFull = false;
   try {
-    return await member.sql({ timeoutMs: SQL_MS }, serverFacts).catch((error: unknown) => {
+    return await member.sql({ timeoutMs: SQL_MS }, ask).catch((error: unknown) => {
       isFull = isTooManyConnections(error);
       if (!isFull) throw error;
-      return member.sql({ timeoutMs: SQL_MS, asWalSender: true }, serverFacts);
+      return member.sql({ timeoutMs: SQL_MS, asWalSender: true }, ask);
     });
   } catch (error) {
     const failure = { postgres: null, postgres_error: errorText(error), is_full: isFull };
@@ -63,12 +65,12 @@ async function askServer(member: LocalMember): Promise<ServerFacts> {
 }
 
 /** A query that fails does not discard the results of the earlier ones. */
-export async function serverFacts(query: Query): Promise<ServerFacts> {
+export async function serverFacts(query: Query, place: RecordPlace): Promise<ServerFacts> {
   const errors: string[] = [];
   const failed = (what: string) => (error: unknown) => void errors.push(`${what}: ${errorText(error)}`);
   await query(`set lock_timeout = ${LOCK_MS}`);
   const postgres = await postgresFacts(query);
-  const workload = await workloadFacts(query).catch(failed('sessions'));
+  const workload = await workloadFacts(query, place, failed('checksum failures')).catch(failed('sessions'));
   const collations = await collationFacts(query, postgres.version).catch(failed('collations'));
   return { postgres, postgres_error: null, workload, collations, query_errors: errors };
 }

@@ -3,8 +3,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
+import {
+  CHECKSUM_QUERY,
+  recordChecksumFailures,
+  type RecordPlace,
+} from '../../../postgres/health/checksum-failures.ts';
 import type { Query } from '../../feature.ts';
-import { jsonRows, selectRow } from '../../query.ts';
+import { selectRow } from '../../query.ts';
+import { fromDisk } from './from-disk.ts';
 import { seconds } from './postgres-facts.ts';
 
 const CONNECTION_FACTS = z.object({
@@ -94,7 +100,7 @@ export const WORKLOAD_FACTS = z.object({
   multixact_members_percent: z.number(),
   /** The owner of the oldest transaction ID that vacuum must keep. */
   vacuum_holder: VACUUM_HOLDER.nullable(),
-  /** Most recent first. */
+  /** Those that have not been repaired, most recent first. */
   checksum_failures: z.array(CHECKSUM_FAILURES),
 });
 export type WorkloadFacts = Shape<typeof WORKLOAD_FACTS>;
@@ -195,10 +201,6 @@ const MULTIXACT_MEMBERS = `
   select 100 * count(*) * 32 * (current_setting('block_size')::int / 20 * 4) / ${2 ** 32}
   from pg_ls_dir('pg_multixact/members') where current_setting('server_version_num')::int < 190000`;
 
-const CHECKSUM_FAILURES_SQL = `
-  select datname as database, checksum_failures as count, ${seconds('now() - checksum_last_failure')} as seconds_ago
-  from pg_stat_database where checksum_failures > 0 order by 3 limit 10`;
-
 const WORKLOAD = `
   with recursive activity as materialized (
     select pid, usename, datname, application_name, backend_type, state, wait_event_type, wait_event,
@@ -219,10 +221,35 @@ const WORKLOAD = `
     ${oldestDatabase('mxid_age(datminmxid)')} as oldest_multixact,
     (${MULTIXACT_MEMBERS}) as multixact_members_percent,
     ${firstRow(VACUUM_HOLDER_SQL)} as vacuum_holder,
-    ${jsonRows(CHECKSUM_FAILURES_SQL)} as checksum_failures`;
+    (${CHECKSUM_QUERY}) as checksums`;
 
-export async function workloadFacts(query: Query): Promise<WorkloadFacts> {
-  const facts = await selectRow<WorkloadFacts>(query, WORKLOAD);
+const DAMAGED_DATABASES_MAX = 10;
+
+/** `onError` gets problems with the member's record of checksum failures. */
+export async function workloadFacts(
+  query: Query,
+  place: RecordPlace,
+  onError: (error: unknown) => void,
+): Promise<WorkloadFacts> {
+  type Row = Omit<WorkloadFacts, 'checksum_failures'> & { readonly checksums: string };
+  const { checksums, ...facts } = await selectRow<Row>(query, WORKLOAD);
+  const damaged = await fromDisk(`checksums ${place.stateDir}`, () =>
+    recordChecksumFailures(place, checksums, onError),
+  );
+  // An empty list would end the alert.
+  if (damaged === undefined) throw new Error(`could not read the record of checksum failures in ${place.stateDir}`);
+  const failures = damaged
+    .toSorted((a, b) => b.failed - a.failed)
+    .slice(0, DAMAGED_DATABASES_MAX)
+    .map(({ name, count, failed }) => ({
+      database: name,
+      count,
+      seconds_ago: Math.max(0, Date.now() / 1000 - failed),
+    }));
+  return confirmBlockedCommits(query, { ...facts, checksum_failures: failures });
+}
+
+async function confirmBlockedCommits(query: Query, facts: WorkloadFacts): Promise<WorkloadFacts> {
   if (!facts.blocked_commits) return facts;
   await sleep(BLOCKED_CONFIRM_MS);
   const { later } = await selectRow<{ later: WorkloadFacts['blocked_commits'] }>(
