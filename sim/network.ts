@@ -16,6 +16,8 @@ export class Network {
   /** Share of watch events that get an additional long delay. */
   lateWatchRate = 0;
   sites: SiteOptions | undefined;
+  /** By member: the mean extra delay of WAL on its links, or Infinity if they drop large packets. */
+  readonly walDelaysMs = new Map<string, number>();
 
   constructor(agenda: Agenda, chance: Chance) {
     this.agenda = agenda;
@@ -35,6 +37,7 @@ export class Network {
 
   repairAll(): void {
     this.blocked.clear();
+    this.walDelaysMs.clear();
     this.lossRate = 0;
     this.slowRate = 0;
     this.lateWatchRate = 0;
@@ -42,6 +45,16 @@ export class Network {
 
   isOpen(from: string, to: string): boolean {
     return this.blocked.size === 0 || !this.blocked.has(`${from}>${to}`);
+  }
+
+  dropsLargePackets(from: string, to: string): boolean {
+    return this.walDelaysMs.get(from) === Infinity || this.walDelaysMs.get(to) === Infinity;
+  }
+
+  /** Draws the extra delay of one batch of WAL on a slow link. */
+  walDelayMs(from: string, to: string): number {
+    const meanMs = this.walDelaysMs.get(from) ?? this.walDelaysMs.get(to);
+    return meanMs === undefined || meanMs === Infinity ? 0 : this.chance.between(0, 2 * meanMs);
   }
 
   /** Draws the latency of one message. */

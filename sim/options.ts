@@ -5,6 +5,14 @@ import type { PgBehavior } from './database/world.ts';
 
 export type Disturbance = 'replica-and-etcd-leader-cut' | 'etcd-stall' | 'agent-restart' | 'agent-freeze';
 
+export type GrayFault =
+  | 'standby-loses-wal'
+  | 'standby-slow'
+  | 'all-slow'
+  | 'standby-disks-stall'
+  | 'primary-loses-wal'
+  | 'all-lose-wal';
+
 export interface SiteOptions {
   /** The site of each member. */
   readonly members: Readonly<Record<string, string | undefined>>;
@@ -37,6 +45,8 @@ export interface Options {
   readonly etcdElectionTimeoutMs?: number;
   /** Repeated throughout the run, and checked by invariant A3. */
   readonly disturbance?: Disturbance;
+  /** Happens once, and is checked by invariant A5. `random` mixes such faults with the others. */
+  readonly grayFault?: GrayFault | 'random';
   /** Mean time between agent upgrades. Absent: no upgrades. */
   readonly upgradesEveryMs?: number;
   /** Mean time between restarts of all agents that have given a failsafe grant. Absent: this happens only by chance. */

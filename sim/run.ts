@@ -2,6 +2,7 @@ import { Convergence } from './check/convergence.ts';
 import type { Violation } from './check/violation.ts';
 import { watchHangs } from './check/hang-watch.ts';
 import { Cluster } from './cluster/cluster.ts';
+import { grayLinks } from './fault/gray-links.ts';
 import { Injector } from './fault/injector.ts';
 import { lostDisks } from './fault/lost-disks.ts';
 import { ProgramPauses } from './fault/program-pauses.ts';
@@ -94,6 +95,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const upgrading = upgrades(cluster, new Chance(options.seed ^ 0x1f83d9ab));
   const restarts = restartsUnderGrant(cluster, new Chance(options.seed ^ 0x5be0cd19));
   const losses = lostDisks(cluster, new Chance(options.seed ^ 0x9b05688c));
+  const gray = grayLinks(cluster, new Chance(options.seed ^ 0x59f111f1));
   const disturbing = disturbances(cluster, new Chance(options.seed ^ 0x428a2f98));
   const restoring = restores(cluster, new Chance(options.seed ^ 0x71374491));
   const siteFaults = options.sites && new SiteFaults(cluster, new Chance(options.seed ^ 0x923f82a4), options.sites);
@@ -105,6 +107,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   await advance(cluster, options.faultyMs, events);
   for (const faults of [rare, standbyPeriods, pauses, upgrading, restarts, losses, disturbing, restoring, siteFaults])
     faults?.end();
+  gray.end();
   injector.heal();
   const healedAtMs = cluster.agenda.nowMs;
   await untilHealthy(cluster, healedAtMs + options.healingMs, events);
@@ -114,7 +117,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
 function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
   if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
-  const placed = seed >= FIRST_SEED_WITH_SITES ? withSites(chosen) : chosen;
+  const placed = withGrayLinks(seed >= FIRST_SEED_WITH_SITES ? withSites(chosen) : chosen);
   return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(withRestores(placed))))));
 }
 
@@ -140,6 +143,11 @@ function withUpgrades(options: Options): Options {
 function withRestarts(options: Options): Options {
   const isChosen = options.seed % 11 === 7 && options.isFailsafe;
   return isChosen ? { ...options, restartsUnderGrantEveryMs: 2 * options.faultEveryMs } : options;
+}
+
+/** In one seed of seven, if synchronous mode is on. */
+function withGrayLinks(options: Options): Options {
+  return options.seed % 7 === 3 && options.isSynchronous ? { ...options, grayFault: 'random' } : options;
 }
 
 /** In one seed of thirteen, if synchronous mode is on. */

@@ -51,6 +51,7 @@ export class Ledger {
   readonly terms: Term[] = [];
   current: Term | undefined;
   sync: SyncState = NO_SYNC;
+  syncWrites = 0;
   private request: FailoverRequest | undefined;
   /** Names in /failsafe. */
   failsafe: readonly string[] = [];
@@ -102,7 +103,8 @@ export class Ledger {
       if (key === this.keys.failover)
         this.request = event.kind === 'put' ? decodeFailover(event.keyValue.value).value : undefined;
       if (key === this.keys.failsafe) this.noteFailsafe(event.kind === 'put' ? event.keyValue.value : undefined);
-      if (key === this.keys.sync) this.sync = event.kind === 'put' ? decodeSync(event.keyValue.value).value : NO_SYNC;
+      if (key === this.keys.sync)
+        this.noteSync(event.kind === 'put' ? decodeSync(event.keyValue.value).value : NO_SYNC);
     }
   }
 
@@ -132,6 +134,11 @@ export class Ledger {
       if (each.name !== leader) break;
       each.grantedUntilMs = Math.max(each.grantedUntilMs, Math.min(...all));
     }
+  }
+
+  private noteSync(sync: SyncState): void {
+    this.sync = sync;
+    this.syncWrites += 1;
   }
 
   private noteMember(name: string, text: string | undefined): void {

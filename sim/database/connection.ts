@@ -7,6 +7,8 @@ import type { PgServer, WalReceiver, WalSender } from './world.ts';
 const RESEND_MS = 300;
 /** Number of consecutive silent checks after which the connection times out. */
 const CHECKS = 3;
+/** The first batches of WAL on a connection count as small, so a standby can start streaming on a link that drops large packets. */
+const SMALL_BATCHES = 50;
 
 /**
  * A replication connection: WAL in one direction and acknowledgements in the other. Each end stays open until it learns
@@ -25,6 +27,8 @@ export class Connection implements WalSender {
   names: SyncNames | undefined;
   /** A new walsender inherits the postmaster's current settings. */
   hasRead = true;
+  retransmissions = 0;
+  private batches = 0;
   private isSending = false;
   private isAcknowledging = false;
   private silentChecks = 0;
@@ -50,6 +54,7 @@ export class Connection implements WalSender {
     const snapshot = this.sender.log();
     if (this.flushedLsn >= snapshot.lsn) return;
     this.isSending = true;
+    this.batches += 1;
     this.transmit(this.sender, this.receiver.server, () =>
       whenResponsive(this.receiver.server.host.disk, () =>
         this.receiver.server.process.run(() => {
@@ -119,9 +124,14 @@ export class Connection implements WalSender {
   /** A connection loses nothing: data is retransmitted until it arrives or one end closes. */
   private transmit(from: PgServer, to: PgServer, arrive: () => void): void {
     const { network, agenda } = this.sender.world;
-    agenda.after(network.betweenMs(from.host.name, to.host.name), () => {
+    const ends = [from.host.name, to.host.name] as const;
+    const isWal = from === this.sender;
+    agenda.after(network.betweenMs(...ends) + (isWal ? network.walDelayMs(...ends) : 0), () => {
       if (!this.isSenderOpen && !this.isReceiverOpen) return;
-      if (to.process.alive && network.isOpen(from.host.name, to.host.name)) arrive();
+      const isTooLarge = isWal && this.batches > SMALL_BATCHES && network.dropsLargePackets(...ends);
+      const isLost = isTooLarge || !network.isOpen(...ends);
+      if (isWal) this.retransmissions = isLost ? this.retransmissions + 1 : 0;
+      if (to.process.alive && !isLost) arrive();
       else if (from.process.alive)
         agenda.after(RESEND_MS, () => from.process.run(() => this.transmit(from, to, arrive)));
     });

@@ -55,7 +55,7 @@ function reach(target: FollowTarget, place: JobPlace): PgServer | undefined {
   const other = world.hosts.get(target.upstream.host);
   if (other?.server === undefined || !other.server.process.canRun() || other.server.phase !== 'up') return undefined;
   const isOpen = world.network.isOpen(host.name, other.name) && world.network.isOpen(other.name, host.name);
-  return isOpen ? other.server : undefined;
+  return isOpen && !world.network.dropsLargePackets(host.name, other.name) ? other.server : undefined;
 }
 
 async function clone(job: JobOf<'clone'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {

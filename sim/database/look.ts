@@ -162,6 +162,7 @@ function sendersOf(server: PgServer): readonly Sender[] {
       replayLsn: standby && isReplayBlocked(standby) ? lsn(Math.min(each.flushedLsn, standby.replayed().lsn)) : flushed,
       slot: each.slot,
       hasReadSettings: each.hasRead,
+      retransmissions: each.retransmissions,
     };
   });
 }

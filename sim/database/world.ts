@@ -73,6 +73,7 @@ export interface WalSender {
   readonly state: 'catchup' | 'streaming';
   readonly flushedLsn: number;
   readonly isSenderOpen: boolean;
+  readonly retransmissions: number;
   names: SyncNames | undefined;
   hasRead: boolean;
   pump(): void;

@@ -1,8 +1,8 @@
 import { lsnFrom } from '../core/layout/fields.ts';
 import { request as requestPlain } from 'node:http';
 import { request as requestTls } from 'node:https';
-import type { PeerStatus } from '../core/model/observation.ts';
-import { type Seen, seen, unknown } from '../core/model/seen.ts';
+import type { PeerAnswer } from '../core/model/observation.ts';
+import { seen, unknown } from '../core/model/seen.ts';
 import type { Clock } from '../ports/clock.ts';
 import { patienceOf } from '../api/http/after-reading.ts';
 import { apiClient, type ApiClientOptions, httpUrlFrom, trust, withPath } from '../api/client.ts';
@@ -19,7 +19,7 @@ const refusalShown = 200;
 
 export type HttpAnswer =
   | { readonly kind: 'ok'; readonly status: number; readonly body: string }
-  | { readonly kind: 'silent'; readonly why: string };
+  | { readonly kind: 'silent'; readonly why: string; readonly wasConnected?: true };
 
 /** GET with a timeout, for any status. Sends no password, because these endpoints need none. */
 export function httpGet(
@@ -43,9 +43,12 @@ export function httpGet(
       response.on('error', (error) => silent(error.message));
       response.on('end', () => resolve({ kind: 'ok', status: response.statusCode ?? 0, body }));
     });
-    request.on('error', (error) =>
-      silent(error.name === 'AbortError' ? `no answer within ${budgetMs} ms` : error.message),
-    );
+    let wasConnected = false;
+    request.on('socket', (socket) => socket.once('connect', () => (wasConnected = true)));
+    request.on('error', (error) => {
+      if (error.name !== 'AbortError') return silent(error.message);
+      resolve({ kind: 'silent', why: `no answer within ${budgetMs} ms`, ...(wasConnected && { wasConnected }) });
+    });
     request.end();
   });
 }
@@ -60,11 +63,11 @@ export class HttpPeers implements Peers {
     this.access = access;
   }
 
-  async probe(apiUrl: string, budgetMs: number): Promise<Seen<PeerStatus>> {
+  async probe(apiUrl: string, budgetMs: number): Promise<PeerAnswer> {
     // Date the result by the request: the state may have changed since the response was sent.
     const askedMs = this.#clock.bootMs();
     const answer = await httpGet(apiUrl, budgetMs, this.access);
-    if (answer.kind === 'silent') return unknown(answer.why);
+    if (answer.kind === 'silent') return { ...answer, kind: 'unknown' };
     // Ignore the status code, which is only the result of a health check.
     const status = peerStatusFrom(answer.body);
     return status === undefined

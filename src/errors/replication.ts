@@ -146,6 +146,16 @@ export const REPLICATION_ERRORS = {
     message: 'the postmaster has exited, but PostgreSQL processes still use the data directory ({count}); killing them',
     hint: 'processes that survive SIGKILL usually wait for storage; check the disk, or reboot the host',
   }),
+  primaryLinkBroken: defineError({
+    code: 'KN8210',
+    message: 'the network loses the WAL that the primary sends to {standbys}; {member} can take over',
+    hint: 'check the MTU, the packet loss and the firewall of this host; the member rejoins as a replica when its link works',
+  }),
+  standbyReplaced: defineError({
+    code: 'KN8221',
+    message: 'synchronous standby {member} {symptom} while another standby keeps up; replacing it',
+    hint: 'check the disk and the load of that member, and the MTU and the packet loss of its network link',
+  }),
 
   // Replication
   walRemoved: defineError({

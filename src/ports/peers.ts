@@ -1,8 +1,7 @@
 import type { Lsn } from '../core/model/lsn.ts';
-import type { Seen } from '../core/model/seen.ts';
 import type { Beat, PostgresSign } from '../core/model/leader-signs.ts';
 import type { Upstream } from '../core/model/local-postgres.ts';
-import type { PeerStatus } from '../core/model/observation.ts';
+import type { PeerAnswer } from '../core/model/observation.ts';
 
 /** Requests a failsafe grant from a member. All fields except `own` are Patroni's. */
 export interface GrantRequest {
@@ -51,7 +50,7 @@ export interface BeatSink {
 /** Requests to the other members. */
 export interface Peers {
   /** The status of the member at `apiUrl`, or the reason why it was not available within `budgetMs`. */
-  probe(apiUrl: string, budgetMs: number): Promise<Seen<PeerStatus>>;
+  probe(apiUrl: string, budgetMs: number): Promise<PeerAnswer>;
   /** Sends POST /failsafe to the member at `apiUrl`. A timeout counts as refused. */
   askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer>;
   /** Sends DELETE /failsafe, which Patroni does not support. Delivery is optional, because a grant expires by itself. */

@@ -13,6 +13,7 @@ import { note } from './memory/note.ts';
 import { peersToAsk } from './failover/peers-to-ask.ts';
 import { withReplayTarget } from './server/rules-before-stop.ts';
 import { untilRestartMs } from './server/rules-restart.ts';
+import { noteLink } from './server/broken-link.ts';
 import { situationOf } from './situation-of.ts';
 import { withReadiness } from './slots/slots-ready.ts';
 import { releaseReportedOnce } from './memory/report-once.ts';
@@ -66,7 +67,11 @@ function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe
 
 /** Runs after the other memory updates, because it depends on them. */
 function withSuspicion(ctx: Context): Context {
-  const mem = revised(ctx.mem, { suspicion: noteSuspicion(ctx), streamingPeers: noteStreamingPeers(ctx) });
+  const mem = revised(ctx.mem, {
+    suspicion: noteSuspicion(ctx),
+    streamingPeers: noteStreamingPeers(ctx),
+    link: noteLink(ctx),
+  });
   return mem === ctx.mem ? ctx : { ...ctx, mem };
 }
 

@@ -70,6 +70,8 @@ export interface Sender {
    * where walsenders release no commits: on a standby, or while `synchronous_standby_names` is empty.
    */
   readonly hasReadSettings: boolean;
+  /** How often in a row TCP has sent data again without an acknowledgement. Measured only while several standbys are stalled. */
+  readonly retransmissions?: number | undefined;
 }
 
 export interface Slot {

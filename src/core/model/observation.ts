@@ -114,6 +114,9 @@ export interface PeerStatus {
   readonly watchdogFailed: boolean;
 }
 
+/** `wasConnected`: the request timed out after the member's host had accepted the connection. */
+export type PeerAnswer = Seen<PeerStatus> & { readonly wasConnected?: boolean };
+
 /** How the leader key disappeared, as far as this member knows. */
 export interface Vacancy {
   readonly sinceMs: number;
@@ -178,7 +181,7 @@ export interface Observation {
   /** The last finished job, until the core has seen it. */
   readonly ended: FinishedJob | undefined;
   /** The newest answer of each member probed in the last few seconds. Its time is that of the request. */
-  readonly peers: ReadonlyMap<string, Seen<PeerStatus>>;
+  readonly peers: ReadonlyMap<string, PeerAnswer>;
   /** Writes whose outcome is unknown: settled by writing again, never by reading. */
   readonly unsettled: ReadonlySet<'sync' | 'vote' | 'failsafe' | 'release'>;
   readonly grant: GrantView;

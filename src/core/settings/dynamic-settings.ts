@@ -150,7 +150,14 @@ export const DYNAMIC_SETTINGS = {
   failoverOnCrash: flag({
     key: 'kornak.failover_on_crash',
     default: true,
-    description: 'Fail over to a synchronous standby as soon as the primary crashes, if pg_rewind can be used.',
+    description:
+      'Fail over to a synchronous standby as soon as the primary crashes, if pg_rewind can be used, and when its network link stops carrying WAL.',
+  }),
+  replaceSlowStandby: flag({
+    key: 'kornak.replace_slow_standby',
+    default: false,
+    description:
+      'Replace a synchronous standby that keeps delaying commits while an equally preferred one is fast. New clusters are created with this on.',
   }),
   lastLeaderWaitMs: optionalDuration({
     key: 'kornak.last_leader_wait',

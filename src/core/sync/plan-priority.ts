@@ -19,11 +19,21 @@ function keptVoters({ snapshot }: SyncContext, chosen: readonly string[]): reado
   return leastQuorum(kept, snapshot) === 0 ? kept : [];
 }
 
+/** A slow voter stays until its replacement is in /sync, so that a failover remains possible throughout. */
+function chosenNow({ input, snapshot: { sync }, active }: SyncContext): readonly string[] {
+  const count = Math.max(1, input.count);
+  const best = active.slice(0, count);
+  if (best.every((name) => sync.voters.includes(name))) return best;
+  const isSlowVoter = (name: string): boolean =>
+    sync.voters.includes(name) && input.laggards?.get(name)?.cause === 'slow';
+  return [...best, ...active.slice(count).filter((name) => isSlowVoter(name))];
+}
+
 /** Priority mode: commits wait for all chosen standbys, and any of them may be promoted. */
 export function planPriority(context: SyncContext): SyncMove | undefined {
-  const { input, snapshot, active } = context;
+  const { snapshot } = context;
   const { me, sync } = snapshot;
-  const chosen = active.slice(0, Math.max(1, input.count)).toSorted();
+  const chosen = chosenNow(context).toSorted();
   const kept = keptVoters(context, chosen);
   const setting = settingMove(context, { names: chosen, count: chosen.length }, formatSyncNames(chosen));
 

@@ -8,7 +8,7 @@ import { formatAnyOf } from './sync-names.ts';
 import type { SyncState } from '../model/cluster.ts';
 
 /** All standbys that acknowledge commits. Those tagged `nofailover` are included only if there are too few others. */
-function electorate({ input, active, nofailover }: SyncContext): readonly string[] {
+export function electorate({ input, active, nofailover }: SyncContext): readonly string[] {
   const able = active.filter((name) => !nofailover.has(name));
   const unable = active.filter((name) => nofailover.has(name));
   return [...able, ...unable.slice(0, Math.max(0, input.count - able.length))];

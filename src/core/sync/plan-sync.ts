@@ -2,7 +2,7 @@ import type { SyncState } from '../model/cluster.ts';
 import type { SyncSnapshot } from './sync-snapshot.ts';
 import { chooseBySite } from './cross-site.ts';
 import { planPriority } from './plan-priority.ts';
-import { planQuorum } from './plan-quorum.ts';
+import { electorate, planQuorum } from './plan-quorum.ts';
 import { acknowledgingStandbys, type Standby, withinLag } from './standbys.ts';
 import { strictHold } from './strict-hold.ts';
 import type { SyncInput, SyncMove, SyncContext } from './sync-move.ts';
@@ -55,11 +55,18 @@ function snapshotOf(input: SyncInput, leader: string, standbys: readonly Standby
   };
 }
 
+/** Leaves out as many stalled standbys as others can replace, so that commits never wait for fewer because of a stall. */
+function withoutStalled(standbys: readonly Standby[], { laggards, count }: SyncInput): readonly Standby[] {
+  const stalled = standbys.filter(({ name }) => laggards?.get(name)?.cause === 'stalled');
+  const replaced = new Set(stalled.toReversed().slice(0, Math.max(0, standbys.length - count)));
+  return standbys.filter((standby) => !replaced.has(standby));
+}
+
 function contextOf(input: SyncInput, leader: string): SyncContext {
   const holding = acknowledgingStandbys({ ...input, voters: input.sync.value.voters });
   const snapshot = snapshotOf(input, leader, holding);
   // A standby that lags too much is not waited for, but still counts for the commits that it has.
-  const there = withinLag(holding, input).map(({ name }) => name);
+  const there = withoutStalled(withinLag(holding, input), input).map(({ name }) => name);
   const expected = snapshot.sync.voters.filter(
     (name) =>
       input.expected.has(name) &&
@@ -73,6 +80,12 @@ function contextOf(input: SyncInput, leader: string): SyncContext {
     active: chooseBySite([...there, ...expected], input),
     nofailover: new Set(input.members.filter(({ nofailover }) => nofailover).map(({ name }) => name)),
   };
+}
+
+/** The standbys that `synchronous_standby_names` lists once all changes are made. */
+export function chosenStandbys(input: SyncInput): readonly string[] {
+  const context = contextOf(input, input.me);
+  return input.mode === 'quorum' ? electorate(context) : context.active.slice(0, input.count);
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { PrimaryStatus, Sender } from '../model/local-postgres.ts';
 import type { Lsn } from '../model/lsn.ts';
+import type { LagWatch } from '../model/memory/sync.ts';
 import { isSameName } from './sync-names.ts';
 
 /** A member that is eligible as a synchronous standby: running, not the leader, and not tagged `nosync`. */
@@ -21,6 +22,7 @@ export interface Acknowledging {
   readonly slotOf: (name: string) => string | undefined;
   /** Standbys whose connection looks alive but is dead. */
   readonly stalled: ReadonlySet<string>;
+  readonly laggards?: LagWatch['laggards'];
   readonly voters: readonly string[];
 }
 
@@ -87,7 +89,7 @@ export function withinLag(
 
 /**
  * All standbys that acknowledge commits, regardless of lag, best first: those that can be promoted, then by priority,
- * then current voters (to avoid needless changes), then the most advanced.
+ * then those that keep up, then current voters (to avoid needless changes), then the most advanced.
  */
 export function acknowledgingStandbys(of: Acknowledging): readonly Standby[] {
   const all = of.members
@@ -95,10 +97,12 @@ export function acknowledgingStandbys(of: Acknowledging): readonly Standby[] {
     .map((member) => standbyOf(member, of))
     .filter((standby) => standby !== undefined);
   const isVoter = ({ name }: Standby): number => (of.voters.some((voter) => isSameName(voter, name)) ? 0 : 1);
+  const isLaggard = ({ name }: Standby): number => Number(of.laggards?.has(name) === true);
   return all.toSorted(
     (a, b) =>
       Number(a.nofailover) - Number(b.nofailover) ||
       b.priority - a.priority ||
+      isLaggard(a) - isLaggard(b) ||
       isVoter(a) - isVoter(b) ||
       Number(b.lsn > a.lsn) - Number(a.lsn > b.lsn) ||
       (a.name < b.name ? -1 : 1),

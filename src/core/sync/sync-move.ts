@@ -1,6 +1,6 @@
 import type { Keyed, SyncState } from '../model/cluster.ts';
 import type { PrimaryStatus } from '../model/local-postgres.ts';
-import type { SyncMark } from '../model/memory/sync.ts';
+import type { LagWatch, SyncMark } from '../model/memory/sync.ts';
 import type { SitePolicy } from '../model/sites.ts';
 import type { SynchronousMode } from '../settings/dynamic-config.ts';
 import type { SyncSnapshot } from './sync-snapshot.ts';
@@ -22,6 +22,7 @@ export interface SyncInput {
   readonly slotOf: (name: string) => string | undefined;
   /** Members whose connection looks alive but is dead. */
   readonly stalled: ReadonlySet<string>;
+  readonly laggards?: LagWatch['laggards'];
   /** Members that a newly promoted leader gives time to connect. */
   readonly expected: ReadonlySet<string>;
   /**

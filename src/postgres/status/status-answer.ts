@@ -28,6 +28,7 @@ const sender = z
       .nullable()
       .transform((user) => user ?? ''),
     clientAddress: z.string().nullable(),
+    clientPort: z.number().nullish(),
     state: z
       .string()
       .nullable()
@@ -45,7 +46,7 @@ const sender = z
     replayLsn: optionalLsn,
     slot: optionalText,
   })
-  .transform(({ pid, ...row }) => ({ pid, row }));
+  .transform(({ pid, clientPort, ...row }) => ({ pid, clientPort, row }));
 
 const flag = z
   .boolean()
@@ -117,6 +118,7 @@ const receiver = z.object({
 const statusAnswer = z.object({
   standby: z.boolean(),
   version: z.number(),
+  port: z.number().optional(),
   startedAt: z.string(),
   loadedAt: z.string(),
   syncNames: z.string(),

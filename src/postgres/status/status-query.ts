@@ -5,7 +5,7 @@ const SLOTS = `(SELECT coalesce(json_agg(row_to_json(r) ORDER BY slot_name), '[]
 /** A connection's slot is matched by pid, because a name does not identify a standby. */
 const SENDERS = `(SELECT coalesce(json_agg(json_build_object(
     'pid', s.pid, 'name', s.application_name, 'user', s.usename, 'clientAddress', host(s.client_addr), 'state', s.state,
-    'syncState', s.sync_state, 'syncPriority', s.sync_priority, 'writeLsn', s.write_lsn::text,
+    'clientPort', s.client_port, 'syncState', s.sync_state, 'syncPriority', s.sync_priority, 'writeLsn', s.write_lsn::text,
     'flushLsn', s.flush_lsn::text, 'replayLsn', s.replay_lsn::text, 'slot', p.slot_name) ORDER BY s.application_name, s.pid), '[]')
   FROM pg_stat_replication s
   LEFT JOIN pg_replication_slots p ON p.active_pid = s.pid AND p.slot_type = 'physical'
@@ -31,6 +31,7 @@ export const STATUS_QUERY = `WITH role AS MATERIALIZED (SELECT pg_is_in_recovery
 SELECT json_build_object(
   'standby', standby,
   'version', current_setting('server_version_num')::int,
+  'port', current_setting('port')::int,
   'startedAt', pg_postmaster_start_time(),
   'loadedAt', extract(epoch FROM pg_conf_load_time())::text,
   'syncNames', current_setting('synchronous_standby_names'),

@@ -10,6 +10,7 @@ import { localPlace } from '../sql/sql-places.ts';
 import type { ConfigurationFiles } from '../conf/configuration-files.ts';
 import type { PostgresOptions } from '../options.ts';
 import { StandingConnection } from '../sql/standing-connection.ts';
+import { Retransmissions } from '../health/retransmissions.ts';
 import type { ServerAccess } from './server-access.ts';
 import { type HeldWal, StandbyTimeline } from './standby-timeline.ts';
 import { StartupParameters } from './startup-parameters.ts';
@@ -30,6 +31,7 @@ export class StatusReader {
   readonly #standing: StandingConnection;
   readonly #checkpointer: CheckpointerRead;
   readonly #walsenders = new WalsendersRead();
+  readonly #retransmissions: Retransmissions;
   readonly #timeline: StandbyTimeline;
   readonly #unreadable: UnreadableWal;
   #server: string | undefined;
@@ -46,6 +48,7 @@ export class StatusReader {
     const place = localPlace(options);
     this.#checkpointer = new CheckpointerRead(() => files.syncPeriod);
     this.#place = place;
+    this.#retransmissions = new Retransmissions(options.clock);
     this.#receivers = receivers;
     this.#standing = new StandingConnection(place, onLost);
     this.#timeline = new StandbyTimeline(options.dataDir, place);
@@ -135,6 +138,7 @@ export class StatusReader {
   }
 
   #primary(answer: StatusAnswer): PrimaryStatus {
+    this.#retransmissions.note(answer);
     return {
       kind: 'primary',
       timeline: Number.parseInt(answer.walFile?.slice(0, 8) ?? '0', 16),
@@ -142,6 +146,7 @@ export class StatusReader {
       senders: answer.senders.map(({ pid, row }) => ({
         ...row,
         hasReadSettings: this.#walsenders.hasRead(answer, pid),
+        retransmissions: this.#retransmissions.of(pid),
       })),
       slots: answer.slots,
       sync: {

@@ -1,6 +1,6 @@
-import type { PeerStatus } from '../../core/model/observation.ts';
+import type { PeerAnswer } from '../../core/model/observation.ts';
 import type { PeerAddress } from '../../core/model/plan.ts';
-import { type Seen, unknown } from '../../core/model/seen.ts';
+import { unknown } from '../../core/model/seen.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Peers } from '../../ports/peers.ts';
 import { BUDGETS } from '../budgets.ts';
@@ -10,7 +10,7 @@ const KEPT_MS = 5_000;
 
 interface Asked {
   readonly askedMs: number;
-  readonly answer: Seen<PeerStatus>;
+  readonly answer: PeerAnswer;
 }
 
 /** Requests other members' status in parallel and in the background, so that an unresponsive member delays nothing. */
@@ -24,7 +24,7 @@ export class Probes {
   }
 
   /** The newest answer of each member, unless it is too old. */
-  all(): ReadonlyMap<string, Seen<PeerStatus>> {
+  all(): ReadonlyMap<string, PeerAnswer> {
     const sinceMs = this.parts.clock.bootMs() - KEPT_MS;
     const fresh = [...this.answers].filter(([, { askedMs }]) => askedMs >= sinceMs);
     return new Map(fresh.map(([name, { answer }]) => [name, answer]));

@@ -404,11 +404,16 @@ describe('the default of failsafe_mode', () => {
   };
 
   test('is on for a cluster that Kornak bootstraps', () => {
-    expect(written(view(born), { ttl: 30 })).toEqual({ ttl: 30, failsafe_mode: true });
+    expect(written(view(born), { ttl: 30 })).toEqual({
+      ttl: 30,
+      failsafe_mode: true,
+      kornak: { replace_slow_standby: true },
+    });
   });
 
   test('can be overridden in the bootstrap configuration', () => {
-    expect(written(view(born), { failsafe_mode: false })).toEqual({ failsafe_mode: false });
+    const given = { failsafe_mode: false, kornak: { replace_slow_standby: false } };
+    expect(written(view(born), given)).toEqual(given);
   });
 
   test('is not added to an existing cluster', () => {

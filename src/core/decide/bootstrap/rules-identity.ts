@@ -1,3 +1,4 @@
+import { isRecord } from '../../model/json-record.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import { type Context, type Rule, type Ruling, startJob } from '../context.ts';
@@ -95,11 +96,14 @@ function claimName(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A cluster that Kornak initializes has failsafe mode on, unless the configuration file sets it. */
+/** A cluster that Kornak initializes has failsafe mode on and replaces slow standbys, unless the configuration file says otherwise. */
 function initialConfig(ctx: Context, view: ClusterView): Readonly<Record<string, unknown>> {
   const { initialConfig: given } = ctx.obs.self;
   const isNew = view.initialize.value === '' && view.bootstrapper === ctx.me;
-  return isNew && given['failsafe_mode'] === undefined ? { ...given, failsafe_mode: true } : given;
+  if (!isNew) return given;
+  const { failsafe_mode = true } = given;
+  const kornak = given['kornak'] ?? {};
+  return { ...given, failsafe_mode, kornak: isRecord(kornak) ? { replace_slow_standby: true, ...kornak } : kornak };
 }
 
 /**

@@ -4,6 +4,7 @@ import { LIMITS } from '../limits.ts';
 import { allowsHandover, deferralMs, isHandedOver } from './handover.ts';
 import { standbysToAsk } from './rules-crash.ts';
 import { votersToAsk } from '../lease/isolation.ts';
+import { successorsToAsk } from '../server/broken-link.ts';
 
 /**
  * The members whose status to request now. Requests begin as soon as replication from the leader breaks, so that the
@@ -12,6 +13,8 @@ import { votersToAsk } from '../lease/isolation.ts';
 export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[] {
   const voters = votersToAsk(ctx);
   if (voters.length > 0) return voters;
+  const successors = successorsToAsk(ctx);
+  if (successors.length > 0) return successors;
   const named = ruling.probe ?? standbysToAsk(ctx);
   const others =
     named.length === 0 && mayMatter(ctx) && !isSuccessorKnown(ctx)

@@ -1,22 +1,27 @@
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { slotNameOf } from '../../layout/slot-name.ts';
 import type { Member, SyncState } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';
+import { type LagWatch, NO_LAG } from '../../model/memory/sync.ts';
 import { UPGRADE } from '../../model/restore.ts';
 import { allowsSite, type SitePolicy, sitePolicyOf } from '../../model/sites.ts';
 import { isNeverSync, syncPriority } from '../../model/sync-tags.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import type { Step } from '../../model/plan.ts';
-import { planSync } from '../../sync/plan-sync.ts';
+import { isMeasuring, watchLag } from '../../sync/laggards.ts';
+import { chosenStandbys, planSync } from '../../sync/plan-sync.ts';
 import { deadStandbys, noteStalls, type Stalls, suspects } from '../../sync/stalled.ts';
-import type { SyncMember } from '../../sync/standbys.ts';
+import { acknowledgingStandbys, type SyncMember } from '../../sync/standbys.ts';
 import type { SyncInput, SyncMove } from '../../sync/sync-move.ts';
-import { isSameName } from '../../sync/sync-names.ts';
+import { isSameName, parseSyncNames } from '../../sync/sync-names.ts';
 import type { Context, EventDraft } from '../context.ts';
 import { settingsWith } from '../context.ts';
 import type { Task, Leading } from './leading.ts';
 import { isReplacingData } from './leave-sync.ts';
 import { LIMITS } from '../limits.ts';
 import { noteUnread, unreadEvents } from '../memory/unread-settings.ts';
+import { scheduledMs } from '../operator/due.ts';
+import { needsItsVoters } from '../server/broken-link.ts';
 
 /** If two member names map to the same slot name, their acknowledgements cannot be distinguished. */
 function hasOwnSlot(ctx: Context, name: string): boolean {
@@ -71,12 +76,12 @@ function reloadOf({ ctx: { mem, nowMs }, primary }: Leading): SyncInput['reload'
   return nowMs - mem.syncNamesSetMs < LIMITS.reloadMs ? 'pending' : 'overdue';
 }
 
-function moveOf(leadership: Leading, stalls: Stalls): SyncMove | undefined {
+function inputOf(leadership: Leading, stalls: Stalls): SyncInput {
   const { ctx, primary } = leadership;
   const running = runningOthers(ctx).filter(({ name }) => hasOwnSlot(ctx, name));
   const sitePolicy = policyOf(ctx);
   const isLeaving = (member: Member): boolean => isReplacingData(member) || !allowsSite(sitePolicy, member.data.site);
-  return planSync({
+  return {
     me: ctx.me,
     sync: ctx.view?.sync ?? { value: { leader: undefined, voters: [], quorum: 0 }, revision: 0 },
     primary,
@@ -87,7 +92,7 @@ function moveOf(leadership: Leading, stalls: Stalls): SyncMove | undefined {
     sitePolicy,
     members: running.map(syncMember),
     slotOf: (name) => (ctx.config.useSlots ? slotNameOf(name) : undefined),
-    stalled: deadStandbys(stalls),
+    stalled: needsItsVoters(ctx) ? new Set() : deadStandbys(stalls),
     expected: expectedBack(leadership, running),
     leaving: new Set((ctx.view?.members ?? []).filter(isLeaving).map(({ name }) => name)),
     mark: ctx.mem.syncMark,
@@ -95,7 +100,43 @@ function moveOf(leadership: Leading, stalls: Stalls): SyncMove | undefined {
     lastSet: ctx.mem.syncNamesSet,
     reload: reloadOf(leadership),
     checkpointRuns: ctx.obs.job?.job.kind === 'checkpoint',
+  };
+}
+
+/** The checkpoint of a switchover can delay its candidate, which must stay in /sync. */
+function isSwitchoverDue({ view, obs }: Context): boolean {
+  const request = view?.failover.value;
+  return request !== undefined && (scheduledMs(request) ?? 0) <= obs.wallMs;
+}
+
+function lagNow({ ctx, held, primary }: Leading, input: SyncInput): LagWatch {
+  if (input.mode === 'off') return NO_LAG;
+  const { names, count } = parseSyncNames(primary.sync.names);
+  const standbys = acknowledgingStandbys({ ...input, voters: [] });
+  const before = ctx.mem.lagWatch.term === held.term ? ctx.mem.lagWatch : NO_LAG;
+  if (isSwitchoverDue(ctx)) return before;
+  const watch = watchLag(before, {
+    nowMs: ctx.nowMs,
+    flushLsn: primary.flushLsn,
+    standbys: standbys.map(({ name, lsn }) => ({ name, lsn, isListed: names.some((each) => isSameName(each, name)) })),
+    count,
+    replacesSlow: ctx.config.replaceSlowStandby && !ctx.paused,
+    chosenWith: (laggards) => chosenStandbys({ ...input, laggards }),
   });
+  return watch === before ? before : { ...watch, term: held.term };
+}
+
+const LAG_TEXT = { stalled: 'has stopped confirming WAL', slow: 'keeps delaying commits' } as const;
+
+function replacementEvents({ ctx, primary }: Leading, { laggards, replacedMs }: LagWatch): readonly EventDraft[] {
+  if (replacedMs.at(-1) !== ctx.nowMs || replacedMs === ctx.mem.lagWatch.replacedMs) return [];
+  const { names } = parseSyncNames(primary.sync.names);
+  return [...laggards]
+    .filter(([member]) => names.some((name) => isSameName(name, member)))
+    .map(([member, { cause }]) => {
+      const problem = REPLICATION_ERRORS.standbyReplaced({ member, symptom: LAG_TEXT[cause] });
+      return { kind: 'health.changed', text: problem.message, level: 'WARNING', problem, evidence: { member, cause } };
+    });
 }
 
 function stepsOf({ ctx, held }: Leading, move: SyncMove): Step[] {
@@ -155,26 +196,44 @@ function remembered(move: SyncMove | undefined, nowMs: number): Partial<Memory> 
   };
 }
 
+function isQuiet({ syncWatch, lagWatch }: Memory, stalls: Stalls, lag: LagWatch): boolean {
+  if (stalls.size > 0 || lag !== lagWatch) return false;
+  return syncWatch.stalls.size === 0 && !syncWatch.strictHeld && syncWatch.unread === undefined;
+}
+
+/** Each answer starts a new cycle, so a standby that has just answered is not asked again. */
+function standbysToProbe({ obs, nowMs }: Context, stalls: Stalls): readonly string[] {
+  return suspects(stalls, nowMs).filter((name) => {
+    const answer = obs.peers.get(name);
+    return answer?.kind !== 'seen' || nowMs - answer.atMs >= LIMITS.probeEveryMs / 2;
+  });
+}
+
 /** Maintains `synchronous_standby_names` and /sync: which standbys commits wait for, and which may be promoted. */
 export function syncTask(leadership: Leading): Task | undefined {
   const { ctx } = leadership;
   const syncStalls = stallsNow(leadership);
-  const move = moveOf(leadership, syncStalls);
-  const { stalls, strictHeld, unread: before } = ctx.mem.syncWatch;
-  const isQuiet = syncStalls.size === 0 && stalls.size === 0 && !strictHeld && before === undefined;
-  if (move === undefined && isQuiet) return undefined;
+  const input = inputOf(leadership, syncStalls);
+  const lagWatch = lagNow(leadership, input);
+  const move = planSync({ ...input, laggards: lagWatch.laggards });
+  if (move === undefined && isQuiet(ctx.mem, syncStalls, lagWatch)) return undefined;
   const steps = move === undefined ? [] : stepsOf(leadership, move);
   const unread = noteUnread(move, ctx.mem, ctx.nowMs);
   return {
     why: whyOf(move, syncStalls),
     level: levelOf(move),
     steps,
-    probe: suspects(syncStalls, ctx.nowMs),
+    probe: standbysToProbe(ctx, syncStalls),
     memory: {
       syncWatch: { stalls: syncStalls, strictHeld: move?.holds === true, leaving: undefined, unread },
+      lagWatch,
       ...remembered(move, ctx.nowMs),
     },
-    events: [...(move === undefined ? [] : eventsOf(ctx, move)), ...unreadEvents(unread, ctx.mem)],
-    soon: steps.length > 0 || (move !== undefined && move.holds !== true),
+    events: [
+      ...replacementEvents(leadership, lagWatch),
+      ...(move === undefined ? [] : eventsOf(ctx, move)),
+      ...unreadEvents(unread, ctx.mem),
+    ],
+    soon: steps.length > 0 || isMeasuring(lagWatch) || (move !== undefined && move.holds !== true),
   };
 }

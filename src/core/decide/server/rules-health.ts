@@ -4,6 +4,7 @@ import type { Memory } from '../../model/memory.ts';
 import type { Unfit } from '../../model/memory/server.ts';
 import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { brokenLink } from './broken-link.ts';
 import { plannedStop } from './planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { betterOff, storageBarsStart, unfitOf, walFreeMiB } from './unfit.ts';
@@ -87,6 +88,28 @@ function killUnfit(ctx: Context): Ruling | undefined {
   };
 }
 
+/** A shutdown checkpoint could not reach a standby either. After the kill, the election proceeds as after a crash. */
+function killBehindBrokenLink(ctx: Context): Ruling | undefined {
+  const { held, mem } = ctx;
+  if (ctx.paused || held === undefined || ctx.obs.postgres.postmaster === undefined) return undefined;
+  const kill = (why: string): Ruling => ({
+    why: `killing PostgreSQL: ${why}`,
+    level: 'WARNING',
+    steps: [{ kind: 'fence', why }],
+    memory: { yielding: { kind: 'link', why, term: held.term }, fencingSinceMs: mem.fencingSinceMs ?? ctx.nowMs },
+    wakeInMs: LIMITS.paceMs,
+  });
+  if (mem.yielding?.kind === 'link' && mem.yielding.term === held.term) return kill(mem.yielding.why);
+  const link = brokenLink(ctx);
+  if (link === undefined) return undefined;
+  const problem = REPLICATION_ERRORS.primaryLinkBroken({ standbys: link.standbys.join(', '), member: link.successor });
+  const text = `${ctx.me} is stepping down: ${problem.message}`;
+  return {
+    ...kill('WAL reaches no standby'),
+    events: [{ kind: 'member.unfit', text, level: 'ERROR', problem, evidence: { unfit: 'link', reign: held.term } }],
+  };
+}
+
 /** The server still responds and sends its WAL, so there is time to wait for a standby to receive it. */
 function isReachable({ kind }: Unfit): boolean {
   return kind === 'readOnly' || kind === 'failing';
@@ -106,7 +129,7 @@ function yieldKey(ctx: Context): Ruling | undefined {
     return undefined;
   const isYielding = mem.yielding?.term === held.term;
   const blocker = isYielding ? mem.yielding : storageBarsStart(ctx);
-  const it = isYielding ? undefined : unfitLeaderWhileDown(ctx, held, blocker);
+  const it = isYielding ? undefined : unfitLeaderWhileDown(ctx, held);
   if (blocker === undefined || (!isYielding && it === undefined)) return undefined;
   return {
     why: `releasing the leader lock: ${blocker.why}`,
@@ -125,7 +148,8 @@ function yieldKey(ctx: Context): Ruling | undefined {
   };
 }
 
-function unfitLeaderWhileDown(ctx: Context, held: HeldLease, blocker: Unfit | undefined): UnfitLeader | undefined {
+function unfitLeaderWhileDown(ctx: Context, held: HeldLease): UnfitLeader | undefined {
+  const blocker = storageBarsStart(ctx);
   const other = blocker === undefined ? undefined : betterOff(ctx, blocker)[0]?.name;
   if (blocker === undefined || other === undefined || ctx.mem.switchover !== undefined || ctx.paused) return undefined;
   return { held, unfit: blocker, other };
@@ -174,7 +198,11 @@ export const HEALTH_RULES: readonly Rule[] = [
 ];
 
 export const UNFIT_RULES: readonly Rule[] = [
-  { id: 'H20', title: 'kill an unfit primary when a healthier member can take over', match: killUnfit },
+  {
+    id: 'H20',
+    title: 'kill an unfit primary when a healthier member can take over',
+    match: (ctx) => killUnfit(ctx) ?? killBehindBrokenLink(ctx),
+  },
   { id: 'H30', title: 'release the leader lock of a stopped, unfit primary', match: yieldKey },
   { id: 'H40', title: 'switch over to a member with more free space', match: handOver },
 ];

@@ -38,8 +38,8 @@ export interface LeaderMemory {
   readonly watchdogFailed: boolean;
   readonly voters: Voters;
   readonly isolation: Isolation | undefined;
-  /** The term that is being ended because PostgreSQL is unfit to lead. */
-  readonly yielding: (Unfit & { readonly term: number }) | undefined;
+  /** The term that is being ended because PostgreSQL is unfit to lead, or its network link is broken. */
+  readonly yielding: { readonly kind: Unfit['kind'] | 'link'; readonly why: string; readonly term: number } | undefined;
   /** After a failed switchover for lack of disk space: the earliest time for the next try. */
   readonly handOverAgainMs: number;
   /** The term that this member gave up because its PostgreSQL could not serve. */

@@ -1,4 +1,6 @@
+import type { ClusterView } from '../cluster.ts';
 import type { UnfitKind } from '../health.ts';
+import type { Sender } from '../local-postgres.ts';
 import type { Lsn } from '../lsn.ts';
 
 export type RoleSeen = 'primary' | 'replica' | 'none';
@@ -7,6 +9,25 @@ export type RoleSeen = 'primary' | 'replica' | 'none';
 export interface Unfit {
   readonly kind: UnfitKind;
   readonly why: string;
+}
+
+/** The network loses the WAL for every standby. */
+export interface LinkDoubt {
+  /** A member that could take over; undefined unless enough synchronous standbys answer. */
+  readonly successor: string | undefined;
+  /** Since when they have answered, and the replication connections at that time. */
+  readonly sinceMs: number;
+  readonly senders: readonly Sender[];
+  /** When every connection was seen to have retransmitted again. */
+  readonly retriedMs: number | undefined;
+}
+
+export interface LinkWatch {
+  /** The last other member that this agent saw as the leader. */
+  readonly predecessor: string | undefined;
+  /** The leader's last view of etcd. A link that loses large packets can end the watch while lease renewals succeed. */
+  readonly view: ClusterView | undefined;
+  readonly doubt: LinkDoubt | undefined;
 }
 
 /** The state and health of the local PostgreSQL server. */
@@ -37,6 +58,7 @@ export interface ServerMemory {
   readonly guardKillsSinceMs: number | undefined;
   /** Since when child processes have outlived the postmaster. */
   readonly leftoversSinceMs: number | undefined;
+  readonly link: LinkWatch;
 }
 
 export function initialServerMemory(nowMs: number): ServerMemory {
@@ -54,5 +76,6 @@ export function initialServerMemory(nowMs: number): ServerMemory {
     fencingSinceMs: undefined,
     guardKillsSinceMs: undefined,
     leftoversSinceMs: undefined,
+    link: { predecessor: undefined, view: undefined, doubt: undefined },
   };
 }

@@ -29,6 +29,44 @@ export interface SyncWatch {
   readonly leaving: { readonly sinceMs: number; readonly atMs: number } | undefined;
 }
 
+/** A standby that has not confirmed all WAL. */
+export interface StandbyLag {
+  readonly lsn: Lsn;
+  /** A position that the standby has yet to reach, and when the primary was seen at it. */
+  readonly dueLsn: Lsn;
+  readonly dueSinceMs: number;
+  /** Since when it has confirmed nothing and made commits wait, while another standby kept up. */
+  readonly blocksSinceMs: number | undefined;
+}
+
+/** A standby that is passed over while others can take its place. */
+export interface Laggard {
+  readonly cause: 'stalled' | 'slow';
+  /** When it last failed to keep up. */
+  readonly behindMs: number;
+}
+
+/** How well the standbys keep up in one term. The maps are by member name. */
+export interface LagWatch {
+  readonly term: number | undefined;
+  readonly lags: ReadonlyMap<string, StandbyLag>;
+  /** The last speed check. It is open until the late standbys have been recorded. */
+  readonly check: { readonly lsn: Lsn; readonly atMs: number; readonly isOpen: boolean } | undefined;
+  readonly late: readonly { readonly name: string; readonly atMs: number }[];
+  readonly laggards: ReadonlyMap<string, Laggard>;
+  /** The times of recent replacements. */
+  readonly replacedMs: readonly number[];
+}
+
+export const NO_LAG: LagWatch = {
+  term: undefined,
+  lags: new Map(),
+  check: undefined,
+  late: [],
+  laggards: new Map(),
+  replacedMs: [],
+};
+
 /** Synchronous replication. */
 export interface SyncMemory {
   readonly syncMark: SyncMark | undefined;
@@ -41,6 +79,7 @@ export interface SyncMemory {
   /** `synchronous_commit` as the local primary last reported it. */
   readonly synchronousCommit: string | undefined;
   readonly syncWatch: SyncWatch;
+  readonly lagWatch: LagWatch;
   /** The standbys in /sync that are known to vote, which Patroni members do not. */
   readonly votingStandbys: readonly string[];
 }
@@ -52,5 +91,6 @@ export const INITIAL_SYNC_MEMORY: SyncMemory = {
   syncNamesSeen: undefined,
   synchronousCommit: undefined,
   syncWatch: { stalls: new Map(), strictHeld: false, leaving: undefined },
+  lagWatch: NO_LAG,
   votingStandbys: [],
 };

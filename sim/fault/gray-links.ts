@@ -1,0 +1,105 @@
+// Links that lose or delay WAL while the agents' small messages still pass.
+import { Convergence } from '../check/convergence.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { SimMember } from '../cluster/member.ts';
+import { beginFault, endFault } from '../database/disk-fault.ts';
+import type { GrayFault, Options } from '../options.ts';
+import { withOnlySiteLosses } from '../sites.ts';
+import type { Chance } from '../time/chance.ts';
+import { Recurring } from './recurring.ts';
+
+const POLL_MS = 1_000;
+const SETTLE_MS = 20_000;
+const LASTS_MS = 45_000;
+const SLOW_MS = 400;
+
+interface Scenario {
+  readonly victims: 'voter' | 'leader' | 'standbys' | 'all';
+  /** How long WAL takes on the victims' links. If absent, their disks stall instead. */
+  readonly delayMs?: number;
+  /** After this time, commits no longer wait for a victim. */
+  readonly replacedMs?: number;
+  readonly promotionsMax: number;
+  readonly syncWritesMax?: number;
+}
+
+const SCENARIOS: Readonly<Record<GrayFault, Scenario>> = {
+  'standby-loses-wal': { victims: 'voter', delayMs: Infinity, replacedMs: 5_000, promotionsMax: 0, syncWritesMax: 2 },
+  'standby-slow': { victims: 'voter', delayMs: SLOW_MS, replacedMs: 25_000, promotionsMax: 0, syncWritesMax: 2 },
+  'all-slow': { victims: 'standbys', delayMs: SLOW_MS, promotionsMax: 0, syncWritesMax: 0 },
+  'standby-disks-stall': { victims: 'standbys', promotionsMax: 0 },
+  'primary-loses-wal': { victims: 'leader', delayMs: Infinity, replacedMs: 20_000, promotionsMax: 1 },
+  'all-lose-wal': { victims: 'all', delayMs: Infinity, promotionsMax: 1 },
+};
+
+/** A busy synchronous cluster of three, with this fault and no other. */
+export function withOnlyGrayFault(options: Options, grayFault: GrayFault): Options {
+  const { sites: _, ...calm } = withOnlySiteLosses(options);
+  const behavior = { ...calm.behavior, cloneMsMax: 1_000 };
+  return { ...calm, behavior, grayFault, thinkMs: 60, faultyMs: 100_000 };
+}
+
+/** Returns a function that ends the fault. */
+function strike(cluster: Cluster, { victims, delayMs }: Scenario): () => void {
+  const { members, ledger, network, agenda } = cluster;
+  const leader = cluster.leader();
+  const isVictim = (member: SimMember): boolean =>
+    victims === 'voter'
+      ? member.name === ledger.sync.voters[0]
+      : victims === 'all' || (member === leader) === (victims === 'leader');
+  const struck = members.filter((member) => isVictim(member));
+  cluster.trace.note('FAULT', () => `WAL of ${struck.map(({ name }) => name).join(', ')}: ${delayMs ?? 'disk stall'}`);
+  for (const { name, host } of struck) {
+    if (delayMs === undefined) beginFault(host.disk, { kind: 'stalled', sinceMs: agenda.nowMs });
+    else network.walDelaysMs.set(name, delayMs);
+  }
+  return () => {
+    network.walDelaysMs.clear();
+    if (delayMs === undefined) for (const { host } of struck) endFault(host.disk);
+  };
+}
+
+function waitsForVictim(cluster: Cluster): boolean {
+  const leader = cluster.leader();
+  const { walDelaysMs } = cluster.network;
+  if (leader?.host.server?.role !== 'primary' || walDelaysMs.has(leader.name)) return true;
+  const { names = [], count = 0 } = leader.host.server.sync.names ?? {};
+  return names.filter((name) => !walDelaysMs.has(name)).length < count;
+}
+
+/** Invariant A5: a half-broken member is replaced in time, and nothing else changes. */
+function check(cluster: Cluster, fault: GrayFault): void {
+  const { agenda, checker, ledger } = cluster;
+  const { replacedMs, promotionsMax, syncWritesMax = Infinity } = SCENARIOS[fault];
+  const [terms, syncWrites] = [ledger.terms.length, ledger.syncWrites];
+  const repair = strike(cluster, SCENARIOS[fault]);
+  if (replacedMs !== undefined)
+    agenda.after(replacedMs, () => {
+      if (waitsForVictim(cluster)) checker.fail('A5', `commits still wait ${replacedMs} ms after ${fault}`);
+    });
+  agenda.after(LASTS_MS, () => {
+    checker.tally.disturbances += 1;
+    if (ledger.terms.length - terms > promotionsMax) checker.fail('A5', `too many leader changes after ${fault}`);
+    if (ledger.syncWrites - syncWrites > syncWritesMax) checker.fail('A5', `/sync changed too often after ${fault}`);
+    repair();
+  });
+}
+
+export function grayLinks(cluster: Cluster, chance: Chance): Recurring {
+  const { agenda, options } = cluster;
+  const { grayFault } = options;
+  const convergence = new Convergence(cluster);
+  const recurring = new Recurring(cluster, chance, grayFault === 'random' ? options.faultEveryMs : POLL_MS, (next) => {
+    if (grayFault === 'random') {
+      const fault = chance.oneOf<GrayFault>('standby-loses-wal', 'standby-slow', 'primary-loses-wal', 'all-lose-wal');
+      const repair = strike(cluster, SCENARIOS[fault]);
+      agenda.after(chance.wait(LASTS_MS / 2), () => {
+        repair();
+        next();
+      });
+    } else if (grayFault === undefined || convergence.problem() !== undefined) next();
+    else agenda.after(SETTLE_MS, () => recurring.isOver || check(cluster, grayFault));
+  });
+  if (grayFault !== undefined) recurring.begin();
+  return recurring;
+}
