@@ -31,11 +31,11 @@ export async function tablePage(member: Member, table: string, page = 0): Promis
 }
 
 /** Inverts one bit durably. A running primary rewrites its current WAL page, so let it pass that page first. */
-export async function flipBit(member: Member, { file, offset }: BytePlace): Promise<void> {
+export async function flipBit(member: Pick<Member, 'dataDir'>, { file, offset }: BytePlace): Promise<void> {
   const handle = await open(join(member.dataDir, file), 'r+');
   try {
     const { bytesRead, buffer } = await handle.read(Buffer.alloc(1), 0, 1, offset);
-    if (bytesRead === 0) throw new Error(`${file} on ${member.name} ends before byte ${offset}`);
+    if (bytesRead === 0) throw new Error(`${file} in ${member.dataDir} ends before byte ${offset}`);
     await handle.write(Buffer.of(buffer.readUInt8() ^ 0x10), 0, 1, offset);
     await handle.sync();
   } finally {

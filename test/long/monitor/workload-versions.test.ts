@@ -2,6 +2,7 @@
 import { link, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { flipBit } from '../../../lab/hardware/bit-flips.ts';
 import { withServerAnswer } from '../../../src/features/alerts/probe.ts';
 import { serverFacts } from '../../../src/features/health/facts/collect.ts';
 import { until } from '../../../src/local/wait.ts';
@@ -70,6 +71,23 @@ describe.for(installed)('facts on PostgreSQL %i', (version) => {
         collations: { mismatches: [] },
         workload: { lock_queue: null, oldest_transaction: null, longest_idle_transaction: null, checksum_failures: [] },
       });
+  });
+
+  it('keeps a checksum failure through a crash, until the statistics are reset', async () => {
+    const failures = async (): Promise<number | undefined> => (await facts()).workload?.checksum_failures.length;
+    await server.sql('create table cold as select 1 as n', 'create index damaged on cold (n)', 'checkpoint');
+    const [row] = await server.sql(`select pg_relation_filepath('damaged') as file`);
+    await flipBit(server.options, { file: String(row?.['file']), offset: 12_000 });
+    await expect(server.sql('set enable_seqscan = off', 'select from cold where n = 1')).rejects.toThrow(
+      'invalid page',
+    );
+    await until('the failure is reported', async () => (await failures()) === 1);
+    await server.server.kill(10_000);
+    await server.done({ kind: 'startPrimary', settings });
+    expect(await server.sql('select from pg_stat_database where checksum_failures > 0')).toEqual([]);
+    expect([await failures(), await failures()]).toEqual([1, 1]);
+    await server.sql('drop table cold', 'select pg_stat_reset()');
+    await until('the failure is no longer reported', async () => (await failures()) === 0);
   });
 
   it('follows a queue to its head, which also holds vacuum back', async () => {
