@@ -15,6 +15,7 @@ import { measureDashboard } from './cost/dashboard.ts';
 import { measureIdle } from './cost/idle.ts';
 import { measureList } from './cost/list.ts';
 import { measureMonitoring } from './cost/monitoring.ts';
+import { measureProbe } from './cost/probe.ts';
 import { measureRest } from './cost/rest.ts';
 import { measureSupervise } from './cost/supervise.ts';
 import { measureTables } from './cost/tables.ts';
@@ -37,6 +38,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- rest     [--peer patroni] [--seconds S]
        npm run bench -- list     [--peer patroni] [--runs N]
        npm run bench -- monitoring [--seconds S]
+       npm run bench -- probe    [--seconds S] [--baseline CHECKOUT]
        npm run bench -- clusters [--seconds S] [--sizes 1,10,50]
        npm run bench -- dashboard [--seconds S]
        npm run bench -- outage   [--runs N] [--seconds S]
@@ -74,6 +76,7 @@ const { positionals, values } = parseArgs({
     seconds: { type: 'string' },
     mode: { type: 'string', multiple: true },
     fault: { type: 'string', multiple: true, default: [] },
+    baseline: { type: 'string' },
     sizes: { type: 'string' },
     journal: { type: 'string', default: JOURNAL },
     json: { type: 'string' },
@@ -178,6 +181,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   rest: () => measureRest({ products: products(), seconds, journal, say }),
   list: () => measureList({ products: products(), runs, journal, say }),
   monitoring: () => measureMonitoring({ seconds, journal, say }),
+  probe: () => measureProbe({ seconds, journal, say }, values.baseline),
   clusters: () => measureClusters({ seconds, sizes: sizes([1, 10, 50]), journal, say }),
   dashboard: () => measureDashboard({ seconds, journal, say }),
   outage: async () => {

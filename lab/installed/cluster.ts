@@ -1,7 +1,7 @@
 // The cluster that setup installs, on three machines without systemd or SSH, and two for applications.
 import { readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Workspace } from '../cluster/workspace.ts';
 import { machineAddress } from '../machines/machines.ts';
 import { type NamespaceHost, namespacesMissing, Network } from '../network/namespaces.ts';
@@ -49,8 +49,8 @@ export class InstalledCluster {
   readonly caFile: string;
   readonly #workspace: Workspace;
 
-  /** The guide's cluster, with the database and user `shop`. `more` is added to its cluster file. */
-  static async create(more = ''): Promise<InstalledCluster> {
+  /** The guide's cluster, with the database and user `shop`. `more` is added to its cluster file. `checkout` has the programs. */
+  static async create(more = '', checkout = PACKAGE_ROOT): Promise<InstalledCluster> {
     const workspace = await Workspace.create(true);
     let cluster: InstalledCluster | undefined;
     try {
@@ -59,7 +59,7 @@ export class InstalledCluster {
         ...['ops', ...NAMES].map(machineAddress),
       ]);
       cluster = new InstalledCluster(workspace, network);
-      await cluster.#install(more);
+      await cluster.#install(more, resolve(checkout));
       return cluster;
     } catch (error) {
       await (cluster ?? workspace).remove();
@@ -162,11 +162,11 @@ export class InstalledCluster {
     await this.#workspace.remove();
   }
 
-  async #install(more: string): Promise<void> {
+  async #install(more: string, checkout: string): Promise<void> {
     const file = join(this.dir, 'cluster.yml');
     await writeFile(file, `${CLUSTER_FILE}\n${more}\n`);
-    await runChecked(['kornakctl', 'setup', 'render', file, '--out', join(this.dir, 'out')]);
-    await Promise.all(this.nodes.map((node) => node.install().then(() => node.boot())));
+    await runChecked([join(checkout, 'bin/kornakctl'), 'setup', 'render', file, '--out', join(this.dir, 'out')]);
+    await Promise.all(this.nodes.map((node) => node.install(checkout).then(() => node.boot())));
     const primary = await until('the cluster has formed', () => this.#protectedPrimary(), HEALTHY_WITHIN_MS);
     await primary.run(CREATE_ACCESS);
     await this.healthy();

@@ -51,6 +51,7 @@ export class InstalledNode {
   readonly disk: string;
   readonly #network: Network;
   readonly #dir: string;
+  #checkout = PACKAGE_ROOT;
   #running: { readonly program: Program; readonly initPid: number } | undefined;
   #boots = 0;
 
@@ -68,7 +69,8 @@ export class InstalledNode {
   }
 
   /** Gives the rendered files their owners, and prepares the services. */
-  async install(): Promise<void> {
+  async install(checkout: string): Promise<void> {
+    this.#checkout = checkout;
     const { files, services } = parse(readFileSync(`${this.disk}.yml`, 'utf8')) as HostIndex;
     await runChecked(['find', this.disk, '-type', 'd', '-exec', 'chmod', '755', '{}', '+']);
     for (const user of new Set(files.map(({ owner }) => owner))) {
@@ -89,7 +91,7 @@ export class InstalledNode {
     this.#boots += 1;
     const logFile = join(this.disk, 'console.log');
     const unshare = ['unshare', '--mount', '--ipc', '--uts', '--pid', '--kill-child', '--mount-proc'];
-    const init = ['bash', '--norc', '-euc', INIT, 'init', this.name, this.disk, this.#dir, PACKAGE_ROOT];
+    const init = ['bash', '--norc', '-euc', INIT, 'init', this.name, this.disk, this.#dir, this.#checkout];
     const command = [...this.host.launchPrefix, ...ENVIRONMENT, ...unshare, ...init, `${this.#boots}`];
     const program = launch({ command, logFile, orphanSignal: 'KILL' });
     const marker = join(this.#dir, `${this.name}.boot${this.#boots}`);
