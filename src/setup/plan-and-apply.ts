@@ -1,9 +1,11 @@
 // `kornakctl setup plan` and `kornakctl setup apply`.
 import type { Terminal } from '../ctl/terminal/terminal.ts';
+import { PROBE_ERRORS } from '../errors/features/probe.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { KornakError } from '../errors/kornak-error.ts';
 import { Refusal } from '../system/refusal.ts';
 import { executePlan } from './apply/execute-plan.ts';
+import { runFinalProbe } from './apply/final-probe.ts';
 import { recorded } from './apply/recorded.ts';
 import { type Host, hostLabel, hostsWith } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
@@ -49,9 +51,11 @@ export function apply(options: ApplyOptions, terminal: Terminal): Promise<number
     const [node] = hostsWith('database', observation.hosts);
     if (!plan.isComplete || node === undefined) return 0;
     await saveKnownHosts(secretsDir, base.spec.hosts);
+    const doEndpointsWork = await runFinalProbe(node, shellFor, terminal);
     const isHealthy = await runDoctor(node, hasSteps, shellFor, terminal);
     for (const line of connectionLines(endpointsOf(base), secretsDir)) terminal.out(line);
     if (!isHealthy) throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));
+    if (!doEndpointsWork) throw new KornakError(PROBE_ERRORS.endpointsFail({ host: hostLabel(node) }));
     return 0;
   });
 }

@@ -14,6 +14,7 @@ import type { HbaRule, Inspection, VirtualIpFacts } from '../../src/features/hea
 import type { DiskFacts, MemberFacts, PostgresFacts } from '../../src/features/health/facts/member-facts.ts';
 import type { WorkloadFacts } from '../../src/features/health/facts/workload.ts';
 import { type History, membersFrom, type MemberSnapshot, type Snapshot } from '../../src/features/health/snapshot.ts';
+import type { EndpointStatus } from '../../src/features/probe/status.ts';
 import type { ProxyStatus } from '../../src/features/routing/status.ts';
 import { alertSettings, healthyView, NOW_MS } from './alert-builders.ts';
 import { at, configKey, member, syncOf } from './core-builders.ts';
@@ -44,6 +45,16 @@ export interface Change extends Partial<Record<(typeof NAMES)[number], MemberCha
   readonly backup?: Partial<BackupStatus>;
   readonly history?: Partial<History>;
   readonly more?: Partial<Snapshot>;
+}
+
+/** The state of each host's PgBouncer, as the client probe reports it. */
+function probed(...states: readonly EndpointStatus['state'][]): Change {
+  const failure = { hop: 'pgbouncer', code: 'KN0594', message: 'the login failed', hint: 'repair it' } as const;
+  const endpoints = states.map((state, index): EndpointStatus => {
+    const host = NAMES[index] ?? '';
+    return { kind: 'pool', host, address: `${host}:6432`, state, ...(state !== 'ok' && { failure }) };
+  });
+  return { more: { clientProbe: { prober: 'b', endpoints } } };
 }
 
 export const CALM: WorkloadFacts = {
@@ -318,6 +329,9 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   proxy_failing: { c: { proxy: { writesTo: 'b' } } },
   proxy_offline: { c: { proxy: { state: 'offline' } } },
   pool_queue: { c: { proxy: { kind: 'pgbouncer', waiting: 1, longestWaitSeconds: 5 } } },
+  writes_failing: probed('failing', 'failing'),
+  endpoint_failing: probed('ok', 'failing'),
+  probe_incomplete: probed('ok', 'new'),
   virtual_ip_down: { a: NO_ADDRESS, b: NO_ADDRESS, c: NO_ADDRESS },
   virtual_ip_unreachable: { c: NO_ADDRESS },
   virtual_ip_duplicate: { c: { virtualIp: { is_held: true } } },

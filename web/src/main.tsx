@@ -6,5 +6,6 @@ import './styles/shell.css';
 import './styles/components.css';
 import './styles/topology.css';
 import './styles/pages.css';
+import './styles/availability.css';
 
 render(<App />, document.querySelector('#app') ?? document.body);

@@ -45,7 +45,8 @@ export const ALERTS_SETTINGS = plainSection({
   noPrimaryDelayMs: duration({
     key: 'no_primary_delay',
     default: 5,
-    description: 'Time without a primary before `no_primary` fires, or with several before `multiple_primaries` does.',
+    description:
+      'Time without a primary before `no_primary` fires, or with several before `multiple_primaries` does. `writes_failing` uses it too.',
   }),
   delayMs: duration({
     key: 'delay',

@@ -11,6 +11,7 @@ import type { ServedCertificate } from '../health/facts/served-certificate.ts';
 import { unmanagedPrimaries } from '../health/facts/unmanaged-primaries.ts';
 import { inspectVirtualIp } from '../health/facts/virtual-ip.ts';
 import type { MemberSnapshot, Snapshot } from '../health/snapshot.ts';
+import { currentProbeStatus } from '../probe/current-status.ts';
 import { routingStatus } from '../routing/records.ts';
 
 type Readings = Partial<Snapshot>;
@@ -44,8 +45,12 @@ export class Collector {
 
   get readings(): Readings {
     const { view, isCurrent } = this.#context.cluster();
-    // The routers' keys are in memory, so they are always up to date.
-    return { ...this.#readings, routing: isCurrent ? routingStatus(this.#context.keysOf('routing'), view) : undefined };
+    // The keys of the routers and the probe are in memory, so they are always up to date.
+    return {
+      ...this.#readings,
+      routing: isCurrent ? routingStatus(this.#context.keysOf('routing'), view) : undefined,
+      clientProbe: currentProbeStatus(this.#context),
+    };
   }
 
   /** Collects again if the last reading is older than `ageMaxMs`, or the settings have changed. Never rejects. */

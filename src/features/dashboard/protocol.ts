@@ -183,6 +183,31 @@ export interface Reports {
   readonly quorum: Report<Quorum>;
   readonly proxies: Report<readonly ProxyHost[]>;
   readonly backups: Report<Backups>;
+  readonly availability: Report<Availability>;
+}
+
+/** What the client probe has seen. */
+export interface Availability {
+  readonly prober?: string | undefined;
+  readonly endpoints: number;
+  readonly working: number;
+  readonly history?: OutageHistory | undefined;
+}
+
+export interface Period {
+  readonly from: number;
+  /** Absent while it lasts. */
+  readonly to?: number | undefined;
+}
+
+/** The last 24 hours. */
+export interface OutageHistory {
+  readonly since: number;
+  readonly observedMs: number;
+  readonly downMs: number;
+  readonly gaps: readonly Period[];
+  /** Newest first. */
+  readonly outages: readonly (Period & { readonly cause: string; readonly planned?: string | undefined })[];
 }
 
 /** etcd's members. */

@@ -3,6 +3,7 @@
 import { type Condition, SEVERITIES, type Severity } from './condition.ts';
 import { BACKUP_CONDITIONS } from './conditions/backups.ts';
 import { CANDIDATE_CONDITIONS } from './conditions/candidates.ts';
+import { CLIENT_PROBE_CONDITIONS } from './conditions/client-probe.ts';
 import { CONSISTENCY_CONDITIONS } from './conditions/consistency.ts';
 import { ETCD_CONDITIONS } from './conditions/etcd.ts';
 import { EVENT_CONDITIONS } from './conditions/events.ts';
@@ -31,6 +32,7 @@ const DECLARED = {
   ...SESSION_CONDITIONS,
   ...PROXY_CONDITIONS,
   ...VIRTUAL_IP_CONDITIONS,
+  ...CLIENT_PROBE_CONDITIONS,
   ...STORAGE_CONDITIONS,
   ...INTEGRITY_CONDITIONS,
   ...BACKUP_CONDITIONS,

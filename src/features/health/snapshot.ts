@@ -6,6 +6,7 @@ import type { StoredEvent } from '../../core/explain/failover-chain.ts';
 import type { ClusterView, MemberData } from '../../core/model/cluster.ts';
 import type { OperationRecord } from '../../core/operations/record.ts';
 import type { BackupStatus } from '../backup/status.ts';
+import type { ProbeStatus } from '../probe/status.ts';
 import type { RoutingStatus } from '../routing/status.ts';
 import type { EtcdHealth } from './etcd/etcd-health.ts';
 import type { Inspection, Roster, VirtualIpFacts } from './facts/inspection.ts';
@@ -36,6 +37,7 @@ export interface Snapshot {
   readonly etcd?: EtcdHealth | undefined;
   readonly certificates?: readonly ServedCertificate[] | undefined;
   readonly routing?: RoutingStatus | undefined;
+  readonly clientProbe?: ProbeStatus | 'off' | undefined;
   readonly backup?: BackupStatus | 'off' | undefined;
   /** How long the observer has known that backups are turned on. */
   readonly backupsOnForMs?: number | undefined;

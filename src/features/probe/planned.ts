@@ -9,7 +9,7 @@ type Context = Pick<FeatureContext, 'operations' | 'cluster' | 'keysOf'>;
 /** The kind of the operation that interrupts writes by design. */
 export function plannedWork(context: Context): string | undefined {
   const operation = context.operations.list().find((record) => holdLimitMs(record, 'no_primary', '') > 0);
-  return operation?.kind ?? (isPoolPaused(context) ? 'planned stop' : undefined);
+  return operation?.kind ?? (isPoolPaused(context) ? 'stop' : undefined);
 }
 
 export function isPoolPaused(context: Context): boolean {

@@ -92,8 +92,13 @@ export class Prober {
     if (before !== undefined && leader?.name !== before.name) {
       this.#pooled = undefined;
       this.tracker.leaderChanged(nowMs);
+      this.#primary = undefined;
+      this.#note();
     }
-    if (primary !== this.#primary) this.tracker.sweep();
+    if (primary !== this.#primary) {
+      if (primary !== undefined && before !== undefined) this.tracker.primaryStarted(nowMs);
+      this.tracker.sweep();
+    }
     if (replication !== this.#replication) this.tracker.hurry();
     [this.#leader, this.#primary, this.#replication] = [leader, primary, replication];
   }

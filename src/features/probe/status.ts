@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import type { Shape } from '../../client/endpoint.ts';
 import type { FeatureKeys } from '../feature.ts';
+import { withGap } from './history.ts';
 
 const TIME = z.iso.datetime();
 
@@ -95,12 +96,14 @@ export function endpointName({ kind, host, address }: Pick<EndpointStatus, 'kind
 }
 
 /** Reads only memory. */
-export function probeStatus(keys: Pick<FeatureKeys, 'get'>): ProbeStatus {
+export function probeStatus(keys: Pick<FeatureKeys, 'get'>, nowMs = Date.now()): ProbeStatus {
   const holder = keys.get('prober')?.value['member'];
-  const prober = typeof holder === 'string' ? holder : null;
-  const state = prober === null ? undefined : STORED_STATE.safeParse(keys.get('state')?.value).data;
+  const state = STORED_STATE.safeParse(keys.get('state')?.value).data;
   const history = HISTORY.safeParse(keys.get('history')?.value).data;
-  return { prober, endpoints: state?.endpoints ?? [], commit_failure: state?.commit_failure, history };
+  if (state === undefined) return { prober: typeof holder === 'string' ? holder : null, endpoints: [] };
+  if (typeof holder === 'string')
+    return { prober: holder, endpoints: state.endpoints, commit_failure: state.commit_failure, history };
+  return { prober: null, endpoints: [], history: history && withGap(history, Date.parse(state.written_at), nowMs) };
 }
 
 /**

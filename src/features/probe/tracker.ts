@@ -88,6 +88,11 @@ export class Tracker {
     this.#turnAtMs = -Infinity;
   }
 
+  /** Failures from the time without a primary say nothing about the one that runs now, so they have to last again. */
+  primaryStarted(nowMs: number): void {
+    for (const entry of this.#all) entry.streak &&= { sinceMs: nowMs, isConfirmed: false };
+  }
+
   /** A failover can be shorter than the interval or the timeout, and is an outage all the same. */
   leaderChanged(nowMs: number): void {
     for (const entry of this.#all.filter(({ endpoint }) => endpoint.mustWrite && endpoint.kind !== 'pool')) {

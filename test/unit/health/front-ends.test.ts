@@ -27,7 +27,7 @@ const RULES = (
 
 /** What the alerts of one member find. */
 function alertsOn(self: MemberSnapshot, full: Snapshot, change: Change): readonly Finding[] {
-  const { cluster, nowMs, limits, view, roster, routing, etcd, certificates, backup } = full;
+  const { cluster, nowMs, limits, view, roster, routing, clientProbe, etcd, certificates, backup } = full;
   const members = full.members.map(({ name, key, status, facts, etcdError, virtualIp }) => ({
     name,
     key,
@@ -37,7 +37,8 @@ function alertsOn(self: MemberSnapshot, full: Snapshot, change: Change): readonl
   }));
   const history = { ...NO_HISTORY, ...change.history };
   const ofLeader = self.name === 'a' && { etcd, certificates, backup };
-  return verdictOf({ cluster, nowMs, limits, view, roster, routing, members, history, ...ofLeader }).findings;
+  return verdictOf({ cluster, nowMs, limits, view, roster, routing, clientProbe, members, history, ...ofLeader })
+    .findings;
 }
 
 function frontEnds(change: Change) {

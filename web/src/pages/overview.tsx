@@ -1,4 +1,5 @@
 import { durationText, sizeText } from '../../../src/core/model/units.ts';
+import { AvailabilityCard } from '../components/availability.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Card, Table, WhenLoaded } from '../components/layout.tsx';
 import { Prose } from '../components/prose.tsx';
@@ -22,7 +23,7 @@ const MEMBER_COLUMNS = [
 ];
 
 export function OverviewPage({ live, overview }: PageProps) {
-  const { alerts, findings, proxies, sites } = live.reports ?? {};
+  const { alerts, findings, proxies, sites, availability } = live.reports ?? {};
   const hasIssues = [alerts, findings].some((report) => report?.value?.some(({ level }) => level !== 'info'));
   const members = (
     <Card key="members" title="Members">
@@ -42,6 +43,7 @@ export function OverviewPage({ live, overview }: PageProps) {
         <Topology overview={overview} proxies={proxies?.state === 'ok' ? (proxies.value ?? []) : []} />
       </Card>
       {hasIssues ? [issues, members] : [members, issues]}
+      <AvailabilityCard report={availability} now={live.now} />
       {overview.members.some(({ site }) => site !== undefined) && <Sites report={sites} now={live.now} />}
     </>
   );

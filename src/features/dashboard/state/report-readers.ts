@@ -8,9 +8,11 @@ import type { BackupListing, BackupStatus, RunRecord } from '../../backup/status
 import { runbookReference } from '../../health/catalog.ts';
 import { type Group, groupsOf, keyOf } from '../../health/verdict.ts';
 import { type DoctorReport, subjectOf } from '../../monitor/doctor/report.ts';
+import { requestStatus } from '../../probe/request.ts';
 import type { ProxyStatus, RoutingStatus } from '../../routing/status.ts';
 import type { Backups, Issue, Proxy, Reports, TimelineEntry } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
+import { shownAvailability } from './availability.ts';
 
 /** Resolves to undefined if the feature is not configured. */
 type Reader<Name extends keyof Reports> = (
@@ -57,6 +59,10 @@ export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } 
       mayLoseCommits: loss.may_lose_commits,
       outcome: loss.outcome,
     }));
+  },
+  async availability(source, member) {
+    const status = await requestStatus(source, member);
+    return status === 'off' ? undefined : shownAvailability(status, Date.now());
   },
   async proxies(source, member) {
     const { proxies } = await callFeature<RoutingStatus>(source, member, { feature: 'routing', path: '/status' });

@@ -15,6 +15,7 @@ import type { Inspection } from '../../health/facts/inspection.ts';
 import { type ServedCertificate, servedCertificates } from '../../health/facts/served-certificate.ts';
 import { sharedSettings } from '../../health/shared-settings.ts';
 import { type MemberSnapshot, OLDER, type Skipped, type Snapshot } from '../../health/snapshot.ts';
+import { requestStatus } from '../../probe/request.ts';
 import { errorText } from '../../query.ts';
 import type { RoutingStatus } from '../../routing/status.ts';
 import { explanationFrom } from './documents.ts';
@@ -50,7 +51,7 @@ export async function gatherSnapshot(
   const run: Run = { access, timeoutMs, leftMs: () => Math.max(1, Math.round(endMs - performance.now())), skipped: [] };
   const fromEtcd = examineEtcd(cluster, run);
   const found = await findMembers(cluster, access, apiUrls, SHARES.members * timeoutMs);
-  const [{ etcd, served }, members, routing, backup, certificates, hasEtcd] = await Promise.all([
+  const [{ etcd, served }, members, routing, backup, certificates, hasEtcd, clientProbe] = await Promise.all([
     fromEtcd,
     Promise.all(found.members.map((member) => examineMember(member, run))),
     featureStatus<RoutingStatus>('routing', found, run),
@@ -60,6 +61,7 @@ export async function gatherSnapshot(
       SHARES.document * timeoutMs,
     ),
     hasSetupEtcd(servicePlaces(process.env, undefined)),
+    readClientProbe(found, run),
   ]);
   if (found.etcdError !== undefined && etcd?.has_quorum === true)
     run.skipped.push({ subject: "the cluster's keys in etcd", reason: found.etcdError });
@@ -81,6 +83,7 @@ export async function gatherSnapshot(
     etcd,
     certificates: [...served, ...certificates],
     routing,
+    clientProbe,
     backup: backup?.configured === false ? 'off' : backup,
     unmanagedPrimaries: inspections.flatMap((each) => each.unmanaged_primaries ?? []),
     isFromSetup:
@@ -89,6 +92,17 @@ export async function gatherSnapshot(
     skipped: run.skipped.toSorted((a, b) => a.subject.localeCompare(b.subject)),
   };
   return { snapshot, found };
+}
+
+/** Its conditions need etcd and a leader. */
+async function readClientProbe({ members, reading }: FoundMembers, run: Run): Promise<Snapshot['clientProbe']> {
+  const leader = members.find(({ name }) => name === reading?.view.leader?.name);
+  try {
+    return leader && (await requestStatus(run.access, leader, run.leftMs()));
+  } catch (error) {
+    run.skipped.push({ subject: 'the client probe', reason: errorText(error) });
+    return undefined;
+  }
 }
 
 async function examineEtcd(

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import type { Terminal } from '../../../src/ctl/terminal/terminal.ts';
+import { runFinalProbe } from '../../../src/setup/apply/final-probe.ts';
+import type { Host } from '../../../src/setup/cluster-file/cluster-spec.ts';
+import type { Shell } from '../../../src/setup/remote/shell.ts';
+
+const pool = { kind: 'pool', host: 'pg1', address: '10.0.0.1:6432', state: 'ok' };
+const failure = { hop: 'pgbouncer', code: 'KN0594', message: 'refused', hint: 'start it' };
+const printed = (endpoint: object) => ({
+  stdout: JSON.stringify({ member: 'pg1', repairs: ['a role'], endpoints: [endpoint] }),
+});
+
+test.each<[string, { stdout?: string; stderr?: string }, boolean, RegExp]>([
+  ['every endpoint works', printed(pool), true, /Repaired: a role.*1 of 1/],
+  ['one fails', printed({ ...pool, state: 'failing', failure }), false, /KN0594.*10.0.0.1:6432.*start it/],
+  ['a repair fails', { stderr: 'error KN0588: could not' }, false, /KN0588/],
+  ['the node has an earlier release', { stderr: "unknown command 'probe'" }, true, /no endpoint was tried/],
+])('the end of setup apply when %s', async (_, ...[output, isOk, text]) => {
+  const lines: string[] = [];
+  const print = (line: string): void => void lines.push(line);
+  const shell: Pick<Shell, 'run'> = {
+    run: () => Promise.resolve({ kind: 'exited', code: 0, stdout: '', stderr: '', ...output }),
+  };
+  const terminal = { out: print, talk: print, progress: print } as unknown as Terminal;
+  expect(await runFinalProbe({ name: 'pg1' } as Host, () => shell as Shell, terminal)).toBe(isOk);
+  expect(lines.join(' ')).toMatch(text);
+});
