@@ -12,6 +12,7 @@ export type GrayFault =
   | 'standby-disks-stall'
   | 'primary-loses-wal'
   | 'all-lose-wal';
+export type DamageKind = 'backend' | 'postmaster' | 'outage' | 'standby' | 'promotion';
 
 export interface SiteOptions {
   /** The site of each member. */
@@ -55,6 +56,8 @@ export interface Options {
   readonly losesGrantsAtRestart?: true;
   /** Mean time between voters returning with an empty disk. Absent: never. */
   readonly disksLostEveryMs?: number;
+  /** The occasions on which WAL is damaged. Absent: never. */
+  readonly walDamage?: readonly DamageKind[];
   /** Mean time between restores. Absent: none. */
   readonly restoresEveryMs?: number;
   /** Mean time between the steps of a restore. */

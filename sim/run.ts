@@ -20,6 +20,7 @@ import { optionsOf } from './swarm.ts';
 import type { Options } from './options.ts';
 import { Chance } from './time/chance.ts';
 import { disturbances } from './fault/disturbances.ts';
+import { damagedWal, withDamagedWal } from './fault/damaged-wal.ts';
 
 /** How often the cluster's health is checked after the faults. */
 const POLL_MS = 500;
@@ -88,14 +89,15 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   cluster.trace.note('RUN', () => JSON.stringify({ ...options, faults: [...options.faults] }));
   const injector = new Injector(cluster, new Chance(options.seed ^ 0x6a09e667));
   // A mutant must be caught by its own faults alone.
-  const rare = mutant === undefined ? new RareFaults(cluster, new Chance(options.seed ^ 0x3c6ef372)) : undefined;
-  const standbyPeriods =
-    mutant === undefined ? new StandbyPeriods(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
+  const isMixed = mutant === undefined && options.walDamage === undefined;
+  const rare = isMixed ? new RareFaults(cluster, new Chance(options.seed ^ 0x3c6ef372)) : undefined;
+  const standbyPeriods = isMixed ? new StandbyPeriods(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
   const pauses = new ProgramPauses(cluster, new Chance(options.seed ^ 0x165667b1));
   const upgrading = upgrades(cluster, new Chance(options.seed ^ 0x1f83d9ab));
   const restarts = restartsUnderGrant(cluster, new Chance(options.seed ^ 0x5be0cd19));
   const losses = lostDisks(cluster, new Chance(options.seed ^ 0x9b05688c));
   const gray = grayLinks(cluster, new Chance(options.seed ^ 0x59f111f1));
+  const damaging = damagedWal(cluster, new Chance(options.seed ^ 0x59f111f1));
   const disturbing = disturbances(cluster, new Chance(options.seed ^ 0x428a2f98));
   const restoring = restores(cluster, new Chance(options.seed ^ 0x71374491));
   const siteFaults = options.sites && new SiteFaults(cluster, new Chance(options.seed ^ 0x923f82a4), options.sites);
@@ -105,7 +107,18 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
     atRest: request.atRest ?? ((goOnNow) => void cluster.settler.settle().then(goOnNow)),
   } satisfies Events;
   await advance(cluster, options.faultyMs, events);
-  for (const faults of [rare, standbyPeriods, pauses, upgrading, restarts, losses, disturbing, restoring, siteFaults])
+  for (const faults of [
+    rare,
+    standbyPeriods,
+    pauses,
+    upgrading,
+    restarts,
+    losses,
+    damaging,
+    disturbing,
+    restoring,
+    siteFaults,
+  ])
     faults?.end();
   gray.end();
   injector.heal();
@@ -118,6 +131,7 @@ function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
   if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
   const placed = withGrayLinks(seed >= FIRST_SEED_WITH_SITES ? withSites(chosen) : chosen);
+  if (seed % 19 === 12) return withDefaultLease(withDamagedWal(chosen));
   return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(withRestores(placed))))));
 }
 

@@ -14,6 +14,7 @@ import { type Fencers, GuardWatch, type Program, THAW_MS } from './guard-watch.t
 import { RefusalWatch } from './refusal-watch.ts';
 import { StopCheck } from './stop-check.ts';
 import { Violation } from './violation.ts';
+import { DamageCheck } from './damage-check.ts';
 
 /**
  * Time from the last check of the leader key, which a slow network may delay, to the end of recovery. A key deleted in
@@ -69,6 +70,7 @@ export class Checker implements Witness {
   private readonly guards: GuardWatch;
   readonly refusals: RefusalWatch;
   private readonly stop = new StopCheck();
+  readonly damage = new DamageCheck((text) => this.fail('I11', text));
 
   constructor(
     context: CheckContext,
@@ -120,7 +122,7 @@ export class Checker implements Witness {
     if (how.kind === 'started' && newest !== undefined && log.branch.timeline < newest.branch.timeline) return;
     if (newest !== undefined && !contains(log, newest) && !this.isThawedFormerLeader(host)) {
       this.fail(
-        'I2',
+        this.damage.invariantFor(newest),
         `${host.name} serves from ${walEndToText(log)} without the acknowledged commit at ${walEndToText(newest)}`,
       );
     }
@@ -229,6 +231,7 @@ export class Checker implements Witness {
 
   /** Discarded WAL must have a divergence record, and /sync must not rely on this copy. */
   discardsWal(host: PgHost, at: WalEnd): void {
+    this.damage.discards(host, at);
     const systemId = host.disk.files?.systemId;
     const isOfCluster = [...this.hosts.values()].some(
       (each) => each !== host && each.disk.files?.systemId === systemId,
@@ -241,6 +244,14 @@ export class Checker implements Witness {
     const union = [sync.leader, ...sync.voters];
     if (union.includes(host.name))
       this.fail('I7', `${host.name} discards its data while /sync names it (${union.join(', ')})`);
+  }
+
+  rejoins(host: PgHost): void {
+    this.damage.rejoins(host);
+  }
+
+  protectsWal(host: PgHost): void {
+    this.damage.protects(host);
   }
 
   startedTorn(host: PgHost): void {
@@ -285,7 +296,7 @@ export class Checker implements Witness {
 
   private holds(name: string, commit: WalEnd): boolean {
     const host = this.hosts.get(name);
-    return host !== undefined && holds(host.disk, commit);
+    return host !== undefined && (holds(host.disk, commit) || this.damage.hadFlushed(host, commit));
   }
 
   private excusePromotion(host: PgHost, term: number): boolean {

@@ -6,7 +6,7 @@ import { decodeFailover } from '../../src/core/layout/failover-key.ts';
 import { decodeMember } from '../../src/core/layout/member-key.ts';
 import { isNeverLeader } from '../../src/core/model/tags.ts';
 import { containsName, unionOf } from '../../src/core/election/union.ts';
-import { decodeVote } from '../../src/core/layout/own-keys.ts';
+import { decodeLast, decodeVote } from '../../src/core/layout/own-keys.ts';
 import type { FailoverRequest, Vote, SyncState } from '../../src/core/model/cluster.ts';
 import type { WalPosition } from '../../src/core/model/lsn.ts';
 import { isStandbyCluster } from '../../src/core/settings/is-standby-cluster.ts';
@@ -61,6 +61,8 @@ export class Ledger {
   isStandbyCluster = false;
   /** The candidate in /failover, unless the request is scheduled. */
   named: string | undefined;
+  /** The position that `kornak/last` records as confirmed. */
+  confirmedLsn: bigint | undefined;
   private readonly memberTexts = new Map<string, string | undefined>();
   /** The votes in etcd, by member. */
   private readonly votes = new Map<string, Pick<Vote, 'term' | 'position'> | undefined>();
@@ -168,6 +170,7 @@ export class Ledger {
   }
 
   private noteOfMember(key: string, value: string | undefined): void {
+    if (key === this.keys.last) this.confirmedLsn = decodeLast(value ?? '').value?.confirmed?.lsn;
     const member = nameBelow(this.keys.members, key);
     if (member !== undefined) this.noteMember(member, value);
     const voting = nameBelow(this.keys.votes, key);

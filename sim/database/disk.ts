@@ -11,7 +11,7 @@ export interface SimSlot {
   isLost: boolean;
 }
 
-/** The contents of a data directory. Its WAL is flushed, so it survives every crash. */
+/** The contents of a data directory. Its WAL is flushed, so it survives every crash, unless it is damaged. */
 export interface ClusterFiles {
   readonly systemId: string;
   log: WalEnd;
@@ -27,6 +27,10 @@ export interface ClusterFiles {
   follow: FollowTarget | undefined;
   /** WAL before this position has been removed here. */
   walFrom: number;
+  /** The postmaster removed its pid file after the crash of a backend. */
+  exitedAfterCrash?: boolean;
+  /** Replay meets a damaged record during the next promotion. */
+  damageAtPromotion?: (() => void) | undefined;
   readonly slots: Map<string, SimSlot>;
 }
 

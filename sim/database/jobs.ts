@@ -10,6 +10,7 @@ import type { PgHost, PgServer, PgWorld } from './world.ts';
 
 /** Timeout of a hook that hangs. */
 const HOOK_MS = 30_000;
+const CHECK_WAL_MS = 20;
 const FIRST_LSN = 0x1500000;
 const DONE: JobOutcome = { kind: 'done', facts: {} };
 
@@ -233,6 +234,16 @@ async function recoverCrash(_job: JobOf<'recoverCrash'>, run: JobRun, place: Job
   return DONE;
 }
 
+async function checkWal(_job: JobOf<'checkWal'>, run: JobRun, { host }: JobPlace): Promise<JobOutcome> {
+  if (!(await run.pass(CHECK_WAL_MS))) return run.end();
+  const log = host.disk.files?.log;
+  if (log === undefined || host.server !== undefined) return failed('no stopped cluster');
+  return {
+    kind: 'done',
+    facts: { readable: { timeline: log.branch.timeline, lsn: lsn(log.lsn), nextEndLsn: lsn(log.lsn) } },
+  };
+}
+
 /** Single-user recovery writes a few records of its own on the old timeline. */
 function shutDownAlone(files: ClusterFiles, world: PgWorld): void {
   files.checkpoint = files.log;
@@ -251,6 +262,7 @@ async function rewind(job: JobOf<'rewind'>, run: JobRun, place: JobPlace): Promi
   if (!(await run.pass(world.chance.between(50, 400)))) return run.end();
   if (!needsRewind(source.log(), files.log)) return DONE;
   world.trace.note(host.name, () => `rewinds; discards its WAL at ${walEndToText(files.log)}`);
+  world.witness.rejoins(host);
   world.witness.discardsWal(host, files.log);
   begin(host, world, 'rewind');
   world.witness.replaced(host);
@@ -321,7 +333,8 @@ function noteOf(at: WalEnd, leader: WalEnd, job: JobOf<'recordDivergence'>, { ho
   // A former primary on the leader's timeline number has diverged if the leader's WAL lacks its last record.
   const isUnknown = host.disk.files?.control === 'shut down' && !contains(leader, at);
   const verdict = needsRewind(leader, at) || isUnknown ? 'diverged' : 'none';
-  const isHeld = verdict === 'diverged' && isTight && job.hold;
+  const isHeld = verdict === 'diverged' && (job.protect === true || (isTight && job.hold));
+  if (isHeld && job.protect === true) world.witness.protectsWal(host);
   const note: DivergenceNote = { id: `${records.length + 1}`, end: at, verdict, isHeld };
   records.push(note);
   if (isHeld) world.agenda.after(world.chance.between(0, LOOK_AT_HELD_MS), () => (note.isHeld = false));
@@ -376,6 +389,7 @@ const PERFORM: { readonly [K in Job['kind']]: Perform<K> } = {
   promote,
   stop,
   recoverCrash,
+  checkWal,
   recordDivergence,
   rewind,
   checkpoint,

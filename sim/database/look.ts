@@ -28,6 +28,7 @@ export function lookAt(host: PgHost): LocalPostgres {
     starting: server !== undefined && server.phase === 'starting',
     sql: sqlOf(host, server),
     lastError: disk.lastError,
+    exitedAfterCrash: server === undefined && disk.files?.exitedAfterCrash === true,
     loginRefused: undefined,
     health: healthOf(host, host.machine.agenda.nowMs),
     trouble: troubleOf(server),
@@ -114,6 +115,7 @@ function standbyOf(server: PgServer): StandbyStatus {
     replayPaused: false,
     replayStall: isReplayBlocked(server) ? 'blocked' : undefined,
     replayedAll: server.replayedAll,
+    ...(server.log().lsn < (server.catchUpLsn ?? Infinity) && { mayLackWal: true }),
     receiverRuns: receiver !== undefined,
     receiver:
       receiver?.status === 'streaming'

@@ -27,6 +27,8 @@ export class Server implements PgServer {
   receiver: Receiver | undefined;
   /** A standby has replayed all the WAL that was on disk when it started. */
   replayedAll = false;
+  /** The end of the upstream's WAL when this server first streamed. */
+  catchUpLsn: number | undefined;
   /** Replay is blocked by a conflict until this time. */
   replayStalledUntilMs = 0;
   startedAtMs: number;
@@ -151,6 +153,9 @@ export class Server implements PgServer {
   }
 
   streaming(): void {
+    const upstream = this.world.hosts.get(this.follow?.upstream.host ?? '')?.server;
+    this.catchUpLsn ??= upstream?.log().lsn;
+    if (upstream?.role === 'primary') this.world.witness.rejoins(this.host);
     this.world.trace.note(
       this.host.name,
       () => `streams from ${this.receiver?.target.member ?? ''} at ${walEndToText(this.files.log)}`,
@@ -186,7 +191,8 @@ export class Server implements PgServer {
   promote(timeline: number, term: number | undefined): void {
     this.endReceiver('promoted');
     const from = this.files.log;
-    this.files.log = this.world.forest.fork(from, timeline);
+    this.files.damageAtPromotion?.();
+    this.files.log = this.world.forest.fork(this.files.log, timeline);
     this.files.standbySignal = false;
     this.files.follow = undefined;
     this.files.control = 'in production';
@@ -258,6 +264,7 @@ export class Server implements PgServer {
 
   private start(): void {
     const { world, files } = this;
+    files.exitedAfterCrash = false;
     const isClean = files.control === 'shut down' || files.control === 'shut down in recovery';
     const recoveryMs = isClean
       ? world.chance.between(40, 250)

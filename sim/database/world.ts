@@ -36,6 +36,7 @@ export interface PgServer {
   readonly follow: FollowTarget | undefined;
   readonly receiver: WalReceiver | undefined;
   readonly replayedAll: boolean;
+  readonly catchUpLsn: number | undefined;
   readonly replayStalledUntilMs: number;
   readonly startedAtMs: number;
   readonly refusal: string | undefined;
@@ -113,6 +114,10 @@ export interface Witness {
   discardsWal(host: PgHost, at: WalEnd): void;
   /** A server was started on a half-rewound data directory. */
   startedTorn(host: PgHost): void;
+  /** A data directory is rewound, or streams from a primary. */
+  rejoins(host: PgHost): void;
+  /** Diverged WAL is held for an operator, because the leader should have had it. */
+  protectsWal(host: PgHost): void;
 }
 
 /** How PostgreSQL behaves in this run. Times are in milliseconds. */

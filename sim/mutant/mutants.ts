@@ -42,6 +42,7 @@ import {
   replayedForReceived,
   takenBlindly,
 } from './takeover-mutants.ts';
+import { DAMAGE_MUTANTS } from './damage-mutants.ts';
 
 /** Each mutant removes one safety mechanism. */
 export const MUTANTS: readonly Mutant[] = [
@@ -121,4 +122,5 @@ export const MUTANTS: readonly Mutant[] = [
   longLeaseUnheeded,
   startedWhileStopped,
   replacedDataLeads,
+  ...DAMAGE_MUTANTS,
 ];

@@ -19,7 +19,7 @@ import { atMost, type Deadline, deadlineIn, isOver } from '../system/deadline.ts
 import { Disks, type DisksState } from './disk/disks.ts';
 import type { DirectoryFacts } from './disk/protocol.ts';
 import { discardRecord, readRecords } from './rewind/divergence-archive.ts';
-import { historyFromText, historyTimelines, PLACEHOLDER, readHistory } from './wal/history-file.ts';
+import { newestHistory } from './wal/history-file.ts';
 import { JobFailure, reasonOf } from './job-failure.ts';
 import { reload } from './jobs/reload.ts';
 import { runJob } from './jobs/run-job.ts';
@@ -49,6 +49,8 @@ import { ChecksumWatch } from './health/checksum-watch.ts';
 import { ServerProbe } from './health/server-probe.ts';
 import { exists } from '../system/write-file.ts';
 import { jobHas } from '../core/model/job-kinds.ts';
+import { AheadWatch } from './diagnosis/ahead-watch.ts';
+import { isCrashedPrimary } from '../core/recovery/divergence.ts';
 
 /** While the server is running, pg_control is reread only this often. */
 const CONTROL_FRESH_MS = 5_000;
@@ -93,6 +95,7 @@ export class LocalServer implements Postgres {
   #hasKilledLeftovers = false;
   readonly #trouble: TroubleReader;
   readonly #stalls: StallWatch;
+  readonly #ahead: AheadWatch;
   #jobKind: Job['kind'] | undefined;
   readonly #refused: RefusedReceiver;
 
@@ -108,6 +111,7 @@ export class LocalServer implements Postgres {
     this.#installation = new Installation(options);
     this.#trouble = new TroubleReader(options, () => this.#installation.known);
     this.#stalls = new StallWatch(options);
+    this.#ahead = new AheadWatch(options, () => this.#notify('the primary is behind this standby'));
     this.#refused = new RefusedReceiver(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
     this.#checksums = new ChecksumWatch(options);
@@ -131,13 +135,18 @@ export class LocalServer implements Postgres {
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
     this.#disks.note(this.#disksState(postmaster));
     const brokenSlots = this.#logicalSlots.broken(postmaster);
-    const trouble = await this.#troubleIn({ data, postmaster, sql }, deadline);
+    const trouble = this.#ahead.consider({ data, sql }, await this.#troubleIn({ data, postmaster, sql }, deadline));
+    const hasCrashed = postmaster === undefined && isCrashedPrimary(data);
+    // The pid file may have been read before the postmaster exited.
+    if (hasCrashed && before !== undefined) await this.#look(deadline).catch(() => undefined);
     return {
       data,
       postmaster,
       starting,
       recovers: this.#refusesConnections && isReady(this.#pidFile),
       sql,
+      exitedAfterCrash: hasCrashed && this.#postmaster.exitedByItself(),
+      isAheadOfPrimary: this.#ahead.isAhead,
       lastError: this.#lastError,
       loginRefused: this.#loginRefused,
       trouble,
@@ -183,7 +192,9 @@ export class LocalServer implements Postgres {
         mayPromote: () => control.mayPromote(),
       };
       await endArchiving(context, job);
-      return { kind: 'done', facts: await runJob(context, job) };
+      const facts = await runJob(context, job);
+      if (jobHas(job, 'replacesData')) await this.#ahead.clear();
+      return { kind: 'done', facts };
     });
     this.#jobKind = undefined;
     if (outcome.kind === 'done' && jobHas(job, 'replacesData')) await this.#trouble.forget(deadlineIn(clock, LOOK_MS));
@@ -267,21 +278,11 @@ export class LocalServer implements Postgres {
   }
 
   async timelineHistory(budgetMs = LOOK_MS): Promise<readonly HistoryEntry[]> {
-    const rows = await this.#reads.run(() => this.#history(), deadlineIn(this.#options.clock, budgetMs));
+    const rows = await this.#reads.run(
+      () => newestHistory(this.#options.dataDir),
+      deadlineIn(this.#options.clock, budgetMs),
+    );
     return rows?.value ?? [];
-  }
-
-  async #history(): Promise<readonly HistoryEntry[]> {
-    const { dataDir } = this.#options;
-    try {
-      for (const timeline of (await historyTimelines(dataDir)).toReversed()) {
-        const text = await readHistory(dataDir, timeline);
-        if (text !== undefined && text !== PLACEHOLDER) return historyFromText(text);
-      }
-    } catch {
-      // No directory, no history.
-    }
-    return [];
   }
 
   /** Rejects on timeout. Any API client can call this, so it must not use up the thread pool. */
@@ -394,7 +395,11 @@ export class LocalServer implements Postgres {
     try {
       const facts = await this.#look(deadline);
       const { dir } = binaries.binaries;
-      const read = async () => facts && (await this.#directory.read(facts, dir, freshWithinMs, deadline));
+      const read = async () => {
+        if (facts === undefined) return undefined;
+        await this.#ahead.load(postmaster !== undefined);
+        return this.#directory.read(facts, dir, freshWithinMs, deadline);
+      };
       const found = (await this.#reads.run(read, deadline))?.value;
       if (found !== undefined) this.#lastData = found;
       return this.#lastData ?? { kind: 'unreadable', why: UNRESPONSIVE.message };

@@ -266,6 +266,7 @@ export const memory = (more: Partial<Memory> = {}): Memory => ({
   appliedLocal: 0,
   hasStreamed: true,
   isCutOff: true,
+  isWalChecked: true,
   ...more,
 });
 

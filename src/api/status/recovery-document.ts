@@ -4,6 +4,7 @@ import type { WalPosition } from '../../core/model/lsn.ts';
 import type { ControlData } from '../../core/model/local-postgres.ts';
 import type { Observation } from '../../core/model/observation.ts';
 import type { Situation } from './situation.ts';
+import { walReportFields } from '../../core/layout/wal-fields.ts';
 
 /** The pg_control data and the best known WAL position, for choosing a leader after an outage. */
 export function recoveryDocument(
@@ -23,6 +24,7 @@ export function recoveryDocument(
     timeline: reach?.position.timeline,
     lsn: reach?.position.lsn,
     exact: reach?.isExact ?? false,
+    wal: walReportFields(situation.member?.kornak?.wal),
     was_primary: wasPrimary(control, observation),
     tags: observation.self.tags,
     never_leader: isNeverLeader(observation.self.tags),
@@ -64,7 +66,9 @@ interface Reach {
 }
 
 /** A stopped standby or a crashed server may have more WAL on disk than pg_control shows. */
-function reachOf({ sql }: Situation, control: ControlData | undefined): Reach | undefined {
+function reachOf({ sql, member }: Situation, control: ControlData | undefined): Reach | undefined {
+  const readable = member?.kornak?.wal?.end;
+  if (readable !== undefined) return { position: readable, isExact: true };
   if (sql?.kind === 'primary') return { position: { timeline: sql.timeline, lsn: sql.flushLsn }, isExact: true };
   if (sql?.kind === 'standby')
     return { position: { timeline: sql.timeline, lsn: sql.receivedLsn }, isExact: sql.replayedAll };

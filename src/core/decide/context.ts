@@ -191,7 +191,21 @@ export function settingsWith(ctx: Context, syncNames: string | undefined): Serve
   const feedback = ctx.wantsFeedback ? { hotStandbyFeedback: true } : {};
   const { recovery } = ctx;
   const managesSync = ctx.config.synchronousMode !== 'off';
-  return { parameters, pgHba, pgIdent, syncNames, managesSync, ...feedback, ...(recovery && { recovery }) };
+  return {
+    parameters,
+    pgHba,
+    pgIdent,
+    syncNames,
+    managesSync,
+    ...feedback,
+    ...(recovery && { recovery }),
+    ...(ctx.held && leaderSettings(ctx)),
+  };
+}
+
+/** Where the guard is not armed, the agent restarts nothing, so PostgreSQL must recover from a crash by itself. */
+export function leaderSettings({ paused, config }: Context): Pick<ServerSettings, 'exitsAfterCrash'> {
+  return paused || config.standbyCluster !== undefined ? {} : { exitsAfterCrash: true };
 }
 
 /** The options that determine the form of synchronous_standby_names. */

@@ -6,11 +6,11 @@ type Leads = Readonly<Record<LeadSituation, Cell>>;
 
 /**
  * Rules that may decide in any situation. They fence, wait for a running job, answer requests, shut down on request,
- * finish releasing the leader lock, carry out a restore, or record an outcome.
+ * finish releasing the leader lock, carry out a restore, handle damaged WAL, or record an outcome.
  */
 export const ANYWHERE: ReadonlySet<RuleId> = new Set(
   rules(
-    'Y05 W10 Y15 Y25 F04 F05 F28 F30 F35 F40 F50 H10 X10 X15 X20 X30 X40 N10 N20 T10 T20 T30 T40 J10 J20 Q10 Q20 Q25 Q30 Q35 Q40 Q50 Y60 Y95 G10 R10 B10 W20 W30 T50 T60 T70 L15 Z90',
+    'Y05 W10 Y15 Y25 F04 F05 F28 F30 F35 F40 F50 H10 X10 X15 X20 X30 X40 N10 N20 T10 T20 T30 T40 J10 J20 Q10 Q20 Q25 Q30 Q35 Q40 Q50 K05 K10 K20 K30 K40 K50 K60 Y60 Y95 G10 R10 B10 W20 W30 T50 T60 T70 L15 Z90',
   ),
 );
 
@@ -31,10 +31,10 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       held: rules('Y85 Y86 U30 C25 L20 L30 L32 L35 L40 L50'),
       named: rules('L10'),
       other: rules(
-        'G40 M20 V02 V10 V20 V25 V30 V35 V37 V38 V40 V47 V60 V72 V76 V78 V80 V85 R15 R18 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90',
+        'G40 M20 V02 V10 V20 V25 V26 V30 V35 V37 V38 V40 V47 V60 V62 V72 V76 V78 V80 V85 R15 R18 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90',
       ),
       nobody: rules(
-        'G20 G30 G40 V02 V05 V08 V10 V20 V25 V28 V30 V35 V37 V38 V40 V45 V47 V48 V50 V55 V60 V65 V70 V72 V76 V78 V80 V85',
+        'G20 G30 G40 V02 V05 V08 V09 V10 V20 V22 V25 V26 V28 V30 V35 V37 V38 V40 V45 V47 V48 V50 V55 V60 V62 V65 V70 V72 V76 V78 V80 V85',
       ),
       unknown: rules('U25 U30'),
     },
@@ -100,7 +100,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       held: rules('U30 G20 G30 G40 B20 C15 P05 S30 S35 M20 C30 C40 C45 C50 M37 M40 M50 C60 C70 C90'),
       named: rules('L10'),
       other: rules('G40 M20 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90'),
-      nobody: rules('G20 G30 G40 V02 V10 V20 V30 V35 V37 V40 V45 V47 V48 V50 V55 V60 V65 V70 V76 V78 V80 V85'),
+      nobody: rules('G20 G30 G40 V02 V10 V20 V30 V35 V37 V40 V45 V47 V48 V50 V55 V60 V62 V65 V70 V76 V78 V80 V85'),
       unknown: rules('U25 U30'),
     },
     starting: {

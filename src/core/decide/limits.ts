@@ -4,6 +4,13 @@ export const LIMITS = {
   voteWaitMs: 1_000,
   /** The same wait for a live member that may be ahead or has a higher failover_priority. */
   rivalWaitMs: 4_000,
+  /** How long a member whose WAL is in doubt waits for the position of a member that does not answer. */
+  absentWalMs: 5_000,
+  /** The same wait for a member whose agent answers, and whose PostgreSQL may still be replaying its WAL. */
+  startingWalMs: 30_000,
+  /** Fetching WAL from another standby is given up after this long without progress. */
+  fetchStalledMs: 10_000,
+  checkWalMs: 600_000,
   /** How long an inspection of the last leader's PostgreSQL is valid for a takeover. */
   inspectionFreshMs: 3_000,
   /** After this long without a primary, members log a warning. */

@@ -15,6 +15,8 @@ import { catalogXmins, failoverSlots } from './slots/slots-ready.ts';
 import { guardKills, unfencedCount } from './lease/unfenced.ts';
 import { unfitOf, walFreeMiB } from './server/unfit.ts';
 import { SWITCH_CAPABILITY } from '../model/cluster-switch.ts';
+import { walReportOf } from './wal/wal-state.ts';
+import type { WalReport } from '../model/wal-report.ts';
 
 /** The protocol version and features that this member announces to the others. */
 const CAPABILITIES = {
@@ -39,9 +41,9 @@ function failureOf({ mem, obs }: Context): MemberState | undefined {
   if (mem.bootstrapFailed && obs.postgres.data.kind !== 'cluster')
     return obs.self.hasCustomBootstrap === true ? 'custom bootstrap failed' : 'initdb failed';
   if (mem.startTries > 0) return obs.ended?.job.kind === 'restart' ? 'restart failed' : 'start failed';
-  return mem.role === 'primary' && mem.servingTerm !== undefined && mem.switchover === undefined
-    ? 'crashed'
-    : undefined;
+  if (mem.role !== 'primary' || mem.servingTerm === undefined || mem.switchover !== undefined) return undefined;
+  // A synchronous standby that reads `crashed` prepares to take over.
+  return mem.isBackendCrash ? 'starting' : 'crashed';
 }
 
 /** PostgreSQL keeps serving during a slow before_stop script, so a broken stream then does not mean that all WAL has arrived. */
@@ -107,6 +109,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...resignationOf(ctx),
     ...synchronousCommitOf(ctx),
     ...healingOf(ctx),
+    ...walReportOf(ctx),
     ...catalogXmins(ctx),
     ...failoverSlots(ctx),
     ...(ctx.obs.self.settings && { settings: ctx.obs.self.settings }),
@@ -176,7 +179,11 @@ function healingOf({ mem }: Context): Pick<KornakCapabilities, 'healing'> {
 const HEALTH = ['unfit', 'unfenced', 'bound', 'resigned', 'synchronousCommit', 'healing'] as const;
 
 function sameHealth({ kornak: a }: MemberData, { kornak: b }: MemberData): boolean {
-  return HEALTH.every((field) => sameJson(a?.[field], b?.[field]));
+  return HEALTH.every((field) => sameJson(a?.[field], b?.[field])) && sameWal(a?.wal, b?.wal);
+}
+
+function sameWal(a: WalReport | undefined, b: WalReport | undefined): boolean {
+  return a?.state === b?.state && a?.end?.lsn === b?.end?.lsn;
 }
 
 function sameConfiguration(a: MemberData, b: MemberData): boolean {

@@ -18,9 +18,11 @@ export const RULE_ORDER: readonly RuleId[] = [
   // Operator requests that must be answered while a job runs.
   'N10', 'N20', 'S05', 'T10', 'T20', 'T30', 'T40',
   // The running job is cancelled or awaited. The rules below run only when there is none, or a background one.
-  'D15', 'D17', 'J10', 'J20',
+  'D15', 'D17', 'K05', 'J10', 'J20',
   // A restore is replacing the cluster's data.
   'Q10', 'Q20', 'Q25', 'Q30', 'Q35', 'Q40', 'Q50',
+  // Damaged WAL. These come before every rule that starts PostgreSQL.
+  'K10', 'K20', 'K30', 'K40', 'K50', 'K60',
   // Conditions that block all other work: a refused login, maintenance mode, no etcd, another cluster's data.
   'G05', 'Y55', 'Y60', 'Y65', 'Y70', 'Y75', 'Y80', 'U10', 'U15', 'U20', 'U25', 'U30', 'Y95', 'G10', 'G20', 'G30',
   'G40', 'M10',
@@ -42,8 +44,8 @@ export const RULE_ORDER: readonly RuleId[] = [
   // This member is the primary.
   'P07', 'P10', 'S36', 'P90',
   // The cluster has no leader, or its leader is suspected: the election.
-  'V02', 'V05', 'V08', 'V10', 'V20', 'V25', 'V28', 'V30', 'V35', 'V37', 'V38', 'V40', 'V45', 'V47', 'V46', 'V48',
-  'V50', 'V55', 'V60', 'V65', 'V70', 'V72', 'V76', 'V78', 'V80', 'V85',
+  'V02', 'V05', 'V08', 'V09', 'V10', 'V20', 'V22', 'V25', 'V26', 'V28', 'V30', 'V35', 'V37', 'V38', 'V40', 'V45', 'V47', 'V46', 'V48',
+  'V50', 'V55', 'V60', 'V62', 'V65', 'V70', 'V72', 'V76', 'V78', 'V80', 'V85',
   // This member is a standby leader or a replica: choose the upstream and apply settings.
   'C30', 'C40', 'C45', 'C50', 'R15', 'R18', 'R20', 'R22', 'R30', 'R40', 'R57', 'R60',
   // Diagnose why replication is down before restarting the WAL receiver.

@@ -34,6 +34,8 @@ import { START_RULES } from './server/rules-start.ts';
 import { CONVERSION_RULES } from './standby-cluster/rules-conversion.ts';
 import { DEMOTE_RULES, STANDBY_LEADER_RULES, STANDBY_UPKEEP_RULES } from './standby-cluster/rules-standby-cluster.ts';
 import { CLUSTER_SWITCH_RULES } from './standby-cluster/rules-cluster-switch.ts';
+import { lostWalRules } from './wal/rules-lost-wal.ts';
+import { DOUBT_RULES } from './wal/rules-doubt.ts';
 
 /** In practice no rule applies only while PostgreSQL runs and cannot be queried. */
 function waitingFor({ obs: { postgres } }: Context): string {
@@ -52,6 +54,10 @@ export const FALLBACK: Rule = {
   },
 };
 
+function rulesAfter(id: Rule['id']): readonly Rule[] {
+  return RULES.slice(RULE_ORDER.indexOf(id) + 1);
+}
+
 const DEFINED: readonly Rule[] = [
   ADOPTED_RULES,
   BOOTSTRAP_RULES,
@@ -65,7 +71,9 @@ const DEFINED: readonly Rule[] = [
   OUTAGE_RULES,
   RACE_RULES,
   VACANT_RULES,
-  handoverRules((id) => RULES.slice(RULE_ORDER.indexOf(id) + 1)),
+  handoverRules(rulesAfter),
+  lostWalRules(rulesAfter),
+  DOUBT_RULES,
   LEADING_RULES,
   FENCE_RULES,
   OWN_KEY_RULES,

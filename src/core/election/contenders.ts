@@ -10,6 +10,7 @@ import { electionOrder, type Ranked } from './order.ts';
 import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
 import { containsName, currentVotes, unionOf } from './union.ts';
 import { unlistedBar } from './unlisted.ts';
+import { WAL_PROBLEMS } from '../model/wal-report.ts';
 
 /** The input for ranking the members. */
 export interface RaceInput {
@@ -87,7 +88,7 @@ function unranked(name: string, input: RaceInput): Contender {
   const peer = answer === undefined ? undefined : known(answer);
   const isSelf = self?.name === name;
   const facts: Facts = { member, peer, tags: isSelf ? self.tags : tagsOf(member, peer), isSelf };
-  const at = positionOf(name, facts, input);
+  const at = readablePart(positionOf(name, facts, input), facts);
   const behindBytes = at.position === undefined ? undefined : bytesBehind(view, at.position);
   return {
     name,
@@ -103,6 +104,19 @@ function unranked(name: string, input: RaceInput): Contender {
   };
 }
 
+type Placed = Pick<Contender, 'position' | 'source' | 'readiness'>;
+
+/** A member with damaged WAL ranks by what it can read, whatever it has received. */
+function readablePart(at: Placed, facts: Facts): Placed {
+  const position = facts.member?.data.kornak?.wal?.end;
+  return position === undefined || walBar(facts) === undefined ? at : { position, source: 'told' };
+}
+
+function walBar({ member, isSelf }: Facts): string | undefined {
+  const state = isSelf ? undefined : member?.data.kornak?.wal?.state;
+  return state && WAL_PROBLEMS[state];
+}
+
 function tagsOf(member: Member | undefined, peer: PeerStatus | undefined): Tags | undefined {
   return peer?.tags ?? member?.data.tags;
 }
@@ -115,11 +129,7 @@ function silenceOf(answer: Seen<PeerStatus> | undefined): string | undefined {
   return answer?.kind === 'unknown' ? answer.why : undefined;
 }
 
-function positionOf(
-  name: string,
-  { member, peer, isSelf }: Facts,
-  { view, self }: RaceInput,
-): Pick<Contender, 'position' | 'source' | 'readiness'> {
+function positionOf(name: string, { member, peer, isSelf }: Facts, { view, self }: RaceInput): Placed {
   if (isSelf && self?.position !== undefined) return { position: self.position, source: 'itself' };
   const vote = currentVotes(view).find((each) => each.name === name);
   if (vote !== undefined) return { position: vote.position, source: 'pledge', readiness: vote.readiness };
@@ -145,7 +155,13 @@ interface Judged extends Pick<Contender, 'position' | 'source'> {
 function barsOf(name: string, facts: Facts, judged: Judged): readonly string[] {
   const { input, position } = judged;
   const isAskedFor = input.view.failover.value?.candidate === name;
-  const bars = [neverLeaderBecause(facts.tags), watchdogBar(facts), unfitBar(facts), stateBar(facts, judged)];
+  const bars = [
+    neverLeaderBecause(facts.tags),
+    walBar(facts),
+    watchdogBar(facts),
+    unfitBar(facts),
+    stateBar(facts, judged),
+  ];
   if (position === undefined) bars.push('its WAL position is unknown');
   else if (predatesRestore(input.view, position.timeline)) bars.push('its data predates the last restore');
   else if (input.checkTimeline && isOnOldTimeline(name, input.view, position.timeline))

@@ -1,11 +1,12 @@
-import { compareRanked } from '../election/order.ts';
+import { electionOrder } from '../election/order.ts';
 import { bytesBehind, hasPatroniReported, holdsEverything, wasPutBack, whoLedSince } from '../election/remembered.ts';
-import { containsName, unionOf } from '../election/union.ts';
+import { containsName, currentVotes, unionOf } from '../election/union.ts';
 import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { positionToText, type WalPosition } from '../model/lsn.ts';
 import { predatesRestore } from '../model/restore.ts';
 import { sizeText } from '../model/units.ts';
+import { isSameSite } from '../model/sites.ts';
 
 /** What a member reports about its data. */
 export interface RecoveryFacts {
@@ -21,6 +22,8 @@ export interface RecoveryFacts {
   /** It was a primary when it last ran. */
   readonly wasPrimary: boolean;
   readonly priority: number;
+  /** Why its WAL keeps it from leading. `position` is then the end of what it can read. */
+  readonly walProblem?: string | undefined;
   /** Why its tags exclude it from leading. */
   readonly neverLeader: string | undefined;
   /** What its agent is doing now. */
@@ -44,7 +47,7 @@ export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | 
   const serving = all.find((each) => each.server === 'primary' && isCurrentPrimary(each, all, view));
   if (serving !== undefined)
     return settled(serving.name, `${serving.name} is running as primary, so no recovery is needed`);
-  const fit = candidatesOf(all, view).toSorted(compareRanked);
+  const fit = inElectionOrder(candidatesOf(all, view), view);
   if (fit.length === 0)
     return {
       winner: undefined,
@@ -53,7 +56,20 @@ export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | 
       fallback: undefined,
     };
   if (view === undefined) return withoutEtcd(fit);
-  return withBars(unionOf(view).length > 0 ? synchronous(fit, view) : asynchronous(fit, view), view);
+  const plan = withBars(unionOf(view).length > 0 ? synchronous(fit, view) : asynchronous(fit, view), view);
+  const damaged = fit.flatMap(({ name, walProblem }) =>
+    walProblem === undefined ? [] : [`${name} does not count: ${walProblem}`],
+  );
+  return { ...plan, why: [plan.why, ...damaged].join('; ') };
+}
+
+function inElectionOrder(candidates: readonly Candidate[], view: ClusterView | undefined): readonly Candidate[] {
+  const ranked = candidates.map((each) => ({
+    ...each,
+    readiness: view && currentVotes(view).find(({ name }) => name === each.name)?.readiness,
+    isLocal: isSameSite(view?.members.find(({ name }) => name === each.name)?.data.site, view?.status.currentSite),
+  }));
+  return ranked.toSorted(electionOrder(ranked));
 }
 
 /** A replaced primary may still be running, in maintenance mode or without its agent. */
@@ -160,8 +176,9 @@ function withoutLastLeader([best]: readonly Candidate[], view: ClusterView, last
   };
 }
 
-/** Its data was not restored to an earlier state and, if it appears to be the leader, it has not been replaced. */
-function isAsRemembered({ name, position, isExact, server }: Candidate, view: ClusterView): boolean {
+/** Its WAL is not damaged, its data was not restored to an earlier state and, if it appears to be the leader, it has not been replaced. */
+function isAsRemembered({ name, position, isExact, server, walProblem }: Candidate, view: ClusterView): boolean {
+  if (walProblem !== undefined) return false;
   if (isExact && wasPutBack(name, view, position)) return false;
   const passesForLeader = server === 'primary' || [view.term.value?.name, view.sync.value.leader].includes(name);
   return !passesForLeader || whoLedSince(name, view, position.timeline) === undefined;
@@ -170,7 +187,9 @@ function isAsRemembered({ name, position, isExact, server }: Candidate, view: Cl
 /** Only etcd knows the last leader, which may be a member that did not answer. */
 function withoutEtcd(fit: readonly Candidate[]): RecoveryPlan {
   const newest = Math.max(...fit.map((each) => each.position.timeline));
-  const primary = fit.find((each) => each.wasPrimary && each.position.timeline === newest);
+  const primary = fit.find(
+    (each) => each.wasPrimary && each.walProblem === undefined && each.position.timeline === newest,
+  );
   const best = primary ?? fit[0];
   const merit = primary === undefined ? 'has the most WAL' : 'was the primary on the newest timeline';
   return {

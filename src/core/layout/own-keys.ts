@@ -6,6 +6,7 @@ import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
 import { countField, fieldOf, lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
 import type { JsonRecord } from '../model/json-record.ts';
+import { positionField, positionFields, walEvidenceFields, walEvidenceIn } from './wal-fields.ts';
 
 export function decodeTerm(text: string): Decoded<TermRecord | undefined> {
   const record = recordFromJson(text);
@@ -19,12 +20,19 @@ export function decodeTerm(text: string): Decoded<TermRecord | undefined> {
     requestedTtlMs: countField(record, 'requested_ttl_ms'),
   };
   return {
-    value: { name, timeline, ...lease, ...(from && { from }), ...(priority === undefined ? {} : { priority }) },
+    value: {
+      name,
+      timeline,
+      ...lease,
+      ...walEvidenceIn(record),
+      ...(from && { from }),
+      ...(priority === undefined ? {} : { priority }),
+    },
   };
 }
 
 /** Older versions ignore the position and read the other fields. */
-export function encodeTerm({ name, timeline, from, priority, grantedTtlMs, requestedTtlMs }: TermRecord): string {
+export function encodeTerm({ name, timeline, from, priority, grantedTtlMs, requestedTtlMs, wal }: TermRecord): string {
   return compactJson({
     name,
     timeline,
@@ -33,6 +41,7 @@ export function encodeTerm({ name, timeline, from, priority, grantedTtlMs, reque
     priority,
     upgrade_ttl_ms: grantedTtlMs,
     requested_ttl_ms: requestedTtlMs,
+    wal: walEvidenceFields(wal),
   });
 }
 
@@ -55,11 +64,20 @@ export function decodeLast(text: string): Decoded<LastPosition | undefined> {
   const lsn = record && lsnField(record, 'lsn');
   if (record === undefined || name === undefined || term === undefined || timeline === undefined || lsn === undefined)
     return { value: undefined, why: 'not a valid WAL position record' };
-  return { value: { name, term, timeline, lsn, final: fieldOf(record, 'final') === true } };
+  return {
+    value: {
+      name,
+      term,
+      timeline,
+      lsn,
+      final: fieldOf(record, 'final') === true,
+      confirmed: positionField(record, 'confirmed'),
+    },
+  };
 }
 
-export function encodeLast({ name, term, timeline, lsn, final }: LastPosition): string {
-  return compactJson({ name, reign: term, timeline, lsn, final });
+export function encodeLast({ name, term, timeline, lsn, final, confirmed }: LastPosition): string {
+  return compactJson({ name, reign: term, timeline, lsn, final, confirmed: positionFields(confirmed) });
 }
 
 /** `revision` and `name` come from the key. */

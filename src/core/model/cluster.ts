@@ -6,6 +6,7 @@ import type { Readiness, ReplayStall } from './readiness.ts';
 import type { RestoreRecord } from './restore.ts';
 import type { Migration } from './migration.ts';
 import type { ClusterSwitch } from './cluster-switch.ts';
+import type { WalReport } from './wal-report.ts';
 
 /** The values of `state` in member keys and REST responses, as in Patroni. */
 export type MemberState =
@@ -53,6 +54,7 @@ export interface KornakCapabilities {
   /** The repair in progress on a member that is not replicating, and its reason. */
   readonly healing?: { readonly rung: string; readonly tries: number; readonly why: string };
   readonly settings?: SettingsStatus;
+  readonly wal?: WalReport;
 }
 
 /** The result of testing a member's PostgreSQL settings. */
@@ -145,6 +147,16 @@ export interface HistoryEntry {
   readonly newLeader?: string;
 }
 
+/** Positions that show whether WAL was lost. They are absent after a manual failover or a restore, and before version 0.4.0. */
+export interface WalEvidence {
+  /** The last position that the synchronous standbys had confirmed before this term. */
+  readonly confirmed?: WalPosition | undefined;
+  /** The leader's new timeline should not begin before this position. */
+  readonly expected?: WalPosition | undefined;
+  /** The `expected` of an earlier term whose timeline did begin before it. */
+  readonly missed?: WalPosition | undefined;
+}
+
 /** The key `kornak/reign`. It is written with every new leader key, so its revision equals the term. It outlives the leader key. */
 export interface TermRecord {
   readonly name: string;
@@ -157,6 +169,7 @@ export interface TermRecord {
   readonly grantedTtlMs?: number | undefined;
   /** The lease as the leader requested it. Absent in records of version 0.1.0. */
   readonly requestedTtlMs?: number | undefined;
+  readonly wal?: WalEvidence | undefined;
 }
 
 /**
@@ -170,6 +183,8 @@ export interface LastPosition {
   readonly lsn: Lsn;
   /** Written after a clean shutdown, so the term has no later WAL. */
   readonly final: boolean;
+  /** The end of a record that every synchronous standby has flushed. */
+  readonly confirmed?: WalPosition | undefined;
 }
 
 /** A vote: the member publishes its WAL position and receives no WAL for as long as the vote exists. */

@@ -20,6 +20,8 @@ export interface DivergenceRecord {
   readonly verdict: 'none' | 'diverged';
   /** The histories agree, but this member may have WAL beyond the end of the leader's. That WAL is not saved. */
   readonly mayBeAhead?: true;
+  /** The leader should have had this WAL, so the record is held whatever `kornak.divergence` says. */
+  readonly isProtected?: true;
   readonly leader: { readonly member: string; readonly timeline: number };
   readonly timeline: number;
   /** Where the two histories diverge; null if they have nothing in common or do not diverge. */

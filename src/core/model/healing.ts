@@ -62,6 +62,8 @@ export interface Recorded {
   readonly verdict: 'none' | 'diverged';
   /** The WAL could not be saved, so the data is not discarded until an operator allows it. */
   readonly isHeld: boolean;
+  /** It is held because the leader should have had this WAL. */
+  readonly isProtected?: true;
   readonly leader: string;
   readonly atMs: number;
 }

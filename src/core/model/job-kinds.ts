@@ -59,6 +59,7 @@ export const JOB_KINDS: Readonly<Record<JobKind, JobProperties>> = {
     traits: ['serverDown', 'plannedStop', 'startsServer', 'keepsLease'],
   },
   recoverCrash: { activity: 'running crash recovery', traits: ['serverDown', 'keepsUpstream'] },
+  checkWal: { activity: 'checking the WAL', traits: ['serverDown', 'keepsUpstream'] },
   recordDivergence: { activity: 'saving diverged WAL', traits: ['serverDown', 'keepsUpstream'] },
   rewind: { activity: 'running pg_rewind', traits: ['serverDown', 'replacesData'] },
   checkpoint: { activity: 'running a checkpoint', traits: ['background', 'keepsUpstream'] },

@@ -3,6 +3,7 @@ import type { Lsn } from './lsn.ts';
 import type { UnfinishedWork, Upstream } from './local-postgres.ts';
 import type { LogicalSlotCopy } from './logical-slot.ts';
 import type { Problem } from '../../errors/problem.ts';
+import type { ReadableWal } from './wal-report.ts';
 
 export type StopMode = 'fast' | 'immediate';
 
@@ -28,6 +29,8 @@ export interface ServerSettings {
   readonly managesSync: boolean;
   /** Turns `hot_standby_feedback` on, regardless of the user's setting. */
   readonly hotStandbyFeedback?: boolean;
+  /** Makes `off` the default of `restart_after_crash`, so that the agent can check the WAL before crash recovery. */
+  readonly exitsAfterCrash?: boolean;
   /** Recovery settings for a standby. They take precedence over those in the local file. */
   readonly recovery?: Readonly<Record<string, string>>;
 }
@@ -72,6 +75,8 @@ export type Job =
       readonly settings: ServerSettings;
       /** Also terminates the sessions that block replay, and so keep the standby from connecting. */
       readonly unblocksReplay?: true;
+      /** The server accepts no connections yet, so the job ends with the reload signal. */
+      readonly isStarting?: true;
     }
   /** Clears the upstream, reloads, stops the WAL receiver and waits for its process to exit. */
   | { readonly kind: 'cutOff'; readonly settings: ServerSettings }
@@ -87,6 +92,8 @@ export type Job =
       readonly settings: ServerSettings;
       /** False if neither /config nor the local file has changed since the server last loaded them. */
       readonly hasNewSettings?: boolean;
+      /** Fails before the signal if WAL that is still to be replayed cannot be read. */
+      readonly checksBacklog?: boolean;
     }
   /** Runs the user's `pre_promote`. Fails if the script refuses or times out. */
   | { readonly kind: 'prePromote' }
@@ -122,6 +129,8 @@ export type Job =
     }
   /** Runs crash recovery in single-user mode, so that pg_control shows where a crashed primary's WAL ends. */
   | { readonly kind: 'recoverCrash' }
+  /** Finds how far a crashed primary's WAL can be read. It changes nothing. */
+  | { readonly kind: 'checkWal' }
   /**
    * Records the data that is about to be discarded, and saves its WAL if there is space. Asks the leader's server where the
    * histories diverge. A repeated job reuses its record.
@@ -133,6 +142,8 @@ export type Job =
       readonly reason: string;
       /** If the WAL cannot be saved, keep the data until an operator discards the record. */
       readonly hold: boolean;
+      /** The leader should have had the diverged WAL: keep the data until an operator discards the record. */
+      readonly protect?: boolean;
       readonly mayBeAcknowledged: boolean;
     }
   /** Runs pg_rewind against the primary. `record` is the divergence record for the data that it discards. */
@@ -200,7 +211,14 @@ export interface JobFacts {
   /** promote: when the signal was sent, and when the server was seen out of recovery. */
   readonly promotion?: { readonly sentMs: number; readonly openMs: number };
   /** recordDivergence: the result. */
-  readonly recorded?: { readonly id: string; readonly verdict: 'none' | 'diverged'; readonly isHeld: boolean };
+  readonly recorded?: {
+    readonly id: string;
+    readonly verdict: 'none' | 'diverged';
+    readonly isHeld: boolean;
+    readonly isProtected?: true;
+  };
+  /** checkWal: the result; undefined if not even the last checkpoint could be read. */
+  readonly readable?: ReadableWal | undefined;
 }
 
 export interface FinishedJob {

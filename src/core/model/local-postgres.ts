@@ -141,6 +141,8 @@ export interface StandbyStatus {
   readonly replayStall?: ReplayStall | undefined;
   /** Replay has given up before a record that was received completely. A promotion would end at replayedLsn. */
   readonly hasUnreadableWal?: true;
+  /** It has not caught up with an upstream since recovery began, so damage may have shortened its WAL unnoticed. */
+  readonly mayLackWal?: true;
   /** Replay has reached the end of the WAL on disk since this start, so receivedLsn is exact. */
   readonly replayedAll: boolean;
   /** A walreceiver process exists, whether it is connecting, streaming or waiting. */
@@ -182,6 +184,10 @@ export interface LocalPostgres {
   readonly starting: boolean;
   /** It accepted connections before, and is now recovering from the crash of one of its processes. */
   readonly recovers?: boolean;
+  /** The postmaster exited by itself, as it does after the crash of one of its processes with `restart_after_crash` off. */
+  readonly exitedAfterCrash?: boolean;
+  /** This standby has replayed WAL that its primary lost on the same timeline. It lasts until the data is replaced. */
+  readonly isAheadOfPrimary?: boolean;
   /** The answer of the current postmaster. It is unknown if none runs, whatever an earlier one reported. */
   readonly sql: Seen<SqlStatus>;
   /** The server's last log lines, if the last start failed. */

@@ -10,6 +10,7 @@ import { INITIAL_SETTINGS_MEMORY, type SettingsMemory } from './memory/settings.
 import { INITIAL_STORE_MEMORY, type StoreMemory } from './memory/store.ts';
 import { INITIAL_SYNC_MEMORY, type SyncMemory } from './memory/sync.ts';
 import type { RuleId } from './rule.ts';
+import { INITIAL_WAL_MEMORY, type WalMemory } from './memory/wal.ts';
 
 /**
  * What the core remembers between cycles. Only the core writes it; the runtime passes it on. All times are boot-clock times.
@@ -25,6 +26,7 @@ export interface Memory
     ElectionMemory,
     ReplicaMemory,
     RepairMemory,
+    WalMemory,
     OperatorMemory,
     SettingsMemory,
     StoreMemory {
@@ -44,6 +46,7 @@ export function initialMemory(nowMs: number): Memory {
     ...INITIAL_ELECTION_MEMORY,
     ...INITIAL_REPLICA_MEMORY,
     ...INITIAL_REPAIR_MEMORY,
+    ...INITIAL_WAL_MEMORY,
     ...INITIAL_OPERATOR_MEMORY,
     ...INITIAL_SETTINGS_MEMORY,
     ...INITIAL_STORE_MEMORY,

@@ -1,6 +1,14 @@
 import type { CallbackCall } from './callback.ts';
 import type { ClusterEvent } from './event.ts';
-import type { FailoverRequest, FailsafeMembers, HistoryEntry, MemberData, Vote, SyncState } from './cluster.ts';
+import type {
+  FailoverRequest,
+  FailsafeMembers,
+  HistoryEntry,
+  MemberData,
+  SyncState,
+  Vote,
+  WalEvidence,
+} from './cluster.ts';
 import type { BeatState, LeaderToWatch } from './leader-signs.ts';
 import type { Job, ServerSettings } from './job.ts';
 import type { Upstream } from './local-postgres.ts';
@@ -35,6 +43,7 @@ export interface TakeOver {
   /** Stored in the term record, so that other members can explain why they were not elected. */
   readonly from: WalPosition | undefined;
   readonly priority: number;
+  readonly wal?: WalEvidence | undefined;
   /** Continues this member's own term, whose key expired in failsafe mode or is being moved. PostgreSQL keeps serving. */
   readonly goesOn?: true;
   /** The previous leader's maintenance marker as observed; revision 0 if there is none. */
@@ -147,6 +156,7 @@ export type Step =
       readonly term: number;
       readonly timeline: number;
       readonly optime: Lsn;
+      readonly confirmed?: WalPosition | undefined;
       readonly slots: Readonly<Record<string, Lsn>>;
       readonly retainSlots: readonly string[];
     }

@@ -1,5 +1,5 @@
 import type { HistoryEntry } from '../model/cluster.ts';
-import type { ControlData } from '../model/local-postgres.ts';
+import type { ControlData, DataDirectory } from '../model/local-postgres.ts';
 import type { Lsn, WalPosition } from '../model/lsn.ts';
 import { lsnToText } from '../model/lsn.ts';
 
@@ -31,6 +31,11 @@ const CRASHED = new Set<string>(['starting up', 'shutting down', 'in crash recov
 export function isCrashed(control: ControlData): boolean {
   if (CRASHED.has(control.state)) return true;
   return control.state === 'in archive recovery' && !hasRecoveryEnd(control);
+}
+
+/** A primary that crashed, as opposed to a base backup, whose pg_control looks the same. */
+export function isCrashedPrimary(data: DataDirectory): boolean {
+  return data.kind === 'cluster' && data.backupLabel !== true && CRASHED.has(data.control.state);
 }
 
 function hasRecoveryEnd({ minRecoveryEndLsn, minRecoveryEndTimeline }: ControlData): boolean {

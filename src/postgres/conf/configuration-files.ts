@@ -174,7 +174,11 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
   // In parallel, because a promotion waits for these writes.
   const [wasOverridden] = await allEnded([
     stripAutoConf(target(options.dataDir, 'postgresql.auto.conf'), isSyncOurs),
-    writeConf(options, target(configDirOf(options), confNamesOf(options).conf), named, lines),
+    writeConf(options, target(configDirOf(options), confNamesOf(options).conf), {
+      defaults: defaultsOf(settings),
+      parameters: named,
+      recoveryLines: lines,
+    }),
     writeAccessFiles(options, wanted, { roleSettings, files, target }),
   ]);
   return {
@@ -184,6 +188,10 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
     hasRemoteArchive: namesRemoteArchive(lines),
     wasOverridden,
   };
+}
+
+function defaultsOf({ exitsAfterCrash }: ServerSettings): ConfText['parameters'] {
+  return exitsAfterCrash === true ? [['restart_after_crash', 'off']] : [];
 }
 
 async function remoteRecovery(
@@ -201,11 +209,10 @@ async function remoteRecovery(
 async function writeConf(
   options: PostgresOptions,
   target: FileTarget,
-  parameters: ConfText['parameters'],
-  lines: readonly string[],
+  contents: Omit<ConfText, 'include'>,
 ): Promise<void> {
   const { base } = confNamesOf(options);
-  const text = confText({ include: options.customConf ?? base, parameters, recoveryLines: lines });
+  const text = confText({ include: options.customConf ?? base, ...contents });
   // Debian's psql wrapper reads the port from this file, for any user.
   const isPublic = configDirOf(options) !== options.dataDir && masked(text) === text;
   await writeGenerated(options, isPublic ? { ...target, mode: 0o644 } : target, text);

@@ -1,6 +1,8 @@
 /** The contents of a generated postgresql.conf. */
 
 export interface ConfText {
+  /** Written before the include, so that a value from any other source overrides them. */
+  readonly defaults?: ConfText['parameters'];
   /** Included first, so that the generated settings override it. */
   readonly include: string;
   readonly parameters: readonly (readonly [name: string, text: string])[];
@@ -30,7 +32,8 @@ export function isWrittenByUs(text: string): boolean {
 export function confText(conf: ConfText): string {
   const settings = conf.parameters.toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([name, text]) => confLine(name, text));
   const recovery = conf.recoveryLines.length === 0 ? [] : ['', RECOVERY_MARK, ...conf.recoveryLines];
-  return `${[...BANNER, `include ${quoted(conf.include)}`, '', ...settings, ...recovery].join('\n')}\n`;
+  const defaults = (conf.defaults ?? []).map(([name, text]) => confLine(name, text));
+  return `${[...BANNER, ...defaults, `include ${quoted(conf.include)}`, '', ...settings, ...recovery].join('\n')}\n`;
 }
 
 export function confLine(name: string, text: string): string {

@@ -32,6 +32,8 @@ export class Postmaster {
   #pidInFile: number | undefined;
   /** Until the pid file has been read, a missing pid does not mean that no server is running. */
   #hasReadFile = false;
+  /** Of the last postmaster, if it was a child of this agent. null: a signal killed it. */
+  #exitCode: number | null | undefined;
 
   constructor(options: PostgresOptions, onGone: () => void) {
     this.#options = options;
@@ -53,6 +55,11 @@ export class Postmaster {
     const found = known ?? this.#search();
     if (found !== undefined && found !== this.#current) this.#adopt(found);
     return found;
+  }
+
+  /** After a crash: whether the postmaster exited by itself. One that is killed cannot remove its pid file. */
+  exitedByItself(): boolean {
+    return this.#exitCode === undefined ? this.#pidInFile === undefined : this.#exitCode === 1;
   }
 
   /** Treats the postmaster as exited, although its archiver is still running. */
@@ -91,7 +98,11 @@ export class Postmaster {
         throw new JobFailure(POSTGRES_ERRORS.cannotSpawn({ detail: `${program} exited immediately` }));
       const postmaster = { pid, startTicks: found.startTicks };
       this.#current = postmaster;
-      child.on('exit', () => this.#gone(postmaster));
+      this.#exitCode = undefined;
+      child.on('exit', (code) => {
+        if (isSameProcess(this.#current, postmaster)) this.#exitCode = code;
+        this.#gone(postmaster);
+      });
       return { postmaster, logPath, logOffset };
     } finally {
       await log.close();
@@ -116,6 +127,7 @@ export class Postmaster {
 
   /** A process that is not the agent's child emits no exit event, so it is polled. */
   #adopt(postmaster: PostmasterId): void {
+    this.#exitCode = undefined;
     this.#current = postmaster;
     this.#watch.watch(postmaster);
   }

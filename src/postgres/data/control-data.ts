@@ -5,6 +5,8 @@ import { lastLines, runProgram } from '../../system/run-program.ts';
 
 export interface ControlFile {
   readonly control: ControlData;
+  /** Where crash recovery begins. */
+  readonly redoLsn: Lsn;
   /** Parameters that a standby must not start below, by their names in postgresql.conf. */
   readonly standbyMinimums: ReadonlyMap<string, number>;
 }
@@ -68,6 +70,7 @@ export function controlDataFromText(text: string): ControlFile | undefined {
       minRecoveryEndTimeline: Number(fields.get("Min recovery ending loc's timeline") ?? 0),
       rewindable: fields.get('wal_log_hints setting') === 'on' || Number(fields.get('Data page checksum version')) > 0,
     },
+    redoLsn: position("Latest checkpoint's REDO location"),
     standbyMinimums: minimumsOf(fields),
   };
 }

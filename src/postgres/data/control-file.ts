@@ -2,6 +2,7 @@
 // PostgreSQL 12 to 18 on 64-bit little-endian machines.
 import { lsn } from '../../core/model/lsn.ts';
 import { CONTROL_STATES, type ControlFile } from './control-data.ts';
+import { crc32c } from '../wal/crc32c.ts';
 
 /** The offset of the checksum, for each value of pg_control_version. */
 const CHECKSUM_AT: ReadonlyMap<number, number> = new Map([
@@ -17,6 +18,7 @@ const AT = {
   version: 8,
   state: 16,
   checkpointLsn: 32,
+  redoLsn: 40,
   checkpointTimeline: 48,
   minRecoveryEndLsn: 136,
   minRecoveryEndTimeline: 144,
@@ -38,7 +40,7 @@ export function decodeControlFile(bytes: Buffer): ControlFile | undefined {
   const checksumAt = CHECKSUM_AT.get(bytes.readUInt32LE(AT.version));
   const state = CONTROL_STATES[bytes.readUInt32LE(AT.state)];
   if (checksumAt === undefined || state === undefined) return undefined;
-  if (crc32c(bytes.subarray(0, checksumAt)) !== bytes.readUInt32LE(checksumAt)) return undefined;
+  if (crc32c(bytes, 0, checksumAt) !== bytes.readUInt32LE(checksumAt)) return undefined;
   return {
     control: {
       state,
@@ -49,15 +51,7 @@ export function decodeControlFile(bytes: Buffer): ControlFile | undefined {
       minRecoveryEndTimeline: bytes.readUInt32LE(AT.minRecoveryEndTimeline),
       rewindable: bytes.readUInt8(AT.walLogHints) !== 0 || bytes.readUInt32LE(AT.checksumVersion) > 0,
     },
+    redoLsn: lsn(bytes.readBigUInt64LE(AT.redoLsn)),
     standbyMinimums: new Map(Object.entries(MINIMUMS_AT).map(([name, at]) => [name, bytes.readInt32LE(at)])),
   };
-}
-
-function crc32c(bytes: Uint8Array): number {
-  let crc = ~0;
-  for (const byte of bytes) {
-    crc ^= byte;
-    for (let bit = 0; bit < 8; bit += 1) crc = (crc >>> 1) ^ (crc & 1 ? 0x82_f6_3b_78 : 0);
-  }
-  return ~crc >>> 0;
 }

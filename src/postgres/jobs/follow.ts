@@ -33,7 +33,7 @@ export async function follow(context: JobContext, job: Follow): Promise<JobFacts
   }
   await context.configuration.write({ settings: job.settings, role: { kind: 'standby', follow: job.follow } });
   reload(postmaster);
-  await waitInEffect(context, upstreamSettings(context, job.follow));
+  if (job.isStarting !== true) await waitInEffect(context, upstreamSettings(context, job.follow));
   if (job.unblocksReplay === true) await unblockReplay(context);
   return {};
 }

@@ -17,6 +17,8 @@ import { requestCheckpoint } from './checkpoint.ts';
 import { endSlotSyncWorker } from './cut-off.ts';
 import { assertNotCancelled, type JobContext, runningPostmaster } from './job-context.ts';
 import { notInEffect, reload, upstreamSettings, waitInEffect } from './reload.ts';
+import { assertBacklogReadable } from './check-wal.ts';
+import type { HeldWal } from '../status/standby-timeline.ts';
 
 type Promote = Extract<Job, { kind: 'promote' }>;
 
@@ -33,7 +35,9 @@ export async function promote(context: JobContext, job: Promote): Promise<JobFac
   const request = { isSent: false };
   try {
     const { hasRemoteArchive } = await putInEffect(context, postmaster, job);
-    await putPlaceholders(options, await heldTimeline(context, postmaster), job.aboveTimeline);
+    const held = await heldWal(context, postmaster);
+    if (job.checksBacklog === true) await assertBacklogReadable(context, postmaster, held);
+    await putPlaceholders(options, held.timeline, job.aboveTimeline);
     endSlotSyncWorker(postmaster);
     const sentMs = await sendPromotion(context, postmaster, request);
     // No reload: a primary ignores the settings that this removes, and a reload would invalidate the checkpointer's
@@ -122,10 +126,10 @@ async function waitForCheckpointer(context: JobContext, postmaster: PostmasterId
   throw new JobFailure(POSTGRES_ERRORS.checkpointerBusy());
 }
 
-async function heldTimeline(context: JobContext, postmaster: PostmasterId): Promise<number> {
+async function heldWal(context: JobContext, postmaster: PostmasterId): Promise<HeldWal> {
   const held = await context.reader.held(postmaster, context.deadline);
   if (held === undefined) throw new JobFailure(POSTGRES_ERRORS.alreadyPrimary());
-  return held.timeline;
+  return held;
 }
 
 /**

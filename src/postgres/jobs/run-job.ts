@@ -15,6 +15,7 @@ import { rewind } from '../rewind/rewind.ts';
 import { setAside } from '../clone/set-aside.ts';
 import { startPrimary, startStandby } from './start.ts';
 import { stop } from './stop.ts';
+import { checkWal } from './check-wal.ts';
 
 type Runner<K extends JobKind> = (context: JobContext, job: Extract<Job, { kind: K }>) => Promise<JobFacts>;
 
@@ -29,6 +30,7 @@ const RUNNERS: { readonly [K in JobKind]: Runner<K> } = {
   promote,
   stop,
   restart,
+  checkWal,
   recoverCrash,
   recordDivergence,
   rewind,

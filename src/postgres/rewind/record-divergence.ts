@@ -66,8 +66,19 @@ export async function recordDivergence(context: JobContext, job: RecordDivergenc
   const ahead = verdict.kind === 'none' ? await whyAhead(context, file.control, end, upstream) : undefined;
   const found = { control: file.control, upstream, verdict, local, fork, ahead };
   const record = (await earlierRecord(context, job, found)) ?? (await newRecord(context, job, found));
-  const isHeld = record.state === 'held' && job.hold;
-  return { recorded: { id: record.id, verdict: record.verdict, isHeld } };
+  return { recorded: resultOf(record, job) };
+}
+
+function resultOf(
+  { id, verdict, state, isProtected }: DivergenceRecord,
+  job: RecordDivergence,
+): NonNullable<JobFacts['recorded']> {
+  if (state === 'held' && isProtected === true) return { id, verdict, isHeld: true, isProtected };
+  return { id, verdict, isHeld: state === 'held' && job.hold };
+}
+
+function protectionOf({ protect }: RecordDivergence, isDiverged: boolean): Partial<DivergenceRecord> {
+  return protect === true && isDiverged ? { state: 'held', isProtected: true, mayBeAcknowledged: true } : {};
 }
 
 /** Whether this server was shut down as a primary on a timeline with the same number as the leader's. */
@@ -217,6 +228,7 @@ async function newRecord(context: JobContext, job: RecordDivergence, found: Foun
     kept: copy.kept,
     setAside: null,
     state: copy.isTooLarge && job.hold ? 'held' : 'recorded',
+    ...protectionOf(job, isDiverged),
   };
   await writeRecord(options, record);
   logRecord(context, id, found);

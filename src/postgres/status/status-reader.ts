@@ -1,4 +1,4 @@
-import { LSN_ZERO } from '../../core/model/lsn.ts';
+import { type Lsn, LSN_ZERO } from '../../core/model/lsn.ts';
 import type { PostmasterId, PrimaryStatus, SqlStatus, StandbyStatus } from '../../core/model/local-postgres.ts';
 import { CheckpointerRead } from './checkpointer-read.ts';
 import { upstreamFromConninfo } from '../sql/conninfo.ts';
@@ -40,6 +40,8 @@ export class StatusReader {
   /** The startup process that was seen at the end of the WAL on disk. */
   #replayedAllBy: number | undefined;
   #waitsForWal = false;
+  /** The end of the upstream's WAL when this startup process was first seen streaming. */
+  #catchUp: { readonly startupPid: number | undefined; readonly lsn: Lsn } | undefined;
   /** An idle primary returns the same status every second. */
   #last: { readonly text: string; readonly answer: StatusAnswer } | undefined;
   readonly #startup = new StartupParameters();
@@ -70,7 +72,13 @@ export class StatusReader {
     const standby = await this.#standby(answer, deadline);
     const wake = (): void => wakeStartup(postmaster);
     const hasUnreadableWal = await this.#unreadable.check(standby, activityOf(answer, 'startup'), wake);
-    return { ...standby, receiverRuns, startup, ...(hasUnreadableWal && { hasUnreadableWal }) };
+    return {
+      ...standby,
+      receiverRuns,
+      startup,
+      ...(hasUnreadableWal && { hasUnreadableWal }),
+      ...(!this.#hasCaughtUp(answer, standby) && { mayLackWal: true }),
+    };
   }
 
   /** Whether replay had run out of WAL at the last read. */
@@ -190,6 +198,15 @@ export class StatusReader {
       serverVersion: answer.version,
       startedAt: answer.startedAt,
     };
+  }
+
+  /** Whether the standby has again all WAL that it can have confirmed before recovery began. */
+  #hasCaughtUp(answer: StatusAnswer, { receiver, receivedLsn }: Omit<StandbyStatus, 'receiverRuns'>): boolean {
+    const startupPid = activityOf(answer, 'startup')?.pid;
+    if (this.#catchUp?.startupPid !== startupPid) this.#catchUp = undefined;
+    const lsn = receiver?.status === 'streaming' ? receiver.latestEndLsn : undefined;
+    if (lsn !== undefined) this.#catchUp ??= { startupPid, lsn };
+    return this.#catchUp !== undefined && receivedLsn >= this.#catchUp.lsn;
   }
 
   /**

@@ -50,3 +50,16 @@ export async function readHistory(dataDir: string, timeline: number): Promise<st
     return undefined;
   }
 }
+
+/** The rows of the newest history file that is not a placeholder. */
+export async function newestHistory(dataDir: string): Promise<readonly HistoryEntry[]> {
+  try {
+    for (const timeline of (await historyTimelines(dataDir)).toReversed()) {
+      const text = await readHistory(dataDir, timeline);
+      if (text !== undefined && text !== PLACEHOLDER) return historyFromText(text);
+    }
+  } catch {
+    // No directory, no history.
+  }
+  return [];
+}

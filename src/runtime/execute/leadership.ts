@@ -7,6 +7,7 @@ import type { Write } from '../cluster/transactor.ts';
 import { DONE, type StepContext, notDone, type Perform, type StepOf, type StepOutcome } from './step-context.ts';
 import { lastPosition } from './last-position.ts';
 import { fromTxn, leaderIsOurs } from './store-outcome.ts';
+import { confirmedPosition } from '../../core/election/wal-evidence.ts';
 
 export const adoptKey: Perform<'adoptKey'> = (
   { term, leaseId, deadlineMs, ttlMs, unguarded },
@@ -46,11 +47,13 @@ export const releaseKey: Perform<'releaseKey'> = async (step, context) => {
 
 function statusOf({ optime, timeline, term }: StepOf<'releaseKey'>, context: StepContext): readonly Write[] {
   if (optime === undefined) return [];
-  const published = known(context.mirror.view())?.status ?? NO_STATUS;
+  const view = known(context.mirror.view());
+  const confirmed = view && confirmedPosition(view);
+  const published = view?.status ?? NO_STATUS;
   const status: Write = { kind: 'put', key: context.keys.status, value: encodeStatus(optime, published) };
   return timeline === undefined
     ? [status]
-    : [status, lastPosition({ term, timeline, lsn: optime, final: true }, context)];
+    : [status, lastPosition({ term, timeline, lsn: optime, final: true, confirmed }, context)];
 }
 
 function isStillOurs(term: number, { keys, mirror, self }: StepContext): boolean {

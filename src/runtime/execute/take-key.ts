@@ -108,11 +108,11 @@ function writesOf(takeOver: TakeOver, { leaseId, ttlMs }: Granted, context: Step
 }
 
 function termRecord(
-  { timeline, from, priority, leaderTtlMs }: TakeOver,
+  { timeline, from, priority, leaderTtlMs, wal }: TakeOver,
   name: string,
   grantedTtlMs: number,
 ): TermRecord {
-  return { name, timeline, ...(from && { from }), priority, grantedTtlMs, requestedTtlMs: leaderTtlMs };
+  return { name, timeline, ...(from && { from }), priority, grantedTtlMs, requestedTtlMs: leaderTtlMs, wal };
 }
 
 /** Whether this member becoming leader fulfills the /failover request. The transaction compares that the request is unchanged. */

@@ -14,7 +14,9 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['D17', 'simulated clusters have the default primary_start_timeout; test/unit/core/healing.test.ts tests the rule'],
   ['M10', 'a simulated directory holds a cluster or nothing; test/unit/core/healing.test.ts tests the rule'],
   ['M30', 'a simulated standby comes up on the WAL that it has; test/unit/core/healing.test.ts tests the rule'],
-  ['M37', 'simulated WAL is never damaged; test/unit/core/healing.test.ts tests the rule'],
+  ['K10', 'no simulated primary recovers by itself; test/unit/core/damaged-wal.test.ts tests the rule'],
+  ['V22', 'simulated damage shows only at a start or a promotion; test/unit/core/damaged-wal.test.ts tests the rule'],
+  ['M37', 'simulated damage shows only at a start or a promotion; test/unit/core/healing.test.ts tests the rule'],
   ['R57', 'nobody pauses replay in a simulated PostgreSQL; a unit test of the rules does'],
   ['Y30', 'the guard deadline passes before the leader key expires, so this needs a manually deleted key'],
   [
@@ -39,6 +41,8 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
 
 /** Rules that need so many coincidences that the seeds may or may not reach them. Each has a unit test. */
 export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
+  ['V62', 'a member has voted although it is behind the confirmed position'],
+  ['K05', 'a voter takes long to start while the cluster has no leader'],
   ['Q25', 'a restore stops the cluster while a failsafe grant is in effect'],
   ['V37', 'the restored primary is lost before a replica has been rewound'],
   ['Y25', 'maintenance mode begins during a promotion or a start'],

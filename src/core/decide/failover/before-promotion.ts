@@ -4,7 +4,7 @@ import type { Step } from '../../model/plan.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import { namesOfNewTerm } from '../../sync/first-names.ts';
 import { waitsForStandby } from '../../sync/waiting-commits.ts';
-import { type Context, memberOf, settingsWith, startJob, syncManner } from '../context.ts';
+import { type Context, leaderSettings, memberOf, settingsWith, startJob, syncManner } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { unfitOf } from '../server/unfit.ts';
 
@@ -46,6 +46,6 @@ function isReadyToLead(ctx: Context): boolean {
  * one before the promotion. The setting has no effect on a standby.
  */
 export function cutOffForElection(ctx: Context): Step {
-  const settings = settingsWith(ctx, canWin(ctx) ? initialSyncNames(ctx) : undefined);
+  const settings = { ...settingsWith(ctx, canWin(ctx) ? initialSyncNames(ctx) : undefined), ...leaderSettings(ctx) };
   return startJob(ctx, { kind: 'cutOff', settings }, LIMITS.cutOffMs);
 }

@@ -1,5 +1,5 @@
 import type { PeerAddress } from '../../model/plan.ts';
-import type { Context, Ruling } from '../context.ts';
+import { type Context, memberOf, type Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { allowsHandover, deferralMs, isHandedOver } from './handover.ts';
 import { standbysToAsk } from './rules-crash.ts';
@@ -21,7 +21,10 @@ export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[]
       ? (ctx.view?.members ?? []).map((member) => member.name)
       : named;
   return others.flatMap((name) => {
-    const apiUrl = ctx.view?.members.find((member) => member.name === name)?.data.apiUrl;
+    const apiUrl =
+      ctx.view === undefined
+        ? ctx.mem.voters.members.find((member) => member.name === name)?.apiUrl
+        : memberOf(ctx, name)?.data.apiUrl;
     return name === ctx.me || apiUrl === undefined ? [] : [{ name, apiUrl }];
   });
 }

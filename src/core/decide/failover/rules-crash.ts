@@ -50,7 +50,7 @@ function crashed(ctx: Context): { readonly held: HeldLease; readonly control: Co
   const control = controlOf(ctx);
   if (control === undefined || held === undefined || ctx.paused || ctx.obs.job !== undefined) return undefined;
   const isOurs = mem.servingTerm === held.term && mem.switchover === undefined && !isStandbyClusterTerm(ctx);
-  return isOurs ? { held, control } : undefined;
+  return isOurs && !mem.isBackendCrash ? { held, control } : undefined;
 }
 
 function crashOf(ctx: Context): Crash | undefined {

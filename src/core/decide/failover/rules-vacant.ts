@@ -22,6 +22,7 @@ import { betterOff, storageBarsStart, unfitOf } from '../server/unfit.ts';
 import { lastLeaseMs } from '../lease/lease-length.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
+import { forcedCandidate, leadsDespiteLoss } from '../wal/wal-state.ts';
 
 /** A key that vanished while nothing watched its lease may have expired too. With votes, the cause does not matter. */
 const GONE = { released: 'was released', expired: 'has expired', vanished: 'is gone' } as const;
@@ -83,6 +84,8 @@ function learnPosition(ctx: Context): Ruling | undefined {
 function dataRolledBack(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || unionOf(it.view).length === 0 || it.view.failover.value?.candidate === ctx.me)
+    return undefined;
+  if (leadsDespiteLoss(ctx) || (forcedCandidate(it.view) !== undefined && ctx.mem.walLoss !== undefined))
     return undefined;
   if (!wasPutBack(ctx.me, it.view, positionOf(it.standby))) return undefined;
   const problem = HA_ERRORS.dataRolledBack({ size: sizeText(bytesBehind(it.view, positionOf(it.standby))) });

@@ -6,6 +6,7 @@ import { failoverPriority } from '../../model/tags.ts';
 import type { Context } from '../context.ts';
 import { positionOf } from './vacant.ts';
 import { wantedLeaseMs } from '../lease/lease-length.ts';
+import { evidenceCarriedOver, evidenceOfWinner } from '../wal/record-evidence.ts';
 
 /** Keeps the same members and quorum, so that another member can take over if the winner fails at once. */
 function syncOfNewTerm(view: ClusterView, me: string): SyncState | undefined {
@@ -34,7 +35,14 @@ function nextTimeline(ctx: Context, view: ClusterView): number {
 /** Re-creates this member's leader key while PostgreSQL keeps running, with the same timeline and the same /sync. */
 export function takeOverAgain(ctx: Context, view: ClusterView): TakeOver {
   const timeline = Math.max(view.term.value?.timeline ?? 0, ctx.primary?.timeline ?? 0);
-  return { ...takeOverOf(ctx, view), sync: undefined, timeline, from: view.term.value?.from, goesOn: true };
+  return {
+    ...takeOverOf(ctx, view),
+    sync: undefined,
+    timeline,
+    from: view.term.value?.from,
+    wal: evidenceCarriedOver(view),
+    goesOn: true,
+  };
 }
 
 /** The transaction compares the last leader's maintenance marker, whether or not it exists. */
@@ -59,6 +67,7 @@ export function takeOverOf(ctx: Context, view: ClusterView, counted: readonly Vo
     leaderTtlMs: wantedLeaseMs(ctx),
     from: ctx.standby === undefined ? undefined : positionOf(ctx.standby),
     priority: failoverPriority(ctx.obs.self.tags),
+    wal: evidenceOfWinner(ctx, view),
     lastLeaderMark: lastLeaderMark(view, ctx.me),
     // The leader of a standby cluster accepts no writes, so it needs no guard.
     unguarded: !willPromote(ctx),

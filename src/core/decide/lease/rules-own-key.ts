@@ -141,6 +141,13 @@ function promoteWithinMs({ standby, config, paused }: Context): number {
   return isLong && !paused ? LIMITS.slowWorkMs : Math.max(config.primaryStartTimeoutMs, LIMITS.takeUpMs);
 }
 
+/** The term record of a manual failover expects no position. */
+function mustReplayBacklog({ standby, view }: Context): boolean {
+  return (
+    standby !== undefined && standby.replayedLsn < standby.receivedLsn && view?.term.value?.wal?.expected !== undefined
+  );
+}
+
 function promote(ctx: Context): Ruling | undefined {
   const held = toPromote(ctx)?.held;
   const timeline = claimedTimeline(ctx);
@@ -152,6 +159,7 @@ function promote(ctx: Context): Ruling | undefined {
     aboveTimeline: timeline - 1,
     settings: settingsWith(ctx, syncNames),
     hasNewSettings: hasNewSettings(ctx),
+    ...(syncNames !== undefined && mustReplayBacklog(ctx) && { checksBacklog: true }),
   } as const;
   return {
     why: `acquired the leader lock; promoting PostgreSQL (timeline ${timeline} or later)`,

@@ -246,6 +246,14 @@ function noteCrashRecovery(mem: Memory, ended: FinishedJob): Noted {
   };
 }
 
+/** A check that failed proves nothing, and must not keep an intact primary down. */
+function noteWalCheck(mem: Memory, ended: FinishedJob): Noted {
+  const { outcome, wasCancelled } = ended;
+  if (outcome.kind === 'failed')
+    return { memory: { ...mem, isWalChecked: wasCancelled !== true }, events: [failed(ended)] };
+  return { memory: { ...mem, isWalChecked: true, crashedWal: outcome.facts.readable }, events: [] };
+}
+
 function noteBootstrap(mem: Memory, ended: FinishedJob, { postgres: { postmaster }, nowMs }: Observation): Noted {
   const bootstrapServer = postmaster && { pid: postmaster.pid, sinceMs: nowMs };
   if (failure(ended) === undefined) return { memory: { ...mem, role: 'primary', bootstrapServer }, events: [] };
@@ -262,6 +270,7 @@ const NOTES: Readonly<Record<FinishedJob['job']['kind'], Note>> = {
   promote: notePromote,
   stop: noteStop,
   recoverCrash: noteCrashRecovery,
+  checkWal: noteWalCheck,
   recordDivergence: noteRecord,
   rewind: noteRewind,
   checkpoint: noteOtherJob,

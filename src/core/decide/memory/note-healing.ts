@@ -30,7 +30,7 @@ export function noteHealing(before: Memory, obs: Observation): Memory {
   if (sql?.kind === 'primary') return revised(mem, HEALTHY);
   const progress = sql === undefined ? mem.progress : progressOf(mem, sql, obs.nowMs);
   if (sql === undefined || !follows(obs)) return revised(mem, { progress, notStreamingSinceMs: sinceMs(mem, obs) });
-  const isAsked = mem.reclone?.cause === 'reinitialize';
+  const isAsked = mem.reclone?.cause === 'reinitialize' || mem.walLoss !== undefined;
   if (isReplayStuck(sql, progress, obs.nowMs)) return revised(mem, { progress, notStreamingSinceMs: undefined });
   return revised(mem, { ...HEALTHY, progress, ...(isAsked ? { reclone: mem.reclone } : {}) });
 }

@@ -17,6 +17,7 @@ import { isSlotStep } from '../slots/slot-tasks.ts';
 import { follows, noteHealing } from './note-healing.ts';
 import { type Noted, noteEnded } from './note-ended.ts';
 import { noteIsolation } from '../lease/isolation.ts';
+import { noteWal } from './note-wal.ts';
 
 function roleNow(postgres: LocalPostgres, mem: Memory): RoleSeen {
   const sql = known(postgres.sql);
@@ -192,5 +193,5 @@ export function note(obs: Observation, before: Memory): Noted {
   const job = noteEnded(before, obs);
   const server = noteCrash(noteSyncNames(noteServer(job.memory, obs), obs), obs);
   const health = noteHealth(noteRestarts(noteView(noteLease(noteFencing(server, obs), obs), obs), obs), obs);
-  return { memory: noteHealing(health.memory, obs), events: [...job.events, ...health.events] };
+  return { memory: noteWal(noteHealing(health.memory, obs), obs), events: [...job.events, ...health.events] };
 }

@@ -20,6 +20,7 @@ import {
 } from './unrewindable.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
 import { asError } from '../problem-ruling.ts';
+import { missedPosition } from '../../election/wal-evidence.ts';
 
 /** The next step for a stopped member that cannot replicate with its current data. */
 type Repair =
@@ -81,6 +82,14 @@ function giveUpSync(ctx: Context, term: number, because: string): Ruling | undef
   };
 }
 
+/** The local WAL is on a timeline that a winner left too early. */
+function hasMissedWal({ view, mem }: Context, control: ControlData): boolean {
+  const missed = view && missedPosition(view);
+  return (
+    missed !== undefined && mem.walLoss === undefined && localEndOf(control)?.position.timeline === missed.timeline
+  );
+}
+
 /** Records the data that would be discarded, before any repair touches it. */
 function record(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
@@ -101,6 +110,7 @@ function record(ctx: Context): Ruling | undefined {
           cause: it.cause,
           reason: it.why,
           hold: ctx.config.divergence === 'hold',
+          ...(it.cause !== 'reinitialize' && hasMissedWal(ctx, it.control) && { protect: true }),
           mayBeAcknowledged: ctx.config.synchronousMode === 'off' || ctx.config.standbyCluster !== undefined,
         },
         LIMITS.recordMs,
@@ -114,7 +124,11 @@ function hold(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   const recorded = recordedHere(ctx);
   if (it?.kind !== 'giveUp' || recorded?.isHeld !== true) return undefined;
-  const problem = REPLICATION_ERRORS.divergenceHeld({ reason: it.why, member: ctx.me, id: recorded.id });
+  const problem = REPLICATION_ERRORS[recorded.isProtected === true ? 'divergenceProtected' : 'divergenceHeld']({
+    reason: it.why,
+    member: ctx.me,
+    id: recorded.id,
+  });
   return { ...asError(problem), ...healing(ctx, 'rewind', 1, problem), wakeInMs: LIMITS.heldLookMs };
 }
 
@@ -184,6 +198,6 @@ export const REPAIR_RULES: readonly Rule[] = [
   { id: 'D53', title: "wait for the leader's timeline history", match: waitForLeader },
   { id: 'D54', title: 'leave /sync before discarding data', match: leaveSync },
   { id: 'D55', title: 'record the data that a repair will discard', match: record },
-  { id: 'D57', title: 'keep diverged data that could not be saved until an operator discards it', match: hold },
+  { id: 'D57', title: 'keep diverged data that is held until an operator discards it', match: hold },
   { id: 'D60', title: 'rewind or reinitialize diverged data', match: repair },
 ];

@@ -38,7 +38,7 @@ function upstreamName({ topology, me }: Context, { leader }: Following): string 
 }
 
 /** etcd must confirm that the vote is withdrawn before this member streams again (docs/explain/safety.md). */
-function withdraw(ctx: Context): Ruling | undefined {
+export function withdraw(ctx: Context): Ruling | undefined {
   if (ctx.leader === undefined || ctx.leader.name === ctx.me || ctx.held !== undefined || mayStream(ctx))
     return undefined;
   if (suspected(ctx) !== undefined) return undefined;

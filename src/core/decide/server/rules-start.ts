@@ -3,6 +3,7 @@ import { type Context, controlOf, type Rule, type Ruling } from '../context.ts';
 import { isFailoverPossible, membersToAsk } from '../failover/failover-possible.ts';
 import { LIMITS } from '../limits.ts';
 import { asDebug } from '../problem-ruling.ts';
+import { prefersStandby } from '../failover/rules-crash.ts';
 
 /** When this term's primary went down. undefined if it is running, or if another member is taking over. */
 export function downSinceMs(ctx: Context): number | undefined {
@@ -11,11 +12,18 @@ export function downSinceMs(ctx: Context): number | undefined {
   return ctx.primary === undefined ? mem.startingSinceMs : undefined;
 }
 
+/** After the crash of a backend, recovery in place gets `health_timeout` even where a dead postmaster would be replaced at once. */
+function startLimitMs(ctx: Context): number {
+  const { primaryStartTimeoutMs, healthTimeoutMs } = ctx.config;
+  const isShort = ctx.mem.isBackendCrash && (primaryStartTimeoutMs === 0 || prefersStandby(ctx));
+  return isShort ? healthTimeoutMs : primaryStartTimeoutMs;
+}
+
 /** `primary_start_timeout` has passed, and another member can be promoted. */
 export function isStartOverdue(ctx: Context): boolean {
   const sinceMs = downSinceMs(ctx);
   if (sinceMs === undefined) return false;
-  const limitMs = ctx.config.primaryStartTimeoutMs;
+  const limitMs = startLimitMs(ctx);
   return (limitMs === 0 || ctx.nowMs - sinceMs > limitMs) && isFailoverPossible(ctx);
 }
 

@@ -10,6 +10,7 @@ import type { Context, EventDraft, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
 import { slotInputOf, slotContextOf } from './slot-context.ts';
+import { confirmedNow } from '../wal/record-evidence.ts';
 
 /** Slot work that is due now. */
 export interface SlotTask {
@@ -157,7 +158,15 @@ export function statusTask(ctx: Context): StatusTask | undefined {
   return {
     why: 'publishing the WAL position to /status',
     level: 'DEBUG',
-    steps: [{ kind: 'writeStatus', term: ctx.held.term, timeline: leader.timeline, ...now }],
+    steps: [
+      {
+        kind: 'writeStatus',
+        term: ctx.held.term,
+        timeline: leader.timeline,
+        ...now,
+        confirmed: confirmedNow(ctx, ctx.view),
+      },
+    ],
     memory: { statusAtMs: ctx.nowMs },
   };
 }

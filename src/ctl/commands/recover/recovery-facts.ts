@@ -7,6 +7,8 @@ import type { RecoveryFacts } from '../../../core/explain/recovery-plan.ts';
 import { tagsFrom } from '../../../api/peers/peer-status.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { Session } from '../../session.ts';
+import { walReportIn } from '../../../core/layout/wal-fields.ts';
+import { WAL_PROBLEMS } from '../../../core/model/wal-report.ts';
 
 const BUDGET_MS = 5_000;
 
@@ -69,6 +71,7 @@ function factsOf(name: string, record: JsonRecord): RecoveryFacts {
   const timeline = countField(record, 'timeline');
   const lsn = lsnField(record, 'lsn');
   const tags = tagsFrom(record);
+  const { wal } = walReportIn(record);
   return {
     name,
     systemId: isRecord(control) ? textField(control, 'system_identifier') : undefined,
@@ -78,6 +81,7 @@ function factsOf(name: string, record: JsonRecord): RecoveryFacts {
     isExact: isTrue(record, 'exact'),
     wasPrimary: isTrue(record, 'was_primary'),
     priority: failoverPriority(tags),
+    walProblem: wal && WAL_PROBLEMS[wal.state],
     neverLeader: neverLeaderBecause(tags),
     why: textField(record, 'why'),
   };

@@ -1,0 +1,150 @@
+// A primary that went backwards does not lead (docs/adr/0039-check-wal-before-recovery.md).
+import { type Context, controlOf, type Rule, type Ruling, settingsWith, startJob } from '../context.ts';
+import { LIMITS } from '../limits.ts';
+import { jobHas } from '../../model/job-kinds.ts';
+import { isCrashedPrimary } from '../../recovery/divergence.ts';
+import type { WalLoss } from '../../model/memory/wal.ts';
+import type { Problem } from '../../../errors/problem.ts';
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
+import { lsnToText, positionToText } from '../../model/lsn.ts';
+import { releaseStep } from '../lease/release.ts';
+import { asDebug, asError } from '../problem-ruling.ts';
+import { healing, isVoter } from '../replica/healing.ts';
+import { forcedCandidate, isKeptAhead, lossWaitMs } from './wal-state.ts';
+import { leaveSyncForRepair } from '../leader/leave-sync.ts';
+import type { Job } from '../../model/job.ts';
+import { withdraw } from '../replica/rules-replica.ts';
+
+type LaterRules = () => readonly Rule[];
+
+/** The job that would start now without the calling rule. */
+function nextJob(ctx: Context, laterRules: LaterRules): Job | undefined {
+  for (const rule of laterRules()) {
+    const ruling = rule.match(ctx);
+    if (ruling !== undefined) return ruling.steps?.find((step) => step.kind === 'startJob')?.job;
+  }
+  return undefined;
+}
+
+function recovers(job: Job | undefined): boolean {
+  return job?.kind === 'recoverCrash' || jobHas(job, 'startsServer');
+}
+
+function isDownAfterCrash(ctx: Context): boolean {
+  if (ctx.paused || ctx.config.standbyCluster !== undefined || ctx.mem.crashRecovered) return false;
+  return controlOf(ctx) !== undefined && isCrashedPrimary(ctx.obs.postgres.data);
+}
+
+/** Runs only in place of a recovery, so it delays no handover. */
+function checkWal(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+  if (ctx.mem.isWalChecked || !isDownAfterCrash(ctx) || !recovers(nextJob(ctx, laterRules))) return undefined;
+  return {
+    why: 'PostgreSQL was not shut down cleanly; checking its WAL before recovery',
+    steps: [startJob(ctx, { kind: 'checkWal' }, LIMITS.checkWalMs)],
+    probe: ctx.mem.lastStandbys,
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** The standbys may have WAL that was flushed after this agent last queried the primary. */
+function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+  const { goneMs = -Infinity, lastStandbys, crashedWal } = ctx.mem;
+  if (crashedWal === undefined || ctx.nowMs - goneMs >= LIMITS.crashAnswerMs) return undefined;
+  const members = ctx.view?.members ?? ctx.mem.voters.members;
+  const probe = lastStandbys.filter((name) => {
+    const answer = ctx.obs.peers.get(name);
+    const hasAnswered = answer !== undefined && (answer.kind === 'unknown' || answer.atMs >= goneMs);
+    return !hasAnswered && members.some((member) => member.name === name);
+  });
+  if (probe.length === 0 || !jobHas(nextJob(ctx, laterRules), 'opensForWrites')) return undefined;
+  return {
+    why: `comparing the WAL with ${probe.join(', ')} before recovery`,
+    level: 'DEBUG',
+    probe,
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+export function lossProblem({ end, flushed }: WalLoss): Problem {
+  return REPLICATION_ERRORS.primaryLostWal({ end: lsnToText(end.lsn), flushed: positionToText(flushed) });
+}
+
+/** Recovery in place would write different WAL at positions that the standbys already have. */
+function resign(ctx: Context): Ruling | undefined {
+  const { held, mem } = ctx;
+  if (mem.walLoss === undefined || held === undefined || mem.servingTerm !== held.term) return undefined;
+  if (controlOf(ctx) === undefined || ctx.view === undefined) return undefined;
+  const problem = lossProblem(mem.walLoss);
+  const text = `${ctx.me} is releasing the leader lock: ${problem.message}`;
+  return {
+    ...asDebug(problem),
+    steps: [releaseStep(ctx, held.term, undefined)],
+    memory: { resignedTerm: held.term, switchover: undefined },
+    events: [{ kind: 'leader.released', text, level: 'ERROR', problem, evidence: { reign: held.term } }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Its pages may be newer than its WAL. pg_rewind finds changed pages only through the WAL, so it would miss them. */
+function replaceData({ mem, leader, me, paused }: Context): Ruling | undefined {
+  if (mem.walLoss === undefined || mem.reclone !== undefined || paused) return undefined;
+  if (leader === undefined || leader.name === me) return undefined;
+  const problem = lossProblem(mem.walLoss);
+  const reclone = { cause: 'broken', why: problem.message, fromLeader: false } as const;
+  return { ...asError(problem), memory: { reclone, recorded: undefined }, wakeInMs: 0 };
+}
+
+/** While the server stays down, pg_control lets a restarted agent find the same proof. A manual failover may need its vote. */
+function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+  const { mem, held, view } = ctx;
+  if (mem.walLoss === undefined || controlOf(ctx) === undefined) return undefined;
+  const job = nextJob(ctx, laterRules);
+  if (!recovers(job)) return undefined;
+  const isWaitOver = held !== undefined || forcedCandidate(view) !== undefined || lossWaitMs(ctx) === 0;
+  if (isWaitOver && job?.kind === 'startStandby' && job.follow === undefined) return undefined;
+  return { ...asError(lossProblem(mem.walLoss)), wakeInMs: LIMITS.primaryQuietMs };
+}
+
+/**
+ * The primary's new WAL may already have overwritten the local files, so even a start without an upstream could replay it.
+ * A running server stays up, so that its rows can be copied.
+ */
+function keepAhead(ctx: Context): Ruling | undefined {
+  if (!isKeptAhead(ctx) || ctx.paused || ctx.mayWrite || ctx.held !== undefined) return undefined;
+  if (ctx.leader === undefined && forcedCandidate(ctx.view) !== undefined && ctx.standby !== undefined)
+    return undefined;
+  // A member with a vote gives no failsafe grants.
+  return withdraw(ctx) ?? keptAhead(ctx);
+}
+
+function keptAhead(ctx: Context): Ruling {
+  const problem = REPLICATION_ERRORS.aheadOfPrimary({ member: ctx.me });
+  const ruling = { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
+  const request = ctx.obs.requests.find(({ kind }) => kind === 'restart');
+  if (request !== undefined)
+    return { ...ruling, steps: [{ kind: 'answer', requestId: request.id, ok: false, text: problem.message }] };
+  if (ctx.standby?.upstream !== undefined && ctx.nowMs >= ctx.mem.holdOffMs)
+    return {
+      ...ruling,
+      steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
+    };
+  if (isVoter(ctx)) return { ...leaveSyncForRepair(ctx, problem.message), ...ruling };
+  return { ...ruling, ...healing(ctx, 'stream', 1, problem) };
+}
+
+/** `rulesAfter` returns the rules that rank below the given one. */
+export function lostWalRules(rulesAfter: (id: Rule['id']) => readonly Rule[]): readonly Rule[] {
+  const later = (): readonly Rule[] => rulesAfter('K60');
+  return [
+    { id: 'K10', title: 'keep the data of a standby that is ahead of its primary', match: keepAhead },
+    { id: 'K20', title: 'release the leader lock of a primary that lost WAL', match: resign },
+    { id: 'K30', title: 'reinitialize a former primary that lost WAL', match: replaceData },
+    { id: 'K40', title: 'do not start a former primary that lost WAL', match: (ctx) => stayDown(ctx, later) },
+    { id: 'K50', title: "check a crashed primary's WAL before recovery", match: (ctx) => checkWal(ctx, later) },
+    {
+      id: 'K60',
+      title: 'compare the WAL with the standbys before restarting as primary',
+      match: (ctx) => askStandbys(ctx, later),
+    },
+  ];
+}

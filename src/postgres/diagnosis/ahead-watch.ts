@@ -1,0 +1,136 @@
+// Finds a standby whose primary went backwards on the same timeline, as after a crash recovery that the agent did not check.
+import { join } from 'node:path';
+import type { PostgresOptions } from '../options.ts';
+import type { LocalPostgres, StandbyStatus } from '../../core/model/local-postgres.ts';
+import type { ServerTrouble } from '../../core/model/healing.ts';
+import { type Deadline, deadlineIn } from '../../system/deadline.ts';
+import { known } from '../../core/model/seen.ts';
+import { lsn, lsnFromText, lsnToText } from '../../core/model/lsn.ts';
+import { exists, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
+import { withConnection } from '../sql/sql-connection.ts';
+import { replicationPlace } from '../sql/sql-places.ts';
+import { leaderLineOf } from '../wal/upstream-line.ts';
+import { readableWal } from '../wal/readable-wal.ts';
+import { segmentSize } from '../wal/wal-segments.ts';
+import { reasonOf } from '../job-failure.ts';
+
+/** In the data directory, so that it is set aside with the data that it describes. */
+const MARKER = 'kornak.ahead';
+const FORMAT = 'ahead-v1';
+const CHECK_MS = 5_000;
+const PAUSE_MS = 1_000;
+
+type Observed = Pick<LocalPostgres, 'data' | 'sql'>;
+
+export class AheadWatch {
+  readonly #options: PostgresOptions;
+  readonly #marker: string;
+  readonly #onFound: () => void;
+  #isAhead: boolean | undefined;
+  #dueMs = 0;
+  /** The replay position at which unreadable WAL was last examined. */
+  #examinedLsn: bigint | undefined;
+
+  constructor(options: PostgresOptions, onFound: () => void) {
+    this.#options = options;
+    this.#marker = join(options.dataDir, MARKER);
+    this.#onFound = onFound;
+  }
+
+  get isAhead(): boolean {
+    return this.#isAhead === true;
+  }
+
+  /** Reads the marker when the agent starts, and while the data directory can be replaced. */
+  async load(isRunning: boolean): Promise<void> {
+    if (this.#isAhead === undefined || (this.#isAhead && !isRunning)) this.#isAhead = await exists(this.#marker);
+  }
+
+  /** The data was replaced, or an operator has made it the cluster's history. */
+  async clear(): Promise<void> {
+    await removeFile(this.#marker);
+    this.#isAhead = false;
+  }
+
+  /** Checks in the background. Returns `trouble`, but withholds damage until it is examined, because its repair is a restart. */
+  consider({ data, sql }: Observed, trouble: ServerTrouble | undefined): ServerTrouble | undefined {
+    const status = known(sql);
+    if (status === undefined || data.kind !== 'cluster') return trouble;
+    if (status.kind === 'primary') {
+      if (this.isAhead) void this.#run(() => this.clear());
+      return trouble;
+    }
+    const isDamaged = trouble?.kind === 'walDamaged';
+    if (!this.isAhead && (isDamaged || seemsAhead(status, trouble)))
+      void this.#run(() => this.#check(status, data.control.systemId, isDamaged));
+    return isDamaged && this.#examinedLsn !== status.replayedLsn ? undefined : trouble;
+  }
+
+  async #run(work: () => Promise<void>): Promise<void> {
+    const { clock, note } = this.#options;
+    if (clock.bootMs() < this.#dueMs) return;
+    this.#dueMs = Infinity;
+    await work().catch((error: unknown) =>
+      note?.(`could not compare the WAL with the primary's: ${reasonOf(error)}`, 'WARNING'),
+    );
+    this.#dueMs = clock.bootMs() + PAUSE_MS;
+  }
+
+  async #check(standby: StandbyStatus, systemId: string, isDamaged: boolean): Promise<void> {
+    const options = this.#options;
+    const deadline = deadlineIn(options.clock, CHECK_MS);
+    try {
+      this.#isAhead =
+        (isDamaged && (await wasOverwritten(options, standby, deadline))) ||
+        (await isPrimaryBehind(options, standby, systemId, deadline));
+    } finally {
+      if (isDamaged) this.#examinedLsn = standby.replayedLsn;
+    }
+    if (!this.#isAhead) return;
+    this.#onFound();
+    const text = `${FORMAT} ${standby.timeline} ${lsnToText(standby.replayedLsn)}\n`;
+    await writeFileIfChanged({ path: this.#marker, mode: 0o600, owner: options.runAs }, text);
+  }
+}
+
+/** Not a proof: a sender that has just started also reports a low position. */
+function seemsAhead({ receiver, replayedLsn }: StandbyStatus, trouble: ServerTrouble | undefined): boolean {
+  return trouble?.kind === 'ahead' || (receiver?.latestEndLsn ?? replayedLsn) < replayedLsn;
+}
+
+/** The primary is asked after the standby was, so it can be behind only if it went backwards. An unreachable one proves nothing. */
+async function isPrimaryBehind(
+  options: PostgresOptions,
+  standby: StandbyStatus,
+  systemId: string,
+  deadline: Deadline,
+): Promise<boolean> {
+  const { upstream, timeline, replayedLsn } = standby;
+  if (upstream === undefined) return false;
+  const line = await withConnection(replicationPlace(options, upstream), 'diagnosis', deadline, async (connection) =>
+    (await connection.isStandby(deadline)) ? undefined : leaderLineOf(connection, deadline),
+  ).catch(() => undefined);
+  return (
+    line?.systemId === systemId &&
+    line.timeline === timeline &&
+    (lsnFromText(line.position) ?? replayedLsn) < replayedLsn
+  );
+}
+
+/**
+ * A standby that reconnects receives its current segment again from the start. If a valid record now spans the position at which
+ * replay ended a record, the primary has written different WAL there. Damage cannot produce a valid record.
+ */
+async function wasOverwritten(
+  { dataDir }: PostgresOptions,
+  { timeline, replayedLsn }: StandbyStatus,
+  deadline: Deadline,
+): Promise<boolean> {
+  const segmentBytes = await segmentSize(join(dataDir, 'pg_wal'));
+  if (segmentBytes === undefined) return false;
+  const from = lsn(replayedLsn - (replayedLsn % segmentBytes));
+  const first = await readableWal({ dataDir, timeline, from, until: lsn(from + 1n) }, deadline);
+  // The reader skips the rest of a record from the previous segment, which may be the last one that was replayed.
+  if (first.lsn > replayedLsn) return false;
+  return (await readableWal({ dataDir, timeline, from, until: replayedLsn }, deadline)).lsn > replayedLsn;
+}

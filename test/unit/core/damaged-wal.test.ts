@@ -1,0 +1,296 @@
+import { describe, expect, test } from 'vitest';
+import {
+  at,
+  configKey,
+  down,
+  held,
+  leaderKey,
+  member,
+  memory,
+  NOW_MS,
+  observation,
+  peerStatus,
+  primary,
+  sender,
+  standby,
+  STREAMING,
+  syncOf,
+  SYSTEM_ID,
+  view,
+  voteOf,
+} from '../../support/core-builders.ts';
+import { decide } from '../../../src/core/decide/decide.ts';
+import type { ClusterView } from '../../../src/core/model/cluster.ts';
+import type { Memory } from '../../../src/core/model/memory.ts';
+import type { Observation } from '../../../src/core/model/observation.ts';
+import type { Decision } from '../../../src/core/model/plan.ts';
+import { seen, unknown } from '../../../src/core/model/seen.ts';
+import { lacksRecord } from '../../../src/core/election/wal-evidence.ts';
+import { contenders } from '../../../src/core/election/contenders.ts';
+import { planRecovery } from '../../../src/core/explain/recovery-plan.ts';
+import { WAL_PROBLEMS, type WalReport } from '../../../src/core/model/wal-report.ts';
+import type { WalPosition } from '../../../src/core/model/lsn.ts';
+import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
+import { decodeTerm, encodeTerm } from '../../../src/core/layout/own-keys.ts';
+import { confirmedNow } from '../../../src/core/decide/wal/record-evidence.ts';
+import { makeContext } from '../../../src/core/decide/context.ts';
+
+const on1 = (lsn: number): WalPosition => ({ timeline: 1, lsn: at(lsn) });
+const sync = (leader: string, ...voters: string[]) => ({ value: syncOf(leader, voters), revision: 7 });
+const waited = (ms: number): Partial<Memory> => ({ candidateSinceMs: NOW_MS - ms });
+const forced = (candidate: string) => ({ failover: { value: { candidate }, revision: 60 } });
+const jobOf = ({ plan }: Decision) => plan.steps.find((step) => step.kind === 'startJob')?.job;
+const reporting = (name: string, wal: WalReport) => member(name, { kornak: { protocol: 1, can: ['pledge'], wal } });
+const config = configKey({ synchronous_mode: true, kornak: { last_leader_wait: 20 } });
+
+function lastOf(name: string, lsn: number): ClusterView['last'] {
+  return { value: { name, term: 10, ...on1(lsn), final: false, confirmed: on1(lsn) }, revision: 20 };
+}
+
+test.each([
+  ['the end of a later record', 9_000, 70_000, true],
+  ['a page boundary inside the next record', 16_384, 70_000, false],
+  ['a page boundary after the next record', 16_384, 2_000, true],
+  ['a page boundary, if the next record is unknown', 16_384, undefined, false],
+  ['the same position', 1_000, 1_000, false],
+])('whether %s proves a loss', (_, flushed, next, expected) => {
+  expect(lacksRecord({ ...on1(1_000), nextEndLsn: next === undefined ? next : at(next) }, on1(flushed))).toBe(expected);
+});
+
+describe('a primary after the crash of a backend', () => {
+  const cluster = view({ config, leader: leaderKey('a'), sync: sync('a', 'b') });
+  const answers = (lsn: number) =>
+    new Map([['b', seen(peerStatus({ receivedLsn: at(lsn), replayedLsn: at(lsn) }), NOW_MS)]]);
+  const crashed = (mem: Partial<Memory>, more: Partial<Observation> = {}): Decision =>
+    decide(
+      observation({
+        cluster,
+        lease: held(),
+        postgres: { ...down(), exitedAfterCrash: true },
+        peers: answers(1_000),
+        ...more,
+      }),
+      memory({
+        role: 'primary',
+        servingTerm: 10,
+        synchronousCommit: 'on',
+        syncNamesSeen: 'b',
+        lastStandbys: ['b'],
+        crashedWal: on1(1_000),
+        ...mem,
+      }),
+    );
+
+  test('has its WAL checked before recovery', () => {
+    expect(crashed({ isWalChecked: false }).rule).toBe('K50');
+    expect(crashed({ isWalChecked: false }, { cluster: unknown('down') }).rule).toBe('K50');
+  });
+
+  test('restarts in place if it is intact, also without etcd', () => {
+    const restart = { kind: 'startPrimary', settings: { exitsAfterCrash: true } };
+    expect(jobOf(crashed({}))).toMatchObject(restart);
+    expect(jobOf(crashed({}, { cluster: unknown('down') }))).toMatchObject(restart);
+  });
+
+  test('hands over without the check if the postmaster was killed', () => {
+    expect(crashed({ isWalChecked: false }, { postgres: down() }).rule).toBe('D12');
+  });
+
+  test('asks its standbys for at most a second', () => {
+    expect(crashed({}, { peers: new Map() }).rule).toBe('K60');
+    expect(crashed({ goneMs: NOW_MS - 1_000 }, { peers: new Map() }).rule).toBe('D20');
+  });
+
+  test('resigns if a standby or its own memory shows more WAL', () => {
+    expect(crashed({}, { peers: answers(2_000) }).rule).toBe('K20');
+    expect(crashed({ flushed: on1(2_000) }).rule).toBe('K20');
+    expect(crashed({ flushed: on1(2_000) }, { cluster: unknown('down') }).rule).toBe('K40');
+  });
+
+  test('does not compare the old result with WAL written since', () => {
+    const { memory: after } = crashed({}, { postgres: primary({ flushLsn: at(2_000) }), peers: answers(2_000) });
+    expect(after).toMatchObject({ walLoss: undefined, crashedWal: undefined, isWalChecked: false });
+  });
+});
+
+describe('a last leader that went backwards', () => {
+  const booted = (more: Partial<ClusterView>, mem: Partial<Memory> = {}): Decision =>
+    decide(
+      observation({
+        cluster: view({ config, sync: sync('a', 'b'), last: lastOf('a', 2_000), ...more }),
+        postgres: down(),
+      }),
+      memory({ crashedWal: on1(1_000), ...mem }),
+    );
+
+  test('stays down while /sync names a standby, until an operator names a candidate', () => {
+    expect(booted({}, waited(900_000))).toMatchObject({
+      rule: 'K40',
+      plan: { publish: { kornak: { resigned: 10, wal: { state: 'lost' } } } },
+    });
+    for (const name of ['a', 'b']) expect(booted(forced(name)).rule).toBe('D70');
+  });
+
+  test('waits for last_leader_wait if /sync names none', () => {
+    expect([19_000, 20_000].map((ms) => booted({ sync: sync('a') }, waited(ms)).rule)).toEqual(['K40', 'D70']);
+  });
+
+  test('is cloned, also if only the fork proves the loss', () => {
+    const cluster = {
+      leader: leaderKey('b', 30),
+      members: [member('a'), member('b', { role: 'primary', timeline: 2 })],
+      sync: sync('b'),
+      last: lastOf('b', 3_000),
+      term: { value: { name: 'b', timeline: 2, from: on1(2_000) }, revision: 30 },
+    };
+    const first = booted(cluster);
+    expect(first.rule).toBe('K30');
+    const recorded = { id: '1', verdict: 'diverged', isHeld: false, leader: 'b', atMs: NOW_MS } as const;
+    expect(jobOf(booted(cluster, { ...first.memory, recorded }))).toEqual({
+      kind: 'setAside',
+      work: 'diverged',
+      record: '1',
+    });
+  });
+});
+
+describe('a restarted voter', () => {
+  const at1000 = { receivedLsn: at(1_000), replayedLsn: at(1_000) };
+  const base = {
+    config,
+    sync: sync('b', 'a'),
+    term: { value: { name: 'b', timeline: 1 }, revision: 10 },
+    members: [member('a'), member('c')],
+  };
+  const alone = { members: [member('a')] };
+  const ahead = { votes: [voteOf('c', 2_000)] };
+  const electing = (
+    more: Partial<ClusterView>,
+    mem: Partial<Memory> = {},
+    postgres = standby({ ...at1000, mayLackWal: true }),
+  ): Decision =>
+    decide(observation({ cluster: view({ ...base, ...more }), postgres }), memory({ hasStreamed: false, ...mem }));
+
+  test('fetches WAL from a member outside /sync before it votes', () => {
+    expect(electing(ahead).rule).toBe('V09');
+    expect(jobOf(electing(ahead))).toMatchObject({ kind: 'follow', follow: { member: 'c', slot: undefined } });
+  });
+
+  test('votes at once if it has caught up since its start', () => {
+    expect(electing(ahead, {}, standby(at1000)).rule).toBe('V30');
+  });
+
+  test('waits a bounded time for the other positions', () => {
+    expect([4_999, 5_000].map((ms) => electing(alone, waited(ms)).rule)).toEqual(['V26', 'V30']);
+    expect([29_999, 30_000].map((ms) => electing({}, waited(ms)).rule)).toEqual(['V26', 'V30']);
+  });
+
+  test('gives up a source that sends nothing', () => {
+    const sinceMs = NOW_MS - 10_000;
+    const stalled = {
+      ...waited(10_000),
+      progress: { ...at1000, atMs: sinceMs },
+      walFetch: { term: 10, source: 'c', sinceMs, failed: [] },
+    };
+    expect(electing(ahead, electing(ahead, stalled).memory).rule).toBe('V30');
+  });
+
+  test('neither votes nor leads below the confirmed position', () => {
+    const short = { ...alone, last: lastOf('b', 2_000) };
+    const voted = { ...short, votes: [voteOf('a', 1_000)] };
+    expect(electing(short, waited(900_000))).toMatchObject({ rule: 'V26', problem: { code: 'KN8322' } });
+    expect(electing(voted, waited(900_000), standby(at1000)).rule).toBe('V62');
+    expect(electing({ ...voted, ...forced('a') }).plan.steps).toMatchObject([
+      { kind: 'takeKey', takeOver: { wal: undefined } },
+    ]);
+  });
+
+  test('is restarted for unreadable WAL only if a source has all of it', () => {
+    const postgres = standby({ ...at1000, receivedLsn: at(2_000), hasUnreadableWal: true });
+    const mem = { ...waited(5_000), unreadableSinceMs: 0 };
+    expect([2_000, 1_500].map((lsn) => electing({ votes: [voteOf('c', lsn)] }, mem, postgres).rule)).toEqual([
+      'V22',
+      'V30',
+    ]);
+  });
+
+  test('gets an upstream if it cannot finish starting', () => {
+    const postgres = { ...standby(), sql: unknown('starting'), starting: true };
+    expect(electing(ahead, { startingSinceMs: NOW_MS - 10_000 }, postgres).rule).toBe('K05');
+    expect(electing(ahead, {}, postgres).plan.steps).toEqual([]);
+  });
+});
+
+describe('a replica with WAL that the leader lacks', () => {
+  const led = {
+    config,
+    leader: leaderKey('b', 30),
+    members: [member('a'), member('b', { role: 'primary', timeline: 2 })],
+    history: { value: [{ ...on1(1_000), reason: '' }], revision: 31 },
+  };
+  const stopped = down(
+    { state: 'shut down in recovery', minRecoveryEndLsn: at(3_000), minRecoveryEndTimeline: 1 },
+    true,
+  );
+
+  test('is held only if the winner should have had that WAL', () => {
+    const isProtected = [
+      { expected: on1(2_000) },
+      { missed: on1(2_000) },
+      { expected: on1(1_000) },
+      { expected: on1(8_192) },
+      undefined,
+    ].map((wal) => {
+      const cluster = view({ ...led, term: { value: { name: 'b', timeline: 2, wal }, revision: 30 } });
+      const job = jobOf(decide(observation({ cluster, postgres: stopped }), memory()));
+      return job?.kind === 'recordDivergence' ? job.protect === true : job;
+    });
+    expect(isProtected).toEqual([true, true, false, false, false]);
+  });
+
+  test('is disconnected and not started again if it is ahead on the same timeline', () => {
+    const ruled = (postgres: Observation['postgres'], mem: Partial<Memory> = {}): Decision =>
+      decide(observation({ cluster: view(led), postgres: { ...postgres, isAheadOfPrimary: true } }), memory(mem));
+    expect(jobOf(ruled(standby({ ...STREAMING, upstream: { host: 'b', port: 5432 } })))?.kind).toBe('cutOff');
+    expect(ruled(stopped)).toMatchObject({
+      rule: 'K10',
+      plan: { steps: [], publish: { kornak: { wal: { state: 'ahead' } } } },
+    });
+    expect(ruled(stopped, { reclone: { cause: 'reinitialize', why: '', fromLeader: false } }).rule).toBe('D55');
+  });
+});
+
+test('the confirmed position includes a standby that is being added to /sync', () => {
+  const senders = [sender('b', { flushLsn: at(900) }), sender('c', { flushLsn: at(700) })];
+  const postgres = primary({ senders, sync: { names: '2 (b,c)', synchronousCommit: 'on', checkpointerAgrees: true } });
+  const cluster = view({ sync: sync('a', 'b') });
+  expect(confirmedNow(makeContext(observation({ cluster, postgres }), memory()), cluster)).toEqual(on1(700));
+});
+
+test('the election and the recovery plan both rank by readable WAL', () => {
+  const members = [reporting('b', { state: 'unreadable', end: on1(500) }), member('c')];
+  const cluster = view({ sync: sync('a', 'b'), members, votes: [voteOf('b', 2_000), voteOf('c', 1_000)] });
+  const field = contenders({ view: cluster, peers: new Map(), maximumLagBytes: 0, checkTimeline: false });
+  expect(field).toMatchObject([{ name: 'c' }, { name: 'b', rank: undefined }]);
+  const facts = field.map(({ name, position }) => ({
+    name,
+    position,
+    systemId: SYSTEM_ID,
+    server: 'standby',
+    controlState: undefined,
+    isExact: true,
+    wasPrimary: false,
+    priority: 1,
+    neverLeader: undefined,
+    why: undefined,
+    walProblem: name === 'b' ? WAL_PROBLEMS.unreadable : undefined,
+  }));
+  expect(planRecovery(facts, cluster)).toMatchObject({ winner: undefined, fallback: { name: 'c' } });
+});
+
+test('the member key and the term record keep their WAL fields', () => {
+  const { data } = reporting('b', { state: 'lost', end: on1(500) });
+  expect(decodeMember(encodeMember(data)).value).toEqual(data);
+  const term = { name: 'a', timeline: 2, wal: { confirmed: on1(1), expected: on1(2), missed: on1(3) } };
+  expect(decodeTerm(encodeTerm(term)).value).toEqual(term);
+});
