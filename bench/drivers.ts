@@ -78,13 +78,13 @@ async function losePower(lab: DriverLab, node: InstalledNode, isPooled: boolean)
     hasSysctl: route === 'host list and sysctl',
   });
   const writers = [];
-  for (const subject of SUBJECTS)
-    for (const client of await lab.connect([choiceOf(subject)])) {
-      const proxy = await client.request('SELECT host(inet_client_addr())');
-      if ((proxy === node.address) === (subject.route === 'surviving proxy'))
-        throw new Error(`${client.name} uses the wrong proxy, ${proxy}`);
-      writers.push({ subject, writer: lab.write(client) });
-    }
+  for (const [index, client] of (await lab.connect(SUBJECTS.map(choiceOf))).entries()) {
+    const subject = SUBJECTS[index] as Subject;
+    const proxy = await client.request('SELECT host(inet_client_addr())');
+    if ((proxy === node.address) === (subject.route === 'surviving proxy'))
+      throw new Error(`${client.name} uses the wrong proxy, ${proxy}`);
+    writers.push({ subject, writer: lab.write(client) });
+  }
   await sleep(SETTLE_MS);
   const idle = await stalled(writers.map(({ writer }) => writer));
   if (idle.length > 0) throw new Error(`clients did not write before the fault: ${idle.join('; ')}`);

@@ -6,14 +6,17 @@ import type { InstalledNode } from '../installed/node.ts';
 import type { DriverName } from '../../src/client/connect/choices.ts';
 import { RETRIES_SYSCTL } from '../../src/client/connect/recipe.ts';
 import { runChecked } from '../../src/local/process/run.ts';
-import { until } from '../../src/local/wait.ts';
+import { until, withTimeout } from '../../src/local/wait.ts';
 import { shellCommand } from '../../src/system/shell-quote.ts';
 import { type ClientCommand, DriverClient } from './client.ts';
 import { buildClient } from './programs.ts';
 import { DriverWriter } from './writer.ts';
 
+/** More compilers and interpreters at once would starve the cluster. */
+const STARTS_AT_ONCE = 3;
+const FIRST_ANSWER_MS = 60_000;
 const VIRTUAL_IP = '10.0.0.100';
-/** 200 connections is what `setup apply` gives a cluster. `setup render` does not tune. */
+/** The pools of all drivers together need more than the default of 100 connections. */
 const CLUSTER_FILE = `proxy: { virtual_ip: ${VIRTUAL_IP} }\npostgresql: { parameters: { max_connections: 200 } }`;
 
 /** With `request`, every driver sends the same statement with one parameter, and prepares it if it normally would. */
@@ -56,19 +59,14 @@ export class DriverLab {
     );
   }
 
-  /** One at a time, so that the compilers do not starve the cluster. */
-  async build(choices: readonly ClientChoice[]): Promise<readonly ClientCommand[]> {
+  async build(choice: ClientChoice): Promise<ClientCommand> {
     const { app, otherApp, password } = this.cluster;
-    const built: ClientCommand[] = [];
-    for (const choice of choices) {
-      const { driver, flags = [], hasSysctl = false } = choice;
-      const name = [driver, ...flags].join(' ');
-      const dir = await mkdtemp(join(this.cluster.dir, `${name.replaceAll(/\W+/g, '-')}-`));
-      const command = await buildClient(driver, await this.printed(choice), dir);
-      const { launchPrefix } = hasSysctl ? otherApp : app;
-      built.push({ name, dir, command: [...launchPrefix, ...command], env: { PGPASSWORD: password } });
-    }
-    return built;
+    const { driver, flags = [], hasSysctl = false } = choice;
+    const name = [driver, ...flags].join(' ');
+    const dir = await mkdtemp(join(this.cluster.dir, `${name.replaceAll(/\W+/g, '-')}-`));
+    const command = await buildClient(driver, await this.printed(choice), dir);
+    const { launchPrefix } = hasSysctl ? otherApp : app;
+    return { name, dir, command: [...launchPrefix, ...command], env: { PGPASSWORD: password } };
   }
 
   async start(command: ClientCommand): Promise<DriverClient> {
@@ -80,11 +78,15 @@ export class DriverLab {
   /** Returns clients that have answered one request. */
   async connect(choices: readonly ClientChoice[]): Promise<readonly DriverClient[]> {
     const clients: DriverClient[] = [];
-    for (const command of await this.build(choices)) {
-      const client = await this.start(command);
-      await client.request('SELECT 1');
-      clients.push(client);
-    }
+    const waiting = choices.entries();
+    const work = async (): Promise<void> => {
+      for (const [index, choice] of waiting) {
+        const client = await this.start(await this.build(choice));
+        await withTimeout(client.request('SELECT 1'), FIRST_ANSWER_MS);
+        clients[index] = client;
+      }
+    };
+    await Promise.all(Array.from({ length: STARTS_AT_ONCE }, work));
     return clients;
   }
 

@@ -32,7 +32,7 @@ describe.skipIf(installedMissing())('the printed settings', () => {
     const seconds = NEXT_HOST_SECONDS + 2;
     const readers = await lab.connect(both('--host-list', '--read-only'));
     const reads = readers.map((client) => client.request(`SELECT pg_is_in_recovery()::int FROM pg_sleep(${seconds})`));
-    const commands = await lab.build(both('--host-list', '--pooled'));
+    const commands = await Promise.all(both('--host-list', '--pooled').map((choice) => lab.build(choice)));
     await lab.sendToPools('PAUSE');
     const writers = await Promise.all(commands.map(async (command) => lab.write(await lab.start(command))));
     await sleep(seconds * 1000);

@@ -11,6 +11,7 @@ export const JDBC: Driver = {
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.net.SocketAddress;
 import javax.net.SocketFactory;
 import jdk.net.ExtendedSocketOptions;
 
@@ -21,14 +22,18 @@ public class Database {
         pool.setUsername(${literal(target.user)});
         pool.setPassword(System.getenv("PGPASSWORD"));
         pool.setConnectionTimeout(${PAUSE_SECONDS * 1000});
-        pool.addDataSourceProperty("socketFactory", Keepalives.class.getName());
+        pool.addDataSourceProperty("socketFactory", Sockets.class.getName());
         return pool;
     }
 
-    /** With tcpKeepAlive alone, Linux sends the first keepalive after two hours. */
-    public static class Keepalives extends SocketFactory {
+    public static class Sockets extends SocketFactory {
         public Socket createSocket() throws IOException {
-            return new Socket()
+            // connectTimeout can cover all hosts together, so a dead host would use it up.
+            var socket = new Socket() {
+                public void connect(SocketAddress host, int ignored) throws IOException { super.connect(host, 2000); }
+            };
+            // With tcpKeepAlive alone, Linux sends the first keepalive after two hours.
+            return socket
                 .setOption(ExtendedSocketOptions.TCP_KEEPIDLE, 1)
                 .setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, 1)
                 .setOption(ExtendedSocketOptions.TCP_KEEPCOUNT, ${target.silenceSeconds});
@@ -43,13 +48,12 @@ public class Database {
 }`,
 };
 
-/** connectTimeout limits only the TCP handshake. socketTimeout is not set, because it would end long queries. */
+/** socketTimeout is not set, because it would end long queries. */
 function jdbcUrl(target: Target): string {
   const { addresses, database, sessionAttributes } = target;
   const options = {
     ...commonOptions({ ...target, sessionAttributes: undefined }),
     targetServerType: sessionAttributes && SERVER_TYPES[sessionAttributes],
-    connectTimeout: 2,
     tcpKeepAlive: 'true',
     prepareThreshold: target.prepares ? undefined : 0,
   };
