@@ -14,6 +14,7 @@ test.skipIf(refused !== undefined)(`disk_filling (${refused ?? 'on a loop device
     members: ['a'],
     dataDir: 'disk/data',
     dcs: { kornak: LONG_LEASE },
+    parameters: { max_wal_size: '32MB', min_wal_size: '32MB' },
     more: () => ({ kornak: { alerts: quickAlerts(http, { disk_used_percent: 85 }) } }),
   });
   const disk = new LoopDisk(join(cluster.dir, 'image'), join(cluster.member('a').dir, 'disk'), 'postgres');
