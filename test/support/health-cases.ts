@@ -347,6 +347,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
     a: { postgres: { archiver: { is_failing: true, waiting_files: 1, last_failed_at: '' } as never } },
   },
   inspection_copy: inspection({ inspection_copy: '/copy' }),
+  wal_at_risk: { c: publishes({ wal: { state: 'ahead' } }) },
   wraparound_imminent: load({ multixact_members_percent: 86 }),
   wraparound: load({ multixact_members_percent: 71 }),
   checksum_failure: load({ checksum_failures: [{ database: null, count: 1, seconds_ago: 9 }] }),

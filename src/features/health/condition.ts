@@ -24,6 +24,8 @@ export interface Condition {
   readonly quiet?: 'advice' | 'covered' | 'note';
   /** Applications fail or wait now, so it comes first among its severity. */
   readonly hurtsClients?: true;
+  /** Its alert fires at once, or after `no_primary_delay` instead of `delay`. */
+  readonly delay?: 'none' | 'short';
   /** No planned work can hold its alert back. */
   readonly isNeverHeld?: true;
   /** Planned work that holds back this other alert holds it back too, even if an earlier release does that work. */

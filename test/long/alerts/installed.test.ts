@@ -44,8 +44,10 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
     await notified('firing', names);
     const [report, { stdout }] = await Promise.all([doctor(), primary.try('kornakctl check --json --timeout 30s')]);
     const check = JSON.parse(stdout) as CheckResult;
-    expect([check.state, report.status], `${stdout}${JSON.stringify(report)}`).toEqual([state.toUpperCase(), state]);
-    expect(check.problems.map(({ alert }) => alert)).toEqual(expect.arrayContaining([...names]));
+    expect
+      .soft([check.state, report.status], `${stdout}${JSON.stringify(report)}`)
+      .toEqual([state.toUpperCase(), state]);
+    expect.soft(check.problems.map(({ alert }) => alert)).toEqual(expect.arrayContaining([...names]));
     expect(names.filter((name) => !report.findings.some(({ id }) => doctorIds(name).includes(id)))).toEqual([]);
     return report;
   }
@@ -80,13 +82,19 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
   });
 
   test('finds blocked commits from the sessions that wait, and a dead virtual IP', async () => {
-    await Promise.all(replicas().map((node) => node.sql('select pg_wal_replay_pause()')));
+    // The agent would resume a paused replay.
+    const startup = "select pid from pg_stat_activity where backend_type = 'startup'";
+    const signalReplay = (signal: string) =>
+      Promise.all(replicas().map(async (node) => node.run(`kill -${signal} ${await node.sql(startup)}`)));
+    await signalReplay('STOP');
     const commit = primary.sql('set synchronous_commit = remote_apply; create table waits ()');
     await onAll((node) => node.stop('kornak-keepalived'));
+    // As systemd does.
+    await onAll((node) => node.run('rm -rf /run/kornak-keepalived'));
     const names = ['commits_blocked', 'virtual_ip_down', 'keepalived_stopped'] as const;
     await reported('critical', names);
-    await Promise.all([commit, ...replicas().map((node) => node.sql('select pg_wal_replay_resume()'))]);
-    await onAll((node) => node.start('kornak-keepalived'));
+    await Promise.all([commit, signalReplay('CONT')]);
+    await onAll((node) => node.run('mkdir -p /run/kornak-keepalived').then(() => node.start('kornak-keepalived')));
     await notified('resolved', names);
   });
 

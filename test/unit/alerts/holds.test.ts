@@ -43,6 +43,7 @@ test.each<[string, ConditionName, string, number, OperationRecord]>([
   ['a restart of b', 'etcd_member_down', '', 15, operation(RESTART)],
   ['a restart of etcd', 'etcd_member_down', '', 600, operation(holdFor('host restart'))],
   ['a restart of keepalived', 'keepalived_stopped', 'b', 600, operation(holdFor('host restart'))],
+  ['a restart of b', 'wal_at_risk', 'b', 0, operation(RESTART)],
   ['a phase without a hold', 'no_primary', '', 5, operation(undefined)],
   ['an operation whose owner is dead', 'no_primary', '', 5, operation(SWITCHOVER, 'interrupted')],
   ['an unreadable hold', 'no_primary', '', 5, operation({ ...SWITCHOVER, limit_ms: 'long' as never })],

@@ -77,12 +77,15 @@ it('does not update etcd during a restore', async () => {
   );
 });
 
-it('holds back the alerts of a proxy before it restarts it', async () => {
-  const { apply, record, onScript } = aRun(UNITS.pgbouncer, 'restart');
-  onScript.mockImplementation(record);
-  await apply();
-  expect(await onScript.mock.results[0]?.value).toMatchObject({ hold: { phase: 'host restart', members: ['n1'] } });
-});
+it.each([UNITS.pgbouncer, UNITS.keepalived, UNITS.etcd])(
+  'holds back the alerts of %s before it restarts it',
+  async (unit) => {
+    const { update, record, onScript } = aRun(unit, 'restart');
+    onScript.mockImplementationOnce(record).mockRejectedValue(new Error('stop after the first script'));
+    await expect(update()).rejects.toThrow('stop after');
+    expect(await onScript.mock.results[0]?.value).toMatchObject({ hold: { phase: 'host restart', members: ['n1'] } });
+  },
+);
 
 it('continues while etcd is unreachable', async () => {
   const { apply, node, onScript } = aRun();

@@ -1,6 +1,7 @@
 // When alerts fire and resolve.
 import { createHash } from 'node:crypto';
 import { oneLine } from '../../../core/layout/one-line.ts';
+import { CONDITIONS } from '../../health/catalog.ts';
 import { type Finding, keyOf, type Subject, type Verdict } from '../../health/verdict.ts';
 import type { HeldBy } from '../status.ts';
 import { closeSuperseded, type Incident, latestIncidents, type Ledger } from './ledger.ts';
@@ -8,8 +9,6 @@ import { closeSuperseded, type Incident, latestIncidents, type Ledger } from './
 const SUMMARY_LENGTH_MAX = 1_000;
 /** Both the history and the events must have arrived before a promotion can be distinguished from a switchover. */
 const FAILOVER_DELAY_MS = 3_000;
-/** They fire as soon as `no_primary` does. */
-const URGENT: ReadonlySet<string> = new Set(['multiple_primaries', 'writes_failing']);
 
 /** A difference between the verdict and the ledger. Its times are on the boot clock. */
 export type Change = {
@@ -61,7 +60,8 @@ export function isDue(change: Change, delays: Delays, nowMs: number): boolean {
   const lastedMs = nowMs - heldAtMs;
   if (heldBy !== undefined) return false;
   if (alert === 'no_primary') return kind === 'resolve' || lastedMs >= delays.noPrimaryDelayMs;
-  if (URGENT.has(alert) && kind === 'fire') return lastedMs >= delays.noPrimaryDelayMs;
+  const { delay } = CONDITIONS[alert];
+  if (delay !== undefined && kind === 'fire') return delay === 'none' || lastedMs >= delays.noPrimaryDelayMs;
   return lastedMs >= (alert === 'failover' || alert === 'restored' ? FAILOVER_DELAY_MS : delays.delayMs);
 }
 

@@ -37,6 +37,7 @@ export const CLIENT_PROBE_CONDITIONS = {
     hint: 'run "kornakctl probe", which names the hop that fails',
     hurtsClients: true,
     heldWith: 'no_primary',
+    delay: 'short',
     detect: ofResults(({ commit_failure: failure }, blocking, snapshot) =>
       failuresOf({ endpoints: blocking, commit: { failure } })
         .filter((each) => each.failure.hop !== 'probe')

@@ -1,7 +1,16 @@
-// The conditions that endanger the data slowly: wraparound, damaged pages, and software that has changed under a running server.
+// The conditions that endanger the data: damaged WAL, wraparound, damaged pages, and software that has changed under a running server.
 import { durationText } from '../../../core/model/units.ts';
+import { WAL_PROBLEMS } from '../../../core/model/wal-report.ts';
 import { shellCommand } from '../../../system/shell-quote.ts';
-import { type Conditions, eachServer, type Fix, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
+import {
+  type Conditions,
+  eachMember,
+  eachServer,
+  type Fix,
+  type Symptom,
+  type Symptoms,
+  wholeCluster,
+} from '../condition.ts';
 import type { MemberFacts } from '../facts/member-facts.ts';
 import type { OutdatedProgram } from '../facts/programs.ts';
 import type { DatabaseAge, VacuumHolder, WorkloadFacts } from '../facts/workload.ts';
@@ -20,6 +29,21 @@ const HOLDER_SECONDS = 600;
 const HOLDER_SHARE = 0.1;
 
 export const INTEGRITY_CONDITIONS = {
+  wal_at_risk: {
+    title: 'WAL lost or damaged',
+    severity: 'critical',
+    about: 'member',
+    hint: 'do not restart or reinitialize that member before you have read the runbook',
+    isNeverHeld: true,
+    delay: 'none',
+    detect: eachMember(({ name, key }, { view }) => {
+      const state = key?.kornak?.wal?.state;
+      if (view === undefined || key === undefined || state === 'unverified') return undefined;
+      // A replica fetches unreadable WAL again by itself.
+      if (state === undefined || state === 'unreadable') return [];
+      return [{ summary: `commits may be at risk on ${name}: ${WAL_PROBLEMS[state]} (WAL state "${state}")` }];
+    }),
+  },
   wraparound_imminent: {
     title: 'wraparound imminent',
     severity: 'critical',

@@ -166,6 +166,7 @@ function serverSymptom(name: string, problem: string, snapshot: Snapshot): Sympt
   return {
     id: 'postgres-down',
     topic: `server ${name}`,
+    causes: [`wal_at_risk/${name}`],
     summary: `PostgreSQL on ${name} ${problem}`,
     evidence: [explanation?.repair?.why ?? explanation?.why, facts?.postgres_error].filter(
       (it) => typeof it === 'string',

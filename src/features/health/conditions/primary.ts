@@ -35,6 +35,7 @@ export const PRIMARY_CONDITIONS = {
     hint: 'keep clients away from the member without the leader lock, then run "kornakctl doctor"',
     hurtsClients: true,
     isNeverHeld: true,
+    delay: 'short',
     detect: wholeCluster(multiplePrimaries),
   },
 } satisfies Conditions;

@@ -163,7 +163,7 @@ function broken({ name, cause, lagBytes: lag }: MemberState, snapshot: Snapshot)
     id: 'replication-broken',
     member: name,
     topic: `stream ${name}`,
-    causes: [`member_down/${name}`],
+    causes: [`wal_at_risk/${name}`, `member_down/${name}`],
     summary: `${name} is not streaming WAL${cause === undefined || member.explanation ? '' : `: ${cause}`}`,
     evidence: [causeOf(member), ...(lag === undefined ? [] : [`it is ${sizeText(lag)} behind the leader`])],
     ...repairFix(member, snapshot),
