@@ -3,6 +3,7 @@
 import type { MemberProbe } from '../../client/members/probe.ts';
 import { isLeaderRole, isRunningPrimary } from '../../client/members/roles.ts';
 import type { StoredEvent } from '../../core/explain/failover-chain.ts';
+import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView, MemberData } from '../../core/model/cluster.ts';
 import type { OperationRecord } from '../../core/operations/record.ts';
 import type { BackupStatus } from '../backup/status.ts';
@@ -156,4 +157,12 @@ export function inspected({ members }: Snapshot): readonly (Inspection & { reado
 export function limitsOf(snapshot: Snapshot, member: string): Thresholds {
   const own = memberIn(snapshot, member)?.inspection?.thresholds;
   return own ? { ...snapshot.limits, ...own } : snapshot.limits;
+}
+
+/** Why the leader cannot commit. Its agent reports this only after it has checked that the server is not merely slow. */
+export function frozenLeader(view: ClusterView | undefined): string | undefined {
+  const leader = view && leaderMember(view);
+  const unfit = leader?.data.kornak?.unfit;
+  if (unfit !== 'hung' && unfit !== 'stalled') return undefined;
+  return `${leader?.name} holds the leader lock, but its ${unfit === 'hung' ? 'PostgreSQL hangs' : 'disk is stalled'}`;
 }

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { InstalledCluster, installedMissing } from '../../../lab/installed/cluster.ts';
-import { InstalledNode } from '../../../lab/installed/node.ts';
+import type { InstalledNode } from '../../../lab/installed/node.ts';
 import type { CheckResult } from '../../../src/features/alerts/cli/check-result.ts';
 import type { AlertsStatus } from '../../../src/features/alerts/status.ts';
 import { type ConditionName, CONDITIONS, doctorIds } from '../../../src/features/health/catalog.ts';

@@ -94,7 +94,7 @@ test('a healthy cluster is healthy everywhere', () => {
   });
 });
 
-test.each(CONDITION_NAMES)('all front ends agree on %s', async (name) => {
+describe.each(CONDITION_NAMES)('all front ends agree on %s', (name) => {
   const { severity, quiet } = CONDITIONS[name];
   const level = severity === 'info' ? 'ok' : severity;
   const { doctor, issues, dashboard, alerts, check } = frontEnds(CAUSES[name]);
@@ -102,29 +102,38 @@ test.each(CONDITION_NAMES)('all front ends agree on %s', async (name) => {
 
   // Doctor sees one moment, and so no past event.
   const isPast = CAUSES[name].history?.events !== undefined;
-  const found = [...doctor.findings, ...(doctor.notes ?? [])].filter(({ id }) => doctorIds(name).includes(id));
-  expect(new Set(found.map((each) => each.severity))).toEqual(
-    new Set(isPast ? [] : [severity === 'info' ? 'notice' : severity]),
-  );
-  expect(found.some(({ condition }) => condition === name)).toBe(!isPast && name !== 'paused_too_long');
-  expect(doctor.status).toBe(level);
-  expect(reportLines(doctor).join('\n')).not.toMatch(/undefined|NaN|\[object/);
 
-  expect(notifies ? alerts.filter((alert) => alert === name) : alerts).toEqual(notifies ? [name] : []);
-  expect(check.state).toBe(notifies ? level.toUpperCase() : 'OK');
-  expect(check.problems.some(({ alert }) => alert === name)).toBe(notifies && level !== 'ok');
-  const rule = RULES.find(({ annotations }) => annotations.runbook.endsWith(` ${name}`));
-  expect(rule?.labels).toEqual(notifies ? { severity } : undefined);
+  test('doctor', () => {
+    const found = [...doctor.findings, ...(doctor.notes ?? [])].filter(({ id }) => doctorIds(name).includes(id));
+    expect(new Set(found.map((each) => each.severity))).toEqual(
+      new Set(isPast ? [] : [severity === 'info' ? 'notice' : severity]),
+    );
+    expect(found.some(({ condition }) => condition === name)).toBe(!isPast && name !== 'paused_too_long');
+    expect(doctor.status).toBe(level);
+    expect(reportLines(doctor).join('\n')).not.toMatch(/undefined|NaN|\[object/);
+  });
 
-  expect(issues[0]?.level ?? 'info').toBe(severity);
-  expect(notifies || level === 'critical' ? [level] : [level, 'ok']).toContain(dashboard.verdict.level);
+  test('the alerts, check and Prometheus', () => {
+    expect(notifies ? alerts.filter((alert) => alert === name) : alerts).toEqual(notifies ? [name] : []);
+    expect(check.state).toBe(notifies ? level.toUpperCase() : 'OK');
+    expect(check.problems.some(({ alert }) => alert === name)).toBe(notifies && level !== 'ok');
+    const rule = RULES.find(({ annotations }) => annotations.runbook.endsWith(` ${name}`));
+    expect(rule?.labels).toEqual(notifies ? { severity } : undefined);
+  });
 
-  const entry = await runbookText(name);
-  expect(entry.split('\n')[2]?.toLowerCase()).toMatch(
-    new RegExp(`^${severity}${notifies ? '\\.' : ', without a notification'}`),
-  );
-  for (const id of [name.replaceAll('_', '-'), ...doctorIds(name)]) expect(await runbookText(id)).toContain(entry);
-  for (const id of isPast ? [] : doctorIds(name)) expect(entry).toContain(`"${id}"`);
+  test('the dashboard', () => {
+    expect(issues[0]?.level ?? 'info').toBe(severity);
+    expect(notifies || level === 'critical' ? [level] : [level, 'ok']).toContain(dashboard.verdict.level);
+  });
+
+  test('the runbook', async () => {
+    const entry = await runbookText(name);
+    expect(entry.split('\n')[2]?.toLowerCase()).toMatch(
+      new RegExp(`^${severity}${notifies ? '\\.' : ', without a notification'}`),
+    );
+    for (const id of [name.replaceAll('_', '-'), ...doctorIds(name)]) expect(await runbookText(id)).toContain(entry);
+    for (const id of isPast ? [] : doctorIds(name)) expect(entry).toContain(`"${id}"`);
+  });
 });
 
 describe('one dead machine', () => {

@@ -1,5 +1,5 @@
 // Whether any member could replace the leader. The rules are those of the election.
-import { contenders } from '../../../core/election/contenders.ts';
+import { contenders } from '../../../core/explain/candidates.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import type { DynamicConfig } from '../../../core/settings/dynamic-config.ts';

@@ -15,9 +15,8 @@ import {
   type Symptoms,
 } from '../condition.ts';
 import { agentUnit, ctl, logsCommand, sentence, slowFix, startUnit } from '../fixes.ts';
-import { isSilent, isUp, leaderOf, memberIn, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
+import { frozenLeader, isSilent, isUp, leaderOf, memberIn, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
 import { isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
-import { frozenLeader } from './primary.ts';
 
 export const MEMBER_CONDITIONS = {
   primary_unhealthy: {

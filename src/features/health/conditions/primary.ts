@@ -1,12 +1,11 @@
 // The cluster has exactly one primary.
 import { isRunningPrimary } from '../../../client/members/roles.ts';
 import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
-import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import { isDemotedForSwitch } from '../../../core/model/cluster-switch.ts';
-import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type Conditions, listText, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
 import { agentUnit, ctl, sentence, startUnit } from '../fixes.ts';
 import {
+  frozenLeader,
   isPaused,
   isServing,
   isSilent,
@@ -111,14 +110,6 @@ function multiplePrimariesAdvice(
       ctl('divergence', 'list', cluster),
     ],
   };
-}
-
-/** Why the leader cannot commit. Its agent reports this only after it has checked that the server is not merely slow. */
-export function frozenLeader(view: ClusterView | undefined): string | undefined {
-  const leader = view && leaderMember(view);
-  const unfit = leader?.data.kornak?.unfit;
-  if (unfit !== 'hung' && unfit !== 'stalled') return undefined;
-  return `${leader?.name} holds the leader lock, but its ${unfit === 'hung' ? 'PostgreSQL hangs' : 'disk is stalled'}`;
 }
 
 /** A demoted leader would otherwise count as the primary, although both clusters may be read-only. */

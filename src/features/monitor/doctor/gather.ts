@@ -66,29 +66,24 @@ export async function gatherSnapshot(
   if (found.etcdError !== undefined && etcd?.has_quorum === true)
     run.skipped.push({ subject: "the cluster's keys in etcd", reason: found.etcdError });
   const view = found.reading?.view;
-  const inspections = members.flatMap(({ inspection }) => inspection ?? []);
+  const thresholdsOf = (member?: string) => members.find(({ name }) => name === member)?.inspection?.thresholds;
   const snapshot: Snapshot = {
     cluster,
     nowMs: Date.now(),
     // The leader evaluates the alerts about etcd and backups.
-    limits: { ...sharedSettings(view), ...members.find(({ name }) => name === found.leader)?.inspection?.thresholds },
+    limits: { ...sharedSettings(view), ...thresholdsOf(found.leader) },
     members,
     view,
     etcdError: found.etcdError,
     lastLeader: found.leader,
     mayLackMembers: !found.isComplete,
-    roster: inspections.find(({ roster }) => roster !== undefined)?.roster,
-    apiUrls: Object.fromEntries(inspections.flatMap(({ api_urls: urls = {} }) => Object.entries(urls))),
     operations: found.reading?.operations?.(),
     etcd,
     certificates: [...served, ...certificates],
     routing,
     clientProbe,
     backup: backup?.configured === false ? 'off' : backup,
-    unmanagedPrimaries: inspections.flatMap((each) => each.unmanaged_primaries ?? []),
-    isFromSetup:
-      inspections.length === 0 ? hasEtcd : inspections.some((each) => each.is_from_setup ?? each.has_setup_etcd),
-    hasSetupEtcd: hasEtcd || inspections.some((each) => each.has_setup_etcd),
+    ...clusterWide(members, hasEtcd),
     skipped: run.skipped.toSorted((a, b) => a.subject.localeCompare(b.subject)),
   };
   return { snapshot, found };
@@ -103,6 +98,19 @@ async function readClientProbe({ members, reading }: FoundMembers, run: Run): Pr
     run.skipped.push({ subject: 'the client probe', reason: errorText(error) });
     return undefined;
   }
+}
+
+/** What the members' inspections say about the whole cluster. `hasEtcd` means that this machine runs setup's etcd. */
+function clusterWide(members: readonly MemberSnapshot[], hasEtcd: boolean) {
+  const inspections = members.flatMap(({ inspection }) => inspection ?? []);
+  return {
+    roster: inspections.find(({ roster }) => roster !== undefined)?.roster,
+    apiUrls: Object.fromEntries(inspections.flatMap(({ api_urls: urls = {} }) => Object.entries(urls))),
+    unmanagedPrimaries: inspections.flatMap((each) => each.unmanaged_primaries ?? []),
+    isFromSetup:
+      inspections.length === 0 ? hasEtcd : inspections.some((each) => each.is_from_setup ?? each.has_setup_etcd),
+    hasSetupEtcd: hasEtcd || inspections.some((each) => each.has_setup_etcd),
+  } satisfies Partial<Snapshot>;
 }
 
 async function examineEtcd(
