@@ -40,6 +40,7 @@ ${table(['request', 'guarded', 'answers', 'what'], endpoints)}
 
 These routes are all guarded, and take and return JSON. An error has the fields ${code('code')}, ${code('message')} and ${code('hint')}. A long operation returns 202 and
 a task, which you poll until its ${code('state')} is no longer ${code('running')}. Status 503 means that the feature host is restarting.
+[openapi.json](../../openapi.json) describes each response and each task's result. A later version may add fields and enumeration values.
 
 ${table(['request', 'what'], featureRows)}
 

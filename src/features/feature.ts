@@ -43,6 +43,8 @@ export interface FeatureRoute<State> {
   readonly body?: z.ZodType;
   readonly query?: z.ZodType;
   readonly response?: z.ZodType;
+  /** Of the task that the route starts. */
+  readonly result?: z.ZodType;
   /** A thrown `KornakError` becomes status 409 with its code, message and hint. The agent waits 60 s at most. */
   handle(request: RouteRequest, state: State): FeatureReply | Promise<FeatureReply>;
 }
@@ -86,6 +88,8 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   readonly keys: FeatureKeys;
   /** The last known keys of another feature. Unlike a request, this does not start that feature. */
   keysOf(feature: FeatureName): Pick<FeatureKeys, 'get' | 'list'>;
+  /** The current metrics of another feature on this machine. Empty unless it is running. */
+  readonly metricsOf: (feature: FeatureName) => readonly FeatureMetric[];
   readonly operations: FeatureOperations;
   /** The request with which this operation stops the whole cluster, and commits new data on this member. */
   clusterStop(operation: Omit<StopRequest, 'member'>): ClusterStop;

@@ -4,6 +4,7 @@ import { onTestFinished } from 'vitest';
 import type { DashboardUser } from '../../src/config/features/dashboard.ts';
 import type { JsonRecord } from '../../src/core/model/json-record.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
+import { emptyStatus } from '../../src/features/backup/report.ts';
 import type { BackupEntry, BackupListing, BackupType } from '../../src/features/backup/status.ts';
 import { Dashboard } from '../../src/features/dashboard/dashboard.ts';
 import type { Sample } from '../../src/features/dashboard/protocol.ts';
@@ -92,6 +93,13 @@ function samples(): readonly Sample[] {
       checkpointBytesPerS: { pg1: 900_000 * load },
       cacheHitPercent: { pg1: 100 - 3 * load },
       diskUsedPercent: { pg1: 61, pg2: 58, pg3: 40 },
+      commitMs: { Commit: 3 * load ** 4, 'Wait for pg2': 2 * load ** 4 },
+      cpuPercent: { pg1: 55 * load, pg2: 20 * load, pg3: 9 },
+      memoryPercent: { pg1: 48, pg2: 37, pg3: 31 },
+      diskReadBytesPerS: { pg1: 6e6 * load, pg2: 1e6, pg3: 0 },
+      diskWriteBytesPerS: { pg1: 5e6 * load, pg2: 4e6 * load, pg3: 3e6 * load },
+      diskLatencyMs: { pg1: 0.6, pg2: 1.5 * load ** 4, pg3: 0.4 },
+      diskBusyPercent: { pg1: 30 * load, pg2: 65 * load, pg3: 15 },
       poolQueue: { lb1: Math.round(load ** 7), lb2: 0 },
     };
   });
@@ -173,17 +181,19 @@ export function withFeatures(cluster: MockCluster): MockCluster {
       })),
     }),
     'GET /kornak/backup/status': () => ({
+      ...emptyStatus('pg1'),
       configured: true,
-      problems: [],
-      running: null,
       listing: listing(),
       last_drill: drill,
       last_successful_drill: drill,
     }),
-    'GET /kornak/dashboard/status': () => ({ url: 'http://db.test:1/' }),
+    'GET /kornak/dashboard/status': () => ({ url: 'http://db.test:1/', login_required: true, problem: null }),
     'GET /kornak/dashboard/history': samples,
     'GET /kornak/dashboard/counters': () => ({ transactions: Date.now(), connections: 21 }),
     'GET /kornak/monitor/stats/queries': () => ({
+      view: 'queries',
+      member: 'pg1',
+      taken_at: hoursAgo(0),
       rows: [
         query(
           'select o.id, sum(l.price) from orders o join lines l on l.order_id = o.id where o.customer_id = $1 group by 1',
@@ -197,7 +207,7 @@ export function withFeatures(cluster: MockCluster): MockCluster {
       sessionList(
         sessionRow(4711, [], { application: MARKUP, state: 'idle in transaction' }),
         sessionRow(4802, [4711], { query: `select ${'price, '.repeat(60)}id from orders` }),
-        sessionRow(4810, [4802]),
+        sessionRow(4810, [4802], { pool_client: { address: '10.0.4.17', router: 'lb1' } }),
         sessionRow(4820, [], { waits_for_standby: true, query: 'commit' }),
       ),
     'GET /kornak/config': () => [

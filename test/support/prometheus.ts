@@ -12,3 +12,11 @@ export function scratchDirectory(): string {
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
   return dir;
 }
+
+/** The queries of a generated dashboard, with Grafana's variables filled in. */
+export function queriesOf(dashboard: string, scope: string): readonly string[] {
+  const { panels } = JSON.parse(dashboard) as { panels: { targets: { expr: string }[] }[] };
+  return panels.flatMap(({ targets }) =>
+    targets.map(({ expr }) => expr.replaceAll('$scope', scope).replaceAll(/\$__(rate_interval|range)/g, '2m')),
+  );
+}

@@ -1,21 +1,53 @@
 // What a member reports for the charts. It is read only when a dashboard asks, and takes no lock.
-import type { LocalMember } from '../feature.ts';
+import { orAfter } from '../../client/time-limits.ts';
+import { deviceOf } from '../../system/block-device.ts';
+import type { FeatureContext, FeatureMetric, LocalMember } from '../feature.ts';
 import { diskFacts } from '../health/facts/disks.ts';
 import { selectRow } from '../query.ts';
-import type { ActivityCounters } from './status.ts';
+import { fromDisk } from '../health/facts/from-disk.ts';
+import { hostCounters } from './host-counters.ts';
+import type { ActivityCounters, Counters } from './status.ts';
 
 const SQL_MS = 3_000;
 /** The dashboards of all members ask within this time, and share one query. */
 const SHARED_MS = 1_000;
 const DISKS_MS = 60_000;
 
-/** Resolves with undefined if PostgreSQL does not answer. */
-export type CounterReader = () => Promise<ActivityCounters | undefined>;
+/** Never rejects. The machine's counters matter most when PostgreSQL is too slow to answer, so they do not depend on it. */
+export type CounterReader = () => Promise<Counters>;
 
-export function sharedCounters(member: LocalMember | undefined): CounterReader {
-  if (member === undefined) return () => Promise.resolve(undefined);
+export function sharedCounters(context: FeatureContext<'dashboard'>): CounterReader {
+  const { member } = context;
+  if (member === undefined) return () => Promise.resolve({});
   const disks = keptFor(DISKS_MS, () => diskFacts(member.config()));
-  return keptFor(SHARED_MS, () => activityCounters(member, disks).catch(() => undefined));
+  // A disk that stalls is missing from the facts, and must stay in the charts.
+  const devices = new Set<string>();
+  const findDevices = keptFor(DISKS_MS, async () => {
+    for (const { path, uses } of await disks()) {
+      if (uses.every((use) => use === 'state' || use === 'log')) continue;
+      const device = await fromDisk(`device of ${path}`, () => deviceOf(path));
+      if (device !== undefined) devices.add(device);
+    }
+  });
+  return keptFor(SHARED_MS, async () => {
+    void findDevices();
+    const own = { ...hostCounters([...devices]), ...probeCounters(context.metricsOf('probe')) };
+    return {
+      ...own,
+      ...(await orAfter(
+        activityCounters(member, disks).catch(() => undefined),
+        SQL_MS,
+        undefined,
+      )),
+    };
+  });
+}
+
+function probeCounters(metrics: readonly FeatureMetric[]): Counters {
+  const [commits, seconds] = ['successes_total', 'latency_seconds'].map(
+    (suffix) => metrics.find(({ name }) => name === `kornak_probe_commit_${suffix}`)?.samples[0]?.value,
+  );
+  return { probe_commits: commits, probe_commit_ms: seconds && seconds * 1000 };
 }
 
 function keptFor<T>(ageMaxMs: number, read: () => T): () => T {
@@ -34,6 +66,9 @@ function countersSql(serverVersion: number): string {
     select sum(pg_stat_get_db_xact_commit(oid) + pg_stat_get_db_xact_rollback(oid)) as transactions,
       sum(pg_stat_get_db_blocks_hit(oid)) as blocks_hit, sum(pg_stat_get_db_blocks_fetched(oid)) as blocks_fetched,
       pg_stat_get_${written}() * current_setting('block_size')::int as checkpoint_bytes,
+      (select coalesce(json_object_agg(a.application_name, date_part('epoch', flush_lag) * 1000), '{}')
+        from pg_stat_get_wal_senders() s, pg_stat_get_activity(s.pid) a
+        where sync_state in ('sync', 'quorum') and flush_lag is not null) as standby_flush_ms,
       array(select case when state <> 'active' then null when wait_event = 'SyncRep' then wait_event else coalesce(wait_event_type, 'CPU') end
         from pg_stat_get_activity(null) where backend_type = 'client backend' and pid <> pg_backend_pid()) as sessions
     from pg_database`;

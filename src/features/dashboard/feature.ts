@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
@@ -29,10 +30,13 @@ export const dashboardFeature: Feature<'dashboard', State> = {
     }),
     route({
       ...DASHBOARD_API.counters,
-      doc: "This member's activity counters, wait events and disk use, for the dashboard's charts.",
-      async handle(_, { context: { name }, counters }) {
+      doc: "This member's activity counters, wait events, CPU, memory and disks, for the dashboard's charts.",
+      query: z.object({ partial: z.string().optional() }),
+      async handle({ query }, { context: { name }, counters }) {
         const found = await counters();
-        return found ? ok(found) : refused(503, DASHBOARD_ERRORS.noMemberAnswers({ name: `PostgreSQL on ${name}` }));
+        return found.transactions !== undefined || query.partial === 'true'
+          ? ok(found)
+          : refused(503, DASHBOARD_ERRORS.noMemberAnswers({ name: `PostgreSQL on ${name}` }));
       },
     }),
     route({
@@ -47,7 +51,7 @@ export const dashboardFeature: Feature<'dashboard', State> = {
     }),
   ],
   start(context) {
-    const state: State = { context, counters: sharedCounters(context.member) };
+    const state: State = { context, counters: sharedCounters(context) };
     context.repeat(RECONCILE_MS, async () => {
       if (context.settings().listen !== undefined)
         state.dashboard ??= new (await import('./member-dashboard.ts')).MemberDashboard(context, state.counters);

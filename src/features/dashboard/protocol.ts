@@ -243,6 +243,13 @@ export const SAMPLE_FIELDS = [
   'cacheHitPercent',
   'diskUsedPercent',
   'poolQueue',
+  'commitMs',
+  'cpuPercent',
+  'memoryPercent',
+  'diskReadBytesPerS',
+  'diskWriteBytesPerS',
+  'diskLatencyMs',
+  'diskBusyPercent',
 ] as const;
 export type SampleField = (typeof SAMPLE_FIELDS)[number];
 

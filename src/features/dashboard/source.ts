@@ -3,7 +3,7 @@ import type { ClusterView } from '../../core/model/cluster.ts';
 import type { OperationRecord } from '../../core/operations/record.ts';
 import type { Dcs } from '../../client/client.ts';
 import type { ProxyStatus } from '../routing/status.ts';
-import type { ActivityCounters } from './status.ts';
+import type { Counters } from './status.ts';
 
 export interface EtcdReading {
   /** Undefined if etcd has never answered. */
@@ -28,7 +28,7 @@ export interface DashboardSource {
   /** What a member's dashboard reads without a request to its own agent. */
   readonly local?: {
     proxies(): readonly ProxyStatus[];
-    counters(): Promise<ActivityCounters | undefined>;
+    counters(): Promise<Counters>;
   };
   /** Reports an unexpected error. */
   logError(error: unknown): void;

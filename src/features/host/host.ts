@@ -63,6 +63,7 @@ export class Host {
       events: new AuditTrail(store, clusterKeys.featureEvents),
       dcs: etcdDcs(store, namespace, { member: options.name, requestedBy: options.name }),
       callApi: (call) => apiClient(access())(call),
+      metricsOf: (name) => this.#slots.get(name)?.running?.metrics() ?? [],
     };
     for (const name of FEATURE_NAMES) {
       const load = registry[name];

@@ -27,7 +27,10 @@ const STOP_MS = 3_000;
 const EVENT_TEXT_MAX = 500;
 
 /** What all features of a host share. */
-export interface Shared extends Pick<FeatureContext, 'scope' | 'name' | 'member' | 'callApi' | 'clock' | 'log'> {
+export interface Shared extends Pick<
+  FeatureContext,
+  'scope' | 'name' | 'member' | 'callApi' | 'clock' | 'log' | 'metricsOf'
+> {
   readonly dcs: Dcs;
   readonly store: Store;
   readonly stateDir: string;
@@ -145,6 +148,7 @@ export class RunningFeature {
       signal: this.#stopped.signal,
       keys: keysOf(this.#feature.name),
       keysOf,
+      metricsOf: this.#shared.metricsOf,
       operations: this.#operations,
       clusterStop: (operation) => new ClusterStop(this.#stopParts(), { ...operation, member: name }),
       publish: (event) => this.#publish(event),

@@ -4,6 +4,7 @@ import { KornakError } from '../../errors/kornak-error.ts';
 import type { Feature, FeatureContext, LocalMember } from '../feature.ts';
 import { ok, refused, type Reply } from '../reply.ts';
 import { routesOf } from '../route.ts';
+import { askPoolClients } from '../routing/pgbouncer/clients.ts';
 import { MONITOR_API } from './api.ts';
 import { diagnoseFromMember, sitesFromMember } from './doctor/from-member.ts';
 import { inspectMember } from './doctor/inspect-member.ts';
@@ -13,6 +14,7 @@ import { LogSources } from './logs/sources.ts';
 import { LOGS_QUERY, SESSIONS_QUERY, SIGNAL_BODY, SIGNAL_QUERY, STATS_QUERY } from './requests.ts';
 import { secretsIn, withoutSecretText, withoutSecretValues } from './secrets.ts';
 import { listSessions, signalSession } from './sessions/local-sessions.ts';
+import { PoolClients } from './sessions/pool-clients.ts';
 import { collectStats, databasesOf, serverOf } from './stats/collect-stats.ts';
 import { createStatementsExtension, statementsState } from './stats/statements.ts';
 import type { MemberStatements } from './stats/stats.ts';
@@ -21,6 +23,7 @@ interface Monitor {
   readonly context: FeatureContext<'monitor'>;
   readonly member: LocalMember;
   readonly logs: LogSources;
+  readonly pool: PoolClients;
 }
 
 const route = routesOf<Monitor | undefined>(({ field: name, message: expected }, { params, query }) => {
@@ -41,7 +44,12 @@ function onMember<Query, Body>(
 export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
   name: 'monitor',
   start: (context) =>
-    context.member && { context, member: context.member, logs: new LogSources(context, context.member) },
+    context.member && {
+      context,
+      member: context.member,
+      logs: new LogSources(context, context.member),
+      pool: new PoolClients((pids) => askPoolClients(context, pids)),
+    },
   routes: [
     route({
       ...MONITOR_API.status,
@@ -63,7 +71,7 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
       ...MONITOR_API.sessions,
       doc: "This member's sessions, in the order of the blocking tree. Parameters: limit, pid, database, all.",
       query: SESSIONS_QUERY,
-      handle: onMember(({ member }, query) => listSessions(member, query)),
+      handle: onMember(({ member, pool }, query) => listSessions(member, query, pool)),
     }),
     routesOf<Monitor | undefined>()({
       ...MONITOR_API.signal,

@@ -28,7 +28,7 @@ export async function askMember<Name extends keyof StepResults>(
   body: MemberStep & { readonly step: Name },
   budgetMs: number,
 ): Promise<StepResults[Name]> {
-  const schema: SchemaOf<StepResults[Name]> = RESULTS[body.step as Name];
+  const schema: SchemaOf<StepResults[Name]> = RESULTS[body.step];
   const call = {
     ...UPGRADE_API.step,
     body,

@@ -7,7 +7,7 @@ import { findProgram, launch } from '../../../src/local/process/launch.ts';
 import { run } from '../../../src/local/process/run.ts';
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { PASSWORDS, until } from '../../support/kornak-cluster.ts';
-import { HAS_PROMETHEUS, scratchDirectory } from '../../support/prometheus.ts';
+import { HAS_PROMETHEUS, queriesOf, scratchDirectory } from '../../support/prometheus.ts';
 
 const EXPORTER = 'prometheus-postgres-exporter';
 const ALERTMANAGER = 'prometheus-alertmanager';
@@ -23,13 +23,6 @@ function start(command: readonly string[], port: number, env?: NodeJS.ProcessEnv
     program.signal('SIGKILL');
     await program.ended;
   });
-}
-
-function queriesOf(file: string): readonly string[] {
-  const { panels } = JSON.parse(readFileSync(file, 'utf8')) as { panels: { targets: { expr: string }[] }[] };
-  return panels.flatMap(({ targets }) =>
-    targets.map(({ expr }) => expr.replaceAll('$scope', 'demo').replaceAll('$__rate_interval', '2m')),
-  );
 }
 
 test.skipIf(!isInstalled)('every dashboard query returns data, and a total outage reaches Alertmanager', async () => {
@@ -86,7 +79,7 @@ test.skipIf(!isInstalled)('every dashboard query returns data, and a total outag
     return body.data.result;
   };
   const queries = ['cluster', 'postgresql'].flatMap((name) =>
-    queriesOf(join(dir, 'dashboards', `kornak-${name}.json`)),
+    queriesOf(readFileSync(join(dir, 'dashboards', `kornak-${name}.json`), 'utf8'), 'demo'),
   );
   expect(queries.length).toBeGreaterThan(20);
   for (const expr of queries)

@@ -10,6 +10,7 @@ export interface Metric {
   readonly field: SampleField;
   readonly format: (value: number) => string;
   readonly unit?: 'bytes' | 'percent';
+  readonly whenEmpty?: string;
 }
 
 interface ChartProps {
@@ -56,7 +57,7 @@ export function Chart({ metric, samples, names }: ChartProps) {
     <Card title={title} aside={shown && clock(shown.at)}>
       <div ref={container} class="chart" role="img" aria-label={`${title}. The highest value is ${format(peak)}.`} />
       <ul class="legend">
-        {drawn.length === 0 && <li>No samples yet</li>}
+        {drawn.length === 0 && <li>{metric.whenEmpty ?? 'No samples yet'}</li>}
         {drawn.map((name) => {
           const [index, value] = [names.indexOf(name), shown?.[field]?.[name]];
           return (
@@ -132,11 +133,17 @@ function optionsOf(
         stroke: color(`series-${index % COLORS}`),
         width: 1.5,
         dash: DASHES[index % DASHES.length]?.map((length) => length * devicePixelRatio) ?? [],
-        points: { show: false },
+        points: { show: false, size: 4, filter: isolatedPoints },
       })),
     ],
     hooks: { setCursor: [({ cursor, data }) => onCursor(data[0][cursor.idx ?? -1])] },
   };
+}
+
+/** A value between two gaps has no line, so it is drawn as a point. */
+function isolatedPoints({ data }: UPlot, series: number): number[] {
+  const isSet = Array.from(data[series] ?? [], (value) => typeof value === 'number');
+  return isSet.flatMap((set, index) => (set && !isSet[index - 1] && !isSet[index + 1] ? [index] : []));
 }
 
 /** All samples, and at least five minutes. */

@@ -11,19 +11,38 @@ import type { Live, PageProps } from '../live.ts';
 import type { Sample, StatsTable, StatsTopic } from '../protocol.ts';
 
 const percent = (value: number): string => `${count(value)}%`;
+const milliseconds = (value: number): string => (value < 1_000 ? `${count(value)} ms` : durationText(value));
 
-const METRICS: readonly Metric[] = [
-  { title: 'Transactions per second', field: 'transactionsPerS', format: count },
-  { title: 'Active sessions by wait event', field: 'waits', format: count },
-  { title: 'Connections', field: 'connections', format: count },
-  { title: 'Sessions waiting for a lock', field: 'lockWaits', format: count },
-  { title: 'Replication lag', field: 'lagBytes', format: sizeText, unit: 'bytes' },
-  { title: 'WAL written per second', field: 'walBytesPerS', format: sizeText, unit: 'bytes' },
-  { title: 'Checkpoint writes per second', field: 'checkpointBytesPerS', format: sizeText, unit: 'bytes' },
-  { title: 'Cache hits', field: 'cacheHitPercent', format: percent, unit: 'percent' },
-  { title: 'Disk use', field: 'diskUsedPercent', format: percent, unit: 'percent' },
-  { title: 'Clients waiting in PgBouncer', field: 'poolQueue', format: count },
-];
+const GROUPS: Readonly<Record<string, readonly Metric[]>> = {
+  Clients: [
+    {
+      title: 'Commit latency',
+      field: 'commitMs',
+      format: milliseconds,
+      whenEmpty: 'Measured during writes, with the client probe or a synchronous standby',
+    },
+    { title: 'Transactions per second', field: 'transactionsPerS', format: count },
+    { title: 'Active sessions by wait event', field: 'waits', format: count },
+    { title: 'Sessions waiting for a lock', field: 'lockWaits', format: count },
+    { title: 'Connections', field: 'connections', format: count },
+    { title: 'Clients waiting in PgBouncer', field: 'poolQueue', format: count },
+  ],
+  Machines: [
+    { title: 'CPU', field: 'cpuPercent', format: percent, unit: 'percent' },
+    { title: 'Memory in use', field: 'memoryPercent', format: percent, unit: 'percent' },
+    { title: 'Disk latency', field: 'diskLatencyMs', format: milliseconds },
+    { title: 'Disk busy time', field: 'diskBusyPercent', format: percent, unit: 'percent' },
+    { title: 'Disk reads per second', field: 'diskReadBytesPerS', format: sizeText, unit: 'bytes' },
+    { title: 'Disk writes per second', field: 'diskWriteBytesPerS', format: sizeText, unit: 'bytes' },
+  ],
+  'WAL and storage': [
+    { title: 'Replication lag', field: 'lagBytes', format: sizeText, unit: 'bytes' },
+    { title: 'WAL written per second', field: 'walBytesPerS', format: sizeText, unit: 'bytes' },
+    { title: 'Checkpoint writes per second', field: 'checkpointBytesPerS', format: sizeText, unit: 'bytes' },
+    { title: 'Cache hits', field: 'cacheHitPercent', format: percent, unit: 'percent' },
+    { title: 'Disk use', field: 'diskUsedPercent', format: percent, unit: 'percent' },
+  ],
+};
 const RANGES = [
   ['history', 'Last hour'],
   ['history/day', '24 hours'],
@@ -56,9 +75,13 @@ export function PerformancePage(props: PageProps) {
   const members = props.overview.members.map(({ name }) => name);
   const chartOf = (metric: Metric, samples: readonly Sample[]) => {
     const { field } = metric;
-    const isByMember = field !== 'waits' && field !== 'poolQueue';
+    const isByMember = field !== 'commitMs' && field !== 'waits' && field !== 'poolQueue';
     const names = isByMember ? members : [...new Set(samples.flatMap((sample) => Object.keys(sample[field] ?? {})))];
-    return names.length > 0 && <Chart key={field} metric={metric} samples={samples} names={names} />;
+    return (
+      (names.length > 0 || metric.whenEmpty !== undefined) && (
+        <Chart key={field} metric={metric} samples={samples} names={names} />
+      )
+    );
   };
   return (
     <>
@@ -66,7 +89,14 @@ export function PerformancePage(props: PageProps) {
         <Segments label="Time range" value={range} options={RANGES} onChange={setRange} />
       </div>
       <WhenLoaded data={history}>
-        {(samples) => <div class="columns">{METRICS.map((metric) => chartOf(metric, samples))}</div>}
+        {(samples) =>
+          Object.entries(GROUPS).map(([title, metrics]) => (
+            <section key={title} aria-label={title}>
+              <h2 class="chart-group">{title}</h2>
+              <div class="columns">{metrics.map((metric) => chartOf(metric, samples))}</div>
+            </section>
+          ))
+        }
       </WhenLoaded>
       <Activity {...props} />
     </>

@@ -14,6 +14,8 @@ const NAME = '{{name}}';
 const DATASOURCE = { type: 'prometheus', uid: '${datasource}' };
 const GRID_WIDTH = 24;
 const STAT = { w: 6, h: 4 };
+/** Grafana would otherwise show every number below 80 in green, and the others in red. */
+const NEUTRAL = { mode: 'fixed', fixedColor: 'text' };
 const GRAPH = { w: 12, h: 8 };
 
 function rate(metric: string): string {
@@ -53,6 +55,57 @@ const CLUSTER: readonly Panel[] = [
   { title: 'Maintenance mode', expr: `patroni_is_paused${IN}`, legend: NAME },
 ];
 
+/** The member that exports these metrics changes, so they are not shown by member. */
+function clusterWide(metric: string, labels = 'scope'): string {
+  return `max by (${labels}) (kornak_${metric}${IN})`;
+}
+
+/** The timestamp is 0 if it has never happened. */
+function ageOf(metric: string): string {
+  return `time() - (${clusterWide(`${metric}_timestamp_seconds`)} > 0)`;
+}
+
+const BACKUPS: readonly Panel[] = [
+  { title: 'Age of the last backup', expr: ageOf('backup_last_success'), unit: 's' },
+  { title: 'Age of the last restore drill', expr: ageOf('backup_last_drill_success'), unit: 's' },
+  { title: 'Unusable backups', expr: clusterWide('backup_unusable_backups') },
+  { title: 'Archive gaps after the last backup', expr: clusterWide('archive_uncovered_gaps') },
+  { title: 'WAL waiting to be archived', expr: clusterWide('archive_lag_bytes'), legend: 'WAL', unit: 'bytes' },
+  { title: 'Archiving fails', expr: clusterWide('archive_failing'), legend: 'failing' },
+  { title: 'Last backup failed', expr: clusterWide('backup_last_attempt_failed'), legend: 'failed' },
+  { title: 'Backup duration', expr: clusterWide('backup_last_duration_seconds'), legend: 'backup', unit: 's' },
+  { title: 'Size of the backups', expr: clusterWide('backup_repository_bytes'), legend: 'backups', unit: 'bytes' },
+  { title: 'Ready to archive as the leader', expr: `kornak_backup_ready${IN}`, legend: NAME },
+];
+
+const ENDPOINT = '{{kind}} on {{host}}';
+const WRITABLE = clusterWide('probe_write_available');
+const PROXY_UP = clusterWide('proxy_up', 'proxy, router');
+
+/** The client probe and the proxies. */
+const CLIENTS: readonly Panel[] = [
+  { title: 'Clients can write', expr: WRITABLE, unit: 'bool_yes_no' },
+  { title: 'Write availability while probed', expr: `avg_over_time((${WRITABLE})[$__range:30s])`, unit: 'percentunit' },
+  { title: 'Failing endpoints', expr: `sum(1 - ${clusterWide('probe_up', 'kind, host')})` },
+  { title: 'Failing proxies', expr: `sum(1 - ${PROXY_UP})` },
+  { title: 'Commit latency', expr: clusterWide('probe_commit_latency_seconds'), legend: 'last commit', unit: 's' },
+  {
+    title: 'Login and query latency',
+    expr: clusterWide('probe_latency_seconds', 'kind, host'),
+    legend: ENDPOINT,
+    unit: 's',
+  },
+  {
+    title: 'Successful probes',
+    expr: `sum by (kind, host) (${rate('kornak_probe_successes_total')}) / sum by (kind, host) (${rate('kornak_probe_attempts_total')})`,
+    legend: ENDPOINT,
+    unit: 'percentunit',
+  },
+  { title: 'Proxy up', expr: PROXY_UP, legend: '{{proxy}} on {{router}}' },
+  { title: 'Clients waiting in PgBouncer', expr: clusterWide('proxy_clients_waiting', 'router'), legend: '{{router}}' },
+  { title: 'PgBouncer paused', expr: clusterWide('proxy_paused', 'router'), legend: '{{router}}' },
+];
+
 function perMember(title: string, expr: string, unit?: string): Panel {
   return { title, expr: `sum by (name) (${expr})`, legend: NAME, ...(unit && { unit }) };
 }
@@ -90,6 +143,8 @@ const POSTGRESQL: readonly Panel[] = [
 export function dashboards(hasExporter: boolean): Readonly<Record<string, unknown>> {
   return {
     'kornak-cluster.json': dashboard('kornak-cluster', 'Kornak: cluster', CLUSTER),
+    'kornak-backups.json': dashboard('kornak-backups', 'Kornak: backups', BACKUPS),
+    'kornak-clients.json': dashboard('kornak-clients', 'Kornak: client access', CLIENTS),
     ...(hasExporter && { 'kornak-postgresql.json': dashboard('kornak-postgresql', 'Kornak: PostgreSQL', POSTGRESQL) }),
   };
 }
@@ -127,7 +182,7 @@ function placed(panels: readonly Panel[]): readonly unknown[] {
       title,
       gridPos,
       datasource: DATASOURCE,
-      fieldConfig: { defaults: { unit }, overrides: [] },
+      fieldConfig: { defaults: { unit, ...(isStat && { color: NEUTRAL }) }, overrides: [] },
       targets: [{ refId: 'A', datasource: DATASOURCE, expr, legendFormat: legend, instant: isStat, range: !isStat }],
     };
   });

@@ -76,6 +76,7 @@ const OPERATIONS: {
   drill: [BACKUP_API.drill, drillLines],
 };
 
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- It ties the endpoint's result to its printer.
 export function runOperation<Name extends OperationName>(
   name: Name,
   flags: OperationFlags,

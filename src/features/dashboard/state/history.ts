@@ -1,24 +1,35 @@
 // The last 24 hours of the charts, in memory. Samples older than an hour are merged, so there are about 1,050 in all.
 import { type Sample, SAMPLE_FIELDS, type SampleField, type Series } from '../protocol.ts';
-import type { ActivityCounters } from '../status.ts';
+import type { Counters } from '../status.ts';
 
 export const SAMPLE_MS = 10_000;
 const DETAILED_MS = 3_600_000;
 const KEPT_MS = 24 * DETAILED_MS;
 const MERGED_MS = 120_000;
 
-/** What one member reported at one time. The counters only grow, until PostgreSQL restarts. */
-export interface MemberCounters extends Partial<ActivityCounters> {
+/** What one member reported at one time. The counters only grow, until PostgreSQL or the machine restarts. */
+export interface MemberCounters extends Counters {
   readonly name: string;
   readonly lagBytes: number | undefined;
   /** Only on a primary. */
   readonly walPosition: number | undefined;
 }
 
-type Counter = 'walPosition' | 'transactions' | 'checkpoint_bytes' | 'blocks_hit' | 'blocks_fetched';
+type Counter =
+  | 'walPosition'
+  | 'transactions'
+  | 'checkpoint_bytes'
+  | 'blocks_hit'
+  | 'blocks_fetched'
+  | 'cpu_ticks'
+  | 'cpu_busy_ticks'
+  | 'probe_commits';
+type DiskCounter = Exclude<keyof NonNullable<Counters['disks']>[number], 'device'>;
+type DiskValue = (growth: (counter: DiskCounter) => number) => number;
 
 const peak = (values: readonly number[]): number => Math.max(...values);
-const mean = (values: readonly number[]): number => values.reduce((a, b) => a + b) / values.length;
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b);
+const mean = (values: readonly number[]): number => sum(values) / values.length;
 
 /** An average would hide a short queue. */
 const MERGERS: Readonly<Record<SampleField, typeof mean>> = {
@@ -32,6 +43,13 @@ const MERGERS: Readonly<Record<SampleField, typeof mean>> = {
   walBytesPerS: mean,
   checkpointBytesPerS: mean,
   cacheHitPercent: mean,
+  commitMs: peak,
+  cpuPercent: peak,
+  memoryPercent: peak,
+  diskReadBytesPerS: mean,
+  diskWriteBytesPerS: mean,
+  diskLatencyMs: peak,
+  diskBusyPercent: peak,
 };
 const WAIT_GROUPS = ['CPU', 'Lock', 'IO', 'LWLock', 'SyncRep', 'Other'];
 
@@ -51,16 +69,18 @@ export class History {
 
   add(at: number, members: readonly MemberCounters[], poolQueue: Series = {}): void {
     const previous = this.#previous;
-    // NaN stands for an unknown value.
-    const growth = (member: MemberCounters, counter: Counter): number => {
-      const before = previous?.members.find(({ name }) => name === member.name)?.[counter];
-      const difference = (member[counter] ?? Number.NaN) - (before ?? Number.NaN);
-      return difference < 0 ? Number.NaN : difference;
-    };
+    const before = (member: MemberCounters) => previous?.members.find(({ name }) => name === member.name);
+    const growth = (member: MemberCounters, counter: Counter): number =>
+      increase(before(member)?.[counter], member[counter]);
     const byMember = (valueOf: (member: MemberCounters) => number | undefined): Series =>
       seriesOf(members.map((member) => [member.name, valueOf(member)]));
     const seconds = Math.max(0, at - (previous?.at ?? at)) / 1000;
     const rate = (counter: Counter): Series => byMember((member) => growth(member, counter) / seconds);
+    const byDisks = (combine: typeof sum, valueOf: DiskValue): Series =>
+      byMember((member) => {
+        const values = diskValues(before(member), member, valueOf);
+        return values.length === 0 ? undefined : combine(values);
+      });
     const sample = {
       at,
       lagBytes: byMember((member) => member.lagBytes),
@@ -73,6 +93,21 @@ export class History {
       lockWaits: byMember(({ waits }) => waits && (waits['Lock'] ?? 0)),
       waits: groupedWaits(members),
       poolQueue,
+      commitMs: seriesOf([
+        ['Commit', members.find((member) => growth(member, 'probe_commits') > 0)?.probe_commit_ms],
+        ...members
+          .filter((member) => growth(member, 'walPosition') > 0)
+          .flatMap((member) => Object.entries(member.standby_flush_ms ?? {}))
+          .map(([name, ms]) => [`Wait for ${name}`, ms] as const),
+      ]),
+      cpuPercent: byMember((member) =>
+        Math.min(100, (100 * growth(member, 'cpu_busy_ticks')) / growth(member, 'cpu_ticks')),
+      ),
+      memoryPercent: byMember((member) => member.memory_used_percent),
+      diskReadBytesPerS: byDisks(sum, (grown) => grown('read_bytes') / seconds),
+      diskWriteBytesPerS: byDisks(sum, (grown) => grown('written_bytes') / seconds),
+      diskLatencyMs: byDisks(peak, (grown) => grown('request_ms') / grown('requests')),
+      diskBusyPercent: byDisks(peak, (grown) => Math.min(100, grown('busy_ms') / seconds / 10)),
     };
     this.#previous = { at, members };
     // If the clock was set back, the later samples are dropped to keep the order.
@@ -85,6 +120,20 @@ export class History {
     const firstAt = this.#samples[0]?.at ?? Infinity;
     this.#samples = [...samples.filter(({ at }) => at < firstAt), ...this.#samples];
   }
+}
+
+/** NaN if a value is unknown, or the counter was reset. */
+function increase(before = Number.NaN, now = Number.NaN): number {
+  return now < before ? Number.NaN : now - before;
+}
+
+function diskValues(before: Counters | undefined, { disks = [] }: Counters, valueOf: DiskValue): readonly number[] {
+  return disks
+    .map((disk) => {
+      const earlier = before?.disks?.find(({ device }) => device === disk.device);
+      return valueOf((counter) => increase(earlier?.[counter], disk[counter]));
+    })
+    .filter((value) => Number.isFinite(value));
 }
 
 function seriesOf(values: readonly (readonly [name: string, value: number | undefined])[]): Series {

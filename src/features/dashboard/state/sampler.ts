@@ -29,7 +29,8 @@ export function collectCounters(source: DashboardSource, monitor: ClusterMonitor
       const location = memberIn(snapshot, name)?.status?.location;
       const member = reachable.find((it) => it.name === name);
       const local = member?.name === source.name ? source.local : undefined;
-      const counters = await (local?.counters() ?? ask(source, member, DASHBOARD_API.counters));
+      const counters = await (local?.counters() ??
+        ask(source, member, { ...DASHBOARD_API.counters, params: { partial: true } }));
       const walPosition = location === undefined ? undefined : Number(location);
       return { ...counters, name, lagBytes, walPosition };
     }),

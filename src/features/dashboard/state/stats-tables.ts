@@ -1,5 +1,11 @@
 // The tables of the Performance and Sessions pages, from the responses of `kornakctl stats` and `kornakctl sessions`.
-import { canBeSignalled, type SessionList, type TreeSession, waitText } from '../../monitor/sessions/sessions.ts';
+import {
+  canBeSignalled,
+  clientText,
+  type SessionList,
+  type TreeSession,
+  waitText,
+} from '../../monitor/sessions/sessions.ts';
 import { liveRows, tableNotes } from '../../monitor/stats/notes.ts';
 import type { StatsData } from '../../monitor/stats/stats.ts';
 import type { DatabaseSession, DatabaseSessions, Role, StatsTable, StatsTopic } from '../protocol.ts';
@@ -87,7 +93,7 @@ function shownSession(row: TreeSession, member: string, role: Role): DatabaseSes
     pid,
     depth,
     name: row.application || row.backend_type,
-    origin: [row.user, row.database, row.client_addr].filter(Boolean).join(' · '),
+    origin: [row.user, row.database, clientText(row)].filter(Boolean).join(' · '),
     blockingCount: row.blocking_count,
     blockedBy: row.blocked_by,
     state: row.state ?? 'running',

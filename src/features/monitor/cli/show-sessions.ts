@@ -6,6 +6,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { shellCommand } from '../../../system/shell-quote.ts';
 import {
   canBeSignalled,
+  clientText,
   type SessionAction,
   type SessionFilter,
   type SessionList,
@@ -47,6 +48,7 @@ export function showSessions(options: SessionsOptions, session: Session): Promis
 function sessionTable(title: string, rows: readonly TreeSession[], style: Style): Block {
   const branch = ({ depth, pid }: TreeSession): string =>
     depth === 0 ? String(pid) : `${'  '.repeat(Math.min(depth, INDENT_MAX) - 1)}+ ${pid}`;
+  const client = ['Client', clientText] as const;
   return table<TreeSession>(title, rows, [
     ['PID', (row) => (style === 'csv' ? row.pid : branch(row))],
     ...(style === 'csv' ? [['Blocked by', (row: TreeSession) => row.blocked_by.join(' ')] as const] : []),
@@ -58,7 +60,10 @@ function sessionTable(title: string, rows: readonly TreeSession[], style: Style)
     ['For', (row) => row.state_seconds, secondsText],
     ['Transaction', (row) => row.transaction_seconds, secondsText],
     ['Waits for', waitText],
+    ...(style === 'csv' ? [] : [client]),
     ['Query', (row) => queryCell(row.query, style)],
+    // Scripts rely on the positions of the other columns.
+    ...(style === 'csv' ? [client] : []),
   ]);
 }
 

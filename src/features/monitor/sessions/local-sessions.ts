@@ -9,6 +9,7 @@ import { errorText, jsonRows, selectRow } from '../../query.ts';
 import { secretsIn } from '../secrets.ts';
 import { databasesOf, relationNamer, serverOf, withMaskedQueries } from '../stats/collect-stats.ts';
 import { plain } from '../text.ts';
+import type { PoolClients } from './pool-clients.ts';
 import {
   blockingTree,
   chosenSessions,
@@ -39,7 +40,8 @@ const SESSIONS = `
     select distinct on (pid) pid, json_build_object('mode', mode, 'relation', relation::bigint,
       'target', locktype || coalesce(' ' || transactionid, '')) as lock
     from pg_locks where not granted and exists (select from traced))
-  select pid, ${utc('backend_start')} as started_at, ${utc('query_start')} as query_started_at, backend_type,
+  select pid, ${utc('backend_start')} as started_at, ${utc('query_start')} as query_started_at,
+    ${utc('xact_start')} as transaction_started_at, backend_type,
     datname as database, usename as user, application_name as application, host(client_addr) as client_addr, state,
     wait_event_type || ':' || wait_event as wait_event, lock, array(select distinct unnest(blocked_by) order by 1) as blocked_by,
     ${WAITS_FOR_STANDBY} as waits_for_standby,
@@ -49,7 +51,7 @@ const SESSIONS = `
     ${seconds('clock_timestamp() - state_change')} as state_seconds, left(query, 4000) as query
   from pg_stat_activity left join traced using (pid) left join awaited using (pid) where pid <> pg_backend_pid()
   union all
-  select 0, null, null, 'prepared transaction', null, null, null, null, 'prepared transaction', null, null, '{}', false, false,
+  select 0, null, null, null, 'prepared transaction', null, null, null, null, 'prepared transaction', null, null, '{}', false, false,
     null, ${seconds('clock_timestamp() - min(prepared)')}, null,
     left(string_agg(format('%L in %I', gid, database), ', ' order by prepared), 4000)
   from pg_prepared_xacts having count(*) > 0
@@ -60,11 +62,16 @@ function readSessions(query: Query): Promise<{ readonly max: number; readonly se
 }
 
 /** Throws KornakError. */
-export async function listSessions(member: LocalMember, filter: SessionFilter): Promise<SessionList> {
+export async function listSessions(
+  member: LocalMember,
+  filter: SessionFilter,
+  pool?: PoolClients,
+): Promise<SessionList> {
   const server = serverOf(member, { mayUseWalSender: true });
   if (filter.database !== undefined) await databasesOf(server, filter.database);
   const { max, sessions } = await server.sql(readSessions);
-  const { rows, omitted_count: omitted } = chosenSessions(blockingTree(sessions), filter);
+  const { rows: chosen, omitted_count: omitted } = chosenSessions(blockingTree(sessions), filter);
+  const rows = (await pool?.annotate(chosen, async () => (await server.sql(readSessions)).sessions)) ?? chosen;
   const targetOf = await relationNamer(
     server,
     rows.flatMap(({ database, lock }) => (lock === null ? [] : [{ database, ...lock }])),

@@ -1,7 +1,7 @@
 // The documents of `/kornak/monitor/sessions`, and the blocking tree.
 import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
-import { DEFAULT_SESSIONS, SESSION_ACTIONS } from '../choices.ts';
+import { DEFAULT_SESSIONS, type SESSION_ACTIONS } from '../choices.ts';
 
 export type SessionAction = (typeof SESSION_ACTIONS)[number];
 
@@ -11,11 +11,14 @@ const SERVER_SESSION = z.object({
   /** In UTC, with microseconds. Together with the pid, it identifies the session. */
   started_at: z.string().nullable(),
   query_started_at: z.string().nullable(),
+  transaction_started_at: z.string().nullish(),
   backend_type: z.string(),
   database: z.string().nullable(),
   user: z.string().nullable(),
   application: z.string().nullable(),
   client_addr: z.string().nullable(),
+  /** The client behind PgBouncer, and the host of that PgBouncer. */
+  pool_client: z.object({ address: z.string(), router: z.string() }).optional(),
   state: z.string().nullable(),
   wait_event: z.string().nullable(),
   /** The lock that it waits for. */
@@ -82,6 +85,10 @@ const BLOCKERS_MAX = 20;
 /** Other processes serve replication or the server itself. */
 export function canBeSignalled({ backend_type: type }: ServerSession): boolean {
   return type === 'client backend' || type === 'autovacuum worker';
+}
+
+export function clientText({ pool_client: client, client_addr: address }: ServerSession): string | null {
+  return client === undefined ? address : `${client.address} via ${client.router}`;
 }
 
 export function waitText({

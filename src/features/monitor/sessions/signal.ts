@@ -7,6 +7,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { MONITOR_API } from '../api.ts';
 import {
   canBeSignalled,
+  clientText,
   type ServerSession,
   type SessionAction,
   type SessionFilter,
@@ -47,8 +48,11 @@ export function fetchSessions(
   });
 }
 
-export function sessionText({ pid, user, database, application, client_addr: client }: ServerSession): string {
-  const known = Object.entries({ user, database, application, client }).filter(([, value]) => Boolean(value));
+export function sessionText(session: ServerSession): string {
+  const { pid, user, database, application } = session;
+  const known = Object.entries({ user, database, application, client: clientText(session) }).filter(([, value]) =>
+    Boolean(value),
+  );
   return `session ${pid} (${known.map((pair) => pair.join(' ')).join(', ')})`;
 }
 

@@ -1,7 +1,7 @@
 // The responses of `GET /kornak/monitor/stats/VIEW`, which `kornakctl stats VIEW --json` prints unchanged.
 import { z } from 'zod';
 import type { SchemaOf, Shape } from '../../../client/endpoint.ts';
-import { STATS_VIEWS } from '../choices.ts';
+import type { STATS_VIEWS } from '../choices.ts';
 import { ARCHIVER_FACTS, RECEIVER_FACTS, REPLICATION_ROW, SLOT_ROW } from '../../health/facts/member-facts.ts';
 
 export type StatsView = (typeof STATS_VIEWS)[number];

@@ -1,0 +1,78 @@
+// Asks the PgBouncers which client uses a server connection. A router has no REST API, so the question and the answers go through
+// etcd, and only while someone lists sessions. application_name_add_host would instead cost a SET whenever a connection changes clients.
+import { randomUUID } from 'node:crypto';
+import { z } from 'zod';
+import type { JsonRecord } from '../../../core/model/json-record.ts';
+import { deadlineIn, poll, within } from '../../../system/deadline.ts';
+import type { FeatureContext } from '../../feature.ts';
+import { logFailure } from '../../host/problem-of.ts';
+import { registeredProxies } from '../records.ts';
+import { AdminConsole } from './console.ts';
+
+/** Among the monitor's keys. Each router answers in routing's `clients/ROUTER`. */
+const QUESTION_KEY = 'pool-clients';
+const QUESTION = z.object({ id: z.string(), pids: z.array(z.number()) });
+const POOL_CLIENT = z.object({ pid: z.number(), user: z.string(), address: z.string(), router: z.string() });
+const ANSWER = z.object({ id: z.string(), clients: z.array(POOL_CLIENT) });
+export type PoolClient = z.infer<typeof POOL_CLIENT>;
+
+/** Routers before version 0.4 never answer. */
+const ANSWER_MS = 1_000;
+const POLL_MS = 10;
+
+/** `pids` are backends of the primary. Never rejects: `isComplete` is false if etcd or a router did not answer. */
+export async function askPoolClients(
+  context: FeatureContext<'monitor'>,
+  pids: readonly number[],
+): Promise<{ readonly clients: readonly PoolClient[]; readonly isComplete: boolean }> {
+  const { view, isCurrent } = context.cluster();
+  const routing = context.keysOf('routing');
+  const pools = registeredProxies(routing).filter(
+    ({ kind, state }) => kind === 'pgbouncer' && state !== 'offline' && state !== 'failing',
+  );
+  if (!isCurrent || view?.leader?.name !== context.name || pools.length === 0)
+    return { clients: [], isComplete: false };
+  const id = randomUUID();
+  const answers = () =>
+    pools
+      .flatMap(({ router }) => ANSWER.safeParse(routing.get(`clients/${router}`)?.value).data ?? [])
+      .filter((it) => it.id === id);
+  const deadline = deadlineIn(context.clock, ANSWER_MS, context.signal);
+  const asking = context.keys
+    .update(QUESTION_KEY, () => ({ version: 1, id, pids }))
+    .then(() => poll(() => answers().length === pools.length || undefined, POLL_MS, deadline))
+    .catch((error: unknown) => logFailure(context.log, 'monitor', error));
+  const isComplete = (await within(asking, deadline)) === true;
+  return { clients: answers().flatMap(({ clients }) => clients), isComplete };
+}
+
+/** Answers each new question for this machine's PgBouncer. It uses a console of its own, so it cannot delay a pause. */
+export function answerPoolClients(context: FeatureContext<'routing'>): void {
+  const questions = context.keysOf('monitor');
+  let answered = questions.get(QUESTION_KEY)?.revision;
+  const answer = async (value: JsonRecord): Promise<void> => {
+    const { pgbouncer: login } = context.settings();
+    const question = QUESTION.safeParse(value).data;
+    if (login === undefined || question === undefined) return;
+    const admin = await AdminConsole.open({ ...login, password: login.password?.reveal() });
+    const linked = await linkedClients(admin, context.name).finally(() => admin.close());
+    const clients = linked.filter(({ pid }) => question.pids.includes(pid));
+    await context.keys.update(`clients/${context.name}`, () => ({ version: 1, id: question.id, clients }));
+  };
+  context.onChange(() => {
+    const question = questions.get(QUESTION_KEY);
+    if (question === undefined || question.revision === answered) return;
+    answered = question.revision;
+    answer(question.value).catch((error: unknown) => logFailure(context.log, 'routing', error));
+  });
+}
+
+async function linkedClients(admin: AdminConsole, router: string): Promise<readonly PoolClient[]> {
+  const servers = new Map((await admin.query('SHOW SERVERS')).map((row) => [row['ptr'], row]));
+  return (await admin.query('SHOW CLIENTS')).flatMap(({ ptr, link, addr }) => {
+    const server = servers.get(link);
+    if (server === undefined || server['link'] !== ptr) return [];
+    const address = addr === 'unix' ? 'local' : String(addr);
+    return [{ pid: Number(server['remote_pid']), user: String(server['user']), address, router }];
+  });
+}
