@@ -8,10 +8,11 @@ import { slotNameOf } from '../core/layout/slot-name.ts';
 import type { ClusterView, Member } from '../core/model/cluster.ts';
 import type { JsonRecord } from '../core/model/json-record.ts';
 import type { Client } from '../client/client.ts';
-import { callFeature } from '../client/feature-client.ts';
+import { callFeature, type FeatureCall } from '../client/feature-client.ts';
 import type { Session } from '../ctl/session.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { ADMIN_ERRORS } from '../errors/features/admin.ts';
+import { ADMIN_API } from '../features/admin/api.ts';
 import { readText } from '../features/admin/hardware.ts';
 import { inboxFile, MARKER_FILE } from '../features/admin/inbox.ts';
 import type { AdminStatus } from '../features/admin/status.ts';
@@ -26,22 +27,27 @@ export interface ReachedMember {
 }
 
 /** Sends a request that contains secrets. */
-export type SecretChannel = <Body>(path: string, body: JsonRecord) => Promise<Body>;
+export type SecretChannel = <Body>(call: FeatureCall<Body>, body: JsonRecord) => Promise<Body>;
 
 /** Slightly longer than the agent waits for the feature. */
 const CHANGE_MS = 65_000;
 const READ_MS = 30_000;
 
-export function getAdmin<Body>(client: Client, member: Member, path: string): Promise<Body> {
-  return callFeature<Body>(client, member, { feature: 'admin', path, budgetMs: READ_MS });
+export function getAdmin<Body>(client: Client, member: Member, call: FeatureCall<Body>): Promise<Body> {
+  return callFeature(client, member, { ...call, budgetMs: READ_MS });
 }
 
-export function postAdmin<Body>(client: Client, member: Member, path: string, body: JsonRecord = {}): Promise<Body> {
-  return callFeature<Body>(client, member, { feature: 'admin', method: 'POST', path, body, budgetMs: CHANGE_MS });
+export function postAdmin<Body>(
+  client: Client,
+  member: Member,
+  call: FeatureCall<Body>,
+  body: JsonRecord = {},
+): Promise<Body> {
+  return callFeature(client, member, { ...call, body, budgetMs: CHANGE_MS });
 }
 
 export async function reach(client: Client, member: Member): Promise<ReachedMember> {
-  return { member, status: await getAdmin<AdminStatus>(client, member, '/status') };
+  return { member, status: await getAdmin(client, member, ADMIN_API.status) };
 }
 
 interface Answers<Answer> {
@@ -97,7 +103,7 @@ export function leaderOf(cluster: string, { members, leader }: ClusterView): Mem
 /** Undefined unless the member's REST API uses both TLS and authentication. */
 export function remoteChannel(client: Client, { member, status }: ReachedMember): SecretChannel | undefined {
   const isTls = httpUrlFrom(member.data.apiUrl ?? '')?.protocol === 'https:';
-  return isTls && status.accepts_secrets ? (path, body) => postAdmin(client, member, path, body) : undefined;
+  return isTls && status.accepts_secrets ? (call, body) => postAdmin(client, member, call, body) : undefined;
 }
 
 /** Undefined unless the member runs on this machine, and this user may enter its state directory. */
@@ -109,12 +115,12 @@ export async function localChannel(
     return undefined;
   const { uid, gid } = await stat(inbox.dir);
   const owner = process.getuid?.() === 0 ? { uid, gid } : undefined;
-  return async (path, body) => {
+  return async (call, body) => {
     const id = randomBytes(16).toString('hex');
     const file = inboxFile(inbox.dir, id);
     try {
       await writing(file, () => writeFileIfChanged({ path: file, mode: 0o600, owner }, JSON.stringify(body)));
-      return await postAdmin(client, member, path, { inbox: id });
+      return await postAdmin(client, member, call, { inbox: id });
     } finally {
       await rm(file, { force: true });
     }

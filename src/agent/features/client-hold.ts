@@ -71,7 +71,14 @@ export class ClientHold {
     if (status === 200) return { wasAsked: true };
     const reply = recordFromJson(json) ?? {};
     if (!isForced && reply['code'] === ROUTING_ERRORS.notDrained.code)
-      return { wasAsked: true, refusal: reply as unknown as Problem };
+      return {
+        wasAsked: true,
+        refusal: {
+          code: ROUTING_ERRORS.notDrained.code,
+          message: String(reply['message']),
+          hint: String(reply['hint']),
+        },
+      };
     logProblem(log, 'WARNING', ROUTING_ERRORS.notPaused({ proxy: 'PgBouncer', reason: String(reply['message']) }));
     return { wasAsked: true };
   }

@@ -1,15 +1,19 @@
 // Measures the resources that PostgreSQL may use on this machine.
-import { readdir, readFile, realpath, stat, statfs } from 'node:fs/promises';
+import { readdir, readFile, realpath, statfs } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { z } from 'zod';
+import type { Shape } from '../../client/endpoint.ts';
+import { deviceOf } from '../../system/block-device.ts';
 
-export interface Hardware {
-  readonly memoryBytes: number;
-  readonly cores: number;
-  readonly storage: 'ssd' | 'hdd' | 'unknown';
+export const HARDWARE = z.object({
+  memoryBytes: z.number(),
+  cores: z.number(),
+  storage: z.enum(['ssd', 'hdd', 'unknown']),
   /** The size of the file system that holds pg_wal. */
-  readonly walDiskBytes: number | undefined;
-}
+  walDiskBytes: z.number().optional(),
+});
+export type Hardware = Shape<typeof HARDWARE>;
 
 /** Returns the text of a file, or undefined if it cannot be read. */
 export type ReadText = (path: string) => Promise<string | undefined>;
@@ -60,10 +64,7 @@ function cgroupDirectories(groups: string): readonly string[] {
 }
 
 async function storageOf(path: string): Promise<Hardware['storage']> {
-  const { dev } = await stat(path, { bigint: true });
-  const major = (dev >> 8n) & 0xfffn;
-  const minor = (dev & 0xffn) | ((dev >> 12n) & 0xffffff00n);
-  return deviceStorage(`/sys/dev/block/${major}:${minor}`, 0);
+  return deviceStorage(`/sys/dev/block/${await deviceOf(path)}`, 0);
 }
 
 async function deviceStorage(link: string, depth: number): Promise<Hardware['storage']> {

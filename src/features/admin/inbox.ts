@@ -23,7 +23,7 @@ export async function writeMarker(dir: string, owner: FileOwner | undefined): Pr
   return marker;
 }
 
-export function acceptsSecrets({ isAuthenticated, isTls }: FeatureRequest): boolean {
+export function acceptsSecrets({ isAuthenticated, isTls }: Omit<FeatureRequest, 'body' | 'query'>): boolean {
   return isAuthenticated && isTls;
 }
 

@@ -5,14 +5,15 @@ import type { FeatureRoute } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
 import { type RouteDefinition, routesOf } from '../route.ts';
 import type { AdminService } from './admin-service.ts';
+import { ADMIN_API } from './api.ts';
 import { portFacts, tuningFacts } from './facts.ts';
 import { acceptsSecrets, secretBody } from './inbox.ts';
 import { listUsers } from './roles/change.ts';
 import { NEW_PASSWORDS } from './secrets/rotation-file.ts';
+import { GRANT } from './status.ts';
 import { installCertificates, installedCertificates } from './tls/installed.ts';
 
 const name = z.string();
-const grant = z.object({ database: name, access: z.enum(['owner', 'read-write', 'read-only', 'connect']) });
 const ACCESS = z.object({
   change: z.discriminatedUnion('kind', [
     z.object({ kind: z.literal('create-database'), name }),
@@ -20,7 +21,7 @@ const ACCESS = z.object({
       kind: z.literal('create-user'),
       name,
       verifier: name.optional(),
-      grant: grant.optional(),
+      grant: GRANT.optional(),
       isReplication: z.boolean().optional(),
     }),
     z.object({ kind: z.literal('set-password'), name, verifier: name }),
@@ -39,8 +40,8 @@ const FORGET = z.object({ phase: z.enum(['staged', 'done']) });
 const route = routesOf<AdminService>(({ field }) => refused(409, ADMIN_ERRORS.invalidRequest({ field })));
 
 /** A body with secrets must come on a secure path. It is checked against the schema after it has been fetched from there. */
-function secretRoute<Body>(
-  definition: RouteDefinition<AdminService, Body, unknown>,
+function secretRoute<Body, Response>(
+  definition: RouteDefinition<AdminService, Body, unknown, Response>,
   hasSecret: (body: JsonRecord) => boolean = () => true,
 ): FeatureRoute<AdminService> {
   const checked = route(definition);
@@ -55,35 +56,30 @@ function secretRoute<Body>(
 }
 
 export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
-  {
-    method: 'GET',
-    path: '/status',
+  route({
+    ...ADMIN_API.status,
     doc: 'Whether this request could carry secrets, and the state of a password rotation.',
     handle: async (request, admin) => ok(await admin.status(acceptsSecrets(request))),
-  },
+  }),
   route({
-    method: 'GET',
-    path: '/tuning',
+    ...ADMIN_API.tuning,
     doc: "The member's hardware, and the current values of the numeric PostgreSQL settings in `names`.",
     query: z.object({ names: z.string().default('') }),
     handle: async ({ query }, { context }) => ok(await tuningFacts(context.member, query.names.split(','))),
   }),
-  {
-    method: 'GET',
-    path: '/ports',
+  route({
+    ...ADMIN_API.ports,
     doc: 'The ports that the member and its SSH server listen on.',
     handle: async (_, { context }) => ok(await portFacts(context)),
-  },
-  {
-    method: 'GET',
-    path: '/users',
+  }),
+  route({
+    ...ADMIN_API.users,
     doc: 'The PostgreSQL users and their rights.',
     handle: async (_, admin) => ok(await admin.exclusively(() => listUsers(admin.sql))),
-  },
+  }),
   secretRoute(
     {
-      method: 'POST',
-      path: '/access',
+      ...ADMIN_API.access,
       doc: 'Plans a change to a user or database, and runs it if the plan is `confirmed`. A verifier needs TLS and authentication.',
       body: ACCESS,
       async handle({ body: { change, confirmed } }, admin) {
@@ -93,8 +89,7 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
     ({ change }) => isRecord(change) && 'verifier' in change,
   ),
   secretRoute({
-    method: 'POST',
-    path: '/rotation',
+    ...ADMIN_API.stageRotation,
     doc: 'Stores new passwords for the agent without using them yet. It needs TLS and authentication.',
     body: STAGE,
     async handle({ body: { rotation, dry_run: isDryRun } }, admin) {
@@ -104,9 +99,8 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
       return ok({});
     },
   }),
-  {
-    method: 'POST',
-    path: '/rotation/:id/commit',
+  route({
+    ...ADMIN_API.commitRotation,
     doc: 'On the primary: gives the roles the stored passwords.',
     async handle({ params: { id = '' } }, admin) {
       await admin.followRotation();
@@ -114,20 +108,18 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
       admin.context.publish({ kind: 'admin.passwords', text: `changed the agents' passwords (rotation ${id})` });
       return ok({});
     },
-  },
-  {
-    method: 'POST',
-    path: '/rotation/:id/activate',
+  }),
+  route({
+    ...ADMIN_API.activateRotation,
     doc: 'Makes the agent use the stored passwords.',
     async handle({ params: { id = '' } }, admin) {
       const status = await admin.exclusively(() => admin.rotation.activate(id));
       if (status.phase !== 'done') await admin.followRotation();
       return ok(status);
     },
-  },
+  }),
   route({
-    method: 'POST',
-    path: '/rotation/:id/forget',
+    ...ADMIN_API.forgetRotation,
     doc: 'Deletes the stored passwords of a rotation that is in the given `phase`: staged or done.',
     body: FORGET,
     async handle({ params: { id = '' }, body }, admin) {
@@ -135,15 +127,13 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
       return ok({});
     },
   }),
-  {
-    method: 'GET',
-    path: '/certificates',
+  route({
+    ...ADMIN_API.certificates,
     doc: "The member's certificates, and what is wrong with them.",
     handle: async (_, { context }) => ok(await installedCertificates(context)),
-  },
+  }),
   secretRoute({
-    method: 'POST',
-    path: '/certificates',
+    ...ADMIN_API.installCertificates,
     doc: 'Replaces certificates and keys, and reloads the servers. It needs TLS and authentication.',
     body: INSTALL,
     async handle({ body: { certificates, dry_run: isDryRun } }, admin) {

@@ -1,71 +1,94 @@
 // The responses of the admin feature's GET routes. None contains a secret.
-import type { Hardware } from './hardware.ts';
+import { z } from 'zod';
+import type { Shape } from '../../client/endpoint.ts';
+import { HARDWARE } from './hardware.ts';
 
 export const AGENT_ROLES = ['superuser', 'replication', 'rewind'] as const;
 export type AgentRole = (typeof AGENT_ROLES)[number];
 
-export interface AdminStatus {
-  /** This request was authenticated and came over TLS, so the member would accept secrets in it. */
-  readonly accepts_secrets: boolean;
-  readonly config_paths: readonly string[];
-  /** See inbox.ts. */
-  readonly inbox: { readonly dir: string; readonly marker: string };
-  /** The user names of the roles that have a password in the member's configuration. */
-  readonly usernames: Readonly<Partial<Record<AgentRole, string>>>;
-  readonly rotation: RotationStatus | null;
-}
-
-export interface RotationStatus {
-  readonly id: string;
+export const ROTATION_STATUS = z.object({
+  id: z.string(),
   /** Every member that takes part. */
-  readonly members: readonly string[];
-  readonly roles: readonly AgentRole[];
+  members: z.array(z.string()),
+  roles: z.array(z.enum(AGENT_ROLES)),
   /** staged: nothing has changed yet. switching: PostgreSQL may have the new passwords. done: the member uses them. */
-  readonly phase: 'staged' | 'switching' | 'done';
-}
+  phase: z.enum(['staged', 'switching', 'done']),
+});
+export type RotationStatus = Shape<typeof ROTATION_STATUS>;
 
-export interface ServerSetting {
-  readonly name: string;
+export const ADMIN_STATUS = z.object({
+  /** This request was authenticated and came over TLS, so the member would accept secrets in it. */
+  accepts_secrets: z.boolean(),
+  config_paths: z.array(z.string()),
+  /** See inbox.ts. */
+  inbox: z.object({ dir: z.string(), marker: z.string() }),
+  /** The user names of the roles that have a password in the member's configuration. */
+  usernames: z.record(z.string(), z.string().optional()),
+  rotation: ROTATION_STATUS.nullable(),
+});
+export type AdminStatus = Shape<typeof ADMIN_STATUS>;
+
+export const SERVER_SETTING = z.object({
+  name: z.string(),
   /** As SHOW prints it. */
-  readonly value: string;
-  readonly unit: string | null;
-  readonly needs_restart: boolean;
+  value: z.string(),
+  unit: z.string().nullable(),
+  needs_restart: z.boolean(),
   /** A file that overrides the agent's settings, such as postgresql.auto.conf. */
-  readonly overridden_in: string | null;
-}
+  overridden_in: z.string().nullable(),
+});
+export type ServerSetting = Shape<typeof SERVER_SETTING>;
 
-export interface TuningFacts {
-  readonly hardware: Hardware;
+export const TUNING_FACTS = z.object({
+  hardware: HARDWARE,
   /** Members with the same `id` share a machine. */
-  readonly machine: { readonly id: string | undefined; readonly memory_bytes: number; readonly cores: number };
+  machine: z.object({ id: z.string().optional(), memory_bytes: z.number(), cores: z.number() }),
   /** Empty if PostgreSQL does not answer. */
-  readonly settings: readonly ServerSetting[];
-}
+  settings: z.array(SERVER_SETTING),
+});
+export type TuningFacts = Shape<typeof TUNING_FACTS>;
 
-export interface PortFacts {
-  readonly postgresql: number;
-  readonly restapi: number;
-  readonly dashboard: number | undefined;
-  readonly pgbackrest: number | undefined;
-  readonly pgbouncer: number | undefined;
+export const PORT_FACTS = z.object({
+  postgresql: z.number(),
+  restapi: z.number(),
+  dashboard: z.number().optional(),
+  pgbackrest: z.number().optional(),
+  pgbouncer: z.number().optional(),
   /** Its ports are only in its own configuration. */
-  readonly has_haproxy: boolean;
-  readonly ssh: readonly number[];
-}
+  has_haproxy: z.boolean(),
+  ssh: z.array(z.number()),
+});
+export type PortFacts = Shape<typeof PORT_FACTS>;
 
-export interface InstalledCertificate {
+export const INSTALLED_CERTIFICATE = z.object({
   /** Several services may share one file. */
-  readonly services: readonly string[];
-  readonly certfile: string;
-  readonly keyfile: string;
+  services: z.array(z.string()),
+  certfile: z.string(),
+  keyfile: z.string(),
   /** In PEM format. Empty if the file cannot be read. */
-  readonly certificate: string;
+  certificate: z.string(),
   /** The addresses under which other members reach the services. */
-  readonly hosts: readonly string[];
+  hosts: z.array(z.string()),
   /** When its CA expires, if the member has that CA. */
-  readonly ca_expires_at?: string | undefined;
+  ca_expires_at: z.string().optional(),
   /** What is wrong with it. */
-  readonly defect: string | undefined;
+  defect: z.string().optional(),
   /** Why the agent cannot replace it. */
-  readonly blocker: string | undefined;
-}
+  blocker: z.string().optional(),
+});
+export type InstalledCertificate = Shape<typeof INSTALLED_CERTIFICATE>;
+
+export const GRANT = z.object({
+  database: z.string(),
+  access: z.enum(['owner', 'read-write', 'read-only', 'connect']),
+});
+
+export const USER_INFO = z.object({
+  name: z.string(),
+  attributes: z.array(z.string()),
+  grants: z.array(GRANT),
+  memberOf: z.array(z.string()),
+  password: z.enum(['scram', 'md5', 'none']),
+  salt: z.object({ iterations: z.number(), salt: z.string() }).optional(),
+});
+export type UserInfo = Shape<typeof USER_INFO>;

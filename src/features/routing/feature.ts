@@ -3,7 +3,9 @@ import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import type { Feature, FeatureContext, FeatureMetric } from '../feature.ts';
 import { ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
+import { ROUTING_API } from './api.ts';
 import { ClientHold } from './client-hold.ts';
+import { answerPoolClients } from './pgbouncer/clients.ts';
 import { reconnectPools } from './reconnect.ts';
 import { proxyId, registeredProxies, routingStatus } from './records.ts';
 import { Router } from './router.ts';
@@ -19,17 +21,18 @@ const route = routesOf<Routing>();
 
 export const routingFeature: Feature<'routing', Routing> = {
   name: 'routing',
-  start: (context) => ({ context, router: new Router(context), hold: new ClientHold(context) }),
+  start(context) {
+    answerPoolClients(context);
+    return { context, router: new Router(context), hold: new ClientHold(context) };
+  },
   routes: [
-    {
-      method: 'GET',
-      path: '/status',
+    route({
+      ...ROUTING_API.status,
       doc: 'Every registered proxy and where it points.',
       handle: (_, { context }) => ok(routingStatus(context.keys, context.cluster().view)),
-    },
+    }),
     route({
-      method: 'POST',
-      path: '/hold',
+      ...ROUTING_API.hold,
       doc: 'Pauses every registered PgBouncer, for at most `pauseMs` or pause_timeout. The leader calls it before a planned stop.',
       body: z.object({
         forceAfterMs: z.number().min(0).optional(),
@@ -38,24 +41,21 @@ export const routingFeature: Feature<'routing', Routing> = {
       handle: async ({ body }, { hold, context }) =>
         ok({ paused: await hold.begin(body.forceAfterMs, body.pauseMs ?? context.settings().pauseTimeoutMs) }),
     }),
-    {
-      method: 'DELETE',
-      path: '/hold',
+    route({
+      ...ROUTING_API.endHold,
       doc: 'Ends that pause as soon as a primary is running.',
       async handle(_, { hold }) {
         await hold.end();
         return ok({});
       },
-    },
-    {
-      method: 'POST',
-      path: '/reconnect',
+    }),
+    route({
+      ...ROUTING_API.reconnect,
       doc: 'Makes every registered PgBouncer replace its server connections, each when its transaction has ended.',
       handle: async (_, { context }) => ok({ reconnected: await reconnectPools(context) }),
-    },
-    {
-      method: 'DELETE',
-      path: '/routers/:name',
+    }),
+    route({
+      ...ROUTING_API.forget,
       doc: 'Removes the proxies of an offline router from the status.',
       async handle({ params: { name: router = '' } }, { context: { keys } }) {
         const offline = registeredProxies(keys).filter((it) => it.router === router && it.state === 'offline');
@@ -63,7 +63,7 @@ export const routingFeature: Feature<'routing', Routing> = {
         for (const proxy of offline) await keys.update(`proxies/${proxyId(proxy)}`, () => undefined);
         return ok({ removed: offline.length });
       },
-    },
+    }),
   ],
   metrics({ router }) {
     const gauge = (

@@ -1,50 +1,56 @@
 // The response of GET /kornak/routing/status. It comes from etcd, so every member gives the same answer.
-import type { Problem } from '../../errors/problem.ts';
+import { z } from 'zod';
+import { PROBLEM, type Shape } from '../../client/endpoint.ts';
 
-export type ProxyKind = 'haproxy' | 'pgbouncer';
+export const PROXY_KIND = z.enum(['haproxy', 'pgbouncer']);
+export type ProxyKind = Shape<typeof PROXY_KIND>;
 
 /** What a router reports about one proxy. */
-export interface ProxyReport {
+export const PROXY_REPORT = z.object({
   /** The member that receives writes. Absent if there is none, or if PgBouncer connects through HAProxy. */
-  readonly writesTo?: string | undefined;
+  writesTo: z.string().optional(),
   /** HAProxy: the cluster has a running primary, and it alone receives writes. */
-  readonly isReady?: boolean | undefined;
+  isReady: z.boolean().optional(),
   /** HAProxy: the process that accepts new connections. Each reload starts another. */
-  readonly pid?: number | undefined;
+  pid: z.number().optional(),
   /** HAProxy: the members that receive reads. */
-  readonly readsFrom?: readonly string[] | undefined;
+  readsFrom: z.array(z.string()).optional(),
   /** PgBouncer: the address that it connects to. */
-  readonly upstream?: string | undefined;
+  upstream: z.string().optional(),
   /** PgBouncer: its answer to the leader's request to hold clients. */
-  readonly hold?: { readonly id: string; readonly state: 'draining' | 'paused' | 'failed' } | undefined;
+  hold: z.object({ id: z.string(), state: z.enum(['draining', 'paused', 'failed']) }).optional(),
   /** PgBouncer: the open requests to replace its server connections that it has carried out. */
-  readonly reconnects?: readonly string[] | undefined;
+  reconnects: z.array(z.string()).optional(),
   /** PgBouncer: the clients that wait for a server connection, read every few seconds. Absent while it holds clients. */
-  readonly waiting?: number | undefined;
+  waiting: z.number().optional(),
   /** PgBouncer: how long the first of them has waited. */
-  readonly longestWaitSeconds?: number | undefined;
+  longestWaitSeconds: z.number().optional(),
   /** PgBouncer: its query_wait_timeout. 0 means no limit. */
-  readonly waitTimeoutSeconds?: number | undefined;
+  waitTimeoutSeconds: z.number().optional(),
   /** Why the proxy cannot be reached or updated. */
-  readonly problem?: Problem | undefined;
-}
+  problem: PROBLEM.optional(),
+});
+export type ProxyReport = Shape<typeof PROXY_REPORT>;
 
-export interface ProxyIdentity {
-  readonly kind: ProxyKind;
+export const PROXY_IDENTITY = z.object({
+  kind: PROXY_KIND,
   /** The member or machine on which the routing feature runs. */
-  readonly router: string;
+  router: z.string(),
   /** HAProxy's runtime socket, or PgBouncer's admin console. */
-  readonly address: string;
-}
+  address: z.string(),
+});
+export type ProxyIdentity = Shape<typeof PROXY_IDENTITY>;
 
-export interface ProxyStatus extends ProxyIdentity, ProxyReport {
+export const PROXY_STATUS = PROXY_IDENTITY.extend(PROXY_REPORT.shape).extend({
   /** `offline`: its router has stopped reporting, and the other fields are the last known ones. */
-  readonly state: 'ok' | 'draining' | 'paused' | 'failing' | 'offline';
-}
+  state: z.enum(['ok', 'draining', 'paused', 'failing', 'offline']),
+});
+export type ProxyStatus = Shape<typeof PROXY_STATUS>;
 
-export interface RoutingStatus {
+export const ROUTING_STATUS = z.object({
   /** Absent while the cluster has no running primary. */
-  readonly primary?: string | undefined;
+  primary: z.string().optional(),
   /** Empty if no router is registered. */
-  readonly proxies: readonly ProxyStatus[];
-}
+  proxies: z.array(PROXY_STATUS),
+});
+export type RoutingStatus = Shape<typeof ROUTING_STATUS>;

@@ -7,6 +7,7 @@ import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import type { Session } from '../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
+import { ADMIN_API } from '../../features/admin/api.ts';
 import type { PortFacts } from '../../features/admin/status.ts';
 import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -89,7 +90,7 @@ export function memberPorts(
 async function memberMachines(view: ClusterView, flags: FirewallFlags, session: Session): Promise<readonly Machine[]> {
   const { answers, silent } = await askMembers(
     view.members,
-    async (member) => [member, await getAdmin<PortFacts>(session, member, '/ports')] as const,
+    async (member) => [member, await getAdmin(session, member, ADMIN_API.ports)] as const,
     session,
   );
   if (silent.length > 0)

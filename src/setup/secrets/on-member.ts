@@ -9,6 +9,7 @@ import type { Session } from '../../ctl/session.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import type { ValidFiles } from '../../features/admin/admin-member.ts';
+import { ADMIN_API } from '../../features/admin/api.ts';
 import { replaceFiles } from '../../features/admin/replace-files.ts';
 import { passwordEdits } from '../../features/admin/secrets/password-edits.ts';
 import { NEW_PASSWORDS, readRotation } from '../../features/admin/secrets/rotation-file.ts';
@@ -26,7 +27,7 @@ export async function stage(file: string, configFile: string | undefined, sessio
   const send = await localChannel(session, await reach(session, member));
   if (send === undefined)
     throw new Refusal(ADMIN_ERRORS.notOnMember({ reason: `the state directory of ${name} is not accessible` }));
-  await send('/rotation', { rotation });
+  await send(ADMIN_API.stageRotation, { rotation });
   session.terminal.out(`${name} has stored the passwords of rotation ${rotation.id}. It does not use them yet`);
   return 0;
 }

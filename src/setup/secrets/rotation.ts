@@ -7,6 +7,7 @@ import { readExisting } from '../../client/read-cluster.ts';
 import type { OperationRequest, RunningOperation } from '../../client/record/operation.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
+import { ADMIN_API } from '../../features/admin/api.ts';
 import type { NewPasswords } from '../../features/admin/secrets/rotation-file.ts';
 import { AGENT_ROLES, type AgentRole, type RotationStatus } from '../../features/admin/status.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -157,7 +158,7 @@ export async function planStart(facts: RotationFacts, request: RotationRequest, 
   const passwords = await choosePasswords(usernames, request.readPassword);
   const rotation = { version: 1, id, scope: cluster, members: namesOf(reached), passwords } as const;
   const checks = await Promise.all(
-    channelsOf(facts, client).map((send) => send<{ is_current: boolean }>('/rotation', { rotation, dry_run: true })),
+    channelsOf(facts, client).map((send) => send(ADMIN_API.stageRotation, { rotation, dry_run: true })),
   );
   if (insecure.length === 0 && checks.every(({ is_current: isCurrent }) => isCurrent))
     return { kind: 'unchanged', reason: 'inUse' };
@@ -197,7 +198,7 @@ async function stage(plan: StartPlan, client: Client, operation: RunningOperatio
   const { id, holders, rotation } = plan;
   try {
     operation.progress({ phase: 'storing the new passwords on the members' });
-    for (const send of channelsOf(plan, client)) await send('/rotation', { rotation });
+    for (const send of channelsOf(plan, client)) await send(ADMIN_API.stageRotation, { rotation });
     await operation.passPointOfNoReturn();
   } catch (error) {
     await Promise.allSettled(holders.map((member) => forget(member, id, 'staged', client)));
@@ -223,7 +224,8 @@ async function switchMembers(
   try {
     operation.progress({ phase: `changing the passwords on ${leader.name}` });
     // Records are deleted only after all members have switched, and the leader's is deleted last.
-    if (holders.some(({ name }) => name === leader.name)) await postAdmin(client, leader, `/rotation/${id}/commit`);
+    if (holders.some(({ name }) => name === leader.name))
+      await postAdmin(client, leader, { ...ADMIN_API.commitRotation, params: { id } });
     operation.progress({ phase: 'switching the members to the new passwords' });
     const { silent } = await collectAnswers(holders, switchOne, onMemberError);
     const waiting = [...silent, ...missing];
@@ -239,7 +241,7 @@ async function switchMembers(
 
 async function activate(member: Member, id: string, client: Client): Promise<void> {
   for (let tries = 0; tries < ACTIVATIONS_MAX; tries += 1) {
-    const { phase } = await postAdmin<RotationStatus>(client, member, `/rotation/${id}/activate`);
+    const { phase } = await postAdmin(client, member, { ...ADMIN_API.activateRotation, params: { id } });
     if (phase === 'done') return;
   }
   throw new Refusal(
@@ -248,7 +250,7 @@ async function activate(member: Member, id: string, client: Client): Promise<voi
 }
 
 function forget(member: Member, id: string, phase: 'staged' | 'done', client: Client): Promise<unknown> {
-  return postAdmin(client, member, `/rotation/${id}/forget`, { phase });
+  return postAdmin(client, member, { ...ADMIN_API.forgetRotation, params: { id } }, { phase });
 }
 
 function channelsOf({ reached }: RotationFacts, client: Client): readonly SecretChannel[] {

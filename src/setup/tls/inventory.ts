@@ -1,6 +1,7 @@
 // Collects the certificates in use: those that the members report, and those that etcd presents.
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Session } from '../../ctl/session.ts';
+import { ADMIN_API } from '../../features/admin/api.ts';
 import type { InstalledCertificate } from '../../features/admin/status.ts';
 import { certificatesIn, summaryOf, validityDefect } from '../../features/admin/tls/certificates.ts';
 import { servedCertificate } from '../../features/admin/tls/served.ts';
@@ -26,7 +27,7 @@ export async function readInventory(view: ClusterView, skip: readonly string[], 
     view.members.filter(({ name }) => !skip.includes(name)),
     async (member) => {
       const agent = await reach(session, member);
-      const installed = await getAdmin<readonly InstalledCertificate[]>(session, member, '/certificates');
+      const installed = await getAdmin(session, member, ADMIN_API.certificates);
       return { agent, entries: installed.map((each) => ({ ...each, owner: member.name, agent })) };
     },
     session,

@@ -4,6 +4,7 @@ import { oneLine } from '../../core/layout/one-line.ts';
 import { namedCluster, readExisting } from '../../client/read-cluster.ts';
 import type { Session } from '../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
+import { ADMIN_API } from '../../features/admin/api.ts';
 import { certificatesIn, summaryOf } from '../../features/admin/tls/certificates.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
@@ -104,7 +105,7 @@ async function install(
     .filter(({ entry }) => entry.agent === agent)
     .map(({ entry, pair }) => ({ service: entry.services[0], ...pair }));
   if (certificates.length === 0) return;
-  await remoteChannel(session, agent)?.('/certificates', { certificates, dry_run: isDryRun });
+  await remoteChannel(session, agent)?.(ADMIN_API.installCertificates, { certificates, dry_run: isDryRun });
   if (!isDryRun) session.terminal.out(`${agent.member.name} uses its new certificates`);
 }
 

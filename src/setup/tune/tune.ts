@@ -12,6 +12,7 @@ import type { Format } from '../../ctl/output/format.ts';
 import { cell, printedRows } from '../../ctl/output/print-rows.ts';
 import type { Session } from '../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
+import { ADMIN_API } from '../../features/admin/api.ts';
 import type { Hardware } from '../../features/admin/hardware.ts';
 import type { TuningFacts } from '../../features/admin/status.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -70,11 +71,11 @@ export async function tune(named: string | undefined, flags: TuneFlags, session:
 }
 
 async function measure(view: ClusterView, flags: TuneFlags, session: Session) {
-  const path = `/tuning?names=${NAMES.join(',')}`;
+  const call = { ...ADMIN_API.tuning, params: { names: NAMES.join(',') } };
   const { answers: members, silent } = await askMembers(
     view.members,
     async (member): Promise<MemberFacts> => ({
-      ...(await getAdmin<TuningFacts>(session, member, path)),
+      ...(await getAdmin(session, member, call)),
       name: member.name,
     }),
     session,

@@ -7,10 +7,12 @@ import type { Format } from '../../ctl/output/format.ts';
 import { type Cell, cell, printedRows } from '../../ctl/output/print-rows.ts';
 import type { Session } from '../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
-import type { AccessChange, UserInfo } from '../../features/admin/roles/change.ts';
+import { ADMIN_API } from '../../features/admin/api.ts';
+import type { AccessChange } from '../../features/admin/roles/change.ts';
 import type { Access } from '../../features/admin/roles/plan-user.ts';
 import { scramVerifier } from '../../features/admin/roles/scram.ts';
 import { checkName } from '../../features/admin/roles/steps.ts';
+import type { UserInfo } from '../../features/admin/status.ts';
 import { Refusal } from '../../system/refusal.ts';
 import {
   ctlOn,
@@ -44,8 +46,6 @@ export interface ListFlags {
   readonly cluster?: string;
   readonly format: Format;
 }
-
-type Planned = { readonly plan: readonly string[] };
 
 export async function createDatabase(name: string, flags: UserFlags, session: Session): Promise<number> {
   return run({ kind: 'create-database', name }, openChannel(session, await findLeader(flags, session)), flags, session);
@@ -81,12 +81,12 @@ export async function setPassword(name: string, flags: PasswordFlags, session: S
   const password = await readPassword(name, flags, session);
   // The stored salt shows whether the password is the same. A new password gets a new salt.
   const change = { kind: 'set-password', name, verifier: scramVerifier(password, existing.salt) } as const;
-  const { plan } = await channel<Planned>('/access', { change });
+  const { plan } = await channel(ADMIN_API.access, { change });
   return run(plan.length === 0 ? change : { ...change, verifier: scramVerifier(password) }, channel, flags, session);
 }
 
 export async function listUsers(flags: ListFlags, session: Session): Promise<number> {
-  const users = await getAdmin<readonly UserInfo[]>(session, await findLeader(flags, session), '/users');
+  const users = await getAdmin(session, await findLeader(flags, session), ADMIN_API.users);
   const list = (texts: readonly string[], data: unknown = texts): Cell => ({ ...cell(texts.join(', ')), data });
   const rows = users.map(({ name, attributes, grants, memberOf, password }) => [
     cell(name),
@@ -107,7 +107,7 @@ export async function listUsers(flags: ListFlags, session: Session): Promise<num
 
 async function run(change: AccessChange, send: SecretChannel, flags: UserFlags, session: Session): Promise<number> {
   const { terminal } = session;
-  const { plan } = await send<Planned>('/access', { change });
+  const { plan } = await send(ADMIN_API.access, { change });
   if (plan.length === 0) {
     terminal.out(
       change.kind === 'drop-user' ? `Not changed: there is no user "${oneLine(change.name)}"` : 'Not changed',
@@ -116,7 +116,7 @@ async function run(change: AccessChange, send: SecretChannel, flags: UserFlags, 
   }
   for (const line of plan) terminal.out(oneLine(line));
   if (!(await isConfirmed(flags, change.kind.replace('-', ' '), session))) return 0;
-  await send('/access', { change, confirmed: plan });
+  await send(ADMIN_API.access, { change, confirmed: plan });
   terminal.out('Success');
   return 0;
 }
@@ -127,12 +127,12 @@ async function findLeader(flags: Pick<UserFlags, 'cluster'>, session: Session): 
 }
 
 async function findUser(name: string, leader: Member, session: Session): Promise<UserInfo | undefined> {
-  return (await getAdmin<readonly UserInfo[]>(session, leader, '/users')).find((user) => user.name === name);
+  return (await getAdmin(session, leader, ADMIN_API.users)).find((user) => user.name === name);
 }
 
 /** For requests without secrets. */
 function openChannel(session: Session, leader: Member): SecretChannel {
-  return (path, body) => postAdmin(session, leader, path, body);
+  return (call, body) => postAdmin(session, leader, call, body);
 }
 
 async function secretChannel(leader: Member, verb: string, session: Session): Promise<SecretChannel> {

@@ -95,8 +95,8 @@ it('keeps formulas as text in CSV, and numbers as numbers', async () => {
     `'=1,'+1,'-1+1,'@a,' =1,'-- note,-1.5,"a,""b"""`,
   );
   expect((await ctl('sessions -f csv', { application: '=A1', query: '@x' })).out.split('\n').slice(0, 2)).toEqual([
-    'PID,Blocked by,Blocks,Application,User,Database,State,For (s),Transaction (s),Waits for,Query',
-    "7,,1,'=A1,app,shop,active,42,42,,'@x",
+    'PID,Blocked by,Blocks,Application,User,Database,State,For (s),Transaction (s),Waits for,Query,Client',
+    "7,,1,'=A1,app,shop,active,42,42,,'@x,10.0.0.21",
   ]);
 });
 

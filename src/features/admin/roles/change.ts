@@ -3,18 +3,11 @@ import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
+import type { UserInfo } from '../status.ts';
 import { readCatalog, readContents, type RunSql, SQL_TIMEOUT_MS } from './catalog.ts';
 import { groupOf, planDatabase } from './plan-database.ts';
-import {
-  type Grant,
-  grantsOf,
-  otherMemberships,
-  planDrop,
-  planPassword,
-  planUser,
-  type UserSpec,
-} from './plan-user.ts';
-import { saltOf, type ScramSalt } from './scram.ts';
+import { grantsOf, otherMemberships, planDrop, planPassword, planUser, type UserSpec } from './plan-user.ts';
+import { saltOf } from './scram.ts';
 import type { SqlStep } from './steps.ts';
 
 export type AccessChange =
@@ -22,15 +15,6 @@ export type AccessChange =
   | ({ readonly kind: 'create-user' } & UserSpec)
   | { readonly kind: 'set-password'; readonly name: string; readonly verifier: string }
   | { readonly kind: 'drop-user'; readonly name: string };
-
-export interface UserInfo {
-  readonly name: string;
-  readonly attributes: readonly string[];
-  readonly grants: readonly Grant[];
-  readonly memberOf: readonly string[];
-  readonly password: 'scram' | 'md5' | 'none';
-  readonly salt: ScramSalt | undefined;
-}
 
 /** Keeps verifiers out of the server's log and out of pg_stat_statements. */
 const QUIET = [

@@ -2,7 +2,7 @@
 import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { memberIn } from '../../health/snapshot.ts';
-import type { RoutingStatus } from '../../routing/status.ts';
+import { ROUTING_API } from '../../routing/api.ts';
 import { DASHBOARD_API } from '../api.ts';
 import type { Sample, Series } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
@@ -40,10 +40,7 @@ export function collectCounters(source: DashboardSource, monitor: ClusterMonitor
 /** The clients that wait in each PgBouncer. Every member has the answer in memory, so the leader is the last choice. */
 export async function poolQueues(source: DashboardSource, monitor: ClusterMonitor): Promise<Series> {
   const member = monitor.reachable().findLast(({ data }) => data.kornak !== undefined);
-  const proxies =
-    source.local?.proxies() ??
-    (await ask<RoutingStatus>(source, member, { feature: 'routing', path: '/status' }))?.proxies ??
-    [];
+  const proxies = source.local?.proxies() ?? (await ask(source, member, ROUTING_API.status))?.proxies ?? [];
   return Object.fromEntries(
     proxies.flatMap((it) => (it.state === 'ok' && it.waiting !== undefined ? [[it.router, it.waiting]] : [])),
   );

@@ -9,6 +9,7 @@ import type { Session } from '../../../ctl/session.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { formatProblem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { ROUTING_API } from '../api.ts';
 import { proxyName, routingStatus } from '../records.ts';
 import type { ProxyStatus, RoutingStatus } from '../status.ts';
 
@@ -58,16 +59,14 @@ async function anyMember(named: string | undefined, session: Session): Promise<M
 }
 
 export async function cleanPools(named: string | undefined, session: Session): Promise<number> {
-  const call = { feature: 'routing', method: 'POST', path: '/reconnect' } as const;
-  const { reconnected } = await callFeature<{ reconnected: string[] }>(session, await anyMember(named, session), call);
+  const { reconnected } = await callFeature(session, await anyMember(named, session), ROUTING_API.reconnect);
   session.terminal.out(oneLine(`Success: new transactions get new server connections from ${reconnected.join(', ')}`));
   return 0;
 }
 
 export async function forgetRouter(named: string | undefined, router: string, session: Session): Promise<number> {
   const member = await anyMember(named, session);
-  const path = `/routers/${encodeURIComponent(router)}`;
-  await callFeature(session, member, { feature: 'routing', method: 'DELETE', path });
+  await callFeature(session, member, { ...ROUTING_API.forget, params: { name: router } });
   session.terminal.out(`Success: removed the proxies of ${router}`);
   return 0;
 }

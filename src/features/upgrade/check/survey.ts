@@ -9,7 +9,7 @@ import { BACKUP_API } from '../../backup/api.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import { type Host, readView } from '../../restore/host.ts';
 import { settingsFor } from '../../restore/source/repository-settings.ts';
-import type { RoutingStatus } from '../../routing/status.ts';
+import { ROUTING_API } from '../../routing/api.ts';
 import { pgUpgradeCheck } from '../data/pg-upgrade.ts';
 import { originSettings } from '../data/replication.ts';
 import type { Site } from '../journal.ts';
@@ -136,7 +136,7 @@ async function backupAgeMs(host: Host): Promise<number | undefined> {
 }
 
 async function clientTimeoutMs(host: Host): Promise<number | undefined> {
-  const { proxies } = await callOn<RoutingStatus>(host, host.context.name, { feature: 'routing', path: '/status' });
+  const { proxies } = await callOn(host, host.context.name, ROUTING_API.status);
   const limits = proxies
     .filter(({ kind, state }) => kind === 'pgbouncer' && state !== 'offline')
     .map(({ waitTimeoutSeconds: seconds = DEFAULT_TIMEOUT_S }) => (seconds === 0 ? Infinity : seconds * 1_000));

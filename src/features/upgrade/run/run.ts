@@ -15,6 +15,7 @@ import { exists } from '../../../system/write-file.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { logFailure, problemOf } from '../../host/problem-of.ts';
 import { type Host, readView } from '../../restore/host.ts';
+import { ROUTING_API } from '../../routing/api.ts';
 import { needsLinkedReplica, originLimit } from '../check/review.ts';
 import { assertPrimary, hasBackups, type Survey } from '../check/survey.ts';
 import { completeNew, parkOld, placesOf, removeNew } from '../data/directories.ts';
@@ -182,8 +183,7 @@ export class Run {
     assertPrimary(old);
     this.#heldAtMs = old.context.clock.bootMs();
     const body = { pauseMs: PAUSE_MS };
-    if (plan.holds_clients)
-      await callOn(old, old.context.name, { feature: 'routing', method: 'POST', path: '/hold', body });
+    if (plan.holds_clients) await callOn(old, old.context.name, { ...ROUTING_API.hold, body });
     const replication = await drainSlots(old);
     let checkpoint: Checkpoint = { lsn: '', timeline: 0 };
     await this.#stop.stop({
@@ -290,8 +290,8 @@ export class Run {
   async #releaseClients(): Promise<void> {
     const { context } = this.#old;
     if (!this.#parts.plan.holds_clients || this.#heldAtMs === undefined) return;
-    await callOn(this.#old, context.name, { feature: 'routing', method: 'DELETE', path: '/hold' }).catch(
-      (error: unknown) => logFailure(context.log, 'upgrade', error),
+    await callOn(this.#old, context.name, ROUTING_API.endHold).catch((error: unknown) =>
+      logFailure(context.log, 'upgrade', error),
     );
   }
 
