@@ -13,10 +13,7 @@ import type { Client, Observer } from './client.ts';
 import { progressText } from '../core/operations/record.ts';
 import type { FeatureEndpoint, SchemaOf, TaskEndpoint } from './endpoint.ts';
 
-export interface FeatureCall<Body = never>
-  extends
-    Omit<FeatureEndpoint<Body>, 'method' | 'response'>,
-    Partial<Pick<FeatureEndpoint<Body>, 'method' | 'response'>> {
+export interface FeatureCall<Body = unknown> extends FeatureEndpoint<Body> {
   /** They fill the parameters in the path, and the rest form the query. Undefined ones are left out. */
   readonly params?: Readonly<Record<string, string | number | boolean | undefined>>;
   readonly body?: unknown;
@@ -36,7 +33,7 @@ const SILENCE_MS = 60_000;
 export async function callFeature<Body>(
   client: Pick<Client, 'callApi'>,
   member: Member,
-  { feature, method = 'GET', path, params = {}, body, response, budgetMs = BUDGET_MS }: FeatureCall<Body>,
+  { feature, method, path, params = {}, body, response, budgetMs = BUDGET_MS }: FeatureCall<Body>,
 ): Promise<Body> {
   const target = `/kornak/${feature}${withParameters(path, params)}` as const;
   const reply = await callMember(member, { method, path: target, body, budgetMs }, client);
@@ -45,7 +42,6 @@ export async function callFeature<Body>(
   if (reply.feature === undefined && reply.status !== 401 && reply.status !== 403 && reply.status !== 429)
     throw new Refusal(HOST_ERRORS.unsupported({ name: member.name, feature }));
   if (reply.status >= 400) throw refusalOf(member.name, reply);
-  if (response === undefined) return JSON.parse(reply.body) as Body;
   return checked(response, parseJson(reply.body)?.value, member, `response to ${method} /kornak/${feature}${path}`);
 }
 

@@ -11,7 +11,7 @@ export interface ValidRequest<Body, Query> extends Omit<RouteRequest, 'body' | '
   readonly query: Query;
 }
 
-export interface RouteDefinition<State, Body, Query, Response = unknown> extends Pick<
+export interface RouteDefinition<State, Body, Query, Response> extends Pick<
   FeatureRoute<State>,
   'method' | 'path' | 'doc'
 > {
@@ -20,7 +20,7 @@ export interface RouteDefinition<State, Body, Query, Response = unknown> extends
   /** It also receives the parameters in the path. All values arrive as text. */
   readonly query?: z.ZodType<Query>;
   /** It comes with `method` and `path` from the feature's api.ts. */
-  readonly response?: SchemaOf<Response>;
+  readonly response: SchemaOf<Response>;
   handle(request: ValidRequest<Body, Query>, state: State): NoInfer<Reply<Response> | Promise<Reply<Response>>>;
 }
 

@@ -4,11 +4,13 @@ import { onTestFinished } from 'vitest';
 import type { DashboardUser } from '../../src/config/features/dashboard.ts';
 import type { JsonRecord } from '../../src/core/model/json-record.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
+import type { AlertsStatus } from '../../src/features/alerts/status.ts';
 import { emptyStatus } from '../../src/features/backup/report.ts';
 import type { BackupEntry, BackupListing, BackupType } from '../../src/features/backup/status.ts';
 import { Dashboard } from '../../src/features/dashboard/dashboard.ts';
 import type { Sample } from '../../src/features/dashboard/protocol.ts';
 import { listen, type Listener } from '../../src/features/dashboard/server/listen.ts';
+import type { DoctorReport } from '../../src/features/monitor/doctor/report.ts';
 import type { QueryRow } from '../../src/features/monitor/stats/stats.ts';
 import type { RoutingStatus } from '../../src/features/routing/status.ts';
 import type { MockCluster } from './mock-cluster.ts';
@@ -157,6 +159,23 @@ function query(text: string, meanMs: number): QueryRow {
   };
 }
 
+export const NO_ALERTS: AlertsStatus = {
+  member: 'pg1',
+  alerts: [],
+  pending: [],
+  resolved: [],
+  silences: [],
+  channels: [],
+};
+export const NO_FINDINGS: DoctorReport = {
+  cluster: 'shop',
+  checked_at: hoursAgo(0),
+  status: 'ok',
+  members: [],
+  findings: [],
+  skipped: [],
+};
+
 /** Gives every page something to show. */
 export function withFeatures(cluster: MockCluster): MockCluster {
   const drill = {
@@ -169,8 +188,8 @@ export function withFeatures(cluster: MockCluster): MockCluster {
   cluster.events = failoverEvents(Date.now() - 2 * HOUR_MS);
   cluster.members.pg3.lagBytes = 183_000;
   Object.assign(cluster.routes, {
-    'GET /kornak/alerts/status': () => ({ alerts: [], pending: [] }),
-    'GET /kornak/monitor/doctor': () => ({ findings: [], skipped: [] }),
+    'GET /kornak/alerts/status': () => NO_ALERTS,
+    'GET /kornak/monitor/doctor': () => NO_FINDINGS,
     'GET /kornak/routing/status': (): RoutingStatus => ({
       proxies: ['lb1', 'lb2'].map((router) => ({
         kind: 'haproxy',

@@ -8,7 +8,7 @@ import { type JsonSchema, schemaOrReference } from './json-schema.ts';
 export interface FeatureRouteInfo extends Pick<Endpoint, 'method' | 'path' | 'doc'> {
   readonly body?: z.ZodType;
   readonly query?: z.ZodType;
-  readonly response?: z.ZodType;
+  readonly response: z.ZodType;
   /** Of the task that the route starts. */
   readonly result?: z.ZodType;
 }
@@ -37,7 +37,7 @@ export function featurePaths(routes: readonly FeatureRouteInfo[]): {
     Object.assign(schemas, converted?.['$defs']);
     return recordField(converted, 'properties')['schema'];
   };
-  for (const { method, path, doc, body, query, response = z.unknown(), result } of routes) {
+  for (const { method, path, doc, body, query, response, result } of routes) {
     const template = path.replaceAll(/:(\w+)/g, '{$1}');
     const parameters = [...path.matchAll(/:(\w+)/g)].map(([, name]) => ({
       name,

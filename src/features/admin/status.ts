@@ -28,7 +28,7 @@ export const ADMIN_STATUS = z.object({
 });
 export type AdminStatus = Shape<typeof ADMIN_STATUS>;
 
-export const SERVER_SETTING = z.object({
+const SERVER_SETTING = z.object({
   name: z.string(),
   /** As SHOW prints it. */
   value: z.string(),

@@ -1,11 +1,11 @@
 // The readings that cost too much for every evaluation: this member's resources, the virtual IP and, on the leader, etcd and the backups.
 import { callFeature } from '../../client/feature-client.ts';
 import { isFeatureConfigured } from '../../config/features/feature-settings.ts';
-import type { BackupStatus } from '../backup/status.ts';
+import { BACKUP_API } from '../backup/api.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 import { type EtcdProbe, memberEtcdProbe } from '../health/etcd/etcd-probe.ts';
 import { collectMemberFacts } from '../health/facts/collect.ts';
-import type { Inspection } from '../health/facts/inspection.ts';
+import { INSPECT } from '../health/facts/inspection.ts';
 import type { MemberFacts } from '../health/facts/member-facts.ts';
 import type { ServedCertificate } from '../health/facts/served-certificate.ts';
 import { unmanagedPrimaries } from '../health/facts/unmanaged-primaries.ts';
@@ -93,11 +93,11 @@ export class Collector {
     const context = this.#context;
     const own = { name: context.name, virtualIp: (await inspectVirtualIp()) ?? null };
     if (typeof own.virtualIp?.error !== 'string') return [own];
-    const call = { feature: 'monitor', path: '/inspection', budgetMs: REQUEST_MS } as const;
+    const call = { ...INSPECT, budgetMs: REQUEST_MS };
     const others = (context.cluster().view?.members ?? [])
       .filter(({ name }) => name !== context.name)
       .map(async (other) => {
-        const inspection = await callFeature<Inspection>(context, other, call).catch(() => undefined);
+        const inspection = await callFeature(context, other, call).catch(() => undefined);
         return { name: other.name, virtualIp: inspection?.virtual_ip };
       });
     return [own, ...(await Promise.all(others))];
@@ -145,11 +145,7 @@ export class Collector {
     if (!isFeatureConfigured(context.sources(), 'backup')) return this.#backupsOff();
     const self = context.cluster().view?.members.find(({ name }) => name === context.name);
     if (self === undefined) return {};
-    const status = await callFeature<BackupStatus>(context, self, {
-      feature: 'backup',
-      path: '/status',
-      budgetMs: REQUEST_MS,
-    });
+    const status = await callFeature(context, self, { ...BACKUP_API.status, budgetMs: REQUEST_MS });
     if (!status.configured) return this.#backupsOff();
     this.#backupsSinceMs ??= context.clock.bootMs();
     return { backup: status, backupsOnForMs: context.clock.bootMs() - this.#backupsSinceMs };

@@ -1,20 +1,22 @@
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
-import type { FeatureReply } from '../../core/model/feature-messages.ts';
 import { ALERTS_ERRORS } from '../../errors/features/alerts.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { Feature, RouteRequest } from '../feature.ts';
 import { missingMembers } from '../health/topology.ts';
-import { ok, refused } from '../reply.ts';
+import { ok, refused, type Reply } from '../reply.ts';
 import { routesOf } from '../route.ts';
+import { proxyMetrics } from '../routing/cluster-metrics.ts';
 import { Alerting } from './alerting.ts';
+import { ALERTS_API } from './api.ts';
 import { testNotification } from './channels/notification.ts';
 import { metricsOf, silenceStatus, statusOf } from './current-status.ts';
 import { LedgerFile } from './ledger/ledger-file.ts';
 import { withoutMember } from './ledger/roster.ts';
 import { requestedSilence, SILENCE_REQUEST, type ValidSilence, withSilenceEnded } from './ledger/silences.ts';
 import { currentView } from './observer.ts';
-import type { TestResponse } from './status.ts';
+import type { Report } from './report.ts';
+import type { AlertsStatus, SilenceStatus, TestResponse } from './status.ts';
 
 const CALM_INTERVAL_MS = 2_000;
 const BUSY_INTERVAL_MS = 750;
@@ -33,7 +35,7 @@ const forgetRoute = routesOf<Alerting>(({ detail }) =>
 
 export const alertsFeature: Feature<'alerts', Alerting> = {
   name: 'alerts',
-  metrics: metricsOf,
+  metrics: (alerting) => [...metricsOf(alerting), ...proxyMetrics(alerting.context.keysOf('routing'))],
   async start(context) {
     const file = new LedgerFile(context.dir, context.log);
     await file.load();
@@ -53,32 +55,28 @@ export const alertsFeature: Feature<'alerts', Alerting> = {
     return alerting;
   },
   routes: [
-    { method: 'GET', path: '/status', doc: 'Active alerts, silences and the state of the channels.', handle: status },
+    route({ ...ALERTS_API.status, doc: 'Active alerts, silences and the state of the channels.', handle: status }),
     route({
-      method: 'GET',
-      path: '/report',
+      ...ALERTS_API.report,
       doc: 'The alert state that members exchange. Internal.',
       query: z.object({ pull: z.string().optional(), fresh: z.string().optional() }),
       handle: ({ query }, alerting) => report(query.pull, query.fresh === 'true', alerting),
     }),
     route({
-      method: 'POST',
-      path: '/test',
+      ...ALERTS_API.test,
       doc: 'Sends a test notification to every channel, or to `channel`.',
       body: z.object({ channel: z.string().nullish() }),
       handle: ({ body }, alerting) => test(body.channel || undefined, alerting),
     }),
     silenceRoute({
-      method: 'POST',
-      path: '/silences',
+      ...ALERTS_API.silence,
       doc: 'Silences `alert` for `seconds`.',
       body: SILENCE_REQUEST,
       handle: ({ body }, alerting) => silence(body, alerting),
     }),
-    { method: 'DELETE', path: '/silences/:id', doc: 'Ends a silence.', handle: endSilence },
+    route({ ...ALERTS_API.endSilence, doc: 'Ends a silence.', handle: endSilence }),
     forgetRoute({
-      method: 'POST',
-      path: '/forget',
+      ...ALERTS_API.forget,
       doc: 'Stops expecting the removed `member` to return.',
       body: z.object({ member: z.string() }),
       handle: ({ body }, alerting) => forget(body.member, alerting),
@@ -86,12 +84,12 @@ export const alertsFeature: Feature<'alerts', Alerting> = {
   ],
 };
 
-async function status(_: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
+async function status(_: unknown, alerting: Alerting): Promise<Reply<AlertsStatus>> {
   await alerting.catchUp(FRESH_MS);
   return ok(statusOf(alerting));
 }
 
-async function report(pull: string | undefined, isFresh: boolean, alerting: Alerting): Promise<FeatureReply> {
+async function report(pull: string | undefined, isFresh: boolean, alerting: Alerting): Promise<Reply<Report>> {
   if (isFresh) await Promise.all([alerting.firstRound(), alerting.collector.refresh(FRESH_MS)]);
   if (pull !== undefined) {
     await alerting.peers.pull(pull);
@@ -100,15 +98,15 @@ async function report(pull: string | undefined, isFresh: boolean, alerting: Aler
   return ok(alerting.report());
 }
 
-async function test(channel: string | undefined, alerting: Alerting): Promise<FeatureReply> {
+async function test(channel: string | undefined, alerting: Alerting): Promise<Reply<TestResponse>> {
   const outboxes = alerting.outboxes.filter((outbox) => channel === undefined || outbox.channel.name === channel);
   if (channel !== undefined && outboxes.length === 0) return refused(404, ALERTS_ERRORS.noSuchChannel({ channel }));
   const notification = testNotification(newId(), alerting.context.clock.wallAt(), alerting.sender);
   const results = await Promise.all(outboxes.map((outbox) => outbox.test(notification)));
-  return ok({ results } satisfies TestResponse);
+  return ok({ results });
 }
 
-async function silence(body: ValidSilence, alerting: Alerting): Promise<FeatureReply> {
+async function silence(body: ValidSilence, alerting: Alerting): Promise<Reply<SilenceStatus>> {
   await alerting.catchUp(FRESH_MS);
   const created = requestedSilence(body, alerting.ledger, newId().slice(0, 8), alerting.wallMs);
   if (typeof created === 'string') return refused(400, ALERTS_ERRORS.invalidSilence({ detail: created }));
@@ -116,7 +114,10 @@ async function silence(body: ValidSilence, alerting: Alerting): Promise<FeatureR
   return { status: 201, body: silenceStatus(created) };
 }
 
-async function endSilence({ params: { id = '' } }: RouteRequest, alerting: Alerting): Promise<FeatureReply> {
+async function endSilence(
+  { params: { id = '' } }: Pick<RouteRequest, 'params'>,
+  alerting: Alerting,
+): Promise<Reply<{ id: string }>> {
   await alerting.catchUp(0);
   const found = alerting.ledger.silences.find((each) => each.id === id && each.endsMs > alerting.wallMs);
   if (found === undefined) return refused(404, ALERTS_ERRORS.noSuchSilence({ id }));
@@ -124,10 +125,10 @@ async function endSilence({ params: { id = '' } }: RouteRequest, alerting: Alert
   return ok({ id });
 }
 
-async function forget(name: string, alerting: Alerting): Promise<FeatureReply> {
+async function forget(name: string, alerting: Alerting): Promise<Reply<{ member: string }>> {
   await alerting.catchUp(0);
   const view = currentView(alerting.context);
-  const refusal = (detail: string): FeatureReply => refused(409, ALERTS_ERRORS.cannotForget({ name, detail }));
+  const refusal = (detail: string): Reply<never> => refused(409, ALERTS_ERRORS.cannotForget({ name, detail }));
   if (view === undefined) return refusal('etcd is unreachable');
   if (view.members.some((member) => member.name === name && member.data.state === 'running'))
     return refusal('etcd still lists it as running');

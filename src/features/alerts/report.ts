@@ -5,7 +5,7 @@ import { recordFromJson } from '../../core/layout/fields.ts';
 import { ALERT_NAMES } from '../health/catalog.ts';
 import { LEDGER, listOf } from './ledger/ledger.ts';
 
-const REPORT = z.object({
+export const REPORT = z.object({
   version: z.literal(1),
   member: z.string(),
   /** It has just reached the primary itself. */

@@ -1,62 +1,67 @@
 // The responses of /kornak/alerts/…. Times are ISO 8601.
+import { z } from 'zod';
+import type { Shape } from '../../client/endpoint.ts';
 import type { ConditionName } from '../health/catalog.ts';
-import type { Severity } from '../health/condition.ts';
 
-/** `GET /kornak/alerts/status`. Alerts and silences cover the whole cluster. The rest describes the member that answers. */
-export interface AlertsStatus {
-  readonly member: string;
-  /** Active alerts, the most urgent cause first, each followed by its consequences. */
-  readonly alerts: readonly AlertStatus[];
-  /** Problems that have not yet lasted long enough to fire, or that planned work holds back. */
-  readonly pending: readonly PendingStatus[];
-  /** Recently resolved alerts, the newest first. */
-  readonly resolved: readonly AlertStatus[];
-  readonly silences: readonly SilenceStatus[];
-  readonly channels: readonly ChannelStatus[];
-  /** Absent if no heartbeat URL is configured. */
-  readonly heartbeat?: AttemptHistory | undefined;
-}
-
-export interface AlertStatus {
+export const ALERT_STATUS = z.object({
   /** The same on every member, and in the "firing" and "resolved" notifications of one occurrence. */
-  readonly id: string;
-  readonly alert: ConditionName;
-  readonly title: string;
-  readonly severity: Severity;
+  id: z.string(),
+  alert: z.string(),
+  title: z.string(),
+  severity: z.enum(['critical', 'warning', 'info']),
   /** The affected member, or empty if the alert is about the cluster. */
-  readonly member: string;
+  member: z.string(),
   /** Plain text, which may contain names and errors from anywhere. */
-  readonly summary: string;
-  readonly hint: string;
+  summary: z.string(),
+  hint: z.string(),
   /** A URL if `runbook_url` is set, and otherwise the command that prints the entry. */
-  readonly runbook: string;
-  readonly started_at: string;
-  readonly resolved_at?: string | undefined;
-  readonly is_silenced: boolean;
+  runbook: z.string(),
+  started_at: z.string(),
+  resolved_at: z.string().optional(),
+  is_silenced: z.boolean(),
   /** The id of the active alert that explains this one. */
-  readonly caused_by?: string | undefined;
-}
+  caused_by: z.string().optional(),
+});
+export type AlertStatus = Shape<typeof ALERT_STATUS>;
 
-export interface PendingStatus extends Pick<AlertStatus, 'alert' | 'title' | 'severity' | 'member' | 'summary'> {
-  readonly held_by?: HeldBy | undefined;
-}
-
-export interface HeldBy {
+export const HELD_BY = z.object({
   /** The id that `kornakctl operations` shows. */
-  readonly operation: string;
-  readonly kind: string;
-}
+  operation: z.string(),
+  kind: z.string(),
+});
+export type HeldBy = Shape<typeof HELD_BY>;
+
+export const PENDING_STATUS = ALERT_STATUS.pick({ alert: true, member: true, summary: true }).extend({
+  /** Kornak 0.2 sends none of the optional fields. */
+  title: z.string().optional(),
+  severity: z.enum(['critical', 'warning', 'info']).optional(),
+  held_by: HELD_BY.optional(),
+});
+export type PendingStatus = Shape<typeof PENDING_STATUS>;
 
 /** Created by `POST /kornak/alerts/silences` with a `SilenceRequest`, and ended by `DELETE /kornak/alerts/silences/ID`. */
-export interface SilenceStatus {
-  readonly id: string;
+export const SILENCE_STATUS = z.object({
+  id: z.string(),
   /** An alert's name, or `all`. */
-  readonly alert: string;
+  alert: z.string(),
   /** Empty for any member. */
-  readonly member: string;
-  readonly reason: string;
-  readonly ends_at: string;
-}
+  member: z.string(),
+  reason: z.string(),
+  ends_at: z.string(),
+});
+export type SilenceStatus = Shape<typeof SILENCE_STATUS>;
+
+export const ATTEMPT_HISTORY = z.object({
+  /** `unused` until the first attempt since the feature host started. */
+  state: z.enum(['ok', 'failing', 'unused']),
+  last_success_at: z.string().optional(),
+  last_failure_at: z.string().optional(),
+  /** Present while the state is `failing`. */
+  error: z.string().optional(),
+  sent: z.number(),
+  failed: z.number(),
+});
+export type AttemptHistory = Shape<typeof ATTEMPT_HISTORY>;
 
 export interface SilenceRequest {
   readonly alert: ConditionName | 'all';
@@ -65,37 +70,43 @@ export interface SilenceRequest {
   readonly reason?: string | undefined;
 }
 
-export interface AttemptHistory {
-  /** `unused` until the first attempt since the feature host started. */
-  readonly state: 'ok' | 'failing' | 'unused';
-  readonly last_success_at?: string | undefined;
-  readonly last_failure_at?: string | undefined;
-  /** Present while the state is `failing`. */
-  readonly error?: string | undefined;
-  readonly sent: number;
-  readonly failed: number;
-}
-
-export interface ChannelStatus extends AttemptHistory {
-  readonly name: string;
-  readonly type: 'webhook' | 'slack' | 'telegram' | 'smtp' | 'command';
+export const CHANNEL_STATUS = ATTEMPT_HISTORY.extend({
+  name: z.string(),
+  type: z.enum(['webhook', 'slack', 'telegram', 'smtp', 'command']),
   /** The receiver's host or the program's name, without secrets. */
-  readonly target: string;
+  target: z.string(),
   /** Notifications that wait for delivery. */
-  readonly queued: number;
+  queued: z.number(),
   /** Notifications that were discarded because the queue was full or they were too old. */
-  readonly dropped: number;
-}
+  dropped: z.number(),
+});
+export type ChannelStatus = Shape<typeof CHANNEL_STATUS>;
+
+/** `GET /kornak/alerts/status`. Alerts and silences cover the whole cluster. The rest describes the member that answers. */
+export const ALERTS_STATUS = z.object({
+  member: z.string(),
+  /** Active alerts, the most urgent cause first, each followed by its consequences. */
+  alerts: z.array(ALERT_STATUS),
+  /** Problems that have not yet lasted long enough to fire, or that planned work holds back. */
+  pending: z.array(PENDING_STATUS),
+  /** Recently resolved alerts, the newest first. */
+  resolved: z.array(ALERT_STATUS),
+  silences: z.array(SILENCE_STATUS),
+  channels: z.array(CHANNEL_STATUS),
+  /** Absent if no heartbeat URL is configured. */
+  heartbeat: ATTEMPT_HISTORY.optional(),
+});
+export type AlertsStatus = Shape<typeof ALERTS_STATUS>;
+
+export const TEST_RESULT = z.object({
+  channel: z.string(),
+  target: z.string(),
+  duration_ms: z.number(),
+  /** Absent if the receiver accepted the notification. */
+  error: z.string().optional(),
+});
+export type TestResult = Shape<typeof TEST_RESULT>;
 
 /** `POST /kornak/alerts/test`, optionally with `{"channel": NAME}`. */
-export interface TestResponse {
-  readonly results: readonly TestResult[];
-}
-
-export interface TestResult {
-  readonly channel: string;
-  readonly target: string;
-  readonly duration_ms: number;
-  /** Absent if the receiver accepted the notification. */
-  readonly error?: string | undefined;
-}
+export const TEST_RESPONSE = z.object({ results: z.array(TEST_RESULT) });
+export type TestResponse = Shape<typeof TEST_RESPONSE>;

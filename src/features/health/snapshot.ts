@@ -1,5 +1,7 @@
 // What is known about a cluster at one moment. Doctor fills in nearly every part. The alerts, check and the dashboard leave out what
 // costs too much, and a condition that lacks its part is undecided.
+import { z } from 'zod';
+import type { Shape } from '../../client/endpoint.ts';
 import type { MemberProbe } from '../../client/members/probe.ts';
 import { isLeaderRole, isRunningPrimary } from '../../client/members/roles.ts';
 import type { StoredEvent } from '../../core/explain/failover-chain.ts';
@@ -10,10 +12,9 @@ import type { BackupStatus } from '../backup/status.ts';
 import type { ProbeStatus } from '../probe/status.ts';
 import type { RoutingStatus } from '../routing/status.ts';
 import type { EtcdHealth } from './etcd/etcd-health.ts';
-import type { Inspection, Roster, VirtualIpFacts } from './facts/inspection.ts';
+import type { Inspection, Roster, UnmanagedPrimary, VirtualIpFacts } from './facts/inspection.ts';
 import type { MemberFacts } from './facts/member-facts.ts';
 import type { ServedCertificate } from './facts/served-certificate.ts';
-import type { UnmanagedPrimary } from './facts/unmanaged-primaries.ts';
 import type { Thresholds } from './thresholds.ts';
 
 export interface Snapshot {
@@ -92,10 +93,8 @@ export interface Explanation {
 }
 
 /** Checks that could not run. */
-export interface Skipped {
-  readonly subject: string;
-  readonly reason: string;
-}
+export const SKIPPED = z.object({ subject: z.string(), reason: z.string() });
+export type Skipped = Shape<typeof SKIPPED>;
 
 /** The reason for skipping checks that a member does not offer. */
 export const OLDER = 'it runs Patroni or an older version of Kornak';

@@ -28,7 +28,7 @@ export interface Verdict {
   readonly covers: (subject: Subject) => boolean;
 }
 
-export function keyOf({ alert, member }: Subject): string {
+export function keyOf({ alert, member }: { readonly alert: string; readonly member: string }): string {
   return `${alert}/${member}`;
 }
 

@@ -2,8 +2,10 @@
 import { z } from 'zod';
 import { endpointsOf } from '../../client/endpoint.ts';
 import type { FeatureCall } from '../../client/feature-client.ts';
+import { INSPECT } from '../health/facts/inspection.ts';
 import { STATS_VIEWS } from './choices.ts';
 import { MEMBER_FACTS } from '../health/facts/member-facts.ts';
+import { DOCTOR_REPORT } from './doctor/report.ts';
 import { MEMBER_LOGS } from './logs/logs.ts';
 import { SESSION_LIST, SIGNAL_RESULT } from './sessions/sessions.ts';
 import { MEMBER_STATEMENTS, type Stats, statsSchema, type StatsView } from './stats/stats.ts';
@@ -20,6 +22,9 @@ export const MONITOR_API = {
   enableStatements: endpoint('POST', '/statements', MEMBER_STATEMENTS),
   parameters: endpoint('GET', '/parameters', z.record(z.string(), z.unknown())),
   logs: endpoint('GET', '/logs', MEMBER_LOGS),
+  doctor: endpoint('GET', '/doctor', DOCTOR_REPORT),
+  sites: endpoint('GET', '/sites', DOCTOR_REPORT.pick({ sites: true, etcd: true })),
+  inspection: INSPECT,
   clock: endpoint('GET', '/clock', z.object({ clock_ms: z.number() })),
 };
 

@@ -110,20 +110,17 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
       handle: onMember(({ logs, member }, query) => collectLogs(logs, member.config(), query)),
     }),
     route({
-      method: 'GET',
-      path: '/doctor',
+      ...MONITOR_API.doctor,
       doc: 'Checks the whole cluster from this member, like kornakctl doctor.',
       handle: onMember(({ context, member }) => diagnoseFromMember(context, member)),
     }),
     route({
-      method: 'GET',
-      path: '/sites',
+      ...MONITOR_API.sites,
       doc: 'What the loss of each site would do to etcd, the leader and acknowledged commits.',
       handle: onMember(({ context, member }) => sitesFromMember(context, member)),
     }),
     route({
-      method: 'GET',
-      path: '/inspection',
+      ...MONITOR_API.inspection,
       doc: 'What kornakctl doctor needs to know about this member.',
       handle: onMember(({ context, member }) => inspectMember(context, member)),
     }),

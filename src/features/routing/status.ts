@@ -2,11 +2,11 @@
 import { z } from 'zod';
 import { PROBLEM, type Shape } from '../../client/endpoint.ts';
 
-export const PROXY_KIND = z.enum(['haproxy', 'pgbouncer']);
+const PROXY_KIND = z.enum(['haproxy', 'pgbouncer']);
 export type ProxyKind = Shape<typeof PROXY_KIND>;
 
 /** What a router reports about one proxy. */
-export const PROXY_REPORT = z.object({
+const PROXY_REPORT = z.object({
   /** The member that receives writes. Absent if there is none, or if PgBouncer connects through HAProxy. */
   writesTo: z.string().optional(),
   /** HAProxy: the cluster has a running primary, and it alone receives writes. */
@@ -32,7 +32,7 @@ export const PROXY_REPORT = z.object({
 });
 export type ProxyReport = Shape<typeof PROXY_REPORT>;
 
-export const PROXY_IDENTITY = z.object({
+const PROXY_IDENTITY = z.object({
   kind: PROXY_KIND,
   /** The member or machine on which the routing feature runs. */
   router: z.string(),
@@ -41,7 +41,7 @@ export const PROXY_IDENTITY = z.object({
 });
 export type ProxyIdentity = Shape<typeof PROXY_IDENTITY>;
 
-export const PROXY_STATUS = PROXY_IDENTITY.extend(PROXY_REPORT.shape).extend({
+const PROXY_STATUS = PROXY_IDENTITY.extend(PROXY_REPORT.shape).extend({
   /** `offline`: its router has stopped reporting, and the other fields are the last known ones. */
   state: z.enum(['ok', 'draining', 'paused', 'failing', 'offline']),
 });

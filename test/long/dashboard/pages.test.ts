@@ -2,6 +2,7 @@
 import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { siteLosses } from '../../../src/core/explain/site-loss.ts';
+import { emptyStatus } from '../../../src/features/backup/report.ts';
 import {
   chromiumMissing,
   DESKTOP,
@@ -14,7 +15,7 @@ import {
   PHONE,
 } from '../../support/browser.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
-import { MARKUP, mockUser, serveMock, withFeatures } from '../../support/mock-dashboard.ts';
+import { MARKUP, mockUser, NO_ALERTS, NO_FINDINGS, serveMock, withFeatures } from '../../support/mock-dashboard.ts';
 
 const USERS = [mockUser('alice', 'operator', 'secret')];
 
@@ -95,6 +96,10 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     const { page } = await visit(cluster);
     const startedAt = new Date().toISOString();
     const alert = {
+      id: '1',
+      alert: 'no_primary',
+      member: '',
+      is_silenced: false,
       severity: 'critical',
       title: 'No primary',
       summary: 'No member accepts writes.',
@@ -103,14 +108,16 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
       started_at: startedAt,
     };
     const finding = {
+      id: 'slot-abandoned',
+      member: null,
       severity: 'warning',
       summary: 'Slot old_etl retains 14 GB of WAL',
       evidence: ['It has been inactive for 3 days.'],
       fix: 'Drop the slot if its client is gone.',
       commands: [`kornakctl query -c "select pg_drop_replication_slot('old_etl')"`],
     };
-    cluster.routes['GET /kornak/alerts/status'] = () => ({ alerts: [alert], pending: [] });
-    cluster.routes['GET /kornak/monitor/doctor'] = () => ({ findings: [finding], skipped: [] });
+    cluster.routes['GET /kornak/alerts/status'] = () => ({ ...NO_ALERTS, alerts: [alert] });
+    cluster.routes['GET /kornak/monitor/doctor'] = () => ({ ...NO_FINDINGS, findings: [finding] });
     delete cluster.routes['GET /kornak/backup/status'];
     cluster.leader = undefined;
     Object.assign(cluster.members.pg1, { answers: false, hasKey: false });
@@ -132,9 +139,9 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
 
   test('explain what is missing when nothing else is configured', async () => {
     const cluster = new MockCluster();
-    cluster.routes['GET /kornak/backup/status'] = () => ({ configured: false });
+    cluster.routes['GET /kornak/backup/status'] = () => emptyStatus('pg1');
     cluster.routes['GET /kornak/routing/status'] = () => ({ proxies: [] });
-    cluster.routes['GET /kornak/alerts/status'] = () => ({ alerts: [], pending: [] });
+    cluster.routes['GET /kornak/alerts/status'] = () => NO_ALERTS;
     cluster.members.pg3.upstream = 'pg2';
     const { page } = await visit(cluster, []);
     await page.getByText('No proxies are registered').waitFor();
@@ -149,8 +156,14 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
 
   test('explain a slow database, and warn before a waiting commit is released', async () => {
     const cluster = withFeatures(new MockCluster());
-    const held = { title: 'No primary', summary: 'No member accepts writes.', held_by: { kind: 'switchover' } };
-    cluster.routes['GET /kornak/alerts/status'] = () => ({ alerts: [], pending: [held] });
+    const held = {
+      alert: 'no_primary',
+      member: '',
+      title: 'No primary',
+      summary: 'No member accepts writes.',
+      held_by: { operation: '1', kind: 'switchover' },
+    };
+    cluster.routes['GET /kornak/alerts/status'] = () => ({ ...NO_ALERTS, pending: [held] });
     const { page } = await visit(cluster);
     await page.getByText('held during switchover').waitFor();
     await page.getByText('The cluster is healthy').waitFor();

@@ -15,7 +15,11 @@ test.each([
 ])('the dashboard at %s of a member whose API is on %s gets a link: %s', async (url, apiHost, isLinked) => {
   const [cluster, hub] = [new MockCluster(), new Hub()];
   cluster.members.pg2.data = { api_url: `http://${apiHost}:8008/patroni` };
-  cluster.routes['GET /kornak/dashboard/status'] = (call) => ({ url: call.url.includes('pg2') ? url : null });
+  cluster.routes['GET /kornak/dashboard/status'] = (call) => ({
+    url: call.url.includes('pg2') ? url : null,
+    login_required: false,
+    problem: null,
+  });
   const mock = cluster.source();
   const callApi = (call: ApiCall) => mock.callApi({ ...call, url: call.url.replace(apiHost, 'pg2.test') });
   const source = { ...mock, callApi };

@@ -41,14 +41,10 @@ export async function membersOf(cluster: string | undefined, session: Session): 
   throw new Refusal(ALERTS_ERRORS.noMemberAnswered({ detail }));
 }
 
-export async function ask<Body>(
-  member: Member,
-  call: Omit<FeatureCall, 'feature'>,
-  session: Session,
-): Promise<Answer<Body>> {
+export async function ask<Body>(member: Member, call: FeatureCall<Body>, session: Session): Promise<Answer<Body>> {
   const { name } = member;
   try {
-    return { member: name, body: await callFeature<Body>(session, member, { ...call, feature: 'alerts' }) };
+    return { member: name, body: await callFeature(session, member, call) };
   } catch (error) {
     if (error instanceof Refusal) return { member: name, problem: error.problem };
     throw error;

@@ -4,6 +4,7 @@ import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import { groupsOf } from '../../health/verdict.ts';
+import { ALERTS_API } from '../api.ts';
 import type { AlertsStatus, AlertStatus, AttemptHistory, PendingStatus, SilenceStatus } from '../status.ts';
 import { ask, membersOf, noAnswer } from './call-members.ts';
 
@@ -19,7 +20,7 @@ export async function list(options: ListOptions, session: Session): Promise<numb
   const { terminal } = session;
   const members = await membersOf(options.cluster, session);
   const answers = await Promise.all(
-    members.map((member) => ask<AlertsStatus>(member, { path: '/status', budgetMs: STATUS_MS }, session)),
+    members.map((member) => ask(member, { ...ALERTS_API.status, budgetMs: STATUS_MS }, session)),
   );
   const statuses = answers.flatMap((answer) => ('body' in answer ? [answer.body] : []));
   if (statuses.length === 0) throw noAnswer(answers);

@@ -4,7 +4,8 @@ import type { FeatureCall } from '../../../client/feature-client.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { AlertsStatus, SilenceStatus, TestResponse, TestResult } from '../status.ts';
+import { ALERTS_API } from '../api.ts';
+import type { AlertsStatus, TestResponse, TestResult } from '../status.ts';
 import { type Answer, ask, membersOf, noAnswer } from './call-members.ts';
 import { silenceLine } from './list.ts';
 
@@ -32,9 +33,9 @@ const STATUS_MS = 8_000;
 export async function test({ cluster, channel, member, json }: TestOptions, session: Session): Promise<number> {
   const members = (await membersOf(cluster, session)).filter(({ name }) => name === (member ?? name));
   if (members.length === 0) throw new Refusal(ALERTS_ERRORS.noSuchMember({ name: member ?? '' }));
-  const call = { method: 'POST', path: '/test', body: { channel }, budgetMs: TEST_MS } as const;
+  const call = { ...ALERTS_API.test, body: { channel }, budgetMs: TEST_MS };
   session.terminal.progress('sending test notifications');
-  const answers = await Promise.all(members.map((each) => ask<TestResponse>(each, call, session)));
+  const answers = await Promise.all(members.map((each) => ask(each, call, session)));
   session.terminal.progress(undefined);
   if (answers.every((answer) => 'problem' in answer))
     throw noAnswer(answers.some(lacksChannel) ? answers.filter(lacksChannel) : answers);
@@ -72,32 +73,28 @@ function resultLine({ member, channel, target, duration_ms: ms, error }: MemberR
 export async function silence(alert: string, options: SilenceOptions, session: Session): Promise<number> {
   const { member, reason } = options;
   const body = { alert, member, reason, seconds: options.for / 1000 };
-  const created = await change<SilenceStatus>({ method: 'POST', path: '/silences', body }, options, session);
+  const created = await change({ ...ALERTS_API.silence, body }, options, session);
   session.terminal.out(silenceLine(created));
   return 0;
 }
 
 export async function unsilence(id: string, options: ClusterOption, session: Session): Promise<number> {
-  await change({ method: 'DELETE', path: `/silences/${encodeURIComponent(id)}` }, options, session);
+  await change({ ...ALERTS_API.endSilence, params: { id } }, options, session);
   session.terminal.out(oneLine(`Silence ${id} has ended`));
   return 0;
 }
 
 export async function forget(member: string, options: ClusterOption, session: Session): Promise<number> {
-  await change({ method: 'POST', path: '/forget', body: { member } }, options, session);
+  await change({ ...ALERTS_API.forget, body: { member } }, options, session);
   session.terminal.out(oneLine(`Member ${member} is no longer expected; its alerts will be resolved`));
   return 0;
 }
 
 /** Sends the change once, to the first member that answers a read. That member passes it on. */
-async function change<Body>(
-  call: Omit<FeatureCall, 'feature'>,
-  { cluster }: ClusterOption,
-  session: Session,
-): Promise<Body> {
+async function change<Body>(call: FeatureCall<Body>, { cluster }: ClusterOption, session: Session): Promise<Body> {
   const failures: Answer<AlertsStatus>[] = [];
   for (const member of await membersOf(cluster, session)) {
-    const status = await ask<AlertsStatus>(member, { path: '/status', budgetMs: STATUS_MS }, session);
+    const status = await ask(member, { ...ALERTS_API.status, budgetMs: STATUS_MS }, session);
     failures.push(status);
     if ('problem' in status) continue;
     const answer = await ask<Body>(member, call, session);

@@ -4,11 +4,11 @@ import { isLoopback } from '../../../config/values/address.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { DASHBOARD_API } from '../api.ts';
 import { failureOf } from '../failure.ts';
 import type { Hub } from '../hub.ts';
 import type { Report, Reports } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
-import type { DashboardStatus } from '../status.ts';
 import type { ClusterMonitor } from './cluster-monitor.ts';
 import { REPORT_READERS } from './report-readers.ts';
 
@@ -115,8 +115,8 @@ export class ReportPoller {
   }
 
   async #peerOf(member: Member): Promise<readonly { readonly name: string; readonly url: string }[]> {
-    const call = { feature: 'dashboard', path: '/status' } as const;
-    const { url } = (await callFeature<DashboardStatus>(this.#source, member, call).catch(() => undefined)) ?? {};
+    const call = DASHBOARD_API.status;
+    const { url } = (await callFeature(this.#source, member, call).catch(() => undefined)) ?? {};
     if (typeof url !== 'string' || !/^https?:\/\//.test(url) || !URL.canParse(url)) return [];
     // The loopback address of another host would lead the browser to its own machine.
     return isLoopbackUrl(url) && !isLoopbackUrl(member.data.apiUrl ?? '') ? [] : [{ name: member.name, url }];

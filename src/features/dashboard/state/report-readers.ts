@@ -2,14 +2,18 @@
 import { callFeature } from '../../../client/feature-client.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { masked } from '../../../core/settings/mask.ts';
+import { ALERTS_API } from '../../alerts/api.ts';
 import type { AlertsStatus, PendingStatus } from '../../alerts/status.ts';
+import { BACKUP_API } from '../../backup/api.ts';
 import { gapToText } from '../../backup/archive/coverage.ts';
 import type { BackupListing, BackupStatus, RunRecord } from '../../backup/status.ts';
 import { runbookReference } from '../../health/catalog.ts';
 import { type Group, groupsOf, keyOf } from '../../health/verdict.ts';
+import { MONITOR_API } from '../../monitor/api.ts';
 import { type DoctorReport, subjectOf } from '../../monitor/doctor/report.ts';
 import { requestStatus } from '../../probe/request.ts';
-import type { ProxyStatus, RoutingStatus } from '../../routing/status.ts';
+import { ROUTING_API } from '../../routing/api.ts';
+import type { ProxyStatus } from '../../routing/status.ts';
 import type { Backups, Issue, Proxy, Reports, TimelineEntry } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
 import { shownAvailability } from './availability.ts';
@@ -28,28 +32,18 @@ const PROXY_NAMES = { haproxy: 'HAProxy', pgbouncer: 'PgBouncer' } as const;
 
 export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } = {
   async alerts(source, member) {
-    return alertsOf(await callFeature<AlertsStatus>(source, member, { feature: 'alerts', path: '/status' }));
+    return alertsOf(await callFeature(source, member, ALERTS_API.status));
   },
   async findings(source, member) {
-    return findingsOf(
-      await callFeature<DoctorReport>(source, member, { feature: 'monitor', path: '/doctor', budgetMs: DOCTOR_MS }),
-    );
+    return findingsOf(await callFeature(source, member, { ...MONITOR_API.doctor, budgetMs: DOCTOR_MS }));
   },
   async quorum(source, member) {
-    const { etcd } = await callFeature<Pick<DoctorReport, 'etcd'>>(source, member, {
-      feature: 'monitor',
-      path: '/sites',
-      budgetMs: DOCTOR_MS,
-    });
+    const { etcd } = await callFeature(source, member, { ...MONITOR_API.sites, budgetMs: DOCTOR_MS });
     return etcd && { size: etcd.size, healthy: etcd.healthy, dependsOn: etcd.depends_on };
   },
   async sites(source, member) {
     if (member.data.site === undefined) return undefined;
-    const { sites = [] } = await callFeature<Pick<DoctorReport, 'sites'>>(source, member, {
-      feature: 'monitor',
-      path: '/sites',
-      budgetMs: DOCTOR_MS,
-    });
+    const { sites = [] } = await callFeature(source, member, { ...MONITOR_API.sites, budgetMs: DOCTOR_MS });
     if (sites.length === 0) return undefined;
     return sites.map((loss) => ({
       site: loss.site,
@@ -65,13 +59,13 @@ export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } 
     return status === 'off' ? undefined : shownAvailability(status, Date.now());
   },
   async proxies(source, member) {
-    const { proxies } = await callFeature<RoutingStatus>(source, member, { feature: 'routing', path: '/status' });
+    const { proxies } = await callFeature(source, member, ROUTING_API.status);
     const hosts = [...new Set(proxies.map(({ router }) => router))].toSorted();
     const onHost = (host: string) => ({ host, proxies: proxies.filter(({ router }) => router === host).map(proxyOf) });
     return hosts.length === 0 ? undefined : hosts.map(onHost);
   },
   async backups(source, member, events) {
-    const status = await callFeature<BackupStatus>(source, member, { feature: 'backup', path: '/status' });
+    const status = await callFeature(source, member, BACKUP_API.status);
     return status.configured ? backupsOf(status, events, Date.now()) : undefined;
   },
 };
@@ -107,7 +101,7 @@ function alertsOf({ alerts, pending, channels }: AlertsStatus): readonly Issue[]
 }
 
 /** An alert that planned work holds back is shown, but does not count as a problem. */
-function heldIssue({ alert, title, member, summary, held_by: holder }: PendingStatus): readonly Issue[] {
+function heldIssue({ alert, title = alert, member, summary, held_by: holder }: PendingStatus): readonly Issue[] {
   if (holder === undefined) return [];
   return [
     {

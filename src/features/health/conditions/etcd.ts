@@ -1,4 +1,6 @@
 // etcd: quorum, latency, quota and compaction.
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { shellCommand } from '../../../system/shell-quote.ts';
 import { type Conditions, lostMachine, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
@@ -191,12 +193,13 @@ function memberCount(endpoints: readonly EndpointHealth[]): number {
   return new Set(endpoints.map(({ member_id: id, url }) => id ?? url)).size;
 }
 
-export interface EtcdQuorum {
-  readonly size: number;
-  readonly healthy: number;
+export const ETCD_QUORUM = z.object({
+  size: z.number(),
+  healthy: z.number(),
   /** The members with whose machine etcd would lose its quorum. */
-  readonly depends_on: readonly string[];
-}
+  depends_on: z.array(z.string()),
+});
+export type EtcdQuorum = Shape<typeof ETCD_QUORUM>;
 
 /** Undefined without a quorum, and if a proxy hides etcd's members. A machine that runs the whole cluster does not count. */
 export function etcdQuorum(snapshot: Snapshot): EtcdQuorum | undefined {

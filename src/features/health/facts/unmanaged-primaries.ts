@@ -5,11 +5,7 @@ import { hostPortText } from '../../../config/values/address.ts';
 import { withConnection } from '../../../postgres/sql/sql-connection.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
-
-export interface UnmanagedPrimary {
-  readonly member: string;
-  readonly address: string;
-}
+import type { UnmanagedPrimary } from './inspection.ts';
 
 type Context = Pick<FeatureContext, 'name' | 'scope' | 'cluster' | 'callApi' | 'clock'>;
 

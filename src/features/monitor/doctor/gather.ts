@@ -9,15 +9,15 @@ import { keysFor } from '../../../core/layout/keys.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import type { BackupStatus } from '../../backup/status.ts';
+import { BACKUP_API } from '../../backup/api.ts';
 import { EtcdProbe } from '../../health/etcd/etcd-probe.ts';
-import type { Inspection } from '../../health/facts/inspection.ts';
 import { type ServedCertificate, servedCertificates } from '../../health/facts/served-certificate.ts';
 import { sharedSettings } from '../../health/shared-settings.ts';
 import { type MemberSnapshot, OLDER, type Skipped, type Snapshot } from '../../health/snapshot.ts';
 import { requestStatus } from '../../probe/request.ts';
 import { errorText } from '../../query.ts';
-import type { RoutingStatus } from '../../routing/status.ts';
+import { ROUTING_API } from '../../routing/api.ts';
+import { MONITOR_API } from '../api.ts';
 import { explanationFrom } from './documents.ts';
 import { hasSetupEtcd, servicePlaces } from './other-services.ts';
 
@@ -54,8 +54,8 @@ export async function gatherSnapshot(
   const [{ etcd, served }, members, routing, backup, certificates, hasEtcd, clientProbe] = await Promise.all([
     fromEtcd,
     Promise.all(found.members.map((member) => examineMember(member, run))),
-    featureStatus<RoutingStatus>('routing', found, run),
-    featureStatus<BackupStatus>('backup', found, run),
+    featureStatus(ROUTING_API.status, found, run),
+    featureStatus(BACKUP_API.status, found, run),
     servedCertificates(
       found.members.map(({ name, data }) => [name, data.apiUrl ?? '']),
       SHARES.document * timeoutMs,
@@ -159,12 +159,12 @@ async function inspect(
   member: Member,
   run: Run,
 ): Promise<Partial<Pick<MemberSnapshot, 'inspection' | 'clock'>> & { why?: string }> {
-  const ask = <Body>(path: string, budgetMs: number) =>
-    callFeature<Body>(run.access, member, { feature: 'monitor', path, budgetMs });
+  const ask = <Body>(call: FeatureCall<Body>, budgetMs: number) =>
+    callFeature(run.access, member, { ...call, budgetMs });
   try {
-    const inspection = await ask<Inspection>('/inspection', run.leftMs());
+    const inspection = await ask(MONITOR_API.inspection, run.leftMs());
     const sentMs = Date.now();
-    const reading = await ask<{ clock_ms: number }>('/clock', Math.min(CLOCK_MS, run.leftMs())).catch(() => undefined);
+    const reading = await ask(MONITOR_API.clock, Math.min(CLOCK_MS, run.leftMs())).catch(() => undefined);
     return { inspection, clock: reading && { minMs: reading.clock_ms - Date.now(), maxMs: reading.clock_ms - sentMs } };
   } catch (error) {
     return { why: isUnsupported(error) ? OLDER : errorText(error) };
@@ -173,13 +173,13 @@ async function inspect(
 
 /** Prefers the leader's answer, because only the primary knows the state of archiving. */
 async function featureStatus<Status>(
-  feature: FeatureCall['feature'],
+  call: FeatureCall<Status>,
   { members, leader }: FoundMembers,
   run: Run,
 ): Promise<Status | undefined> {
   const asked = members.toSorted((a, b) => Number(b.name === leader) - Number(a.name === leader)).slice(0, 3);
   const answers = asked.map((member) =>
-    callFeature<Status>(run.access, member, { feature, path: '/status', budgetMs: run.leftMs() }).then(
+    callFeature(run.access, member, { ...call, budgetMs: run.leftMs() }).then(
       (status) => ({ status }),
       (error: unknown) => ({ error }),
     ),
@@ -191,7 +191,7 @@ async function featureStatus<Status>(
     if (!isUnsupported(answer.error)) errors.push(answer.error);
   }
   if (errors.length > 0)
-    run.skipped.push({ subject: feature === 'routing' ? 'proxies' : 'backups', reason: errorText(errors[0]) });
+    run.skipped.push({ subject: call.feature === 'routing' ? 'proxies' : 'backups', reason: errorText(errors[0]) });
   return undefined;
 }
 

@@ -3,6 +3,7 @@ import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { isTooManyConnections } from '../../../postgres/sql/sql-connection.ts';
 import type { LocalMember, Query } from '../../feature.ts';
+import { PROBE_NAME } from '../../probe/schema.ts';
 import { DEFAULT_LIMIT, QUERY_SORTS, TABLE_SORTS } from '../choices.ts';
 import { ARCHIVER, RECEIVER, REPLICATION, SLOTS, WAL_END } from '../../health/facts/postgres-facts.ts';
 import type { StatsQuery } from '../requests.ts';
@@ -133,7 +134,7 @@ async function largestDatabasesFirst({ sql }: Server): Promise<readonly string[]
   const rows = await sql(by('pg_database_size'), undefined, OPTIONAL_MS).catch(() =>
     sql(by('pg_stat_get_db_blocks_fetched')),
   );
-  return rows.map(({ datname }) => String(datname));
+  return rows.map(({ datname }) => String(datname)).filter((name) => name !== PROBE_NAME);
 }
 
 /** Reads one database at a time, so that it takes only one of the server's connections. */
