@@ -5,12 +5,13 @@ import { deadlineIn, poll } from '../../system/deadline.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { AdminContext } from './admin-member.ts';
+import { AGENT_ROLES } from './agent-roles.ts';
 import type { RunSql } from './roles/catalog.ts';
 import { type AccessChange, planChange, runSteps } from './roles/change.ts';
 import { shownSteps } from './roles/steps.ts';
 import { MemberRotation, rotationStatus } from './secrets/member-rotation.ts';
 import { readRotation } from './secrets/rotation-file.ts';
-import { type AdminStatus, AGENT_ROLES } from './status.ts';
+import type { AdminStatus } from './status.ts';
 
 const TURN_MS = 25_000;
 const FOLLOW_EVERY_MS = 1_000;

@@ -1,10 +1,8 @@
 // The responses of the admin feature's GET routes. None contains a secret.
 import { z } from 'zod';
 import type { Shape } from '../../client/endpoint.ts';
+import { AGENT_ROLES } from './agent-roles.ts';
 import { HARDWARE } from './hardware.ts';
-
-export const AGENT_ROLES = ['superuser', 'replication', 'rewind'] as const;
-export type AgentRole = (typeof AGENT_ROLES)[number];
 
 export const ROTATION_STATUS = z.object({
   id: z.string(),

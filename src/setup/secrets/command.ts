@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
 import { collect } from '../../ctl/shared-options.ts';
-import { AGENT_ROLES } from '../../features/admin/status.ts';
+import { AGENT_ROLES } from '../../features/admin/agent-roles.ts';
 import { addPlanOptions, type PlanFlags } from '../plan-options.ts';
 import type { RotateFlags } from './rotate.ts';
 

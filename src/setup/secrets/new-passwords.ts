@@ -1,8 +1,9 @@
 // Chooses the roles and the passwords of a new rotation.
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
+import { AGENT_ROLES, type AgentRole } from '../../features/admin/agent-roles.ts';
 import { checkPassword, generatePassword } from '../../features/admin/roles/scram.ts';
 import type { Passwords } from '../../features/admin/secrets/password-edits.ts';
-import { type AdminStatus, AGENT_ROLES, type AgentRole } from '../../features/admin/status.ts';
+import type { AdminStatus } from '../../features/admin/status.ts';
 import { Refusal } from '../../system/refusal.ts';
 
 export type Usernames = AdminStatus['usernames'];

@@ -7,9 +7,10 @@ import { readExisting } from '../../client/read-cluster.ts';
 import type { OperationRequest, RunningOperation } from '../../client/record/operation.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
+import { AGENT_ROLES, type AgentRole } from '../../features/admin/agent-roles.ts';
 import { ADMIN_API } from '../../features/admin/api.ts';
 import type { NewPasswords } from '../../features/admin/secrets/rotation-file.ts';
-import { AGENT_ROLES, type AgentRole, type RotationStatus } from '../../features/admin/status.ts';
+import type { RotationStatus } from '../../features/admin/status.ts';
 import { Refusal } from '../../system/refusal.ts';
 import {
   absentMembers,

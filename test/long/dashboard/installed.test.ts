@@ -1,23 +1,24 @@
 // The charts, the client addresses and Grafana's queries, on the cluster that setup installs.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { InstalledCluster, installedMissing } from '../../../lab/installed/cluster.ts';
 import type { InstalledNode } from '../../../lab/installed/node.ts';
+import { BACKUP_STATUS } from '../../../src/features/backup/status.ts';
 import { History } from '../../../src/features/dashboard/state/history.ts';
 import { COUNTERS } from '../../../src/features/dashboard/status.ts';
 import { SESSION_LIST } from '../../../src/features/monitor/sessions/sessions.ts';
 import { launch } from '../../../src/local/process/launch.ts';
 import { HAS_PGBACKREST } from '../../support/backups.ts';
 import { until } from '../../support/kornak-cluster.ts';
-import { HAS_PROMETHEUS, queriesOf, scratchDirectory } from '../../support/prometheus.ts';
+import { HAS_PROMETHEUS, queriesOf } from '../../support/prometheus.ts';
 
 describe.skipIf(installedMissing() ?? !(HAS_PROMETHEUS && HAS_PGBACKREST))('the installed cluster', () => {
   let cluster: InstalledCluster;
 
   beforeAll(async () => {
     cluster = await InstalledCluster.create(
-      'alerts: { enabled: true }\nbackup: { repository: { path: /var/lib/postgresql/backups } }',
+      'alerts: { enabled: true }\nbackup: { prefer_replica: false, repository: { path: /var/lib/postgresql/backups } }',
     );
   });
   afterAll(() => cluster?.remove());
@@ -92,20 +93,22 @@ describe.skipIf(installedMissing() ?? !(HAS_PROMETHEUS && HAS_PGBACKREST))('the 
   });
 
   test('every Grafana query for backups, proxies and the probe returns data', async () => {
-    const [primary, dir] = [await cluster.primary(), scratchDirectory()];
-    await primary.run(`kornakctl monitoring generate /root/monitoring --no-exporter --ca-file ${cluster.caFile}`);
-    const generated = (file: string): Promise<string> => primary.run(`cat /root/monitoring/${file}`);
-    const config = (await generated('prometheus.yml')).replace('scrape_interval: 30s', 'scrape_interval: 5s');
-    writeFileSync(join(dir, 'prometheus.yml'), config);
+    const [primary, dir] = [await cluster.primary(), join(cluster.dir, 'monitoring')];
+    await primary.run(`kornakctl monitoring generate monitoring --no-exporter --ca-file ${cluster.caFile}`);
     startOnApp(
       'prometheus',
       `--config.file=${dir}/prometheus.yml`,
       `--storage.tsdb.path=${dir}/tsdb`,
       '--web.listen-address=127.0.0.1:9090',
     );
-    for (const action of ['create', 'drill']) await primary.run(`kornakctl backup ${action} --member ${primary.name}`);
+    await until(
+      'the first backup is complete',
+      async () => BACKUP_STATUS.parse(await feature(primary, 'backup/status')).last_backup !== null,
+      45_000,
+    );
+    await primary.run(`kornakctl backup drill --member ${primary.name}`);
     for (const name of ['clients', 'backups'])
-      for (const expr of queriesOf(await generated(`dashboards/kornak-${name}.json`), 'shop')) {
+      for (const expr of queriesOf(readFileSync(join(dir, `dashboards/kornak-${name}.json`), 'utf8'), 'shop')) {
         const url = `http://127.0.0.1:9090/api/v1/query?query=${encodeURIComponent(expr)}`;
         await until(expr, async () => /"value":\[[\d.]+,"\d/.test(JSON.stringify(await get(url))), 45_000);
       }

@@ -2,7 +2,18 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { mismatchesOf, type RecordedResponse } from '../../support/feature-responses.ts';
 
-test.each(['0.2.0', '0.3.0'])('the schemas of the feature routes accept the responses of release %s', async (version) => {
-  const text = readFileSync(new URL(`../../fixtures/release-${version}/responses.jsonl`, import.meta.url), 'utf8');
-  expect(await mismatchesOf(text.trim().split('\n').map((line) => JSON.parse(line) as RecordedResponse))).toEqual([]);
-}, 60_000);
+test.each(['0.2.0', '0.3.0'])(
+  'the schemas of the feature routes accept the responses of release %s',
+  async (version) => {
+    const text = readFileSync(new URL(`../../fixtures/release-${version}/responses.jsonl`, import.meta.url), 'utf8');
+    expect(
+      await mismatchesOf(
+        text
+          .trim()
+          .split('\n')
+          .map((line) => JSON.parse(line) as RecordedResponse),
+      ),
+    ).toEqual([]);
+  },
+  60_000,
+);

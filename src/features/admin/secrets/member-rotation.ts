@@ -9,12 +9,13 @@ import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import { type AdminContext, readMemberFiles } from '../admin-member.ts';
+import { AGENT_ROLES } from '../agent-roles.ts';
 import { replaceFiles } from '../replace-files.ts';
 import type { RunSql } from '../roles/catalog.ts';
 import { runSteps } from '../roles/change.ts';
 import { checkPassword, isVerifierOf, scramVerifier } from '../roles/scram.ts';
 import { passwordClause } from '../roles/steps.ts';
-import { AGENT_ROLES, type RotationStatus } from '../status.ts';
+import type { RotationStatus } from '../status.ts';
 import { passwordEdits, type Passwords } from './password-edits.ts';
 import { type NewPasswords, readRotation, rotationPath, type RotationRecord } from './rotation-file.ts';
 

@@ -11,8 +11,8 @@ import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { ValidFiles } from '../admin-member.ts';
+import { AGENT_ROLES, type AgentRole } from '../agent-roles.ts';
 import { whyNotReplaceable } from '../replace-files.ts';
-import { AGENT_ROLES, type AgentRole } from '../status.ts';
 
 export type Passwords = Readonly<Partial<Record<AgentRole, string>>>;
 

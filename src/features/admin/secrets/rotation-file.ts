@@ -5,7 +5,7 @@ import { recordFromJson } from '../../../core/layout/fields.ts';
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readIfPresent } from '../../../system/write-file.ts';
-import { AGENT_ROLES } from '../status.ts';
+import { AGENT_ROLES } from '../agent-roles.ts';
 
 export const NEW_PASSWORDS = z.object({
   version: z.literal(1),

@@ -5,7 +5,7 @@ import type { LocalConfig } from '../../../config/local-config.ts';
 import { isWildcard } from '../../../config/values/address.ts';
 import { parameterText } from '../../../core/settings/parameter-text.ts';
 import type { AdminContext } from '../admin-member.ts';
-import { AGENT_ROLES } from '../status.ts';
+import { AGENT_ROLES } from '../agent-roles.ts';
 import type { TlsServer } from './served.ts';
 
 export interface Slot {
