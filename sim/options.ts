@@ -12,6 +12,7 @@ export type GrayFault =
   | 'standby-disks-stall'
   | 'primary-loses-wal'
   | 'all-lose-wal';
+
 export type DamageKind = 'backend' | 'postmaster' | 'outage' | 'standby' | 'promotion';
 
 export interface SiteOptions {

@@ -131,6 +131,7 @@ function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
   if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
   const placed = withGrayLinks(seed >= FIRST_SEED_WITH_SITES ? withSites(chosen) : chosen);
+  // One seed of nineteen has damaged WAL instead of the other faults.
   if (seed % 19 === 12) return withDefaultLease(withDamagedWal(chosen));
   return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(withRestores(placed))))));
 }

@@ -113,6 +113,8 @@ const STRIKES: Readonly<Record<DamageKind, (scene: Scene) => void>> = {
       files.damageAtPromotion = () => {
         for (const each of disks) each.files.damageAtPromotion = undefined;
         if (member !== leader) damage(scene, member, true);
+        // A standby beyond the fork cannot follow the new timeline.
+        for (const sender of member.host.server?.senders.slice() ?? []) sender.closeSender();
       };
     cluster.crash(leader);
     bootWithin(scene, leader, LATE_MS);

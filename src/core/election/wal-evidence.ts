@@ -27,8 +27,9 @@ export function highest(positions: readonly (WalPosition | undefined)[]): WalPos
 }
 
 /** The last position recorded as confirmed by the synchronous standbys. Without damage, no winner of an election is behind it. */
-export function confirmedPosition({ last, term, sync }: ClusterView): WalPosition | undefined {
-  if (sync.value.leader === undefined) return undefined;
+export function confirmedPosition({ last, term, sync, initialize }: ClusterView): WalPosition | undefined {
+  // /initialize is written again after a pg_upgrade by hand, which starts at timeline 1.
+  if (sync.value.leader === undefined || initialize.revision > Math.max(last.revision, term.revision)) return undefined;
   return last.value?.term === term.revision ? last.value.confirmed : term.value?.wal?.confirmed;
 }
 

@@ -28,8 +28,9 @@ export class AheadWatch {
   readonly #onFound: () => void;
   #isAhead: boolean | undefined;
   #dueMs = 0;
-  /** The replay position at which unreadable WAL was last examined. */
-  #examinedLsn: bigint | undefined;
+  /** The status for which the local WAL was last examined. */
+  #examined: StandbyStatus | undefined;
+  #waiting: { readonly lsn: bigint; readonly sinceMs: number } | undefined;
 
   constructor(options: PostgresOptions, onFound: () => void) {
     this.#options = options;
@@ -61,9 +62,18 @@ export class AheadWatch {
       return trouble;
     }
     const isDamaged = trouble?.kind === 'walDamaged';
-    if (!this.isAhead && (isDamaged || seemsAhead(status, trouble)))
-      void this.#run(() => this.#check(status, data.control.systemId, isDamaged));
-    return isDamaged && this.#examinedLsn !== status.replayedLsn ? undefined : trouble;
+    const isUnexamined = (this.#isStuck(status) || isDamaged) && !isSamePlace(this.#examined, status);
+    if (!this.isAhead && (isUnexamined || seemsAhead(status, trouble)))
+      void this.#run(() => this.#check(status, data.control.systemId, isUnexamined));
+    return isDamaged && this.#examined?.replayedLsn !== status.replayedLsn ? undefined : trouble;
+  }
+
+  /** Replay has stayed before received WAL without a known reason. Whatever it reads there may look like a partly received record. */
+  #isStuck({ replayedLsn, receivedLsn, replayStall, upstream }: StandbyStatus): boolean {
+    const nowMs = this.#options.clock.bootMs();
+    if (replayedLsn >= receivedLsn || replayStall !== undefined || upstream === undefined) this.#waiting = undefined;
+    else if (this.#waiting?.lsn !== replayedLsn) this.#waiting = { lsn: replayedLsn, sinceMs: nowMs };
+    return nowMs - (this.#waiting?.sinceMs ?? nowMs) >= PAUSE_MS;
   }
 
   async #run(work: () => Promise<void>): Promise<void> {
@@ -76,21 +86,25 @@ export class AheadWatch {
     this.#dueMs = clock.bootMs() + PAUSE_MS;
   }
 
-  async #check(standby: StandbyStatus, systemId: string, isDamaged: boolean): Promise<void> {
+  async #check(standby: StandbyStatus, systemId: string, readsWal: boolean): Promise<void> {
     const options = this.#options;
     const deadline = deadlineIn(options.clock, CHECK_MS);
     try {
       this.#isAhead =
-        (isDamaged && (await wasOverwritten(options, standby, deadline))) ||
+        (readsWal && (await wasOverwritten(options, standby, deadline))) ||
         (await isPrimaryBehind(options, standby, systemId, deadline));
     } finally {
-      if (isDamaged) this.#examinedLsn = standby.replayedLsn;
+      if (readsWal) this.#examined = standby;
     }
     if (!this.#isAhead) return;
     this.#onFound();
     const text = `${FORMAT} ${standby.timeline} ${lsnToText(standby.replayedLsn)}\n`;
     await writeFileIfChanged({ path: this.#marker, mode: 0o600, owner: options.runAs }, text);
   }
+}
+
+function isSamePlace(before: StandbyStatus | undefined, now: StandbyStatus): boolean {
+  return before?.replayedLsn === now.replayedLsn && before.receivedLsn === now.receivedLsn;
 }
 
 /** Not a proof: a sender that has just started also reports a low position. */
@@ -132,5 +146,11 @@ async function wasOverwritten(
   const first = await readableWal({ dataDir, timeline, from, until: lsn(from + 1n) }, deadline);
   // The reader skips the rest of a record from the previous segment, which may be the last one that was replayed.
   if (first.lsn > replayedLsn) return false;
-  return (await readableWal({ dataDir, timeline, from, until: replayedLsn }, deadline)).lsn > replayedLsn;
+  const {
+    lsn: end,
+    nextEndLsn = end,
+    isNextEndCertain = false,
+  } = await readableWal({ dataDir, timeline, from, until: replayedLsn }, deadline);
+  // Replay stops the WAL receiver at the first error, so a long record may never arrive in full.
+  return end > replayedLsn || (from < end && end < replayedLsn && isNextEndCertain && nextEndLsn > replayedLsn);
 }

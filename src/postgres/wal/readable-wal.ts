@@ -1,4 +1,4 @@
-import { open, readdir } from 'node:fs/promises';
+import { type FileHandle, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PAGE_BYTES, RecordReader } from './record-reader.ts';
 import type { Lsn } from '../../core/model/lsn.ts';
@@ -20,8 +20,12 @@ export interface WalScan {
   readonly systemId?: string;
 }
 
-/** Finds where recovery from pg_wal would end. Throws on an I/O error and at the deadline, because neither shows that. */
-export async function readableWal(scan: WalScan, deadline: Deadline): Promise<ReadableWal> {
+interface ScannedWal extends ReadableWal {
+  readonly isNextEndCertain?: boolean;
+}
+
+/** Finds where recovery from pg_wal would end. Throws at the deadline, and if a segment cannot be opened. */
+export async function readableWal(scan: WalScan, deadline: Deadline): Promise<ScannedWal> {
   const { dataDir, timeline, from, until } = scan;
   const walDir = join(dataDir, 'pg_wal');
   const segmentBytes = await segmentSize(walDir);
@@ -39,7 +43,7 @@ export async function readableWal(scan: WalScan, deadline: Deadline): Promise<Re
       .map((each) => segmentName(each, reader.pageAt, segmentBytes))
       .findLast((each) => names.has(each));
     if (name === undefined || !(await readSegment(join(walDir, name), segmentBytes, reader, deadline)))
-      return { timeline, lsn: reader.end, nextEndLsn: reader.nextEndLsn };
+      return { timeline, lsn: reader.end, nextEndLsn: reader.nextEndLsn, isNextEndCertain: reader.isNextEndCertain };
   }
 }
 
@@ -51,7 +55,7 @@ async function readSegment(path: string, bytes: bigint, reader: RecordReader, de
   try {
     while (reader.pageAt < end) {
       if (isOver(deadline)) throw new Error(`reading ${path} timed out or was cancelled`);
-      const { bytesRead } = await file.read({ buffer, position: Number(reader.pageAt % bytes) });
+      const bytesRead = await readChunk(file, buffer, Number(reader.pageAt % bytes));
       if (bytesRead < PAGE_BYTES || !readPages(buffer.subarray(0, bytesRead), reader, end)) return false;
     }
     return true;
@@ -65,4 +69,14 @@ function readPages(pages: Buffer, reader: RecordReader, end: bigint): boolean {
   for (let at = 0; at + PAGE_BYTES <= pages.length && reader.pageAt < end; at += PAGE_BYTES)
     if (!reader.read(pages.subarray(at, at + PAGE_BYTES))) return false;
   return true;
+}
+
+/** Recovery treats a page that the disk cannot read as the end of the WAL. A bad page must not hide those before it. */
+async function readChunk(file: FileHandle, buffer: Buffer, position: number): Promise<number> {
+  try {
+    return (await file.read({ buffer, position })).bytesRead;
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error && error.code === 'EIO')) throw error;
+    return buffer.length > PAGE_BYTES ? readChunk(file, buffer.subarray(0, PAGE_BYTES), position) : 0;
+  }
 }

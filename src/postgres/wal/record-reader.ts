@@ -59,6 +59,12 @@ export class RecordReader {
     return record === undefined ? this.end : endOf(record.at, BigInt(record.bytes), this.#layout.segmentBytes);
   }
 
+  /** The header of a later page agrees with the length of the first unreadable record. */
+  get isNextEndCertain(): boolean {
+    const record = this.#record;
+    return record !== undefined && Number(record.at % BigInt(PAGE_BYTES)) + record.taken > PAGE_BYTES;
+  }
+
   /** Returns whether reading continues with another page. */
   read(page: Buffer): boolean {
     let offset = this.#isValid(page) ? this.#firstOffset(page) : undefined;

@@ -121,4 +121,23 @@ describe.skipIf(hardwareMissing() !== undefined).each(['on', 'quorum'] as const)
     expect((await healthy()).primary.name).toBe(primary.name);
     expect(await setAside(primary)).toBe(before);
   });
+
+  test.runIf(mode === 'on')(
+    'with restart_after_crash on, standbys that are ahead keep their rows until a reinit',
+    async () => {
+      const it = await healthy();
+      const { cluster, primary, standby, third } = it;
+      await primary.sql('alter system set restart_after_crash = on');
+      await primary.sql('select pg_reload_conf()');
+      await flipBit(primary, await recordBefore('ahead', it));
+      await crashBackend(primary);
+      for (const { name } of [standby, third])
+        await until(`${name} is ahead`, async () => (await cluster.storeValue(`members/${name}`))?.includes('"ahead"'));
+      await expectEverywhere('ahead', [standby, third]);
+      for (const member of [standby, third])
+        expect((await member.api('/reinitialize', { method: 'POST', body: { force: true } })).status).toBe(200);
+      await until('the data is set aside', async () => !(await cluster.storeDump()).includes('"ahead"'));
+      await healthy();
+    },
+  );
 });

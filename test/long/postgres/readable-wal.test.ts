@@ -9,7 +9,7 @@ import { lacksRecord } from '../../../src/core/election/wal-evidence.ts';
 
 const SEGMENT = 16n * 1024n * 1024n;
 const settings = { ...SETTINGS, exitsAfterCrash: true };
-const WAIT = { timeout: 30_000 };
+const WAIT = { timeout: 20_000 };
 
 /** Commits a record of this size, and returns its end. */
 async function write(member: PostgresMember, bytes: number): Promise<Lsn> {
@@ -89,19 +89,22 @@ describe.each([15, 18])('readable WAL on PostgreSQL %i', (version) => {
   check.each([
     ['is still behind', 100],
     ['has overtaken it', 500_000],
+    ['has overtaken it with a long record', 8_000_000],
   ])('a standby notices a primary that went backwards and %s', async (_, bytes) => {
     const [a, b] = await startPair();
     const end = await write(a, 200_000);
     await expect.poll(async () => (await b.standbyStatus()).replayedLsn, WAIT).toBeGreaterThan(end);
     await a.server.kill(5_000);
     await flip(a, (end - 200n) | 63n);
+    await b.done({ kind: 'cutOff', settings });
     await a.done({
       kind: 'startPrimary',
       settings: { ...settings, parameters: { ...settings.parameters, restart_after_crash: 'on' } },
     });
     expect(await a.sql('SHOW restart_after_crash')).toEqual([{ restart_after_crash: 'on' }]);
     await write(a, bytes);
-    await expect.poll(async () => (await b.observe()).isAheadOfPrimary, WAIT).toBe(true);
+    await b.done({ kind: 'follow', follow: a.asTarget(undefined), settings });
+    await expect.poll(() => b.observe(), WAIT).toMatchObject({ isAheadOfPrimary: true });
     await b.server.kill(5_000);
     await expect
       .poll(async () => {
