@@ -6,7 +6,7 @@ import type { LogicalSlotWork } from '../core/model/logical-slot.ts';
 import type { ServerTrouble } from '../core/model/healing.ts';
 import type { RemoteServer, RemoteState } from '../core/model/inspection.ts';
 import type { LocalPostgres, PostmasterId, SqlStatus, Upstream } from '../core/model/local-postgres.ts';
-import { type Lsn, lsnFromText } from '../core/model/lsn.ts';
+import type { Lsn } from '../core/model/lsn.ts';
 import { type Seen, seen, unknown } from '../core/model/seen.ts';
 import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
@@ -260,13 +260,7 @@ export class LocalServer implements Postgres {
     const deadline = deadlineIn(this.#options.clock, budgetMs);
     const postmaster = this.#postmaster.find();
     if (postmaster === undefined) return undefined;
-    try {
-      const connection = this.#reader.sql(postmaster);
-      const text = 'SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn()::text END AS lsn';
-      return lsnFromText((await connection.value(text, 'lsn', deadline)) ?? '');
-    } catch {
-      return undefined;
-    }
+    return this.#reader.flushLsn(postmaster, deadline);
   }
 
   inspect(address: Upstream, budgetMs: number): Promise<RemoteServer> {

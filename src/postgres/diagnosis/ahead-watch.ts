@@ -61,10 +61,18 @@ export class AheadWatch {
       if (this.isAhead) void this.#run(() => this.clear());
       return trouble;
     }
+    return this.#considerStandby(status, data.control.systemId, trouble);
+  }
+
+  #considerStandby(
+    status: StandbyStatus,
+    systemId: string,
+    trouble: ServerTrouble | undefined,
+  ): ServerTrouble | undefined {
     const isDamaged = trouble?.kind === 'walDamaged';
     const isUnexamined = (this.#isStuck(status) || isDamaged) && !isSamePlace(this.#examined, status);
     if (!this.isAhead && (isUnexamined || seemsAhead(status, trouble)))
-      void this.#run(() => this.#check(status, data.control.systemId, isUnexamined));
+      void this.#run(() => this.#check(status, systemId, isUnexamined));
     return isDamaged && this.#examined?.replayedLsn !== status.replayedLsn ? undefined : trouble;
   }
 

@@ -1,4 +1,4 @@
-import { type Lsn, LSN_ZERO } from '../../core/model/lsn.ts';
+import { type Lsn, LSN_ZERO, lsnFromText } from '../../core/model/lsn.ts';
 import type { PostmasterId, PrimaryStatus, SqlStatus, StandbyStatus } from '../../core/model/local-postgres.ts';
 import { CheckpointerRead } from './checkpointer-read.ts';
 import { upstreamFromConninfo } from '../sql/conninfo.ts';
@@ -89,6 +89,17 @@ export class StatusReader {
   /** Whether commits wait as the current setting says; see CheckpointerRead. */
   async checkpointerAgrees(postmaster: PostmasterId, deadline: Deadline): Promise<boolean> {
     return this.#checkpointer.isProven(await this.#answer(postmaster, deadline), this.#access(postmaster), deadline);
+  }
+
+  /** A primary's flush position. Undefined for a standby, or if the server does not answer. */
+  async flushLsn(postmaster: PostmasterId, deadline: Deadline): Promise<Lsn | undefined> {
+    try {
+      const connection = this.sql(postmaster);
+      const text = 'SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn()::text END AS lsn';
+      return lsnFromText((await connection.value(text, 'lsn', deadline)) ?? '');
+    } catch {
+      return undefined;
+    }
   }
 
   /** The end of a standby's WAL, or undefined for a primary. */
