@@ -12,6 +12,7 @@ import type { Sample } from '../../src/features/dashboard/protocol.ts';
 import { listen, type Listener } from '../../src/features/dashboard/server/listen.ts';
 import type { DoctorReport } from '../../src/features/monitor/doctor/report.ts';
 import type { QueryRow } from '../../src/features/monitor/stats/stats.ts';
+import type { Outage, ProbeStatus } from '../../src/features/probe/status.ts';
 import type { RoutingStatus } from '../../src/features/routing/status.ts';
 import type { MockCluster } from './mock-cluster.ts';
 import { sessionList, sessionRow } from './session-rows.ts';
@@ -51,6 +52,23 @@ export function mockUser(name: string, role: DashboardUser['role'], password: st
   const salt = Buffer.alloc(16);
   const key = scryptSync(password, salt, 32, { N: 2, r: 8, p: 1 });
   return { name, role, password: new Redacted({ logCost: 1, blockSize: 8, parallelism: 1, salt, key }) };
+}
+
+/** Without `seconds`, it still lasts. */
+export function mockOutage(hours: number, seconds: number | undefined, cause: string): Outage {
+  return {
+    started_at: hoursAgo(hours),
+    ended_at: seconds === undefined ? null : hoursAgo(hours - seconds / 3600),
+    cause,
+  };
+}
+
+export function probeResults(outages: readonly Outage[], hours = 48): ProbeStatus {
+  return {
+    prober: 'pg3',
+    endpoints: ['lb1', 'lb2'].map((host) => ({ kind: 'write', host, address: `${host}:5000`, state: 'ok' })),
+    history: { version: 1, since: hoursAgo(hours), outages, gaps: [] },
+  };
 }
 
 function hoursAgo(hours: number): string {
@@ -190,6 +208,7 @@ export function withFeatures(cluster: MockCluster): MockCluster {
   Object.assign(cluster.routes, {
     'GET /kornak/alerts/status': () => NO_ALERTS,
     'GET /kornak/monitor/doctor': () => NO_FINDINGS,
+    'GET /kornak/probe/status': () => probeResults([mockOutage(2, 3, 'the cluster had no primary')]),
     'GET /kornak/routing/status': (): RoutingStatus => ({
       proxies: ['lb1', 'lb2'].map((router) => ({
         kind: 'haproxy',

@@ -2,6 +2,7 @@
 import { type Endpoints, readEndpoints } from '../../client/connect/endpoints.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Redacted } from '../../core/model/redacted.ts';
+import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { FeatureContext } from '../feature.ts';
 import { runningPrimary } from '../routing/members.ts';
 import { Commits, replicationOf } from './commits.ts';
@@ -11,6 +12,9 @@ import { isPoolPaused, mayWrite, plannedWork } from './planned.ts';
 import { Recorder } from './recorder.ts';
 import { ProbeSession, type Reading } from './session.ts';
 import { type Blocked, Tracker } from './tracker.ts';
+
+/** Time for PgBouncer to notice that its connections were terminated. */
+const SESSIONS_END_MS = 500;
 
 export class Prober {
   readonly tracker: Tracker;
@@ -27,6 +31,7 @@ export class Prober {
   #pooled: Pick<Required<Reading>, 'reloadedAt' | 'lookupRole'> | undefined;
   #isReconnecting = false;
   #notedAtMs: number;
+  #lockedOutAtMs = -Infinity;
 
   constructor(context: FeatureContext<'probe'>, password: Redacted<string>, probedUntilMs: number) {
     this.#context = context;
@@ -42,6 +47,12 @@ export class Prober {
   /** The probe's own role or database does not work. */
   get isLockedOut(): boolean {
     return this.tracker.statuses('latest').some(({ kind, failure }) => kind !== 'read' && failure?.hop === 'probe');
+  }
+
+  /** Just after the probe's own login was repaired, some endpoints still have the failure from before. */
+  get #isRecovering(): boolean {
+    const sinceMs = this.#context.clock.bootMs() - this.#lockedOutAtMs;
+    return sinceMs < 2 * this.#context.settings().timeoutMs && this.blocked() !== undefined;
   }
 
   /** Whether `blocked` says anything about applications. */
@@ -78,7 +89,7 @@ export class Prober {
   }
 
   async save(): Promise<void> {
-    if (!this.tracker.hasTriedAll) return;
+    if (!this.tracker.hasTriedAll || (this.#isRecovering && !this.isLockedOut)) return;
     const { failing } = this.commits;
     await this.#recorder.save({
       endpoints: this.tracker.statuses('confirmed'),
@@ -135,14 +146,19 @@ export class Prober {
     // This may also end the sessions of the attempts that are running.
     this.tracker.sweep(true);
     this.#pooled = { reloadedAt, lookupRole };
-    if (!(await session.endPooledSessions())) this.#pooled = undefined;
+    const { log, clock } = this.#context;
+    if (!(await session.endPooledSessions()))
+      log.log('WARNING', 'the client probe could not make PgBouncer log in again');
+    await session.close();
+    await pause(SESSIONS_END_MS, deadlineIn(clock, SESSIONS_END_MS));
     this.#isReconnecting = false;
   }
 
   #note(): void {
     const context = this.#context;
     if (isStandby(context.cluster().view)) this.#recorder.clearHistory();
-    if (!this.observesWrites) return;
+    if (this.isLockedOut) this.#lockedOutAtMs = context.clock.bootMs();
+    if (!this.observesWrites || this.#isRecovering) return;
     const [nowMs, blocked] = [context.clock.bootMs(), this.blocked()];
     this.#recorder.noteGap(nowMs - this.#notedAtMs);
     this.#notedAtMs = nowMs;

@@ -15,7 +15,16 @@ import {
   PHONE,
 } from '../../support/browser.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
-import { MARKUP, mockUser, NO_ALERTS, NO_FINDINGS, serveMock, withFeatures } from '../../support/mock-dashboard.ts';
+import {
+  MARKUP,
+  mockOutage,
+  mockUser,
+  NO_ALERTS,
+  NO_FINDINGS,
+  probeResults,
+  serveMock,
+  withFeatures,
+} from '../../support/mock-dashboard.ts';
 
 const USERS = [mockUser('alice', 'operator', 'secret')];
 
@@ -59,6 +68,28 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     const { page } = await visit(withFeatures(new MockCluster()));
     await page.getByText('The cluster is healthy, and a failover now would lose no data.').waitFor();
     await inspectAll(page, 'healthy');
+  });
+
+  test('show the availability, and each outage of the last 24 hours', async () => {
+    const cluster = withFeatures(new MockCluster());
+    const rejected =
+      'PostgreSQL rejects the login: pg_hba.conf rejects connection for host "10.0.0.12", user "kornak_probe"';
+    const outages = [
+      ...[19, 15, 14].map((hours) => mockOutage(hours, 3, 'the cluster had no primary')),
+      mockOutage(9, 600, rejected),
+      { ...mockOutage(4, 1, ''), planned: 'switchover' },
+      mockOutage(0.01, undefined, MARKUP),
+    ];
+    cluster.routes['GET /kornak/probe/status'] = () => probeResults(outages, 20);
+    const { page } = await visit(cluster);
+    for (const text of [/^99\.\d+%$/, 'Writes are failing', 'Planned switchover', MARKUP])
+      await page.getByText(text).waitFor();
+    await inspect(page, 'availability');
+    await page.setViewportSize(PHONE);
+    await page.emulateMedia({ colorScheme: 'dark' });
+    await inspect(page, 'availability-phone');
+    await page.getByRole('button', { name: 'Show all 6 outages' }).click();
+    await expect.poll(() => page.getByRole('region', { name: 'Outages' }).locator('tbody tr').count()).toBe(6);
   });
 
   test('show the settings for the chosen driver, or why there are none', async () => {

@@ -47,14 +47,6 @@ describe.skipIf(installedMissing())('check is critical, and the pager is told', 
     );
   });
 
-  test("a wrong password in PgBouncer's file", async () => {
-    const edit = (script: string) => () =>
-      Promise.all(
-        probed.cluster.nodes.map((node) => node.run(`sed -i '${script}' /etc/kornak/secrets/pgbouncer-users.txt`)),
-      );
-    await expectOutage(/PgBouncer does not let clients in/, edit('s/" "/" "wrong/'), edit('s/" "wrong/" "/'));
-  });
-
   test('a pg_hba that rejects the proxies', async () => {
     const primary = await probed.cluster.primary();
     const edit = (from: string, to: string) => async () => {
@@ -84,5 +76,13 @@ describe.skipIf(installedMissing())('check is critical, and the pager is told', 
         await Promise.all(replicas.map((node) => node.start('kornak')));
       },
     );
+  });
+
+  test("a wrong password in PgBouncer's file", async () => {
+    const edit = (script: string) => () =>
+      Promise.all(
+        probed.cluster.nodes.map((node) => node.run(`sed -i '${script}' /etc/kornak/secrets/pgbouncer-users.txt`)),
+      );
+    await expectOutage(/PgBouncer does not let clients in/, edit('s/" "/" "wrong/'), edit('s/" "wrong/" "/'));
   });
 });

@@ -73,7 +73,7 @@ function History({ history, now }: HistoryProps) {
         <Table label="Outages" columns={COLUMNS} rows={shown.map((each) => outageCells(each, now))} />
       )}
       {outages.length > SHOWN_AT_FIRST && (
-        <button type="button" aria-expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
+        <button type="button" class="button" aria-expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
           {showsAll ? 'Show fewer' : `Show all ${outages.length} outages`}
         </button>
       )}
