@@ -1,7 +1,7 @@
 // The installed cluster, with a pager on the application's machine.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll } from 'vitest';
+import { afterAll, beforeAll, expect } from 'vitest';
 import { InstalledCluster } from '../../../lab/installed/cluster.ts';
 import type { InstalledNode } from '../../../lab/installed/node.ts';
 import type { Notification } from '../../../src/features/alerts/channels/notification.ts';
@@ -17,6 +17,8 @@ const RECEIVER = `require('node:http').createServer(async (request, response) =>
   require('node:fs').appendFileSync(process.argv[1], JSON.stringify(body) + '\\n');
   response.end();
 }).listen(9000)`;
+
+type Step = () => Promise<unknown>;
 
 export class ProbedCluster {
   #cluster: InstalledCluster | undefined;
@@ -71,6 +73,36 @@ export class ProbedCluster {
         commit === undefined &&
         history?.outages.at(-1)?.ended_at !== null,
     );
+  }
+
+  /** Expects a page, a critical check and an outage with this cause, and no failover. */
+  async expectOutage(cause: RegExp, fault: Step, repair: Step): Promise<void> {
+    const primary = await this.cluster.primary();
+    const earlier = this.pages().length;
+    const page = (status: string) => {
+      const find = () =>
+        this.pages().find((it, at) => at >= earlier && it.alert === 'writes_failing' && it.status === status);
+      return until(`the pager gets "${status}"`, find, WITHIN_MS);
+    };
+    await fault();
+    const faultMs = performance.now();
+    try {
+      await this.statusWhen('the probe reports it', (status) =>
+        cause.test(JSON.stringify({ ...status, history: null })),
+      );
+      const firing = await page('firing');
+      const check = await primary.try('kornakctl check --timeout 30');
+      console.info(`${((performance.now() - faultMs) / 1000).toFixed(1)} s after the fault: ${check.stdout}`);
+      expect(firing.severity).toBe('critical');
+      expect(firing.summary).toMatch(cause);
+      expect(check.stdout).toMatch(cause);
+      expect(check.code).toBe(2);
+    } finally {
+      await repair();
+    }
+    expect((await this.allWork()).history?.outages.at(-1)?.cause).toMatch(cause);
+    await page('resolved');
+    expect(await primary.sql('SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)')).toBe('00000001');
   }
 
   /** Waits until a replica probes. */
