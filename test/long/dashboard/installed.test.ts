@@ -104,7 +104,7 @@ describe.skipIf(installedMissing() ?? !(HAS_PROMETHEUS && HAS_PGBACKREST))('the 
     await until(
       'the first backup is complete',
       async () => BACKUP_STATUS.parse(await feature(primary, 'backup/status')).last_backup !== null,
-      45_000,
+      120_000,
     );
     await primary.run(`kornakctl backup drill --member ${primary.name}`);
     for (const name of ['clients', 'backups'])

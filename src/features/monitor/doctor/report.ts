@@ -8,7 +8,6 @@ import { SKIPPED } from '../../health/snapshot.ts';
 
 /** Most urgent first. A notice does not affect the exit code. */
 export const SEVERITIES = ['critical', 'warning', 'notice'] as const;
-export type Severity = (typeof SEVERITIES)[number];
 
 const SITE_LOSS: SchemaOf<SiteLoss> = z.object({
   site: z.string(),
