@@ -239,7 +239,7 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
   test('mark their data as stale while the server is away, and reconnect', async () => {
     const cluster = withFeatures(new MockCluster());
     const { page, listener } = await visit(cluster, []);
-    await page.getByText('No alert is active').waitFor();
+    await page.getByText('Notifications are off').waitFor();
     await listener.close();
     await page.getByRole('alert').getByText('This page is out of date').waitFor();
     await page.getByRole('alert').getByRole('link', { name: 'pg2' }).waitFor();
