@@ -44,9 +44,14 @@ describe('the sentence about health and data loss', () => {
       'a silent synchronous standby',
       (it) => (it.members.pg2.answers = false),
       'critical',
-      'Critical problem: no synchronous standby.',
+      'Critical problem: no synchronous standby; no replica can take over.',
     ],
-    ['no synchronous standby', (it) => (it.voters = []), 'critical', 'Critical problem: no synchronous standby.'],
+    [
+      'no synchronous standby',
+      (it) => (it.voters = []),
+      'critical',
+      'Critical problem: no synchronous standby; no replica can take over.',
+    ],
     [
       'too few quorum standbys',
       (it) => Object.assign(Object.assign(it, { voters: ['pg2', 'pg3'], quorum: 1 }).members.pg3, DEAD),

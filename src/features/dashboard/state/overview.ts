@@ -107,8 +107,8 @@ function headlineOf(situation: Situation): Verdict {
   if (critical === undefined) return runningHeadline(troubleOf(situation, problems.length), outlook);
   return {
     level: 'critical',
-    sentence: `Critical problem: ${critical.title}.`,
-    detail: `${critical.detail}; ${outlook.clause}`,
+    sentence: `Critical problem: ${critical.title}; ${outlook.clause}.`,
+    detail: critical.detail,
     hint: critical.fix,
   };
 }
