@@ -48,6 +48,8 @@ export interface Situation {
 }
 
 export const TTL_DEFAULT_MS = 30_000;
+/** Only the part of an observation's age beyond this counts as lag. */
+const USUAL_AGE_MS = 2_000;
 
 export function situationOf(snapshot: Snapshot, nowMs: number): Situation {
   const { observation, config } = snapshot;
@@ -68,7 +70,7 @@ export function situationOf(snapshot: Snapshot, nowMs: number): Situation {
     state: stateOf(snapshot),
     role: roleOf(observation, lastView, leads && isStandbyCluster),
     replicationState: replicationStateOf(sql),
-    readLagMs: readLagMs(snapshot.readLag, nowMs),
+    readLagMs: readLagMs(snapshot.readLag, Math.max(observation.nowMs, nowMs - USUAL_AGE_MS)),
     syncStandby: syncStandbyOf(observation, view, config),
     isStandbyCluster,
     isPaused: config.paused,

@@ -109,6 +109,7 @@ describe.skipIf(NEEDS_PROXIES[0])('HAProxy', () => {
       text.replace(/inter 2s downinter 500ms/, 'inter 1h'),
     );
     await reaches(writePort, 'a');
+    await driver.sync();
     rig.isCurrent = false;
     rig.show([b, a]);
     expect(await driver.sync()).toMatchObject({ writesTo: 'a', isReady: false });

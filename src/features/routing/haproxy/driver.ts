@@ -39,7 +39,7 @@ export class HaproxyDriver implements ProxyDriver {
   readonly #silentAgents: SilentAgents;
   #pid: number | undefined;
   #roles = { text: '', sinceMs: 0 };
-  #primary = { text: '', sinceMs: 0 };
+  #primary: { readonly text: string; readonly sinceMs: number } | undefined;
   /** Since when each server has had no member and has been down. */
   #absentSinceMs = new Map<string, number>();
 
@@ -80,6 +80,8 @@ export class HaproxyDriver implements ProxyDriver {
     const text = JSON.stringify([view.leader, view.members.map(({ name, data }) => [name, data.role, data.state])]);
     if (text !== this.#roles.text) this.#roles = { text, sinceMs: nowMs };
     const primary = JSON.stringify([view.leader?.term, runningPrimary(view)]);
+    // The primary that a starting router finds is not new.
+    this.#primary ??= { text: primary, sinceMs: -Infinity };
     if (primary !== this.#primary.text) this.#primary = { text: primary, sinceMs: nowMs };
     const members = routedMembers(view);
     this.#names.keepOnly(members.flatMap(({ postgres, api }) => [postgres.host, api.host]));
