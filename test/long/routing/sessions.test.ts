@@ -24,9 +24,12 @@ describe.skipIf(installedMissing())('sessions through the installed proxies', ()
   };
 
   beforeAll(async () => {
-    cluster = await InstalledCluster.create('proxy: {max_read_lag: 4}');
+    cluster = await InstalledCluster.create(
+      'proxy: {max_read_lag: 4}\npostgresql: {parameters: {max_standby_streaming_delay: -1}}',
+    );
     [primary, first, second] = await roles(cluster);
     await cluster.sql(url(5000), 'CREATE TABLE items AS SELECT generate_series(1, 9) AS id, 0 AS sold');
+    for (const { address } of [first, second]) await cluster.sql(url(5000), `CREATE TABLE "${address}" ()`);
     const reader = ['bash', '-c', 'psql -X "$0" -c "$1" | { sleep 120; wc -l; }'];
     stoppedReaders = Promise.all(
       [5432, 5000, 6432].map((port) => cluster.onApp([...reader, url(port), LARGE_RESULT], { timeoutMs: 200_000 })),
@@ -68,17 +71,17 @@ describe.skipIf(installedMissing())('sessions through the installed proxies', ()
 
   test('a lagging replica keeps its sessions, and new ones go to the other, and then to the primary', async () => {
     await readsGoTo(first, second);
-    const sessions = [await openSession(cluster, url(5001)), await openSession(cluster, url(5001))];
+    // Each replica gets one report, which reads the table that is named after that replica.
+    const report = `BEGIN; DO $$BEGIN EXECUTE format('TABLE %I', host(inet_server_addr())); END$$`;
+    const sessions = [await openSession(cluster, url(5001), report), await openSession(cluster, url(5001), report)];
     for (const [lagging, serving] of [
       [first, second],
       [second, primary],
     ] as const) {
-      await lagging.sql('SELECT pg_wal_replay_pause()');
-      await cluster.sql(url(5000), 'UPDATE items SET sold = sold + 1');
+      await cluster.sql(url(5000), `TRUNCATE "${lagging.address}"`);
       await readsGoTo(serving);
     }
     expect(await Promise.all(sessions.map((it) => it.finish()))).toEqual(['alive', 'alive']);
-    for (const node of [first, second]) await node.sql('SELECT pg_wal_replay_resume()');
     await readsGoTo(first, second);
   });
 
