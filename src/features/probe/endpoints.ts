@@ -10,6 +10,8 @@ export interface Endpoint extends Pick<EndpointStatus, 'kind' | 'host' | 'addres
   readonly target: HostPort;
   readonly caFile: string | undefined;
   readonly mustWrite: boolean;
+  /** A PgBouncer that setup installed. */
+  readonly needsLookupRole: boolean;
   /** Applications do not use it. It shows whether a failure is the proxies' or PostgreSQL's. */
   readonly isForDiagnosis: boolean;
 }
@@ -48,6 +50,7 @@ export function endpointsOf({ settings, installed, leader, isStandbyCluster }: E
     target,
     caFile: settings.caFile ?? installed?.caFile,
     mustWrite: kind !== 'read' && !isStandbyCluster,
+    needsLookupRole: kind === 'pool' && settings.pool === undefined,
     isForDiagnosis: false,
   });
   const installedOf = (kind: 'pool' | 'write' | 'read'): readonly Endpoint[] => {

@@ -33,6 +33,7 @@ export interface Blocked {
   readonly cause: string;
 }
 
+const NO_LOOKUP_ROLE = 'no-lookup-role';
 const RETRY_MS = 900;
 /** An attempt that takes this long may be the first sign of an outage. */
 const SLOW_MS = 1_000;
@@ -112,7 +113,8 @@ export class Tracker {
       this.#sweptAtMs = nowMs;
       this.sweep();
     }
-    const idle = this.#all.filter((entry) => !entry.isRunning && !isPaused(entry));
+    const postponed = this.#postpone(nowMs);
+    const idle = this.#all.filter((entry) => !entry.isRunning && !isPaused(entry) && !postponed.includes(entry));
     const turn = this.#turn(idle, nowMs);
     const isRetryDue = ({ streak, startedMs }: Tracked): boolean =>
       streak !== undefined && nowMs - startedMs >= (streak.isConfirmed ? this.#timing().intervalMs : RETRY_MS);
@@ -126,9 +128,8 @@ export class Tracker {
     const entry = this.#entries.get(endpointKey(endpoint));
     if (entry?.isRunning !== true || entry.startedMs !== startedMs) return false;
     const isOk = login.error === undefined;
-    // The others may have changed too.
-    if (isOk !== (entry.streak === undefined))
-      for (const other of this.#all) other.isDue ||= !other.isRunning && other.startedMs < startedMs;
+    if (isOk !== (entry.streak === undefined)) this.#retryOthers(startedMs);
+    if (entry.last?.error?.code === NO_LOOKUP_ROLE) entry.streak = undefined;
     entry.isRunning = false;
     entry.last = login;
     entry.streak = isOk ? undefined : withFailure(entry.streak, startedMs, nowMs, this.#timing());
@@ -171,8 +172,27 @@ export class Tracker {
    */
   #isInstalled({ kind }: Endpoint, code: string | undefined, hop: string): boolean {
     const hasLookupRole = typeof this.#entries.get('direct')?.last?.reading?.lookupRole === 'string';
-    if (hop === 'pgbouncer') return hasLookupRole && code !== 'ECONNREFUSED';
+    if (hop === 'pgbouncer') return hasLookupRole && code !== 'ECONNREFUSED' && code !== NO_LOOKUP_ROLE;
     return hop === 'tls' || (hop === 'postgresql' && kind !== 'pool' && code !== undefined && !/^(28|E)/.test(code));
+  }
+
+  /** When one endpoint fails or recovers, the results from before that may be out of date. */
+  #retryOthers(startedMs: number): void {
+    for (const other of this.#all) other.isDue ||= !other.isRunning && other.startedMs < startedMs;
+  }
+
+  /** Until its role exists, a new PgBouncer is not tried. For one client, it would repeat its own login ten times a second. */
+  #postpone(nowMs: number): readonly Tracked[] {
+    const waiting = this.#all.filter(({ endpoint, hasWorked }) => endpoint.needsLookupRole && !hasWorked);
+    const direct = this.#entries.get('direct');
+    if (direct?.last === undefined || waiting.length === 0) return waiting;
+    if (direct.last.reading?.lookupRole !== null) return [];
+    direct.isDue ||= nowMs - direct.startedMs >= this.#timing().intervalMs;
+    for (const entry of waiting) {
+      entry.last = { error: { code: NO_LOOKUP_ROLE, detail: 'its lookup role does not exist yet' } };
+      entry.streak ??= { sinceMs: nowMs, isConfirmed: true };
+    }
+    return waiting;
   }
 
   #turn(idle: readonly Tracked[], nowMs: number): readonly Tracked[] {

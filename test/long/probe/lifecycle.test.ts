@@ -71,7 +71,6 @@ describe.skipIf(installedMissing())('the probe of an installed cluster', { timeo
         status.endpoints.length > 0 &&
         status.endpoints.every(({ host, state }) => (state === 'failing') === (host === primary.name)),
     );
-    console.info(cutAt, history);
     expect(endpoints.flatMap(({ failure }) => failure?.hop ?? [])).toEqual(['network', 'network', 'network']);
     expect(history?.outages.at(-1)?.planned).toBeUndefined();
     const { code, stdout } = await prober.try('kornakctl probe --json');

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { installedMissing } from '../../../lab/installed/cluster.ts';
 import { PAGER, ProbedCluster } from './probed-cluster.ts';
 
-describe.skipIf(installedMissing())('check is critical, and the pager is told', { timeout: 300_000 }, () => {
+describe.skipIf(installedMissing())('check is critical, and a notification is sent', { timeout: 300_000 }, () => {
   const probed = new ProbedCluster(`proxy: { virtual_ip: 10.0.0.100 }\nalerts: { delay: 1, ${PAGER} }`);
 
   test('a primary that is read-only by default', async () => {

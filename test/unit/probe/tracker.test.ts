@@ -22,6 +22,7 @@ type Fault = (endpoint: Endpoint) => string | false;
 class Run {
   readonly tracker = new Tracker(timing);
   nowMs = 0;
+  lookupRole: string | null = '1';
 
   constructor(sources: Parameters<typeof endpointsOf>[0] = SOURCES) {
     this.tracker.setEndpoints(endpointsOf(sources), 0);
@@ -33,7 +34,10 @@ class Run {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs; this.nowMs += 500)
       for (const endpoint of this.tracker.start(this.nowMs, isPoolPaused)) {
         const code = fault(endpoint);
-        const login = code === false ? { latencyMs: 1, reading: READING } : { error: { code, detail: code } };
+        const login =
+          code === false
+            ? { latencyMs: 1, reading: { ...READING, lookupRole: this.lookupRole } }
+            : { error: { code, detail: code } };
         this.tracker.finish(endpoint, this.nowMs, login, this.nowMs + 1);
         tried.push(endpoint);
       }
@@ -51,7 +55,7 @@ class Run {
 
 function healthy(): Run {
   const run = new Run();
-  run.pass(500);
+  run.pass(1_000);
   return run;
 }
 
@@ -83,7 +87,7 @@ test.each<[string, Fault, string, boolean]>([
 test('a failure of one kind of port is an outage at once, and is reported after twice the timeout', () => {
   const run = healthy();
   const fault: Fault = ({ kind }) => kind === 'pool' && '08P01';
-  run.pass(14_000, fault);
+  run.pass(13_500, fault);
   expect([run.tracker.blocked()?.sinceMs, run.isCritical]).toEqual([5_500, false]);
   run.pass(2_000, fault);
   expect(run.isCritical).toBe(true);
@@ -94,6 +98,18 @@ test('one attempt that a stalled prober ends late reports nothing', () => {
   for (const endpoint of run.tracker.start(5_000, false))
     run.tracker.finish(endpoint, 5_000, { error: { code: undefined, detail: 'timeout' } }, 60_000);
   expect(run.hops).toEqual([]);
+});
+
+test('a new PgBouncer is tried once its lookup role exists', () => {
+  const run = new Run();
+  run.lookupRole = null;
+  expect(run.pass(30_000).map(({ kind }) => kind)).not.toContain('pool');
+  expect([run.hops, run.isCritical, run.tracker.hasTriedAll]).toEqual([['pgbouncer'], false, true]);
+  run.lookupRole = '1';
+  run.pass(6_000, ({ kind }) => kind === 'pool' && '08P01');
+  expect(run.isCritical).toBe(false);
+  run.pass(10_000, ({ kind }) => kind === 'pool' && '08P01');
+  expect(run.isCritical).toBe(true);
 });
 
 test('a paused PgBouncer is not tried', () => {
