@@ -51,7 +51,7 @@ export function apply(options: ApplyOptions, terminal: Terminal): Promise<number
     const [node] = hostsWith('database', observation.hosts);
     if (!plan.isComplete || node === undefined) return 0;
     await saveKnownHosts(secretsDir, base.spec.hosts);
-    const doEndpointsWork = await runFinalProbe(node, shellFor, terminal);
+    const doEndpointsWork = await runFinalProbe(node, shellFor, terminal, options.local !== undefined);
     const isHealthy = await runDoctor(node, hasSteps, shellFor, terminal);
     for (const line of connectionLines(endpointsOf(base), secretsDir)) terminal.out(line);
     if (!isHealthy) throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));

@@ -1,6 +1,18 @@
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
-import type { FeatureContext } from '../feature.ts';
-import { type ProbeStatus, probeStatus } from './status.ts';
+import type { FeatureContext, FeatureKeys } from '../feature.ts';
+import { withGap } from './history.ts';
+import { HISTORY, type ProbeStatus, STORED_STATE } from './status.ts';
+
+/** Reads only memory. */
+export function probeStatus(keys: Pick<FeatureKeys, 'get'>, nowMs = Date.now()): ProbeStatus {
+  const holder = keys.get('prober')?.value['member'];
+  const state = STORED_STATE.safeParse(keys.get('state')?.value).data;
+  const history = HISTORY.safeParse(keys.get('history')?.value).data;
+  if (state === undefined) return { prober: typeof holder === 'string' ? holder : null, endpoints: [] };
+  if (typeof holder === 'string')
+    return { prober: holder, endpoints: state.endpoints, commit_failure: state.commit_failure, history };
+  return { prober: null, endpoints: [], history: history && withGap(history, Date.parse(state.written_at), nowMs) };
+}
 
 /** For any feature on a member. Undefined while etcd is unreachable. */
 export function currentProbeStatus(

@@ -2,12 +2,13 @@
 import { readEndpoints } from '../../client/connect/endpoints.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
+import { probeStatus } from './current-status.ts';
 import { commitFailure, loginFailure } from './diagnose.ts';
 import { type Endpoint, endpointsOf, isStandby, leaderIn } from './endpoints.ts';
 import { mayWrite } from './planned.ts';
 import { readPassword } from './repair.ts';
 import { type Access, ProbeSession } from './session.ts';
-import { failuresOf, type ProbeRun, probeStatus } from './status.ts';
+import { failuresOf, type ProbeRun } from './status.ts';
 
 type Result = Pick<ProbeRun, 'endpoints' | 'commit'>;
 

@@ -4,8 +4,6 @@
 //   history  the outages of the last 24 hours
 import { z } from 'zod';
 import type { Shape } from '../../client/endpoint.ts';
-import type { FeatureKeys } from '../feature.ts';
-import { withGap } from './history.ts';
 
 const TIME = z.iso.datetime();
 
@@ -93,17 +91,6 @@ export function endpointName({ kind, host, address }: Pick<EndpointStatus, 'kind
   return address.includes(`${host}:`)
     ? `${KIND_NAMES[kind]} at ${address}`
     : `${KIND_NAMES[kind]} on ${host} (${address})`;
-}
-
-/** Reads only memory. */
-export function probeStatus(keys: Pick<FeatureKeys, 'get'>, nowMs = Date.now()): ProbeStatus {
-  const holder = keys.get('prober')?.value['member'];
-  const state = STORED_STATE.safeParse(keys.get('state')?.value).data;
-  const history = HISTORY.safeParse(keys.get('history')?.value).data;
-  if (state === undefined) return { prober: typeof holder === 'string' ? holder : null, endpoints: [] };
-  if (typeof holder === 'string')
-    return { prober: holder, endpoints: state.endpoints, commit_failure: state.commit_failure, history };
-  return { prober: null, endpoints: [], history: history && withGap(history, Date.parse(state.written_at), nowMs) };
 }
 
 /**

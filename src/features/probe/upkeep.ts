@@ -1,8 +1,8 @@
 // Decides when the primary repairs the roles. PgBouncer's is repaired only on request, because that reaches into users' databases.
 import type { FeatureContext, LocalMember } from '../feature.ts';
+import { probeStatus } from './current-status.ts';
 import { mayWrite } from './planned.ts';
 import { repairPooler, repairProbe } from './repair.ts';
-import { probeStatus } from './status.ts';
 
 const RETRY_MS = 20_000;
 const SUSPECT_HOPS: ReadonlySet<string | undefined> = new Set(['probe', 'pgbouncer']);

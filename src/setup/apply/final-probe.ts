@@ -12,8 +12,13 @@ import type { ShellFor } from '../remote/connections.ts';
 
 const PROBE_MS = 90_000;
 
-/** Returns false if a repair, an endpoint or the commit failed. A node with an earlier release cannot run it, which is only a warning. */
-export async function runFinalProbe(node: Host, shellFor: ShellFor, terminal: Terminal): Promise<boolean> {
+/** Returns false if a repair failed, or applications would fail too. A node with an earlier release cannot run it, which is only a warning. */
+export async function runFinalProbe(
+  node: Host,
+  shellFor: ShellFor,
+  terminal: Terminal,
+  isOneHost: boolean,
+): Promise<boolean> {
   terminal.progress('running kornakctl probe');
   const result = await shellFor(node).run(kornakctl('probe', '--repair', '--json'), PROBE_MS);
   if (result.kind !== 'exited') throw new KornakError(accessProblem(node, result));
@@ -24,5 +29,16 @@ export async function runFinalProbe(node: Host, shellFor: ShellFor, terminal: Te
     return !why.includes(PROBE_ERRORS.repairFailed.code);
   }
   for (const line of runLines(run)) terminal.out(line);
-  return failuresOf(run).length === 0;
+  const failures = failuresOf(run);
+  // If the probe was admitted before, doctor reports the rejection as critical.
+  const certain = failures.filter(
+    ({ failure }) => failure.hop !== 'probe' && failure.code !== PROBE_ERRORS.rejected.code,
+  );
+  if (certain.length < failures.length)
+    terminal.talk(
+      'Warning: the probe cannot log in. If that is intended, add "probe: {enabled: false}" to the cluster file.',
+    );
+  if (isOneHost && certain.length > 0)
+    terminal.talk('Warning: endpoints may fail until the file is applied on every host. Then run "kornakctl probe".');
+  return isOneHost || certain.length === 0;
 }

@@ -10,18 +10,25 @@ const printed = (endpoint: object) => ({
   stdout: JSON.stringify({ member: 'pg1', repairs: ['a role'], endpoints: [endpoint] }),
 });
 
-test.each<[string, { stdout?: string; stderr?: string }, boolean, RegExp]>([
+test.each<[string, { stdout?: string; stderr?: string }, boolean, RegExp, boolean?]>([
   ['every endpoint works', printed(pool), true, /Repaired: a role.*1 of 1/],
   ['one fails', printed({ ...pool, state: 'failing', failure }), false, /KN0594.*10.0.0.1:6432.*start it/],
+  ['one fails with --local', printed({ ...pool, state: 'failing', failure }), true, /KN0594.*every host/, true],
+  [
+    'pg_hba.conf does not admit the probe',
+    printed({ ...pool, state: 'failing', failure: { ...failure, code: 'KN0597' } }),
+    true,
+    /enabled: false/,
+  ],
   ['a repair fails', { stderr: 'error KN0588: could not' }, false, /KN0588/],
   ['the node has an earlier release', { stderr: "unknown command 'probe'" }, true, /no endpoint was tried/],
-])('the end of setup apply when %s', async (_, ...[output, isOk, text]) => {
+])('the end of setup apply when %s', async (_, ...[output, isOk, text, isOneHost]) => {
   const lines: string[] = [];
   const print = (line: string): void => void lines.push(line);
   const shell: Pick<Shell, 'run'> = {
     run: () => Promise.resolve({ kind: 'exited', code: 0, stdout: '', stderr: '', ...output }),
   };
   const terminal = { out: print, talk: print, progress: print } as unknown as Terminal;
-  expect(await runFinalProbe({ name: 'pg1' } as Host, () => shell as Shell, terminal)).toBe(isOk);
+  expect(await runFinalProbe({ name: 'pg1' } as Host, () => shell as Shell, terminal, isOneHost === true)).toBe(isOk);
   expect(lines.join(' ')).toMatch(text);
 });

@@ -7,7 +7,8 @@ import {
   withGap,
   withOutage,
 } from '../../../src/features/probe/history.ts';
-import { type ProbeHistory, probeStatus } from '../../../src/features/probe/status.ts';
+import { probeStatus } from '../../../src/features/probe/current-status.ts';
+import type { ProbeHistory } from '../../../src/features/probe/status.ts';
 
 const opened = (history: ProbeHistory, atMs: number) =>
   withOutage(history, { started_at: timeText(atMs), cause: 'test' }, atMs);
