@@ -128,15 +128,14 @@ async function isPrimaryBehind(
   deadline: Deadline,
 ): Promise<boolean> {
   const { upstream, timeline, replayedLsn } = standby;
-  if (upstream === undefined) return false;
+  const segmentBytes = await segmentSize(join(options.dataDir, 'pg_wal'));
+  if (upstream === undefined || segmentBytes === undefined) return false;
+  // Replaying a WAL switch skips to the end of the segment, possibly before the primary has flushed the padding.
+  const flushed = replayedLsn % segmentBytes === 0n ? replayedLsn - segmentBytes : replayedLsn;
   const line = await withConnection(replicationPlace(options, upstream), 'diagnosis', deadline, async (connection) =>
     (await connection.isStandby(deadline)) ? undefined : leaderLineOf(connection, deadline),
   ).catch(() => undefined);
-  return (
-    line?.systemId === systemId &&
-    line.timeline === timeline &&
-    (lsnFromText(line.position) ?? replayedLsn) < replayedLsn
-  );
+  return line?.systemId === systemId && line.timeline === timeline && (lsnFromText(line.position) ?? flushed) < flushed;
 }
 
 /**

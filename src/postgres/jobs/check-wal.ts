@@ -18,8 +18,8 @@ export async function checkWal(context: JobContext): Promise<JobFacts> {
   const { systemId, checkpointLsn, checkpointTimeline, minRecoveryEndTimeline } = file.control;
   // Until the first checkpoint after a promotion, only the minimum recovery point names the new timeline.
   const wal = { dataDir: options.dataDir, systemId, timeline: Math.max(checkpointTimeline, minRecoveryEndTimeline) };
-  const checkpoint = await readableWal({ ...wal, from: checkpointLsn, until: lsn(checkpointLsn + 1n) }, deadline);
-  if (checkpoint.lsn > checkpointLsn) return { readable: await readableWal({ ...wal, from: file.redoLsn }, deadline) };
+  if (await hasRecord(context, wal.timeline, checkpointLsn))
+    return { readable: await readableWal({ ...wal, from: file.redoLsn }, deadline) };
   // Either PostgreSQL will refuse to start, or its WAL has another format, such as an encrypted one.
   options.note?.(
     `could not check the WAL: the checkpoint record at ${lsnToText(checkpointLsn)} is unreadable`,
@@ -50,5 +50,16 @@ export async function assertBacklogReadable(
   );
   // Replay may have passed that record, and its segment may have been recycled.
   if (!lacksRecord(end, held) || (await replayed()) > end.lsn) return;
+  if (end.lsn === from && !(await isFormatKnown(context, timeline))) return;
   throw new JobFailure(REPLICATION_ERRORS.backlogUnreadable({ end: lsnToText(end.lsn), received: lsnToText(until) }));
+}
+
+async function hasRecord({ options, deadline }: JobContext, timeline: number, from: Lsn): Promise<boolean> {
+  return (await readableWal({ dataDir: options.dataDir, timeline, from, until: lsn(from + 1n) }, deadline)).lsn > from;
+}
+
+/** Tries a record that PostgreSQL has read. */
+async function isFormatKnown(context: JobContext, timeline: number): Promise<boolean> {
+  const file = await context.directory.control(context.binaries.dir, 0, context.deadline);
+  return typeof file === 'string' || hasRecord(context, timeline, file.control.checkpointLsn);
 }

@@ -11,6 +11,7 @@ import {
   observation,
   peerStatus,
   primary,
+  runningJob,
   sender,
   standby,
   STREAMING,
@@ -101,6 +102,23 @@ describe('a primary after the crash of a backend', () => {
     expect(crashed({ goneMs: NOW_MS - 1_000 }, { peers: new Map() }).rule).toBe('D20');
   });
 
+  test('asks its standbys again after a long check', () => {
+    const outcome = { kind: 'done', facts: { readable: on1(1_000) } } as const;
+    const ended = { job: { kind: 'checkWal' }, outcome, startedMs: NOW_MS - 8_000, endedMs: NOW_MS } as const;
+    expect(crashed({ goneMs: ended.startedMs }, { peers: new Map(), ended }).rule).toBe('K60');
+  });
+
+  test('cancels a long check if a standby can take over', () => {
+    const late = { startingSinceMs: NOW_MS - 60_000, isWalChecked: false };
+    const job = runningJob({ kind: 'checkWal' });
+    expect([crashed({}, { job }).rule, crashed(late, { job }).rule]).toEqual(['J20', 'J10']);
+    expect(crashed(late).plan.steps).toMatchObject([{ kind: 'releaseKey' }]);
+  });
+
+  test('is checked although its last start job did not finish', () => {
+    expect(crashed(crashed({ crashRecovered: true }, { postgres: primary() }).memory).rule).toBe('K50');
+  });
+
   test('resigns if a standby or its own memory shows more WAL', () => {
     expect(crashed({}, { peers: answers(2_000) }).rule).toBe('K20');
     expect(crashed({ flushed: on1(2_000) }).rule).toBe('K20');
@@ -133,6 +151,12 @@ describe('a last leader that went backwards', () => {
 
   test('waits for last_leader_wait if /sync names none', () => {
     expect([19_000, 20_000].map((ms) => booted({ sync: sync('a') }, waited(ms)).rule)).toEqual(['K40', 'D70']);
+  });
+
+  test('leads an asynchronous cluster after that wait, however much it lost', () => {
+    const cluster = view({ members: [member('a')], last: lastOf('a', 50_000_000), votes: [voteOf('a', 1_000)] });
+    const postgres = standby({ receivedLsn: at(1_000), replayedLsn: at(1_000), mayLackWal: true });
+    expect(decide(observation({ cluster, postgres }), memory(waited(900_000))).rule).toBe('V80');
   });
 
   test('is cloned, also if only the fork proves the loss', () => {

@@ -17,6 +17,7 @@ import { takeOverOf } from './take-over.ts';
 import { formerLeader, positionOf, vacant, type Vacant } from './vacant.ts';
 import { shortLeaseMs } from '../../settings/leader-lease.ts';
 import { lastLeaseMs } from '../lease/lease-length.ts';
+import { leadsDespiteLoss } from '../wal/wal-state.ts';
 
 function mayBeAlive({ obs }: Context, { view, suspicion }: Vacant): boolean {
   // A leader is suspected only if no WAL arrives from it.
@@ -140,7 +141,7 @@ function lagging(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || unionOf(it.view).length > 0 || isNamed(ctx, it.view)) return undefined;
   const behind = bytesBehind(it.view, positionOf(it.standby));
-  if (behind <= BigInt(ctx.config.maximumLagOnFailoverBytes)) return undefined;
+  if (behind <= BigInt(ctx.config.maximumLagOnFailoverBytes) || leadsDespiteLoss(ctx)) return undefined;
   return {
     why: `not acquiring the leader lock: ${behind} bytes behind the leader's last known position, which exceeds maximum_lag_on_failover`,
     wakeInMs: LIMITS.primaryQuietMs,

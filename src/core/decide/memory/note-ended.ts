@@ -251,7 +251,10 @@ function noteWalCheck(mem: Memory, ended: FinishedJob): Noted {
   const { outcome, wasCancelled } = ended;
   if (outcome.kind === 'failed')
     return { memory: { ...mem, isWalChecked: wasCancelled !== true }, events: [failed(ended)] };
-  return { memory: { ...mem, isWalChecked: true, crashedWal: outcome.facts.readable }, events: [] };
+  return {
+    memory: { ...mem, isWalChecked: true, walCheckedMs: ended.endedMs, crashedWal: outcome.facts.readable },
+    events: [],
+  };
 }
 
 function noteBootstrap(mem: Memory, ended: FinishedJob, { postgres: { postmaster }, nowMs }: Observation): Noted {

@@ -15,10 +15,13 @@ import { containsName } from '../../election/union.ts';
 import type { ControlData, SqlStatus } from '../../model/local-postgres.ts';
 import { predatesRestore } from '../../model/restore.ts';
 
+/** A server can also come up after its start job was cancelled or timed out. */
+const STARTED = { crashRecovered: false } as const;
+
 export function noteWal(before: Memory, obs: Observation): Memory {
   const sql = known(obs.postgres.sql);
   const stopped = noteStopped(ofCurrentData(before, obs), obs);
-  const mem = sql === undefined ? stopped : noteRunning(stopped, sql, obs);
+  const mem = sql === undefined ? stopped : noteRunning(revised(stopped, STARTED), sql, obs);
   const walLoss = lossOf(mem, obs) ?? mem.walLoss;
   if (walLoss === undefined) return mem;
   const term = known(obs.cluster)?.term;

@@ -8,6 +8,7 @@ import { remoteTarget } from '../standby-cluster/remote.ts';
 import { leaderToStartWith } from './rules-down.ts';
 import { whyStartCannotFinish } from '../replica/rules-heal.ts';
 import { JOB_KINDS, jobHas } from '../../model/job-kinds.ts';
+import { isStartOverdue } from './rules-start.ts';
 
 type Copy = Extract<Job, { kind: 'clone' | 'rewind' }>;
 
@@ -75,8 +76,15 @@ function upstreamAfterWithdrawal(ctx: Context): FollowTarget | undefined {
   return ctx.leader?.name !== ctx.me && leaderServes(ctx) ? targetToFollow(ctx) : undefined;
 }
 
+/** The check is repeated after the leader lock has been released. */
+function reasonToCancelCheck(ctx: Context): string | undefined {
+  const { job } = ctx.obs;
+  const isOverdue = job?.job.kind === 'checkWal' && !job.cancelled && isStartOverdue(ctx);
+  return isOverdue ? 'the primary has been down for too long, and another member can take over' : undefined;
+}
+
 function cancel(ctx: Context): Ruling | undefined {
-  const why = reasonToCancel(ctx);
+  const why = reasonToCancel(ctx) ?? reasonToCancelCheck(ctx);
   if (why === undefined) return undefined;
   return { why: `cancelling the running job: ${why}`, steps: [{ kind: 'cancelJob', why }], wakeInMs: LIMITS.paceMs };
 }

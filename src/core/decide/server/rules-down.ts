@@ -22,7 +22,7 @@ import { disposalOf, recloneBroken } from '../replica/unrewindable.ts';
 import { repairSource } from '../replica/repair-source.ts';
 import { releaseStep } from '../lease/release.ts';
 import { isStandbyClusterTerm, leadsStandby, remoteText, remoteToFollow } from '../standby-cluster/remote.ts';
-import { isStartOverdue } from './rules-start.ts';
+import { isStartOverdue, startLimitText } from './rules-start.ts';
 import { targetToFollow } from '../slots/slot-context.ts';
 import { asError, asDebug } from '../problem-ruling.ts';
 
@@ -79,7 +79,7 @@ function restartCrashed(ctx: Context): Ruling | undefined {
   const isHopeless = mem.startTries >= LIMITS.startTries && isFailoverPossible(ctx);
   if (isHopeless || isStartOverdue(ctx)) {
     const problem = REPLICATION_ERRORS.primaryDidNotRestart({
-      detail: ctx.obs.postgres.lastError ?? `primary_start_timeout is ${ctx.config.primaryStartTimeoutMs / 1000} s`,
+      detail: ctx.obs.postgres.lastError ?? startLimitText(ctx),
     });
     return {
       ...asDebug(problem),

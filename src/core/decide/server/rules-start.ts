@@ -19,6 +19,11 @@ function startLimitMs(ctx: Context): number {
   return isShort ? healthTimeoutMs : primaryStartTimeoutMs;
 }
 
+export function startLimitText(ctx: Context): string {
+  const limitMs = startLimitMs(ctx);
+  return `${limitMs === ctx.config.primaryStartTimeoutMs ? 'primary_start_timeout' : 'kornak.health_timeout'} is ${limitMs / 1000} s`;
+}
+
 /** `primary_start_timeout` has passed, and another member can be promoted. */
 export function isStartOverdue(ctx: Context): boolean {
   const sinceMs = downSinceMs(ctx);

@@ -49,7 +49,9 @@ function checkWal(ctx: Context, laterRules: LaterRules): Ruling | undefined {
 /** The standbys may have WAL that was flushed after this agent last queried the primary. */
 function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   const { goneMs = -Infinity, lastStandbys, crashedWal } = ctx.mem;
-  if (crashedWal === undefined || ctx.nowMs - goneMs >= LIMITS.crashAnswerMs) return undefined;
+  // Answers from before a long check have expired.
+  const sinceMs = Math.max(goneMs, ctx.mem.walCheckedMs);
+  if (crashedWal === undefined || ctx.nowMs - sinceMs >= LIMITS.crashAnswerMs) return undefined;
   const members = ctx.view?.members ?? ctx.mem.voters.members;
   const probe = lastStandbys.filter((name) => {
     const answer = ctx.obs.peers.get(name);

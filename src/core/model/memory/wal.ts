@@ -28,6 +28,8 @@ export interface WalMemory {
   readonly lastStandbys: readonly string[];
   /** The WAL has been checked since the server last ran. */
   readonly isWalChecked: boolean;
+  /** When the last check ended. */
+  readonly walCheckedMs: number;
   /** The result of that check. `isRecovered`: crash recovery has since appended to the WAL. */
   readonly crashedWal: (ReadableWal & { readonly isRecovered?: true }) | undefined;
   readonly walLoss: WalLoss | undefined;
@@ -42,6 +44,7 @@ export const INITIAL_WAL_MEMORY: WalMemory = {
   flushed: undefined,
   lastStandbys: [],
   isWalChecked: false,
+  walCheckedMs: 0,
   crashedWal: undefined,
   walLoss: undefined,
   walFetch: undefined,
