@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { servedCertificate } from '../../../src/features/health/facts/served-certificate.ts';
+import { servedCertificates } from '../../../src/features/health/facts/served-certificate.ts';
 import type { LogEntry } from '../../../src/features/monitor/logs/logs.ts';
 import { backupSettings } from '../../../lab/backup/repository.ts';
 import { KORNAK } from '../../../src/local/cluster/product.ts';
@@ -75,7 +75,7 @@ it('names an expiring certificate until its replacement has been loaded', async 
   await issue(3);
   await doctor.follow(await doctor.finds('certificate-expiring', /restapi\.certfile/));
   await until('the agent presents the short-lived certificate', async () => {
-    const served = await servedCertificate(`https://127.0.0.1:${member.apiPort}`, 5_000);
+    const [served] = await servedCertificates([[member.name, `https://127.0.0.1:${member.apiPort}`]], 5_000);
     return served !== undefined && Date.parse(served.expires_at) < Date.now() + 4 * 86_400_000;
   });
   await issue(365);

@@ -206,7 +206,9 @@ describe('storage', () => {
     process.kill(pid, 'SIGSTOP');
     try {
       await writeWal(3);
-      await doctor.follow(await doctor.finds('slot-retention', new RegExp(`slot ${replica.name} on ${leader.name}`)));
+      await doctor.follow(
+        await doctor.finds('slot-retention', new RegExp(`slot ${replica.name} retains .* on ${leader.name}`)),
+      );
     } finally {
       process.kill(pid, 'SIGCONT');
     }
