@@ -5,14 +5,16 @@ import { BACKUP_API } from '../backup/api.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 import { type EtcdProbe, memberEtcdProbe } from '../health/etcd/etcd-probe.ts';
 import { collectMemberFacts } from '../health/facts/collect.ts';
-import { INSPECT } from '../health/facts/inspection.ts';
+import { INSPECT, type VirtualIpFacts } from '../health/facts/inspection.ts';
 import type { MemberFacts } from '../health/facts/member-facts.ts';
 import type { ServedCertificate } from '../health/facts/served-certificate.ts';
 import { unmanagedPrimaries } from '../health/facts/unmanaged-primaries.ts';
-import { inspectVirtualIp } from '../health/facts/virtual-ip.ts';
+import { inspectVirtualIp, virtualIpAgeMs } from '../health/facts/virtual-ip.ts';
 import type { MemberSnapshot, Snapshot } from '../health/snapshot.ts';
+import { isBeingCreated } from '../health/topology.ts';
 import { currentProbeStatus } from '../probe/current-status.ts';
 import { routingStatus } from '../routing/records.ts';
+import { VirtualIpGrace } from './virtual-ip-grace.ts';
 
 type Readings = Partial<Snapshot>;
 
@@ -29,6 +31,7 @@ export function withEarlierWorkload(facts: MemberFacts, earlier: MemberFacts | u
 
 export class Collector {
   readonly #context: FeatureContext<'alerts'>;
+  readonly #grace: VirtualIpGrace;
   #readings: Readings = {};
   #lastMs = -Infinity;
   #settings: unknown;
@@ -40,6 +43,7 @@ export class Collector {
 
   constructor(context: FeatureContext<'alerts'>) {
     this.#context = context;
+    this.#grace = new VirtualIpGrace(context.name);
     context.onStop(() => this.#etcd?.probe.close());
   }
 
@@ -92,6 +96,7 @@ export class Collector {
   async #virtualIp(): Promise<readonly MemberSnapshot[]> {
     const context = this.#context;
     const own = { name: context.name, virtualIp: (await inspectVirtualIp()) ?? null };
+    if (own.virtualIp !== null && (await this.#isBeingInstalled(own.virtualIp))) return [];
     if (typeof own.virtualIp?.error !== 'string') return [own];
     const call = { ...INSPECT, budgetMs: REQUEST_MS };
     const others = (context.cluster().view?.members ?? [])
@@ -101,6 +106,14 @@ export class Collector {
         return { name: other.name, virtualIp: inspection?.virtual_ip };
       });
     return [own, ...(await Promise.all(others))];
+  }
+
+  async #isBeingInstalled(virtualIp: VirtualIpFacts): Promise<boolean> {
+    const context = this.#context;
+    const isInstalling =
+      context.operations.list().some(({ kind, state }) => kind === 'setup' && state === 'running') ||
+      (context.cluster().view?.members ?? []).some(({ data }) => isBeingCreated(data.state));
+    return this.#grace.applies(virtualIp, { ageMs: await virtualIpAgeMs(), isInstalling });
   }
 
   /** Leaves out the leader, because this reading may still be in use after a failover has replaced it. */

@@ -81,10 +81,10 @@ function holders(views: readonly View[]): readonly string[] {
   return views.filter((view) => view.is_held).map(({ name }) => `${name} has the address`);
 }
 
-/** The port is closed on purpose while the cluster has no primary. */
+/** The port is closed on purpose while the cluster has no primary, and a standby cluster never has one. */
 function unreachable({ address, hosts }: View, views: readonly View[], snapshot: Snapshot): Symptoms {
   const failing = views.filter(({ error }) => error !== null);
-  if (failing.length === 0) return [];
+  if (failing.length === 0 || snapshot.view?.config.value?.standbyCluster !== undefined) return [];
   if (topologyOf(snapshot).leader === undefined) return undefined;
   const isUnheld = hosts.every((host) => failing.some((view) => view.name === host && !view.is_held));
   const who = isUnheld ? 'no host has' : `${failing.map(({ name }) => name).join(', ')} cannot connect to`;

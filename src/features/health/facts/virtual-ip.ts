@@ -1,5 +1,6 @@
 // The virtual IP of a cluster from `kornakctl setup`, as one member sees it.
 import { once } from 'node:events';
+import { stat } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { z } from 'zod';
@@ -44,4 +45,10 @@ export async function inspectVirtualIp(): Promise<VirtualIpFacts | undefined> {
       .some((each) => each?.address === address),
     is_keepalived_stopped: (await fromDisk('keepalived', () => exists(KEEPALIVED_DIR))) === false,
   };
+}
+
+/** The time since setup wrote the address. Infinity if that is unknown. */
+export async function virtualIpAgeMs(): Promise<number> {
+  const file = await fromDisk('age of the virtual IP', () => stat(VIRTUAL_IP_FILE));
+  return file === undefined ? Infinity : Date.now() - file.mtimeMs;
 }
