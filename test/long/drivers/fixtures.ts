@@ -54,10 +54,10 @@ export function shareLab(): () => DriverLab {
 export async function connectThroughPrimary(
   lab: DriverLab,
   flags: string[],
-): Promise<{ primary: InstalledNode; clients: readonly DriverClient[] }> {
+): Promise<{ primary: InstalledNode; hosts: readonly string[]; clients: readonly DriverClient[] }> {
   await Promise.all(lab.cluster.nodes.map((node) => node.boot()));
   const primary = await lab.cluster.healthy();
   const hosts = await lab.concentrateOn(primary);
   const clients = await lab.connect([...all(...flags), ...listing(...flags, ...hosts)]);
-  return { primary, clients };
+  return { primary, hosts, clients };
 }

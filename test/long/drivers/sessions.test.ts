@@ -21,9 +21,9 @@ describe.skipIf(MISSING)('the printed settings', () => {
     expect(await unexpected(await lab.connect(listing()), query, /^t(rue)?$/)).toEqual([]);
   });
 
-  it('report an error to a query that waits for its answer when the machine dies', async () => {
+  it('end a query that waits for a dead machine, and skip that host in new connections', async () => {
     const lab = sharedLab();
-    const { primary, clients } = await connectThroughPrimary(lab, []);
+    const { primary, hosts, clients } = await connectThroughPrimary(lab, []);
     const hanging = unexpected(clients, 'SELECT 1 FROM pg_sleep(600)', /: error /);
     // After a second, the requests have been acknowledged, so only keepalives can find the dead host.
     const asleep =
@@ -31,5 +31,9 @@ describe.skipIf(MISSING)('the printed settings', () => {
     await until('all queries run', async () => Number(await primary.sql(asleep)) === clients.length);
     await primary.cut();
     expect(await hanging).toEqual([]);
+
+    lab.stopClients();
+    await lab.cluster.healthy();
+    expect(await unexpected(await lab.connect(listing(...hosts)), 'SELECT 1', /^1$/)).toEqual([]);
   });
 });

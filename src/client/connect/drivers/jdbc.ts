@@ -30,7 +30,7 @@ public class Database {
         public Socket createSocket() throws IOException {
             // connectTimeout can cover all hosts together, so a dead host would use it up.
             var socket = new Socket() {
-                public void connect(SocketAddress host, int ignored) throws IOException { super.connect(host, 2000); }
+                public void connect(SocketAddress host, int ignored) throws IOException { super.connect(host, 1500); }
             };
             // With tcpKeepAlive alone, Linux sends the first keepalive after two hours.
             return socket

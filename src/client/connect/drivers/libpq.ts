@@ -1,6 +1,15 @@
 // The drivers that use libpq. On the pooled port they never prepare statements, because many of their versions free them with
 // DEALLOCATE, which PgBouncer does not translate.
-import { entriesOf, hostOptions, libpqOptions, type Options, PAUSE_SECONDS, type Target, urlOf } from '../target.ts';
+import {
+  entriesOf,
+  hostOptions,
+  libpqOptions,
+  NEXT_HOST_SECONDS,
+  type Options,
+  PAUSE_SECONDS,
+  type Target,
+  urlOf,
+} from '../target.ts';
 import { type Driver, lines, literal } from './driver.ts';
 
 export const PSQL: Driver = {
@@ -76,6 +85,8 @@ export const ACTIVERECORD: Driver = {
       database: target.database,
       username: target.user,
       ...libpqOptions(target),
+      // The gem pg 1.4 gives up at this limit, but tries the next host after tcp_user_timeout. So that must come first.
+      connect_timeout: Math.max(target.loginSeconds, 2 * NEXT_HOST_SECONDS),
     };
     const pooled = [`  checkout_timeout: ${PAUSE_SECONDS}`, '  prepared_statements: false', '  advisory_locks: false'];
     return lines(
