@@ -154,15 +154,17 @@ describe.skipIf(machinesMissing())('a cluster with a virtual IP', { timeout: 600
     await lab.node(first).run(`nft '${cut}'`);
     expect(await holder(first)).toBe(routed);
     expect(await client.sql('SELECT pg_is_in_recovery()')).toBe('f');
+    expect(await takeovers()).toEqual(expected);
 
-    // The gate closes 10 s after the route is lost, which is longer than a takeover needs.
+    // Once the last gate has closed, every host counts as cut off.
     await lab.node(routed).run(`nft '${cut}'`);
     const gate = () => lab.node(routed).run('nft list set inet kornak_gate_5000 closed');
     await until('the gate has closed', async () => (await gate()).includes('6432'), 60_000);
-    expect([await holder(), await takeovers()]).toEqual([routed, expected]);
+    const isUnheld = async () => (await onAll(`ip address show to ${ADDRESS}`)).join('') === '';
+    await until('no host has the address', isUnheld, 45_000);
 
     await lab.node(unrouted).run('systemctl start kornak-haproxy');
-    expect(await holder(routed)).toBe(unrouted);
+    await until(`pg${unrouted} has the address`, async () => (await holder()) === unrouted, 45_000);
     for (const node of [first, routed]) await lab.node(node).run('nft delete table inet cut');
     for (const node of NODES) await untilRoute(node, true);
   });
