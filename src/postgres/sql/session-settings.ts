@@ -2,6 +2,7 @@
 // operators choose for their applications.
 
 const EVERY_VERSION = {
+  role: 'none',
   search_path: 'pg_catalog',
   default_transaction_read_only: 'off',
   // A standby cannot run serializable transactions.

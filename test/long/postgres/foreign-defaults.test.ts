@@ -50,6 +50,13 @@ test('pg_basebackup gets its password from ~/.pgpass', async () => {
   expect((await copy.observe()).data.kind).toBe('cluster');
 });
 
+test("a database's default role does not take the superuser's rights away", async () => {
+  await a.sql('ALTER DATABASE postgres SET role = pg_monitor');
+  const rows = await withoutPassword(a, 'SELECT current_user AS name');
+  await a.sql('SET role = none', 'ALTER DATABASE postgres RESET role');
+  expect(rows).toEqual([{ name: a.options.superuser.username }]);
+});
+
 test('SQL and pg_rewind work with read-only transactions and timeouts as defaults', async () => {
   const timeouts = await a.sql(
     "SELECT name FROM pg_settings WHERE name ~ '^(statement|lock|transaction|idle_.*session)_timeout$'",
