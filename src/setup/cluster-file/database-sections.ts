@@ -81,6 +81,9 @@ export const DATABASES_SECTION = sqlObjects(DATABASE, {
 function parseRoleSetting(name: string, value: unknown): string {
   if (!/^[a-z_]\w*(\.[a-z_]\w*)*$/i.test(name)) throw new InvalidValue('is not the name of a PostgreSQL parameter');
   if (/^(role|session_authorization)$/i.test(name)) throw new InvalidValue('is managed by setup');
+  // An application may compare its own setting as text.
+  if (name.includes('.') && (typeof value === 'number' || typeof value === 'boolean'))
+    throw new InvalidValue('must be in quotes, because YAML changes values such as 0123, 1.10 and no');
   if (typeof value === 'boolean') return value ? 'on' : 'off';
   if (typeof value === 'number' || (typeof value === 'string' && !/\p{Cc}/u.test(value))) return String(value);
   throw new InvalidValue('must be one line of text, a number or a boolean; write a list as one text with commas');

@@ -58,6 +58,11 @@ function serviceHosts(description: string): Collection<readonly (string | HostEn
   return { ...keepingEmpty(declare({ key: 'hosts', example: '[node-1, node-2, node-3]', description })), item: HOST };
 }
 
+/** `off` would otherwise count as unset, which leaves the default limit in effect. */
+function offIsZero<Value>(setting: LocalSetting<Value>): LocalSetting<Value> {
+  return { ...setting, decode: (value, place) => setting.decode(value === false ? 0 : value, place) };
+}
+
 /** A feature's section. It is kept as written, and checked after its secrets are filled in. */
 function featureSection(feature: LocalSetting<unknown>, description: string) {
   return { ...freeMap({ key: feature.key, description }), settings: feature.settings ?? {} };
@@ -138,12 +143,14 @@ const PROXY = plainSection({
     default: false,
     description: "Send reads to the replicas in the proxy's own site while it has any.",
   }),
-  maxReadLagMs: duration({
-    key: 'max_read_lag',
-    max: 86_400,
-    description:
-      'A replica that is further behind gets no new connections on the read port. 0 means no limit. New clusters are created with 10 s.',
-  }),
+  maxReadLagMs: offIsZero(
+    duration({
+      key: 'max_read_lag',
+      max: 86_400,
+      description:
+        'A replica that is further behind gets no new connections on the read port. 0 means no limit. New clusters are created with 10 s.',
+    }),
+  ),
   hasGate: flag({
     key: 'gate',
     default: true,

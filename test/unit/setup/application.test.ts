@@ -70,9 +70,16 @@ describe("a user's options", () => {
   });
 });
 
+test('max_read_lag: off means no limit', () => {
+  const config = initialConfig(blueprintOf(specOf([1], 'proxy: {max_read_lag: off}')));
+  expect(config).toMatchObject({ kornak: { max_read_lag: 0 } });
+});
+
 test.each([
   ['users: {bob: {createdb: true}}', 'users.bob'],
   ['users: {app: {settings: {statement_timeout: 30 seconds}}}', 'statement_timeout'],
+  ['users: {app: {settings: {app.tenant: 0123}}}', 'in quotes'],
+  ['users: {app: {settings: {app.country: no}}}', 'in quotes'],
   ['users: {app: {settings: {role: postgres}}}', 'settings.role'],
   ['users: {app: {settings: {search_path: [a, b]}}}', 'search_path'],
   ['databases: {app: {extensions: ["a; b"]}}', 'extensions'],
