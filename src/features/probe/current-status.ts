@@ -1,13 +1,26 @@
+import type { z } from 'zod';
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
 import type { FeatureContext, FeatureKeys } from '../feature.ts';
 import { withGap } from './history.ts';
 import { HISTORY, type ProbeStatus, STORED_STATE } from './status.ts';
 
+/** The alerts ask every two seconds, and the keys rarely change. */
+function cachedDecoder<Value>(schema: z.ZodType<Value>): (stored: unknown) => Value | undefined {
+  let last: { readonly text: string; readonly value: Value | undefined } | undefined;
+  return (stored) => {
+    const text = JSON.stringify(stored ?? null);
+    if (last?.text !== text) last = { text, value: schema.safeParse(stored).data };
+    return last.value;
+  };
+}
+
+const [decodeState, decodeHistory] = [cachedDecoder(STORED_STATE), cachedDecoder(HISTORY)];
+
 /** Reads only memory. */
 export function probeStatus(keys: Pick<FeatureKeys, 'get'>, nowMs = Date.now()): ProbeStatus {
   const holder = keys.get('prober')?.value['member'];
-  const state = STORED_STATE.safeParse(keys.get('state')?.value).data;
-  const history = HISTORY.safeParse(keys.get('history')?.value).data;
+  const state = decodeState(keys.get('state')?.value);
+  const history = decodeHistory(keys.get('history')?.value);
   if (state === undefined) return { prober: typeof holder === 'string' ? holder : null, endpoints: [] };
   if (typeof holder === 'string')
     return { prober: holder, endpoints: state.endpoints, commit_failure: state.commit_failure, history };

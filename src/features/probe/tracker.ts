@@ -37,6 +37,8 @@ const NO_LOOKUP_ROLE = 'no-lookup-role';
 const RETRY_MS = 900;
 /** An attempt that takes this long may be the first sign of an outage. */
 const SLOW_MS = 1_000;
+/** A login through PgBouncer starts no backend. While that works, the other ports take only every third turn. */
+const UNPOOLED_TURNS = 3;
 
 /** One failure is never confirmed, however long it took: the prober itself may have been stalled. */
 export function withFailure(streak: Streak | undefined, startedMs: number, nowMs: number, timing: Timing): Streak {
@@ -49,6 +51,7 @@ export class Tracker {
   readonly #inherited: readonly EndpointStatus[];
   #entries = new Map<string, Tracked>();
   #turnAtMs = -Infinity;
+  #turns = 0;
   #sweptAtMs = -Infinity;
 
   /** `inherited` is what the previous prober reported. */
@@ -103,7 +106,7 @@ export class Tracker {
     this.sweep(true);
   }
 
-  /** The endpoints to try now. While all work, that is one of each kind per interval, because a login is expensive for the primary. */
+  /** The endpoints to try now. While all work, that is at most one of each kind per interval, because a login is expensive for the primary. */
   start(nowMs: number, isPoolPaused: boolean): readonly Endpoint[] {
     const isPaused = ({ endpoint }: Tracked): boolean => isPoolPaused && endpoint.kind === 'pool';
     for (const entry of this.#all.filter(isPaused)) Object.assign(entry, { isRunning: false, isDue: true });
@@ -198,8 +201,10 @@ export class Tracker {
   #turn(idle: readonly Tracked[], nowMs: number): readonly Tracked[] {
     if (nowMs - this.#turnAtMs < this.#timing().intervalMs) return [];
     this.#turnAtMs = nowMs;
-    return idle
-      .filter(({ streak, endpoint }) => streak === undefined && !endpoint.isForDiagnosis)
+    const working = idle.filter(({ streak, endpoint }) => streak === undefined && !endpoint.isForDiagnosis);
+    const pooled = working.filter(({ endpoint }) => endpoint.kind === 'pool');
+    this.#turns += 1;
+    return (pooled.length === 0 || this.#turns % UNPOOLED_TURNS === 0 ? working : pooled)
       .toSorted((a, b) => a.startedMs - b.startedMs)
       .filter((entry, _, all) => all.find(({ endpoint }) => endpoint.kind === entry.endpoint.kind) === entry);
   }

@@ -7,8 +7,8 @@ import { until } from '../../../src/local/wait.ts';
 import { PAGER, ProbedCluster } from './probed-cluster.ts';
 
 const SATURATION_MS = 1000 * Number(process.env['KORNAK_TEST_SATURATION_SECONDS'] ?? 45);
-/** Three logins in each 5 s, for longer than a failure needs to be confirmed and to fire. */
-const LOGINS_UNTIL_PAGE = 18;
+/** Five logins in each 15 s, for longer than a failure needs to be confirmed and to fire. */
+const LOGINS_UNTIL_PAGE = 10;
 
 describe.skipIf(installedMissing())('nobody is paged', { timeout: 300_000 + SATURATION_MS }, () => {
   const probed = new ProbedCluster(`proxy: { virtual_ip: 10.0.0.100 }\nalerts: { ${PAGER} }`);
@@ -42,7 +42,7 @@ describe.skipIf(installedMissing())('nobody is paged', { timeout: 300_000 + SATU
     } finally {
       stop();
     }
-    await probed.logins(6);
+    await probed.logins(4);
     await until('check finds no problem', () => primary.run('kornakctl check'));
     expect(await cluster.primary()).toBe(primary);
     expect(fired()).toEqual([]);

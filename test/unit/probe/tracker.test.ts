@@ -59,9 +59,9 @@ function healthy(): Run {
   return run;
 }
 
-test('while all work, four intervals try each of the twelve endpoints once', () => {
-  const tried = healthy().pass(20_000);
-  expect([tried.length, new Set(tried).size]).toEqual([12, 12]);
+test('while all work, a minute tries all twelve endpoints, and starts four backends on the primary', () => {
+  const tried = healthy().pass(60_000);
+  expect([tried.filter(({ kind }) => kind === 'write').length, new Set(tried).size]).toEqual([4, 12]);
 });
 
 test.each<[string, Fault, string, boolean]>([
@@ -70,6 +70,7 @@ test.each<[string, Fault, string, boolean]>([
   ['one HAProxy', ({ host }) => host === 'pg2' && 'ECONNREFUSED', 'haproxy', false],
   ['one machine', ({ host }) => host === 'pg3' && 'ETIMEDOUT', 'network', false],
   ['the virtual IP', ({ host }) => host === VIRTUAL_IP && 'EHOSTUNREACH', 'virtual_ip', true],
+  ['every write port', ({ kind }) => kind === 'write' && '53300', 'postgresql', true],
   ['every read port', ({ kind }) => kind === 'read' && 'ECONNRESET', 'haproxy', false],
   ['the certificates', () => 'CERT_HAS_EXPIRED', 'tls', true],
   ['pg_hba.conf', ({ kind }) => (kind === 'pool' ? '08P01' : '28000'), 'postgresql', true],
