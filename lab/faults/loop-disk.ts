@@ -1,7 +1,7 @@
 // A small ext4 file system on a loop device that can be frozen, filled, broken or made read-only. A timer process thaws
 // and unmounts it even if the test dies, because a process blocked in a frozen file system cannot be killed.
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -177,7 +177,10 @@ export class LoopDisk {
 
   async #unmount(): Promise<void> {
     await until(`${this.path} is unmounted`, () => run('umount', [this.path]));
-    // A concurrent `ip -n` holds a copy of every mount. Mounting before it exits would reuse the damaged file system.
+    // Each mount namespace that was created meanwhile has a copy of the mount, so mounting would reuse the damaged file system.
+    // Removing the mount point detaches those copies.
+    rmdirSync(this.path);
+    mkdirSync(this.path);
     await until('the loop device is detached', async () => (await run('losetup', ['-j', this.#image])).stdout === '');
   }
 
