@@ -9,7 +9,9 @@ import { type Client, clusterFile, installCluster, type SetupLab } from '../../s
 
 const NODES = [1, 2, 3];
 const ADDRESS = '10.0.0.100';
-const FILE = clusterFile(NODES, `proxy: {virtual_ip: ${ADDRESS}}\nfirewall: true`);
+const PAGES = '/var/log/kornak/pages';
+const BASE = `firewall: true\nalerts: {channels: [{command: /usr/bin/tee -a ${PAGES}}]}`;
+const FILE = clusterFile(NODES, `proxy: {virtual_ip: ${ADDRESS}}\n${BASE}`);
 const KEEPALIVED_LOG = 'journalctl --quiet --boot --output=cat --unit=kornak-keepalived';
 
 describe.skipIf(machinesMissing())('a cluster with a virtual IP', { timeout: 600_000 }, () => {
@@ -57,7 +59,7 @@ describe.skipIf(machinesMissing())('a cluster with a virtual IP', { timeout: 600
   }
 
   beforeAll(async () => {
-    ({ lab } = await installCluster(clusterFile(NODES, 'firewall: true')));
+    ({ lab } = await installCluster(clusterFile(NODES, BASE)));
     client = lab.client(await lab.apply(FILE));
     kornak = await lab.room.buildKornak('9.0.0');
     for (const name of [`postgresql-${lab.room.postgresVersion}`, 'etcd-server']) await publish(name);
@@ -99,6 +101,8 @@ describe.skipIf(machinesMissing())('a cluster with a virtual IP', { timeout: 600
   it('is updated and rebooted without losing a commit', async () => {
     const primary = await lab.leader(1);
     await load.check();
+    await until('no alert is active', () => lab.node(1).run('kornakctl check'), 60_000);
+    await onAll(`rm -f ${PAGES}`);
     expect(await update(`--force --reboot --package ${kornak}`)).toMatchObject({ code: 0 });
     published.set('kornak', '9.0.0');
     await expectUpdated('update --reboot');
@@ -110,6 +114,13 @@ describe.skipIf(machinesMissing())('a cluster with a virtual IP', { timeout: 600
       { kind: 'setup', state: 'succeeded' },
     ]);
     expect(await client.sql('SELECT timeline_id FROM pg_control_checkpoint()')).toBe('2');
+  });
+
+  it('has paged nobody during that update', async () => {
+    await lab.node(1).run('kornakctl alerts test');
+    const pages = (await onAll(`[ ! -e ${PAGES} ] || cat ${PAGES}`)).join('\n');
+    expect(pages).toContain('"status":"test"');
+    expect(pages).not.toContain('"status":"firing"');
   });
 
   it('stops at a package that fails to install, and continues without a reboot', async () => {
