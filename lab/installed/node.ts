@@ -20,6 +20,8 @@ const ENVIRONMENT = ['env', '-i', 'HOME=/root', 'LANG=C.UTF-8', `PATH=${PATH}`];
 
 /** Process 1. The arguments are the machine's name, its disk, the workspace and the checkout. */
 const INIT = String.raw`umask 022; hostname "$1"; cd "$2"
+# This namespace's copies of other tests' mounts would keep their loop devices busy.
+awk '$1 ~ "^/dev/loop" && $2 ~ "/kornak-" {print $2}' /proc/mounts | xargs -r umount -l || :
 mount -t tmpfs -o mode=755 run /run
 mkdir /run/units /run/checkout ${OPERATOR_DIR}
 mount --bind "$3" ${OPERATOR_DIR}; mount --bind "$4" /run/checkout
