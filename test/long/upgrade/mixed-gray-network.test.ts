@@ -44,6 +44,7 @@ test.skipIf(hardwareMissing() !== undefined || !historyHasRelease('0.3.0'))(
     expect(await cluster.primary(40_000, primary)).toBe(second);
     await writer.acknowledges();
     expect(await writer.lost()).toEqual([]);
-    expect(await second.log()).not.toMatch(/(WARNING|ERROR).*replace_slow_standby/);
+    // The release reports a setting that it does not know, but must not repeat that.
+    expect((await second.log()).match(/WARNING.*replace_slow_standby/g)).toHaveLength(1);
   },
 );
