@@ -30,7 +30,7 @@ export async function measureProbe({ seconds, journal, say }: MonitoringOrder, b
     await sleep(SETTLE_MS);
     const [on, off] = await Promise.all(clusters.map((cluster) => costsOf(cluster, seconds)));
     if (on === undefined || off === undefined || !on.isProbed || off.isProbed)
-      throw new Error('the probe did not run in exactly the first cluster');
+      throw new Error(`a replica must probe in the first cluster only: ${JSON.stringify({ on, off })}`);
     for (const role of ['primary', 'replicas'] as const) {
       const parts = (['kornak', 'postgres', 'proxies'] as const).map(
         (name) => [name, off[role][name], on[role][name]] as const,

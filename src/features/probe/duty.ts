@@ -10,8 +10,9 @@ const LEASE_MS = 8_000;
 const TICK_MS = 500;
 /** A member that is less suited leaves a vacancy to the streaming replicas for this long. */
 const DEFER_MS = 3_000;
-/** It offers them the work again after this long. They may have the probe off, or run an earlier release. */
-const OFFER_MS = 600_000;
+/** It offers them the work again at growing intervals. They may still be starting, have the probe off, or run an earlier release. */
+const OFFER_FIRST_MS = 15_000;
+const OFFER_MAX_MS = 600_000;
 const PASSWORD_RETRY_MS = 2_000;
 const QUIET_FAILURES = 4;
 /** A standby cluster may never receive the probe's database, and each attempt adds a line to the server's log. */
@@ -28,8 +29,8 @@ export class Duty {
   readonly #context: FeatureContext<'probe'>;
   readonly #member: LocalMember;
   #held: HeldKey | undefined;
-  /** When this member took the key, and which replicas did not. */
-  #taken = { atMs: 0, replicas: '' };
+  /** The last offer, until another member accepts one. */
+  #offer: { readonly replicas: string; readonly atMs: number; readonly waitMs: number } | undefined;
   #vacantSinceMs: number | undefined;
   /** On the wall clock. */
   #probedUntilMs = 0;
@@ -48,27 +49,35 @@ export class Duty {
     if (this.prober !== undefined && this.#held?.lost.aborted === false) return this.#continue(this.prober, view);
     const holder = this.#context.keys.get('prober')?.value['member'];
     if (holder === undefined) return this.#apply(view);
-    if (holder !== this.#context.name) this.prober = undefined;
+    if (holder !== this.#context.name) [this.prober, this.#offer] = [undefined, undefined];
     this.#vacantSinceMs = undefined;
     this.#probedUntilMs = Date.parse(this.#context.clock.wallAt());
   }
 
   async #continue(prober: Prober, view: ClusterView): Promise<void> {
     await prober.save();
-    if (this.#shouldOffer(prober, view)) return this.#resign();
+    if (this.#isUnsuited(prober, view) && this.#startOffer(view)) return this.#resign();
     await prober.readInstalled();
     if (prober.isLockedOut) prober.password = (await this.#password()) ?? prober.password;
     else this.#passwordRead = { notBeforeMs: 0, failures: 0 };
   }
 
   /** A new primary first sees the outage end. A replica that does not stream may be cut off, and must not speak for the clients. */
-  #shouldOffer(prober: Prober, view: ClusterView): boolean {
-    const { name, clock } = this.#context;
+  #isUnsuited(prober: Prober, view: ClusterView): boolean {
+    const { name } = this.#context;
     const [replicas, primary] = [streamingReplicas(view), runningPrimary(view)];
     if (primary === undefined || replicas.includes(name)) return false;
-    if (primary === name && (replicas.length === 0 || prober.blocked() !== undefined)) return false;
-    if (primary !== name && !prober.tracker.used.some(({ streak }) => streak?.isConfirmed)) return false;
-    return replicas.join() !== this.#taken.replicas || clock.bootMs() - this.#taken.atMs > OFFER_MS;
+    if (primary === name) return replicas.length > 0 && prober.blocked() === undefined;
+    return prober.tracker.used.some(({ streak }) => streak?.isConfirmed);
+  }
+
+  /** Returns false if the same replicas have declined recently. */
+  #startOffer(view: ClusterView): boolean {
+    const [replicas, atMs] = [streamingReplicas(view).join(), this.#context.clock.bootMs()];
+    const last = this.#offer?.replicas === replicas ? this.#offer : undefined;
+    if (last !== undefined && atMs - last.atMs < last.waitMs) return false;
+    this.#offer = { replicas, atMs, waitMs: last ? Math.min(2 * last.waitMs, OFFER_MAX_MS) : OFFER_FIRST_MS };
+    return true;
   }
 
   async #apply(view: ClusterView): Promise<void> {
@@ -82,7 +91,6 @@ export class Duty {
     this.#held = await keys.hold('prober', { version: 1, member: name }, LEASE_MS);
     this.#passwordRead = { notBeforeMs: 0, failures: 0 };
     if (this.#held === undefined) return;
-    this.#taken = { atMs: clock.bootMs(), replicas: streamingReplicas(view).join() };
     this.#vacantSinceMs = undefined;
     if (this.prober === undefined) void this.#run(prober);
   }
