@@ -93,5 +93,9 @@ test('from the PostgreSQL of a leader', async () => {
 
 test('but a missing response still times out', async () => {
   const url = await listening(() => undefined);
-  expect(await httpGet(url, BUDGET_MS)).toEqual({ kind: 'silent', why: `no answer within ${BUDGET_MS} ms` });
+  expect(await httpGet(url, BUDGET_MS)).toEqual({
+    kind: 'silent',
+    why: `no answer within ${BUDGET_MS} ms`,
+    wasConnected: true,
+  });
 });
