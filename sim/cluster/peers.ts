@@ -1,4 +1,5 @@
 import { lsn } from '../../src/core/model/lsn.ts';
+import { replicationStateOf } from '../../src/core/model/replication-state.ts';
 import { hasWatchdogFailed } from '../../src/core/model/watchdog.ts';
 import type { PeerStatus } from '../../src/core/model/observation.ts';
 import { seen, type Seen, unknown } from '../../src/core/model/seen.ts';
@@ -136,5 +137,6 @@ function statusOf(snapshot: Snapshot | undefined): PeerStatus | undefined {
   if (status.kind === 'primary')
     return { ...nothing, role: 'primary', state: 'running', location: status.flushLsn, timeline };
   const { receivedLsn, replayedLsn } = status;
-  return { ...nothing, role: 'replica', state: 'running', receivedLsn, replayedLsn, timeline };
+  const replicationState = replicationStateOf(status);
+  return { ...nothing, role: 'replica', state: 'running', receivedLsn, replayedLsn, timeline, replicationState };
 }

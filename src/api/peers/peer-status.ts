@@ -27,6 +27,7 @@ export function peerFields(document: JsonRecord): PeerStatus {
     receivedLsn: lsnField(xlog, 'received_location'),
     replayedLsn: lsnField(xlog, 'replayed_location'),
     timeline: countFrom(fieldOf(document, 'timeline')),
+    replicationState: textField(document, 'replication_state'),
     tags: tagsFrom(document),
     watchdogFailed: fieldOf(document, 'watchdog_failed') === true,
   };

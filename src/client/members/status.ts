@@ -17,8 +17,6 @@ export interface MemberStatus extends PeerStatus {
   /** A primary's end of WAL, or what a standby has replayed. Undefined unless PostgreSQL answers queries. */
   readonly lsn: Lsn | undefined;
   readonly isReplayPaused: boolean;
-  /** Patroni before 3.0.4 does not report it. */
-  readonly replicationState: string | undefined;
   readonly senders: readonly { readonly name: string; readonly state: string; readonly syncState: string }[];
   /** `{parameter: {old_value, new_value}}` if a restart is pending. Older versions of Patroni name no parameters. */
   readonly pendingRestart: JsonRecord | undefined;
@@ -48,7 +46,6 @@ export function memberStatusFrom(document: JsonRecord): MemberStatus | undefined
     startedAt: textField(document, 'postmaster_start_time'),
     lsn: peer.location ?? peer.replayedLsn,
     isReplayPaused: recordField(document, 'xlog')['paused'] === true,
-    replicationState: textField(document, 'replication_state'),
     senders: recordsField(document, 'replication').map((sender) => ({
       name: textField(sender, 'application_name') ?? '',
       state: textField(sender, 'state') ?? '',

@@ -109,6 +109,8 @@ export interface PeerStatus {
   readonly receivedLsn: Lsn | undefined;
   readonly replayedLsn: Lsn | undefined;
   readonly timeline: number | undefined;
+  /** Patroni before 3.0.4 does not report it. */
+  readonly replicationState?: string | undefined;
   readonly tags: Tags;
   /** Its watchdog is required but unusable, so it cannot be promoted. */
   readonly watchdogFailed: boolean;

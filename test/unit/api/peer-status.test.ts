@@ -17,12 +17,13 @@ test.each<{ name: string; text: string; status: unknown }>([
   },
   {
     name: 'a standby',
-    text: '{"state":"running","role":"replica","xlog":{"received_location":7,"replayed_location":5,"paused":false},"timeline":null}',
+    text: '{"state":"running","role":"replica","xlog":{"received_location":7,"replayed_location":5,"paused":false},"timeline":null,"replication_state":"streaming"}',
     status: {
       role: 'replica',
       state: 'running',
       receivedLsn: lsn(7),
       replayedLsn: lsn(5),
+      replicationState: 'streaming',
       tags: {},
       watchdogFailed: false,
     },

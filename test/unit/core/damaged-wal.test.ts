@@ -102,6 +102,18 @@ describe('a primary after the crash of a backend', () => {
     expect(crashed({ goneMs: NOW_MS - 1_000 }, { peers: new Map() }).rule).toBe('D20');
   });
 
+  test.each([
+    ['still shows streaming', seen(peerStatus({ receivedLsn: at(900), replicationState: 'streaming' }), NOW_MS)],
+    ['has no position', seen(peerStatus({ receivedLsn: undefined, replayedLsn: undefined }), NOW_MS)],
+    ['could not be read', unknown('no answer')],
+  ])('asks again for at most a second if the status of a standby %s', (_, answer) => {
+    const asked = (agoMs: number): Decision =>
+      crashed({ goneMs: NOW_MS - agoMs, probedMs: NOW_MS - agoMs }, { peers: new Map([['b', answer]]) });
+    expect(asked(20)).toMatchObject({ rule: 'K60', plan: { probe: [] } });
+    expect(asked(100)).toMatchObject({ rule: 'K60', plan: { probe: [{ name: 'b' }] } });
+    expect(asked(1_000).rule).toBe('D20');
+  });
+
   test('asks its standbys again after a long check', () => {
     const outcome = { kind: 'done', facts: { readable: on1(1_000) } } as const;
     const ended = { job: { kind: 'checkWal' }, outcome, startedMs: NOW_MS - 8_000, endedMs: NOW_MS } as const;

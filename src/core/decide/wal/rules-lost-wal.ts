@@ -14,6 +14,8 @@ import { forcedCandidate, isKeptAhead, lossWaitMs } from './wal-state.ts';
 import { leaveSyncForRepair } from '../leader/leave-sync.ts';
 import type { Job } from '../../model/job.ts';
 import { withdraw } from '../replica/rules-replica.ts';
+import type { PeerAnswer } from '../../model/observation.ts';
+import { probedPosition } from '../../election/contenders.ts';
 
 type LaterRules = () => readonly Rule[];
 
@@ -46,6 +48,15 @@ function checkWal(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   };
 }
 
+/**
+ * An agent answers from its last observation. One that still shows streaming can predate the crash, and so can a failed request,
+ * which has no time.
+ */
+function hasFinalPosition(answer: PeerAnswer | undefined, goneMs: number): boolean {
+  if (answer?.kind !== 'seen' || answer.atMs < goneMs) return false;
+  return answer.value.replicationState !== 'streaming' && probedPosition(answer.value) !== undefined;
+}
+
 /** The standbys may have WAL that was flushed after this agent last queried the primary. */
 function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   const { goneMs = -Infinity, lastStandbys, crashedWal } = ctx.mem;
@@ -53,16 +64,15 @@ function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   const sinceMs = Math.max(goneMs, ctx.mem.walCheckedMs);
   if (crashedWal === undefined || ctx.nowMs - sinceMs >= LIMITS.crashAnswerMs) return undefined;
   const members = ctx.view?.members ?? ctx.mem.voters.members;
-  const probe = lastStandbys.filter((name) => {
-    const answer = ctx.obs.peers.get(name);
-    const hasAnswered = answer !== undefined && (answer.kind === 'unknown' || answer.atMs >= goneMs);
-    return !hasAnswered && members.some((member) => member.name === name);
-  });
-  if (probe.length === 0 || !jobHas(nextJob(ctx, laterRules), 'opensForWrites')) return undefined;
+  const awaited = lastStandbys.filter(
+    (name) => !hasFinalPosition(ctx.obs.peers.get(name), goneMs) && members.some((member) => member.name === name),
+  );
+  if (awaited.length === 0 || !jobHas(nextJob(ctx, laterRules), 'opensForWrites')) return undefined;
   return {
-    why: `comparing the WAL with ${probe.join(', ')} before recovery`,
+    why: `comparing the WAL with ${awaited.join(', ')} before recovery`,
     level: 'DEBUG',
-    probe,
+    // Every answer wakes the loop, so the requests need a pace of their own.
+    probe: ctx.nowMs - ctx.mem.probedMs >= LIMITS.paceMs ? awaited : [],
     wakeInMs: LIMITS.paceMs,
   };
 }
