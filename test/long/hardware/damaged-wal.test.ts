@@ -106,7 +106,12 @@ describe.skipIf(hardwareMissing() !== undefined).each(['on', 'quorum'] as const)
       await valueOf(primary, `select pid from pg_stat_activity where backend_type = 'walwriter'`),
     );
     await primary.sql('select pg_switch_wal()');
-    process.kill(walWriter, 'SIGSTOP');
+    await until('the WAL writer is stopped while it holds no lock', async () => {
+      process.kill(walWriter, 'SIGSTOP');
+      const waitsFor = await valueOf(primary, `select wait_event from pg_stat_activity where pid = ${walWriter}`);
+      if (waitsFor !== 'WalWriterMain') process.kill(walWriter, 'SIGCONT');
+      return waitsFor === 'WalWriterMain';
+    });
     // The backend flushes the segment that it fills. Nothing flushes the rest of the record.
     const end = Number(await valueOf(primary, `pg_logical_emit_message(false, 't', repeat('x', 25000000)) - '0/0'`));
     const inside = end - (end % 2 ** 24);
