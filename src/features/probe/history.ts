@@ -42,6 +42,11 @@ export function withOutage(
   return pruned({ ...history, outages }, nowMs);
 }
 
+/** Replaces the cause of the open outage. */
+export function withCause(history: ProbeHistory, cause: string): ProbeHistory {
+  return { ...history, outages: history.outages.map((each) => (each.ended_at === null ? { ...each, cause } : each)) };
+}
+
 /** Records that no member probed. An outage that was open ends there, because nobody saw how long it lasted. */
 export function withGap(history: ProbeHistory, fromMs: number, nowMs: number): ProbeHistory {
   if (nowMs - fromMs < GAP_MS_MIN) return history;

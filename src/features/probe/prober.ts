@@ -11,6 +11,7 @@ import { timeText } from './history.ts';
 import { isPoolPaused, mayWrite, plannedWork } from './planned.ts';
 import { Recorder } from './recorder.ts';
 import { ProbeSession, type Reading } from './session.ts';
+import { blockingEndpoints } from './status.ts';
 import { type Blocked, Tracker } from './tracker.ts';
 
 /** Time for PgBouncer to notice that its connections were terminated. */
@@ -168,6 +169,7 @@ export class Prober {
         cause: this.#primary === undefined ? 'the cluster had no primary' : blocked.cause,
         planned: plannedWork(context),
       },
+      blocked !== undefined && blockingEndpoints(this.tracker.statuses('confirmed')).length > 0,
     );
   }
 }

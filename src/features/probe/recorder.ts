@@ -1,6 +1,6 @@
 // Keeps the probe's state and history in etcd. While etcd is unreachable, they wait in memory.
 import type { FeatureContext } from '../feature.ts';
-import { emptyHistory, timeText, withGap, withOutage } from './history.ts';
+import { emptyHistory, timeText, withCause, withGap, withOutage } from './history.ts';
 import { HISTORY, type Outage, type ProbeHistory, STORED_STATE, type StoredState } from './status.ts';
 
 type Context = Pick<FeatureContext, 'keys' | 'clock'>;
@@ -15,6 +15,7 @@ export class Recorder {
   readonly #context: Context;
   #history: ProbeHistory | undefined;
   #savedHistory: ProbeHistory | undefined;
+  #isCauseFinal = false;
   #savedState = { summary: '', atMs: -Infinity };
 
   /** `probedUntilMs` is the wall-clock time until which this member knows that another one probed. */
@@ -31,9 +32,13 @@ export class Recorder {
     return Date.parse(this.#context.clock.wallAt());
   }
 
-  note(outage: Omit<Outage, 'ended_at'> | undefined): void {
+  /** An outage begins before the hops behind the failing one have been tried, so its cause is recorded again once it is confirmed. */
+  note(outage: Omit<Outage, 'ended_at'> | undefined, isConfirmed: boolean): void {
     const nowMs = this.#nowMs;
     this.#history = withOutage(this.#history ?? emptyHistory(nowMs), outage, nowMs);
+    if (outage !== undefined && isConfirmed && !this.#isCauseFinal)
+      this.#history = withCause(this.#history, outage.cause);
+    this.#isCauseFinal = outage !== undefined && (this.#isCauseFinal || isConfirmed);
   }
 
   /** Records that the probe could not tell whether writes worked. */

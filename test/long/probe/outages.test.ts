@@ -18,7 +18,7 @@ describe.skipIf(installedMissing())('check is critical, and a notification is se
     const replicas = probed.cluster.nodes.filter((node) => node !== primary);
     await primary.run('kornakctl edit-config --force --set synchronous_mode_strict=true');
     await probed.expectOutage(
-      /not confirmed by a synchronous standby/,
+      /not confirmed by a synchronous standby|commits are blocked/,
       () => Promise.all(replicas.map((node) => node.stop('kornak'))),
       async () => {
         const waiting = "usename = 'kornak_probe' AND (wait_event = 'SyncRep' OR wait_event_type = 'Lock')";

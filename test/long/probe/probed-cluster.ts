@@ -90,13 +90,14 @@ export class ProbedCluster {
       await this.statusWhen('the probe reports it', (status) =>
         cause.test(JSON.stringify({ ...status, history: null })),
       );
-      const firing = await page('firing');
-      const check = await primary.try('kornakctl check --timeout 30');
+      const check = await until('check names the cause', async () => {
+        const result = await primary.try('kornakctl check --timeout 30');
+        return result.code === 2 && cause.test(result.stdout) && result;
+      });
       console.info(`${((performance.now() - faultMs) / 1000).toFixed(1)} s after the fault: ${check.stdout}`);
+      const firing = await page('firing');
       expect(firing.severity).toBe('critical');
       expect(firing.summary).toMatch(cause);
-      expect(check.stdout).toMatch(cause);
-      expect(check.code).toBe(2);
     } finally {
       await repair();
     }
