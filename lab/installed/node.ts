@@ -35,7 +35,8 @@ rm -f /etc/resolv.conf; echo "127.0.0.1 localhost $1" > /etc/hosts
 # A new boot reuses no process ID that a lock file may name, because the boot ID cannot change here.
 echo $(($5 % 6 * 5000 + 300)) > /proc/sys/kernel/ns_last_pid || :
 cp services/* /run/units; cd /
-for script in /run/units/*.sh; do bash $script & done
+# As under systemd, each service has its own session, and so its own share of the CPU.
+for script in /run/units/*.sh; do setsid bash $script & done
 touch ${OPERATOR_DIR}/$1.boot$5; wait`;
 
 /** HOST.yml, beside a host's rendered files. */
