@@ -359,6 +359,17 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   archive_gap: {
     backup: { ...problems(BACKUP_ERRORS.walMissing), listing: { ...LISTING, gaps: [{ is_covered: false } as never] } },
   },
+  repository_failing: {
+    backup: {
+      second: {
+        ...emptyStatus('a'),
+        ...problems(BACKUP_ERRORS.suspended),
+        last_backup: backupAt(-3),
+        max_age_seconds: 8 * 86_400,
+        suspension: { since: inDays(0), first_missing: '000000010000000000000007' },
+      },
+    },
+  },
   backup_unusable: { backup: { problems: [BACKUP_ERRORS.noBackup()], last_backup: null, last_attempt: FAILED } },
   backup_too_old: { backup: { last_backup: backupAt(-2) } },
   expiry_failing: { backup: problems(BACKUP_ERRORS.retentionOverdue) },

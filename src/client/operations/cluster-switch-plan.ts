@@ -43,12 +43,13 @@ export interface ClusterSwitchPlan extends Pair {
 
 /** The part of the backup feature's status that is needed here. */
 /** The part of the backup feature's status that the plan needs. */
-const BACKUP_STATUS = z.object({
+const REPOSITORY_STATUS = z.object({
   configured: z.boolean(),
   problems: z.array(PROBLEM),
   listing: z.object({ repository: z.string(), stanza: z.string() }).nullable(),
   archive: z.object({ failing: z.boolean(), lag_segments: z.number() }).nullable(),
 });
+const BACKUP_STATUS = REPOSITORY_STATUS.extend({ second: REPOSITORY_STATUS.optional() });
 type BackupStatus = Shape<typeof BACKUP_STATUS>;
 
 export const POLL_MS = 100;
@@ -178,7 +179,9 @@ export async function awaitArchiving(
 
 /** The primary archives what is left after writes have stopped. */
 function backlogWarnings(label: string, status: BackupStatus | undefined): readonly string[] {
-  const { failing = false, lag_segments: count = 0 } = status?.archive ?? {};
+  const archives = [status?.archive, status?.second?.archive];
+  const failing = archives.some((it) => it?.failing);
+  const count = Math.max(...archives.map((it) => it?.lag_segments ?? 0));
   if (!failing && count <= BACKLOG_SEGMENTS_MAX) return [];
   return [
     `${label} has ${count} WAL segments to archive, and writes stay stopped while it tries; if it fails, the archive may have a gap, so take a full backup afterwards`,
@@ -187,6 +190,10 @@ function backlogWarnings(label: string, status: BackupStatus | undefined): reado
 
 function archiveId(listing: BackupStatus['listing'] | undefined): string | undefined {
   return listing ? `${listing.repository} ${listing.stanza}` : undefined;
+}
+
+function secondArchiveId(status: BackupStatus | undefined): string | undefined {
+  return archiveId(status?.second?.archive && status.second.listing);
 }
 
 /** Changes nothing. `address` has the operator's `host` and `port` of the target, if any. Throws Refusal. */
@@ -203,9 +210,11 @@ export async function planClusterSwitch(
   if (unfinished !== undefined) throw new Refusal(unfinished);
   await checkClusters(clusters, pair, observer);
   const [own, other] = await Promise.all([awaitArchiving(clusters.source, observer), backupStatus(clusters.target)]);
-  const record = newSwitch(pair, { id: randomUUID(), address, archive: archiveId(own.listing) });
+  const status = await backupStatus(clusters.source);
+  const secondArchive = secondArchiveId(status);
+  const record = newSwitch(pair, { id: randomUUID(), address, archive: archiveId(own.listing), secondArchive });
   const warnings = [...switchWarnings(pair, record), ...own.warnings];
-  warnings.push(...backlogWarnings(pair.source.label, await backupStatus(clusters.source)));
+  warnings.push(...backlogWarnings(pair.source.label, status));
   if (record.archive !== undefined && other === undefined)
     warnings.push(`${pair.target.label} has no backup repository, so backups and WAL archiving will stop`);
   return {

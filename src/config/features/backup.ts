@@ -1,8 +1,9 @@
 import { isRecord } from '../../core/model/json-record.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
-import { InvalidValue, kind, plainSection } from '../settings/declaration.ts';
+import { refuse } from '../report.ts';
+import { InvalidValue, kind, plainSection, section, type ValuesOf } from '../settings/declaration.ts';
 import { duration, flag, integer, oneLineSecret, oneOf, parseText, text } from '../settings/kinds.ts';
-import { fullPath, REPOSITORY } from './backup-repository.ts';
+import { fullPath, locationOf, repositorySection, type Storage, storageTypesOf } from './backup-repository.ts';
 import { cronExpression, timeZone } from './schedule-kinds.ts';
 
 const size = kind({ types: ['integer', 'text'], unit: 'bytes' }, (value) => {
@@ -77,23 +78,42 @@ const DRILL = plainSection({
   }),
 });
 
-export const BACKUP_SETTINGS = plainSection({
-  repository: REPOSITORY,
-  stanza: stanza({ key: 'stanza', description: 'Name of the pgBackRest stanza. The default is the scope.' }),
-  isEncrypted: flag({
-    key: 'encrypt',
-    default: false,
-    description: 'Require a passphrase on every member. A passphrase alone also turns encryption on.',
-  }),
+const perRepository = (env: string) => ({
   passphrase: oneLineSecret({
     key: 'passphrase',
-    env: 'BACKUP_PASSPHRASE',
+    env: `${env}_PASSPHRASE`,
     fromEtcd: 'never',
     description: 'Passphrase that encrypts the repository. It cannot be changed later.',
   }),
   passphraseFile: fullPath({ key: 'passphrase_file', description: 'File that holds the passphrase.' }),
   schedule: SCHEDULE({ key: 'schedule', default: {}, description: 'Cron expressions for automatic runs.' }),
   retention: RETENTION({ key: 'retention', default: {}, description: 'Which backups are kept, with their WAL.' }),
+});
+
+const SECOND = plainSection({
+  repository: repositorySection('BACKUP_SECOND', 'Where the second repository is. Setting it turns it on.'),
+  isEncrypted: flag({
+    key: 'encrypt',
+    description: 'Require a passphrase on every member. The default is true if the first repository is encrypted.',
+  }),
+  ...perRepository('BACKUP_SECOND'),
+  drill: DRILL({ key: 'drill', description: "Restore drills. The default is the first repository's section." }),
+  maxAgeMs: duration({
+    key: 'max_age',
+    min: 1,
+    description: "Age of its newest backup above which `backup_too_old` fires. The default is the alerts' backup_age.",
+  }),
+});
+
+const BACKUP = {
+  repository: repositorySection('BACKUP', 'Where backups and WAL are stored. Setting it turns backups on.'),
+  stanza: stanza({ key: 'stanza', description: 'Name of the pgBackRest stanza. The default is the scope.' }),
+  isEncrypted: flag({
+    key: 'encrypt',
+    default: false,
+    description: 'Require a passphrase on every member. A passphrase alone also turns encryption on.',
+  }),
+  ...perRepository('BACKUP'),
   drill: DRILL({ key: 'drill', default: {}, description: 'Restore drills.' }),
   prefersReplica: flag({
     key: 'prefer_replica',
@@ -123,6 +143,12 @@ export const BACKUP_SETTINGS = plainSection({
     default: 0,
     description: 'Drop unarchived WAL beyond this size, instead of filling the disk of the primary. 0 never drops any.',
   }),
+  backlogMaxBytes: size({
+    key: 'backlog_max',
+    default: '4GB',
+    description:
+      'Suspend one of two repositories once this much WAL waits only for it. With 0, only the free disk space limits it.',
+  }),
   compression: oneOf(
     'zst',
     'lz4',
@@ -145,12 +171,62 @@ export const BACKUP_SETTINGS = plainSection({
     description: 'Time that a backup, a verification or a drill may take.',
   }),
   program: text({ key: 'program', default: 'pgbackrest', fromEtcd: 'never', description: 'The pgBackRest program.' }),
+  second: SECOND({ key: 'second', default: {}, description: 'A second repository, which also receives all WAL.' }),
+};
+
+export const BACKUP_SETTINGS = section(BACKUP, {
+  finish: (values, { path, report }): BackupSettings => {
+    const [first, second] = [values, values.second].map(
+      (each) => `${locationOf(each)} ${each.repository.s3.endpoint?.host} ${each.repository.s3.endpoint?.port}`,
+    );
+    if (hasRepository(values) && first === second)
+      refuse(report, 'invalidValue', {
+        path: [...path, 'second', 'repository'],
+        reason: 'is the same as the first repository',
+        remedy: 'choose storage that does not fail together with it',
+      });
+    // Removing a lost first repository must not turn backups off.
+    return hasRepository(values) || !hasRepository(values.second) ? values : secondOf(values);
+  },
 })({ key: 'backup', default: {}, description: 'Physical backups with pgBackRest.' });
 
-export type BackupSettings = ReturnType<typeof BACKUP_SETTINGS.decode>;
+/** The fields outside `second` describe the first repository. */
+export type BackupSettings = ValuesOf<typeof BACKUP> & {
+  /** Set if they come from `second` instead. */
+  readonly isFromSecond?: true;
+};
 
-export function hasRepository({ repository: { path, s3 } }: BackupSettings): boolean {
-  return path !== undefined || s3.bucket !== undefined || s3.endpoint !== undefined;
+export const REPOSITORY_NAMES = ['first', 'second'] as const;
+export type RepositoryName = (typeof REPOSITORY_NAMES)[number];
+
+export function hasRepository({ repository }: { readonly repository: Storage }): boolean {
+  return storageTypesOf(repository).length > 0;
+}
+
+export function isEncrypted(settings: BackupSettings): boolean {
+  return settings.isEncrypted || settings.passphrase !== undefined || settings.passphraseFile !== undefined;
+}
+
+/** The settings as if the second repository were the only one. */
+export function secondOf(first: BackupSettings): BackupSettings {
+  const { drill = first.drill, isEncrypted: mustEncrypt = hasRepository(first) && isEncrypted(first) } = first.second;
+  return {
+    ...first,
+    ...first.second,
+    isEncrypted: mustEncrypt,
+    drill: { ...drill, directory: drill.directory ?? first.drill.directory },
+    isFromSecond: true,
+  };
+}
+
+export function hasSecond(settings: BackupSettings): boolean {
+  return settings.isFromSecond !== true && hasRepository(settings.second);
+}
+
+/** The settings of each configured repository. */
+export function repositoriesOf(settings: BackupSettings): readonly (readonly [RepositoryName, BackupSettings])[] {
+  if (!hasRepository(settings)) return [];
+  return [['first', settings], ...(hasSecond(settings) ? [['second', secondOf(settings)] as const] : [])];
 }
 
 /** How much WAL is held where 0, which only turns off a replica's slot, would make a gap certain. */

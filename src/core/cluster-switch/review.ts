@@ -150,7 +150,10 @@ export function slotIn(section: JsonRecord): string | undefined {
   return decodeDynamicConfig({ standby_cluster: section }).config.standbyCluster?.primarySlotName;
 }
 
-export function newSwitch(pair: Pair, given: Pick<ClusterSwitch, 'id' | 'address' | 'archive'>): ClusterSwitch {
+export function newSwitch(
+  pair: Pair,
+  given: Pick<ClusterSwitch, 'id' | 'address' | 'archive' | 'secondArchive'>,
+): ClusterSwitch {
   const { source, target } = pair;
   const reverse = reverseSection(pair, given.address);
   const slot = slotIn(reverse);

@@ -6,13 +6,21 @@ import { lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
 
 const INVALID = { value: undefined, why: 'not a record of a switchover between clusters' };
 
-export function encodeClusterSwitch({ systemId, catchUp, addedSlot, final, ...rest }: ClusterSwitch): string {
+export function encodeClusterSwitch({
+  systemId,
+  catchUp,
+  addedSlot,
+  secondArchive,
+  final,
+  ...rest
+}: ClusterSwitch): string {
   return compactJson({
     version: 1,
     ...rest,
     system_id: systemId,
     catch_up: catchUp,
     added_slot: addedSlot,
+    second_archive: secondArchive,
     final_timeline: final?.timeline,
     final_lsn: final?.lsn,
   });
@@ -51,6 +59,7 @@ function optionalFields(record: JsonRecord): Partial<ClusterSwitch> {
     catchUp: isRecord(catchUp) ? catchUp : undefined,
     addedSlot: textField(record, 'added_slot'),
     archive: textField(record, 'archive'),
+    secondArchive: textField(record, 'second_archive'),
     final: timeline === undefined || lsn === undefined ? undefined : { timeline, lsn },
     reason: textField(record, 'reason'),
   };

@@ -39,6 +39,7 @@ export interface ClusterSwitch {
   readonly addedSlot?: string | undefined;
   /** The backup repository and stanza that the source archives into. */
   readonly archive?: string | undefined;
+  readonly secondArchive?: string | undefined;
   /** The end of the source's WAL. */
   readonly final?: WalPosition | undefined;
   /** Why it was cancelled. */
@@ -87,7 +88,8 @@ export function refusalDuringSwitch(view: View, action: string): Problem | undef
 /** The newest timeline that `archive` may have if this cluster is to continue it. 0 unless a switchover has left it to this cluster. */
 export function inheritedTimeline(view: View, archive: string): number {
   const record = switchOf(view);
-  if (record?.archive !== archive || record.phase === 'abandoned' || standbySectionOf(record) !== undefined) return 0;
+  if (record === undefined || ![record.archive, record.secondArchive].includes(archive)) return 0;
+  if (record.phase === 'abandoned' || standbySectionOf(record) !== undefined) return 0;
   // A major upgrade starts again at timeline 1.
   return record.systemId === view?.initialize.value ? (record.final?.timeline ?? record.timeline) : 0;
 }

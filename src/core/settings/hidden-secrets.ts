@@ -1,5 +1,5 @@
 // Masks the secrets in a configuration, and restores them when an edited copy is written back.
-import { HIDDEN, masked } from './mask.ts';
+import { HIDDEN, isStorageKey, masked } from './mask.ts';
 import { isRecord } from '../model/json-record.ts';
 import type { SettingMap } from './read-settings.ts';
 
@@ -38,7 +38,7 @@ export function withSecretsOf(
 }
 
 function shown(value: string | number, path: readonly string[]): string | number {
-  if (SECRET_KEY.test(path.at(-1) ?? '')) return HIDDEN;
+  if (SECRET_KEY.test(path.at(-1) ?? '') || isStorageKey(path)) return HIDDEN;
   return typeof value === 'string' ? masked(value) : value;
 }
 

@@ -31,7 +31,12 @@ const SECRET_KEY =
   /pass(?!file$)|secret|token|auth_data|^auth(entication)?$|conninfo|^https?_extra_headers$|^channels$|^heartbeat_url$/i;
 const NO_SECRET = /^(pgpass|server_tokens|password_encryption)$/;
 
+/** Elsewhere, `key` is an identifier or a path. */
+export function isStorageKey(path: readonly string[]): boolean {
+  return /(^|\.)(azure|gcs|sftp)\.key(\.|$)/.test(path.join('.'));
+}
+
 /** A value below such a key must not be shown at all. */
 export function isSecretPath(path: readonly string[]): boolean {
-  return path.some((key) => SECRET_KEY.test(key) && !NO_SECRET.test(key));
+  return isStorageKey(path) || path.some((key) => SECRET_KEY.test(key) && !NO_SECRET.test(key));
 }

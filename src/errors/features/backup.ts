@@ -75,6 +75,11 @@ export const BACKUP_ERRORS = {
       'cannot take over stanza {stanza}: it already has WAL of timeline {timeline}, which could be mistaken for that of this cluster',
     hint: 'choose a new stanza with "kornakctl edit-config -s kornak.backup.stanza=NEW_NAME"',
   }),
+  noSecond: defineError({
+    code: 'KN0115',
+    message: 'there is no second backup repository',
+    hint: 'leave out --repo, or set both kornak.backup.repository and kornak.backup.second.repository; it needs Kornak 0.4 or later',
+  }),
 
   // The repository.
   repositoryUnreachable: defineError({
@@ -106,7 +111,7 @@ export const BACKUP_ERRORS = {
   accessDenied: defineError({
     code: 'KN0125',
     message: 'the backup repository {repository} refused the request: {detail}',
-    hint: 'check the bucket, region, key and key_secret in kornak.backup.repository.s3',
+    hint: 'check its address and keys in kornak.backup; for S3 also the region, and for SFTP the user and known_hosts',
   }),
   noBackup: defineError({
     code: 'KN0126',
@@ -142,6 +147,22 @@ export const BACKUP_ERRORS = {
     code: 'KN0132',
     message: 'replica {member} may have WAL that the archive lacks, but could not archive it: {detail}',
     hint: 'fix the cause without restarting that replica; the members keep their WAL meanwhile, up to kornak.backup.keep_unarchived_wal',
+  }),
+  suspended: defineError({
+    code: 'KN0133',
+    message:
+      'archiving to {repository} has been suspended since {since}, because too much WAL waited for it; its gap begins at {file}',
+    hint: 'repair or replace it; archiving then resumes with a full backup, and until then only the other repository receives WAL',
+  }),
+  repositoriesDiffer: defineError({
+    code: 'KN0134',
+    message: 'the backup repositories belong to different clusters: {detail}',
+    hint: 'choose one with --repo first or --repo second',
+  }),
+  latestUnknown: defineError({
+    code: 'KN0135',
+    message: 'the {name} repository may have the latest WAL, but cannot be read: {detail}',
+    hint: 'repair it, or add "--repo {other}" to restore as far as that repository goes',
   }),
 
   // Operations.

@@ -8,8 +8,16 @@ import {
 import type { ListFlags } from './cli/list.ts';
 import type { OperationFlags, OperationName } from './cli/operations.ts';
 
+function repoOption(fallback: string): Option {
+  return new Option('--repo <name>', `which of two repositories; the default is ${fallback}`).choices([
+    'first',
+    'second',
+  ]);
+}
+
 function operation(program: Command, parts: ProgramParts, command: Command): void {
   command
+    .addOption(repoOption('the first'))
     .option('--no-wait', 'return as soon as it has started')
     .option('--json', 'print the result as a JSON object')
     .action(
@@ -29,6 +37,7 @@ const backupCommand: CommandDefinition = (program, parts) => {
     .option('--member <name>', 'member to back up; the default is a healthy replica, or else the primary')
     .option('--start-over', 'create the stanza again if the repository has lost it; check first that it is mounted');
   subcommand('list', 'List the backups and the time ranges that can be restored; needs no running cluster')
+    .addOption(repoOption('both'))
     .option('--repository <dir>', 'read this directory instead of asking the cluster')
     .option('--stanza <name>', "stanza in that directory; the default is the cluster's name")
     .option('--json', 'print a JSON object')
@@ -56,6 +65,7 @@ const backupCommand: CommandDefinition = (program, parts) => {
     .option('--label <label>', 'backup to restore instead of the latest')
     .option('--member <name>', 'member to run it on; the default is a healthy replica, or else the primary');
   subcommand('take-over', "Let a promoted standby cluster archive into its source's stanza, and expire its backups")
+    .addOption(repoOption('both'))
     .option('--force', 'do not ask for confirmation')
     .option('--json', 'print the result as a JSON object')
     .action(

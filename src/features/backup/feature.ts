@@ -1,5 +1,6 @@
 // Physical backups with pgBackRest: the routes.
 import { z } from 'zod';
+import { REPOSITORY_NAMES, type RepositoryName } from '../../config/features/backup.ts';
 import type { TaskRecord } from '../../core/model/task.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -8,22 +9,29 @@ import type { Feature } from '../feature.ts';
 import { accepted, ok, refused, type Reply } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { BACKUP_API } from './api.ts';
-import { takeOverArchive } from './archive/takeover.ts';
+import { takeOverArchive, takeOverArchives } from './archive/takeover.ts';
 import { runBackup, takeBackup } from './operations/backup.ts';
 import { drill } from './operations/drill.ts';
 import { expireOnRequest } from './operations/expire.ts';
 import { runDrill } from './operations/run-drill.ts';
 import { newIdentity, standbyOptions } from './operations/standby-link.ts';
-import { type JobKind, type Service, startOnReplica, startOnRequest, type Work } from './operations/start.ts';
+import {
+  type JobKind,
+  type Service,
+  type Services,
+  startOnReplica,
+  startOnRequest,
+  type Work,
+} from './operations/start.ts';
 import { verify } from './operations/verify.ts';
 import { emptyStatus, metricsOf, statusOf } from './report.ts';
-import { startService } from './service.ts';
+import { startServices } from './service.ts';
 import { BACKUP_TYPE } from './status.ts';
 
 interface State {
   readonly name: string;
   /** Undefined on a machine without PostgreSQL. */
-  readonly service: Service | undefined;
+  readonly services: Services | undefined;
 }
 
 /** Less than the agent waits for a response. */
@@ -34,6 +42,7 @@ const LABEL = z
   .string()
   .regex(/^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$/, 'must be the label of a backup, such as 20240116-010000F');
 const SEGMENT = z.string().regex(/^[0-9A-F]{24}$/, 'must be the name of a WAL segment');
+const REPO = z.enum(REPOSITORY_NAMES).optional();
 const LINK = z.object({
   certificate: TEXT,
   server_port: z.int(),
@@ -50,25 +59,37 @@ function invalid({ detail }: { readonly detail: string }): Reply<never> {
 
 const route = routesOf<State>(invalid);
 
-function serviceOf({ service }: State): Service {
-  if (service?.setup.isConfigured !== true) throw new KornakError(BACKUP_ERRORS.notConfigured());
+function servicesOf({ services }: State): Services {
+  if (services?.[0].setup.isConfigured !== true) throw new KornakError(BACKUP_ERRORS.notConfigured());
+  return services;
+}
+
+function serviceOf(state: State, repo: RepositoryName | undefined): Service {
+  const service = servicesOf(state)[repo === 'second' ? 1 : 0];
+  if (!service.setup.isConfigured) throw new KornakError(BACKUP_ERRORS.noSecond());
   return service;
 }
 
-async function start(state: State, kind: JobKind, caller: string | undefined, work: Work): Promise<Reply<TaskRecord>> {
-  return accepted((await startOnRequest(serviceOf(state), kind, caller, work)).record());
+async function start(
+  service: Service,
+  kind: JobKind,
+  caller: string | undefined,
+  work: Work,
+): Promise<Reply<TaskRecord>> {
+  return accepted((await startOnRequest(service, kind, caller, work)).record());
 }
 
-async function startPart(state: State, kind: JobKind, parent: string, work: Work): Promise<Reply<TaskRecord>> {
-  return accepted((await startOnReplica(serviceOf(state), kind, parent, work)).record());
+async function startPart(service: Service, kind: JobKind, parent: string, work: Work): Promise<Reply<TaskRecord>> {
+  return accepted((await startOnReplica(service, kind, parent, work)).record());
 }
 
 const OPERATOR_ROUTES = [
   route({
     ...BACKUP_API.list,
-    doc: 'Read the repository, and list the backups, the restorable ranges and the gaps.',
-    async handle(_, state) {
-      const { setup, watcher } = serviceOf(state);
+    doc: 'Read the repository (`repo`: first or second), and list the backups, the restorable ranges and the gaps.',
+    query: z.object({ repo: REPO }),
+    async handle({ query: { repo } }, state) {
+      const { setup, watcher } = serviceOf(state, repo);
       const { location: repository } = await setup.repository();
       const inspection = await within(watcher.inspect(), setup.deadline(LIST_MS));
       if (inspection !== undefined) return ok(inspection.listing);
@@ -77,39 +98,44 @@ const OPERATOR_ROUTES = [
   }),
   route({
     ...BACKUP_API.create,
-    doc: 'Start a backup. Optional fields: `type` (full, diff or incr), `member` and `start_over`.',
+    doc: 'Start a backup. Optional fields: `repo`, `type` (full, diff or incr), `member` and `start_over`.',
     body: z.strictObject({
+      repo: REPO,
       type: BACKUP_TYPE.default('full'),
       member: TEXT.optional(),
       start_over: z.boolean().optional(),
     }),
-    handle: ({ body, caller }, state) =>
-      start(state, 'backup', caller, (operation) => takeBackup(operation, { ...body, startsOver: body.start_over })),
+    handle: ({ body: { repo, ...body }, caller }, state) =>
+      start(serviceOf(state, repo), 'backup', caller, (operation) =>
+        takeBackup(operation, { ...body, startsOver: body.start_over }),
+      ),
   }),
   route({
     ...BACKUP_API.verify,
-    doc: 'Start checking all checksums in the repository, and the archive for gaps.',
-    body: z.strictObject({}),
-    handle: ({ caller }, state) => start(state, 'verify', caller, verify),
+    doc: 'Start checking all checksums in the repository, and the archive for gaps. Optional field: `repo`.',
+    body: z.strictObject({ repo: REPO }),
+    handle: ({ body: { repo }, caller }, state) => start(serviceOf(state, repo), 'verify', caller, verify),
   }),
   route({
     ...BACKUP_API.expire,
-    doc: 'Start applying the retention. Optional fields: `label`, to expire that backup, and `dry_run`.',
-    body: z.strictObject({ label: LABEL.optional(), dry_run: z.boolean().default(false) }),
-    handle: ({ body: { label, dry_run: isDryRun }, caller }, state) =>
-      start(state, 'expire', caller, (operation) => expireOnRequest(operation, { label, isDryRun })),
+    doc: 'Start applying the retention. Optional fields: `repo`, `label`, to expire that backup, and `dry_run`.',
+    body: z.strictObject({ repo: REPO, label: LABEL.optional(), dry_run: z.boolean().default(false) }),
+    handle: ({ body: { repo, label, dry_run: isDryRun }, caller }, state) =>
+      start(serviceOf(state, repo), 'expire', caller, (operation) => expireOnRequest(operation, { label, isDryRun })),
   }),
   route({
     ...BACKUP_API.drill,
-    doc: 'Start a restore drill. Optional fields: `label` and `member`.',
-    body: z.strictObject({ label: LABEL.optional(), member: TEXT.optional() }),
-    handle: ({ body, caller }, state) => start(state, 'drill', caller, (operation) => drill(operation, body)),
+    doc: 'Start a restore drill. Optional fields: `repo`, `label` and `member`.',
+    body: z.strictObject({ repo: REPO, label: LABEL.optional(), member: TEXT.optional() }),
+    handle: ({ body: { repo, ...body }, caller }, state) =>
+      start(serviceOf(state, repo), 'drill', caller, (operation) => drill(operation, body)),
   }),
   route({
     ...BACKUP_API.takeOver,
     doc: "On a promoted standby cluster: start archiving into its source's stanza, and apply the retention to it.",
-    body: z.strictObject({}),
-    handle: async (_, state) => ok(await takeOverArchive(serviceOf(state))),
+    body: z.strictObject({ repo: REPO }),
+    handle: async ({ body: { repo } }, state) =>
+      ok(await (repo === undefined ? takeOverArchives(servicesOf(state)) : takeOverArchive(serviceOf(state, repo)))),
   }),
 ];
 
@@ -118,8 +144,9 @@ const REPLICA_ROUTES = [
   route({
     ...BACKUP_API.replicaCertificate,
     doc: 'For the primary: create a client certificate for the next backup.',
-    async handle(_, state) {
-      const { setup } = serviceOf(state);
+    query: z.object({ repo: REPO }),
+    async handle({ query: { repo } }, state) {
+      const { setup } = serviceOf(state, repo);
       return setup.isPrimary
         ? invalid({ detail: 'this member is the primary' })
         : ok({ certificate: await newIdentity(setup) });
@@ -128,24 +155,24 @@ const REPLICA_ROUTES = [
   route({
     ...BACKUP_API.replicaBackup,
     doc: 'For the primary: start a backup on this replica.',
-    body: z.object({ task: TEXT, type: BACKUP_TYPE, link: LINK }),
-    handle: ({ body: { task, type, link } }, state) =>
-      startPart(state, 'backup', task, async (operation) =>
+    body: z.object({ repo: REPO, task: TEXT, type: BACKUP_TYPE, link: LINK }),
+    handle: ({ body: { repo, task, type, link } }, state) =>
+      startPart(serviceOf(state, repo), 'backup', task, async (operation) =>
         runBackup(operation, type, await standbyOptions(operation.setup, link, operation.deadline)),
       ),
   }),
   route({
     ...BACKUP_API.replicaDrill,
     doc: 'For the primary: start a drill on this replica.',
-    body: z.object({ task: TEXT, label: LABEL, timeline: z.int(), last_segment: SEGMENT }),
-    handle: ({ body: { task, ...plan } }, state) =>
-      startPart(state, 'drill', task, (operation) => runDrill(operation, plan)),
+    body: z.object({ repo: REPO, task: TEXT, label: LABEL, timeline: z.int(), last_segment: SEGMENT }),
+    handle: ({ body: { repo, task, ...plan } }, state) =>
+      startPart(serviceOf(state, repo), 'drill', task, (operation) => runDrill(operation, plan)),
   }),
   route({
     ...BACKUP_API.replicaArchive,
     doc: 'For the primary: archive those of the listed WAL segments that this replica has.',
-    body: z.object({ files: z.array(SEGMENT) }),
-    handle: async ({ body: { files } }, state) => ok(await serviceOf(state).watcher.supply(files)),
+    body: z.object({ repo: REPO, files: z.array(SEGMENT) }),
+    handle: async ({ body: { repo, files } }, state) => ok(await serviceOf(state, repo).watcher.supply(files)),
   }),
 ];
 
@@ -155,14 +182,14 @@ export const backupFeature: Feature<'backup', State> = {
     route({
       ...BACKUP_API.status,
       doc: 'The last backup, verification and drill, the state of the WAL archive, and any problems.',
-      handle: (_, { name, service }) => ok(service === undefined ? emptyStatus(name) : statusOf(service)),
+      handle: (_, { name, services }) => ok(services === undefined ? emptyStatus(name) : statusOf(services)),
     }),
     ...OPERATOR_ROUTES,
     ...REPLICA_ROUTES,
   ],
-  metrics: ({ service }) => (service === undefined ? [] : metricsOf(service)),
+  metrics: ({ services }) => (services === undefined ? [] : metricsOf(services)),
   start: async (context) => ({
     name: context.name,
-    service: context.member && (await startService(context, context.member)),
+    services: context.member && (await startServices(context, context.member)),
   }),
 };

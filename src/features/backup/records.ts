@@ -1,7 +1,7 @@
-// The feature's keys in etcd.
+// The feature's keys in etcd. The second repository has the same ones below `second/`.
 import type { Problem } from '../../errors/problem.ts';
 import type { FeatureKeys } from '../feature.ts';
-import type { RunRecord } from './status.ts';
+import type { RunRecord, Suspension } from './status.ts';
 
 interface Records {
   /** What has happened to the repository. Only the primary writes it. */
@@ -17,6 +17,7 @@ interface Records {
     readonly expired_after?: string;
     /** Why the retention could not be applied. */
     readonly expiry_problem?: Problem | undefined;
+    readonly suspension?: Suspension | undefined;
     readonly last_attempt?: RunRecord;
     readonly last_verify?: RunRecord;
     readonly last_drill?: RunRecord;

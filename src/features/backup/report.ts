@@ -1,16 +1,20 @@
 // The status and the metrics, from what the member has in memory.
+import { locationOf } from '../../config/features/backup-repository.ts';
+import type { BackupSettings } from '../../config/features/backup.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { isDefined } from '../../system/is-defined.ts';
 import type { FeatureMetric } from '../feature.ts';
 import { nextRun } from '../schedule.ts';
 import { gapToText } from './archive/coverage.ts';
+import { isSuspended } from './archive/suspension.ts';
 import { possibleLeaders } from './member/announcer.ts';
 import type { BackupContext } from './member/setup.ts';
 import { SCHEDULES } from './operations/automatic.ts';
 import { retentionProblem } from './operations/expire.ts';
-import { runningJobs, type Service } from './operations/start.ts';
+import { runningJobs, type Service, type Services } from './operations/start.ts';
 import { recordAt } from './records.ts';
+import { aboutSecond, withSecondHint } from './second-texts.ts';
 import type { BackupStatus, MemberReadiness } from './status.ts';
 
 export function emptyStatus(member: string): BackupStatus {
@@ -81,7 +85,21 @@ function runningOf(context: BackupContext): BackupStatus['running'] {
   return job === undefined ? null : { kind: job.kind, member: job.member, task: job.id };
 }
 
-export function statusOf(service: Service): BackupStatus {
+export function statusOf([first, other]: Services): BackupStatus {
+  const status = repositoryStatus(first);
+  if (!other.setup.isConfigured) return status;
+  const second = repositoryStatus(other);
+  const problems = second.problems.map(withSecondHint);
+  const labeled = problems.map((problem) => ({ ...problem, message: aboutSecond(problem.message) }));
+  return { ...status, problems: [...status.problems, ...labeled], second: { ...second, problems } };
+}
+
+function settingsShown(settings: BackupSettings): Pick<BackupStatus, 'location' | 'max_age_seconds'> {
+  const maxAgeMs = settings.isFromSecond && settings.second.maxAgeMs;
+  return { location: locationOf(settings), max_age_seconds: maxAgeMs && maxAgeMs / 1000 };
+}
+
+function repositoryStatus(service: Service): BackupStatus {
   const { setup, watcher } = service;
   const { context, state } = setup;
   if (!setup.isConfigured) return emptyStatus(context.name);
@@ -102,6 +120,8 @@ export function statusOf(service: Service): BackupStatus {
     archive: watcher.progress?.status ?? null,
     running: runningOf(context),
     next_runs: nextRunsOf(context),
+    suspension: state.suspension,
+    ...settingsShown(context.settings()),
   };
 }
 
@@ -154,8 +174,18 @@ function repositoryMetrics({ listing, last_backup: last }: BackupStatus): readon
   ].flat();
 }
 
+/** The second repository's samples have a label. Those of the first stay as they are with one repository. */
+export function metricsOf([first, second]: Services): readonly FeatureMetric[] {
+  const metrics = new Map(serviceMetrics(first).map((metric) => [metric.name, metric]));
+  for (const metric of serviceMetrics(second)) {
+    const samples = metric.samples.map((sample) => ({ ...sample, labels: { repo: 'second' } }));
+    metrics.set(metric.name, { ...metric, samples: [...(metrics.get(metric.name)?.samples ?? []), ...samples] });
+  }
+  return [...metrics.values()];
+}
+
 /** Only the primary reports on the repository, so that each condition has one series. */
-export function metricsOf(service: Service): readonly FeatureMetric[] {
+function serviceMetrics(service: Service): readonly FeatureMetric[] {
   const { setup, watcher } = service;
   if (!setup.isConfigured) return [];
   const ready = gauge(
@@ -164,7 +194,7 @@ export function metricsOf(service: Service): readonly FeatureMetric[] {
     watcher.problem === undefined,
   );
   if (!setup.isPrimary) return ready;
-  const status = statusOf(service);
+  const status = repositoryStatus(service);
   const { archive, last_successful_drill: drill } = status;
   return [
     ready,
@@ -187,6 +217,7 @@ export function metricsOf(service: Service): readonly FeatureMetric[] {
       drill ? drill.duration_ms / 1000 : undefined,
     ),
     gauge('archive_failing', '1 if the last attempt to archive WAL failed.', archive?.failing),
+    gauge('archive_suspended', '1 if this one of two repositories receives no WAL.', isSuspended(setup)),
     gauge('archive_lag_bytes', 'Size of the complete WAL segments that wait to be archived.', archive?.lag_bytes),
     gauge('archive_lag_seconds', 'How long the oldest of those segments has waited.', archive?.lag_seconds),
   ].flat();

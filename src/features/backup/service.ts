@@ -1,5 +1,8 @@
 // Starts the background work of the backup feature on a member.
+import { rm } from 'node:fs/promises';
+import { exists } from '../../system/write-file.ts';
 import { answerWanted } from './archive/fill.ts';
+import { shareSuspension } from './archive/suspension.ts';
 import { reviewHold } from './archive/takeover.ts';
 import { Watcher } from './archive/watcher.ts';
 import { keepUnarchivedWal } from './archive/keep-wal.ts';
@@ -11,16 +14,40 @@ import { Automatic } from './operations/automatic.ts';
 import { serveClone } from './operations/clone.ts';
 import { withdrawStaleDelegation } from './operations/delegate.ts';
 import { removeScratch } from './operations/run-drill.ts';
-import type { Service } from './operations/start.ts';
+import type { Service, Services } from './operations/start.ts';
 
 const QUICK_MS = 500;
 const SERVER_MS = 2_000;
 
-export async function startService(context: BackupContext, member: LocalMember): Promise<Service> {
-  const setup = new Setup(context, member);
+export async function startServices(context: BackupContext, member: LocalMember): Promise<Services> {
+  const setups = [new Setup(context, member), new Setup(context, member, 'second')] as const;
+  const services = await Promise.all([startService(setups[0]), startService(setups[1])]);
+  const [first, second] = services;
+  const schedulers = services.map((service) => [service.setup, new Automatic(service)] as const);
+  context.repeat(QUICK_MS, () => (first.setup.isConfigured ? serveClone(...setups) : undefined));
+  context.repeat(QUICK_MS, () => keepUnarchivedWal(setups, () => first.watcher.keepsWal));
+  context.repeat(QUICK_MS, async () => {
+    for (const [setup, automatic] of schedulers) if (setup.isConfigured) await automatic.run();
+  });
+  context.repeat(SERVER_MS, () => removeIfUnused(second.setup));
+  return services;
+}
+
+/** The directory has the secrets of a repository that was removed, and `backup list` would still find it there. */
+async function removeIfUnused(second: Setup): Promise<void> {
+  const { context } = second;
+  if (second.isConfigured || !context.cluster().isCurrent || !(await exists(context.dir))) return;
+  await second.stopArchiver();
+  await rm(context.dir, { recursive: true, force: true });
+}
+
+async function startService(setup: Setup): Promise<Service> {
+  const { context } = setup;
+  const writeHoldFile = async (): Promise<void> => {
+    if (setup.name === 'first' || setup.isConfigured) await setup.writeHoldFile();
+  };
   const watcher = new Watcher(setup);
   const announcer = new Announcer(setup, watcher);
-  const automatic = new Automatic({ setup, watcher });
   // Separate loops, so that a repository that hangs delays nothing else.
   const repeat = (intervalMs: number, work: () => Promise<unknown>): void =>
     context.repeat(intervalMs, async () => {
@@ -33,21 +60,19 @@ export async function startService(context: BackupContext, member: LocalMember):
   );
   // Before the script for archive_command is written. The next run reports a failure.
   await within(
-    setup.writeHoldFile().catch(() => undefined),
+    writeHoldFile().catch(() => undefined),
     setup.deadline(SERVER_MS),
   );
-  context.repeat(QUICK_MS, () => setup.writeHoldFile());
+  context.repeat(QUICK_MS, writeHoldFile);
   repeat(QUICK_MS, () => setup.repository().catch(() => undefined));
-  repeat(QUICK_MS, () => serveClone(setup));
   repeat(SERVER_MS, async () => {
     await watcher.readServer();
+    if (watcher.facts !== undefined) await shareSuspension(setup, watcher.facts.timeline === undefined);
     await announcer.publish();
   });
   repeat(QUICK_MS, () => watcher.inspectIfDue());
-  repeat(QUICK_MS, () => keepUnarchivedWal(setup, () => watcher.keepsWal));
   repeat(QUICK_MS, () => answerWanted(setup, (files) => watcher.supply(files)));
   repeat(QUICK_MS, () => reviewHold({ setup, watcher }));
-  repeat(QUICK_MS, () => automatic.run());
   context.repeat(QUICK_MS, () => withdrawStaleDelegation(setup));
   return { setup, watcher };
 }

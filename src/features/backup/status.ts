@@ -53,7 +53,7 @@ export type ArchiveGap = Shape<typeof ARCHIVE_GAP>;
 
 export const BACKUP_LISTING = z
   .object({
-    /** A directory, or s3://BUCKET/PREFIX. */
+    /** A directory, or a URL such as s3://BUCKET/PREFIX. */
     repository: z.string(),
     stanza: z.string(),
     encrypted: z.boolean(),
@@ -105,8 +105,17 @@ const MEMBER_READINESS = z.object({
 });
 export type MemberReadiness = Shape<typeof MEMBER_READINESS>;
 
-/** Ask the primary: only it knows `archive`, and the others read the repository less often. */
-export const BACKUP_STATUS = z.object({
+/** Exists from when one of two repositories is taken out of archiving until it has a new full backup. */
+const SUSPENSION = z.object({
+  since: z.string(),
+  /** The first WAL file that was left out. */
+  first_missing: z.string(),
+  /** When it began to receive WAL again. */
+  resumed_at: z.string().optional(),
+});
+export type Suspension = Shape<typeof SUSPENSION>;
+
+const REPOSITORY_STATUS = z.object({
   /** False if no repository is set. Everything else is empty then. */
   configured: z.boolean(),
   /** The member that answered. */
@@ -129,7 +138,18 @@ export const BACKUP_STATUS = z.object({
   running: z.object({ kind: z.string(), member: z.string(), task: z.string() }).nullable(),
   /** The next run of each schedule that is on: full, diff, incr, verify or drill. */
   next_runs: z.record(z.string(), z.string()),
+  /** Where the repository is, also while it cannot be read. */
+  location: z.string().optional(),
+  suspension: SUSPENSION.optional(),
+  /** Replaces the alerts' limit on the age of the newest backup. */
+  max_age_seconds: z.number().optional(),
 });
+
+/**
+ * Describes the first repository, except that `problems` also has those of the second. Ask the primary: only it knows `archive`, and
+ * the others read the repository less often.
+ */
+export const BACKUP_STATUS = REPOSITORY_STATUS.extend({ second: REPOSITORY_STATUS.optional() });
 export type BackupStatus = Shape<typeof BACKUP_STATUS>;
 
 export const BACKUP_RESULT = RUN_RECORD.extend({
@@ -160,5 +180,6 @@ export type DrillFacts = Shape<typeof DRILL_FACTS>;
 export const DRILL_RESULT = RUN_RECORD.extend(DRILL_FACTS.shape);
 export type DrillResult = Shape<typeof DRILL_RESULT>;
 
-export const TAKEOVER = z.object({ repository: z.string(), stanza: z.string(), was_held: z.boolean() });
+const TAKEN_OVER = z.object({ repository: z.string(), stanza: z.string(), was_held: z.boolean() });
+export const TAKEOVER = TAKEN_OVER.extend({ second: TAKEN_OVER.optional() });
 export type Takeover = Shape<typeof TAKEOVER>;

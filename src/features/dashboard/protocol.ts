@@ -156,6 +156,7 @@ export interface Span {
 }
 
 export interface Backups {
+  readonly second?: Backups | undefined;
   readonly repository: string;
   readonly ranges: readonly Span[];
   readonly gaps: readonly (Span & { readonly text: string })[];

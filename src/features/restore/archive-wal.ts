@@ -11,7 +11,7 @@ const FAILURES = 'SELECT failed_count FROM pg_stat_archiver';
 /** Returns whether the current segment has been archived. Recovery finds a target time only by a later commit, so one is added. */
 export function archiveCurrentWal(host: Host): Promise<boolean> {
   return host.member.sql({ timeoutMs: WAIT_MS + 5_000, signal: host.signal }, async (query) => {
-    const failures = async (): Promise<unknown> => (await query(FAILURES))[0]?.['failed_count'];
+    const failures = async (): Promise<number> => Number((await query(FAILURES))[0]?.['failed_count']);
     const before = await failures();
     await query('SET synchronous_commit = local');
     await query('SELECT txid_current()');
@@ -22,7 +22,8 @@ export function archiveCurrentWal(host: Host): Promise<boolean> {
     const status = join(host.dataDir, 'pg_wal/archive_status', String(file));
     const look = async (): Promise<boolean | undefined> => {
       if (!(await exists(`${status}.ready`))) return true;
-      return (await failures()) === before ? undefined : false;
+      // The first failure may be of an attempt that began earlier. The next one gives the segment to a repository that works.
+      return (await failures()) < before + 2 ? undefined : false;
     };
     return (await poll(look, POLL_MS, within(host, WAIT_MS))) === true;
   });

@@ -1,5 +1,6 @@
 // The body of a restore request. kornakctl and the REST API check it with the same schema.
 import { z } from 'zod';
+import { REPOSITORY_NAMES, type RepositoryName } from '../../config/features/backup.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { lsnFromText } from '../../core/model/lsn.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
@@ -20,6 +21,8 @@ export interface RestoreRequest {
   readonly timeline?: number | undefined;
   /** The label of the backup. Defaults to the newest one before the target. */
   readonly backup?: string | undefined;
+  /** Restore only from this one of two repositories. */
+  readonly repo?: RepositoryName | undefined;
   /** The cluster whose backup it is, if that is not this one. */
   readonly from_cluster?: string | undefined;
   /** The cluster that wrote the archive is gone for good, so this one may archive there. */
@@ -59,6 +62,7 @@ export const RESTORE_REQUEST: z.ZodType<RestoreRequest> = z
     exclusive: z.boolean().optional(),
     timeline: z.int('must be a positive number').min(1).max(0x3fff_ffff).optional(),
     backup: TEXT.optional(),
+    repo: z.enum(REPOSITORY_NAMES, 'must be first or second').optional(),
     from_cluster: TEXT.optional(),
     take_over_archive: z.boolean().optional(),
     from_basebackup: PATH.optional(),
@@ -84,7 +88,8 @@ export function checkedRequest(fields: JsonRecord): RestoreRequest {
 function conflictIn(request: RestoreRequest): string | undefined {
   const isBaseBackup = request.from_basebackup !== undefined;
   if (isBaseBackup !== (request.wal_archive !== undefined)) return '--from-basebackup and --wal-archive go together';
-  if (isBaseBackup && request.backup !== undefined) return '--backup does not apply to --from-basebackup';
+  const choice = (['backup', 'repo'] as const).find((field) => request[field] !== undefined);
+  if (isBaseBackup && choice !== undefined) return `--${choice} does not apply to --from-basebackup`;
   if (request.port !== undefined && request.inspect !== true) return '--port needs --inspect';
   const hasSides = !['name', 'latest'].includes(request.target.kind);
   return request.exclusive === true && !hasSides ? '--exclusive needs --to-time, --to-lsn or --to-xid' : undefined;

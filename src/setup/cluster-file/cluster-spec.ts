@@ -125,10 +125,11 @@ export function hostsWith(role: Role, hosts: readonly Host[]): readonly Host[] {
   return hosts.filter(({ roles }) => roles.includes(role));
 }
 
-/** The directory for backups that all nodes share. */
-export function repositoryPath({ backup }: ClusterSpec): string | undefined {
-  const repository = backup?.['repository'];
-  return isRecord(repository) ? textField(repository, 'path') : undefined;
+/** The directories for backups that all nodes share. */
+export function repositoryPaths({ backup }: ClusterSpec): readonly string[] {
+  return [backup, backup?.['second']]
+    .map((section) => (isRecord(section) ? section['repository'] : undefined))
+    .flatMap((repository) => (isRecord(repository) ? (textField(repository, 'path') ?? []) : []));
 }
 
 export function isSameHost(a: Host, b: Host): boolean {

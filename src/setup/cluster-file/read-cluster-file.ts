@@ -25,6 +25,7 @@ import { extensionSpec } from './extensions.ts';
 import { checkFeatureSection } from './feature-sections.ts';
 import { hbaDefect, hbaRules } from './hba-line.ts';
 import { assignRoles } from './host-roles.ts';
+import { checkRepositories } from './repositories.ts';
 import { secretNameIn } from './value-kinds.ts';
 
 const RESERVED_ROLES = new Set([...Object.values(SYSTEM_ROLES), AUTH_USER, PROBE_NAME, 'pgbouncer', 'public', 'none']);
@@ -76,8 +77,9 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
     refuse(report, 'missingKey', {
       path: ['backup'],
       reason: 'has no repository',
-      remedy: 'add repository.path or repository.s3',
+      remedy: 'add path, s3, azure, gcs or sftp below repository',
     });
+  if (backup !== undefined) checkRepositories(backup, report);
   checkFeatureSection(ALERTS_SETTINGS, spec.alerts, report);
   checkFeatureSection(PROBE_SETTINGS, spec.probe, report);
   const checks = [

@@ -69,6 +69,8 @@ nodes:
 #      bucket: my-backups
 #      key: { secret: s3-key }
 #      key_secret: { secret: s3-key-secret }
+#  second: # has its own schedule, retention and passphrase
+#    repository: { path: /mnt/backups } # or s3, azure, gcs, sftp
 #alerts:
 #  channels:
 #    - slack: { url: { secret: slack-url } }

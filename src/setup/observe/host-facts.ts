@@ -1,7 +1,7 @@
 // One read-only script that describes a host, and the parser for its output.
 import { createHash } from 'node:crypto';
 import { shellQuote } from '../../system/shell-quote.ts';
-import { type ClusterSpec, repositoryPath } from '../cluster-file/cluster-spec.ts';
+import { type ClusterSpec, repositoryPaths } from '../cluster-file/cluster-spec.ts';
 import { extensionFiles } from '../cluster-file/extensions.ts';
 import { parseServiceStates, SERVICES } from '../remote/services.ts';
 import { CONFIG_DIR, defaultDataDir, PATHS, UNIT_DIR, UNITS } from '../render/layout.ts';
@@ -55,7 +55,7 @@ export function factsScript(spec: ClusterSpec): string {
     watchdogs: `find /dev -maxdepth 1 -name 'watchdog*' -user postgres`,
     users: '{ cat /etc/passwd; getent passwd postgres; } | cut -d: -f1,3',
     groups: '{ cat /etc/group; getent group postgres; } | cut -d: -f1,3',
-    repository: repositoryScript(repositoryPath(spec)),
+    repository: repositoryScript(repositoryPaths(spec)[0]),
     // The control file starts with the system identifier.
     dataDirs: `for dir in ${defaultDataDir('*', name)} ${explicit} ${recorded}; do
       [ -n "$(ls -A "$dir" 2>/dev/null)" ] || continue

@@ -1,6 +1,6 @@
 // Packages, the stock services that come with them, and the place for the data.
 import { settingLines } from '../../features/routing/pgbouncer/config.ts';
-import { type ClusterSpec, repositoryPath } from '../cluster-file/cluster-spec.ts';
+import { type ClusterSpec, repositoryPaths } from '../cluster-file/cluster-spec.ts';
 import { extensionFiles } from '../cluster-file/extensions.ts';
 import { isRunning, type ObservedHost, ownSystemId, type StockService } from '../observe/facts.ts';
 import { REPLACEMENTS, STOCK_UNITS, stockClusterUnit } from '../observe/stock-services.ts';
@@ -60,7 +60,6 @@ export function installActions(
   const { dataDir, parameters } = spec.postgres;
   const needsCheck = missing.includes(`postgresql-${version}`) && Object.keys(parameters).length > 0;
   const isNewNode = host.roles.includes('database') && !isRunning(host.facts, UNITS.agent);
-  const backupDir = repositoryPath(spec);
   return [
     ...(missing.length === 0 ? [] : [install]),
     ...[...stock].map((unit) => ({ kind: 'disableStock', unit }) as const),
@@ -68,7 +67,7 @@ export function installActions(
     ...moveStockActions(host, spec, version),
     // The default directory is in the home of postgres.
     ...(isNewNode && dataDir !== undefined ? [{ kind: 'dataDirectory', path: dataDir } as const] : []),
-    ...(isNewNode && backupDir !== undefined ? [{ kind: 'repositoryDirectory', path: backupDir } as const] : []),
+    ...repositoryActions(host, spec, isNewNode),
     ...(needsCheck ? [{ kind: 'checkParameters' } as const] : []),
     ...extensionChecks(host, spec, version),
     ...trialActions(host, spec),
@@ -80,6 +79,15 @@ function extensionChecks({ roles, facts }: ObservedHost, spec: ClusterSpec, vers
   const needed = new Set(spec.extensions.flatMap((each) => extensionFiles(each, version)));
   const files = [...needed].filter((path) => facts.extensionFiles?.includes(path) !== true);
   return roles.includes('database') && files.length > 0 ? [{ kind: 'checkExtensions', files }] : [];
+}
+
+/** For a new node, and for a directory that a running node does not use yet. */
+function repositoryActions({ facts }: ObservedHost, spec: ClusterSpec, isNewNode: boolean): readonly Action[] {
+  const lines = facts.files.get(PATHS.member)?.content.split('\n');
+  const isNew = (path: string): boolean => lines?.every((line) => !line.replace(/["']$/, '').endsWith(path)) === true;
+  return repositoryPaths(spec)
+    .filter((path) => isNewNode || isNew(path))
+    .map((path) => ({ kind: 'repositoryDirectory', path }));
 }
 
 /** Otherwise `systemctl restart etcd` would appear to work, and start an idle server. One that could run beside ours is left to its user. */

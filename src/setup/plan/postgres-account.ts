@@ -2,7 +2,7 @@
 // on what else is installed, so setup creates the account first. It does so even without backups, which may be added later.
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { type ClusterSpec, hostLabel, repositoryPath } from '../cluster-file/cluster-spec.ts';
+import { type ClusterSpec, hostLabel, repositoryPaths } from '../cluster-file/cluster-spec.ts';
 import { type Observation, type ObservedHost, ownSystemId } from '../observe/facts.ts';
 import type { Action } from './step.ts';
 
@@ -42,7 +42,7 @@ export function accountActions(
 /** A share may map all users to one, so write access is enough. A node that has data is not refused, since that would block repairs. */
 export function* accountProblems(host: ObservedHost, spec: ClusterSpec, observation: Observation): Generator<Problem> {
   const { accounts } = host.facts;
-  const [path, { uid }] = [repositoryPath(spec), clusterIds(observation)];
+  const [path, { uid }] = [repositoryPaths(spec)[0], clusterIds(observation)];
   const isNewNode = host.roles.includes('database') && ownSystemId(host.facts) === undefined;
   if (!isNewNode || path === undefined || uid === undefined || accounts?.canWriteRepository !== false) return;
   const [own, holder] = [postgresId(accounts.users), accounts.users.get(uid)];

@@ -2,7 +2,9 @@
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { isAtLeast, pgBackRestNeededFor } from '../../features/backup/pgbackrest/run.ts';
+import { versionNeededBy } from '../../features/backup/pgbackrest/storage.ts';
 import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';
+import { repositoriesIn } from '../cluster-file/repositories.ts';
 import { type HostProbe, isRunning, type LeavingHost, type ObservedHost, ownData } from '../observe/facts.ts';
 import { packagesOf } from '../render/host-setup.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
@@ -43,7 +45,7 @@ export function* versionProblems(
   }
 }
 
-function requirements({ facts }: ObservedHost, { backup }: ClusterSpec, major: number): readonly Requirement[] {
+function requirements({ facts }: ObservedHost, spec: ClusterSpec, major: number): readonly Requirement[] {
   const alternative = 'choose other proxy.hosts';
   const pgbackrest = {
     name: 'pgbackrest',
@@ -53,10 +55,19 @@ function requirements({ facts }: ObservedHost, { backup }: ClusterSpec, major: n
     isInUse:
       (ownData(facts)?.version ?? major) >= major && /^ {2}backup:/m.test(facts.files.get(PATHS.member)?.content ?? ''),
   };
+  const forStorage = repositoriesIn(spec)
+    .flatMap(({ repository }) => versionNeededBy(repository) ?? [])
+    .map(({ needed, purpose }) => ({
+      name: 'pgbackrest',
+      oldest: needed,
+      purpose,
+      alternative: 'choose other storage',
+      isInUse: false,
+    }));
   return [
     { name: 'haproxy', oldest: '2.6', alternative, isInUse: isRunning(facts, UNITS.haproxy) },
     { name: 'pgbouncer', oldest: '1.18', alternative, isInUse: isRunning(facts, UNITS.pgbouncer) },
     { name: 'keepalived', oldest: '2.2', alternative, isInUse: isRunning(facts, UNITS.keepalived) },
-    ...(backup === undefined ? [] : [pgbackrest]),
+    ...(spec.backup === undefined ? [] : [pgbackrest, ...forStorage]),
   ];
 }

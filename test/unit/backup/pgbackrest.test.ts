@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
+import { repositoriesOf, secondOf } from '../../../src/config/features/backup.ts';
 import { featureRefusals, featureSettingsOf } from '../../../src/config/features/feature-settings.ts';
-import { Redacted } from '../../../src/core/model/redacted.ts';
-import { configText, secretsText, stanzaOf } from '../../../src/features/backup/pgbackrest/config.ts';
+import { withoutSecrets } from '../../../src/core/settings/hidden-secrets.ts';
+import { configText, stanzaOf } from '../../../src/features/backup/pgbackrest/config.ts';
 import { problemFromOutput } from '../../../src/features/backup/pgbackrest/failure.ts';
 import { archivedFromJson, infoFromJson } from '../../../src/features/backup/pgbackrest/info.ts';
 import { fractionFromLine } from '../../../src/features/backup/pgbackrest/run.ts';
+import { storageConfig, versionNeededBy } from '../../../src/features/backup/pgbackrest/storage.ts';
 
 const PLACE = { location: '/backups', stanza: 'demo' };
 
@@ -17,7 +19,8 @@ function settingsOf(backup: object) {
 test('secrets are only in the file for secrets', () => {
   const s3 = { bucket: 'b', endpoint: 'https://minio.test:9000/', prefix: 'pg/', key: 'ID', key_secret: 'hush' };
   const settings = settingsOf({ repository: { s3 }, passphrase: 'hush', retention: { days: 14 } });
-  const lines = configText({ settings, stanza: 'demo', dir: '/state' }).split('\n');
+  const { options, secrets } = storageConfig(settings, '/state');
+  const lines = configText({ settings, stanza: 'demo', dir: '/state' }, options).split('\n');
   const expected = [
     'path=/pg',
     's3-endpoint=minio.test',
@@ -28,19 +31,90 @@ test('secrets are only in the file for secrets', () => {
   ];
   expect(lines).toEqual(expect.arrayContaining(expected.map((line) => `repo1-${line}`)));
   expect(lines.join()).not.toContain('hush');
-  const secrets = { passphrase: new Redacted('a #b'), key: new Redacted('ID'), keySecret: new Redacted('c=d') };
-  expect(secretsText(settings, secrets)).toContain(
-    'repo1-cipher-pass=a #b\nrepo1-s3-key=ID\nrepo1-s3-key-secret=c=d\n',
-  );
+  expect(secrets).toEqual({
+    'cipher-pass': settings.passphrase,
+    's3-key': settings.repository.s3.key,
+    's3-key-secret': settings.repository.s3.keySecret,
+  });
 });
 
 test('a member without the passphrase never writes an unencrypted repository', () => {
-  expect(() => secretsText(settingsOf({ repository: { path: '/b' }, encrypt: true }), {})).toThrow(
+  expect(() => storageConfig(settingsOf({ repository: { path: '/b' }, encrypt: true }), '/state')).toThrow(
     'passphrase is not set',
   );
 });
 
+test('the copy of an encrypted repository is unencrypted only on request', () => {
+  const [first, repository] = [{ repository: { path: '/a' }, passphrase: 'x' }, { path: '/b' }];
+  const configOf = (second: object) => storageConfig(secondOf(settingsOf({ ...first, second })), '/state');
+  expect(() => configOf({ repository })).toThrow('second.passphrase is not set');
+  expect(configOf({ repository, encrypt: false })).toEqual({ options: { path: '/b' } });
+});
+
+test('the second repository continues with its own settings when the first is removed', () => {
+  const second = { repository: { path: '/b' }, retention: { full: 7 } };
+  expect(repositoriesOf(settingsOf({ passphrase: 'x', second }))).toMatchObject([
+    ['first', { ...second, passphrase: undefined, isEncrypted: false }],
+  ]);
+});
+
+test.each(['azure', 'gcs', 'sftp'])('a key for %s that has reached /config is masked', (type) => {
+  expect(withoutSecrets({ repository: { [type]: { key: 'hush' } } })).toEqual({
+    repository: { [type]: { key: '***' } },
+  });
+});
+
+const AMAZON = { bucket: 'b', endpoint: 's3.eu-central-1.amazonaws.com' };
+
 test.each([
+  [
+    'a web identity',
+    { s3: { ...AMAZON, key_type: 'web-id', role_arn: 'arn' } },
+    {
+      options: { 's3-key-type': 'web-id', 's3-uri-style': 'host' },
+      env: { AWS_ROLE_ARN: 'arn', AWS_WEB_IDENTITY_TOKEN_FILE: '/token' },
+    },
+    undefined,
+  ],
+  [
+    'a dotted bucket',
+    { s3: { ...AMAZON, bucket: 'a.b', key_type: 'auto' } },
+    { options: { 's3-uri-style': 'path' } },
+    '2.58',
+  ],
+  [
+    'a managed identity',
+    { azure: { account: 'acme', container: 'c', endpoint: 'https://acme.blob.core.windows.net/', key_type: 'auto' } },
+    { options: { 'azure-endpoint': 'blob.core.windows.net', 'azure-uri-style': 'host', 'azure-key-type': 'auto' } },
+    '2.58',
+  ],
+  [
+    'a GCS key',
+    { gcs: { bucket: 'b', key: '{\n}' } },
+    {
+      options: { 'gcs-endpoint': 'storage.googleapis.com', 'gcs-key': '/state/storage.key' },
+      files: { 'storage.key': '{\n}' },
+    },
+    undefined,
+  ],
+  [
+    'a GCS instance account',
+    { gcs: { bucket: 'b', key_type: 'auto' } },
+    { options: { 'gcs-key-type': 'auto', 'gcs-key': undefined } },
+    undefined,
+  ],
+])('the configuration for %s', (_, repository, expected, version) => {
+  const settings = settingsOf({ repository });
+  expect(storageConfig(settings, '/state', { AWS_WEB_IDENTITY_TOKEN_FILE: '/token' })).toMatchObject(expected);
+  expect(versionNeededBy(settings.repository)?.needed).toBe(version);
+});
+
+test.each([
+  ['second.passphrase', { second: { passphrase: 'x' } }],
+  ['second.repository.sftp.key', { second: { repository: { sftp: { key: 'x' } } } }],
+  ['repository.sftp.host', { repository: { sftp: { host: 'me@vault:22' } } }],
+  ['repository.sftp.known_hosts', { repository: { sftp: { known_hosts: '/etc/known_hosts' } } }],
+  ['repository.gcs.bucket', { repository: { gcs: { bucket: 'gs://b' } } }],
   ['repository.path', { repository: { path: 'backups' } }],
   ['repository.path', { repository: { path: '/b\nrepo1-host=x' } }],
   ['repository', { repository: { path: '/b', s3: { bucket: 'b' } } }],

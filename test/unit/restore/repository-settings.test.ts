@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { locationOf } from '../../../src/features/backup/pgbackrest/config.ts';
+import { locationOf } from '../../../src/config/features/backup-repository.ts';
 import { settingsFor } from '../../../src/features/restore/source/repository-settings.ts';
 
 const documentWith = (repository: object, more = {}) => ({ kornak: { backup: { repository, ...more } } });

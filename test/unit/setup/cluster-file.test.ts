@@ -77,6 +77,12 @@ describe('the cluster file', () => {
     ['backup: {repository: {pth: /b}}', /did you mean path\?/],
     ['backup: {retention: {full: 3}}', /backup: .*has no repository/],
     ['backup: {repository: {path: /b}, schedule: {full: often}}', /backup\.schedule\.full/],
+    ['backup: {repository: {path: /b}, second: {repository: {path: /b/}}}', /same as the first/],
+    [
+      'backup: {repository: {path: /b}, passphrase: {secret: p}, second: {repository: {path: /c}}}',
+      /second\.passphrase.*is required/,
+    ],
+    ['backup: {repository: {sftp: {host: h, path: /b, key: {secret: k}}}}', /sftp\.user.*is required/],
     ['alerts: {channels: [{pager: {}}]}', /exactly one of the keys/],
   ])('refuses %s', (section, message) => {
     expect(refusalOf(() => specOf([1, 2, 3], section))?.message).toMatch(message);
@@ -85,6 +91,8 @@ describe('the cluster file', () => {
   it.each([
     'backup: {repository: {path: /b}, passphrase: hunter2}',
     'backup: {repository: {s3: {bucket: b, key: hunter2}}}',
+    'backup: {repository: {s3: {bucket: b, token: hunter2}}}',
+    'backup: {second: {repository: {azure: {account: a, container: c, key: hunter2}}}}',
     'alerts: {channels: [{slack: {url: "https://example.com/hunter2"}}]}',
     'alerts: {channels: [{webhook: {url: "https://bob:hunter2@example.com/hook"}}]}',
     'alerts: {channels: [{webhook: {url: "https://hunter2@example.com/hook"}}]}',

@@ -49,6 +49,14 @@ describe('a plan for a new cluster', () => {
     expect(titlesOf(planFor(spec, running(spec)))).toEqual([]);
   });
 
+  it('adds a second repository without a restart', () => {
+    const before = specOf([1], 'backup: {repository: {path: /mnt/backups}}');
+    const spec = specOf([1], 'backup: {repository: {path: /mnt/backups}, second: {repository: {path: /mnt/b}}}');
+    expect(titlesOf(planFor(spec, running(before, spec)), /give|restart/)).toEqual([
+      expect.stringContaining('give /mnt/b to postgres'),
+    ]);
+  });
+
   it('installs no etcd if one exists', () => {
     const spec = specOf([1, 2], 'etcd: {existing: {hosts: [etcd.example.com]}}');
     expect(titlesOf(planFor(spec, bareHosts(spec)), /etcd/)).toEqual([]);

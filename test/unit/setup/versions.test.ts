@@ -33,6 +33,15 @@ describe("the check of the programs' versions", () => {
     expect(hosts.flatMap((host) => [...versionProblems(host, undefined, after, 18)])).toHaveLength(count);
   });
 
+  it('refuses an SFTP repository that the installed pgBackRest cannot use', () => {
+    const sftp = '{host: vault, user: backup, path: /b, key: {secret: k}}';
+    const spec = specOf([1], `backup: {repository: {path: /mnt/backups}, second: {repository: {sftp: ${sftp}}}}`);
+    const { hosts } = withFacts(running(SPEC, spec), 'n1', { packages: new Map([['pgbackrest', '2.45-1']]) });
+    expect(hosts.flatMap((host) => [...versionProblems(host, undefined, spec, 15)])).toMatchObject([
+      { code: 'KN0870' },
+    ]);
+  });
+
   it('turns prepared statements on once PgBouncer supports them', () => {
     const base = { ...blueprintOf(SPEC), versions: new Map([['n1', new Map([['pgbouncer', '1.22.0']])]]) };
     const plan = makePlan({ observation: running(SPEC), base, packageFile: undefined });

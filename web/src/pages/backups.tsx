@@ -44,33 +44,55 @@ export function BackupsPage({ live }: PageProps) {
         </Empty>
       </Card>
     );
-  return <WhenLoaded data={report ?? {}}>{(backups) => <Repository backups={backups} now={live.now} />}</WhenLoaded>;
+  return <WhenLoaded data={report ?? {}}>{(backups) => <Repositories backups={backups} now={live.now} />}</WhenLoaded>;
 }
 
-function Repository({ backups: all, now }: { readonly backups: Backups; readonly now: number }) {
-  const { repository, backups, drills, gaps, problems } = all;
+function Repositories({ backups: all, now }: { readonly backups: Backups; readonly now: number }) {
+  const { problems, second } = all;
+  return (
+    <div class="page">
+      {problems.map((problem) => (
+        <FailureNotice failure={problem} level="warning" />
+      ))}
+      <Repository backups={all} now={now} name={second && 'first'} />
+      {second && <Repository backups={second} now={now} name="second" />}
+    </div>
+  );
+}
+
+interface RepositoryProps {
+  readonly backups: Backups;
+  readonly now: number;
+  /** Undefined if it is the only one. */
+  readonly name: 'first' | 'second' | undefined;
+}
+
+function Repository({ backups: all, now, name }: RepositoryProps) {
+  const { repository, backups, drills, gaps } = all;
+  const suffix = name === undefined ? '' : ` (${name} repository)`;
   const button = (
     <ActionButton action={{ kind: 'backup', type: 'full' }} title="Create a full backup" verb="Back up">
       Back up now…
     </ActionButton>
   );
   return (
-    <div class="page">
-      {problems.map((problem) => (
-        <FailureNotice failure={problem} level="warning" />
-      ))}
+    <>
+      {name && <h2>{name === 'first' ? 'First' : 'Second'} repository</h2>}
       {gaps.map(({ from, to, text }) => (
-        <Notice level="warning" title={`The time from ${dateTime(from)} to ${dateTime(to)} cannot be restored.`}>
+        <Notice
+          level="warning"
+          title={`The time from ${dateTime(from)} to ${dateTime(to)} cannot be restored${name ? ' from this repository' : ''}.`}
+        >
           {sentence(text)}
         </Notice>
       ))}
       <Summary backups={all} now={now} />
       <Card
-        title="Restorable range"
+        title={`Restorable range${suffix}`}
         aside={
           <>
             <span>{repository}</span>
-            {button}
+            {name !== 'second' && button}
           </>
         }
       >
@@ -81,9 +103,9 @@ function Repository({ backups: all, now }: { readonly backups: Backups; readonly
         )}
       </Card>
       {backups.length > 0 && (
-        <Card title="Backups">
+        <Card title={`Backups${suffix}`}>
           <Table
-            label="Backups"
+            label={`Backups${suffix}`}
             columns={BACKUP_COLUMNS}
             rows={backups
               .toReversed()
@@ -99,23 +121,28 @@ function Repository({ backups: all, now }: { readonly backups: Backups; readonly
           />
         </Card>
       )}
-      <Drills drills={drills} />
-    </div>
+      <Drills drills={drills} name={name} suffix={suffix} />
+    </>
   );
 }
 
-function Drills({ drills }: Pick<Backups, 'drills'>) {
+function Drills({
+  drills,
+  name,
+  suffix,
+}: Pick<Backups, 'drills'> & Pick<RepositoryProps, 'name'> & { readonly suffix: string }) {
   return (
-    <Card title="Restore drills">
+    <Card title={`Restore drills${suffix}`}>
       {drills.length === 0 ? (
         <Empty title="No drill has run yet">
           <p>
-            <code>kornakctl backup drill</code> restores the latest backup to a scratch directory and checks it.
+            <code>kornakctl backup drill{name === 'second' && ' --repo second'}</code> restores the latest backup to a
+            scratch directory and checks it.
           </p>
         </Empty>
       ) : (
         <Table
-          label="Restore drills"
+          label={`Restore drills${suffix}`}
           columns={DRILL_COLUMNS}
           rows={drills
             .toReversed()

@@ -86,16 +86,22 @@ export async function fill(
   return { filled: [...filled].toSorted(), unanswered: rest().length === 0 ? [] : unanswered };
 }
 
-function runningReplicas({ context }: Setup): readonly Member[] {
+function runningReplicas({ context, name: repo }: Setup): readonly Member[] {
+  // Kornak 0.3 would archive the files into the first repository.
+  const knowsRepository = (name: string): boolean =>
+    repo === 'first' || recordAt(context.keys, `members/${name}`) !== undefined;
   return (context.cluster().view?.members ?? []).filter(
     ({ name, data }) =>
-      name !== context.name && data.kornak !== undefined && ['running', 'starting'].includes(data.state),
+      name !== context.name &&
+      data.kornak !== undefined &&
+      knowsRepository(name) &&
+      ['running', 'starting'].includes(data.state),
   );
 }
 
 async function ask(setup: Setup, member: Member, files: readonly string[]): Promise<readonly string[]> {
   const { context } = setup;
-  const call = { ...BACKUP_API.replicaArchive, body: { files }, budgetMs: ANSWER_MS };
+  const call = { ...BACKUP_API.replicaArchive, body: { files, ...setup.selector }, budgetMs: ANSWER_MS };
   try {
     return await callFeature(context, member, call);
   } catch (error) {

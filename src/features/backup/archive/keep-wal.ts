@@ -8,6 +8,7 @@ import { pause } from '../../../system/deadline.ts';
 import type { Query } from '../../feature.ts';
 import type { Setup } from '../member/setup.ts';
 import { recordAt } from '../records.ts';
+import { isSuspended } from './suspension.ts';
 
 export interface KeptWal {
   readonly position: Lsn;
@@ -16,6 +17,8 @@ export interface KeptWal {
   readonly limitBytes: number;
   readonly freeBytes: number;
 }
+
+type Setups = readonly [Setup, Setup];
 
 /** Near the longest timer that Node.js and statement_timeout allow. */
 const SESSION_MS = 2_000_000_000;
@@ -36,14 +39,16 @@ export function slotTarget({ position, slotLsn, archivedLsn, limitBytes, freeByt
 }
 
 /** Holds the slot for as long as `isWanted` is true and the server runs. */
-export async function keepUnarchivedWal(setup: Setup, isWanted: () => boolean): Promise<void> {
+export async function keepUnarchivedWal(setups: Setups, isWanted: () => boolean): Promise<void> {
+  const [setup] = setups;
   const { context, member } = setup;
   const goesOn = (): boolean => isWanted() && context.settings().keepWalBytes > 0 && !context.signal.aborted;
   if (!goesOn()) return;
   try {
     await member.sql({ timeoutMs: SESSION_MS, signal: context.signal }, async (query) => {
       await query(CREATE);
-      while (goesOn() && (await advance(setup, query))) await pause(ADVANCE_EVERY_MS, setup.deadline(ADVANCE_EVERY_MS));
+      while (goesOn() && (await advance(setups, query)))
+        await pause(ADVANCE_EVERY_MS, setup.deadline(ADVANCE_EVERY_MS));
     });
   } catch (error) {
     // The server has stopped. The next call creates a new slot.
@@ -51,13 +56,22 @@ export async function keepUnarchivedWal(setup: Setup, isWanted: () => boolean): 
   }
 }
 
+/** Every repository that is not suspended has the WAL before this position. */
+function archivedEverywhere(setups: Setups): Lsn {
+  const [one = LSN_ZERO, other = one] = setups
+    .filter((setup) => setup.isConfigured && !isSuspended(setup))
+    .map(({ context }) => lsnFromText(recordAt(context.keys, 'archive')?.archived_lsn ?? '') ?? LSN_ZERO);
+  return one < other ? one : other;
+}
+
 /** False if there is no slot. */
-async function advance({ context, member }: Setup, query: Query): Promise<boolean> {
+async function advance(setups: Setups, query: Query): Promise<boolean> {
+  const [{ context, member }] = setups;
   const [row] = await query(POSITIONS);
   const [slotLsn, position] = [row?.['slot'], row?.['position']].map((text) => lsnFromText(String(text)));
   if (slotLsn === undefined || position === undefined) return false;
   const { bavail, bsize } = await statfs(join(member.dataDir, 'pg_wal'));
-  const archivedLsn = lsnFromText(recordAt(context.keys, 'archive')?.archived_lsn ?? '') ?? LSN_ZERO;
+  const archivedLsn = archivedEverywhere(setups);
   const limitBytes = context.settings().keepWalBytes;
   const target = slotTarget({ position, slotLsn, archivedLsn, limitBytes, freeBytes: bavail * bsize });
   if (target > slotLsn) await query(`SELECT pg_replication_slot_advance(${SLOT}, $1)::text`, [lsnToText(target)]);

@@ -4,8 +4,9 @@ import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { pause, poll } from '../../../system/deadline.ts';
+import { isDefined } from '../../../system/is-defined.ts';
 import type { Setup } from '../member/setup.ts';
-import type { Service } from '../operations/start.ts';
+import type { Service, Services } from '../operations/start.ts';
 import { readCatalog } from '../pgbackrest/catalog.ts';
 import { putRecord, recordAt } from '../records.ts';
 import { inheritedTimeline } from '../../../core/model/cluster-switch.ts';
@@ -31,6 +32,7 @@ export async function reviewHold(service: Service): Promise<void> {
   // A primary that is being demoted still has WAL to archive.
   if (leaderMember(view)?.data.role !== 'standby_leader') return;
   const isSeen = view.leader?.name === setup.context.name && watcher.isInspected;
+  await setup.startHold();
   await putRecord(keys, 'standby', { seen: isSeen ? setup.id : standby?.seen });
 }
 
@@ -96,4 +98,12 @@ export async function takeOverArchive(service: Service): Promise<Takeover> {
   await release(service);
   context.publish({ kind: 'archive.taken_over', text: `took over stanza ${stanza} in ${repository}` });
   return { repository, stanza, was_held: true };
+}
+
+/** A repository that cannot be taken over does not keep the other one on hold. Its error is thrown afterwards. */
+export async function takeOverArchives([first, second]: Services): Promise<Takeover> {
+  const attempts = [takeOverArchive(first), second.setup.isConfigured ? takeOverArchive(second) : undefined] as const;
+  await Promise.allSettled(attempts.filter(isDefined));
+  const [one, other] = [await attempts[0], await attempts[1]];
+  return other === undefined ? one : { ...one, second: other };
 }

@@ -1,10 +1,12 @@
 // Follows the local server and the repository.
 import { join } from 'node:path';
+import { locationOf } from '../../../config/features/backup-repository.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { atMost, type Deadline, poll } from '../../../system/deadline.ts';
 import { problemOf } from '../../host/problem-of.ts';
+import { backlogLimit } from '../member/pair-scripts.ts';
 import {
   type ArchiveProgress,
   archivingProblem,
@@ -13,10 +15,11 @@ import {
   type ServerFacts,
 } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
-import { locationOf, stanzaOf } from '../pgbackrest/config.ts';
+import { stanzaOf } from '../pgbackrest/config.ts';
 import { problemFromOutput } from '../pgbackrest/failure.ts';
 import { type Lacking, pushHeldFiles } from './fill.ts';
 import { inspect, type Inspection } from './inspect.ts';
+import { assertWritable, isSuspended, resumeArchiving, suspensionProblem } from './suspension.ts';
 
 const INSPECT_EVERY_MS = { primary: 60_000, replica: 300_000, failing: 5_000 };
 /** Listing a large archive may take no more than this share of the time. */
@@ -41,6 +44,8 @@ export class Watcher {
   /** Only on a primary that archives into the repository. */
   progress: ArchiveProgress | undefined;
   inspection: Inspection | undefined;
+  /** When the first inspection since the last successful one began. */
+  unreadSinceMs: number | undefined;
   #wouldArchive = false;
   #wokenAtMs = Number.NEGATIVE_INFINITY;
   #serverProblem: Problem | undefined;
@@ -94,7 +99,7 @@ export class Watcher {
     const facts = isRunning ? await readServerFacts(member).catch(() => undefined) : undefined;
     if (facts !== undefined) {
       const isStandbyCluster = context.cluster().view?.config.value?.standbyCluster !== undefined;
-      const problem = isStandbyCluster ? BACKUP_ERRORS.standbyCluster() : archivingProblem(facts, context);
+      const problem = isStandbyCluster ? BACKUP_ERRORS.standbyCluster() : archivingProblem(facts, this.#setup.feature);
       this.#wouldArchive = problem === undefined;
       this.#serverProblem = problem ?? this.#setup.holdProblem;
     }
@@ -107,7 +112,7 @@ export class Watcher {
     if (!isPrimary || timeline === undefined || this.#serverProblem !== undefined) return undefined;
     if (timeline !== this.#promoted?.timeline) this.#promoted = { timeline, atMs: context.clock.bootMs() };
     const spoolDir = join(context.dir, 'spool/archive', stanzaOf(context.settings(), context.scope), 'out');
-    const progress = await readArchiveProgress(member.dataDir, spoolDir, facts);
+    const progress = await readArchiveProgress(member.dataDir, spoolDir, facts, this.#setup.isPaired);
     // pgBackRest deletes its error file when it tries again.
     const isSameFailure = progress.status.failing && this.progress?.status.failing === true;
     return isSameFailure ? { ...progress, output: progress.output ?? this.progress?.output } : progress;
@@ -146,7 +151,7 @@ export class Watcher {
   #situation(): string {
     const { keys } = this.#setup.context;
     const shared = this.progress === undefined ? keys.get('state')?.revision : this.progress.status.failing;
-    return `${this.#target()} ${shared} ${this.#setup.revision} ${this.#setup.problem?.code}`;
+    return `${this.#target()} ${shared} ${isSuspended(this.#setup)} ${this.#setup.revision} ${this.#setup.problem?.code}`;
   }
 
   async #inspect(startsOver: boolean): Promise<Inspection> {
@@ -156,6 +161,8 @@ export class Watcher {
     const { facts, progress } = this;
     if (target !== this.#described) this.#lacking.clear();
     let pauseMs = INSPECT_EVERY_MS.failing;
+    const wasSuspended = this.#isResumable();
+    this.unreadSinceMs ??= startedAtMs;
     try {
       const promotedAtMs = this.#promoted?.atMs ?? 0;
       const inspection = await inspect(this.#setup, {
@@ -167,7 +174,9 @@ export class Watcher {
       });
       const hadFailed = this.#repositoryProblem !== undefined || this.#described !== target;
       [this.inspection, this.#repositoryProblem, this.#described] = [inspection, undefined, target];
-      pauseMs = pauseAfter(inspection, clock.bootMs() - startedAtMs, startedAtMs - promotedAtMs);
+      this.unreadSinceMs = undefined;
+      if (wasSuspended) await this.#resume();
+      else pauseMs = pauseAfter(inspection, clock.bootMs() - startedAtMs, startedAtMs - promotedAtMs);
       if (hadFailed && progress !== undefined) await this.#wakeArchiver();
       return inspection;
     } catch (error) {
@@ -177,6 +186,20 @@ export class Watcher {
     } finally {
       this.#inspected = { situation, nextAtMs: clock.bootMs() + pauseMs };
     }
+  }
+
+  #isResumable(): boolean {
+    return isSuspended(this.#setup) && this.progress !== undefined;
+  }
+
+  /** Waits until PostgreSQL has released the old backlog, which would suspend the repository again. */
+  async #resume(): Promise<void> {
+    await assertWritable(await this.#setup.repository(), this.#setup.deadline(ARCHIVE_MS));
+    await this.readServer();
+    const status = this.progress?.status;
+    if (status === undefined) return;
+    if (status.failing || status.lag_bytes <= backlogLimit(this.#setup.context.settings()) / 2)
+      await resumeArchiving(this.#setup);
   }
 
   /** The archiver sleeps for a minute after it has failed, as it does until the stanza exists. */
@@ -215,13 +238,13 @@ export class Watcher {
 
   get archiveProblem(): Problem | undefined {
     const isRetrying = this.#setup.context.clock.bootMs() - this.#wokenAtMs < ARCHIVER_RETRY_MS;
-    return isRetrying ? undefined : this.#archiveFailure();
+    return isRetrying ? suspensionProblem(this.#setup) : this.#archiveFailure();
   }
 
   #archiveFailure(): Problem | undefined {
     const { context } = this.#setup;
     const { status, output } = this.progress ?? {};
-    if (status?.failing !== true) return undefined;
+    if (status?.failing !== true || isSuspended(this.#setup)) return suspensionProblem(this.#setup);
     const place = { location: locationOf(context.settings()), stanza: stanzaOf(context.settings(), context.scope) };
     const cause = output === undefined ? undefined : problemFromOutput(place, 'archive-push', output);
     if (cause?.code === BACKUP_ERRORS.repositoryFull.code) return cause;

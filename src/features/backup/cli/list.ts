@@ -1,18 +1,23 @@
 // kornakctl backup list.
+import type { RepositoryName } from '../../../config/features/backup.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import type { GlobalOptions, ProgramParts } from '../../../ctl/command-definition.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { formatProblem, type Problem } from '../../../errors/problem.ts';
+import { Refusal } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../api.ts';
 import { gapToText } from '../archive/coverage.ts';
+import { forSecond } from '../second-texts.ts';
 import type { BackupListing } from '../status.ts';
-import { readLocally } from './local-listing.ts';
-import { leaderOf, reportingFailure, timeToText } from './shared.ts';
+import { localReaders, type Readers } from './local-listing.ts';
+import { failureJson, leaderOf, reportingFailure, timeToText } from './shared.ts';
 
 export interface ListFlags {
   readonly cluster?: string | undefined;
+  readonly repo?: RepositoryName;
   readonly repository?: string;
   readonly stanza?: string;
   readonly json?: true;
@@ -33,29 +38,56 @@ export function list(flags: ListFlags, options: GlobalOptions, parts: ProgramPar
   const { terminal } = parts;
   return reportingFailure(terminal, flags.json === true, async () => {
     const isLocal = flags.repository !== undefined || flags.stanza !== undefined;
-    const listing = isLocal ? await readLocally(flags, options.configFile) : await read(flags, options, parts);
-    terminal.out(flags.json === true ? JSON.stringify(listing) : listingLines(listing).join('\n'));
+    const { first, second } = isLocal
+      ? await localReaders(flags, options.configFile)
+      : await readers(flags, options, parts);
+    if (flags.repo === undefined && second !== undefined) return listBoth([first, second], flags, parts);
+    const listing = await (flags.repo === 'second' ? second : first)?.();
+    if (listing === undefined) throw new Refusal(BACKUP_ERRORS.noSecond());
+    const text = listingLines(listing).join('\n');
+    terminal.out(flags.json === true ? JSON.stringify(listing) : flags.repo === 'second' ? forSecond(text) : text);
     return 0;
   });
 }
 
-/** Asks the leader, which also knows the results of verifications and drills. Without one, reads the repository from this host. */
-async function read(
+/** One that cannot be read does not hide the other. */
+async function listBoth(
+  reads: readonly Readers['first'][],
   flags: ListFlags,
-  options: GlobalOptions,
-  { open, terminal }: ProgramParts,
-): Promise<BackupListing> {
+  { terminal }: ProgramParts,
+): Promise<number> {
+  const both = await Promise.all(reads.map((read) => read().catch(problemIn)));
+  const [one, other] = both.map((it) => ('code' in it ? failureJson(it) : it));
+  const texts = both.map((it) => ('code' in it ? formatProblem(it) : listingLines(it).join('\n')));
+  terminal.out(
+    flags.json === true
+      ? JSON.stringify({ ...one, second: other })
+      : `First repository\n${texts[0]}\n\nSecond repository\n${forSecond(texts[1] ?? '')}`,
+  );
+  return both.some((it) => 'code' in it) ? 1 : 0;
+}
+
+function problemIn(error: unknown): Problem {
+  if (error instanceof KornakError) return error.problem;
+  throw error;
+}
+
+/** Asks the leader, which also knows the results of verifications and drills. Without one, reads the repository from this host. */
+async function readers(flags: ListFlags, options: GlobalOptions, { open, terminal }: ProgramParts): Promise<Readers> {
   try {
     const session = await open(options);
     const leader = await leaderOf(flags.cluster, session);
-    return await callFeature(session, leader, { ...BACKUP_API.list, budgetMs: LIST_MS });
+    const { second } = await callFeature(session, leader, BACKUP_API.status);
+    const reader = (repo: RepositoryName) => () =>
+      callFeature(session, leader, { ...BACKUP_API.list, params: { repo }, budgetMs: LIST_MS });
+    return { first: reader('first'), second: second && reader('second') };
   } catch (error) {
     if (!(error instanceof KornakError)) throw error;
     const { code, message } = error.problem;
     if (code.startsWith('KN01') && code !== BACKUP_ERRORS.noLeader.code) throw error;
-    const listing = await readLocally(flags, options.configFile, message);
+    const local = await localReaders(flags, options.configFile, message);
     terminal.talk(`Read the repository directly, without the results of verify and drill: ${message}`);
-    return listing;
+    return local;
   }
 }
 

@@ -3,7 +3,13 @@ import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { backupDirOf } from '../../../config/features/backup-commands.ts';
-import { type BackupSettings, hasRepository } from '../../../config/features/backup.ts';
+import {
+  type BackupSettings,
+  hasRepository,
+  hasSecond,
+  type RepositoryName,
+  secondOf,
+} from '../../../config/features/backup.ts';
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import { type ConfigDocument, mapAt, valueAt } from '../../../config/sources/config-document.ts';
 import { mergePatch } from '../../../core/settings/merge-patch.ts';
@@ -14,43 +20,70 @@ import type { SystemAccount } from '../../../system/as-account.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { readIfPresent } from '../../../system/write-file.ts';
 import { coverageOf } from '../archive/coverage.ts';
 import { listingOf } from '../archive/listing.ts';
+import { SECOND } from '../member/scripts.ts';
 import { readCatalog } from '../pgbackrest/catalog.ts';
 import { stanzaOf } from '../pgbackrest/config.ts';
-import { configFiles, type Repository, writeRepository } from '../pgbackrest/repository.ts';
-import { checkProgram, isAtLeast } from '../pgbackrest/run.ts';
+import { type Repository, writeRepository, writtenRepository } from '../pgbackrest/repository.ts';
+import { assertSupports, checkProgram, isAtLeast } from '../pgbackrest/run.ts';
 import type { BackupListing } from '../status.ts';
 
 interface Wanted {
   readonly cluster?: string | undefined;
+  readonly repo?: RepositoryName;
   readonly repository?: string;
   readonly stanza?: string;
+}
+
+type Reader = () => Promise<BackupListing>;
+
+export interface Readers {
+  readonly first: Reader;
+  readonly second: Reader | undefined;
 }
 
 const READ_MS = 120_000;
 
 /** `why` says why the cluster could not be asked. */
-export async function readLocally(
+export async function localReaders(
   wanted: Wanted,
   configFile: string | undefined,
   why = 'it was not asked',
-): Promise<BackupListing> {
+): Promise<Readers> {
   const { document } = await readCtlDocument({ configFile, dcsUrl: undefined, isInsecure: false }, process.env);
   const settings = settingsOf(document, wanted);
   const ownScope = textAt(document, ['scope']);
   const scope = wanted.cluster ?? ownScope;
   const isOwn = wanted.repository === undefined && scope === ownScope;
-  const generated = isOwn ? await generatedRepository(document, settings.program) : undefined;
-  if (generated !== undefined) return listingFrom({ ...generated, stanza: wanted.stanza ?? generated.stanza });
+  const generated = isOwn ? await generatedReaders(document, settings.program, wanted) : undefined;
+  if (generated !== undefined) return generated;
   if (!hasRepository(settings)) throw new Refusal(BACKUP_ERRORS.noLocalSettings({ detail: why }));
   if (scope === undefined && settings.stanza === undefined)
     throw new Refusal(BACKUP_ERRORS.invalidRequest({ detail: "give the cluster's name or --stanza" }));
+  return configuredReaders(settings, stanzaOf(settings, scope ?? ''), wanted);
+}
+
+function configuredReaders(settings: BackupSettings, stanza: string, wanted: Wanted): Readers {
+  const reader =
+    (each: BackupSettings): Reader =>
+    () =>
+      readWith(each, stanza);
+  // With --repository, --repo only chooses the passphrase.
+  const isSecondAlone = wanted.repository !== undefined && wanted.repo === 'second';
+  return {
+    first: reader(settings),
+    second: hasSecond(settings) || isSecondAlone ? reader(secondOf(settings)) : undefined,
+  };
+}
+
+async function readWith(settings: BackupSettings, stanza: string): Promise<BackupListing> {
   const dir = await mkdtemp(join(tmpdir(), 'kornak-backup-'));
   try {
-    const input = { settings, stanza: stanzaOf(settings, scope ?? ''), dir };
-    return await listingFrom(await writeRepository(input, undefined, deadlineIn(PROCESS_CLOCK, READ_MS)));
+    const deadline = deadlineIn(PROCESS_CLOCK, READ_MS);
+    const repository = await writeRepository({ settings, stanza, dir }, undefined, deadline);
+    assertSupports(await checkProgram(repository, undefined, deadline), settings.repository);
+    return await listingFrom(repository);
   } finally {
     await rm(dir, { recursive: true, force: true });
   }
@@ -61,8 +94,11 @@ function textAt(document: ConfigDocument, path: readonly string[]): string | und
   return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
 }
 
-function settingsOf(document: ConfigDocument, { repository, stanza }: Wanted): BackupSettings {
-  const own = repository === undefined ? {} : { repository: { path: resolve(repository), s3: null } };
+function settingsOf(document: ConfigDocument, { repo, repository, stanza }: Wanted): BackupSettings {
+  const place = { path: resolve(repository ?? ''), s3: null, azure: null, gcs: null, sftp: null };
+  const only =
+    repo === 'second' ? { repository: null, second: { repository: place } } : { repository: place, second: null };
+  const own = repository === undefined ? {} : only;
   const override = { kornak: { backup: { ...own, ...(stanza !== undefined && { stanza }) } } };
   const [local, shared] = [document.map, mapAt(document, ['bootstrap', 'dcs'])].map(
     (map) => mergePatch(map, override).value,
@@ -73,18 +109,25 @@ function settingsOf(document: ConfigDocument, { repository, stanza }: Wanted): B
 }
 
 /** It reflects /config as it last was, and has the secrets that the agent got from its environment. */
-async function generatedRepository(document: ConfigDocument, program: string): Promise<Repository | undefined> {
+async function generatedReaders(
+  document: ConfigDocument,
+  program: string,
+  { stanza }: Wanted,
+): Promise<Readers | undefined> {
   const dataDir = textAt(document, ['postgresql', 'data_dir']);
   const stateDir = textAt(document, ['kornak', 'state_dir']) ?? (dataDir && `${resolve(dataDir)}.kornak`);
   if (stateDir === undefined) return undefined;
-  const dir = backupDirOf(resolve(stateDir));
-  const text = await readIfPresent(configFiles(dir).config).catch(() => undefined);
-  const stanza = [...(text ?? '').matchAll(/^\[(.+)\]$/gm)].at(-1)?.[1];
-  if (text === undefined || stanza === undefined) return undefined;
-  const option = (name: string): string | undefined => new RegExp(`^repo1-${name}=(.*)$`, 'm').exec(text)?.[1];
-  const [bucket, path = ''] = [option('s3-bucket'), option('path')];
-  const location = bucket === undefined ? path : `s3://${bucket}${path.replace(/\/$/, '')}`;
-  return { program, dir, stanza, location, runAs: await accountOwning(dir) };
+  const home = backupDirOf(resolve(stateDir));
+  const readerOf = async (dir: string): Promise<Reader | undefined> => {
+    const written = await writtenRepository(dir);
+    return (
+      written &&
+      (async () =>
+        listingFrom({ ...written, stanza: stanza ?? written.stanza, program, dir, runAs: await accountOwning(home) }))
+    );
+  };
+  const [first, second] = [await readerOf(home), await readerOf(join(home, SECOND))];
+  return first && { first, second };
 }
 
 /** Root must not run pgBackRest with a configuration that another account can change. */

@@ -1,5 +1,6 @@
 // kornakctl backup create, verify, expire and drill.
 import type { TaskEndpoint } from '../../../client/endpoint.ts';
+import type { RepositoryName } from '../../../config/features/backup.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
@@ -13,6 +14,7 @@ import { leaderOf, reportingFailure, timeToText } from './shared.ts';
 
 export interface OperationFlags {
   readonly cluster?: string | undefined;
+  readonly repo?: RepositoryName;
   readonly type?: string;
   readonly member?: string;
   readonly label?: string;
@@ -87,9 +89,11 @@ export function runOperation<Name extends OperationName>(
   const { type, member, label, dryRun, json: isJson = false } = flags;
   return reportingFailure(terminal, isJson, async () => {
     const leader = await leaderOf(flags.cluster, session);
+    // Older members refuse the field.
+    const repo = flags.repo === 'second' ? flags.repo : undefined;
     if (name === 'expire' && label !== undefined && !dryRun && !flags.force)
-      await confirmExpiry(session, leader, label);
-    const body = { type, member, label, dry_run: dryRun, start_over: flags.startOver };
+      await confirmExpiry(session, leader, { repo, label });
+    const body = { repo, type, member, label, dry_run: dryRun, start_over: flags.startOver };
     const task = await callFeature(session, leader, { ...endpoint, body });
     if (!flags.wait) {
       const started = `Started ${task.kind} on ${leader.name} as task ${task.id}; "kornakctl backup status" shows its progress`;
@@ -102,8 +106,8 @@ export function runOperation<Name extends OperationName>(
   });
 }
 
-async function confirmExpiry(session: Session, leader: Member, label: string): Promise<void> {
-  const trial = await callFeature(session, leader, { ...BACKUP_API.expire, body: { label, dry_run: true } });
+async function confirmExpiry(session: Session, leader: Member, backup: object): Promise<void> {
+  const trial = await callFeature(session, leader, { ...BACKUP_API.expire, body: { ...backup, dry_run: true } });
   const { expired } = await followTask(session, leader, BACKUP_API.expire, trial);
   if (!(await session.terminal.confirm(`Delete ${expired.join(', ')} and the WAL that only they need?`)))
     throw new Refusal(BACKUP_ERRORS.cancelled({ operation: 'expire' }));
@@ -117,8 +121,16 @@ export function takeOver(flags: OperationFlags, session: Session): Promise<numbe
       "This cluster's retention will delete the source's old backups. Has the source stopped using the stanza?";
     if (!flags.force && !(await terminal.confirm(question)))
       throw new Refusal(BACKUP_ERRORS.cancelled({ operation: 'the takeover' }));
-    const result = await callFeature(session, leader, { ...BACKUP_API.takeOver, body: {}, budgetMs: 60_000 });
-    const text = `This cluster ${result.was_held ? 'now' : 'already'} archives into stanza ${result.stanza} in ${result.repository}`;
+    const result = await callFeature(session, leader, {
+      ...BACKUP_API.takeOver,
+      body: { repo: flags.repo },
+      budgetMs: 60_000,
+    });
+    const text = [result, ...(result.second ? [result.second] : [])]
+      .map(
+        (it) => `This cluster ${it.was_held ? 'now' : 'already'} archives into stanza ${it.stanza} in ${it.repository}`,
+      )
+      .join('\n');
     terminal.out(flags.json === true ? JSON.stringify({ ...result, ok: true }) : text);
     return 0;
   });

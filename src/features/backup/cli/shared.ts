@@ -4,6 +4,7 @@ import type { Session } from '../../../ctl/session.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 
 export async function leaderOf(named: string | undefined, session: Session): Promise<Member> {
@@ -12,6 +13,10 @@ export async function leaderOf(named: string | undefined, session: Session): Pro
   const leader = view.members.find(({ name }) => name === view.leader?.name);
   if (leader === undefined) throw new Refusal(BACKUP_ERRORS.noLeader({ cluster }));
   return leader;
+}
+
+export function failureJson({ message, code, hint }: Problem): object {
+  return { ok: false, error: message, code, hint };
 }
 
 /** With `--json`, a failure also prints an object. The error still reaches stderr and sets the exit code. */
@@ -24,8 +29,7 @@ export async function reportingFailure(
     return await work();
   } catch (error) {
     if (!(error instanceof KornakError)) throw error;
-    const { message, code, hint } = error.problem;
-    if (isJson) terminal.out(JSON.stringify({ ok: false, error: message, code, hint }));
+    if (isJson) terminal.out(JSON.stringify(failureJson(error.problem)));
     throw error;
   }
 }

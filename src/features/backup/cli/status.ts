@@ -39,20 +39,42 @@ function taskToText({ kind, progress }: TaskRecord): string {
 }
 
 function statusLines(found: BackupStatus, task: TaskRecord | null): readonly string[] {
-  const { listing, last_backup: backup } = found;
+  const { second, problems } = found;
+  const blocks =
+    second === undefined
+      ? repositoryLines(found, task)
+      : [
+          'First repository',
+          ...repositoryLines(found, null),
+          '',
+          'Second repository',
+          ...repositoryLines(second, null),
+          '',
+          ...(task === null ? [] : [`Running:     ${taskToText(task)}`]),
+        ];
+  return [...blocks, ...problems.map((problem) => formatProblem(problem))];
+}
+
+function repositoryLines(found: BackupStatus, task: TaskRecord | null): readonly string[] {
+  const { listing, location, suspension, last_backup: backup } = found;
   const next = Object.entries(found.next_runs).map(([name, at]) => `${name} at ${timeToText(at)}`);
   const fields = {
-    Repository: listing === null ? 'not read' : `${listing.repository}, stanza ${listing.stanza}`,
+    Repository:
+      listing === null
+        ? [location, 'not read'].filter(Boolean).join(', ')
+        : `${listing.repository}, stanza ${listing.stanza}`,
     'Last backup': backup === null ? 'none' : `${backup.label}, finished at ${timeToText(backup.finished_at)}`,
     'Last verify': runToText(found.last_verify),
     'Last drill': runToText(found.last_drill),
-    'WAL archive': archiveToText(found.archive),
+    'WAL archive':
+      suspension !== undefined && suspension.resumed_at === undefined
+        ? `suspended since ${timeToText(suspension.since)}`
+        : archiveToText(found.archive),
     'Next runs': next.join(', ') || 'none',
     ...(task !== null && { Running: taskToText(task) }),
   };
   return [
     ...Object.entries(fields).map(([name, value]) => `${`${name}:`.padEnd(13)}${value}`),
     ...(listing === null ? [] : rangeLines(listing)),
-    ...found.problems.map((problem) => formatProblem(problem)),
   ];
 }

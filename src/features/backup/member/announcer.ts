@@ -6,6 +6,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import type { HeldKey } from '../../feature.ts';
 import { gapToText } from '../archive/coverage.ts';
 import { currentBackup } from '../archive/listing.ts';
+import { isSuspended } from '../archive/suspension.ts';
 import type { Watcher } from '../archive/watcher.ts';
 import { putRecord, RECORD_VERSION, recordAt } from '../records.ts';
 import { hasOwnRestoreCommand } from './server-facts.ts';
@@ -66,7 +67,7 @@ export class Announcer {
     const { facts, progress, inspection, isInspected, problem } = this.#watcher;
     // Until the gaps are filled, the members must keep the WAL that the previous primary had not archived.
     if (facts?.timeline === undefined || progress === undefined || inspection === undefined || !isInspected) return;
-    const isHealthy = problem === undefined && !progress.status.failing;
+    const isHealthy = problem === undefined && !progress.status.failing && !isSuspended(this.#setup);
     await putRecord(this.#setup.context.keys, 'archive', {
       timeline: facts.timeline,
       archived_lsn: lsnToText(inspection.awaited?.fromLsn ?? progress.archivedLsn),
@@ -80,13 +81,14 @@ export class Announcer {
     // A replica that waits for the primary to create the stanza has nothing to report.
     const isWaiting = progress === undefined && problem?.code === BACKUP_ERRORS.noStanza.code && !state.has_backups;
     if (!isWaiting) this.#report('backup.unavailable', problem, ['backup.available', 'backups are available']);
-    if (facts !== undefined && isArchiving && hasOwnRestoreCommand(facts, context.dir))
+    if (facts !== undefined && isArchiving && this.#setup.name === 'first' && hasOwnRestoreCommand(facts, context.dir))
       this.#report('backup.own_restore_command', BACKUP_ERRORS.ownRestoreCommand({ member: context.name }));
   }
 
   #reportArchive(): void {
     const { progress, inspection, isInspected, archiveProblem } = this.#watcher;
     if (progress === undefined || !isInspected) return;
+    if (isSuspended(this.#setup)) return;
     this.#report('archive.failing', archiveProblem, ['archive.recovered', 'WAL archiving works again']);
     this.#report('archive.fill_failed', inspection?.awaited?.problems[0]);
     const gap = inspection?.coverage.gaps.findLast(({ is_covered: isCovered }) => !isCovered);

@@ -2,23 +2,36 @@
 import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
 import { type BackupSettings, heldWalBytes } from '../../../config/features/backup.ts';
 import { shellQuote } from '../../../system/shell-quote.ts';
-import { configArguments, type Repository } from '../pgbackrest/repository.ts';
+import { assignments, configArguments, configFiles, type Repository } from '../pgbackrest/repository.ts';
 
-type Place = Pick<Repository, 'program' | 'dir' | 'stanza'>;
+export type Place = Pick<Repository, 'program' | 'dir' | 'stanza' | 'env'>;
 
-const HEADER = '#!/bin/sh\n# Written by kornak: do not edit.';
+export const HEADER = '#!/bin/sh\n# Written by kornak: do not edit.';
 /** Exists from a clone until the replica has reached the end of the archive. */
 export const CLONED = 'restore-wal.cloned';
 /** Exists if the last clone has restored its files. */
 export const RESTORED = 'clone.restored';
 /** Exists while the stanza may belong to the source of this former standby cluster. */
 export const HOLD = 'archive-hold';
+/** The second repository's files are in this subdirectory, and its etcd keys below this prefix. */
+export const SECOND = 'second';
+/** The scripts that exist only with two repositories. */
+export const PAIR_SCRIPTS = { archive: 'archive-wal', restoreFirst: 'restore-wal.first' } as const;
 
 /**
  * It applies both limits on unarchived WAL. Before 2.59, pgBackRest does not count the segments behind one that keeps failing.
  * A dropped history file stays in pg_wal, and is archived when the primary next looks for gaps.
  */
-export function wrapperScript(place: Place, limits: Pick<BackupSettings, 'keepWalBytes' | 'queueMaxBytes'>): string {
+export function wrapperScript(
+  place: Place,
+  limits: Pick<BackupSettings, 'keepWalBytes' | 'queueMaxBytes'>,
+  isPaired = false,
+): string {
+  const { dir, env, program } = place;
+  const isHeld = [dir, ...(isPaired ? [`${dir}/${SECOND}`] : [])].map(
+    (each) => `[ -f ${shellQuote(`${each}/${HOLD}`)} ]`,
+  );
+  const toBoth = isPaired ? `  exec sh ${shellQuote(`${dir}/${PAIR_SCRIPTS.archive}`)} "$file"\n` : '';
   return `${HEADER}
 drop_beyond() {
   limit=$1 reason=$2
@@ -32,16 +45,25 @@ drop_beyond() {
 if [ "$1" = archive-push ]; then
   file=$2
   [ ${limits.queueMaxBytes} = 0 ] || drop_beyond ${limits.queueMaxBytes} archive_queue_max
-  if [ -f ${shellQuote(`${place.dir}/${HOLD}`)} ]; then
+  if ${isHeld.join(' && ')}; then
     drop_beyond ${heldWalBytes(limits)} keep_unarchived_wal
     drop_beyond $(($(stat -f -c '%a * %S' "$file"))) 'the free disk space'
     echo 'kornak: not archiving, because the stanza may belong to another cluster; run "kornakctl backup status"' >&2
     exit 1
   fi
+${toBoth}fi
+
+# Ends this repository's background uploads. One that hangs keeps its lock, and could later read a file that PostgreSQL has recycled.
+if [ "$1" = stop-archiver ]; then
+  for words in $(grep -lszxE 'archive-push:(async|local)' /proc/[0-9]*/cmdline); do
+    pid=\${words#/proc/}
+    grep -qszxF -- ${shellQuote(`--config=${configFiles(dir).config}`)} "$words" && kill -KILL "\${pid%/*}"
+  done
+  exec rm -rf ${shellQuote(`${dir}/spool/archive`)}/*/out
 fi
 
 # Runs pgBackRest with this member's configuration and stanza, and without PGBACKREST_ variables, which would override them.
-exec env -i PATH="$PATH" ${[place.program, ...configArguments(place)].map(shellQuote).join(' ')} "$@"
+exec env -i PATH="$PATH" ${[...assignments(env), program, ...configArguments(place)].map(shellQuote).join(' ')} "$@"
 `;
 }
 

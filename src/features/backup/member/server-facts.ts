@@ -32,6 +32,7 @@ export interface ArchiveProgress {
   readonly output: string | undefined;
 }
 
+const STALLED_SECONDS = 120;
 const SQL_MS = 5_000;
 const FACTS = `SELECT (SELECT system_identifier::text FROM pg_control_system()) AS system_id,
   (SELECT setting FROM pg_settings WHERE name = 'wal_segment_size') AS segment_bytes,
@@ -104,21 +105,29 @@ export async function readArchiveProgress(
   dataDir: string,
   spoolDir: string,
   facts: ServerFacts,
+  isPaired: boolean,
 ): Promise<ArchiveProgress> {
   const dir = join(dataDir, 'pg_wal/archive_status');
   const path = new WalPath({ timeline: 1, history: [] }, facts.segmentBytes);
-  const ready = (await readdir(dir)).filter((name) => /^[0-9A-F]{24}\.ready$/.test(name)).toSorted();
+  // With two repositories, PostgreSQL also waits for files that this one has.
+  const spooled = new Set(isPaired ? await readdir(spoolDir).catch(() => []) : []);
+  const waiting = (await readdir(dir)).filter((name) => name.endsWith('.ready')).toSorted();
+  const lacking = waiting.filter((name) => !spooled.has(name.replace(/ready$/, 'ok')));
+  const ready = lacking.filter((name) => /^[0-9A-F]{24}\.ready$/.test(name));
   const first = ready.reduce((least, name) => Math.min(least, path.numberOf(name)), path.numberAt(facts.position));
   const oldest = ready[0] === undefined ? undefined : await stat(join(dir, ready[0])).catch(() => undefined);
+  const lagSeconds = oldest === undefined ? 0 : Math.max(0, Math.round((Date.now() - oldest.mtimeMs) / 1000));
+  const output = facts.archiver.failing ? await lastError(spoolDir, ready[0]?.slice(0, 24)) : undefined;
+  const isAtFault = lacking[0] === waiting[0] || output !== undefined || lagSeconds > STALLED_SECONDS;
   return {
     archivedLsn: path.startOf(first),
-    output: facts.archiver.failing ? await lastError(spoolDir, ready[0]?.slice(0, 24)) : undefined,
+    output,
     status: {
       ...facts.archiver,
-      failing: facts.archiver.failing && ready.length > 0,
+      failing: facts.archiver.failing && ready.length > 0 && isAtFault,
       lag_segments: ready.length,
       lag_bytes: ready.length * Number(facts.segmentBytes),
-      lag_seconds: oldest === undefined ? 0 : Math.max(0, Math.round((Date.now() - oldest.mtimeMs) / 1000)),
+      lag_seconds: lagSeconds,
     },
   };
 }

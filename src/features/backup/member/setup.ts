@@ -1,7 +1,14 @@
-// Keeps this member's pgBackRest files in line with the settings.
+// Keeps this member's pgBackRest files for one repository in line with the settings.
 import { join } from 'node:path';
 import { BACKUP_SCRIPTS, standbyMarkerOf } from '../../../config/features/backup-commands.ts';
-import { type BackupSettings, hasRepository, heldWalBytes } from '../../../config/features/backup.ts';
+import { locationOf } from '../../../config/features/backup-repository.ts';
+import {
+  type BackupSettings,
+  hasRepository,
+  hasSecond,
+  heldWalBytes,
+  type RepositoryName,
+} from '../../../config/features/backup.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -11,14 +18,17 @@ import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { defaultPassword, withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
 import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
-import { exists, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+import { runProgram } from '../../../system/run-program.ts';
+import { ensureDirectory, exists, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { problemOf } from '../../host/problem-of.ts';
-import { type ConfigInput, locationOf, stanzaOf } from '../pgbackrest/config.ts';
-import { type Repository, writeRepository } from '../pgbackrest/repository.ts';
-import { checkProgram } from '../pgbackrest/run.ts';
+import { type ConfigInput, stanzaOf } from '../pgbackrest/config.ts';
+import { type Repository, writeRepository, writtenRepository } from '../pgbackrest/repository.ts';
+import { assertSupports, checkProgram } from '../pgbackrest/run.ts';
 import { putRecord, recordAt, type RepositoryState, stateOf } from '../records.ts';
-import { HOLD, restoreWalScript, wrapperScript } from './scripts.ts';
+import { archivePairScript, backlogLimit, restorePairScript } from './pair-scripts.ts';
+import { HOLD, PAIR_SCRIPTS, type Place, restoreWalScript, wrapperScript } from './scripts.ts';
+import { firstContext, secondContext, secondKeys } from './second-context.ts';
 
 export type BackupContext = FeatureContext<'backup'>;
 
@@ -27,7 +37,11 @@ const SETUP_MS = 20_000;
 const REFRESH_MS = { working: 60_000, failing: 3_000 };
 
 export class Setup {
+  readonly name: RepositoryName;
+  /** Has this repository's settings, directory and keys. */
   readonly context: BackupContext;
+  /** The context of the whole feature. */
+  readonly feature: BackupContext;
   readonly member: LocalMember;
   #outcome: Promise<Repository> | undefined;
   #last: { readonly settings: BackupSettings; readonly server: string; readonly atMs: number } | undefined;
@@ -38,13 +52,25 @@ export class Setup {
   /** The agent's marker exists, and the leader has not stored it in etcd yet. */
   #isMarked = false;
 
-  constructor(context: BackupContext, member: LocalMember) {
-    this.context = context;
+  constructor(feature: BackupContext, member: LocalMember, name: RepositoryName = 'first') {
+    this.name = name;
+    this.feature = feature;
+    this.context = name === 'first' ? firstContext(feature) : secondContext(feature);
     this.member = member;
   }
 
   get isConfigured(): boolean {
-    return hasRepository(this.context.settings());
+    return this.name === 'first' ? hasRepository(this.context.settings()) : this.isPaired;
+  }
+
+  /** There are two repositories. */
+  get isPaired(): boolean {
+    return hasSecond(this.feature.settings());
+  }
+
+  /** Selects this repository in a request to another member. Kornak 0.2 refuses unknown fields. */
+  get selector(): { readonly repo?: RepositoryName } {
+    return this.name === 'first' ? {} : { repo: this.name };
   }
 
   get isPrimary(): boolean {
@@ -77,7 +103,13 @@ export class Setup {
     this.#isMarked = await exists(standbyMarkerOf(this.member.stateDir));
     if (this.holdProblem !== undefined) await this.put(HOLD, '');
     else if (isCurrent) await removeFile(join(this.context.dir, HOLD));
-    if (this.#isMarked && isCurrent) await this.#storeMarker();
+    if (this.#isMarked && isCurrent && this.name === 'first') await this.#storeMarker();
+  }
+
+  /** Also for a second repository that is configured only after the promotion. */
+  async startHold(): Promise<void> {
+    for (const keys of [secondKeys(this.feature.keys), this.feature.keys])
+      if (recordAt(keys, 'standby') === undefined) await putRecord(keys, 'standby', {});
   }
 
   async #storeMarker(): Promise<void> {
@@ -85,7 +117,7 @@ export class Setup {
     // The marker is outdated if the cluster has archived since.
     if ((recordAt(keys, 'standby') ?? recordAt(keys, 'archive')) === undefined) {
       if (this.member.status()?.isLeader !== true) return;
-      await putRecord(keys, 'standby', {});
+      await this.startHold();
     }
     await removeFile(standbyMarkerOf(this.member.stateDir));
     this.#isMarked = false;
@@ -127,14 +159,16 @@ export class Setup {
     const deadline = this.deadline(SETUP_MS);
     try {
       if (!hasRepository(settings)) throw new KornakError(BACKUP_ERRORS.notConfigured());
-      await checkProgram({ program: settings.program, runAs }, await directoryVersion(dataDir), deadline);
-      const repository = await writeRepository(
-        { settings, stanza: stanzaOf(settings, scope), dir, server },
-        runAs,
-        deadline,
-      );
-      await this.put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(repository, settings), 0o750);
-      await this.put(BACKUP_SCRIPTS.restoreWal, restoreWalScript(repository, dataDir));
+      const { program } = settings;
+      const version = await checkProgram({ program, runAs }, await directoryVersion(dataDir), deadline);
+      const [stanza, before] = [stanzaOf(settings, scope), await writtenRepository(dir)];
+      if (settings.isFromSecond) await this.writeHoldFile();
+      // The other repository must get its WAL even if the settings of this one are unusable.
+      if (this.isPaired) await this.#writeScripts({ program, dir, stanza, env: before?.env }, settings);
+      assertSupports(version, settings.repository);
+      const repository = await writeRepository({ settings, stanza, dir, server }, runAs, deadline);
+      await this.#writeScripts(repository, settings);
+      if (before !== undefined && before.location !== repository.location) await this.stopArchiver();
       this.problem = undefined;
       return repository;
     } catch (error) {
@@ -143,9 +177,27 @@ export class Setup {
     }
   }
 
-  /** Writes a file in the feature's directory, and returns its path. */
+  async #writeScripts(place: Place, settings: BackupSettings): Promise<void> {
+    const [{ dir, stanza }, { dataDir }, isPaired] = [place, this.member, hasSecond(settings)];
+    const restoreWal = restoreWalScript(place, dataDir);
+    if (isPaired) {
+      await this.put(PAIR_SCRIPTS.archive, archivePairScript(dir, stanza, backlogLimit(settings)));
+      await this.put(PAIR_SCRIPTS.restoreFirst, restoreWal);
+    }
+    await this.put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(place, settings, isPaired), 0o750);
+    await this.put(BACKUP_SCRIPTS.restoreWal, isPaired ? restorePairScript(dir, dataDir) : restoreWal);
+  }
+
+  /** Ends the uploads to a repository that is no longer configured, and forgets which files it has stored. */
+  async stopArchiver(): Promise<void> {
+    const args = [join(this.context.dir, BACKUP_SCRIPTS.pgbackrest), 'stop-archiver'];
+    await runProgram({ program: 'sh', args, runAs: this.member.runAs, deadline: this.deadline(SETUP_MS) });
+  }
+
+  /** Writes a file in this repository's directory, and returns its path. */
   async put(name: string, text: string, mode = 0o600): Promise<string> {
     const path = join(this.context.dir, name);
+    if (this.name === 'second') await ensureDirectory(this.context.dir, this.member.runAs);
     await writeFileIfChanged({ path, mode, owner: this.member.runAs }, text);
     return path;
   }

@@ -1,6 +1,7 @@
 // The runs that nobody asks for: schedules, the first backup, a backup after a gap, and an expiry that had to wait.
 import { runIfDue } from '../../schedule.ts';
 import type { Coverage } from '../archive/coverage.ts';
+import { isSuspended, needsFullBackup } from '../archive/suspension.ts';
 import { takeBackup } from './backup.ts';
 import { reasonForBackup } from './choices.ts';
 import { drill } from './drill.ts';
@@ -56,11 +57,16 @@ export class Automatic {
   #canRun(): boolean {
     const { isPrimary, context } = this.#service.setup;
     return (
-      isPrimary && context.cluster().isCurrent && this.#service.watcher.isArchiving && runningJobs(context).length === 0
+      isPrimary &&
+      !isSuspended(this.#service.setup) &&
+      context.cluster().isCurrent &&
+      this.#service.watcher.isArchiving &&
+      runningJobs(context).length === 0
     );
   }
 
   #reason(coverage: Coverage): ReturnType<typeof reasonForBackup> {
+    if (needsFullBackup(this.#service.setup)) return 'gap';
     const reason = reasonForBackup(coverage);
     const { full, diff, incr } = this.#service.setup.context.settings().schedule;
     // With every schedule off, the operator decides when the first backup runs.

@@ -6,6 +6,7 @@ import { isOver } from '../../../system/deadline.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';
 import { fractionFromLine, runPgBackRest } from '../pgbackrest/run.ts';
+import { changeState } from '../records.ts';
 import type { BackupResult, BackupType } from '../status.ts';
 import { effectiveType, expiryRefusal } from './choices.ts';
 import type { Operation } from './start.ts';
@@ -39,11 +40,13 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
     const before = await watcher.inspect(request.startsOver);
     // If archiving fails, pgBackRest gives up only after a minute, and without the cause.
     await watcher.archiveCurrentWal(operation.deadline);
-    const type = effectiveType(request.type, before.coverage.backups);
-    const notes =
-      type === request.type
-        ? []
-        : [`took a ${type} backup, because there is no sound backup to base a ${request.type} backup on`];
+    const { suspension } = setup.state;
+    const type = suspension === undefined ? effectiveType(request.type, before.coverage.backups) : 'full';
+    const reason =
+      suspension === undefined
+        ? `there is no sound backup to base a ${request.type} backup on`
+        : 'archiving to this repository was suspended';
+    const notes = type === request.type ? [] : [`took a ${type} backup, because ${reason}`];
     const label = await copyOrStartOver(operation, { ...request, type }, findings, notes);
     findings.label = label;
     task.progress({ phase: 'checking the backup' });
@@ -52,6 +55,8 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
     if (backup?.state === 'page_errors') throw new KornakError(BACKUP_ERRORS.pageErrors({ label }));
     if (backup?.state !== 'ok')
       throw new KornakError(BACKUP_ERRORS.walMissing({ detail: `backup ${label} cannot be restored` }));
+    if (suspension !== undefined && suspension.resumed_at === setup.state.suspension?.resumed_at)
+      await changeState(setup.context.keys, setup.id, { suspension: undefined });
     // Only now, so that a bad backup never displaces a good one.
     const expired = expiryRefusal(backups, undefined) === undefined ? await expireAfterBackup(operation, notes) : [];
     return [{ backup, expired, notes }, `${backup.type} backup ${label} finished on ${findings.member}`];

@@ -20,17 +20,18 @@ const POLL_MS = 250;
 const STOPPED_MS = 60_000;
 
 /** If the agent is asking for a clone, answers it, and returns once the repository is no longer read. */
-export async function serveClone(setup: Setup): Promise<void> {
-  const { context } = setup;
+export async function serveClone(first: Setup, second: Setup): Promise<void> {
+  const { context } = first;
   if (!context.settings().clonesReplicas || !context.cluster().isCurrent) return;
   const pid = await cloningProcess(context);
   if (pid === undefined) return;
-  const answer = (source: CloneSource) => setup.put(BACKUP_SCRIPTS.clone, cloneScript(context.dir, source));
-  await setup.repository().catch(() => undefined);
+  for (const each of [first, second]) if (each.isConfigured) await each.repository().catch(() => undefined);
+  const setup = [first, second].find((each) => each.isConfigured && 'label' in cloneSource(each)) ?? first;
+  const answer = (source: CloneSource) => first.put(BACKUP_SCRIPTS.clone, cloneScript(setup.context.dir, source));
   const source = cloneSource(setup);
   if ('whyNot' in source) return void (await answer(source));
   const request = {
-    detail: `from backup ${source.label}`,
+    detail: `from backup ${source.label}${setup.isPaired ? ` in the ${setup.name} repository` : ''}`,
     requestedBy: `the agent of ${context.name}`,
     waitMs: QUEUE_MS,
   };
@@ -39,7 +40,7 @@ export async function serveClone(setup: Setup): Promise<void> {
     await context.operations.run({ kind: 'clone', ...request }, async (operation) => {
       // Only the agent can stop the script.
       await operation.passPointOfNoReturn();
-      await removeFile(join(context.dir, RESTORED));
+      await removeFile(join(setup.context.dir, RESTORED));
       await answer(source);
       isAnswered = true;
       await follow(setup, operation, pid);
@@ -75,7 +76,7 @@ async function follow(setup: Setup, operation: RunningOperation, pid: number): P
   await until('replaying the archive', async () => {
     if (['starting', 'running'].includes(member.status()?.state ?? '')) activeAtMs = context.clock.bootMs();
     const isAbandoned =
-      context.clock.bootMs() - activeAtMs > STOPPED_MS || (await cloningProcess(context)) !== undefined;
+      context.clock.bootMs() - activeAtMs > STOPPED_MS || (await cloningProcess(setup.feature)) !== undefined;
     return isAbandoned || !(await exists(join(context.dir, CLONED)));
   });
 }

@@ -54,7 +54,7 @@ export async function runOnReplica<Result>(
   const { id } = operation.task;
   await putRecord(keys, 'operation', { kind, member: name, task: id });
   try {
-    return await startAndFollow(operation, replica, call, call.body);
+    return await startAndFollow(operation, replica, call, { ...call.body, ...operation.setup.selector });
   } finally {
     await keys
       .update('operation', (value) => (value?.['task'] === id ? undefined : value))

@@ -95,6 +95,7 @@ async function restoreAndCheck(operation: Operation, host: Host, plan: DrillPlan
   const startedAtMs = deadline.clock.bootMs();
   const request = {
     target: { kind: 'latest', value: '' },
+    repo: setup.name,
     backup: plan.label,
     timeline: plan.timeline,
     inspect: true,

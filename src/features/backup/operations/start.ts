@@ -1,23 +1,30 @@
 // Starts operations on the repository. Only the primary starts them, and they end when it is no longer the primary.
+import { once } from 'node:events';
 import {
   OperationConflict,
   type OperationRequest,
   type RunningOperation,
   type StartedOperation,
 } from '../../../client/record/operation.ts';
+import { locationOf } from '../../../config/features/backup-repository.ts';
+import { durationText } from '../../../core/model/units.ts';
 import { type OperationRecord, operationText } from '../../../core/operations/record.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { type Deadline, poll } from '../../../system/deadline.ts';
+import { type Deadline, pause, poll } from '../../../system/deadline.ts';
 import type { Watcher } from '../archive/watcher.ts';
 import type { BackupContext, Setup } from '../member/setup.ts';
 import { recordAt } from '../records.ts';
+import { withSecondHint } from '../second-texts.ts';
 
 export interface Service {
   readonly setup: Setup;
   readonly watcher: Watcher;
 }
+
+/** The first repository, and the second, which may not be configured. */
+export type Services = readonly [Service, Service];
 
 export interface Operation extends Service {
   readonly task: RunningOperation;
@@ -33,6 +40,8 @@ export type JobKind = (typeof JOB_KINDS)[number];
 export const AUTOMATIC = 'the backup scheduler';
 
 const CHECK_MS = 250;
+const EXIT_MS = 60_000;
+const SILENCE_MS = 600_000;
 /** How long a replica's watch may take to show what the primary has written. */
 const WATCH_DELAY_MS = 10_000;
 
@@ -76,7 +85,18 @@ async function startOnPrimary(service: Service, request: OperationRequest, work:
   if (setup.holdProblem !== undefined) throw new KornakError(setup.holdProblem);
   const demoted = BACKUP_ERRORS.leaderChanged({ operation: request.kind, member });
   const withoutEtcd = request.kind === 'expire' ? 'stop' : 'wait';
-  return start(service, { ...request, withoutEtcd }, () => (setup.isPrimary ? undefined : demoted), work);
+  const startedAtMs = setup.context.clock.bootMs();
+  const whyStop = (): Problem | undefined => (setup.isPrimary ? silenceProblem(service, startedAtMs) : demoted);
+  const detail = setup.isPaired && { detail: `in the ${setup.name} repository` };
+  return start(service, { ...request, ...detail, withoutEtcd }, whyStop, work);
+}
+
+/** One operation runs at a time, so one that hangs would prevent the other repository's backups. */
+function silenceProblem({ setup: { context, isPaired }, watcher }: Service, startedAtMs: number): Problem | undefined {
+  const sinceMs = Math.max(startedAtMs, watcher.unreadSinceMs ?? Number.POSITIVE_INFINITY);
+  if (!isPaired || context.clock.bootMs() - sinceMs < SILENCE_MS) return undefined;
+  const detail = `it could not be read for ${durationText(SILENCE_MS)}`;
+  return BACKUP_ERRORS.repositoryUnreachable({ repository: locationOf(context.settings()), detail });
 }
 
 /** Runs a part of the primary's operation `parent` on this replica, for as long as the primary wants it. */
@@ -103,6 +123,16 @@ function isDelegated(context: BackupContext, parent: string): boolean {
   );
 }
 
+/** Rejects a while after an operation was stopped because its repository hangs. A process that waits for a disk may never exit. */
+async function abandonment(setup: Setup, stop: AbortSignal): Promise<never> {
+  await once(stop, 'abort');
+  const reason: unknown = stop.reason;
+  if (!(reason instanceof KornakError) || reason.problem.code !== BACKUP_ERRORS.repositoryUnreachable.code)
+    return new Promise(() => {});
+  await pause(EXIT_MS, setup.deadline(EXIT_MS));
+  throw reason;
+}
+
 async function start(
   { setup, watcher }: Service,
   request: OperationRequest,
@@ -119,10 +149,12 @@ async function start(
     void poll(check, CHECK_MS, deadline);
     try {
       stop.signal.throwIfAborted();
-      return await work({ setup, watcher, task, deadline });
+      return await Promise.race([work({ setup, watcher, task, deadline }), abandonment(setup, stop.signal)]);
     } catch (error) {
       stop.signal.throwIfAborted();
-      throw error;
+      throw setup.name === 'second' && error instanceof KornakError
+        ? new KornakError(withSecondHint(error.problem), { cause: error })
+        : error;
     } finally {
       stop.abort();
     }

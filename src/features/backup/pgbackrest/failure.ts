@@ -7,7 +7,8 @@ const DETAIL_CHARS_MAX = 500;
 const NO_SPACE = /No space left on device|Disk quota exceeded|QuotaExceeded|StorageFull|Insufficient Storage/i;
 const UNREADABLE_INFO = /unable to load info file[^]*(CryptoError|FormatError|ChecksumError)/;
 const NO_ACCESS =
-  /unable to (load info file|list file info|create path|get address|verify certificate|find hostname)|HostConnectError|unable to connect to '[^' ]+:\d+|timeout (connecting|after)|HTTP request failed|TLS error/;
+  /unable to (load info file|list file info|create path|get address|verify certificate|find hostname)|HostConnectError|unable to connect to '[^' ]+:\d+|timeout (connecting|after)|HTTP request failed|TLS error|libssh2/;
+const DENIED = /HTTP request failed with 40[0134]|public key authentication failed|known hosts failure/;
 const DAMAGED =
   /ChecksumError|CryptoError|FormatError|FileMissingError|checksum|zst error|zlib|lz4 error|unable to (flush|open missing file)|unexpected eof/;
 
@@ -37,7 +38,7 @@ export function problemFromOutput(
     return BACKUP_ERRORS.otherCluster({ repository, stanza, detail });
   if (/unable to acquire lock/.test(output)) return BACKUP_ERRORS.busy({ detail });
   if (/is not later than latest backup label/.test(output)) return BACKUP_ERRORS.labelTooEarly({ detail });
-  if (/HTTP request failed with 40[0134]/.test(output)) return BACKUP_ERRORS.accessDenied({ repository, detail });
+  if (DENIED.test(output)) return BACKUP_ERRORS.accessDenied({ repository, detail });
   if (NO_ACCESS.test(output) || command === 'info') return BACKUP_ERRORS.repositoryUnreachable({ repository, detail });
   if (['restore', 'verify'].includes(command) && DAMAGED.test(output)) return BACKUP_ERRORS.corrupt({ detail });
   return BACKUP_ERRORS.failed({ command, detail });

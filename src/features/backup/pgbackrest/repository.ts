@@ -1,13 +1,16 @@
 // Writes a pgBackRest configuration to a private directory. The user's own files in /etc are never read or changed.
 import { join } from 'node:path';
+import { locationOf } from '../../../config/features/backup-repository.ts';
+import { recordFromJson } from '../../../core/layout/fields.ts';
 import { Redacted } from '../../../core/model/redacted.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { SystemAccount } from '../../../system/as-account.ts';
 import { atMost, type Deadline } from '../../../system/deadline.ts';
 import { lastLines, runProgram } from '../../../system/run-program.ts';
-import { ensureDirectory, writeFileIfChanged } from '../../../system/write-file.ts';
-import { type ConfigInput, configText, locationOf, type Secrets, secretsText } from './config.ts';
+import { ensureDirectory, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+import { type ConfigInput, configText, secretsText } from './config.ts';
+import { STORAGE_FILES, storageConfig } from './storage.ts';
 
 /** Everything that is needed to run pgBackRest. It has no secrets. */
 export interface Repository {
@@ -19,9 +22,12 @@ export interface Repository {
   readonly runAs: SystemAccount | undefined;
   /** Further options for every command. */
   readonly options?: readonly string[];
+  /** Variables that the storage needs. */
+  readonly env?: Readonly<Record<string, string>> | undefined;
 }
 
 const READ_SECRET_MS = 5_000;
+const DESCRIPTION = 'repository.json';
 
 export function configFiles(dir: string): { readonly config: string; readonly includeDir: string } {
   return { config: join(dir, 'pgbackrest.conf'), includeDir: join(dir, 'conf.d') };
@@ -40,20 +46,47 @@ export async function writeRepository(
   deadline: Deadline,
 ): Promise<Repository> {
   const { settings, dir, stanza } = input;
-  const text = configText(input);
-  const { s3 } = settings.repository;
-  const read = (path: string | undefined) => (path === undefined ? undefined : readSecret(path, runAs, deadline));
-  const secrets: Secrets = {
-    passphrase: settings.passphrase ?? (await read(settings.passphraseFile)),
-    key: s3.key ?? (await read(s3.keyFile)),
-    keySecret: s3.keySecret ?? (await read(s3.keySecretFile)),
-  };
-  const secret = secretsText(settings, secrets);
+  const { options, secrets = {}, files = {}, env } = storageConfig(settings, dir, process.env);
+  const revealed: Record<string, string | undefined> = {};
+  for (const [name, source] of Object.entries(secrets))
+    revealed[name] = (typeof source === 'string' ? await readSecret(source, runAs, deadline) : source)?.reveal();
   const { config, includeDir } = configFiles(dir);
+  const put = (path: string, text: string, mode = 0o600) => writeFileIfChanged({ path, mode, owner: runAs }, text);
   for (const path of [dir, includeDir]) await ensureDirectory(path, runAs);
-  await writeFileIfChanged({ path: join(includeDir, 'secrets.conf'), mode: 0o600, owner: runAs }, secret);
-  await writeFileIfChanged({ path: config, mode: 0o640, owner: runAs }, text);
-  return { program: settings.program, dir, stanza, location: locationOf(settings), runAs };
+  for (const name of STORAGE_FILES)
+    await (files[name] === undefined ? removeFile(join(dir, name)) : put(join(dir, name), `${files[name].trim()}\n`));
+  await put(join(includeDir, 'secrets.conf'), secretsText(revealed));
+  await put(config, configText(input, options), 0o640);
+  const location = locationOf(settings);
+  await put(join(dir, DESCRIPTION), JSON.stringify({ version: 1, location, env }), 0o640);
+  return { program: settings.program, dir, stanza, location, runAs, env };
+}
+
+/** What `writeRepository` last wrote into `dir`, if it can be read. */
+export async function writtenRepository(
+  dir: string,
+): Promise<Pick<Repository, 'stanza' | 'location' | 'env'> | undefined> {
+  const text = await readIfPresent(configFiles(dir).config).catch(() => undefined);
+  const stanza = [...(text ?? '').matchAll(/^\[(.+)\]$/gm)].at(-1)?.[1];
+  if (text === undefined || stanza === undefined) return undefined;
+  const { version, location, env } = recordFromJson((await readIfPresent(join(dir, DESCRIPTION))) ?? '') ?? {};
+  // Root reads this too, and must not take arbitrary variables from the PostgreSQL account.
+  const variables = Object.entries(env ?? {}).filter(([name]) => name.startsWith('AWS_'));
+  if (version === 1)
+    return {
+      stanza,
+      location: String(location),
+      env: Object.fromEntries(variables.map(([name, value]) => [name, String(value)])),
+    };
+  // Kornak 0.3 wrote only the configuration.
+  const option = (name: string): string | undefined => new RegExp(`^repo1-${name}=(.*)$`, 'm').exec(text)?.[1];
+  const [bucket, path = ''] = [option('s3-bucket'), option('path')];
+  return { stanza, location: bucket === undefined ? path : `s3://${bucket}${path.replace(/\/$/, '')}` };
+}
+
+/** As arguments of `env`. */
+export function assignments(env: Readonly<NodeJS.ProcessEnv> = {}): readonly string[] {
+  return Object.entries(env).map(([name, value]) => `${name}=${value}`);
 }
 
 /** Reads as the PostgreSQL account, because /config may name the file, and must not give access to root's files. */
@@ -62,7 +95,7 @@ async function readSecret(
   runAs: SystemAccount | undefined,
   deadline: Deadline,
 ): Promise<Redacted<string>> {
-  const args = ['-c', '4096', '--', path];
+  const args = ['-c', '16384', '--', path];
   const result = await runProgram({ program: 'head', args, runAs, deadline: atMost(deadline, READ_SECRET_MS) });
   const line = result.stdout.replace(/^\uFEFF/, '').trim();
   if (result.code === 0 && /^.+$/.test(line)) return new Redacted(line);

@@ -1,4 +1,5 @@
 // Runs pgBackRest.
+import type { Storage } from '../../../config/features/backup-repository.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
@@ -6,6 +7,7 @@ import type { Deadline } from '../../../system/deadline.ts';
 import { lastLines, type ProgramResult, type ProgramRun, runProgram } from '../../../system/run-program.ts';
 import { problemFromOutput } from './failure.ts';
 import { configArguments, type Repository } from './repository.ts';
+import { versionNeededBy } from './storage.ts';
 
 export interface PgBackRestRun {
   readonly command: string;
@@ -43,7 +45,7 @@ export async function runPgBackRest(repository: Repository, run: PgBackRestRun):
     args: [...configArguments(repository), ...logging, ...options, command, ...args],
     runAs,
     deadline,
-    env: withoutOverrides(run.env),
+    env: withoutOverrides({ ...repository.env, ...run.env }),
     // If it is killed, its workers would keep its lock and go on writing.
     endsChildren: true,
     onStdout: (chunk) => {
@@ -103,4 +105,11 @@ export async function checkProgram(
   if (isAtLeast(found, needed)) return found;
   const purpose = needed === VERSION_MIN ? '' : ` for PostgreSQL ${majorVersion}`;
   throw new KornakError(BACKUP_ERRORS.programTooOld({ found, needed, purpose }));
+}
+
+/** Throws KornakError if this version of pgBackRest cannot use the storage. */
+export function assertSupports(found: string, storage: Storage): void {
+  const need = versionNeededBy(storage);
+  if (need !== undefined && !isAtLeast(found, need.needed))
+    throw new KornakError(BACKUP_ERRORS.programTooOld({ found, ...need }));
 }

@@ -6,6 +6,7 @@ import { ALERTS_API } from '../../alerts/api.ts';
 import type { AlertsStatus, PendingStatus } from '../../alerts/status.ts';
 import { BACKUP_API } from '../../backup/api.ts';
 import { gapToText } from '../../backup/archive/coverage.ts';
+import { isAboutSecond } from '../../backup/second-texts.ts';
 import type { BackupListing, BackupStatus, RunRecord } from '../../backup/status.ts';
 import { runbookReference } from '../../health/catalog.ts';
 import { type Group, groupsOf, keyOf } from '../../health/verdict.ts';
@@ -143,10 +144,16 @@ function proxyOf({ kind, state, writesTo, upstream }: ProxyStatus): Proxy {
 }
 
 export function backupsOf(status: BackupStatus, events: readonly TimelineEntry[], now: number): Backups {
+  const eventsOf = (isSecond: boolean) => events.filter(({ text }) => isAboutSecond(text) === isSecond);
+  const second = status.second && repositoryOf({ ...status.second, problems: [] }, eventsOf(true), now);
+  return { ...repositoryOf(status, eventsOf(false), now), second };
+}
+
+function repositoryOf(status: BackupStatus, events: readonly TimelineEntry[], now: number): Backups {
   const { listing, problems, last_drill: last, last_successful_drill: passed } = status;
   const drills = [passed?.finished_at === last?.finished_at ? null : passed, last].filter((drill) => drill !== null);
   return {
-    repository: listing?.repository ?? '',
+    repository: listing?.repository ?? status.location ?? '',
     ranges: (listing?.restorable ?? []).map(({ from, to }) => ({ from: Date.parse(from), to: Date.parse(to) })),
     gaps: listing === null ? [] : gapsOf(listing, now),
     backups: (listing?.backups ?? []).map((backup) => ({

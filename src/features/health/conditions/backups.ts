@@ -3,6 +3,7 @@ import { isNeverLeader } from '../../../core/model/tags.ts';
 import { durationText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { Problem } from '../../../errors/problem.ts';
+import { aboutSecond, forSecond, withoutSecond } from '../../backup/second-texts.ts';
 import type { BackupStatus, RunRecord } from '../../backup/status.ts';
 import { type Condition, type Conditions, eachState, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
 import { bySetup, commandsIn, ctl, sentence } from '../fixes.ts';
@@ -46,6 +47,13 @@ export const BACKUP_CONDITIONS = {
       const found = reported(status, corrupt, pageErrors, ...(isAwaited ? [] : [noBackup]));
       return found.length > 0 || status.last_backup !== null ? found : undefined;
     }),
+  },
+  repository_failing: {
+    ...BACKUP,
+    title: 'backup repository failing',
+    severity: 'warning',
+    heldWith: 'archiving_failing',
+    detect: ofBackups(failingRepository),
   },
   backup_too_old: {
     ...BACKUP,
@@ -127,11 +135,32 @@ function ofBackups(find: (status: BackupStatus, snapshot: Snapshot) => Found | u
   return wholeCluster((snapshot) => explained(snapshot, (status) => find(status, snapshot)));
 }
 
-function explained(
-  { backup, cluster, isFromSetup }: Snapshot,
+/** Evaluates each repository by itself. */
+function explained(snapshot: Snapshot, find: (status: BackupStatus) => Found | undefined): Symptoms {
+  const { backup } = snapshot;
+  if (backup === undefined || backup === 'off') return backup && [];
+  const first = explainedIn(withoutSecond(backup), snapshot, find);
+  const second = backup.second === undefined ? [] : explainedIn(backup.second, snapshot, find)?.map(ofSecond);
+  const all = [...(first ?? []), ...(second ?? [])];
+  return all.length > 0 || (first !== undefined && second !== undefined) ? all : undefined;
+}
+
+function ofSecond({ summary, topic, commands, ...rest }: Symptom): Symptom {
+  return {
+    ...rest,
+    summary: aboutSecond(summary),
+    ...(topic !== undefined && { topic: aboutSecond(topic) }),
+    ...(commands && {
+      commands: commands.map((command) => (command.includes('--repo ') ? command : forSecond(command))),
+    }),
+  };
+}
+
+function explainedIn(
+  backup: BackupStatus,
+  { cluster, isFromSetup }: Snapshot,
   find: (status: BackupStatus) => Found | undefined,
 ): Symptoms {
-  if (backup === undefined || backup === 'off') return backup && [];
   return find(backup)?.map(({ problem, hint = problem?.hint ?? '', ...symptom }) => {
     if (problem === undefined) return symptom;
     const { code, message } = problem;
@@ -160,6 +189,21 @@ function reported({ problems }: BackupStatus, ...errors: readonly { readonly cod
   return problems
     .filter(({ code }) => errors.some((it) => it.code === code))
     .map((problem) => ({ summary: problem.message, problem }));
+}
+
+function receivesNoWal({ suspension, archive }: BackupStatus): boolean {
+  return (suspension !== undefined && suspension.resumed_at === undefined) || archive?.failing === true;
+}
+
+/** With one repository, `archiving_failing` says it all. With two, PostgreSQL cannot tell which one fails, or that one is suspended. */
+function failingRepository(status: BackupStatus, { backup }: Snapshot): Found {
+  if (backup === 'off' || backup?.second === undefined) return [];
+  if (!receivesNoWal(status)) return [];
+  const [found] = reported(status, BACKUP_ERRORS.suspended, BACKUP_ERRORS.repositoryFull, archivingFails);
+  if (found === undefined) return [];
+  const cause = status.members.find(({ name }) => name === status.member)?.problem?.message;
+  const summary = `${found.summary}${cause === undefined ? '' : `; ${cause}`}`;
+  return [{ ...found, summary: status === backup.second ? summary : `first repository: ${summary}` }];
 }
 
 function failedRun(kind: string, run: RunRecord | null): Found {
@@ -194,7 +238,9 @@ function isInGracePeriod(status: BackupStatus, { limits, backupsOnForMs = 0 }: S
 }
 
 function tooOld(status: BackupStatus, snapshot: Snapshot): Found | undefined {
-  const [{ last_backup: backup, last_attempt: attempt }, { backupAgeMs }] = [status, snapshot.limits];
+  const { last_backup: backup, last_attempt: attempt, max_age_seconds: own } = status;
+  const [setting, backupAgeMs] =
+    own === undefined ? ['alerts.backup_age', snapshot.limits.backupAgeMs] : ['backup.second.max_age', own * 1000];
   if (backup === null) return isInGracePeriod(status, snapshot) ? undefined : withoutBackup(status);
   const ageMs = snapshot.nowMs - Date.parse(backup.finished_at);
   if (ageMs <= backupAgeMs) return [];
@@ -203,7 +249,7 @@ function tooOld(status: BackupStatus, snapshot: Snapshot): Found | undefined {
     {
       id: 'backup-old',
       summary: `the newest usable backup, ${backup.label}, is ${durationText(ageMs)} old${cause}`,
-      evidence: [`it finished at ${backup.finished_at}`, `kornak.alerts.backup_age is ${durationText(backupAgeMs)}`],
+      evidence: [`it finished at ${backup.finished_at}`, `kornak.${setting} is ${durationText(backupAgeMs)}`],
       fix: 'Take a backup now, and check the backup schedule.',
       commands: [ctl('backup', 'create', snapshot.cluster)],
     },

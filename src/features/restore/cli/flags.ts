@@ -12,6 +12,7 @@ export interface RestoreFlags {
   readonly exclusive?: boolean;
   readonly timeline?: string;
   readonly backup?: string;
+  readonly repo?: string;
   readonly fromCluster?: string;
   readonly takeOverArchive?: boolean;
   readonly fromBasebackup?: string;
@@ -62,6 +63,7 @@ export function requestOf(flags: RestoreFlags, now: Date, localZone: string): Re
     exclusive: flags.exclusive,
     timeline: flags.timeline === undefined ? undefined : Number(flags.timeline),
     backup: flags.backup,
+    repo: flags.repo,
     from_cluster: flags.fromCluster,
     take_over_archive: flags.takeOverArchive,
     from_basebackup: flags.fromBasebackup && resolve(flags.fromBasebackup),

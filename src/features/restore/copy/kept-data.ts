@@ -4,7 +4,7 @@ import { lsn, type Lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.t
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { repositorySource } from '../source/repository.ts';
+import { ownRestoreCommand } from '../source/repository.ts';
 import { copyCommand } from '../source/wal-directory.ts';
 import type { LastSwitch, LeaderPosition } from '../status.ts';
 import type { CopyServer } from './copy-server.ts';
@@ -74,7 +74,7 @@ async function withoutPosition(server: CopyServer, undone: LastSwitch | undefine
 
 async function archiveCommand({ host, dir }: CopyServer, undone: LastSwitch | undefined): Promise<string> {
   try {
-    return (await repositorySource(host, host.context.scope)).restoreCommand(dir);
+    return await ownRestoreCommand(host, dir);
   } catch (error) {
     if (!(error instanceof KornakError)) throw error;
     if (undone?.wal_archive !== undefined) return copyCommand(undone.wal_archive);

@@ -119,6 +119,8 @@ async function extract(host: Host, request: RestoreRequest, preparation: Prepara
   progress({ phase: 'reading the backups' });
   const found = await survey(host, request, state().missed);
   const { source, route } = found;
+  for (const text of source.notes ?? [])
+    host.context.publish({ kind: 'restore.repository_skipped', level: 'WARNING', text });
   const primary = host.drill === undefined ? found.primary : undefined;
   const tablespaces = found.tablespaces.map((tablespace) => ({ ...tablespace, path: homeOf(host, tablespace) }));
   await update({ tablespaces: tablespaces.map(({ path }) => path) });
@@ -138,14 +140,14 @@ async function extract(host: Host, request: RestoreRequest, preparation: Prepara
   await assertVersion(host, found.view, { ...found.catalog, majorVersion }, request);
   const server = await serverOn(host, label);
   assertSameSystem(host, found, request, (await server.control()).control.systemId);
-  const extracted = extractedFrom(found, request, server.dir);
+  const extracted = await extractedFrom(found, request, server.dir);
   await update({ extracted });
   return extracted;
 }
 
-function extractedFrom(found: Survey, request: RestoreRequest, dir: string): Extracted {
+async function extractedFrom(found: Survey, request: RestoreRequest, dir: string): Promise<Extracted> {
   const { source, catalog, archived, localWalDir, timeline, route, hasFallback, isSeparate, discarded } = found;
-  const command = source.restoreCommand(dir, route.lastSegment);
+  const command = await source.restoreCommand(dir, route.lastSegment);
   // A segment that is not archived yet may hold no complete record.
   const unsure = catalog.segmentBytes * (archived.has(route.lastSegment) ? 1n : 2n);
   return {

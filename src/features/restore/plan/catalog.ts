@@ -9,6 +9,8 @@ export interface Tablespace {
 
 export interface CatalogBackup {
   readonly label: string;
+  /** With two repositories: the description of the one that has it. */
+  readonly source?: string;
   readonly timeline: number;
   readonly startLsn: Lsn;
   readonly stopLsn: Lsn;

@@ -38,7 +38,7 @@ export async function planRestore(host: Host, request: RestoreRequest): Promise<
     mode,
     target: request.target,
     timeline,
-    source: source.description,
+    source: route.backup.source ?? source.description,
     backup: { label, finished_at: new Date(finishedMs).toISOString(), bytes },
     wal: { first: route.firstSegment, last: route.lastSegment, gap: route.gap ?? null },
     replaces: hasData ? view.members.filter((member) => !isKeptForUndo(member)).map((member) => member.name) : [],
@@ -75,6 +75,7 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
   const hasWalLink = (await linksIn(host.dataDir)).some(({ name }) => name === 'pg_wal');
   const losesWalLink = request.inspect !== true && hasWalLink && (await walHomeOf(host.dataDir)) === undefined;
   return [
+    ...(found.source.notes ?? []),
     takesOverArchive &&
       "This cluster will continue the original's archive, and expire its backups. The original must never run again.",
     route.backup.hasPageErrors === true &&

@@ -16,7 +16,7 @@ import type { BackupSource } from '../source/source.ts';
 import { segmentHeader, segmentNamesIn, withLocalWal } from '../source/wal-directory.ts';
 import { assertSparesKept, assertVersion, isOfUpgradedCluster } from '../versions.ts';
 import { type Catalog, newestTimeline, type Tablespace } from './catalog.ts';
-import { type Route, routesTo } from './route.ts';
+import { type Route, routesTo, type RouteWish } from './route.ts';
 import { type Discarded, discardedAt } from './timelines.ts';
 
 /** For the WAL that recovery keeps, and for the live server if it shares the disk. */
@@ -65,13 +65,23 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const discarded = checkTimeline(catalog, timeline, request);
   const liveLsn = primary && (primary.data.xlogLocation ?? 0n) + catalog.segmentBytes;
   const nowMs = Date.parse(clock.wallAt());
-  const all = routesTo(catalog, { target: request.target, timeline, backup: request.backup, liveLsn, nowMs });
+  const all = routesIn(source, catalog, { target: request.target, timeline, backup: request.backup, liveLsn, nowMs });
   const [route = all[0], ...others] = all.filter(({ backup }) => !missed.includes(backup.label));
   const tablespaces = await source.tablespaces(route.backup);
   await assertPlaceFor(host.dataDir, request);
   await assertFits(host, route, tablespaces.length > 0);
   const hasFallback = others.length > 0;
   return { ...wal, view, origin, source, route, hasFallback, tablespaces, takesOverArchive, isSeparate, discarded };
+}
+
+/** A target that is out of reach may be in a repository that could not be read. */
+function routesIn({ notes = [] }: BackupSource, catalog: Catalog, wish: RouteWish): ReturnType<typeof routesTo> {
+  try {
+    return routesTo(catalog, wish);
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    throw new Refusal({ ...error.problem, message: [error.problem.message, ...notes].join('. ') });
+  }
 }
 
 function isOwnBackup(view: ClusterView, { systemId, successorId = systemId }: Catalog): boolean {
@@ -121,9 +131,7 @@ async function openSource(host: Host, request: RestoreRequest, origin: ClusterVi
   const { scope } = host.context;
   const { from_cluster: cluster = scope, from_basebackup: dir, wal_archive: archive = '' } = request;
   const source =
-    dir === undefined
-      ? await repositorySource(host, cluster, origin.config.raw, request)
-      : baseBackupSource(host, dir, archive);
+    dir === undefined ? await repositorySource(host, cluster, origin, request) : baseBackupSource(host, dir, archive);
   if (cluster !== scope && request.inspect !== true && source.isOwnArchive)
     throw new Refusal(RESTORE_ERRORS.sharedArchive({ cluster: scope, source: cluster }));
   return source;

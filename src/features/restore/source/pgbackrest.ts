@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { writerMark } from '../../../postgres/clone/copy-programs.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { commandQuote } from '../../../system/shell-quote.ts';
-import { configArguments, type Repository } from '../../backup/pgbackrest/repository.ts';
+import { assignments, configArguments, type Repository } from '../../backup/pgbackrest/repository.ts';
 import { fractionFromLine, isAtLeast, runPgBackRest } from '../../backup/pgbackrest/run.ts';
 import type { Destination } from './source.ts';
 
@@ -48,8 +48,8 @@ export interface Prefetch {
  * not used at the end of the archive, where the cluster may be waiting.
  */
 export function restoreCommandFor(repository: Repository, dataDir: string, prefetch?: Prefetch): string {
-  const mark = Object.entries(writerMark(dataDir)).map(([name, value]) => `${name}=${value}`);
-  const words = ['env', ...mark, repository.program, ...configArguments(repository), `--pg1-path=${dataDir}`];
+  const variables = assignments({ ...repository.env, ...writerMark(dataDir) });
+  const words = ['env', ...variables, repository.program, ...configArguments(repository), `--pg1-path=${dataDir}`];
   const get = (...args: readonly string[]): string =>
     `${[...words, ...args].map(commandQuote).join(' ')} archive-get %f "%p"`;
   const single = get('--no-archive-async');

@@ -6,7 +6,18 @@ import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { Refusal } from '../../../system/refusal.ts';
 
 /** The keys below `repository` that say where it is. */
-const LOCATION = new Set(['path', 'bucket', 'endpoint', 'region', 'prefix', 'uri_style']);
+const LOCATION = new Set([
+  'path',
+  'bucket',
+  'endpoint',
+  'region',
+  'prefix',
+  'uri_style',
+  'account',
+  'container',
+  'host',
+  'port',
+]);
 
 /**
  * `other` is another cluster's /config. Its repository is the one named there, or else this cluster's. Secrets and settings of the

@@ -1,18 +1,23 @@
-// The pgBackRest repository of this cluster, or of another one.
+// The pgBackRest repositories of this cluster, or of another one.
 import { join } from 'node:path';
-import { type BackupSettings, hasRepository } from '../../../config/features/backup.ts';
+import { locationOf } from '../../../config/features/backup-repository.ts';
+import { type BackupSettings, repositoriesOf, type RepositoryName } from '../../../config/features/backup.ts';
+import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { commandQuote } from '../../../system/shell-quote.ts';
+import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { BACKUP_API } from '../../backup/api.ts';
 import { type Catalog as RepositoryCatalog, segmentBytesOf } from '../../backup/archive/coverage.ts';
 import { readBackup, readCatalog, readInfo } from '../../backup/pgbackrest/catalog.ts';
-import { locationOf, stanzaOf } from '../../backup/pgbackrest/config.ts';
+import { stanzaOf } from '../../backup/pgbackrest/config.ts';
 import type { Backup, StanzaInfo } from '../../backup/pgbackrest/info.ts';
 import { type Repository, writeRepository } from '../../backup/pgbackrest/repository.ts';
-import { checkProgram } from '../../backup/pgbackrest/run.ts';
+import { assertSupports, checkProgram } from '../../backup/pgbackrest/run.ts';
 import type { ArchiveGap, BackupStatus } from '../../backup/status.ts';
 import { spoolIn } from '../copy/places.ts';
 import { BULK_MS, type Host, within } from '../host.ts';
@@ -21,35 +26,153 @@ import type { RestoreRequest } from '../request.ts';
 import { restoreCommandFor, restoreFiles } from './pgbackrest.ts';
 import { settingsFor } from './repository-settings.ts';
 import type { BackupSource } from './source.ts';
+import { type Chain, chainScript, chooseSystem, combinedSource, withTimelinesOf } from './two-repositories.ts';
 
 const READ_MS = 50_000;
 const STATUS_MS = 2_000;
+/** How long one of two repositories may take to answer before it is left out. */
+const PROBE_MS = 15_000;
 
-/** `config` is the dynamic configuration of `cluster`, if etcd has one. */
+interface Wanted {
+  readonly cluster: string;
+  readonly name: RepositoryName;
+  readonly settings: BackupSettings;
+  readonly isPaired: boolean;
+}
+
+interface Readable {
+  readonly name: RepositoryName;
+  readonly source: BackupSource;
+  readonly database: StanzaInfo;
+}
+
+type Probe = Readable | { readonly name: RepositoryName; readonly problem: Problem };
+
+function repositoriesFor({ context }: Host, cluster = context.scope, config: JsonRecord = {}): readonly Wanted[] {
+  const all = repositoriesOf(settingsFor(context.sources(), cluster === context.scope ? undefined : config));
+  return all.map(([name, settings]) => ({ cluster, name, settings, isPaired: all.length > 1 }));
+}
+
+function isOwn(host: Host, wanted: Wanted): boolean {
+  return repositoriesFor(host).map(descriptionOf).includes(descriptionOf(wanted));
+}
+
+/** `origin` is what etcd has of `cluster`. */
 export async function repositorySource(
   host: Host,
   cluster: string,
-  config: JsonRecord = {},
-  request: Partial<RestoreRequest> = {},
+  origin: ClusterView,
+  request: Partial<RestoreRequest>,
 ): Promise<BackupSource> {
+  const all = repositoriesFor(host, cluster, origin.config.raw);
+  const named = all.find(({ name }) => name === (request.repo ?? 'first'));
+  if (named === undefined) throw new Refusal(BACKUP_ERRORS[all.length === 0 ? 'notConfigured' : 'noSecond']());
+  const other = all.find((each) => each !== named);
+  if (other === undefined) return singleSource(host, named, request);
+  const isOwnArchive = all.some((each) => isOwn(host, each));
+  if (request.repo === undefined)
+    return { ...(await eitherSource(host, all, request, origin.initialize.value)), isOwnArchive };
+  const source = { ...(await singleSource(host, named, request)), isOwnArchive };
+  const found = request.inspect === true ? undefined : await probe(host, other, request);
+  return found !== undefined && 'source' in found ? withTimelinesOf(source, found.source) : source;
+}
+
+async function eitherSource(
+  host: Host,
+  all: readonly Wanted[],
+  request: Partial<RestoreRequest>,
+  clusterId: string | undefined,
+): Promise<BackupSource> {
+  const probes = await Promise.all(all.map((each) => probe(host, each, request)));
+  const readable = probes.filter((each) => 'source' in each);
+  const systemId = chooseSystem(
+    readable.map(({ database }) => database),
+    clusterId,
+    request,
+  );
+  const [one, other] = readable.filter(({ database }) => database.systemId === systemId);
+  if (one === undefined) {
+    const problems = probes.flatMap((each) => ('problem' in each ? [each.problem] : []));
+    const joined = (field: 'message' | 'hint'): string =>
+      [...new Set(problems.map((problem) => problem[field]))].join('; and ');
+    throw new Refusal({
+      ...(problems[0] ?? BACKUP_ERRORS.notConfigured()),
+      message: joined('message'),
+      hint: joined('hint'),
+    });
+  }
+  if (other !== undefined)
+    return combinedSource(one.source, other.source, chainIn(host, request.inspect === true ? 'inspect' : 'restore'));
+  if (request.target?.kind === 'latest' && request.inspect !== true) assertNothingHidden(probes, one.name);
+  return { ...one.source, notes: probes.filter((each) => each !== one).map(skippedNote) };
+}
+
+/** Recovery notices that it has missed any other target, but an archive that ends early looks complete. */
+function assertNothingHidden(probes: readonly Probe[], other: RepositoryName): void {
+  for (const each of probes)
+    if ('problem' in each && each.problem.code !== BACKUP_ERRORS.noStanza.code)
+      throw new Refusal(BACKUP_ERRORS.latestUnknown({ name: each.name, detail: each.problem.message, other }));
+}
+
+function skippedNote(skipped: Probe): string {
+  return 'problem' in skipped
+    ? `The ${skipped.name} repository is left out, with any backups and newer WAL that only it has: ${skipped.problem.message} (${skipped.problem.code}).`
+    : `The ${skipped.name} repository is left out, because it holds another cluster or major version (system identifier ${skipped.database.systemId}).`;
+}
+
+async function probe(host: Host, wanted: Wanted, request: Partial<RestoreRequest>): Promise<Probe> {
+  const { name } = wanted;
+  try {
+    const source = await singleSource(host, wanted, request);
+    return { name, source, database: databaseFor(await readInfo(source.repository, within(host, PROBE_MS)), request) };
+  } catch (error) {
+    if (!(error instanceof KornakError) || host.signal.aborted) throw error;
+    return { name, problem: error.problem };
+  }
+}
+
+function chainIn({ context, member }: Host, purpose: string): Chain {
+  return async (commands) => {
+    const path = join(context.dir, `${purpose}-wal`);
+    await writeFileIfChanged({ path, mode: 0o600, owner: member.runAs }, chainScript(commands));
+    return `sh ${commandQuote(path)} %f "%p"; s=$?; [ $s -le 1 ] || s=126; exit $s`;
+  };
+}
+
+/** Fetches WAL for the data in `dir`, whichever system identifier it has. Throws KornakError if no repository is usable. */
+export async function ownRestoreCommand(host: Host, dir: string): Promise<string> {
+  const all = repositoriesFor(host);
+  const probes = all.length > 1 ? await Promise.all(all.map((each) => probe(host, each, {}))) : [];
+  const [one, other] = probes.filter((each) => 'source' in each).map(({ source }) => source);
+  if (one !== undefined)
+    return (other === undefined ? one : combinedSource(one, other, chainIn(host, 'undo'))).restoreCommand(dir);
+  if (all[0] === undefined) throw new Refusal(BACKUP_ERRORS.notConfigured());
+  return (await singleSource(host, all[0], {})).restoreCommand(dir);
+}
+
+async function singleSource(
+  host: Host,
+  wanted: Wanted,
+  request: Partial<RestoreRequest>,
+): Promise<BackupSource & { readonly repository: Repository }> {
   const { context, binaries } = host;
-  const own = settingsFor(context.sources());
-  const settings = cluster === context.scope ? own : settingsFor(context.sources(), config);
-  if (!hasRepository(settings)) throw new Refusal(BACKUP_ERRORS.notConfigured());
-  const repository = await openRepository(host, settings, cluster);
-  const { stanza } = repository;
+  const { cluster, name, isPaired } = wanted;
+  const repository = await openRepository(host, wanted);
   const version = await checkProgram(repository, binaries.majorVersion, within(host, READ_MS));
+  assertSupports(version, wanted.settings.repository);
+  const spoolOf = (dataDir: string): string => join(spoolIn(dataDir), name === 'first' ? '' : name);
   return {
-    description: descriptionOf(repository),
-    isOwnArchive:
-      hasRepository(own) && locationOf(own) === repository.location && stanzaOf(own, context.scope) === stanza,
+    repository,
+    description: `${descriptionOf(wanted)}${isPaired ? ` (${name} repository)` : ''}`,
+    isOwnArchive: isOwn(host, wanted),
     async catalog(timeline) {
       const reading = readCatalog(repository, within(host, READ_MS), timeline, (info) => databaseFor(info, request));
       const [catalog, status] = await Promise.all([
         reading,
         cluster === context.scope ? backupStatus(host) : undefined,
       ]);
-      return catalogFrom(catalog, catalog.successorId === undefined ? status : undefined);
+      const known = name === 'first' ? status : status?.second;
+      return catalogFrom(catalog, catalog.successorId === undefined ? known : undefined);
     },
     async tablespaces({ label }) {
       const { tablespaceOids, tablespacePaths } = await readBackup(repository, label, within(host, READ_MS));
@@ -58,7 +181,7 @@ export async function repositorySource(
     extract: ({ label }, to) =>
       restoreFiles({ ...repository, version }, label, to, within({ ...host, signal: to.signal }, BULK_MS)),
     restoreCommand: (dataDir, until) =>
-      restoreCommandFor(repository, dataDir, until === undefined ? undefined : { until, spoolDir: spoolIn(dataDir) }),
+      restoreCommandFor(repository, dataDir, until === undefined ? undefined : { until, spoolDir: spoolOf(dataDir) }),
   };
 }
 
@@ -71,24 +194,24 @@ function databaseFor(current: StanzaInfo, { backup, target }: Partial<RestoreReq
 
 /** Describes the stanza that this cluster archives into, if it belongs to this system identifier. Throws if it cannot be read. */
 export async function ownStanzaOf(host: Host, systemId: string): Promise<string | undefined> {
-  const settings = settingsFor(host.context.sources());
-  if (!hasRepository(settings)) return undefined;
-  const repository = await openRepository(host, settings, host.context.scope);
-  const info = await readInfo(repository, within(host, READ_MS)).catch((error: unknown) => {
-    if (error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code) return undefined;
-    throw error;
-  });
-  return info?.systemId === systemId ? descriptionOf(repository) : undefined;
+  for (const wanted of repositoriesFor(host)) {
+    const info = await readInfo(await openRepository(host, wanted), within(host, READ_MS)).catch((error: unknown) => {
+      if (error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code) return undefined;
+      throw error;
+    });
+    if (info?.systemId === systemId) return descriptionOf(wanted);
+  }
+  return undefined;
 }
 
-function openRepository(host: Host, settings: BackupSettings, cluster: string): Promise<Repository> {
+function openRepository(host: Host, { settings, cluster, name }: Wanted): Promise<Repository> {
   const stanza = stanzaOf(settings, cluster);
-  const dir = join(host.context.dir, `pgbackrest-${stanza}`);
+  const dir = join(host.context.dir, `pgbackrest-${stanza}${name === 'first' ? '' : `.${name}`}`);
   return writeRepository({ settings, stanza, dir }, host.member.runAs, within(host, READ_MS));
 }
 
-function descriptionOf({ stanza, location }: Repository): string {
-  return `stanza ${stanza} in ${location}`;
+function descriptionOf({ settings, cluster }: Wanted): string {
+  return `stanza ${stanzaOf(settings, cluster)} in ${locationOf(settings)}`;
 }
 
 /** As far as the backup feature on this member knows. A restore must not depend on its answer. */

@@ -14,10 +14,12 @@ export interface BackupSource {
   readonly description: string;
   /** This cluster is configured to archive its own WAL here. */
   readonly isOwnArchive: boolean;
+  /** Why a repository is left out. */
+  readonly notes?: readonly string[];
   /** `timeline` defaults to the newest one. */
   catalog(timeline?: number): Promise<Catalog>;
   tablespaces(backup: CatalogBackup): Promise<readonly Tablespace[]>;
   extract(backup: CatalogBackup, to: Destination): Promise<void>;
   /** A value for `restore_command`. It contains no secrets. The WAL before `lastSegment` is known to exist. */
-  restoreCommand(dataDir: string, lastSegment?: string): string;
+  restoreCommand(dataDir: string, lastSegment?: string): string | Promise<string>;
 }

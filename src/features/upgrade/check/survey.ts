@@ -1,6 +1,6 @@
 // Gathers everything that the plan needs, on the primary and while the cluster runs.
 import { randomUUID } from 'node:crypto';
-import { hasRepository } from '../../../config/features/backup.ts';
+import { hasRepository, hasSecond } from '../../../config/features/backup.ts';
 import { countField } from '../../../core/layout/fields.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
@@ -42,7 +42,7 @@ export async function survey(
   assertPrimary(host);
   progress({ phase: 'checking every member' });
   const facts = await readFacts(host);
-  const warnings: string[] = [];
+  const warnings = [...(await repositoryWarnings(host))];
   const trial: Trial = async (parts) => {
     const upgrade = { ...parts, settings: originSettings(originLimit(facts, from, to)) };
     await pgUpgradeCheck(upgrade);
@@ -121,6 +121,24 @@ async function checkMembers(
 
 export function hasBackups({ context }: Site): boolean {
   return hasRepository(settingsFor(context.sources()));
+}
+
+/** The other checks, and the backup after the upgrade, concern only the first repository. */
+async function repositoryWarnings(host: Host): Promise<readonly string[]> {
+  const settings = settingsFor(host.context.sources());
+  if (!hasSecond(settings)) return [];
+  const status = await callOn(host, host.context.name, BACKUP_API.status);
+  const { retention, schedule } = settings.second;
+  return [
+    ...[status, status.second].map(
+      (each) => each?.suspension && `${each.location} has had no full backup since it was suspended. Repair it first.`,
+    ),
+    retention.days === undefined &&
+      retention.full === 1 &&
+      'The second repository keeps one full backup, so its next one expires those of the old version. Raise second.retention.full.',
+    (schedule.full ?? schedule.diff ?? schedule.incr) === undefined &&
+      'The second repository has no schedule. After the upgrade, run "kornakctl backup create --repo second".',
+  ].filter((warning) => typeof warning === 'string');
 }
 
 function fullBackupsKept(site: Site): number | undefined {
