@@ -1,5 +1,7 @@
 import { dirname, join, relative, resolve } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import type { VitestPluginContext } from 'vitest/node';
+import { LedgerReporter } from './scripts/tiers/ledger-reporter.mjs';
 
 /** Kornak, Patroni, libpq and etcd read settings from the environment. No test may see those of the developer's shell. */
 const SETTING_VARIABLE = /^(PATRONI|PG|ETCD|KORNAK_(?!TEST_|WITHOUT_RULE$))/;
@@ -33,9 +35,18 @@ const builtModules = {
 };
 const usesBuild = process.env['TEST_COMPILED_MODULES'] !== undefined;
 
+/** A plugin adds the reporter, because `--reporter` would replace one that is configured. */
+const ledger = {
+  name: 'ledger',
+  configureVitest({ vitest, project: { name } }: VitestPluginContext) {
+    if (name === 'long' && withoutRule === undefined && process.env['KORNAK_TEST_JOB'] === undefined)
+      vitest.config.reporters.push(new LedgerReporter());
+  },
+};
+
 /** One project per folder of test/. docs/explain/testing.md says which tier runs it. */
 const project = (name: string, timeoutMs: number, { isolate = true, retry = 0 } = {}) => ({
-  plugins: [usesBuild ? builtModules : ruleRemoval],
+  plugins: [usesBuild ? builtModules : ruleRemoval, ledger],
   test: {
     name,
     include: [`test/${name}/**/*.test.ts`],

@@ -1,62 +1,117 @@
-// Runs `npm run test:long`: the selected jobs, one at a time, within an optional time budget.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+// Runs `npm run test:long`: the selected jobs within an optional time budget, or shows their recorded results.
 import { parseArgs } from 'node:util';
-import { longJobs } from './tiers/long-jobs.mjs';
-import { program, resultsDir, runStep, watchForInterrupt } from './tiers/step.mjs';
-import { printSummary } from './tiers/summary.mjs';
+import { git, readLedger, record, startOfRun } from './tiers/ledger.mjs';
+import { longJobs, releaseJobs } from './tiers/long-jobs.mjs';
+import { printStatus, statusOf } from './tiers/status.mjs';
+import { program, resultFile, runStep, watchForInterrupt } from './tiers/step.mjs';
+import { labelOf, printSummary } from './tiers/summary.mjs';
 
-const USAGE = `usage: npm run test:long -- [FILTER...] [--minutes N] [--list]
+const USAGE = `usage: npm run test:long -- [FILTER...] [OPTION...]
 
-  FILTER       run only the jobs whose name contains one of these texts
-  --minutes N  stop after N minutes and list the jobs that did not finish
-  --list       print the names of the selected jobs and exit`;
+  FILTER          select only the jobs whose name contains one of these texts
+  --except TEXT   leave out the jobs whose name contains TEXT; can be repeated
+  --release       select the release set, and run the jobs that have not passed on HEAD
+  --since COMMIT  run the jobs that have not passed on COMMIT or later
+  --allow-dirty   also count results of code with changes that HEAD lacks
+  --workers N     run up to N jobs at a time, with their output in build/results
+  --minutes N     stop after N minutes and list the jobs that did not finish
+  --status        print each job's recorded result; exit with 1 unless all have passed
+  --list          print the names of the selected jobs`;
+
+const ofType = (type, ...names) => Object.fromEntries(names.map((name) => [name, { type }]));
+const OPTIONS = {
+  ...ofType('string', 'since', 'workers', 'minutes'),
+  ...ofType('boolean', 'release', 'allow-dirty', 'status', 'list', 'help'),
+  except: { type: 'string', multiple: true, default: [] },
+};
 
 /** Stops a job that hangs. */
 const JOB_MS_MAX = 4 * 3_600_000;
-/** Job names, least recently started first. Short runs on successive days therefore cover different jobs. */
-const HISTORY_FILE = join(resultsDir, 'long-history.txt');
+
+function selectJobs(all, filters, except) {
+  const unmatched = [...filters, ...except].find((text) => !all.some(({ name }) => name.includes(text)));
+  if (unmatched !== undefined) throw new Error(`no job name contains "${unmatched}"; --list prints the names`);
+  const matches = ({ name }, texts) => texts.some((text) => name.includes(text));
+  const jobs = all.filter((job) => (filters.length === 0 || matches(job, filters)) && !matches(job, except));
+  if (jobs.length === 0) throw new Error('--except leaves no job');
+  return jobs;
+}
 
 function parseOptions(args) {
-  const options = { minutes: { type: 'string' }, list: { type: 'boolean' }, help: { type: 'boolean' } };
-  const { values, positionals: filters } = parseArgs({ args, options, allowPositionals: true });
-  const minutes = Number(values.minutes ?? Infinity);
-  if (!(minutes > 0)) throw new Error(`--minutes must be a positive number, not "${String(values.minutes)}"`);
-  const all = longJobs();
-  const unmatched = filters.find((filter) => !all.some(({ name }) => name.includes(filter)));
-  if (unmatched !== undefined) throw new Error(`no job name contains "${unmatched}"; --list prints the names`);
-  const jobs = all.filter(({ name }) => filters.length === 0 || filters.some((filter) => name.includes(filter)));
-  return { ...values, jobs, budgetMs: minutes * 60_000 };
+  const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
+  const { minutes = 'Infinity', workers = '1', since, release } = values;
+  if (!(Number(minutes) > 0)) throw new Error(`--minutes must be a positive number, not "${minutes}"`);
+  if (!/^[1-9]\d?$/.test(workers)) throw new Error(`--workers must be an integer from 1 to 99, not "${workers}"`);
+  if (since !== undefined && git('merge-base', '--is-ancestor', since, 'HEAD') === undefined)
+    throw new Error(`--since must be a commit in the history of HEAD, not "${since}"`);
+  return {
+    ...values,
+    jobs: selectJobs(release ? releaseJobs() : longJobs(), positionals, values.except),
+    budgetMs: Number(minutes) * 60_000,
+    workers: Number(workers),
+    allowDirty: values['allow-dirty'],
+    isContinuing: release === true || since !== undefined,
+  };
 }
 
-const readHistory = () => (existsSync(HISTORY_FILE) ? readFileSync(HISTORY_FILE, 'utf8').split('\n') : []);
-
-function recordStart(name) {
-  mkdirSync(resultsDir, { recursive: true });
-  writeFileSync(HISTORY_FILE, [...readHistory().filter((other) => other !== name), name].join('\n'));
+/** Short runs must make progress, so a job that has just had its turn goes to the end. */
+function queueOf(options) {
+  if (options.isContinuing)
+    return statusOf(options.jobs, options)
+      .filter(({ state }) => state !== 'passed')
+      .toSorted((a, b) => Number(a.state !== 'not run') - Number(b.state !== 'not run'))
+      .map(({ job }) => job);
+  const history = readLedger().map(({ job }) => job);
+  return options.jobs.toSorted((a, b) => history.lastIndexOf(a.name) - history.lastIndexOf(b.name));
 }
 
-async function runJobs(jobs, budgetMs) {
+async function runJob(job, { start, endMs, isLogged }) {
+  const logFile = isLogged ? resultFile(job, 'log') : undefined;
+  console.log(`── ${job.name}`);
+  const started = new Date().toISOString();
+  const limitMs = performance.now() + JOB_MS_MAX;
+  const env = { ...job.env, KORNAK_TEST_JOB: job.name };
+  const outcome = await runStep({ ...job, env, logFile }, Math.min(endMs, limitMs));
+  // Running out of budget is not a failure. Reaching the limit for one job is.
+  const result = { ...outcome, isUnfinished: outcome.wasStopped && performance.now() < limitMs };
+  const now = startOfRun();
+  const dirty = start.dirty || now.dirty || now.commit !== start.commit;
+  if (!job.recordsItself) record({ ...start, started, dirty }, result);
+  if (isLogged && !result.isUnfinished) console.log(`${labelOf(outcome)} ${job.name}: ${logFile}`);
+  return result;
+}
+
+/** Returns true unless a job failed, skipped a test or was interrupted. */
+async function runJobs(jobs, { budgetMs, workers }) {
   const isInterrupted = watchForInterrupt();
+  const start = startOfRun();
+  if (start.dirty) console.error('warning: the code is not committed, so its results count only with --allow-dirty');
   const build = await runStep(program('build', 'npm', 'run', '--silent', 'build'), performance.now() + JOB_MS_MAX);
-  if (build.failed > 0) return printSummary([build]);
+  if (build.failed > 0) return printSummary([build]) === 0;
   const endMs = performance.now() + budgetMs;
-  const history = readHistory();
-  const queue = jobs.toSorted((a, b) => history.indexOf(a.name) - history.indexOf(b.name));
-  const outcomes = [];
-  const unfinished = [];
-  while (queue.length > 0 && unfinished.length === 0 && !isInterrupted() && performance.now() < endMs) {
-    const job = queue.shift();
-    console.log(`\n── ${job.name}`);
-    recordStart(job.name);
-    const limitMs = performance.now() + JOB_MS_MAX;
-    const outcome = await runStep(job, Math.min(endMs, limitMs));
-    // Running out of budget is not a failure. Reaching the limit for one job is.
-    if (outcome.wasStopped && performance.now() < limitMs) unfinished.push(job.name);
-    else outcomes.push(outcome);
-  }
-  const lists = { 'Stopped before it finished': unfinished, 'Not started': queue.map(({ name }) => name) };
-  return printSummary(outcomes, lists) + Number(isInterrupted());
+  const results = [];
+  const isOver = () => isInterrupted() || performance.now() >= endMs || results.some((it) => it.isUnfinished);
+  const work = async (queue) => {
+    while (queue.length > 0 && !isOver())
+      results.push(await runJob(queue.shift(), { start, endMs, isLogged: workers > 1 }));
+  };
+  const parallel = jobs.filter(({ runsAlone }) => workers > 1 && !runsAlone);
+  const serial = jobs.filter((job) => !parallel.includes(job));
+  await Promise.all(Array.from({ length: workers }, () => work(parallel)));
+  await work(serial);
+  const finished = results.filter(({ isUnfinished }) => !isUnfinished);
+  const failed = printSummary(finished, {
+    'Stopped before it finished': results.filter(({ isUnfinished }) => isUnfinished).map(({ name }) => name),
+    'Not started': [...parallel, ...serial].map(({ name }) => name),
+  });
+  return failed === 0 && finished.every(({ skipped }) => skipped === 0) && !isInterrupted();
+}
+
+async function runAndReport(options) {
+  const queue = options.status ? [] : queueOf(options);
+  const succeeded = queue.length === 0 || (await runJobs(queue, options));
+  if (!options.status && !options.isContinuing) return succeeded;
+  return printStatus(statusOf(options.jobs, options)) && succeeded;
 }
 
 async function main(args) {
@@ -69,7 +124,7 @@ async function main(args) {
   }
   if (options.help) console.log(USAGE);
   else if (options.list) console.log(options.jobs.map(({ name }) => name).join('\n'));
-  else if ((await runJobs(options.jobs, options.budgetMs)) > 0) return 1;
+  else if (!(await runAndReport(options))) return 1;
   return 0;
 }
 

@@ -1,6 +1,7 @@
 // Runs `npm run check` and `npm test`. Every step runs even if an earlier one failed.
 import { availableParallelism } from 'node:os';
 import { pathToFileURL } from 'node:url';
+import { record, startOfRun } from './tiers/ledger.mjs';
 import { program, runStep, vitest, watchForInterrupt, withPath } from './tiers/step.mjs';
 import { printSummary } from './tiers/summary.mjs';
 
@@ -36,13 +37,21 @@ const plans = {
 
 /** Returns the exit code. */
 export async function verify(plan) {
-  const deadlineMs = performance.now() + RUN_MS_MAX;
+  const start = startOfRun();
+  const startedMs = performance.now();
+  const deadlineMs = startedMs + RUN_MS_MAX;
   const isInterrupted = watchForInterrupt();
   const outcomes = [];
   for (const steps of plans[plan]) {
     if (isInterrupted()) break;
     console.log(`\n── ${steps.map(({ name }) => name).join(', ')}`);
     outcomes.push(...(await Promise.all(steps.map((step) => runStep(step, deadlineMs)))));
+  }
+  if (plan === 'all') {
+    const sum = (key) => outcomes.reduce((total, outcome) => total + outcome[key], 0);
+    const counts = { passed: sum('passed'), failed: sum('failed'), skipped: sum('skipped') };
+    const seconds = (performance.now() - startedMs) / 1000;
+    record(start, { name: 'npm-test', ...counts, seconds, isUnfinished: isInterrupted() });
   }
   return printSummary(outcomes) === 0 && !isInterrupted() ? 0 : 1;
 }

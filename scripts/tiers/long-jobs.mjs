@@ -1,6 +1,7 @@
 // The jobs of `npm run test:long`: every test file under test/long, some of them again with other versions, and the programs listed here.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { RELEASE_SET } from './release-set.mjs';
 import { program, root, vitest, withPath } from './step.mjs';
 
 const script = (name, ...args) => program(name, 'npm', 'run', '--silent', ...args);
@@ -27,7 +28,7 @@ const PROGRAMS = [
 ];
 
 /** The tests that boot machines, which run Debian 12 by default. */
-const ON_MACHINES = /^(guide\/|setup\/|packaging\/systemd)/;
+const ON_MACHINES = /^(disasters\/|guide\/|setup\/|packaging\/systemd)/;
 /** The tests that depend on the version of etcd, a proxy or pgBackRest. */
 const VERSION_DEPENDENT = /^(backup|drivers|restore|routing|failsafe)\/|etcd/;
 const FASTER_VERSION_DEPENDENT = [
@@ -42,6 +43,13 @@ const withNewerPrograms = (job) => ({
   command: ['node', 'dist/lab/debian/with-newer-programs.js', ...job.command],
 });
 
+/** These jobs use every core, or fail if they do not get one. */
+const RUNS_ALONE =
+  /^(sim|removal|property|chaos|soak|busy)\/|^(alerts\/busy|probe\/quiet|guard\/hardship|interfaces\/rest-load|hardware\/watchdog)$/;
+
+/** scripts/verify.mjs records every run of it, with the number of skipped tests. */
+const NPM_TEST = { ...program('npm-test', 'npm', 'test'), runsAlone: true, recordsItself: true };
+
 export function longJobs() {
   const files = testFiles();
   const matching = (pattern) => files.filter(({ name }) => pattern.test(name));
@@ -51,5 +59,15 @@ export function longJobs() {
   ];
   return [...files, ...repeated, ...PROGRAMS]
     .map((job) => (job.name.startsWith('sim/') ? withPath(process.env.SIM_NODE_BIN, job) : job))
+    .map((job) => ({ ...job, runsAlone: RUNS_ALONE.test(job.name) }))
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en'));
+}
+
+export function releaseJobs() {
+  const all = [...longJobs(), NPM_TEST];
+  return RELEASE_SET.flatMap((wanted) => {
+    const jobs = all.filter(({ name }) => (wanted.endsWith('/') ? name.startsWith(wanted) : name === wanted));
+    if (jobs.length === 0) throw new Error(`scripts/tiers/release-set.mjs names "${wanted}", which is not a job`);
+    return jobs;
+  });
 }

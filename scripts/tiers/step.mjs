@@ -1,12 +1,14 @@
-// Runs one step of a test tier and counts its results. A step is `{ name, command, env?, isVitest? }`.
+// Runs one step of a test tier and counts its results. A step is `{ name, command, env?, isVitest?, logFile? }`.
 import { spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { delimiter, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 export const resultsDir = join(root, 'build/results');
 const KILL_GRACE_MS = 20_000;
+
+export const resultFile = ({ name }, extension) => join(resultsDir, `${name.replaceAll(/\W+/g, '-')}.${extension}`);
 
 /** A step that counts as one test and passes if the command exits with 0. */
 export const program = (name, ...command) => ({ name, command });
@@ -31,9 +33,12 @@ function environmentOf({ env, path }) {
 }
 
 /** The command gets its own process group, so that the deadline and Ctrl-C also stop its children. */
-function execute([file, ...args], env, deadlineMs) {
+function execute([file, ...args], step, deadlineMs) {
   return new Promise((resolve) => {
-    const child = spawn(file, args, { cwd: root, env, stdio: ['ignore', 'inherit', 'inherit'], detached: true });
+    const output = step.logFile === undefined ? 'inherit' : openSync(step.logFile, 'w');
+    const env = environmentOf(step);
+    const child = spawn(file, args, { cwd: root, env, stdio: ['ignore', output, output], detached: true });
+    if (output !== 'inherit') closeSync(output);
     let wasStopped = false;
     let killTimer;
     const stop = (signal) => {
@@ -78,11 +83,13 @@ function countTests(reportFile, succeeded) {
 /** `deadlineMs` is on the clock of `performance.now()`. */
 export async function runStep(step, deadlineMs) {
   const startedMs = performance.now();
-  const reportFile = join(resultsDir, `${step.name.replaceAll(/\W+/g, '-')}.json`);
+  const reportFile = resultFile(step, 'json');
   mkdirSync(resultsDir, { recursive: true });
   rmSync(reportFile, { force: true });
-  const reporters = step.isVitest ? ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`] : [];
-  const { succeeded, wasStopped } = await execute([...step.command, ...reporters], environmentOf(step), deadlineMs);
+  // The verbose reporter prints each test as it ends, so the log of a stopped job shows how far it got.
+  const style = step.logFile === undefined ? 'default' : 'verbose';
+  const reporters = step.isVitest ? [`--reporter=${style}`, '--reporter=json', `--outputFile.json=${reportFile}`] : [];
+  const { succeeded, wasStopped } = await execute([...step.command, ...reporters], step, deadlineMs);
   const counts = step.isVitest
     ? countTests(reportFile, succeeded)
     : { passed: Number(succeeded), failed: Number(!succeeded) };

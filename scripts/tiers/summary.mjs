@@ -4,6 +4,8 @@ function printList(heading, items) {
   if (items.length > 0) console.log([`${heading}:`, ...items].join('\n  '));
 }
 
+export const labelOf = ({ failed, skipped }) => (failed > 0 ? 'FAILED ' : skipped > 0 ? 'SKIPPED' : 'ok     ');
+
 /**
  * Prints one line per step, the tests that need attention, and any further `lists` (heading to items).
  * The last line is always `N passed, N failed`. Returns the number of failures.
@@ -14,7 +16,7 @@ export function printSummary(outcomes, lists = {}) {
   for (const { name, passed, failed, skipped, wasStopped, seconds } of outcomes) {
     const notes = `${skipped > 0 ? `, ${skipped} skipped` : ''}${wasStopped ? ', stopped before it finished' : ''}`;
     const counts = `${passed} of ${passed + failed} in ${seconds.toFixed(1)} s${notes}`;
-    console.log(`${failed > 0 ? 'FAILED' : 'ok    '} ${name.padEnd(width)}  ${counts}`);
+    console.log(`${labelOf({ failed, skipped })} ${name.padEnd(width)}  ${counts}`);
   }
   const all = (key) => outcomes.flatMap((outcome) => outcome[key]);
   printList('Failed', all('failures'));

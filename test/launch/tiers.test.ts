@@ -1,11 +1,12 @@
 // The runners behind `npm run check` and `npm run test:long`, in a scratch package with a stand-in for vitest.
-import { chmodSync, symlinkSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, chmodSync, cpSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { repository } from './scratch-repo.ts';
 import { buildScratchPackage, type Outcome, type ScratchPackage } from './scratch-package.ts';
 
-/** Looks up its project or file in results.json, and reports that many passed and failed tests, crashes or hangs. */
+/** Looks up its project or file in results.json, and reports that many passed, failed and skipped tests, crashes or hangs. */
 const FAKE_VITEST = `#!/usr/bin/env node
 import { readFileSync, writeFileSync } from 'node:fs';
 const args = process.argv.slice(2);
@@ -13,12 +14,12 @@ const [name, result] = Object.entries(JSON.parse(readFileSync('results.json', 'u
 if (process.env.PATH.includes('/other:')) console.log('other PATH: ' + name);
 if (result === 'crash') process.exit(1);
 if (result === 'hang') await new Promise((resolve) => setTimeout(resolve, 60_000));
-const report = { numPassedTests: result[0], numFailedTests: result[1], numPendingTests: 0, testResults: [] };
+const report = { numPassedTests: result[0], numFailedTests: result[1], numPendingTests: result[2] ?? 0, testResults: [] };
 writeFileSync(args.find((arg) => arg.startsWith('--outputFile.json=')).split('=')[1], JSON.stringify(report));
 process.exitCode = result[1] === 0 ? 0 : 1;
 `;
 
-type Results = Readonly<Record<string, readonly [passed: number, failed: number] | 'crash' | 'hang'>>;
+type Results = Readonly<Record<string, readonly [passed: number, failed: number, skipped?: number] | 'crash' | 'hang'>>;
 
 let scratch: ScratchPackage;
 
@@ -84,10 +85,10 @@ printSummary([await runStep({ name: 'sample', command, isVitest: true }, 60_000)
   expect(stdout).toContain('Passed only on retry:\n  sample.test.mjs: flaky\n2 passed, 0 failed\n');
 });
 
-describe('npm run test:long', () => {
-  const [A, B] = ['test/long/sample/a.test.ts', 'test/long/sample/b.test.ts'];
-  const long = (args: readonly string[], results: Results = {}): Outcome => run('long.mjs', args, results);
+const [A, B] = ['test/long/sample/a.test.ts', 'test/long/sample/b.test.ts'];
+const long = (args: readonly string[], results: Results = {}): Outcome => run('long.mjs', args, results);
 
+describe('npm run test:long', () => {
   beforeEach(() => {
     for (const file of [A, B]) scratch.write(file, '');
   });
@@ -114,11 +115,100 @@ describe('npm run test:long', () => {
     expect(second.stdout.match(/^── .*$/gm)).toEqual(['── sample/b', '── sample/a']);
   });
 
+  test('with workers, starts the next job beside one that hangs, but not one that must run alone', () => {
+    const { stdout } = long(['sample', 'chaos/network', '--workers', '3', '--minutes', '0.01'], {
+      [A]: 'hang',
+      [B]: 'hang',
+    });
+    expect(stdout.match(/^── .*$/gm)).toEqual(['── sample/a', '── sample/b']);
+    expect(stdout).toContain('Not started:\n  chaos/network\n');
+  });
+
   test.each([
     [['nothing'], 'no job name contains "nothing"'],
     [['--minutes', 'soon'], '--minutes must be a positive number, not "soon"'],
+    [['--workers', '0'], '--workers must be an integer from 1 to 99, not "0"'],
+    [['--since', 'nothing'], '--since must be a commit in the history of HEAD'],
+    [['sample', '--except', 'sample'], '--except leaves no job'],
+    [['--release'], 'which is not a job'],
     [['--hours', '1'], "Unknown option '--hours'"],
   ])('rejects %j', (args, message) => {
     expect(long(args)).toMatchObject({ status: 2, stderr: expect.stringContaining(message) as string });
+  });
+});
+
+test('every job of the release set exists', () => {
+  expect(scratch.run(join(repository, 'scripts/long.mjs'), ['--release', '--list'])).toMatchObject({
+    status: 0,
+    stderr: '',
+  });
+});
+
+describe('the ledger', () => {
+  const PASSING = { [A]: [1, 0], [B]: [1, 0] } as const;
+  const SETTINGS = ['user.name=test', 'user.email=test@kornak.invalid', 'commit.gpgsign=false'].flatMap((it) => [
+    '-c',
+    it,
+  ]);
+  const git = (...args: string[]) => execFileSync('git', [...SETTINGS, ...args], { cwd: scratch.root, stdio: 'pipe' });
+  const status = (...args: string[]): Outcome => long(['--release', '--status', ...args]);
+  const ledgerFile = (): string => join(scratch.root, '.git/kornak-test-results.jsonl');
+
+  function commit(file: string, text = ''): void {
+    scratch.write(file, text);
+    git('add', '.');
+    git('commit', '-m', file);
+  }
+
+  beforeEach(() => {
+    for (const file of [A, B]) scratch.write(file, '');
+    scratch.write('scripts/tiers/release-set.mjs', "export const RELEASE_SET = ['sample/'];");
+    git('init');
+    commit('.gitignore', '/*.json\nbuild\nnode_modules');
+  });
+
+  test('does not count a skip as a pass, and the release set continues with that job', () => {
+    expect(long(['sample'], { ...PASSING, [B]: [3, 0, 1] }).status).toBe(1);
+    expect(closing(status())).toEqual({ status: 1, last: 'Jobs: 1 passed, 0 failed, 1 skipped, 0 not run' });
+    appendFileSync(ledgerFile(), '\n{"version":1,"jo');
+    const rest = long(['--release'], PASSING);
+    expect([rest.status, rest.stdout.match(/^── .*$/gm)]).toEqual([0, ['── sample/b']]);
+  });
+
+  test('counts an earlier pass only with --since, in every worktree, and until the job fails', () => {
+    long(['--release'], PASSING);
+    commit('later');
+    expect(status().stdout).toMatch(/^sample\/a +not run +passed +\w{8} +1 behind +1\/1 /m);
+    git('worktree', 'add', 'build/other');
+    const other = join(scratch.root, 'build/other/scripts/long.mjs');
+    expect(scratch.run(other, ['--release', '--status', '--since', 'HEAD~']).status).toBe(0);
+    long(['sample/a'], { [A]: [0, 1] });
+    expect(status('--since', 'HEAD~').stdout).toMatch(/^sample\/a +failed /m);
+  });
+
+  test('counts uncommitted code and other branches only with --allow-dirty', () => {
+    scratch.write('change', '');
+    long(['sample/a'], PASSING);
+    commit('change');
+    long(['sample/b'], PASSING);
+    git('checkout', 'HEAD~');
+    expect(status().stdout).toMatch(/not run .*-dirty .*\n.*not run .* 1 ahead /);
+    expect(status('--allow-dirty').status).toBe(0);
+  });
+
+  test('has the runs of plain vitest, and tells a selection of tests from a complete file', () => {
+    vi.stubEnv('KORNAK_TEST_JOB', undefined);
+    cpSync(join(repository, 'vitest.config.ts'), join(scratch.root, 'vitest.config.ts'));
+    symlinkSync(join(repository, 'node_modules/vitest'), join(scratch.root, 'node_modules/vitest'));
+    commit(A, "test('one', () => {}); test('two', () => {});");
+    commit(
+      B,
+      "test('one', () => new Promise((done) => { Promise.reject(new Error('stray')); setTimeout(done, 10); }));",
+    );
+    const vitest = join(repository, 'node_modules/vitest/vitest.mjs');
+    for (const args of [[], [A, '-t', 'one']])
+      scratch.run(vitest, ['run', '--project=long', '--globals', '--reporter=dot', ...args], { cwd: scratch.root });
+    expect(readFileSync(ledgerFile(), 'utf8')).toMatch(/"outcome":"partial".*$/);
+    expect(status().stdout).toMatch(/^sample\/a +passed .* 2\/2 .*\nsample\/b +failed /m);
   });
 });

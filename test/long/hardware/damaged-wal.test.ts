@@ -127,9 +127,8 @@ describe.skipIf(hardwareMissing() !== undefined).each(['on', 'quorum'] as const)
     expect(await setAside(primary)).toBe(before);
   });
 
-  test.runIf(mode === 'on')(
-    'with restart_after_crash on, standbys that are ahead keep their rows until a reinit',
-    async () => {
+  if (mode === 'on')
+    test('with restart_after_crash on, standbys that are ahead keep their rows until a reinit', async () => {
       const it = await healthy();
       const { cluster, primary, standby, third } = it;
       await primary.sql('alter system set restart_after_crash = on');
@@ -143,6 +142,5 @@ describe.skipIf(hardwareMissing() !== undefined).each(['on', 'quorum'] as const)
         expect((await member.api('/reinitialize', { method: 'POST', body: { force: true } })).status).toBe(200);
       await until('the data is set aside', async () => !(await cluster.storeDump()).includes('"ahead"'));
       await healthy();
-    },
-  );
+    });
 });

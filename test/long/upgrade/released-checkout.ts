@@ -1,8 +1,7 @@
 // Builds a release from the git history into build/, once.
 import { execFile, spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { mkdir, rm } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { mkdir } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
 const COMMITS = {
@@ -25,18 +24,13 @@ export function historyHasRelease(version: Release): boolean {
 /** Returns the path of the built checkout. The first call needs an npm registry. */
 export async function buildRelease(version: Release): Promise<string> {
   const checkout = join(repository, 'build', `release-${COMMITS[version].slice(0, 7)}`);
-  if (existsSync(join(checkout, 'dist/.built'))) return checkout;
-  await rm(checkout, { recursive: true, force: true });
-  await mkdir(checkout, { recursive: true });
-  const archive = join(checkout, 'source.tar');
-  await run(repository, 'git', 'archive', '--output', archive, COMMITS[version]);
-  await run(checkout, 'tar', '--extract', '--file', archive);
-  await rm(archive);
-  await run(checkout, 'npm', 'ci', '--prefix', checkout, '--include=dev', '--ignore-scripts');
-  await run(checkout, process.execPath, 'scripts/build.mjs');
+  await mkdir(dirname(checkout), { recursive: true });
+  const script = `[ ! -e "$0/dist/.built" ] || exit 0
+    rm -rf "$0"; mkdir "$0"; git archive "$1" | tar --extract --directory "$0"; cd "$0"
+    npm ci --prefix "$0" --include=dev --ignore-scripts
+    "$2" scripts/build.mjs`;
+  const build = ['bash', '--norc', '-euo', 'pipefail', '-c', script, checkout, COMMITS[version], process.execPath];
+  // Several test files can ask for one release at the same time.
+  await promisify(execFile)('flock', [`${checkout}.lock`, ...build], { cwd: repository, timeout: BUILD_TIMEOUT_MS });
   return checkout;
-}
-
-async function run(cwd: string, program: string, ...args: readonly string[]): Promise<void> {
-  await promisify(execFile)(program, args, { cwd, timeout: BUILD_TIMEOUT_MS });
 }

@@ -1,0 +1,50 @@
+// A vitest reporter that records each file of test/long in the ledger. `npm run test:long` records its jobs itself.
+import { join, relative } from 'node:path';
+import { record, startOfRun } from './ledger.mjs';
+import { root } from './step.mjs';
+
+const isLong = ({ project }) => project.name === 'long';
+
+function jobOf(file) {
+  const name = relative(join(root, 'test/long'), file).replace(/\.test\.ts$/, '');
+  return process.env.KORNAK_TEST_DEBIAN === '13' ? `debian-13/${name}` : name;
+}
+
+export class LedgerReporter {
+  #start;
+  #filteredFiles = [];
+  #results = [];
+
+  onTestRunStart(specifications) {
+    if (specifications.some(isLong)) this.#start = startOfRun();
+    this.#results = [];
+    this.#filteredFiles = specifications
+      .filter(({ project, testLines }) => project.globalConfig.testNamePattern !== undefined || testLines?.length > 0)
+      .map(({ moduleId }) => moduleId);
+  }
+
+  /** Records at once, because the run may be killed before its other files end. */
+  onTestModuleEnd(module) {
+    if (!isLong(module)) return;
+    const count = (state) => [...module.children.allTests(state)].length;
+    const skipped = count('skipped') + count('pending');
+    const result = {
+      name: jobOf(module.moduleId),
+      passed: count('passed'),
+      // A hook can fail the file without failing a test.
+      failed: Math.max(count('failed'), Number(module.state() === 'failed')),
+      skipped,
+      isPartial: skipped > 0 && this.#filteredFiles.includes(module.moduleId),
+      seconds: module.diagnostic().duration / 1000,
+    };
+    this.#results.push({ file: module.moduleId, ...result });
+    record(this.#start, result);
+  }
+
+  /** An error outside any test fails its file, or every file if its origin is unknown. */
+  onTestRunEnd(_modules, errors) {
+    for (const result of this.#results)
+      if (result.failed === 0 && errors.some((error) => (error.VITEST_TEST_PATH ?? result.file) === result.file))
+        record(this.#start, { ...result, failed: 1 });
+  }
+}

@@ -1,0 +1,61 @@
+// The record of test results: one line of JSON for each run of a job. All worktrees of a clone share it.
+import { spawnSync } from 'node:child_process';
+import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { resultsDir, root } from './step.mjs';
+
+const VERSION = 1;
+
+/** Returns undefined if git fails, or if this is a copy of the sources and not a checkout. */
+export function git(...args) {
+  if (!existsSync(join(root, '.git'))) return undefined;
+  const { status, stdout } = spawnSync('git', ['--no-optional-locks', ...args], { cwd: root, encoding: 'utf8' });
+  return status === 0 ? stdout.trim() : undefined;
+}
+
+const ledgerFile = () => resolve(root, git('rev-parse', '--git-common-dir') ?? resultsDir, 'kornak-test-results.jsonl');
+
+/** Call this before the job starts, because the checkout can change while it runs. */
+export function startOfRun() {
+  return {
+    started: new Date().toISOString(),
+    commit: git('rev-parse', 'HEAD'),
+    dirty: git('status', '--porcelain', '--untracked-files=normal') !== '',
+  };
+}
+
+function outcomeOf({ passed, failed, skipped, isPartial, isUnfinished }) {
+  if (isUnfinished) return 'stopped';
+  if (failed > 0) return 'failed';
+  if (isPartial) return 'partial';
+  return skipped > 0 || passed === 0 ? 'skipped' : 'passed';
+}
+
+/** `isPartial` means that only some of the job's tests were selected. */
+export function record(start, result) {
+  const { name: job, passed, failed, skipped, isPartial: partial = false } = result;
+  const counts = { passed, failed, skipped, seconds: Math.round(result.seconds) };
+  const entry = { version: VERSION, job, ...start, partial, outcome: outcomeOf(result), ...counts };
+  const file = ledgerFile();
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    // The newline comes first, so that a line that a full disk cut short does not damage the next one.
+    appendFileSync(file, `\n${JSON.stringify(entry)}`);
+  } catch (error) {
+    console.error(`warning: cannot record the result of ${job}: ${error.message}`);
+  }
+}
+
+/** Returns the entries, oldest first. */
+export function readLedger() {
+  const file = ledgerFile();
+  const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [];
+  return lines.flatMap((line, index) => {
+    try {
+      return line === '' ? [] : [JSON.parse(line)].filter(({ version }) => version === VERSION);
+    } catch {
+      console.error(`warning: ignoring the damaged line ${index + 1} of ${file}`);
+      return [];
+    }
+  });
+}

@@ -1,0 +1,32 @@
+// The jobs that must pass before a release. A name that ends with a slash stands for all jobs in that folder.
+// They start in this order, so the longest come first. Add a job only for what `npm test` and the others do not show.
+export const RELEASE_SET = [
+  // Installation on bare machines, then backup, restore, alerts, tuning, users, secrets, TLS and a major upgrade.
+  'guide/guide',
+  // Package updates, reboots and the virtual IP.
+  'setup/update',
+  'setup/adopt-server',
+  // Adding, removing and rebuilding machines.
+  'setup/lifecycle',
+  // Also S3, encryption, and a member of release 0.3.0.
+  'backup/two-repositories',
+  'packaging/install',
+
+  // Compatibility: this version runs beside each release, opens what it stored, and keeps its interfaces.
+  'upgrade/rolling-upgrade',
+  'upgrade/responses',
+  'upgrade/restore',
+  // Compatibility with Patroni: moving there and back under writes, and the tools that were written for it.
+  'mixed/migration',
+  'interfaces/clients',
+
+  'hardware/damaged-wal',
+  'hardware/gray-network',
+  'hardware/power-and-disks',
+  'drivers/power-loss',
+  'probe/outages',
+  'operations/leader-changes',
+
+  // One small real test of each capability, and the simulation.
+  'npm-test',
+];
