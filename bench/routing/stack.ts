@@ -8,7 +8,7 @@ import { LOOPBACK } from '../../src/local/network/host.ts';
 import { findServerOwner, giveTo } from '../../src/local/process/postgres-account.ts';
 import type { Proxies } from '../../src/local/proxy/proxies.ts';
 import type { SqlTarget } from '../../src/local/writer/session.ts';
-import { createAuthority, issueCertificate } from '../../src/setup/tls/authority.ts';
+import { createAuthority, issueCertificate } from '../../src/features/admin/tls/authority.ts';
 import { BenchCluster } from '../cluster.ts';
 import type { Journal } from '../journal.ts';
 import { type PgbenchResult, startPgbench } from '../pgbench.ts';

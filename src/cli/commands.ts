@@ -10,7 +10,7 @@ import { PROBE_COMMANDS } from '../features/probe/commands.ts';
 import { RESTORE_COMMANDS } from '../features/restore/commands.ts';
 import { ROUTING_COMMANDS } from '../features/routing/commands.ts';
 import { UPGRADE_COMMANDS } from '../features/upgrade/commands.ts';
-import { ADMIN_COMMANDS } from '../setup/admin-commands.ts';
+import { ADMIN_COMMANDS } from '../features/admin/commands.ts';
 import { SETUP_COMMANDS } from '../setup/commands.ts';
 
 /** Every command, in the order in which `--help` lists them. */

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { CommandDefinition } from '../ctl/command-definition.ts';
 import type { InitOptions } from './adopt/init.ts';
 import type { ApplyOptions } from './plan-and-apply.ts';
-import { addPlanOptions } from './plan-options.ts';
+import { addPlanOptions } from '../ctl/plan-options.ts';
 import type { ReplaceCaOptions } from './replace-ca.ts';
 import type { UpdateOptions } from './update/update.ts';
 

@@ -25,7 +25,7 @@ import { programVersions } from './plan/versions.ts';
 import { fixedSettings } from './render/blueprint.ts';
 import { checkConfigs } from './render/check-configs.ts';
 import { finalBlueprint, KORNAK_PACKAGE } from './render/host-setup.ts';
-import { smallestHardware } from './tune/propose.ts';
+import { smallestHardware } from '../features/admin/tune/propose.ts';
 
 export interface PlanOptions extends PackageOptions {
   /** The name of this machine in the file. */

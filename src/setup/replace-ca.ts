@@ -29,13 +29,13 @@ import { isReady } from './observe/facts.ts';
 import { jsonOf, kornakctl } from './observe/live-cluster.ts';
 import { answerOf, type Observer } from './observe/observe.ts';
 import { carryOut } from './plan-and-apply.ts';
-import type { PlanFlags } from './plan-options.ts';
+import type { PlanFlags } from '../ctl/plan-options.ts';
 import { versionChange } from './plan/major-upgrade.ts';
 import { planLines } from './plan/plan-text.ts';
 import { type Prepared, preparePlan } from './prepare-plan.ts';
 import { withConnections } from './remote/connections.ts';
 import { UNITS } from './render/layout.ts';
-import { createAuthority, issueCertificate } from './tls/authority.ts';
+import { createAuthority, issueCertificate } from '../features/admin/tls/authority.ts';
 
 export interface ReplaceCaOptions extends PlanFlags {
   readonly file: string;

@@ -7,7 +7,7 @@ import type { OperationRecord } from '../../src/core/operations/record.ts';
 import { BACKUP_ERRORS } from '../../src/errors/features/backup.ts';
 import type { Problem } from '../../src/errors/problem.ts';
 import { emptyStatus } from '../../src/features/backup/report.ts';
-import type { BackupEntry, BackupStatus, RunRecord } from '../../src/features/backup/status.ts';
+import type { BackupEntry, BackupStatus, RunRecord } from '../../src/features/repository/status.ts';
 import type { ConditionName } from '../../src/features/health/catalog.ts';
 import type { EndpointHealth } from '../../src/features/health/etcd/etcd-health.ts';
 import type { HbaRule, Inspection, VirtualIpFacts } from '../../src/features/health/facts/inspection.ts';

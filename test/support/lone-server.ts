@@ -4,7 +4,7 @@ import { Client } from 'pg';
 import { onTestFinished } from 'vitest';
 import type { Context, Task } from '../../src/features/dump/tools.ts';
 import type { Query, SqlOptions } from '../../src/features/feature.ts';
-import type { Host } from '../../src/features/restore/host.ts';
+import type { Host } from '../../src/features/copies/host.ts';
 import { LoopDisk } from '../../lab/faults/loop-disk.ts';
 import { AS_POSTGRES, findServerOwner } from '../../src/local/process/postgres-account.ts';
 import { run, runChecked } from '../../src/local/process/run.ts';

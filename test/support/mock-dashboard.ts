@@ -6,7 +6,7 @@ import type { JsonRecord } from '../../src/core/model/json-record.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
 import type { AlertsStatus } from '../../src/features/alerts/status.ts';
 import { emptyStatus } from '../../src/features/backup/report.ts';
-import type { BackupEntry, BackupListing, BackupType } from '../../src/features/backup/status.ts';
+import type { BackupEntry, BackupListing, BackupType } from '../../src/features/repository/status.ts';
 import { Dashboard } from '../../src/features/dashboard/dashboard.ts';
 import type { Sample } from '../../src/features/dashboard/protocol.ts';
 import { listen, type Listener } from '../../src/features/dashboard/server/listen.ts';

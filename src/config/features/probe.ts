@@ -2,6 +2,9 @@ import { InvalidValue, kind, plainSection } from '../settings/declaration.ts';
 import { absolutePath, duration, flag, parseText } from '../settings/kinds.ts';
 import { splitHostPort } from '../values/address.ts';
 
+/** The name of the probe's role, database and schema. */
+export const PROBE_NAME = 'kornak_probe';
+
 const ADDRESSES_MAX = 32;
 
 const addresses = kind({ types: ['lines'] }, (value) => {

@@ -4,18 +4,18 @@ import { endpointsOf } from '../../client/endpoint.ts';
 import {
   BACKUP_LISTING,
   BACKUP_RESULT,
-  BACKUP_STATUS,
   DRILL_FACTS,
   DRILL_RESULT,
   EXPIRE_RESULT,
+  STATUS_ENDPOINT,
   TAKEOVER,
   VERIFY_RESULT,
-} from './status.ts';
+} from '../repository/status.ts';
 
 const { endpoint, task } = endpointsOf('backup');
 
 export const BACKUP_API = {
-  status: endpoint('GET', '/status', BACKUP_STATUS),
+  status: STATUS_ENDPOINT,
   list: endpoint('GET', '/backups', BACKUP_LISTING),
   create: task('/backups', BACKUP_RESULT),
   verify: task('/verify', VERIFY_RESULT),

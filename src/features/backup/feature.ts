@@ -26,7 +26,7 @@ import {
 import { verify } from './operations/verify.ts';
 import { emptyStatus, metricsOf, statusOf } from './report.ts';
 import { startServices } from './service.ts';
-import { BACKUP_TYPE } from './status.ts';
+import { BACKUP_TYPE } from '../repository/status.ts';
 
 interface State {
   readonly name: string;

@@ -1,7 +1,7 @@
 // The feature's keys in etcd. The second repository has the same ones below `second/`.
 import type { Problem } from '../../errors/problem.ts';
 import type { FeatureKeys } from '../feature.ts';
-import type { RunRecord, Suspension } from './status.ts';
+import type { RunRecord, Suspension } from '../repository/status.ts';
 
 interface Records {
   /** What has happened to the repository. Only the primary writes it. */

@@ -6,7 +6,7 @@ import type { Problem } from '../../errors/problem.ts';
 import { isDefined } from '../../system/is-defined.ts';
 import type { FeatureMetric } from '../feature.ts';
 import { nextRun } from '../schedule.ts';
-import { gapToText } from './archive/coverage.ts';
+import { gapToText } from '../repository/coverage.ts';
 import { isSuspended } from './archive/suspension.ts';
 import { possibleLeaders } from './member/announcer.ts';
 import type { BackupContext } from './member/setup.ts';
@@ -14,8 +14,8 @@ import { SCHEDULES } from './operations/automatic.ts';
 import { retentionProblem } from './operations/expire.ts';
 import { runningJobs, type Service, type Services } from './operations/start.ts';
 import { recordAt } from './records.ts';
-import { aboutSecond, withSecondHint } from './second-texts.ts';
-import type { BackupStatus, MemberReadiness } from './status.ts';
+import { aboutSecond, withSecondHint } from '../repository/second-texts.ts';
+import type { BackupStatus, MemberReadiness } from '../repository/status.ts';
 
 export function emptyStatus(member: string): BackupStatus {
   const runs = { last_attempt: null, last_verify: null, last_drill: null, last_successful_drill: null };

@@ -15,8 +15,8 @@ import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { programFailure, type ProgramResult, type ProgramRun } from '../../system/run-program.ts';
 import { ensureDirectory, writeFileIfChanged } from '../../system/write-file.ts';
-import { type DiskWatch, withDiskWatch } from '../backup/disk-watch.ts';
-import { runAttached } from '../backup/pgbackrest/run.ts';
+import { type DiskWatch, withDiskWatch } from '../copies/disk-watch.ts';
+import { runAttached } from '../repository/pgbackrest/run.ts';
 import type { FeatureContext, LocalMember, Query } from '../feature.ts';
 
 export type Context = FeatureContext<'dump'>;

@@ -8,7 +8,7 @@ import type { StoredEvent } from '../../core/explain/failover-chain.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView, MemberData } from '../../core/model/cluster.ts';
 import type { OperationRecord } from '../../core/operations/record.ts';
-import type { BackupStatus } from '../backup/status.ts';
+import type { BackupStatus } from '../repository/status.ts';
 import type { ProbeStatus } from '../probe/status.ts';
 import type { RoutingStatus } from '../routing/status.ts';
 import type { EtcdHealth } from './etcd/etcd-health.ts';

@@ -1,9 +1,9 @@
 // Names the first hop that fails, counted from PostgreSQL outwards: a proxy is not blamed for what fails behind it.
+import { PROBE_NAME } from '../../config/features/probe.ts';
 import { oneLine } from '../../core/layout/one-line.ts';
 import { PROBE_ERRORS } from '../../errors/features/probe.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { Endpoint } from './endpoints.ts';
-import { PROBE_NAME } from './schema.ts';
 import { type AttemptError, CODES } from './session.ts';
 import { type ProbeFailure, VIRTUAL_IP } from './status.ts';
 

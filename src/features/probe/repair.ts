@@ -1,5 +1,6 @@
 // Creates and repairs the roles of the probe and of PgBouncer, on the primary. It writes only what is missing or wrong.
 import { dirname, join } from 'node:path';
+import { PROBE_NAME } from '../../config/features/probe.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { PROBE_ERRORS } from '../../errors/features/probe.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
@@ -7,12 +8,12 @@ import { Refusal } from '../../system/refusal.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import type { RunSql } from '../admin/roles/catalog.ts';
 import { runSteps } from '../admin/roles/change.ts';
-import { isVerifierOf, scramVerifier } from '../admin/roles/scram.ts';
+import { isVerifierOf, scramVerifier } from '../../postgres/sql/password-verifier.ts';
 import { passwordClause } from '../admin/roles/steps.ts';
 import type { LocalMember } from '../feature.ts';
 import { AUTH_FUNCTION_SQL, AUTH_USER, DATABASES_SQL, HAS_HIDDEN_LOOKUP } from '../routing/pgbouncer/auth-sql.ts';
 import { passwordInAuthFile } from '../routing/pgbouncer/config.ts';
-import { IS_COMPLETE_SQL, PASSWORD_SQL, PROBE_NAME, SCHEMA_SQL } from './schema.ts';
+import { IS_COMPLETE_SQL, PASSWORD_SQL, SCHEMA_SQL } from './schema.ts';
 
 type Server = Pick<LocalMember, 'sql'>;
 type Row = Record<string, unknown>;

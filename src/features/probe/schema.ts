@@ -1,8 +1,7 @@
 // The probe's role and database. The password is in that database, so it follows replication, restores and upgrades.
+import { PROBE_NAME } from '../../config/features/probe.ts';
 import { AUTH_USER } from '../routing/pgbouncer/auth-sql.ts';
 
-/** The name of the role, the database and the schema. */
-export const PROBE_NAME = 'kornak_probe';
 /** A later version must keep the statements of this one working, because any member may probe. */
 const SCHEMA_VERSION = 1;
 

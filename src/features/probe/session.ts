@@ -5,7 +5,7 @@ import { reasonOf } from '../../postgres/job-failure.ts';
 import { SqlConnection, SqlFailure } from '../../postgres/sql/sql-connection.ts';
 import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import type { Endpoint } from './endpoints.ts';
-import { PROBE_NAME } from './schema.ts';
+import { PROBE_NAME } from '../../config/features/probe.ts';
 
 export interface Access {
   readonly password: Redacted<string>;

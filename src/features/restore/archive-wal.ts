@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { poll } from '../../system/deadline.ts';
 import { exists } from '../../system/write-file.ts';
-import { type Host, within } from './host.ts';
+import { type Host, within } from '../copies/host.ts';
 
 const WAIT_MS = 20_000;
 const POLL_MS = 50;

@@ -4,8 +4,8 @@ import { recordFromJson } from '../../core/layout/fields.ts';
 import type { NewData } from '../../core/stop/writes.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
-import type { Move } from './copy/exchange.ts';
-import type { Host } from './host.ts';
+import type { Move } from '../copies/exchange.ts';
+import type { Host } from '../copies/host.ts';
 import type { RestoreRequest } from './request.ts';
 import type { Inspection, LastSwitch } from './status.ts';
 

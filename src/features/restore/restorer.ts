@@ -9,7 +9,7 @@ import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { deadlineIn, isOver } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { FeatureContext } from '../feature.ts';
-import { type Host, hostOf, QUEUE_MS, readView } from './host.ts';
+import { type Host, hostOf, QUEUE_MS, readView } from '../copies/host.ts';
 import { assertCanInspect, endInspection, inspect, openInspection } from './inspect.ts';
 import { planRestore } from './plan/plan.ts';
 import { readRecord } from './records.ts';

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { confLine, withoutSettings } from '../../postgres/conf/postgresql-conf.ts';
 import { replaceIfChanged } from '../../system/write-file.ts';
-import { librariesFor, SCHEDULERS, schedulersAmong } from './copy/server-settings.ts';
-import { type Host, readAsPostgres } from './host.ts';
+import { librariesFor, SCHEDULERS, schedulersAmong } from '../copies/server-settings.ts';
+import { type Host, readAsPostgres } from '../copies/host.ts';
 import type { Replication } from './status.ts';
 
 export const REPLICATION = `SELECT

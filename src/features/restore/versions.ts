@@ -9,8 +9,8 @@ import { reasonOf } from '../../postgres/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import { RESTORE_API } from './api.ts';
-import { refusedSettings } from './copy/server-settings.ts';
-import { type Host, within } from './host.ts';
+import { refusedSettings } from '../copies/server-settings.ts';
+import { type Host, within } from '../copies/host.ts';
 import type { RestoreRequest } from './request.ts';
 import type { VersionCheck } from './status.ts';
 

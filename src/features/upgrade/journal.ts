@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { UpgradeHold } from '../../core/model/local-postgres.ts';
 import { readUpgradeFile, writeUpgradeFile } from '../../system/upgrade-file.ts';
-import type { Host } from '../restore/host.ts';
+import type { Host } from '../copies/host.ts';
 import { type Version, VERSION } from './protocol.ts';
 
 const JOURNAL = z.object({

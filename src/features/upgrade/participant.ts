@@ -4,7 +4,7 @@ import { lastRestore, UPGRADE } from '../../core/model/restore.ts';
 import { deadlineIn, poll, within } from '../../system/deadline.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import type { ClusterStop } from '../host/cluster-stop.ts';
-import { type Host, hostOf, readView } from '../restore/host.ts';
+import { type Host, hostOf, readView } from '../copies/host.ts';
 import { UPGRADE_API } from './api.ts';
 import { checkMember } from './check/member-check.ts';
 import {

@@ -6,7 +6,7 @@ import { UPGRADE_ERRORS } from '../../errors/features/upgrade.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
-import { type Host, hostOf, readView } from '../restore/host.ts';
+import { type Host, hostOf, readView } from '../copies/host.ts';
 import { refusalOf } from './check/review.ts';
 import { assertPrimary, survey } from './check/survey.ts';
 import { hostsFor } from './data/programs.ts';

@@ -7,7 +7,7 @@ import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { isTableSyncSlot } from '../../core/model/logical-slot.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
-import { scramVerifier } from '../../features/admin/roles/scram.ts';
+import { scramVerifier } from '../../postgres/sql/password-verifier.ts';
 import { roleStatements } from '../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';

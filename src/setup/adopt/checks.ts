@@ -9,7 +9,7 @@ import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { saltOf, scramVerifier } from '../../features/admin/roles/scram.ts';
+import { saltOf, scramVerifier } from '../../postgres/sql/password-verifier.ts';
 import { certificatesIn } from '../../features/admin/tls/certificates.ts';
 import { isGenerated } from '../../postgres/conf/postgresql-conf.ts';
 import {

@@ -24,7 +24,7 @@ import { accessing, readSecrets, saveSecrets, secretsDirOf } from '../credential
 import { linesOf } from '../observe/host-facts.ts';
 import { type ShellFor, withConnections } from '../remote/connections.ts';
 import { PATHS } from '../render/layout.ts';
-import { createAuthority } from '../tls/authority.ts';
+import { createAuthority } from '../../features/admin/tls/authority.ts';
 import { ruleLines } from './access-rules.ts';
 import { layoutProblems, passwordProblems } from './checks.ts';
 import {

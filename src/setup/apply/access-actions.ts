@@ -2,7 +2,7 @@
 import { readCatalog, type RunSql } from '../../features/admin/roles/catalog.ts';
 import { planChange } from '../../features/admin/roles/change.ts';
 import { planUser } from '../../features/admin/roles/plan-user.ts';
-import { scramVerifier } from '../../features/admin/roles/scram.ts';
+import { scramVerifier } from '../../postgres/sql/password-verifier.ts';
 import type { SqlStep } from '../../features/admin/roles/steps.ts';
 import { AUTH_FUNCTION_SQL, authRoleSql, DATABASES_SQL } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { identifier } from '../../postgres/bootstrap/create-roles.ts';

@@ -3,7 +3,7 @@ import { storageTypesOf } from '../../config/features/backup-repository.ts';
 import { type BackupSettings, repositoriesOf } from '../../config/features/backup.ts';
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
 import { refuse, type Report } from '../../config/report.ts';
-import { MissingSetting, storageConfig } from '../../features/backup/pgbackrest/storage.ts';
+import { MissingSetting, storageConfig } from '../../features/repository/pgbackrest/storage.ts';
 import type { ClusterSpec } from './cluster-spec.ts';
 import { withSecrets } from './feature-sections.ts';
 

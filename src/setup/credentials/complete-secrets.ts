@@ -1,7 +1,7 @@
 // Generates the passwords and certificates that the secrets directory lacks.
 import { secretFromText } from '../../config/sources/secret-files.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
-import { checkPassword, generatePassword } from '../../features/admin/roles/scram.ts';
+import { checkPassword, generatePassword } from '../../postgres/sql/password-verifier.ts';
 import {
   certificateDefect,
   certificatesIn,
@@ -17,8 +17,8 @@ import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../cluster-fi
 import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
 import type { HostFacts } from '../observe/facts.ts';
 import { ETCD_DIR, passwordPath, PATHS, SYSTEM_PASSWORDS, TLS_DIR } from '../render/layout.ts';
-import { createAuthority } from '../tls/authority.ts';
-import { issueServiceCertificate, type TlsService } from '../tls/member-certificates.ts';
+import { createAuthority } from '../../features/admin/tls/authority.ts';
+import { issueServiceCertificate, type TlsService } from '../../features/admin/tls/member-certificates.ts';
 import { type Authorities, authoritiesDuring, hasExpired, replacementIn } from './ca-replacement.ts';
 import type { Secrets } from './directory.ts';
 

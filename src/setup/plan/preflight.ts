@@ -4,7 +4,7 @@ import { nearestName } from '../../core/settings/nearest-name.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { type ClusterSpec, type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
-import type { Service } from '../firewall/rules.ts';
+import type { Service } from '../../features/admin/firewall/rules.ts';
 import {
   type HostProbe,
   isRunning,

@@ -1,8 +1,8 @@
 // The versions of the programs that setup installs, and the oldest ones that work.
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { isAtLeast, pgBackRestNeededFor } from '../../features/backup/pgbackrest/run.ts';
-import { versionNeededBy } from '../../features/backup/pgbackrest/storage.ts';
+import { isAtLeast, pgBackRestNeededFor } from '../../features/repository/pgbackrest/run.ts';
+import { versionNeededBy } from '../../features/repository/pgbackrest/storage.ts';
 import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { repositoriesIn } from '../cluster-file/repositories.ts';
 import { type HostProbe, isRunning, type LeavingHost, type ObservedHost, ownData } from '../observe/facts.ts';

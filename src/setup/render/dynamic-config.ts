@@ -6,7 +6,7 @@ import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { KEEPALIVES } from '../../features/routing/keepalives.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { extensionParameters } from '../cluster-file/extensions.ts';
-import { proposeTuning } from '../tune/propose.ts';
+import { proposeTuning } from '../../features/admin/tune/propose.ts';
 import type { Blueprint } from './blueprint.ts';
 
 type Path = readonly string[];

@@ -13,7 +13,7 @@ import type { ObservedHost } from '../observe/facts.ts';
 import { type Observer, readFacts } from '../observe/observe.ts';
 import { findPackageFile } from '../package-file.ts';
 import { runDoctor } from '../plan-and-apply.ts';
-import type { PlanFlags } from '../plan-options.ts';
+import type { PlanFlags } from '../../ctl/plan-options.ts';
 import { runningVersion } from '../plan/major-upgrade.ts';
 import { planLines } from '../plan/plan-text.ts';
 import { identityProblems } from '../plan/preflight.ts';

@@ -3,8 +3,8 @@ import type { Host } from '../../../src/local/network/host.ts';
 import { namespacesMissing } from '../../../lab/network/namespaces.ts';
 import { findProgram } from '../../../src/local/process/launch.ts';
 import { run, runChecked } from '../../../src/local/process/run.ts';
-import { firewallText } from '../../../src/setup/firewall/formats.ts';
-import { firewallRules } from '../../../src/setup/firewall/rules.ts';
+import { firewallText } from '../../../src/features/admin/firewall/formats.ts';
+import { firewallRules } from '../../../src/features/admin/firewall/rules.ts';
 import { ownCluster, startMembers, startWriter } from '../../support/cluster-fixtures.ts';
 import { until } from '../../support/kornak-cluster.ts';
 

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { RunSql } from '../../../src/features/admin/roles/catalog.ts';
 import { type AccessChange, listUsers, planChange, runSteps } from '../../../src/features/admin/roles/change.ts';
 import type { Access } from '../../../src/features/admin/roles/plan-user.ts';
-import { scramVerifier } from '../../../src/features/admin/roles/scram.ts';
+import { scramVerifier } from '../../../src/postgres/sql/password-verifier.ts';
 import { freePorts } from '../../../src/local/network/ports.ts';
 import { launch, type Program } from '../../../src/local/process/launch.ts';
 import { AS_POSTGRES, findServerOwner, giveTo } from '../../../src/local/process/postgres-account.ts';

@@ -2,7 +2,7 @@ import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { namespacesMissing } from '../../../lab/network/namespaces.ts';
 import { run, runChecked } from '../../../src/local/process/run.ts';
-import { createAuthority, issueCertificate } from '../../../src/setup/tls/authority.ts';
+import { createAuthority, issueCertificate } from '../../../src/features/admin/tls/authority.ts';
 import { ownCluster, START_MS_MAX } from '../../support/cluster-fixtures.ts';
 
 const isMissing = namespacesMissing() !== undefined || (await run(['getent', 'group', 'ssl-cert'])).code !== 0;

@@ -3,7 +3,7 @@ import { chmodSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { bootstrapWithBackups, repositoryOf } from '../../../lab/backup/repository.ts';
-import type { BackupStatus } from '../../../src/features/backup/status.ts';
+import type { BackupStatus } from '../../../src/features/repository/status.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import {
   backupJson,

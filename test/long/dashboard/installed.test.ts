@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { InstalledCluster, installedMissing } from '../../../lab/installed/cluster.ts';
 import type { InstalledNode } from '../../../lab/installed/node.ts';
-import { BACKUP_STATUS } from '../../../src/features/backup/status.ts';
+import { BACKUP_STATUS } from '../../../src/features/repository/status.ts';
 import { History } from '../../../src/features/dashboard/state/history.ts';
 import { COUNTERS } from '../../../src/features/dashboard/status.ts';
 import { SESSION_LIST } from '../../../src/features/monitor/sessions/sessions.ts';

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { RESERVE_BYTES } from '../../../src/features/backup/disk-watch.ts';
+import { RESERVE_BYTES } from '../../../src/features/copies/disk-watch.ts';
 import { createDump } from '../../../src/features/dump/create.ts';
 import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import { restoreDump } from '../../../src/features/dump/restore.ts';

@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { lsnToText } from '../../../src/core/model/lsn.ts';
 import { UPGRADE_ERRORS } from '../../../src/errors/features/upgrade.ts';
-import type { Host } from '../../../src/features/restore/host.ts';
+import type { Host } from '../../../src/features/copies/host.ts';
 import { readFacts } from '../../../src/features/upgrade/check/facts.ts';
 import { checkMember, type Trial } from '../../../src/features/upgrade/check/member-check.ts';
 import { rehearse } from '../../../src/features/upgrade/check/rehearse.ts';

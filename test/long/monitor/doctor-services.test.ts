@@ -9,7 +9,7 @@ import { KORNAK } from '../../../src/local/cluster/product.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
 import { proxiesFor } from '../../../lab/proxy/cluster-proxies.ts';
 import { missingProxies } from '../../../src/local/proxy/proxy-program.ts';
-import { createAuthority, issueCertificate } from '../../../src/setup/tls/authority.ts';
+import { createAuthority, issueCertificate } from '../../../src/features/admin/tls/authority.ts';
 import { HAS_PGBACKREST } from '../../support/backups.ts';
 import { LONG_LEASE, shareCluster } from '../../support/cluster-fixtures.ts';
 import { API_LOGIN, Doctor } from '../../support/doctor.ts';

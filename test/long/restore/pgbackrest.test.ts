@@ -1,18 +1,18 @@
 // Backups that pgBackRest hides or refuses by default, and drills. A lone server is enough for that.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { coverageOf } from '../../../src/features/backup/archive/coverage.ts';
+import { coverageOf } from '../../../src/features/repository/coverage.ts';
 import { listingOf } from '../../../src/features/backup/archive/listing.ts';
 import { planDrill } from '../../../src/features/backup/operations/drill.ts';
 import { runDrill } from '../../../src/features/backup/operations/run-drill.ts';
 import type { Operation } from '../../../src/features/backup/operations/start.ts';
-import { readCatalog } from '../../../src/features/backup/pgbackrest/catalog.ts';
-import { writeRepository } from '../../../src/features/backup/pgbackrest/repository.ts';
-import { type Host, within } from '../../../src/features/restore/host.ts';
+import { readCatalog } from '../../../src/features/repository/pgbackrest/catalog.ts';
+import { writeRepository } from '../../../src/features/repository/pgbackrest/repository.ts';
+import { type Host, within } from '../../../src/features/copies/host.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import { survey } from '../../../src/features/restore/plan/survey.ts';
 import type { RestoreRequest } from '../../../src/features/restore/request.ts';
-import { settingsFor } from '../../../src/features/restore/source/repository-settings.ts';
+import { settingsFor } from '../../../src/features/repository/settings.ts';
 import { HAS_PGBACKREST, NEWEST_PGBACKREST } from '../../support/backups.ts';
 import { archiveInto } from '../../support/lone-repository.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';

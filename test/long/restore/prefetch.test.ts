@@ -1,7 +1,7 @@
 // Replaying many segments from a pgBackRest repository. A lone server is enough for that.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { spoolIn } from '../../../src/features/restore/copy/places.ts';
+import { spoolIn } from '../../../src/features/copies/places.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import type { Target } from '../../../src/features/restore/request.ts';
 import { argumentsOf, liveProcesses } from '../../../src/local/process/processes.ts';

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSy
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { adoptConfiguration } from '../../../src/features/restore/copy/copy-files.ts';
 import { discardCopy } from '../../../src/features/restore/copy/prepare.ts';
-import type { Host } from '../../../src/features/restore/host.ts';
+import type { Host } from '../../../src/features/copies/host.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import type { CopyState } from '../../../src/features/restore/records.ts';
 import type { Target } from '../../../src/features/restore/request.ts';

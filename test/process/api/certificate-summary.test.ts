@@ -1,7 +1,7 @@
 // This needs a process of its own, because the test runner has already loaded node:tls.
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { createAuthority } from '../../../src/setup/tls/authority.ts';
+import { createAuthority } from '../../../src/features/admin/tls/authority.ts';
 
 const MODULE = new URL('../../../dist/features/admin/tls/certificates.js', import.meta.url).href;
 

@@ -9,7 +9,7 @@ import { featureSettingsOf } from '../../../src/config/features/feature-settings
 import type { JsonRecord } from '../../../src/core/model/json-record.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { operationsOf } from '../../../src/core/operations/record.ts';
-import { coverageOf } from '../../../src/features/backup/archive/coverage.ts';
+import { coverageOf } from '../../../src/features/repository/coverage.ts';
 import type { Watcher } from '../../../src/features/backup/archive/watcher.ts';
 import { type BackupContext, Setup } from '../../../src/features/backup/member/setup.ts';
 import type { FeatureEvent, FeatureKeys, LocalMember } from '../../../src/features/feature.ts';

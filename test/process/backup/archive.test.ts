@@ -8,7 +8,7 @@ import { fill, pushHeldFiles } from '../../../src/features/backup/archive/fill.t
 import { reviewHold, takeOverArchive } from '../../../src/features/backup/archive/takeover.ts';
 import { Watcher } from '../../../src/features/backup/archive/watcher.ts';
 import type { ServerFacts } from '../../../src/features/backup/member/server-facts.ts';
-import { checkProgram } from '../../../src/features/backup/pgbackrest/run.ts';
+import { checkProgram } from '../../../src/features/repository/pgbackrest/run.ts';
 import { changeState, putRecord } from '../../../src/features/backup/records.ts';
 import { configKey, member, patroniMember } from '../../support/core-builders.ts';
 import { eventually } from '../../support/real-clock.ts';

@@ -6,8 +6,8 @@ import {
   type KeyPair,
   summaryOf,
 } from '../../../src/features/admin/tls/certificates.ts';
-import { createAuthority, issueCertificate } from '../../../src/setup/tls/authority.ts';
-import { issueServiceCertificate } from '../../../src/setup/tls/member-certificates.ts';
+import { createAuthority, issueCertificate } from '../../../src/features/admin/tls/authority.ts';
+import { issueServiceCertificate } from '../../../src/features/admin/tls/member-certificates.ts';
 
 const now = new Date('2030-01-01T00:00:00Z');
 const daysLater = (days: number): Date => new Date(now.getTime() + days * 86_400_000);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { sshPortsIn } from '../../../src/features/admin/facts.ts';
-import { memberPorts } from '../../../src/setup/firewall/firewall.ts';
-import { firewallText } from '../../../src/setup/firewall/formats.ts';
-import { type FirewallHost, firewallRules } from '../../../src/setup/firewall/rules.ts';
+import { memberPorts } from '../../../src/features/admin/cli/firewall/firewall.ts';
+import { firewallText } from '../../../src/features/admin/firewall/formats.ts';
+import { type FirewallHost, firewallRules } from '../../../src/features/admin/firewall/rules.ts';
 
 const member: FirewallHost['ports'] = [
   { service: 'postgresql', port: 5432 },

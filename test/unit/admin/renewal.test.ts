@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Terminal } from '../../../src/ctl/terminal/terminal.ts';
 import { certificatesIn, type KeyPair, summaryOf } from '../../../src/features/admin/tls/certificates.ts';
-import { createAuthority, issueCertificate } from '../../../src/setup/tls/authority.ts';
-import { pairPath, writePair } from '../../../src/setup/tls/directory.ts';
-import { type Entry, withEtcdServers } from '../../../src/setup/tls/inventory.ts';
+import { createAuthority, issueCertificate } from '../../../src/features/admin/tls/authority.ts';
+import { pairPath, writePair } from '../../../src/features/admin/cli/tls/directory.ts';
+import { type Entry, withEtcdServers } from '../../../src/features/admin/cli/tls/inventory.ts';
 import {
   expiringAuthority,
   givenReplacements,
   issuedReplacements,
   type SelectionFlags,
-} from '../../../src/setup/tls/replacements.ts';
+} from '../../../src/features/admin/cli/tls/replacements.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'kornak-renewal-'));
 const day = (number: number): Date => new Date(Date.UTC(2030, 0, 1 + number));

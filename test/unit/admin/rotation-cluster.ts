@@ -9,14 +9,14 @@ import type { JsonRecord } from '../../../src/core/model/json-record.ts';
 import { KornakError } from '../../../src/errors/kornak-error.ts';
 import { type AdminContext, readMemberFiles } from '../../../src/features/admin/admin-member.ts';
 import { AdminService } from '../../../src/features/admin/admin-service.ts';
-import { isVerifierOf } from '../../../src/features/admin/roles/scram.ts';
+import { isVerifierOf } from '../../../src/postgres/sql/password-verifier.ts';
 import { ADMIN_ROUTES } from '../../../src/features/admin/routes.ts';
 import { readRotation } from '../../../src/features/admin/secrets/rotation-file.ts';
 import type { Query, SqlOptions } from '../../../src/features/feature.ts';
 import { HostedOperations } from '../../../src/features/host/feature-operations.ts';
 import { matchRoute } from '../../../src/features/host/routes.ts';
 import { SqlFailure } from '../../../src/postgres/sql/sql-connection.ts';
-import { rotate, type RotateFlags } from '../../../src/setup/secrets/rotate.ts';
+import { rotate, type RotateFlags } from '../../../src/features/admin/cli/secrets/rotate.ts';
 import { OperationsRig } from '../../support/operations-rig.ts';
 import { aSession } from '../ctl/a-session.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { checkPassword, isVerifierOf, scramVerifier } from '../../../src/features/admin/roles/scram.ts';
+import { checkPassword, isVerifierOf, scramVerifier } from '../../../src/postgres/sql/password-verifier.ts';
 import { withScalar } from '../../../src/features/admin/secrets/password-edits.ts';
-import { choosePasswords, rolesToRotate } from '../../../src/setup/secrets/new-passwords.ts';
+import { choosePasswords, rolesToRotate } from '../../../src/features/admin/secrets/new-passwords.ts';
 
 describe('replacing a password in YAML', () => {
   const replaced = (yaml: string): string | undefined => withScalar(yaml, ['role', 'password'], `н"е\\w`);

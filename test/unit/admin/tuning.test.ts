@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { integerFromText } from '../../../src/core/settings/quantity.ts';
 import { cgroupLimits, type Hardware } from '../../../src/features/admin/hardware.ts';
 import type { TuningFacts } from '../../../src/features/admin/status.ts';
-import { compareTuning, shareOfMachine } from '../../../src/setup/tune/compare.ts';
-import { proposeTuning, smallestHardware, type TuningInput } from '../../../src/setup/tune/propose.ts';
+import { compareTuning, shareOfMachine } from '../../../src/features/admin/tune/compare.ts';
+import { proposeTuning, smallestHardware, type TuningInput } from '../../../src/features/admin/tune/propose.ts';
 
 const GB = 1024 ** 3;
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { httpGet } from '../../../src/agent/http-peers.ts';
 import { peerAccessOf } from '../../../src/config/peer-access.ts';
-import { createAuthority, issueCertificate } from '../../../src/setup/tls/authority.ts';
+import { createAuthority, issueCertificate } from '../../../src/features/admin/tls/authority.ts';
 import { decodeOver } from '../config/written-config.ts';
 
 it.each([

@@ -7,7 +7,7 @@ import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import type { KnownMember } from '../../../src/features/alerts/ledger/ledger.ts';
 import { hasOtherClaim } from '../../../src/features/alerts/probe.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
-import type { BackupEntry, BackupStatus, RunRecord } from '../../../src/features/backup/status.ts';
+import type { BackupEntry, BackupStatus, RunRecord } from '../../../src/features/repository/status.ts';
 import type { MemberFacts } from '../../../src/features/health/facts/member-facts.ts';
 import { isServing } from '../../../src/features/health/snapshot.ts';
 import { keyOf, type Verdict } from '../../../src/features/health/verdict.ts';

@@ -1,6 +1,6 @@
 import { lsn } from '../../../src/core/model/lsn.ts';
-import type { Catalog } from '../../../src/features/backup/archive/coverage.ts';
-import type { Backup } from '../../../src/features/backup/pgbackrest/info.ts';
+import type { Catalog } from '../../../src/features/repository/coverage.ts';
+import type { Backup } from '../../../src/features/repository/pgbackrest/info.ts';
 import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
 
 export const SEGMENT_BYTES = 16n << 20n;

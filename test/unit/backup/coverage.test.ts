@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { lsn } from '../../../src/core/model/lsn.ts';
-import { coverageOf, segmentBytesOf } from '../../../src/features/backup/archive/coverage.ts';
+import { coverageOf, segmentBytesOf } from '../../../src/features/repository/coverage.ts';
 import { missingFiles } from '../../../src/features/backup/archive/fill.ts';
 import { slotTarget } from '../../../src/features/backup/archive/keep-wal.ts';
 import {

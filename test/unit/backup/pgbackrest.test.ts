@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { repositoriesOf, secondOf } from '../../../src/config/features/backup.ts';
 import { featureRefusals, featureSettingsOf } from '../../../src/config/features/feature-settings.ts';
 import { withoutSecrets } from '../../../src/core/settings/hidden-secrets.ts';
-import { configText, stanzaOf } from '../../../src/features/backup/pgbackrest/config.ts';
-import { problemFromOutput } from '../../../src/features/backup/pgbackrest/failure.ts';
-import { archivedFromJson, infoFromJson } from '../../../src/features/backup/pgbackrest/info.ts';
-import { fractionFromLine } from '../../../src/features/backup/pgbackrest/run.ts';
-import { storageConfig, versionNeededBy } from '../../../src/features/backup/pgbackrest/storage.ts';
+import { configText, stanzaOf } from '../../../src/features/repository/pgbackrest/config.ts';
+import { problemFromOutput } from '../../../src/features/repository/pgbackrest/failure.ts';
+import { archivedFromJson, infoFromJson } from '../../../src/features/repository/pgbackrest/info.ts';
+import { fractionFromLine } from '../../../src/features/repository/pgbackrest/run.ts';
+import { storageConfig, versionNeededBy } from '../../../src/features/repository/pgbackrest/storage.ts';
 
 const PLACE = { location: '/backups', stanza: 'demo' };
 

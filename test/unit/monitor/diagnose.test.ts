@@ -5,7 +5,7 @@ import { memberStatusFrom } from '../../../src/client/members/status.ts';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import type { Problem } from '../../../src/errors/problem.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
-import type { RunRecord } from '../../../src/features/backup/status.ts';
+import type { RunRecord } from '../../../src/features/repository/status.ts';
 import type { EndpointHealth } from '../../../src/features/health/etcd/etcd-health.ts';
 import type { Inspection } from '../../../src/features/health/facts/inspection.ts';
 import { type MemberSnapshot, OLDER, type Snapshot } from '../../../src/features/health/snapshot.ts';

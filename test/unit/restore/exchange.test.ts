@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import { applyMove, planExchange, revertMove } from '../../../src/features/restore/copy/exchange.ts';
+import { applyMove, planExchange, revertMove } from '../../../src/features/copies/exchange.ts';
 
 const PARTS = ['global', 'pg_wal', 'pg_tblspc/7/PG_15_1'];
 

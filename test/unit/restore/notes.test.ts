@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Host } from '../../../src/features/restore/host.ts';
+import type { Host } from '../../../src/features/copies/host.ts';
 import { replacementNotes } from '../../../src/features/restore/side-effects.ts';
 import { registrationWarning } from '../../../src/features/restore/source/registration.ts';
 import { member, view } from '../../support/core-builders.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { coverageOf } from '../../../src/features/backup/archive/coverage.ts';
-import type { BackupStatus } from '../../../src/features/backup/status.ts';
+import { coverageOf } from '../../../src/features/repository/coverage.ts';
+import type { BackupStatus } from '../../../src/features/repository/status.ts';
 import { catalogFrom } from '../../../src/features/restore/source/repository.ts';
 import { aBackup, aCatalog, segment } from '../backup/a-catalog.ts';
 

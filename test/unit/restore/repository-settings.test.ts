@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { locationOf } from '../../../src/config/features/backup-repository.ts';
-import { settingsFor } from '../../../src/features/restore/source/repository-settings.ts';
+import { settingsFor } from '../../../src/features/repository/settings.ts';
 
 const documentWith = (repository: object, more = {}) => ({ kornak: { backup: { repository, ...more } } });
 const S3 = { bucket: 'theirs', endpoint: 's3.example.com' };

@@ -9,7 +9,7 @@ import { keysFor } from '../../../src/core/layout/keys.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { OperationKind } from '../../../src/core/operations/kinds.ts';
 import { ClusterStop } from '../../../src/features/host/cluster-stop.ts';
-import type { Host } from '../../../src/features/restore/host.ts';
+import type { Host } from '../../../src/features/copies/host.ts';
 import { type Journal, readRecord, writeRecord } from '../../../src/features/restore/records.ts';
 import type { IncomingCopy } from '../../../src/features/restore/run/incoming-copy.ts';
 import { unblockOthers } from '../../../src/features/restore/run/operations.ts';

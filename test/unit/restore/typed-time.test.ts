@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseTypedTime } from '../../../src/features/restore/cli/typed-time.ts';
+import { parseTypedTime } from '../../../src/ctl/typed-time.ts';
 
 const NOW = new Date('2024-01-16T23:30:00Z');
 const parse = (text: string): string => parseTypedTime(text, NOW, 'Europe/Berlin');

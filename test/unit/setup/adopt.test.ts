@@ -13,7 +13,7 @@ import type { HostFacts } from '../../../src/setup/observe/facts.ts';
 import { moveStockActions } from '../../../src/setup/plan/install-steps.ts';
 import { hostSetup } from '../../../src/setup/render/host-setup.ts';
 import { PATHS } from '../../../src/setup/render/layout.ts';
-import { createAuthority } from '../../../src/setup/tls/authority.ts';
+import { createAuthority } from '../../../src/features/admin/tls/authority.ts';
 import { BARE, bareHosts, blueprintOf, refusalOf, specOf, titlesOf, withFacts } from './fixtures.ts';
 
 const DIR = '/var/lib/postgresql/15/main';

@@ -9,7 +9,7 @@ import type { Secrets } from '../../../src/setup/credentials/directory.ts';
 import { planAfterExpiry } from '../../../src/setup/plan/expired-certificates.ts';
 import type { Shell } from '../../../src/setup/remote/shell.ts';
 import { checkServed, chooseReplacement, type ReplaceCaOptions } from '../../../src/setup/replace-ca.ts';
-import { createAuthority } from '../../../src/setup/tls/authority.ts';
+import { createAuthority } from '../../../src/features/admin/tls/authority.ts';
 import { blueprintOf, planFor, running, specOf, titlesOf } from './fixtures.ts';
 
 const [now, dir, spec] = [new Date('2030-01-01'), '/ops/shop.secrets', specOf([1])];

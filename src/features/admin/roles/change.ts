@@ -7,7 +7,7 @@ import type { UserInfo } from '../status.ts';
 import { readCatalog, readContents, type RunSql, SQL_TIMEOUT_MS } from './catalog.ts';
 import { groupOf, planDatabase } from './plan-database.ts';
 import { grantsOf, otherMemberships, planDrop, planPassword, planUser, type UserSpec } from './plan-user.ts';
-import { saltOf } from './scram.ts';
+import { saltOf } from '../../../postgres/sql/password-verifier.ts';
 import type { SqlStep } from './steps.ts';
 
 export type AccessChange =

@@ -2,7 +2,7 @@
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { saltOf } from './scram.ts';
+import { saltOf } from '../../../postgres/sql/password-verifier.ts';
 
 export interface SqlStep {
   /** Undefined if any database will do. */

@@ -13,7 +13,7 @@ import { AGENT_ROLES } from '../agent-roles.ts';
 import { replaceFiles } from '../replace-files.ts';
 import type { RunSql } from '../roles/catalog.ts';
 import { runSteps } from '../roles/change.ts';
-import { checkPassword, isVerifierOf, scramVerifier } from '../roles/scram.ts';
+import { checkPassword, isVerifierOf, scramVerifier } from '../../../postgres/sql/password-verifier.ts';
 import { passwordClause } from '../roles/steps.ts';
 import type { RotationStatus } from '../status.ts';
 import { passwordEdits, type Passwords } from './password-edits.ts';

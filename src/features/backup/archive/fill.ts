@@ -15,10 +15,10 @@ import { problemOf } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
-import { IMPATIENT } from '../pgbackrest/catalog.ts';
-import { runPgBackRest } from '../pgbackrest/run.ts';
+import { IMPATIENT } from '../../repository/pgbackrest/catalog.ts';
+import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { putRecord, RECORD_VERSION, recordAt } from '../records.ts';
-import { type Catalog, WalPath } from './coverage.ts';
+import { type Catalog, WalPath } from '../../repository/coverage.ts';
 
 const PUSH_MS = 120_000;
 const ANSWER_MS = 55_000;

@@ -9,11 +9,11 @@ import { historyFromText, readHistory } from '../../../postgres/wal/history-file
 import { pause } from '../../../system/deadline.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
-import { IMPATIENT, readCatalog, readInfo } from '../pgbackrest/catalog.ts';
-import { runPgBackRest } from '../pgbackrest/run.ts';
+import { IMPATIENT, readCatalog, readInfo } from '../../repository/pgbackrest/catalog.ts';
+import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState } from '../records.ts';
-import type { BackupListing } from '../status.ts';
-import { type Catalog, type Coverage, coverageOf, WalPath } from './coverage.ts';
+import type { BackupListing } from '../../repository/status.ts';
+import { type Catalog, type Coverage, coverageOf, WalPath } from '../../repository/coverage.ts';
 import { fill, type Lacking, missingFiles } from './fill.ts';
 import { listingOf } from './listing.ts';
 

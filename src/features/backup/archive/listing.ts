@@ -1,6 +1,6 @@
-import type { Repository } from '../pgbackrest/repository.ts';
-import type { BackupListing } from '../status.ts';
-import { type Catalog, type Coverage, entryOf } from './coverage.ts';
+import type { Repository } from '../../repository/pgbackrest/repository.ts';
+import type { BackupListing } from '../../repository/status.ts';
+import { type Catalog, type Coverage, entryOf } from '../../repository/coverage.ts';
 
 export function listingOf(
   repository: Repository,

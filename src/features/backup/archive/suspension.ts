@@ -8,9 +8,9 @@ import type { Deadline } from '../../../system/deadline.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import { SUSPENDED } from '../member/pair-scripts.ts';
 import type { Setup } from '../member/setup.ts';
-import { IMPATIENT, readInfo } from '../pgbackrest/catalog.ts';
-import type { Repository } from '../pgbackrest/repository.ts';
-import { runPgBackRest } from '../pgbackrest/run.ts';
+import { IMPATIENT, readInfo } from '../../repository/pgbackrest/catalog.ts';
+import type { Repository } from '../../repository/pgbackrest/repository.ts';
+import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState } from '../records.ts';
 
 const WRITE_TEST = 'kornak-write-test';

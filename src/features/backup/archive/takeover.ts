@@ -7,10 +7,10 @@ import { pause, poll } from '../../../system/deadline.ts';
 import { isDefined } from '../../../system/is-defined.ts';
 import type { Setup } from '../member/setup.ts';
 import type { Service, Services } from '../operations/start.ts';
-import { readCatalog } from '../pgbackrest/catalog.ts';
+import { readCatalog } from '../../repository/pgbackrest/catalog.ts';
 import { putRecord, recordAt } from '../records.ts';
 import { inheritedTimeline } from '../../../core/model/cluster-switch.ts';
-import type { Takeover } from '../status.ts';
+import type { Takeover } from '../../repository/status.ts';
 
 const READ_MS = 45_000;
 const PROMOTION_MS = 10_000;

@@ -15,8 +15,8 @@ import {
   type ServerFacts,
 } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
-import { stanzaOf } from '../pgbackrest/config.ts';
-import { problemFromOutput } from '../pgbackrest/failure.ts';
+import { stanzaOf } from '../../repository/pgbackrest/config.ts';
+import { problemFromOutput } from '../../repository/pgbackrest/failure.ts';
 import { type Lacking, pushHeldFiles } from './fill.ts';
 import { inspect, type Inspection } from './inspect.ts';
 import { assertWritable, isSuspended, resumeArchiving, suspensionProblem } from './suspension.ts';

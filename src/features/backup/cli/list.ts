@@ -9,11 +9,13 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import { formatProblem, type Problem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../api.ts';
-import { gapToText } from '../archive/coverage.ts';
-import { forSecond } from '../second-texts.ts';
-import type { BackupListing } from '../status.ts';
+import { gapToText } from '../../repository/coverage.ts';
+import { forSecond } from '../../repository/second-texts.ts';
+import type { BackupListing } from '../../repository/status.ts';
 import { localReaders, type Readers } from './local-listing.ts';
-import { failureJson, leaderOf, reportingFailure, timeToText } from './shared.ts';
+import { failureJson, reportingFailure } from '../../../ctl/output/json-failure.ts';
+import { leaderOf } from './shared.ts';
+import { timeToText } from '../../../ctl/typed-time.ts';
 
 export interface ListFlags {
   readonly cluster?: string | undefined;

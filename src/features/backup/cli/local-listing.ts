@@ -20,14 +20,14 @@ import type { SystemAccount } from '../../../system/as-account.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { coverageOf } from '../archive/coverage.ts';
+import { coverageOf } from '../../repository/coverage.ts';
 import { listingOf } from '../archive/listing.ts';
 import { SECOND } from '../member/scripts.ts';
-import { readCatalog } from '../pgbackrest/catalog.ts';
-import { stanzaOf } from '../pgbackrest/config.ts';
-import { type Repository, writeRepository, writtenRepository } from '../pgbackrest/repository.ts';
-import { assertSupports, checkProgram, isAtLeast } from '../pgbackrest/run.ts';
-import type { BackupListing } from '../status.ts';
+import { readCatalog } from '../../repository/pgbackrest/catalog.ts';
+import { stanzaOf } from '../../repository/pgbackrest/config.ts';
+import { type Repository, writeRepository, writtenRepository } from '../../repository/pgbackrest/repository.ts';
+import { assertSupports, checkProgram, isAtLeast } from '../../repository/pgbackrest/run.ts';
+import type { BackupListing } from '../../repository/status.ts';
 
 interface Wanted {
   readonly cluster?: string | undefined;

@@ -9,8 +9,10 @@ import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../api.ts';
-import type { BackupResult, DrillResult, ExpireResult, VerifyResult } from '../status.ts';
-import { leaderOf, reportingFailure, timeToText } from './shared.ts';
+import type { BackupResult, DrillResult, ExpireResult, VerifyResult } from '../../repository/status.ts';
+import { leaderOf } from './shared.ts';
+import { reportingFailure } from '../../../ctl/output/json-failure.ts';
+import { timeToText } from '../../../ctl/typed-time.ts';
 
 export interface OperationFlags {
   readonly cluster?: string | undefined;

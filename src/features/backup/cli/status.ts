@@ -7,9 +7,11 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { formatProblem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../api.ts';
-import type { ArchiveStatus, BackupStatus, RunRecord } from '../status.ts';
+import type { ArchiveStatus, BackupStatus, RunRecord } from '../../repository/status.ts';
 import { rangeLines } from './list.ts';
-import { leaderOf, reportingFailure, timeToText } from './shared.ts';
+import { leaderOf } from './shared.ts';
+import { reportingFailure } from '../../../ctl/output/json-failure.ts';
+import { timeToText } from '../../../ctl/typed-time.ts';
 
 export function status(cluster: string | undefined, isJson: boolean, session: Session): Promise<number> {
   return reportingFailure(session.terminal, isJson, async () => {

@@ -4,7 +4,7 @@ import { isNeverLeader } from '../../../core/model/tags.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { HeldKey } from '../../feature.ts';
-import { gapToText } from '../archive/coverage.ts';
+import { gapToText } from '../../repository/coverage.ts';
 import { currentBackup } from '../archive/listing.ts';
 import { isSuspended } from '../archive/suspension.ts';
 import type { Watcher } from '../archive/watcher.ts';

@@ -2,7 +2,7 @@
 import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
 import { type BackupSettings, heldWalBytes } from '../../../config/features/backup.ts';
 import { shellQuote } from '../../../system/shell-quote.ts';
-import { assignments, configArguments, configFiles, type Repository } from '../pgbackrest/repository.ts';
+import { assignments, configArguments, configFiles, type Repository } from '../../repository/pgbackrest/repository.ts';
 
 export type Place = Pick<Repository, 'program' | 'dir' | 'stanza' | 'env'>;
 

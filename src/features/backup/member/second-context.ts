@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { type BackupSettings, secondOf } from '../../../config/features/backup.ts';
 import type { FeatureContext, FeatureKeys } from '../../feature.ts';
-import { aboutSecond, withSecondHint } from '../second-texts.ts';
+import { aboutSecond, withSecondHint } from '../../repository/second-texts.ts';
 import { SECOND } from './scripts.ts';
 
 export function secondKeys(keys: FeatureKeys, applies: (key: string) => boolean = () => true): FeatureKeys {

@@ -6,8 +6,8 @@ import { LSN_ZERO, type Lsn, lsnFromText } from '../../../core/model/lsn.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { LocalMember } from '../../feature.ts';
-import { WalPath } from '../archive/coverage.ts';
-import type { ArchiveStatus } from '../status.ts';
+import { WalPath } from '../../repository/coverage.ts';
+import type { ArchiveStatus } from '../../repository/status.ts';
 
 export interface ServerFacts {
   readonly systemId: string;

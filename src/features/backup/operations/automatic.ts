@@ -1,6 +1,6 @@
 // The runs that nobody asks for: schedules, the first backup, a backup after a gap, and an expiry that had to wait.
 import { runIfDue } from '../../schedule.ts';
-import type { Coverage } from '../archive/coverage.ts';
+import type { Coverage } from '../../repository/coverage.ts';
 import { isSuspended, needsFullBackup } from '../archive/suspension.ts';
 import { takeBackup } from './backup.ts';
 import { reasonForBackup } from './choices.ts';

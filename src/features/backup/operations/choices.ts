@@ -1,9 +1,9 @@
 // The decisions of backups and expiry. Pure.
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import type { Coverage } from '../archive/coverage.ts';
+import type { Coverage } from '../../repository/coverage.ts';
 import { currentBackup } from '../archive/listing.ts';
-import type { BackupEntry, BackupType } from '../status.ts';
+import type { BackupEntry, BackupType } from '../../repository/status.ts';
 
 export interface Standby {
   readonly name: string;

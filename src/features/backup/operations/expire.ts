@@ -6,9 +6,9 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { logFailure, problemOf } from '../../host/problem-of.ts';
 import type { BackupContext } from '../member/setup.ts';
-import { checkProgram, isAtLeast, runPgBackRest } from '../pgbackrest/run.ts';
+import { checkProgram, isAtLeast, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState, type RepositoryState } from '../records.ts';
-import type { ExpireResult } from '../status.ts';
+import type { ExpireResult } from '../../repository/status.ts';
 import { expiryRefusal, retentionArguments } from './choices.ts';
 import type { Operation, Service } from './start.ts';
 

@@ -2,7 +2,7 @@
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { logFailure, problemOf } from '../../host/problem-of.ts';
 import { changeState, type RepositoryState } from '../records.ts';
-import type { RunRecord } from '../status.ts';
+import type { RunRecord } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
 
 /** The work fills this in as it proceeds, so that a failure is recorded with it too. */

@@ -14,20 +14,20 @@ import { type SqlPlace, withConnection } from '../../../postgres/sql/sql-connect
 import { type Deadline, isOver, remainingMs } from '../../../system/deadline.ts';
 import { lastLines } from '../../../system/run-program.ts';
 import { ensureDirectory, exists } from '../../../system/write-file.ts';
-import { CopyServer } from '../../restore/copy/copy-server.ts';
+import { CopyServer } from '../../copies/copy-server.ts';
 import { TablespaceAtRisk, unlockTablespaces } from '../../restore/copy/late-tablespaces.ts';
-import { parked } from '../../restore/copy/places.ts';
+import { parked } from '../../copies/places.ts';
 import { prepareCopy } from '../../restore/copy/prepare.ts';
 import { assertCanServe, openWithLibraries, promote } from '../../restore/copy/promote.ts';
 import { ServerExited } from '../../restore/copy/recover.ts';
 import { failureIn, showsDamage, wasStopped } from '../../restore/copy/recovery-log.ts';
-import { type Host, hostOf, postgresProgram } from '../../restore/host.ts';
+import { type Host, hostOf, postgresProgram } from '../../copies/host.ts';
 import type { CopyState } from '../../restore/records.ts';
-import { WalPath } from '../archive/coverage.ts';
-import { freeBytes, RESERVE_BYTES } from '../disk-watch.ts';
+import { WalPath } from '../../repository/coverage.ts';
+import { freeBytes, RESERVE_BYTES } from '../../copies/disk-watch.ts';
 import type { Setup } from '../member/setup.ts';
-import { runAttached } from '../pgbackrest/run.ts';
-import type { DrillFacts } from '../status.ts';
+import { runAttached } from '../../repository/pgbackrest/run.ts';
+import type { DrillFacts } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
 
 export interface DrillPlan {

@@ -11,8 +11,8 @@ import { atMost, type Deadline, poll, within } from '../../../system/deadline.ts
 import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { BACKUP_API } from '../api.ts';
 import type { Setup } from '../member/setup.ts';
-import { configFiles } from '../pgbackrest/repository.ts';
-import { runAttached, withoutOverrides } from '../pgbackrest/run.ts';
+import { configFiles } from '../../repository/pgbackrest/repository.ts';
+import { runAttached, withoutOverrides } from '../../repository/pgbackrest/run.ts';
 import type { Operation } from './start.ts';
 
 /** What a replica needs to reach the primary's pgBackRest. */

@@ -16,7 +16,7 @@ import { type Deadline, pause, poll } from '../../../system/deadline.ts';
 import type { Watcher } from '../archive/watcher.ts';
 import type { BackupContext, Setup } from '../member/setup.ts';
 import { recordAt } from '../records.ts';
-import { withSecondHint } from '../second-texts.ts';
+import { withSecondHint } from '../../repository/second-texts.ts';
 
 export interface Service {
   readonly setup: Setup;

@@ -1,9 +1,9 @@
 // Checks every file in the repository against its checksum, and the archive for gaps.
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { coverageOf, gapToText } from '../archive/coverage.ts';
-import { runPgBackRest } from '../pgbackrest/run.ts';
-import type { VerifyResult } from '../status.ts';
+import { coverageOf, gapToText } from '../../repository/coverage.ts';
+import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
+import type { VerifyResult } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
 import { recorded } from './recorded.ts';
 

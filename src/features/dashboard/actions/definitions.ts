@@ -32,7 +32,7 @@ import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import type { Warning } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../../backup/api.ts';
-import type { BackupType } from '../../backup/status.ts';
+import type { BackupType } from '../../repository/status.ts';
 import { planSignal, runSignal } from '../../monitor/sessions/signal.ts';
 import { shownProblem } from '../failure.ts';
 import type { Action, ConfigDocument, Overview, Plan } from '../protocol.ts';

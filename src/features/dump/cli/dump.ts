@@ -12,7 +12,7 @@ import type { Session } from '../../../ctl/session.ts';
 import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { withJsonFailure } from '../../backup/cli/shared.ts';
+import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { DUMP_API } from '../api.ts';
 import { checkedRestore, type DumpRestoreRequest, usageError } from '../request.ts';
 import type { Dump } from '../status.ts';

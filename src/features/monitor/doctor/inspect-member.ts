@@ -25,7 +25,7 @@ import { unmanagedPrimaries } from '../../health/facts/unmanaged-primaries.ts';
 import { inspectVirtualIp } from '../../health/facts/virtual-ip.ts';
 import { thresholdsIn } from '../../health/thresholds.ts';
 import { jsonRows, selectRow } from '../../query.ts';
-import { INSPECT_LABEL, parked } from '../../restore/copy/places.ts';
+import { INSPECT_LABEL, parked } from '../../copies/places.ts';
 import { ownUnit } from '../logs/journal.ts';
 import { hasSetupEtcd, otherServices, servicePlaces } from './other-services.ts';
 

@@ -3,7 +3,7 @@ import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { isTooManyConnections } from '../../../postgres/sql/sql-connection.ts';
 import type { LocalMember, Query } from '../../feature.ts';
-import { PROBE_NAME } from '../../probe/schema.ts';
+import { PROBE_NAME } from '../../../config/features/probe.ts';
 import { DEFAULT_LIMIT, QUERY_SORTS, TABLE_SORTS } from '../choices.ts';
 import { ARCHIVER, RECEIVER, REPLICATION, SLOTS, WAL_END } from '../../health/facts/postgres-facts.ts';
 import type { StatsQuery } from '../requests.ts';

@@ -3,7 +3,7 @@ import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import type { Session } from '../../../ctl/session.ts';
-import { withJsonFailure } from '../../backup/cli/shared.ts';
+import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { runLines } from '../report.ts';
 import { requestRun } from '../request.ts';
 import { failuresOf, type ProbeRun } from '../status.ts';

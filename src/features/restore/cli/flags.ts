@@ -1,7 +1,7 @@
 // Turns the flags of `kornakctl restore` into a request.
 import { resolve } from 'node:path';
 import { checkedRequest, type RestoreRequest, type Target, usageError } from '../request.ts';
-import { parseTypedTime } from './typed-time.ts';
+import { parseTypedTime } from '../../../ctl/typed-time.ts';
 
 export interface RestoreFlags {
   readonly toTime?: string;

@@ -8,12 +8,12 @@ import type { Session } from '../../../ctl/session.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { withJsonFailure } from '../../backup/cli/shared.ts';
+import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { RESTORE_API } from '../api.ts';
 import type { RestoreRequest } from '../request.ts';
 import { INSPECTION } from '../status.ts';
 import { memberToRestoreOn, memberWithRecord } from './choose-member.ts';
-import { confirmPlan, print } from './confirm.ts';
+import { confirmPlan, print } from '../../../ctl/confirm-plan.ts';
 import { actionOf, requestOf, type RestoreFlags } from './flags.ts';
 import { inspectionLines, outcomeLines, planLines, undoLines } from './texts.ts';
 

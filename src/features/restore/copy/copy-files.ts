@@ -9,10 +9,10 @@ import { confNamesOf } from '../../../postgres/options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, runProgram } from '../../../system/run-program.ts';
 import { ensureDirectory, exists, replaceIfChanged, syncAll } from '../../../system/write-file.ts';
-import { BULK_MS, type Host, hasSucceeded, readAsPostgres, within } from '../host.ts';
+import { BULK_MS, type Host, hasSucceeded, readAsPostgres, within } from '../../copies/host.ts';
 import type { CatalogBackup, Tablespace } from '../plan/catalog.ts';
 import type { BackupSource } from '../source/source.ts';
-import { parked, parkedTablespace, walHomeOf } from './places.ts';
+import { parked, parkedTablespace, walHomeOf } from '../../copies/places.ts';
 import { withStallWatch } from './stall-watch.ts';
 
 const AUTO_CONF = 'postgresql.auto.conf';

@@ -7,7 +7,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { ownRestoreCommand } from '../source/repository.ts';
 import { copyCommand } from '../source/wal-directory.ts';
 import type { LastSwitch, LeaderPosition } from '../status.ts';
-import type { CopyServer } from './copy-server.ts';
+import type { CopyServer } from '../../copies/copy-server.ts';
 import { isPromoted } from './promote.ts';
 import { recover, type Recovery } from './recover.ts';
 

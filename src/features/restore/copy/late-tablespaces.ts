@@ -9,9 +9,9 @@ import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { segmentName } from '../../../postgres/wal/wal-segments.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { copyOwned, ensureDirectory, exists, syncDirectory, writeFileIfChanged } from '../../../system/write-file.ts';
-import { hasSucceeded, postgresProgram, runAsPostgres } from '../host.ts';
-import type { CopyServer, WalLayout } from './copy-server.ts';
-import { linksIn } from './places.ts';
+import { hasSucceeded, postgresProgram, runAsPostgres } from '../../copies/host.ts';
+import type { CopyServer, WalLayout } from '../../copies/copy-server.ts';
+import { linksIn } from '../../copies/places.ts';
 import type { TablespaceCreation } from './recovery-log.ts';
 
 /** In the copy. It has the masked segments, and an empty file `SEGMENT.OFFSET.BYTES` with the original of each mask. */

@@ -8,10 +8,10 @@ import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { WalPath } from '../../backup/archive/coverage.ts';
-import { withDiskWatch } from '../../backup/disk-watch.ts';
+import { WalPath } from '../../repository/coverage.ts';
+import { withDiskWatch } from '../../copies/disk-watch.ts';
 import { RESTORE_API } from '../api.ts';
-import type { Host } from '../host.ts';
+import type { Host } from '../../copies/host.ts';
 import type { Tablespace } from '../plan/catalog.ts';
 import { assertSameSystem, type Survey, survey } from '../plan/survey.ts';
 import type { CopyState, Extracted } from '../records.ts';
@@ -20,10 +20,10 @@ import { registeredWithSource } from '../source/registration.ts';
 import { withLocalFallback } from '../source/wal-directory.ts';
 import { assertVersion, hostForCopy } from '../versions.ts';
 import { extractCopy } from './copy-files.ts';
-import { CopyServer } from './copy-server.ts';
+import { CopyServer } from '../../copies/copy-server.ts';
 import { recoverKeptData } from './kept-data.ts';
 import { unlockTablespaces } from './late-tablespaces.ts';
-import { parked, parkedTablespace, removeParked, walHomeOf } from './places.ts';
+import { parked, parkedTablespace, removeParked, walHomeOf } from '../../copies/places.ts';
 import { recover, type Recovery, TargetMissed } from './recover.ts';
 
 export interface Preparation {

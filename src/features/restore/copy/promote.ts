@@ -9,14 +9,14 @@ import { putPlaceholders } from '../../../postgres/wal/placeholders.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { removeFile } from '../../../system/write-file.ts';
-import { configuredParameter, within } from '../host.ts';
-import type { CopyServer } from './copy-server.ts';
+import { configuredParameter, within } from '../../copies/host.ts';
+import type { CopyServer } from '../../copies/copy-server.ts';
 import { unlinkDroppedTablespaces, unlockTablespaces } from './late-tablespaces.ts';
-import { spoolIn } from './places.ts';
+import { spoolIn } from '../../copies/places.ts';
 import { stateOf } from './recover.ts';
 import { failureIn } from './recovery-log.ts';
 import { resetRoles } from './roles.ts';
-import { librariesFor, memberSetting, originLimitName, type Parameters } from './server-settings.ts';
+import { librariesFor, memberSetting, originLimitName, type Parameters } from '../../copies/server-settings.ts';
 
 const POLL_MS = 25;
 const OPEN_MS = 3_600_000;

@@ -10,13 +10,13 @@ import { removeIdlePlaceholders } from '../../../postgres/wal/placeholders.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
-import { BULK_MS, within } from '../host.ts';
+import { BULK_MS, within } from '../../copies/host.ts';
 import type { Tablespace } from '../plan/catalog.ts';
 import { type Target, targetText } from '../request.ts';
-import type { CopyServer } from './copy-server.ts';
+import type { CopyServer } from '../../copies/copy-server.ts';
 import { createTablespace, lockTablespaces, withMaskedSegments } from './late-tablespaces.ts';
 import { failureIn, isTargetMissed, needsLibraries, stopPointIn, tablespaceCreationIn } from './recovery-log.ts';
-import { librariesFor, type Parameters } from './server-settings.ts';
+import { librariesFor, type Parameters } from '../../copies/server-settings.ts';
 
 export interface Recovery {
   readonly target: Target;

@@ -5,8 +5,8 @@ import { roleStatements } from '../../../postgres/bootstrap/create-roles.ts';
 import type { Login } from '../../../postgres/options.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { isVerifierOf } from '../../admin/roles/scram.ts';
-import type { CopyServer } from './copy-server.ts';
+import { isVerifierOf } from '../../../postgres/sql/password-verifier.ts';
+import type { CopyServer } from '../../copies/copy-server.ts';
 
 /** Event triggers would run users' code, or need a library that is not loaded. Extensions must not record a password. */
 const UNOBSERVED = [

@@ -4,7 +4,7 @@ import { lsn, type Lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.t
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { historyFileName } from '../../../postgres/wal/history-file.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { WalPath } from '../../backup/archive/coverage.ts';
+import { WalPath } from '../../repository/coverage.ts';
 import { type Target, targetText, utcText } from '../request.ts';
 import { type Catalog, type CatalogBackup, timelineOfSegment } from './catalog.ts';
 

@@ -3,7 +3,7 @@ import type { HistoryEntry } from '../../../core/model/cluster.ts';
 import { type Lsn, lsnToText } from '../../../core/model/lsn.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { WalPath } from '../../backup/archive/coverage.ts';
+import { WalPath } from '../../repository/coverage.ts';
 import { utcText } from '../request.ts';
 import { type Catalog, timelineOfSegment } from './catalog.ts';
 

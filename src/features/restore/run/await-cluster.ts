@@ -7,7 +7,7 @@ import type { TaskProgress } from '../../../core/model/task.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { BULK_MS, type Host, readView, within } from '../host.ts';
+import { BULK_MS, type Host, readView, within } from '../../copies/host.ts';
 
 const STARTING = 'starting the primary';
 const POLL_MS = 50;

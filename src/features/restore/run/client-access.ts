@@ -2,7 +2,7 @@
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { requestRun } from '../../probe/request.ts';
 import type { ProbeRun } from '../../probe/status.ts';
-import { type Host, readView } from '../host.ts';
+import { type Host, readView } from '../../copies/host.ts';
 import type { RestoreOutcome } from '../status.ts';
 
 export class ClientAccess {

@@ -1,11 +1,11 @@
 // What a restore does with PostgreSQL on the copy that is to become the cluster's data.
 import type { NewData } from '../../../core/stop/writes.ts';
 import { adoptConfiguration } from '../copy/copy-files.ts';
-import { CopyServer } from '../copy/copy-server.ts';
-import { parked } from '../copy/places.ts';
+import { CopyServer } from '../../copies/copy-server.ts';
+import { parked } from '../../copies/places.ts';
 import { discardCopy, type Preparation, prepareCopy, serverOn } from '../copy/prepare.ts';
 import { assertCanServe, finishInterruptedPromotion, isPromoted, promote } from '../copy/promote.ts';
-import type { Host } from '../host.ts';
+import type { Host } from '../../copies/host.ts';
 import type { CopyState } from '../records.ts';
 import {
   DETACH_SUBSCRIPTIONS,

@@ -8,7 +8,7 @@ import { reasonOf } from '../../../postgres/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import { discardCopy } from '../copy/prepare.ts';
-import { type Host, readView } from '../host.ts';
+import { type Host, readView } from '../../copies/host.ts';
 import { type Journal, readRecord, writeRecord } from '../records.ts';
 import { type RestoreRequest, targetText } from '../request.ts';
 import type { LastSwitch, RestoreOutcome, RestoreStatus } from '../status.ts';

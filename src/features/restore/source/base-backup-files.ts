@@ -8,7 +8,7 @@ import { linksOf } from '../../../postgres/data/linked-directories.ts';
 import { sizeUpTo } from '../../../postgres/data/relocate.ts';
 import { programFailure } from '../../../system/run-program.ts';
 import { exists, readIfPresent } from '../../../system/write-file.ts';
-import { hasSucceeded, type Host, runAsPostgres } from '../host.ts';
+import { hasSucceeded, type Host, runAsPostgres } from '../../copies/host.ts';
 import type { CatalogBackup, Tablespace } from '../plan/catalog.ts';
 
 const ARCHIVE = /^(base|pg_wal|\d+)\.tar(\.gz|\.zst|\.lz4)?$/;

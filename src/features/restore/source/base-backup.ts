@@ -7,7 +7,7 @@ import { segmentsOf } from '../../../postgres/wal/wal-segments.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure } from '../../../system/run-program.ts';
 import { exists } from '../../../system/write-file.ts';
-import { configuredParameter, hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../host.ts';
+import { configuredParameter, hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../copies/host.ts';
 import { type Catalog, type CatalogBackup, timelineOfSegment } from '../plan/catalog.ts';
 import { baseBackupTablespaces, describeBaseBackup, tarArguments, tarFilesIn } from './base-backup-files.ts';
 import type { BackupSource, Destination } from './source.ts';

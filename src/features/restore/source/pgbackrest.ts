@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { writerMark } from '../../../postgres/clone/copy-programs.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { commandQuote } from '../../../system/shell-quote.ts';
-import { assignments, configArguments, type Repository } from '../../backup/pgbackrest/repository.ts';
-import { fractionFromLine, isAtLeast, runPgBackRest } from '../../backup/pgbackrest/run.ts';
+import { assignments, configArguments, type Repository } from '../../repository/pgbackrest/repository.ts';
+import { fractionFromLine, isAtLeast, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import type { Destination } from './source.ts';
 
 /** Links in the data directory, such as pg_wal, become directories. The caller removes the recovery settings that pgBackRest writes. */

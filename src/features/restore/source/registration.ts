@@ -2,7 +2,7 @@
 import { RecordUnavailable } from '../../../client/record/record-store.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
-import { type Host, QUEUE_MS } from '../host.ts';
+import { type Host, QUEUE_MS } from '../../copies/host.ts';
 import type { RestoreRequest } from '../request.ts';
 
 /** The other cluster whose repository is read, if any. */

@@ -11,20 +11,19 @@ import type { Problem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { commandQuote } from '../../../system/shell-quote.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
-import { BACKUP_API } from '../../backup/api.ts';
-import { type Catalog as RepositoryCatalog, segmentBytesOf } from '../../backup/archive/coverage.ts';
-import { readBackup, readCatalog, readInfo } from '../../backup/pgbackrest/catalog.ts';
-import { stanzaOf } from '../../backup/pgbackrest/config.ts';
-import type { Backup, StanzaInfo } from '../../backup/pgbackrest/info.ts';
-import { type Repository, writeRepository } from '../../backup/pgbackrest/repository.ts';
-import { assertSupports, checkProgram } from '../../backup/pgbackrest/run.ts';
-import type { ArchiveGap, BackupStatus } from '../../backup/status.ts';
-import { spoolIn } from '../copy/places.ts';
-import { BULK_MS, type Host, within } from '../host.ts';
+import { type Catalog as RepositoryCatalog, segmentBytesOf } from '../../repository/coverage.ts';
+import { readBackup, readCatalog, readInfo } from '../../repository/pgbackrest/catalog.ts';
+import { stanzaOf } from '../../repository/pgbackrest/config.ts';
+import type { Backup, StanzaInfo } from '../../repository/pgbackrest/info.ts';
+import { type Repository, writeRepository } from '../../repository/pgbackrest/repository.ts';
+import { assertSupports, checkProgram } from '../../repository/pgbackrest/run.ts';
+import { type ArchiveGap, type BackupStatus, STATUS_ENDPOINT } from '../../repository/status.ts';
+import { spoolIn } from '../../copies/places.ts';
+import { BULK_MS, type Host, within } from '../../copies/host.ts';
 import { type Catalog, timelineOfSegment } from '../plan/catalog.ts';
 import type { RestoreRequest } from '../request.ts';
 import { restoreCommandFor, restoreFiles } from './pgbackrest.ts';
-import { settingsFor } from './repository-settings.ts';
+import { settingsFor } from '../../repository/settings.ts';
 import type { BackupSource } from './source.ts';
 import { type Chain, chainScript, chooseSystem, combinedSource, withTimelinesOf } from './two-repositories.ts';
 
@@ -217,7 +216,7 @@ function descriptionOf({ settings, cluster }: Wanted): string {
 /** As far as the backup feature on this member knows. A restore must not depend on its answer. */
 async function backupStatus({ context }: Host): Promise<BackupStatus | undefined> {
   const self = context.cluster().view?.members.find(({ name }) => name === context.name);
-  const call = { ...BACKUP_API.status, budgetMs: STATUS_MS };
+  const call = { ...STATUS_ENDPOINT, budgetMs: STATUS_MS };
   return self && (await callFeature(context, self, call).catch(() => undefined));
 }
 

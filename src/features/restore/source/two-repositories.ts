@@ -1,7 +1,7 @@
 // Reads two repositories as one: a restore starts from a backup in either, and takes each WAL file from whichever has it.
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { Backup, StanzaInfo } from '../../backup/pgbackrest/info.ts';
+import type { Backup, StanzaInfo } from '../../repository/pgbackrest/info.ts';
 import type { Catalog, CatalogBackup } from '../plan/catalog.ts';
 import type { RestoreRequest } from '../request.ts';
 import type { BackupSource } from './source.ts';

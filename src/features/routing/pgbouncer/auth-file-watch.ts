@@ -1,6 +1,6 @@
 // PgBouncer rereads its auth_file by itself, and keeps its connections. A wrong password in it would show only an hour later.
 import { stat } from 'node:fs/promises';
-import { PROBE_NAME } from '../../probe/schema.ts';
+import { PROBE_NAME } from '../../../config/features/probe.ts';
 import type { AdminConsole } from './console.ts';
 
 const INTERVAL_MS = 3_000;

@@ -1,5 +1,5 @@
 // The role and function with which PgBouncer looks up passwords.
-import { scramVerifier } from '../../admin/roles/scram.ts';
+import { scramVerifier } from '../../../postgres/sql/password-verifier.ts';
 
 /** The name of both the role and its schema. */
 export const AUTH_USER = 'kornak_pgbouncer';

@@ -8,16 +8,10 @@ import { confNamesOf } from '../../../postgres/options.ts';
 import { programFailure } from '../../../system/run-program.ts';
 import { ensureDirectory, exists, writeFileIfChanged } from '../../../system/write-file.ts';
 import { adoptConfiguration } from '../../restore/copy/copy-files.ts';
-import { applyMove } from '../../restore/copy/exchange.ts';
-import {
-  beforeUpgradeLabel,
-  linksIn,
-  parked,
-  parkedTablespace,
-  versionDirectoryIn,
-} from '../../restore/copy/places.ts';
-import type { Parameters } from '../../restore/copy/server-settings.ts';
-import { hasSucceeded, type Host, readAsPostgres, runAsPostgres } from '../../restore/host.ts';
+import { applyMove } from '../../copies/exchange.ts';
+import { beforeUpgradeLabel, linksIn, parked, parkedTablespace, versionDirectoryIn } from '../../copies/places.ts';
+import type { Parameters } from '../../copies/server-settings.ts';
+import { hasSucceeded, type Host, readAsPostgres, runAsPostgres } from '../../copies/host.ts';
 import type { Journal, Site } from '../journal.ts';
 import { stepFailure } from './programs.ts';
 import { closeWorkshop } from './workshop.ts';

@@ -8,8 +8,8 @@ import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { lastLines, type ProgramResult } from '../../../system/run-program.ts';
 import { copyOwned, ensureDirectory, exists, writeFileIfChanged } from '../../../system/write-file.ts';
-import type { Parameters } from '../../restore/copy/server-settings.ts';
-import { hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../restore/host.ts';
+import type { Parameters } from '../../copies/server-settings.ts';
+import { hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../copies/host.ts';
 import { type Hosts, withMemberLogin } from './programs.ts';
 import { NO_ARCHIVE, PORT, type Workshop } from './workshop.ts';
 

@@ -10,8 +10,8 @@ import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, type ProgramResult } from '../../../system/run-program.ts';
 import { isSafeBinDir } from '../../../system/upgrade-file.ts';
 import { exists } from '../../../system/write-file.ts';
-import { type CopyControl, readControl } from '../../restore/copy/copy-server.ts';
-import { BULK_MS, hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../restore/host.ts';
+import { type CopyControl, readControl } from '../../copies/copy-server.ts';
+import { BULK_MS, hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../copies/host.ts';
 import type { Site } from '../journal.ts';
 
 /** One member, with the programs of each version. */

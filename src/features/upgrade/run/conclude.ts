@@ -7,7 +7,7 @@ import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Host, QUEUE_MS, readView } from '../../restore/host.ts';
+import { type Host, QUEUE_MS, readView } from '../../copies/host.ts';
 import { assertPrimary } from '../check/survey.ts';
 import { controlOf } from '../data/programs.ts';
 import { readJournal } from '../journal.ts';

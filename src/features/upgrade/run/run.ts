@@ -14,7 +14,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { logFailure, problemOf } from '../../host/problem-of.ts';
-import { type Host, readView } from '../../restore/host.ts';
+import { type Host, readView } from '../../copies/host.ts';
 import { ROUTING_API } from '../../routing/api.ts';
 import { needsLinkedReplica, originLimit } from '../check/review.ts';
 import { assertPrimary, hasBackups, type Survey } from '../check/survey.ts';

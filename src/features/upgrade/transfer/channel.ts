@@ -6,7 +6,7 @@ import { deflateRaw, inflateRaw } from 'node:zlib';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Host, within } from '../../restore/host.ts';
+import { type Host, within } from '../../copies/host.ts';
 
 const CIPHER = 'aes-256-gcm';
 const [NONCE_BYTES, TAG_BYTES] = [12, 16];

@@ -5,7 +5,7 @@ import { chown, mkdir, readdir, stat, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { allEnded } from '../../../system/all-ended.ts';
 import type { FileOwner } from '../../../system/write-file.ts';
-import { linksIn } from '../../restore/copy/places.ts';
+import { linksIn } from '../../copies/places.ts';
 import { placesOf } from '../data/directories.ts';
 import type { Site } from '../journal.ts';
 import { transferFailure } from './channel.ts';

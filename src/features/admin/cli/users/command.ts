@@ -1,0 +1,70 @@
+import { type Command, Option } from 'commander';
+import { type CommandDefinition, withSession } from '../../../../ctl/command-definition.ts';
+import { formatOption, jsonOption } from '../../../../ctl/shared-options.ts';
+import { addPlanOptions } from '../../../../ctl/plan-options.ts';
+import type { CreateFlags, ListFlags, PasswordFlags, UserFlags } from './users.ts';
+
+const load = () => import('./users.ts');
+
+function inCluster(command: Command): Command {
+  return command.option('--cluster <name>', 'the cluster; the default is the configured scope');
+}
+
+function withPassword(command: Command): Command {
+  return command
+    .option('--password-file <file>', 'read the password from this file instead of prompting')
+    .addOption(new Option('--password-stdin', 'read the password from standard input').conflicts('passwordFile'));
+}
+
+export const databaseCommand: CommandDefinition = (program, parts) => {
+  const database = program.command('database').description('Manage databases');
+  addPlanOptions(inCluster(database.command('create <name>')))
+    .description('Create a database with an owner, a read-write and a read-only role')
+    .action(
+      withSession(program, parts, async (session, name: string, flags: UserFlags) =>
+        (await load()).createDatabase(name, flags, session),
+      ),
+    );
+};
+
+export const userCommand: CommandDefinition = (program, parts) => {
+  const user = program.command('user').description('Manage PostgreSQL users');
+  addPlanOptions(withPassword(inCluster(user.command('create <name>'))))
+    .description('Create a user, or give an existing one access to another database')
+    .option('--database <name>', 'give access to this database')
+    .addOption(
+      new Option('--access <level>', 'the kind of access; the default is read-write').choices([
+        'owner',
+        'read-write',
+        'read-only',
+        'connect',
+      ]),
+    )
+    .option('--replication', 'allow replication connections')
+    .action(
+      withSession(program, parts, async (session, name: string, flags: CreateFlags) => {
+        if (flags.access !== undefined && flags.database === undefined)
+          program.error('error: --access needs --database', { exitCode: 2 });
+        return (await load()).createUser(name, flags, session);
+      }),
+    );
+  inCluster(user.command('list'))
+    .description('List users and their rights')
+    .addOption(formatOption())
+    .addOption(jsonOption())
+    .action(withSession(program, parts, async (session, flags: ListFlags) => (await load()).listUsers(flags, session)));
+  addPlanOptions(withPassword(inCluster(user.command('password <name>'))))
+    .description("Change a user's password")
+    .action(
+      withSession(program, parts, async (session, name: string, flags: PasswordFlags) =>
+        (await load()).setPassword(name, flags, session),
+      ),
+    );
+  addPlanOptions(inCluster(user.command('drop <name>')))
+    .description('Drop a user that owns no objects')
+    .action(
+      withSession(program, parts, async (session, name: string, flags: UserFlags) =>
+        (await load()).dropUser(name, flags, session),
+      ),
+    );
+};

@@ -1,0 +1,160 @@
+// kornakctl user and database. The leader plans and runs the SQL; this side reads the password and turns it into a verifier.
+import { secretFromText } from '../../../../config/sources/secret-files.ts';
+import { oneLine } from '../../../../core/layout/one-line.ts';
+import type { Member } from '../../../../core/model/cluster.ts';
+import { namedCluster, readExisting } from '../../../../client/read-cluster.ts';
+import type { Format } from '../../../../ctl/output/format.ts';
+import { type Cell, cell, printedRows } from '../../../../ctl/output/print-rows.ts';
+import type { Session } from '../../../../ctl/session.ts';
+import { ADMIN_ERRORS } from '../../../../errors/features/admin.ts';
+import { ADMIN_API } from '../../api.ts';
+import type { AccessChange } from '../../roles/change.ts';
+import type { Access } from '../../roles/plan-user.ts';
+import { scramVerifier } from '../../../../postgres/sql/password-verifier.ts';
+import { checkName } from '../../roles/steps.ts';
+import type { UserInfo } from '../../status.ts';
+import { Refusal } from '../../../../system/refusal.ts';
+import {
+  ctlOn,
+  getAdmin,
+  isConfirmed,
+  leaderOf,
+  localChannel,
+  postAdmin,
+  reach,
+  remoteChannel,
+  type SecretChannel,
+} from '../admin-client.ts';
+import type { PlanFlags } from '../../../../ctl/plan-options.ts';
+
+export interface UserFlags extends PlanFlags {
+  readonly cluster?: string;
+}
+
+export interface PasswordFlags extends UserFlags {
+  readonly passwordFile?: string;
+  readonly passwordStdin?: boolean;
+}
+
+export interface CreateFlags extends PasswordFlags {
+  readonly database?: string;
+  readonly access?: Access;
+  readonly replication?: boolean;
+}
+
+export interface ListFlags {
+  readonly cluster?: string;
+  readonly format: Format;
+}
+
+export async function createDatabase(name: string, flags: UserFlags, session: Session): Promise<number> {
+  return run({ kind: 'create-database', name }, openChannel(session, await findLeader(flags, session)), flags, session);
+}
+
+export async function dropUser(name: string, flags: UserFlags, session: Session): Promise<number> {
+  return run({ kind: 'drop-user', name }, openChannel(session, await findLeader(flags, session)), flags, session);
+}
+
+export async function createUser(name: string, flags: CreateFlags, session: Session): Promise<number> {
+  checkName(name);
+  const { database, access = 'read-write', replication: isReplication } = flags;
+  const change = {
+    kind: 'create-user',
+    name,
+    isReplication,
+    grant: database === undefined ? undefined : { database, access },
+  } as const;
+  const leader = await findLeader(flags, session);
+  const existing = await findUser(name, leader, session);
+  if (existing !== undefined && passwordSource(flags) === undefined)
+    return run(change, openChannel(session, leader), flags, session);
+  const channel = await secretChannel(leader, 'create', session);
+  const verifier = scramVerifier(await readPassword(name, flags, session), existing?.salt);
+  return run({ ...change, verifier }, channel, flags, session);
+}
+
+export async function setPassword(name: string, flags: PasswordFlags, session: Session): Promise<number> {
+  const leader = await findLeader(flags, session);
+  const existing = await findUser(name, leader, session);
+  if (existing === undefined) throw new Refusal(ADMIN_ERRORS.noUser({ name: oneLine(name) }));
+  const channel = await secretChannel(leader, 'password', session);
+  const password = await readPassword(name, flags, session);
+  // The stored salt shows whether the password is the same. A new password gets a new salt.
+  const change = { kind: 'set-password', name, verifier: scramVerifier(password, existing.salt) } as const;
+  const { plan } = await channel(ADMIN_API.access, { change });
+  return run(plan.length === 0 ? change : { ...change, verifier: scramVerifier(password) }, channel, flags, session);
+}
+
+export async function listUsers(flags: ListFlags, session: Session): Promise<number> {
+  const users = await getAdmin(session, await findLeader(flags, session), ADMIN_API.users);
+  const list = (texts: readonly string[], data: unknown = texts): Cell => ({ ...cell(texts.join(', ')), data });
+  const rows = users.map(({ name, attributes, grants, memberOf, password }) => [
+    cell(name),
+    list(attributes),
+    list(
+      grants.map(({ database, access }) => `${database}: ${access}`),
+      grants,
+    ),
+    list(memberOf),
+    cell(password),
+  ]);
+  const columns = ['User', 'Attributes', 'Access', 'Member of', 'Password'].map((title) => ({ title }));
+  session.terminal.out(
+    printedRows(flags.format, { columns, names: ['user', 'attributes', 'access', 'member_of', 'password'], rows }),
+  );
+  return 0;
+}
+
+async function run(change: AccessChange, send: SecretChannel, flags: UserFlags, session: Session): Promise<number> {
+  const { terminal } = session;
+  const { plan } = await send(ADMIN_API.access, { change });
+  if (plan.length === 0) {
+    terminal.out(
+      change.kind === 'drop-user' ? `Not changed: there is no user "${oneLine(change.name)}"` : 'Not changed',
+    );
+    return 0;
+  }
+  for (const line of plan) terminal.out(oneLine(line));
+  if (!(await isConfirmed(flags, change.kind.replace('-', ' '), session))) return 0;
+  await send(ADMIN_API.access, { change, confirmed: plan });
+  terminal.out('Success');
+  return 0;
+}
+
+async function findLeader(flags: Pick<UserFlags, 'cluster'>, session: Session): Promise<Member> {
+  const cluster = namedCluster(flags.cluster, session);
+  return leaderOf(cluster, (await readExisting(cluster, session)).view);
+}
+
+async function findUser(name: string, leader: Member, session: Session): Promise<UserInfo | undefined> {
+  return (await getAdmin(session, leader, ADMIN_API.users)).find((user) => user.name === name);
+}
+
+/** For requests without secrets. */
+function openChannel(session: Session, leader: Member): SecretChannel {
+  return (call, body) => postAdmin(session, leader, call, body);
+}
+
+async function secretChannel(leader: Member, verb: string, session: Session): Promise<SecretChannel> {
+  const reached = await reach(session, leader);
+  const channel = remoteChannel(session, reached) ?? (await localChannel(session, reached));
+  if (channel !== undefined) return channel;
+  throw new Refusal(
+    ADMIN_ERRORS.runOnLeader({ name: leader.name, command: `${ctlOn(reached.status)} user ${verb} …` }),
+  );
+}
+
+function passwordSource({ passwordFile, passwordStdin }: PasswordFlags): string | undefined {
+  return passwordStdin === true ? '-' : passwordFile;
+}
+
+async function readPassword(name: string, flags: PasswordFlags, { terminal }: Session): Promise<string> {
+  const source = passwordSource(flags);
+  // The confirmation cannot be read from standard input after the password.
+  const isAnswerable = source !== '-' || flags.force === true || flags.dryRun === true;
+  if (source !== undefined && isAnswerable) return secretFromText(await terminal.read(source));
+  if (source !== undefined) throw new Refusal(ADMIN_ERRORS.stdinNeedsForce());
+  const password = await terminal.askSecret(`Password for ${oneLine(name)}`);
+  if (password === (await terminal.askSecret('Enter it again'))) return password;
+  throw new Refusal(ADMIN_ERRORS.invalidPassword({ reason: 'the two entries differ' }));
+}
