@@ -14,6 +14,7 @@ import { measureClusters } from './cost/clusters.ts';
 import { measureDashboard } from './cost/dashboard.ts';
 import { measureIdle } from './cost/idle.ts';
 import { measureList } from './cost/list.ts';
+import { measureMemory } from './cost/memory.ts';
 import { measureMonitoring } from './cost/monitoring.ts';
 import { measureProbe } from './cost/probe.ts';
 import { measureRest } from './cost/rest.ts';
@@ -39,6 +40,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- list     [--peer patroni] [--runs N]
        npm run bench -- monitoring [--seconds S]
        npm run bench -- probe    [--seconds S] [--baseline CHECKOUT]
+       npm run bench -- memory   [--seconds S] [--baseline CHECKOUT]
        npm run bench -- clusters [--seconds S] [--sizes 1,10,50]
        npm run bench -- dashboard [--seconds S]
        npm run bench -- outage   [--runs N] [--seconds S]
@@ -182,6 +184,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   list: () => measureList({ products: products(), runs, journal, say }),
   monitoring: () => measureMonitoring({ seconds, journal, say }),
   probe: () => measureProbe({ seconds, journal, say }, values.baseline),
+  memory: () => measureMemory({ seconds, journal, say }, values.baseline),
   clusters: () => measureClusters({ seconds, sizes: sizes([1, 10, 50]), journal, say }),
   dashboard: () => measureDashboard({ seconds, journal, say }),
   outage: async () => {

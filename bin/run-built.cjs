@@ -27,7 +27,7 @@ async function run(program, args) {
     const script = nodePath.join(root, `dist/bundle/${command === 'list' ? 'list' : 'cli'}.cjs`);
     if (existsSync(script)) return require('./run-script.cjs').runScript(script, command, args);
   }
-  const bundle = nodePath.join(root, `dist/bundle/${program}.js`);
+  const bundle = nodePath.join(root, `dist/bundle/${nodePath.basename(program)}.js`);
   const { main } = await import(
     pathToFileURL(existsSync(bundle) ? bundle : nodePath.join(root, `dist/${program}/main.js`)).href
   );
@@ -37,6 +37,7 @@ async function run(program, args) {
 /** Exits with the program's exit code, even if it left handles open. */
 async function runBuilt(program, args) {
   const main = `dist/${program}/main.js`;
+  if (program !== 'cli' && program !== 'demo') require('./small-process.cjs');
   const problem = buildProblem(root) ?? (existsSync(nodePath.join(root, main)) ? undefined : `${main} is missing`);
   if (problem !== undefined) {
     console.error(`${problem}. Run this first: npm --prefix ${root} run build`);

@@ -7,7 +7,7 @@ import { build } from 'esbuild';
 
 const require = createRequire(import.meta.url);
 
-const SERVICES = ['agent', 'features', 'router'];
+const SERVICES = { agent: 'agent', 'features-main': 'features', router: 'router', gate: 'router/gate' };
 /** The libraries that every start of a program loads. All others stay in node_modules. */
 const SERVICE_LIBRARIES = ['croner', 'yaml', 'zod'];
 const CLI_LIBRARIES = ['@bomb.sh/tab', 'commander', 'croner', 'picocolors', 'yaml'];
@@ -30,6 +30,35 @@ const deferBuiltins = {
   },
 };
 
+/** An ES import of a module of Node.js loads everything that it exports on demand, such as all of fetch for node:http. */
+const requireBuiltins = {
+  name: 'require-builtins',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^node:(crypto|fs|http|net|tls|util)$/ }, ({ path, namespace }) =>
+      namespace === 'required' ? { path, external: true } : { path, namespace: 'required' },
+    );
+    bundler.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({
+      contents: `module.exports = require('${path}');`,
+    }));
+  },
+};
+
+/** Half of zod is translations of its messages. */
+const englishZod = {
+  name: 'english-zod',
+  setup(bundler) {
+    bundler.onLoad({ filter: /zod\/v4\/locales\/index\.js$/ }, () => ({
+      contents: "export { default as en } from './en.js';",
+    }));
+  },
+};
+
+/** V8 keeps an ASCII source in half the memory. esbuild escapes everything but comments and regular expressions. */
+function asAscii({ path, text }) {
+  const escape = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return { path, text: text.replaceAll(/[\u0080-\uFFFF]/g, escape) };
+}
+
 function optionsFor(root, libraries) {
   const { dependencies, optionalDependencies } = require(join(root, 'package.json'));
   const external = Object.keys({ ...dependencies, ...optionalDependencies }).filter((it) => !libraries.includes(it));
@@ -39,18 +68,19 @@ function optionsFor(root, libraries) {
 function services(root, outdir) {
   return build({
     ...optionsFor(root, SERVICE_LIBRARIES),
-    entryPoints: Object.fromEntries(SERVICES.map((name) => [name, `dist/${name}/main.js`])),
+    entryPoints: Object.fromEntries(Object.entries(SERVICES).map(([name, dir]) => [name, `dist/${dir}/main.js`])),
     outdir,
     splitting: true,
     format: 'esm',
+    plugins: [requireBuiltins, englishZod],
     // yaml is CommonJS and requires modules of Node.js.
     banner: { js: `import nodeModule from 'node:module';\nconst require = nodeModule.createRequire(import.meta.url);` },
   });
 }
 
 /** Each file is one function expression, which bin/run-script.cjs compiles and calls. Node.js 20 can cache bytecode only for such a script. */
-async function cli(root, outdir) {
-  const result = await build({
+function cli(root, outdir) {
+  return build({
     ...optionsFor(root, CLI_LIBRARIES),
     entryPoints: { cli: 'dist/cli/main.js', list: 'dist/cli/list-main.js' },
     outdir,
@@ -62,9 +92,12 @@ async function cli(root, outdir) {
     footer: { js: 'return module.exports;\n})' },
     plugins: [deferBuiltins],
   });
-  // ASCII is faster to read. esbuild escapes everything but comments and regular expressions.
-  const escape = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return result.outputFiles.map(({ path, text }) => ({ path, text: text.replaceAll(/[\u0080-\uFFFF]/g, escape) }));
+}
+
+/** Agents of every release start the feature host at this path, also after the package has been replaced. */
+function featureHost(outdir) {
+  const text = "import '../../bin/small-process.cjs';\nawait import('./features-main.js');\n";
+  return { path: join(outdir, 'features.js'), text };
 }
 
 function licenses(root, outdir) {
@@ -80,8 +113,12 @@ function licenses(root, outdir) {
 
 export async function bundle(root) {
   const outdir = join(root, 'dist/bundle');
-  const [{ outputFiles }, cliFiles] = await Promise.all([services(root, outdir), cli(root, outdir)]);
-  const files = [...outputFiles, ...cliFiles, licenses(root, outdir)];
+  const results = await Promise.all([services(root, outdir), cli(root, outdir)]);
+  const files = [
+    ...results.flatMap(({ outputFiles }) => outputFiles.map(asAscii)),
+    featureHost(outdir),
+    licenses(root, outdir),
+  ];
   mkdirSync(outdir, { recursive: true });
   for (const { path, text } of files) {
     if (existsSync(path) && readFileSync(path, 'utf8') === text) continue;

@@ -83,7 +83,10 @@ export class InstalledNode {
     await mkdir(join(this.disk, 'services'));
     for (const unit of services) {
       const name = unit.replace(/\.service$/, '');
-      await writeFile(join(this.disk, 'services', `${name}.sh`), serviceScript(name, readUnit(this.disk, unit)));
+      await writeFile(
+        join(this.disk, 'services', `${name}.sh`),
+        serviceScript(name, readUnit(this.disk, unit, checkout)),
+      );
     }
   }
 

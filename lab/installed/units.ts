@@ -1,14 +1,13 @@
 // Turns systemd units into shell scripts, for machines without systemd. Sandboxing, cgroups and readiness are left out.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PACKAGE_ROOT } from '../../src/local/paths.ts';
 
 const DIRECTORIES = { StateDirectory: '/var/lib', RuntimeDirectory: '/run', LogsDirectory: '/var/log' };
 
 /** The unit from a host's rendered files under `root`, or else from the package, followed by its drop-ins. */
-export function readUnit(root: string, unit: string): string {
+export function readUnit(root: string, unit: string, checkout: string): string {
   const rendered = join(root, 'etc/systemd/system', unit);
-  const main = existsSync(rendered) ? rendered : join(PACKAGE_ROOT, 'packaging/systemd', unit);
+  const main = existsSync(rendered) ? rendered : join(checkout, 'packaging/systemd', unit);
   const dropIns = existsSync(`${rendered}.d`) ? readdirSync(`${rendered}.d`).toSorted() : [];
   const files = [main, ...dropIns.map((name) => join(`${rendered}.d`, name))];
   return files.map((file) => readFileSync(file, 'utf8')).join('\n');

@@ -9,6 +9,9 @@ const AFFECTS_TOOLS =
   /^(LC_|LANGUAGE$|KUBERNETES_|PG_(MALLOC|GRANDPARENT)_|PG(HOST|PORT|DATA|USER|PASS|SERVICE|OPTIONS|APPNAME|SSL|REQUIRE|GSS|KRB|CONNECT|CHANNEL|TARGET|LOADBALANCE|CLIENT|SYSCONF))/;
 const LOGIN_VARIABLES = /^(HOME|USER|LOGNAME|MAIL|XDG_RUNTIME_DIR)$/;
 
+/** For our own Node.js processes. With a fixed threshold, glibc returns large blocks to the system when they are freed. */
+export const SMALL_MALLOC = { MALLOC_MMAP_THRESHOLD_: '131000' } as const;
+
 /** The environment of a user's program: the agent's own, without the agent's settings. */
 export function userEnvironment(own: Environment, runAs: SystemAccount | undefined): NodeJS.ProcessEnv {
   const env = without(own, AGENT_ONLY);

@@ -12,6 +12,7 @@ import type {
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
+import { SMALL_MALLOC } from '../../system/child-environment.ts';
 
 export interface HostLimits {
   /** A host that does not acknowledge a message within this time is killed. */
@@ -58,7 +59,7 @@ export class HostProcess {
       detached: true,
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       serialization: 'advanced',
-      env,
+      env: { ...SMALL_MALLOC, ...env },
     });
     this.#child.on('error', (error) => this.#end(reasonOf(error)));
     this.#child.on('exit', (code, signal) => this.#end(this.#exitReason(code, signal)));

@@ -1,7 +1,7 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Duplex, Readable, Writable } from 'node:stream';
 import type { CancelTimer, Clock } from '../../ports/clock.ts';
-import { toolEnvironment } from '../../system/child-environment.ts';
+import { SMALL_MALLOC, toolEnvironment } from '../../system/child-environment.ts';
 import { spawned } from '../../system/spawned.ts';
 import {
   type DirectoryFacts,
@@ -138,6 +138,7 @@ export class DiskHelper {
     this.#serialAwaits = 0;
     const env = {
       ...toolEnvironment(process.env, undefined),
+      ...SMALL_MALLOC,
       UV_THREADPOOL_SIZE: THREADS,
       NODE_OPTIONS: '',
       SERIAL_CHANNEL: 'on',
