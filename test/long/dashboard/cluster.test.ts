@@ -147,7 +147,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard of a real cluster'
     await page.getByText('<b>orders</b>').waitFor();
     await page.getByRole('button', { name: 'Locks' }).click();
     await page.getByText('No session waits for a lock').waitFor();
-    await page.locator('section', { hasText: 'Transactions per second' }).getByText(leader.name).waitFor();
+    await page.locator('section', { hasText: 'Transactions per second' }).getByText(leader.name).first().waitFor();
 
     const received = (await Promise.all(responses)).join('\n');
     expect(received).toContain('kornak.dashboard.users');

@@ -1,0 +1,29 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expect, test } from 'vitest';
+import { SMALL_MALLOC } from '../../src/system/child-environment.ts';
+
+const root = resolve(import.meta.dirname, '../..');
+
+function evaluated(code, env = {}) {
+  const args = ['--require=./bin/small-process.cjs', '--print', code];
+  return execFileSync(process.execPath, args, { cwd: root, env, encoding: 'utf8' }).trim();
+}
+
+test("children inherit the user's malloc threshold, but not that of the units", () => {
+  const inherited = (value) =>
+    evaluated("child_process.execSync('echo $MALLOC_MMAP_THRESHOLD_').toString()", { MALLOC_MMAP_THRESHOLD_: value });
+  for (const name of ['kornak', 'kornak-router', 'kornak-gate']) {
+    const unit = readFileSync(join(root, `packaging/systemd/${name}.service`), 'utf8');
+    expect(/MALLOC_MMAP_THRESHOLD_=(\d+)/.exec(unit)?.[1]).toBe(SMALL_MALLOC.MALLOC_MMAP_THRESHOLD_);
+  }
+  expect(inherited(SMALL_MALLOC.MALLOC_MMAP_THRESHOLD_)).toBe('');
+  expect(inherited('1048576')).toBe('1048576');
+});
+
+test('the young generation does not grow with what a program keeps', () => {
+  const mib = evaluated(`globalThis.kept = Array.from({ length: 1e6 }, (_, n) => ({ n }));
+    String(v8.getHeapSpaceStatistics().find((it) => it.space_name === 'new_space').space_size / 2 ** 20)`);
+  expect(Number(mib)).toBeLessThanOrEqual(8);
+});
