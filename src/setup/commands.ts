@@ -3,6 +3,7 @@ import type { CommandDefinition } from '../ctl/command-definition.ts';
 import type { InitOptions } from './adopt/init.ts';
 import type { ApplyOptions } from './plan-and-apply.ts';
 import { addPlanOptions } from '../ctl/plan-options.ts';
+import { addRecover } from './recover/command.ts';
 import type { ReplaceCaOptions } from './replace-ca.ts';
 import type { UpdateOptions } from './update/update.ts';
 
@@ -88,6 +89,7 @@ const setupCommand: CommandDefinition = (program, { terminal, done }) => {
       done(await apply({ ...flags, file }, terminal));
     });
   addReplaceCa(setup, { terminal, done });
+  addRecover(setup, { terminal, done });
   withUpdateOptions(setup.command('update <file>'))
     .description('Install new versions of the programs, one host at a time')
     .action(async (file: string, flags: UpdateOptions) => {

@@ -34,13 +34,18 @@ const ENDPOINTS = z.object({
 
 export type Endpoints = z.infer<typeof ENDPOINTS>;
 
+/** Undefined if the text is damaged or has another version. */
+export function parseEndpoints(text: string): Endpoints | undefined {
+  return ENDPOINTS.safeParse(recordFromJson(text)).data;
+}
+
 /** Undefined if this machine has no such file for `cluster`. Throws Refusal if the file cannot be used. */
 export async function readEndpoints(cluster: string, path = ENDPOINTS_FILE): Promise<Endpoints | undefined> {
   const text = await readIfPresent(path).catch((error: NodeJS.ErrnoException) => {
     throw new Refusal(CONNECT_ERRORS.unreadableEndpoints({ path, reason: error.code ?? error.message }));
   });
   if (text === undefined) return undefined;
-  const { data } = ENDPOINTS.safeParse(recordFromJson(text));
+  const data = parseEndpoints(text);
   if (data === undefined)
     throw new Refusal(CONNECT_ERRORS.unreadableEndpoints({ path, reason: 'it is damaged or from a newer release' }));
   return data.cluster === cluster ? data : undefined;

@@ -63,6 +63,15 @@ export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | 
   return { ...plan, why: [plan.why, ...damaged].join('; ') };
 }
 
+/** The way out if etcd cannot be repaired. Setup can have put etcd on hosts that the caller cannot see. */
+export function lostEtcdAdvice(isKnownFromSetup: boolean): string {
+  const command = '"kornakctl setup recover", naming any lost machines with --lost';
+  const action = isKnownFromSetup
+    ? `run ${command}`
+    : `follow docs/incidents/disasters.md; if setup installed etcd, run ${command}`;
+  return `If most of etcd's machines or their data are lost for good, ${action}.`;
+}
+
 function inElectionOrder(candidates: readonly Candidate[], view: ClusterView | undefined): readonly Candidate[] {
   const ranked = candidates.map((each) => ({
     ...each,

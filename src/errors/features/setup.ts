@@ -223,7 +223,7 @@ export const SETUP_ERRORS = {
   etcdWithoutQuorum: defineError({
     code: 'KN0831',
     message: 'etcd has no quorum, so its members cannot be changed',
-    hint: 'start kornak-etcd.service on a majority of the current members; if their data is lost, restore etcd from a snapshot',
+    hint: 'start kornak-etcd.service on a majority of the current members; if they or their data are lost, run "kornakctl setup recover"',
   }),
   unknownEtcdMember: defineError({
     code: 'KN0832',

@@ -69,6 +69,9 @@ const EXECUTORS: Executors = {
   },
   stop: (runner, { unit }) => runner.change(stopScript(unit), undefined, unit),
   suspend: (runner, { unit }) => runner.change(SERVICES.stop(unit), cluster.STOP_MS, unit),
+  runScript: (runner, { script, timeoutMs }) => runner.change(script, timeoutMs),
+  waitScript: (runner, { script, timeoutMs, unit }) =>
+    runner.until(timeoutMs, () => runner.try(script).then(({ isOk, why }) => (isOk ? undefined : why)), unit),
   waitEtcd,
   waitMember: cluster.waitMember,
   joinEtcd: (runner, { peers, orCreate }) => joinEtcd(runner, peers, orCreate),

@@ -121,7 +121,7 @@ export const PORTS = { api: 8008, etcdClient: 2379, etcdPeer: 2380 } as const;
 /** The roles that the agent uses. */
 export const SYSTEM_ROLES = { superuser: 'postgres', replication: 'replicator', rewind: 'rewinder' } as const;
 
-export function hostsWith(role: Role, hosts: readonly Host[]): readonly Host[] {
+export function hostsWith<Each extends Host>(role: Role, hosts: readonly Each[]): readonly Each[] {
   return hosts.filter(({ roles }) => roles.includes(role));
 }
 

@@ -2,6 +2,7 @@
 import { splitHostPort } from '../../config/values/address.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { type ClusterSpec, type Host, isSameHost } from '../cluster-file/cluster-spec.ts';
+import { isFencedBy } from '../recover/fence.ts';
 import type { Shell, ShellResult } from '../remote/shell.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { UNITS } from '../render/layout.ts';
@@ -12,7 +13,7 @@ const PROBE_MS = 60_000;
 
 export type ProbeResult = HostProbe | Exclude<ShellResult, { readonly kind: 'exited' }>;
 
-/** The ports of other hosts that `source` needs. Our own firewall lets a new host in only later, so those are skipped. */
+/** The ports of other hosts that `source` needs. Our own firewall and fence let a new host in only later, so those are skipped. */
 export function neededPorts(source: Host, hosts: readonly ObservedHost[], spec: ClusterSpec): HostProbe['blocked'] {
   const isClient = source.roles.includes('database') || source.roles.includes('proxy');
   const needed = [
@@ -23,7 +24,7 @@ export function neededPorts(source: Host, hosts: readonly ObservedHost[], spec: 
     isSameHost(known, source) && source.roles.every((role) => known.roles.includes(role));
   const existing = (spec.existingEtcd?.hosts ?? []).flatMap((endpoint) => splitHostPort(endpoint) ?? []);
   const own = hosts
-    .filter((target) => !isSameHost(target, source))
+    .filter((target) => !isSameHost(target, source) && !isFencedBy(target, source))
     .filter(({ facts }) => !isRunning(facts, UNITS.firewall) || facts.manifest?.hosts.some(hasRoles))
     .flatMap((target) =>
       portsOf(target, spec)

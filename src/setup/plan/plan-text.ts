@@ -9,6 +9,7 @@ import { unifiedDiff } from '../../client/unified-diff.ts';
 import { ADOPT_TITLES } from '../adopt/steps.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { sha256 } from '../observe/host-facts.ts';
+import { RECOVER_TITLES } from '../recover/steps.ts';
 import { stateDirOf, UNITS } from '../render/layout.ts';
 import { UPDATE_TITLES } from '../update/steps.ts';
 import type { Action, FileChange, Plan, Step } from './step.ts';
@@ -16,6 +17,7 @@ import type { Action, FileChange, Plan, Step } from './step.ts';
 type Titles = { readonly [Kind in Action['kind']]: (step: Step & { readonly kind: Kind }) => string };
 
 const TITLES: Titles = {
+  ...RECOVER_TITLES,
   ...UPDATE_TITLES,
   ...ADOPT_TITLES,
   install: ({ packages, packageFile }) =>

@@ -3,6 +3,7 @@ import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { AdoptAction } from '../adopt/steps.ts';
 import type { Host, UserSpec } from '../cluster-file/cluster-spec.ts';
 import type { ExistingFile } from '../observe/facts.ts';
+import type { RecoverAction } from '../recover/steps.ts';
 import type { Unit } from '../render/layout.ts';
 import type { ManagedFile } from '../render/managed-file.ts';
 import type { UpdateAction } from '../update/steps.ts';
@@ -16,6 +17,7 @@ export interface FileChange {
 }
 
 export type Action =
+  | RecoverAction
   | UpdateAction
   | AdoptAction
   | { readonly kind: 'install'; readonly packages: readonly string[]; readonly packageFile: string | undefined }

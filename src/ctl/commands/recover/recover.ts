@@ -2,7 +2,12 @@
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { positionToText } from '../../../core/model/lsn.ts';
-import { planRecovery, type RecoveryFacts, type RecoveryPlan } from '../../../core/explain/recovery-plan.ts';
+import {
+  lostEtcdAdvice,
+  planRecovery,
+  type RecoveryFacts,
+  type RecoveryPlan,
+} from '../../../core/explain/recovery-plan.ts';
 import { namedCluster, tryRead, noSuchCluster } from '../../../client/read-cluster.ts';
 import { prettyTable } from '../../output/pretty-table.ts';
 import { type RecoveryAnswer, gatherAll } from './recovery-facts.ts';
@@ -96,7 +101,7 @@ function commandFor(
 }
 
 function lines(found: Found): readonly string[] {
-  const { plan, view, etcdError, command, failsafeLeader } = found;
+  const { plan, view, etcdError, failsafeLeader } = found;
   const { winner, fallback } = plan;
   const isPrimary = found.facts.some(({ name, server }) => name === winner && server === 'primary');
   return [
@@ -116,10 +121,13 @@ function lines(found: Found): readonly string[] {
     ...(plan.missing === undefined ? [] : [`Missing: ${plan.missing}.`]),
     ...(fallback === undefined ? [] : [`Candidate with possible data loss: ${fallback.name} (${fallback.price}).`]),
     ...(isPrimary ? [] : decisionLines(found)),
-    ...(command === undefined
-      ? ['There is no command to run.']
-      : [`To promote ${winner ?? fallback?.name ?? ''} now, run: ${command}`]),
+    lastLine(found),
   ];
+}
+
+function lastLine({ plan: { winner, fallback }, command, etcdError }: Found): string {
+  if (command !== undefined) return `To promote ${winner ?? fallback?.name ?? ''} now, run: ${command}`;
+  return etcdError === undefined ? 'There is no command to run.' : lostEtcdAdvice(false);
 }
 
 function table({ cluster, facts }: Found): string {

@@ -5,6 +5,7 @@ import { sizeText } from '../../../core/model/units.ts';
 import { shellCommand } from '../../../system/shell-quote.ts';
 import { type Conditions, lostMachine, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
 import { type EndpointHealth, type EtcdHealth, quotaUsed } from '../etcd/etcd-health.ts';
+import { lostEtcdAdvice } from '../../../core/explain/recovery-plan.ts';
 import { bySetup, etcdUnit, logsCommand, slowFix, startUnit } from '../fixes.ts';
 import { isServing, type Snapshot } from '../snapshot.ts';
 import { hostOf, membersAt } from '../topology.ts';
@@ -184,7 +185,7 @@ function outage(snapshot: Snapshot): Symptom {
         .map(({ name }) => `${name} has not reported a problem with etcd`),
       primary === undefined ? 'no primary has answered' : `${primary} is still the primary`,
     ],
-    fix: 'Start the etcd members that are down, or repair the network to them. Do not restart the primary or its agent meanwhile.',
+    fix: `Start the etcd members that are down, or repair the network to them. Do not restart the primary or its agent meanwhile. ${lostEtcdAdvice(snapshot.hasSetupEtcd === true)}`,
     commands: reviveCommands(endpoints, etcdUnit(snapshot)),
   };
 }

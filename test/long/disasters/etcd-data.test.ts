@@ -1,0 +1,66 @@
+// etcd's data is lost on every machine while a client writes. The tests build on each other.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Machine } from '../../../lab/machines/machine.ts';
+import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { type Client, installCluster, type SetupLab } from '../../support/setup-lab.ts';
+import { expectAllRows, machineWithRole } from './lost-machines.ts';
+import { runSection } from './page.ts';
+
+describe.skipIf(machinesMissing())("the loss of etcd's data", { timeout: 600_000 }, () => {
+  let lab: SetupLab;
+  let client: Client;
+  let behind: Machine;
+
+  beforeAll(async () => {
+    ({ lab, client } = await installCluster());
+    await client.startWriting();
+  });
+  afterAll(() => lab.remove());
+
+  const onAll = (script: string): Promise<readonly string[]> =>
+    Promise.all([1, 2, 3].map((node) => lab.node(node).run(script)));
+
+  it('does not let empty members form a new etcd', async () => {
+    behind = await machineWithRole(lab, 'Replica');
+    await behind.run('kornakctl edit-config --force -p work_mem=13MB; systemctl stop kornak');
+    await expect.poll(() => client.onPort(5000).sql('SHOW work_mem'), { timeout: 30_000 }).toBe('13MB');
+    await client.acknowledges();
+    await onAll('systemctl kill --signal=KILL kornak-etcd || :; systemctl stop kornak-etcd');
+    await lab.node(1).run('cd /var/lib/kornak-etcd/data/member; shred -n 1 -s 64K snap/db wal/*.wal');
+    for (const node of [2, 3]) {
+      const script = 'rm -r /var/lib/kornak-etcd/data; systemctl start kornak-etcd; systemctl is-active kornak-etcd';
+      expect((await lab.node(node).try(script)).stdout).toBe('inactive\n');
+    }
+  });
+
+  it('refuses while a machine that is named as lost answers', async () => {
+    expect((await lab.operator.try('kornakctl setup recover cluster.yml --force --lost pg2')).stderr).toContain(
+      'KN2604',
+    );
+  });
+
+  it('starts no agent after an interrupted run and a power cut', async () => {
+    await lab.operator.run(`kornakctl setup recover cluster.yml --force >log 2>&1 &
+      until grep -q '^\\[.*create a new etcd' log; do kill -0 $! || { cat log; exit 1; }; sleep 0.1; done; kill -KILL $!`);
+    await lab.node(1).cut();
+    await lab.node(1).boot();
+    expect(await onAll('systemctl is-active kornak || :')).not.toContain('active');
+    expect.soft((await lab.operator.try('kornakctl setup apply cluster.yml --force')).stderr).toContain('KN2612');
+  });
+
+  it('continues from the node with the most WAL, with its settings', async () => {
+    await runSection(lab.room, "etcd's data is lost");
+    await expectAllRows(client);
+    expect((await machineWithRole(lab, 'Leader')).name).not.toBe(behind.name);
+    expect(await lab.etcdMembers(1)).toEqual(['pg1', 'pg2', 'pg3']);
+    expect(await behind.run('kornakctl show-config')).toContain('work_mem: 13MB');
+  });
+
+  it('then fails over, and replaces one machine', async () => {
+    await (await machineWithRole(lab, 'Leader')).wipe();
+    await client.acknowledges();
+    await runSection(lab.room, 'One machine is lost');
+    await expectAllRows(client);
+    expect(await lab.members(1)).toHaveLength(3);
+  });
+});
