@@ -1,11 +1,14 @@
 // PostgreSQL parameters that must be equal on all members, or that the agent depends on. Only the dynamic configuration sets them,
 // within limits. Most are passed on the command line, where nothing can override them.
+import { versionFacts } from '../model/major-versions.ts';
 import { booleanFromWord } from './boolean-word.ts';
 import { integerFromText } from './quantity.ts';
 
 export interface ControlledParameter {
   readonly name: string;
   readonly fallback: string;
+  /** Replaces `fallback` where the major version is known. */
+  readonly fallbackFor?: (major: number) => string;
   /** What is accepted, for messages. */
   readonly accepted: string;
   /** The text for PostgreSQL, or undefined if the value is invalid. */
@@ -56,7 +59,7 @@ export const COMMAND_LINE_PARAMETERS: readonly ControlledParameter[] = [
   wholeNumber('max_connections', 100, 25),
   wholeNumber('max_wal_senders', 10, 3),
   wholeNumber('max_prepared_transactions', 0, 0),
-  wholeNumber('max_locks_per_transaction', 64, 32),
+  { ...wholeNumber('max_locks_per_transaction', 64, 32), fallbackFor: (major) => String(versionFacts(major).locks) },
   onOrOff('track_commit_timestamp', 'off'),
   wholeNumber('max_replication_slots', 10, 4),
   wholeNumber('max_worker_processes', 8, 2),

@@ -81,7 +81,13 @@ export function serverParameters(
   const others = [...free].filter(([key]) => !isRecoveryParameter(key)).map(([, found]) => withPath(found, fixed));
   const ordered = [
     ...fixedOnes(fixed),
-    ...COMMAND_LINE_PARAMETERS.map((rule) => controlledValue(rule, controlled, problems)),
+    ...COMMAND_LINE_PARAMETERS.map((rule) =>
+      controlledValue(
+        { ...rule, fallback: rule.fallbackFor?.(fixed.majorVersion) ?? rule.fallback },
+        controlled,
+        problems,
+      ),
+    ),
     ...[walKeep(controlled, fixed.majorVersion, problems), ...others].toSorted((a, b) => (a.name < b.name ? -1 : 1)),
   ];
   const parameters = new Map(ordered.map((parameter) => [parameter.name.toLowerCase(), parameter]));

@@ -82,4 +82,9 @@ export const GENERAL_ERRORS = {
     message: 'could not copy files: {detail}',
     hint: 'check the free space and the permissions of the data directory and the state directory',
   }),
+  majorUnknown: defineError({
+    code: 'KN5017',
+    message: 'PostgreSQL {major} is not supported by this version of Kornak, which treats it like PostgreSQL {nearest}',
+    hint: 'install a version of Kornak that supports it; until then, test failover, backups and restores yourself',
+  }),
 } as const;

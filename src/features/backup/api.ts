@@ -22,6 +22,7 @@ export const BACKUP_API = {
   expire: task('/expire', EXPIRE_RESULT),
   drill: task('/drill', DRILL_RESULT),
   takeOver: endpoint('POST', '/take-over', TAKEOVER),
+  keepForUpgrade: endpoint('POST', '/keep-for-upgrade', z.object({ keep: z.boolean() })),
   replicaCertificate: endpoint('POST', '/replica/certificate', z.object({ certificate: z.string() })),
   replicaBackup: task('/replica/backup', z.string()),
   replicaDrill: task('/replica/drill', DRILL_FACTS),

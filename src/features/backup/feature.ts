@@ -24,6 +24,7 @@ import {
   type Work,
 } from './operations/start.ts';
 import { verify } from './operations/verify.ts';
+import { putRecord } from './records.ts';
 import { emptyStatus, metricsOf, statusOf } from './report.ts';
 import { startServices } from './service.ts';
 import { BACKUP_TYPE } from '../repository/status.ts';
@@ -136,6 +137,16 @@ const OPERATOR_ROUTES = [
     body: z.strictObject({ repo: REPO }),
     handle: async ({ body: { repo } }, state) =>
       ok(await (repo === undefined ? takeOverArchives(servicesOf(state)) : takeOverArchive(serviceOf(state, repo)))),
+  }),
+  route({
+    ...BACKUP_API.keepForUpgrade,
+    doc: 'For a major upgrade: while `keep` is true, the retention leaves the backups from before the upgrade alone.',
+    body: z.strictObject({ keep: z.boolean() }),
+    async handle({ body: { keep } }, state) {
+      const record = keep ? { since: new Date().toISOString() } : undefined;
+      await putRecord(servicesOf(state)[0].setup.context.keys, 'upgrade', record);
+      return ok({ keep });
+    },
   }),
 ];
 

@@ -45,6 +45,8 @@ interface Records {
     readonly pushed?: readonly string[];
     readonly problem?: Problem;
   };
+  /** Exists from the start of a major upgrade until it is finished. Both repositories share it. */
+  readonly upgrade: { readonly since: string };
   /** Exists from when this is a standby cluster until it has been promoted and may archive. */
   readonly standby: {
     /** The repository and stanza, if the standby cluster has seen that stanza exist. */

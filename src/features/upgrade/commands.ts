@@ -12,6 +12,7 @@ const upgradeCommand: CommandDefinition = (program, parts) => {
       '--disable-subscriptions',
       'accept that subscriptions stay disabled after an upgrade from a version before 17',
     )
+    .option('--allow-unknown-version', 'accept a major version with which this Kornak has not been tested')
     .option('--dry-run', 'check every member, show the plan and stop')
     .option('--rehearse', 'like --dry-run, and upgrade a copy of the schema to predict the wait')
     .option('--resume', 'wait for a running or interrupted upgrade, and show its outcome')

@@ -13,6 +13,7 @@ export const UPGRADE_REQUEST = STEP_OF.extend({
   bin_dir: BIN_DIR.optional(),
   keep: z.string().min(1).optional(),
   disable_subscriptions: z.boolean().optional(),
+  allow_unknown_version: z.boolean().optional(),
 });
 export type UpgradeRequest = z.infer<typeof UPGRADE_REQUEST>;
 

@@ -1,5 +1,6 @@
 import type { Job } from '../../core/model/job.ts';
 import type { DataDirectory } from '../../core/model/local-postgres.ts';
+import { unknownVersionProblem } from '../../core/model/major-versions.ts';
 import { REPLICATION_ERRORS } from '../../errors/replication.ts';
 import { atMost, type Deadline, remainingMs } from '../../system/deadline.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
@@ -7,6 +8,7 @@ import { readUpgradeFile, type UpgradeFile } from '../../system/upgrade-file.ts'
 import { directoryVersion } from '../data/data-directory.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
+import { withHint } from '../problems.ts';
 import { type Binaries, type BinariesFound, findBinaries, findMemberBinaries } from './binaries.ts';
 
 type Held = Extract<DataDirectory, { kind: 'unreadable' }>;
@@ -61,6 +63,8 @@ export class Installation {
       ? findBinaries(options, deadline)
       : findMemberBinaries(options, deadline, major));
     this.#found = { major, result };
+    const problem = result.kind === 'found' ? unknownVersionProblem(result.binaries.majorVersion) : undefined;
+    if (problem !== undefined) options.note?.(withHint(problem), 'WARNING');
     return result;
   }
 

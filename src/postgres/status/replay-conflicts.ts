@@ -27,6 +27,8 @@ const HOLDS_LOCK = `pid IN (SELECT held.pid FROM pg_locks held JOIN pg_locks wan
   WHERE held.granted AND NOT wanted.granted
     AND wanted.pid IN (SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'))`;
 
+const BUFFER_PIN: Conflict = { what: 'buffer pin', suspects: IN_TRANSACTION, order: 'xact_start' };
+
 /** By the wait event of the startup process. */
 const CONFLICTS: ReadonlyMap<string, Conflict> = new Map([
   ['relation', { what: 'lock', suspects: HOLDS_LOCK }],
@@ -34,7 +36,9 @@ const CONFLICTS: ReadonlyMap<string, Conflict> = new Map([
     'RecoveryConflictSnapshot',
     { what: 'snapshot', suspects: 'backend_xmin IS NOT NULL', order: 'age(backend_xmin) DESC, xact_start' },
   ],
-  ['BufferPin', { what: 'buffer pin', suspects: IN_TRANSACTION, order: 'xact_start' }],
+  ['BufferPin', BUFFER_PIN],
+  // Its name from PostgreSQL 19 on.
+  ['BufferCleanup', BUFFER_PIN],
   ['RecoveryConflictTablespace', { what: 'tablespace', suspects: IN_TRANSACTION, order: 'xact_start' }],
 ]);
 

@@ -1,6 +1,7 @@
 // Checks the requirements on this host and this data that a scratch cluster cannot test.
 import { createServer } from 'node:net';
 import { dirname, resolve } from 'node:path';
+import { versionFacts } from '../../core/model/major-versions.ts';
 import type { ServerParameter } from '../../core/settings/server-parameters.ts';
 import { type Deadline, within } from '../../system/deadline.ts';
 import type { PostgresOptions } from '../options.ts';
@@ -89,9 +90,11 @@ function bindError(host: string, port: number, deadline: Deadline): Promise<stri
 export function slotConflict(
   { slots }: Catalogue,
   parameters: ReadonlyMap<string, ServerParameter>,
+  major: number,
 ): string | undefined {
   if (slots.length > Number(parameters.get('max_replication_slots')?.text))
     return `max_replication_slots: this server has ${slots.length} slots`;
-  const isTooLow = slots.includes('logical') && parameters.get('wal_level')?.text !== 'logical';
+  const needsLogical = slots.includes('logical') && versionFacts(major).decodesAt === 'logical';
+  const isTooLow = needsLogical && parameters.get('wal_level')?.text !== 'logical';
   return isTooLow ? 'wal_level: this server has logical slots; drop them first' : undefined;
 }

@@ -84,7 +84,11 @@ async function checksOf(
   const named = Object.entries({ ...files, ...(await putAccessFiles(place, candidate)) });
   const args = [...named.map(([name, path]) => `--${name}=${path}`), ...isolatingArguments(place)];
   return [
-    () => verdict('rules', (catalogue && slotConflict(catalogue, parameters)) ?? lockedOut(hba, options)),
+    () =>
+      verdict(
+        'rules',
+        (catalogue && slotConflict(catalogue, parameters, place.binaries.majorVersion)) ?? lockedOut(hba, options),
+      ),
     async () => verdict('postgres -C', await parseError(place, confPath)),
     async () =>
       verdict(

@@ -5,6 +5,7 @@ import { createSecureContext } from 'node:tls';
 import { keysFor } from '../../core/layout/keys.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { versionFacts } from '../../core/model/major-versions.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
@@ -200,6 +201,7 @@ function fileObstacles(server: Server, { spec, fixed }: Base): readonly Obstacle
     ],
     [
       server.slots.some(({ plugin }) => plugin !== null) &&
+        versionFacts(server.version).decodesAt === 'logical' &&
         textAt(parameters, 'wal_level')?.toLowerCase() !== 'logical',
       'it has logical slots, and would not start without wal_level = logical',
       'set that in postgresql.parameters',

@@ -6,6 +6,7 @@ import { withoutOlderForms } from '../../config/sources/older-forms.ts';
 import { secretFromText } from '../../config/sources/secret-files.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { OLDEST_MANAGED_MAJOR } from '../../core/model/major-versions.ts';
 import { masked } from '../../core/settings/mask.ts';
 import { parameterText } from '../../core/settings/parameter-text.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
@@ -251,9 +252,11 @@ async function withPasswords(place: Place, map: JsonRecord): Promise<JsonRecord>
 /** `password` is the superuser's, in case that no agent knows it and the socket needs it. Throws Refusal if a query fails. */
 export async function inspectServer(place: Place, postmaster: Postmaster, password: string): Promise<Server> {
   const host = hostLabel(place.host);
-  if (postmaster.version < 13 || postmaster.owner !== 'postgres') {
+  if (postmaster.version < OLDEST_MANAGED_MAJOR || postmaster.owner !== 'postgres') {
     const reason = `it is PostgreSQL ${postmaster.version}, and runs as ${postmaster.owner}`;
-    throw new Refusal(ADOPT_ERRORS.unsupported({ host, reason, remedy: 'run version 13 or later as postgres' }));
+    throw new Refusal(
+      ADOPT_ERRORS.unsupported({ host, reason, remedy: `run version ${OLDEST_MANAGED_MAJOR} or later as postgres` }),
+    );
   }
   const agent = await findAgent(place, postmaster.dataDir);
   const login = sqlFunction(

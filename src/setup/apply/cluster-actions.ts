@@ -158,8 +158,9 @@ export async function rollingRestart(runner: StepRunner, parameters: readonly st
 
 /** A refusal lists every problem, and success what is left to do, so neither is shortened. */
 export async function majorUpgrade(runner: StepRunner, to: number): Promise<void> {
+  const flags = runner.context.spec.postgres.allowsUnknownVersion ? ['--allow-unknown-version'] : [];
   const { isOk, stdout, why } = await runner.try(
-    `{ errors=$(${kornakctl('upgrade', '--to', String(to), '--force')} 2>&1 >&3) || { echo "$errors"; exit 1; }; } 3>&1`,
+    `{ errors=$(${kornakctl('upgrade', '--to', String(to), '--force', ...flags)} 2>&1 >&3) || { echo "$errors"; exit 1; }; } 3>&1`,
     UPGRADE_MS,
   );
   if (isOk) runner.context.show?.(stdout.trim());

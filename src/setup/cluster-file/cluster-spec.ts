@@ -44,6 +44,7 @@ export interface ExistingEtcd {
 export interface PostgresSpec {
   /** If undefined, the version comes from the hosts. */
   readonly version: number | undefined;
+  readonly allowsUnknownVersion: boolean;
   readonly port: number;
   readonly dataDir: string | undefined;
   readonly workload: Workload;

@@ -5,6 +5,7 @@ import { PROBE_SETTINGS } from '../../config/features/probe.ts';
 import { InvalidValue, kind, type LocalSetting, type Place, plainSection } from '../../config/settings/declaration.ts';
 import { duration, flag, freeMap, integer, lines, oneOf, parseText, text } from '../../config/settings/kinds.ts';
 import { hostPortText, splitHostPort } from '../../config/values/address.ts';
+import { NEWEST_MAJOR, OLDEST_MANAGED_MAJOR } from '../../core/model/major-versions.ts';
 import { CROSS_SITE_POLICIES } from '../../core/model/sites.ts';
 import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
 import { isHost } from '../../features/routing/members.ts';
@@ -77,9 +78,14 @@ const synchronousMode = kind({ types: ['text', 'boolean'] }, (value) => {
 const POSTGRESQL = plainSection({
   version: integer({
     key: 'version',
-    min: 13,
-    max: 18,
+    min: OLDEST_MANAGED_MAJOR,
+    max: 99,
     description: "The major version. The default is the distribution's. Raising it upgrades the cluster.",
+  }),
+  allowsUnknownVersion: flag({
+    key: 'allow_unknown_version',
+    default: false,
+    description: `Accept a version above ${NEWEST_MAJOR}, with which this Kornak has not been tested.`,
   }),
   port: port('port', 5432, 'The port of PostgreSQL.'),
   dataDir: plainPath({ key: 'data_dir', description: 'The default is /var/lib/postgresql/VERSION/CLUSTER.' }),

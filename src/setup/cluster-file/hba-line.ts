@@ -109,6 +109,8 @@ function methodDefect(type: string, [method = '', ...options]: readonly string[]
     return [`the method ${method} does not work with ${type}`, 'change the method or the connection type'];
   if (!options.every((option) => option.includes('=')))
     return ['has an invalid option after the method', 'write each option as NAME=VALUE'];
+  if (method === 'radius' && version >= 19)
+    return ['the method radius was removed in PostgreSQL 19', 'use another method, such as ldap or pam'];
   return method === 'oauth' ? versionDefect(method, 18, version) : undefined;
 }
 

@@ -11,6 +11,7 @@ import { locate, mapAt } from '../../config/sources/config-document.ts';
 import { readConfigPath } from '../../config/sources/read-config-path.ts';
 import type { YamlFile } from '../../config/yaml/yaml-file.ts';
 import { isRecord } from '../../core/model/json-record.ts';
+import { NEWEST_MAJOR } from '../../core/model/major-versions.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
@@ -87,6 +88,7 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
     roleSettingMistakes,
     postgresMistakes,
     parameterMistakes,
+    versionMistakes,
     hbaMistakes,
     virtualIpMistakes,
   ];
@@ -243,6 +245,15 @@ function* virtualIpMistakes({ hosts, proxy: { virtualIp } }: ClusterSpec): Gener
   if (proxies.length < 2) yield [path, 'needs at least two proxy hosts', 'add hosts to proxy.hosts, or remove the key'];
   if (proxies.some(({ address }) => isIPv4(address) !== isIPv4(virtualIp)))
     yield [path, 'has another IP version than a proxy host', 'use either IPv4 or IPv6 for all of them'];
+}
+
+function* versionMistakes({ postgres: { version = 0, allowsUnknownVersion } }: ClusterSpec): Generator<Mistake> {
+  if (version > NEWEST_MAJOR && !allowsUnknownVersion)
+    yield [
+      ['postgresql', 'version'],
+      `is above ${NEWEST_MAJOR}, the newest that this version of Kornak supports`,
+      'update Kornak, or accept the risk with postgresql.allow_unknown_version: true',
+    ];
 }
 
 function* hbaMistakes({ postgres, adopt, firewall }: ClusterSpec): Generator<Mistake> {

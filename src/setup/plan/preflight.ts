@@ -1,4 +1,5 @@
 // The checks before a plan is made. Each problem names its host and its fix.
+import { MAJOR_VERSIONS, OLDEST_MANAGED_MAJOR } from '../../core/model/major-versions.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
@@ -77,8 +78,9 @@ export function postgresVersion(
   const recorded = [...hosts, ...leaving].flatMap(({ facts }) => facts?.manifest?.fixed['postgresql.version'] ?? []);
   const nodes = hosts.filter(({ roles }) => roles.includes('database'));
   const judges = nodes.length > 0 ? nodes : hosts;
-  const installed = [18, 17, 16, 15, 14, 13].find((version) =>
-    judges.every(({ facts }) => facts.packages.has(`postgresql-${version}`)),
+  const installed = MAJOR_VERSIONS.map(({ major }) => major).findLast(
+    (version) =>
+      version >= OLDEST_MANAGED_MAJOR && judges.every(({ facts }) => facts.packages.has(`postgresql-${version}`)),
   );
   const releases = [...new Set(judges.map(({ facts: { os } }) => `${os.id} ${os.version}`))];
   const ofRelease = releases.length === 1 ? RELEASE_VERSIONS[releases.join()] : undefined;

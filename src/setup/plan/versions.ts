@@ -1,7 +1,8 @@
 // The versions of the programs that setup installs, and the oldest ones that work.
+import { versionFacts } from '../../core/model/major-versions.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { isAtLeast, pgBackRestNeededFor } from '../../features/repository/pgbackrest/run.ts';
+import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { versionNeededBy } from '../../features/repository/pgbackrest/storage.ts';
 import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { repositoriesIn } from '../cluster-file/repositories.ts';
@@ -49,7 +50,7 @@ function requirements({ facts }: ObservedHost, spec: ClusterSpec, major: number)
   const alternative = 'choose other proxy.hosts';
   const pgbackrest = {
     name: 'pgbackrest',
-    oldest: pgBackRestNeededFor(major),
+    oldest: versionFacts(major).pgBackRest,
     purpose: ` to back up PostgreSQL ${major}`,
     alternative: 'remove the backup section',
     isInUse:

@@ -33,7 +33,6 @@ const HEALTHY: Findings = {
   facts: facts(),
   reports: reports({}),
   backupAgeMs: 0,
-  fullBackupsKept: 2,
   running: [],
   clientTimeoutMs: 120_000,
   rehearsedMs: 10_000,
@@ -62,7 +61,8 @@ test.each<[string, string, Partial<Findings>]>([
     { backupAgeMs: Infinity, facts: facts({ slots: [{ slot_name: 'feed', plugin: 'pgoutput', active: false }] }) },
   ],
   ['a table with a system OID', 'KN0273', { facts: facts({ earlyTables: ['shop.public.orders'] }) }],
-  ['a retention that would expire all earlier backups', 'KN0273', { fullBackupsKept: 1 }],
+  ['an unknown version', 'KN5017', { request: { to: 40 } }],
+  ['an unknown version that is allowed', '', { request: { to: 40, allow_unknown_version: true } }],
   ['large objects that every user can read', 'KN0273', { facts: facts({ hasOpenLargeObjects: true }) }],
   ['a subscription on 16', 'KN0280', { ...SUBSCRIBED, from: 16 }],
   ['a subscription on 17', '', { ...SUBSCRIBED, from: 17 }],
@@ -87,4 +87,12 @@ test("a replica without the primary's checksums is cloned", () => {
   const actionOf = (hasChecksums: boolean) =>
     planOf({ ...HEALTHY, reports: reports({ has_checksums: hasChecksums }) }).members[1]?.action;
   expect([actionOf(true), actionOf(false)]).toEqual(['link', 'clone']);
+});
+
+test('the plan says how to keep the room for locks when it reaches PostgreSQL 19', () => {
+  const config = configKey({ postgresql: { parameters: { max_locks_per_transaction: 200 } } });
+  const warnings = (to: number, more = {}) =>
+    planOf({ ...HEALTHY, view: cluster(more), request: { to } }).warnings.join();
+  expect(warnings(19, { config })).toContain('edit-config -p max_locks_per_transaction=400');
+  expect(warnings(18, { config }) + warnings(19)).not.toContain('max_locks');
 });

@@ -1,7 +1,7 @@
 // One look at the repository. On the primary, it also creates the stanza and fills gaps in the archive.
 import { heldWalBytes } from '../../../config/features/backup.ts';
 import type { Lsn } from '../../../core/model/lsn.ts';
-import { lastRestore } from '../../../core/model/restore.ts';
+import { formerSystemIds, lastRestore } from '../../../core/model/restore.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
@@ -83,8 +83,9 @@ async function readAndRepair(setup: Setup, options: PrimaryOptions): Promise<Rea
     await createStanza(setup);
     return read(setup, facts);
   });
-  if ((state.has_backups ?? false) !== catalog.backups.length > 0 && context.cluster().isCurrent)
-    await changeState(context.keys, setup.id, { has_backups: catalog.backups.length > 0 });
+  const hasBackups = [catalog, ...(catalog.earlier ?? [])].some(({ backups }) => backups.length > 0);
+  if ((state.has_backups ?? false) !== hasBackups && context.cluster().isCurrent)
+    await changeState(context.keys, setup.id, { has_backups: hasBackups });
   const waitMs = promotedAtMs + OLD_PRIMARY_MS - context.clock.bootMs();
   if (waitMs > 0 && missingFiles(catalog, facts.segmentBytes, archivedLsn).length > 0) {
     await pause(waitMs, setup.deadline(waitMs));
@@ -134,14 +135,14 @@ async function createStanza(setup: Setup): Promise<void> {
   setup.context.publish({ kind: 'backup.stanza_created', text });
 }
 
-/** The cluster's own stanza has its old system identifier after it was restored from another cluster's backup. */
+/** The cluster's own stanza has a former system identifier after a major upgrade, or a restore from another cluster's backup. */
 async function upgradeRestoredStanza(setup: Setup, error: unknown): Promise<boolean> {
   const { view } = setup.context.cluster();
-  const replaced = view && lastRestore(view)?.replacedSystemId;
+  const former = formerSystemIds(view && lastRestore(view));
   const isMismatch = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.otherCluster.code;
-  if (!isMismatch || replaced === undefined) return false;
+  if (!isMismatch || former.length === 0) return false;
   const [repository, deadline] = [await setup.repository(), setup.deadline(READ_MS)];
-  if ((await readInfo(repository, deadline)).systemId !== replaced) return false;
+  if (!former.includes((await readInfo(repository, deadline)).systemId)) return false;
   const env = await setup.loginEnvironment();
   await runPgBackRest(repository, { command: 'stanza-upgrade', args: [IMPATIENT], env, deadline });
   return true;

@@ -30,7 +30,7 @@ export function secondContext(context: FeatureContext<'backup'>): FeatureContext
   return {
     ...context,
     dir: join(context.dir, SECOND),
-    keys: secondKeys(context.keys),
+    keys: secondKeys(context.keys, (key) => key !== 'upgrade'),
     settings() {
       const first = context.settings();
       if (last?.first !== first) last = { first, second: secondOf(first) };

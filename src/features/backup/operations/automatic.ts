@@ -1,6 +1,6 @@
 // The runs that nobody asks for: schedules, the first backup, a backup after a gap, and an expiry that had to wait.
 import { runIfDue } from '../../schedule.ts';
-import type { Coverage } from '../../repository/coverage.ts';
+import type { Inspection } from '../archive/inspect.ts';
 import { isSuspended, needsFullBackup } from '../archive/suspension.ts';
 import { takeBackup } from './backup.ts';
 import { reasonForBackup } from './choices.ts';
@@ -65,9 +65,11 @@ export class Automatic {
     );
   }
 
-  #reason(coverage: Coverage): ReturnType<typeof reasonForBackup> {
+  #reason({ coverage, catalog }: Inspection): ReturnType<typeof reasonForBackup> {
     if (needsFullBackup(this.#service.setup)) return 'gap';
     const reason = reasonForBackup(coverage);
+    // A major upgrade has left the repository without a backup of the current data.
+    if (catalog.earlier !== undefined) return reason;
     const { full, diff, incr } = this.#service.setup.context.settings().schedule;
     // With every schedule off, the operator decides when the first backup runs.
     return reason === 'first' && (full ?? diff ?? incr) === undefined ? undefined : reason;
@@ -77,7 +79,7 @@ export class Automatic {
     const { clock } = this.#service.setup.context;
     const { inspection, isInspected, problem, archiveProblem } = this.#service.watcher;
     if (inspection === undefined || !isInspected || problem !== undefined || archiveProblem !== undefined) return;
-    const reason = this.#reason(inspection.coverage);
+    const reason = this.#reason(inspection);
     if (reason === undefined) {
       this.#need = undefined;
       return;

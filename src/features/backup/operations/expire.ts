@@ -9,7 +9,7 @@ import type { BackupContext } from '../member/setup.ts';
 import { checkProgram, isAtLeast, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState, type RepositoryState } from '../records.ts';
 import type { ExpireResult } from '../../repository/status.ts';
-import { expiryRefusal, retentionArguments } from './choices.ts';
+import { type ExpireRun, expiryRefusal, retentionArguments, runsKeepingEarlier } from './choices.ts';
 import type { Operation, Service } from './start.ts';
 
 export interface ExpireRequest {
@@ -103,12 +103,24 @@ async function applyRetention(operation: Operation): Promise<readonly string[]> 
   }
 }
 
+/** Until a major upgrade is finished, the backups from before it are a way back. */
+async function runsFor(
+  { setup: { context }, watcher }: Service,
+  label: string | undefined,
+): Promise<readonly ExpireRun[]> {
+  const { backups, before_upgrade: earlier = [] } = (watcher.inspection ?? (await watcher.inspect())).listing;
+  const { retention } = context.settings();
+  const earlierFulls = earlier.filter(({ type }) => type === 'full').length;
+  return earlierFulls > 0 && (await context.keys.read('upgrade')) !== undefined
+    ? runsKeepingEarlier(backups, label, retention, { earlierFulls, nowMs: Date.now() })
+    : [{ set: label, args: retentionArguments(backups, label, retention) }];
+}
+
 /** Returns the labels of the expired backups. */
 async function expire(operation: Operation, { label, isDryRun = false }: ExpireRequest): Promise<readonly string[]> {
   const { setup, watcher, task, deadline } = operation;
-  const labels = new Set(label === undefined ? [] : [label]);
-  const backups = watcher.inspection?.coverage.backups ?? [];
-  const retention = retentionArguments(backups, label, setup.context.settings().retention);
+  const runs = await runsFor(operation, label);
+  const labels = new Set(runs.flatMap(({ set }) => set ?? []));
   const [repository, cloning] = [await setup.repository(), cloningMember(setup.context)];
   if (cloning !== undefined) throw new KornakError(BACKUP_ERRORS.busy({ detail: `clone on ${cloning}` }));
   task.progress({ phase: 'expiring old backups' });
@@ -116,21 +128,18 @@ async function expire(operation: Operation, { label, isDryRun = false }: ExpireR
   const tolerance = isAtLeast(await checkProgram(repository, undefined, deadline), '2.60')
     ? ['--no-checksum-page-error']
     : [];
-  await task.confirm();
-  await runPgBackRest(repository, {
-    command: 'expire',
-    args: [
-      ...retention,
-      ...tolerance,
-      ...(label === undefined ? [] : [`--set=${label}`]),
-      ...(isDryRun ? ['--dry-run'] : []),
-    ],
-    deadline,
-    onLine: (line) => {
-      if (/INFO: .*\bexpire (adhoc|full|diff|time-based) backup/.test(line))
-        for (const [found] of line.matchAll(LABEL)) labels.add(found);
-    },
-  });
+  for (const { set, args } of runs) {
+    await task.confirm();
+    await runPgBackRest(repository, {
+      command: 'expire',
+      args: [...args, ...tolerance, ...(set === undefined ? [] : [`--set=${set}`]), ...(isDryRun ? ['--dry-run'] : [])],
+      deadline,
+      onLine: (line) => {
+        if (/INFO: .*\bexpire (adhoc|full|diff|time-based) backup/.test(line))
+          for (const [found] of line.matchAll(LABEL)) labels.add(found);
+      },
+    });
+  }
   const expired = [...labels].toSorted();
   if (isDryRun || expired.length === 0) return expired;
   setup.context.publish({

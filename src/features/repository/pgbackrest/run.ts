@@ -1,5 +1,6 @@
 // Runs pgBackRest.
 import type { Storage } from '../../../config/features/backup-repository.ts';
+import { versionFacts } from '../../../core/model/major-versions.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
@@ -18,10 +19,6 @@ export interface PgBackRestRun {
   /** Receives each line of the log, including one for every copied file. The output is not collected then. */
   readonly onLine?: (line: string) => void;
 }
-
-/** The first version with bundling, the TLS server, and a text report from `verify`. */
-const VERSION_MIN = '2.41';
-const VERSION_FOR_POSTGRESQL: Readonly<Record<number, string>> = { 16: '2.46', 17: '2.53.1', 18: '2.55' };
 
 /** Runs a program that gets `signal` when this process dies, so that no orphan keeps a lock or fills a disk. */
 export function runAttached(run: ProgramRun, signal: 'TERM' | 'QUIT' = 'TERM'): Promise<ProgramResult> {
@@ -87,11 +84,6 @@ export function isAtLeast(version: string, needed: string): boolean {
   return version.localeCompare(needed, 'en', { numeric: true }) >= 0;
 }
 
-/** The oldest pgBackRest that Kornak can use with this major version of PostgreSQL. */
-export function pgBackRestNeededFor(majorVersion: number | undefined): string {
-  return VERSION_FOR_POSTGRESQL[majorVersion ?? 0] ?? VERSION_MIN;
-}
-
 /** Returns pgBackRest's version. Throws KornakError if it is missing, or too old for this major version of PostgreSQL. */
 export async function checkProgram(
   { program, runAs }: Pick<Repository, 'program' | 'runAs'>,
@@ -101,9 +93,9 @@ export async function checkProgram(
   const { stdout, stderr } = await runAttached({ program, args: ['version'], runAs, deadline });
   const found = /^pgBackRest (\d+\.\d+\S*)/.exec(stdout)?.[1];
   if (found === undefined) throw new KornakError(notRunnable(program, stderr));
-  const needed = pgBackRestNeededFor(majorVersion);
+  const needed = versionFacts(majorVersion).pgBackRest;
   if (isAtLeast(found, needed)) return found;
-  const purpose = needed === VERSION_MIN ? '' : ` for PostgreSQL ${majorVersion}`;
+  const purpose = needed === versionFacts(undefined).pgBackRest ? '' : ` for PostgreSQL ${majorVersion}`;
   throw new KornakError(BACKUP_ERRORS.programTooOld({ found, needed, purpose }));
 }
 

@@ -1,5 +1,6 @@
 // Turns what is known about the cluster into a plan, with its problems and warnings. Pure.
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import { OLDEST_MANAGED_MAJOR } from '../../../core/model/major-versions.ts';
 import { UPGRADE } from '../../../core/model/restore.ts';
 import { isNeverLeader } from '../../../core/model/tags.ts';
 import { durationText } from '../../../core/model/units.ts';
@@ -9,6 +10,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import { KEEPS_LOGICAL_SINCE, logicalSlots } from '../data/replication.ts';
 import type { MemberPlan, MemberReport, UpgradePlan, UpgradeRequest } from '../protocol.ts';
 import type { Facts } from './facts.ts';
+import { unknownTarget, versionWarnings } from './version-changes.ts';
 
 export interface Situation {
   readonly view: ClusterView;
@@ -22,8 +24,6 @@ export interface Findings extends Situation {
   readonly reports: ReadonlyMap<string, MemberReport>;
   /** Undefined if backups are not configured, and Infinity if there is no usable one. */
   readonly backupAgeMs: number | undefined;
-  /** Undefined unless backups are retained by their number. */
-  readonly fullBackupsKept: number | undefined;
   /** The kinds of the operations that are running. */
   readonly running: readonly string[];
   /** The shortest time that a PgBouncer lets a client wait. Undefined if none is registered. */
@@ -31,7 +31,6 @@ export interface Findings extends Situation {
   readonly rehearsedMs: number | undefined;
 }
 
-const OLDEST = 13;
 /** A weekly backup that is a day late. */
 const BACKUP_AGE_MAX_MS = 8 * 86_400_000;
 /** Stopping the cluster, linking the replicas and starting again. */
@@ -43,14 +42,18 @@ function notReady(reason: string, remedy: string): Problem {
 }
 
 /** What makes it pointless to ask the members. */
-export function firstObstacle({ view, primary, from, request: { to, keep } }: Situation): Problem | undefined {
+export function firstObstacle({ view, primary, from, request }: Situation): Problem | undefined {
+  const { to, keep } = request;
   if (to <= from)
     return UPGRADE_ERRORS.usage({ reason: `the cluster runs PostgreSQL ${from}, so --to must be higher` });
-  if (from < OLDEST)
-    return notReady(`PostgreSQL ${from} is older than ${OLDEST}`, 'use "kornakctl dump" to move the data');
+  if (from < OLDEST_MANAGED_MAJOR)
+    return notReady(
+      `PostgreSQL ${from} is older than ${OLDEST_MANAGED_MAJOR}`,
+      'use "kornakctl dump" to move the data',
+    );
   if (keep !== undefined && (keep === primary || !view.members.some(({ name }) => name === keep)))
     return UPGRADE_ERRORS.usage({ reason: `--keep must name a replica, and ${keep} is not one` });
-  return clusterObstacle(view, primary);
+  return unknownTarget(request) ?? clusterObstacle(view, primary);
 }
 
 /** kornakctl checks this too, because such a leader cannot be asked. */
@@ -77,7 +80,11 @@ export function planOf(findings: Findings): UpgradePlan {
     members,
     holds_clients: clientTimeoutMs !== undefined,
     expected_wait_ms: waitMs,
-    warnings: [...warningsOf(findings, waitMs), ...[...reports.values()].flatMap(({ warnings }) => warnings)],
+    warnings: [
+      ...versionWarnings(view, from, request.to),
+      ...warningsOf(findings, waitMs),
+      ...[...reports.values()].flatMap(({ warnings }) => warnings),
+    ],
     problems: [
       ...[...reports.values()].flatMap(({ problems }) => problems),
       ...memberProblems(findings, members),
@@ -159,15 +166,8 @@ function dataProblems({ facts, from, request, running }: Findings): readonly Pro
   return problems;
 }
 
-function backupProblems({ facts, backupAgeMs = 0, fullBackupsKept }: Findings): readonly Problem[] {
+function backupProblems({ facts, backupAgeMs = 0 }: Findings): readonly Problem[] {
   const problems: Problem[] = [];
-  if (fullBackupsKept === 1)
-    problems.push(
-      notReady(
-        'the full backup that follows the upgrade would expire every backup from before it',
-        'set kornak.backup.retention.full to 2 or more',
-      ),
-    );
   if (backupAgeMs > BACKUP_AGE_MAX_MS)
     problems.push(UPGRADE_ERRORS.backup({ reason: 'there is no usable backup from the last 8 days' }));
   if (facts.isArchiving && facts.isArchiverFailing)
@@ -193,7 +193,7 @@ function warningsOf(
       facts.isArchiving &&
       'Timelines start again at 1. Your archive_command and restore_command must keep the WAL of each major version apart.',
     outsiders.length > 0 &&
-      `These standbys are not members, and must be cloned again afterwards: ${outsiders.join(', ')}.`,
+      `These standbys are not members, and must be cloned again afterwards: ${outsiders.join(', ')}. In a standby cluster, run "kornakctl reinit --from-source".`,
     from < KEEPS_LOGICAL_SINCE &&
       facts.subscriptions.length > 0 &&
       `These subscriptions stay disabled: ${subscriptionNames(facts)}.`,

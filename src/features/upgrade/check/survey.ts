@@ -1,6 +1,6 @@
 // Gathers everything that the plan needs, on the primary and while the cluster runs.
 import { randomUUID } from 'node:crypto';
-import { hasRepository, hasSecond } from '../../../config/features/backup.ts';
+import { hasRepository } from '../../../config/features/backup.ts';
 import { countField } from '../../../core/layout/fields.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
@@ -10,6 +10,7 @@ import { problemOf } from '../../host/problem-of.ts';
 import { type Host, readView } from '../../copies/host.ts';
 import { settingsFor } from '../../repository/settings.ts';
 import { ROUTING_API } from '../../routing/api.ts';
+import { checkRepositories } from '../backups.ts';
 import { pgUpgradeCheck } from '../data/pg-upgrade.ts';
 import { originSettings } from '../data/replication.ts';
 import type { Site } from '../journal.ts';
@@ -42,7 +43,8 @@ export async function survey(
   assertPrimary(host);
   progress({ phase: 'checking every member' });
   const facts = await readFacts(host);
-  const warnings = [...(await repositoryWarnings(host))];
+  const repositories = await checkRepositories(host);
+  const warnings = [...repositories.warnings];
   const trial: Trial = async (parts) => {
     const upgrade = { ...parts, settings: originSettings(originLimit(facts, from, to)) };
     await pgUpgradeCheck(upgrade);
@@ -65,7 +67,6 @@ export async function survey(
     facts,
     reports,
     backupAgeMs: await backupAgeMs(host),
-    fullBackupsKept: fullBackupsKept(host),
     running: context.operations
       .list()
       .filter(({ state }) => state === 'running')
@@ -74,7 +75,8 @@ export async function survey(
     rehearsedMs:
       rehearsal['from'] === from && rehearsal['to'] === to ? countField(rehearsal, 'pg_upgrade_ms') : undefined,
   });
-  return { plan: { ...plan, warnings: [...plan.warnings, ...warnings] }, facts };
+  const problems = [...plan.problems, ...repositories.problems];
+  return { plan: { ...plan, problems, warnings: [...plan.warnings, ...warnings] }, facts };
 }
 
 export function assertPrimary({ member, context }: Site): void {
@@ -121,29 +123,6 @@ async function checkMembers(
 
 export function hasBackups({ context }: Site): boolean {
   return hasRepository(settingsFor(context.sources()));
-}
-
-/** The other checks, and the backup after the upgrade, concern only the first repository. */
-async function repositoryWarnings(host: Host): Promise<readonly string[]> {
-  const settings = settingsFor(host.context.sources());
-  if (!hasSecond(settings)) return [];
-  const status = await callOn(host, host.context.name, BACKUP_API.status);
-  const { retention, schedule } = settings.second;
-  return [
-    ...[status, status.second].map(
-      (each) => each?.suspension && `${each.location} has had no full backup since it was suspended. Repair it first.`,
-    ),
-    retention.days === undefined &&
-      retention.full === 1 &&
-      'The second repository keeps one full backup, so its next one expires those of the old version. Raise second.retention.full.',
-    (schedule.full ?? schedule.diff ?? schedule.incr) === undefined &&
-      'The second repository has no schedule. After the upgrade, run "kornakctl backup create --repo second".',
-  ].filter((warning) => typeof warning === 'string');
-}
-
-function fullBackupsKept(site: Site): number | undefined {
-  const { days, full } = settingsFor(site.context.sources()).retention;
-  return hasBackups(site) && days === undefined ? full : undefined;
 }
 
 async function backupAgeMs(host: Host): Promise<number | undefined> {

@@ -25,6 +25,7 @@ export interface UpgradeFlags {
   readonly binDir?: string;
   readonly keep?: string;
   readonly disableSubscriptions?: boolean;
+  readonly allowUnknownVersion?: boolean;
   readonly dryRun?: boolean;
   readonly rehearse?: boolean;
   readonly resume?: boolean;
@@ -63,9 +64,11 @@ function actionOf(flags: UpgradeFlags): keyof typeof ACTIONS {
   if (action === undefined || others.length > 0) throw usage('give exactly one of --to, --resume, --undo and --finish');
   if (
     action !== 'to' &&
-    [flags.binDir, flags.keep, flags.rehearse, flags.disableSubscriptions].some((flag) => flag !== undefined)
+    [flags.binDir, flags.keep, flags.rehearse, flags.disableSubscriptions, flags.allowUnknownVersion].some(
+      (flag) => flag !== undefined,
+    )
   )
-    throw usage('--bin-dir, --keep, --rehearse and --disable-subscriptions need --to');
+    throw usage('--bin-dir, --keep, --rehearse, --disable-subscriptions and --allow-unknown-version need --to');
   if (action === 'resume' && flags.dryRun === true) throw usage('--resume has no dry run');
   if (flags.to !== undefined && !/^\d\d$/.test(flags.to)) throw usage('--to must be a major version, such as 18');
   return action;
@@ -81,6 +84,7 @@ async function start(command: Command): Promise<void> {
     bin_dir: flags.binDir,
     keep: flags.keep,
     disable_subscriptions: flags.disableSubscriptions,
+    allow_unknown_version: flags.allowUnknownVersion,
   };
   const planning = await post(command, primary, UPGRADE_API.plan, { ...request, rehearse: flags.rehearse });
   const plan = await followTask(session, primary, UPGRADE_API.plan, planning);
@@ -138,6 +142,7 @@ async function finish(command: Command): Promise<void> {
       ? `${name} deletes its data of PostgreSQL ${from}, and is cloned. After that, --undo is impossible.`
       : `${name} deletes its old data directory, with any server logs in it.`,
   );
+  lines.push('Any backups from before the upgrade then expire according to the retention.');
   if (await confirm(command, lines, { members }, `Finish the upgrade of cluster ${command.cluster}?`))
     await follow(command, primary, await post(command, primary, UPGRADE_API.finish), { members });
 }
