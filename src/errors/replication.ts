@@ -203,6 +203,16 @@ export const REPLICATION_ERRORS = {
     message: 'the data belongs to another cluster: {detail}',
     hint: 'check scope and postgresql.data_dir, then run "kornakctl reinit CLUSTER MEMBER"',
   }),
+  sourceReplaced: defineError({
+    code: 'KN8318',
+    message: 'the source of this standby cluster has other data: {detail}',
+    hint: 'if the source changed its major version, run "kornakctl upgrade --to VERSION" on this cluster; otherwise check standby_cluster',
+  }),
+  dataMayBeAway: defineError({
+    code: 'KN8319',
+    message: 'no running member of this standby cluster has data; waiting for {member}, which may have some',
+    hint: 'start its agent; to clone the source without it, run "kornakctl upgrade --to VERSION" with the version of the source',
+  }),
   cannotRecover: defineError({
     code: 'KN8310',
     message: 'PostgreSQL cannot recover from its data directory: {detail}',

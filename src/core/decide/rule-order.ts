@@ -29,7 +29,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   // Before a clone, which may take hours: a member that may have voted cannot give a failsafe grant.
   'R10',
   // Bootstrap and clone.
-  'B05', 'B10', 'B20', 'B30', 'B40', 'C75', 'C77', 'C80', 'C85', 'B50', 'B55', 'B60', 'B65', 'B70', 'B75', 'B80',
+  'B05', 'B10', 'B20', 'B30', 'B40', 'C72', 'C75', 'C77', 'C80', 'C85', 'B50', 'B55', 'B60', 'B65', 'B70', 'B75', 'B80',
   // Conversion to and from a standby cluster.
   'C05', 'C10', 'C15', 'C20', 'C25',
   // Switchover.

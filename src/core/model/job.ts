@@ -57,6 +57,10 @@ export type Job =
       readonly byBasebackup?: boolean;
       /** The methods to use instead of those in the local file. */
       readonly methods?: readonly string[];
+      /** The system identifier that the copy must have. */
+      readonly systemId?: string;
+      /** How many methods move to the end of the list, because their copies never streamed. */
+      readonly skips?: number;
     }
   /** `isPlanned`: it was stopped on purpose, so `primary_start_timeout` does not count. */
   | { readonly kind: 'startPrimary'; readonly settings: ServerSettings; readonly isPlanned?: true }

@@ -82,7 +82,11 @@ export type GrantVerdict =
 /** One fully specified action. Executing it requires no further decisions. */
 export type Step =
   /** Creates an empty /initialize, and `kornak/bootstrap` with this member's name, if neither /initialize nor a leader exists. */
-  | { readonly kind: 'raceInitialize' }
+  | {
+      readonly kind: 'raceInitialize';
+      /** The revision of an /initialize to replace. The keys that describe the former data are deleted. */
+      readonly replaces?: number;
+    }
   /** Writes the system identifier and deletes `kornak/bootstrap`. */
   | { readonly kind: 'setInitialize'; readonly systemId: string; readonly revision: number }
   /** Deletes our own empty /initialize, and `kornak/bootstrap`, after a failed bootstrap. */

@@ -69,7 +69,8 @@ function unawareMember(view: ClusterView, { other }: Requester): Obstacle | unde
   return [`${absent} is not running, so its version is unknown`, `start the agent of ${absent}, or remove that member`];
 }
 
-function absentMember(view: ClusterView, expected: readonly string[]): string | undefined {
+/** A member that etcd still names, and whose agent is not running. */
+export function absentMember(view: ClusterView, expected: readonly string[]): string | undefined {
   const { members, sync, failsafe, term, status } = view;
   const named = [...expected, ...sync.value.voters, ...Object.keys(failsafe.value ?? {}), term.value?.name];
   return (

@@ -27,6 +27,11 @@ export const DATA_ERRORS = {
     message: 'method {method} succeeded, but {dataDir} contains no cluster',
     hint: 'make its command write the cluster to postgresql.data_dir',
   }),
+  methodLeftOtherData: defineError({
+    code: 'KN5225',
+    message: 'method {method} restored data that this cluster cannot use: {detail}',
+    hint: 'take a new backup, or add basebackup to create_replica_methods',
+  }),
   syncFailed: defineError({
     code: 'KN5206',
     message: 'could not flush the new data directory to disk: {detail}',

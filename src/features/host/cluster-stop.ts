@@ -3,6 +3,7 @@ import { type CallApi, withPath } from '../../api/client.ts';
 import type { Keys } from '../../core/layout/keys.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { awaitedForStop, silentLeader, type Vacancy, vacancyAt } from '../../core/stop/obstacles.ts';
+import { adoptSource, type Source } from '../../core/stop/source-writes.ts';
 import { commitVersion, type OtherVersion, restartUnchanged } from '../../core/stop/upgrade-writes.ts';
 import * as writes from '../../core/stop/writes.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
@@ -103,6 +104,11 @@ export class ClusterStop {
   /** Like `commit`, for data of another major version. The member may put that data in place afterwards. */
   async commitVersion(data: OtherVersion): Promise<void> {
     await this.#transact((state) => commitVersion(state, data));
+  }
+
+  /** For a standby cluster, which needs no stop: its members move their data aside, and clone the source. */
+  async adoptSource(source: Source): Promise<void> {
+    await this.#transact((state) => adoptSource(state, source));
   }
 
   /** Like `release`, but a primary that was shut down cleanly on `timeline` continues without an election. */

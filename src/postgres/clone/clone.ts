@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { FollowTarget, Job, JobFacts } from '../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Problem } from '../../errors/problem.ts';
+import { readControlData } from '../data/control-data.ts';
 import { withHint } from '../problems.ts';
 import {
   untrackTablespace,
@@ -13,7 +14,7 @@ import {
 } from './clone-tablespaces.ts';
 import { sessionAttributes } from '../sql/conninfo.ts';
 import { copyToolEnvironment, killDataWriters, runDataWriter, syncCopy } from './copy-programs.ts';
-import { isEmptyDirectory } from '../data/data-directory.ts';
+import { directoryVersion, isEmptyDirectory } from '../data/data-directory.ts';
 import { isOver, pause } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { ReplicaMethod } from '../../core/model/user-programs.ts';
@@ -88,7 +89,7 @@ async function copy(context: JobContext, job: Clone): Promise<void> {
     await prepareFor(context, method, from);
     const failure =
       method !== 'basebackup'
-        ? await copyByMethod(context, from, method)
+        ? await copyByMethod(context, job, method)
         : from === undefined
           ? POSTGRES_ERRORS.noMethodWithoutLeader()
           : await copyByBasebackup(context, from);
@@ -120,11 +121,12 @@ async function prepareFor(
   await (method === 'basebackup' ? createDataDirectory(options) : leaveDataDirectoryToProgram(options));
 }
 
-function methodsFor(options: PostgresOptions, { from, byBasebackup, methods }: Clone) {
+function methodsFor(options: PostgresOptions, { from, byBasebackup, methods, skips = 0 }: Clone) {
   const listed = methods === undefined ? options.replicaMethods : methods.map((name) => methodNamed(options, name));
   const wanted = byBasebackup === true ? BASEBACKUP_ONLY : (listed ?? BASEBACKUP_ONLY);
-  if (from !== undefined) return wanted;
-  return wanted.filter((method) => method !== 'basebackup' && method.needsNoLeader);
+  const usable = wanted.filter((method) => from !== undefined || (method !== 'basebackup' && method.needsNoLeader));
+  const first = skips % Math.max(usable.length, 1);
+  return [...usable.slice(first), ...usable.slice(0, first)];
 }
 
 function methodNamed(options: PostgresOptions, name: string): 'basebackup' | ReplicaMethod {
@@ -151,7 +153,7 @@ async function copyByBasebackup(context: JobContext, from: FollowTarget): Promis
 
 async function copyByMethod(
   context: JobContext,
-  from: FollowTarget | undefined,
+  { from, systemId }: Clone,
   method: ReplicaMethod,
 ): Promise<Problem | undefined> {
   const { options } = context;
@@ -168,7 +170,10 @@ async function copyByMethod(
   const result = await (from === undefined
     ? run({ dsn: '', env: {} })
     : withToolLogin(context, { login: options.replication, upstream: from.upstream, pairs }, run));
-  const failure = (await methodFailure(options, name, result)) ?? (await syncCopy(context));
+  const failure =
+    (await methodFailure(options, name, result)) ??
+    (await unusableCopy(context, name, systemId)) ??
+    (await syncCopy(context));
   if (failure === undefined) return undefined;
   if (method.keepsData === true) {
     await killDataWriters(context);
@@ -190,6 +195,23 @@ async function methodFailure(
     });
   const hasCluster = await exists(join(options.dataDir, 'global/pg_control'));
   return hasCluster ? undefined : POSTGRES_ERRORS.methodLeftNoCluster({ method: name, dataDir: options.dataDir });
+}
+
+async function unusableCopy(
+  context: JobContext,
+  method: string,
+  systemId: string | undefined,
+): Promise<Problem | undefined> {
+  const { options, binaries, deadline } = context;
+  const unusable = (detail: string): Problem => POSTGRES_ERRORS.methodLeftOtherData({ method, detail });
+  const major = await directoryVersion(options.dataDir);
+  if (major !== binaries.majorVersion)
+    return unusable(`it is from PostgreSQL ${major ?? 'of an unknown version'}, not ${binaries.majorVersion}`);
+  if (systemId === undefined) return undefined;
+  const file = await readControlData(tool(context, 'pg_controldata'), options.dataDir, deadline);
+  if (typeof file === 'string') return unusable(file);
+  const found = file.control.systemId;
+  return found === systemId ? undefined : unusable(`its system identifier is ${found}, not ${systemId}`);
 }
 
 async function entriesIfPresent(path: string): Promise<readonly string[] | undefined> {

@@ -20,10 +20,15 @@ async function commit(
   return fromTxn(await transactor.commit(compares, writes));
 }
 
-export const raceInitialize: Perform<'raceInitialize'> = (_step, context) => {
+export const raceInitialize: Perform<'raceInitialize'> = ({ replaces }, context) => {
   const { keys, self } = context;
-  const absent = [keys.initialize, keys.leader].map((key) => ({ target: 'create', key, revision: 0 }) as const);
-  return commit(context, absent, [
+  const outdated = replaces === undefined ? [] : [keys.term, keys.last, keys.status, keys.optime, keys.history];
+  const compares = [
+    { target: 'mod', key: keys.initialize, revision: replaces ?? 0 },
+    { target: 'create', key: keys.leader, revision: 0 },
+  ] as const;
+  return commit(context, compares, [
+    ...outdated.map((key) => ({ kind: 'delete', key }) as const),
     { kind: 'put', key: keys.initialize, value: '' },
     { kind: 'put', key: keys.bootstrap, value: self.name },
   ]);

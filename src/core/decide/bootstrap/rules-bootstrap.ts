@@ -245,6 +245,13 @@ function awaitSlot(ctx: Context, leader: string, view: ClusterView): Ruling | un
   };
 }
 
+/** A replica method may succeed with a backup that is of no use: one from before a major upgrade, or one whose WAL is gone. */
+function demands({ view, mem }: Context): { readonly systemId?: string; readonly skips?: number } {
+  const systemId = view?.initialize.value;
+  const skips = mem.reclone?.cause === 'reinitialize' ? 0 : mem.unprovenClones;
+  return { ...(isSystemId(systemId) && { systemId }), ...(skips > 0 && { skips }) };
+}
+
 function startClone(ctx: Context, from: FollowTarget): Ruling {
   const how = ctx.mem.reclone?.fromLeader === true ? { byBasebackup: true } : {};
   return {
@@ -253,7 +260,7 @@ function startClone(ctx: Context, from: FollowTarget): Ruling {
     steps: [
       startJob(
         ctx,
-        { kind: 'clone', from, settings: settingsWith(ctx, undefined), ...copyMethods(ctx), ...how },
+        { kind: 'clone', from, settings: settingsWith(ctx, undefined), ...copyMethods(ctx), ...demands(ctx), ...how },
         LIMITS.cloneMs,
       ),
     ],
@@ -288,7 +295,13 @@ function restore(ctx: Context): Ruling | undefined {
     steps: [
       startJob(
         ctx,
-        { kind: 'clone', from: undefined, settings: settingsWith(ctx, undefined), ...copyMethods(ctx) },
+        {
+          kind: 'clone',
+          from: undefined,
+          settings: settingsWith(ctx, undefined),
+          ...copyMethods(ctx),
+          ...demands(ctx),
+        },
         LIMITS.cloneMs,
       ),
     ],

@@ -1,12 +1,15 @@
 // The first member of a standby cluster clones the remote cluster. So does a standby leader that has no data.
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
+import { unfinishedSwitch } from '../../model/cluster-switch.ts';
 import type { FollowTarget } from '../../model/job.ts';
+import { absentMember } from '../../stop/obstacles.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
-import { settingsWith, startJob } from '../context.ts';
+import { isTagged, settingsWith, startJob } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { remoteTarget } from '../standby-cluster/remote.ts';
 import { takeOverOf } from '../failover/take-over.ts';
-import { asError, withHint } from '../problem-ruling.ts';
+import { asError, asWarning, withHint } from '../problem-ruling.ts';
+import { isSystemId } from './rules-identity.ts';
 
 function isMine({ view, me }: Context): boolean {
   return view?.initialize.value === '' && view.bootstrapper === me;
@@ -26,6 +29,31 @@ const NO_SOURCE: Ruling = {
 /** Without a host, a replica method with `no_leader` can restore a backup. The clone job skips methods that lack it. */
 function hasSource(ctx: Context): boolean {
   return remoteTarget(ctx) !== undefined || copyMethods(ctx).methods?.some((name) => name !== 'basebackup') === true;
+}
+
+/** /sync exists only while a demoted cluster may have commits that its source lacks. */
+function hasNoData({ view, leader, held, obs }: Context): boolean {
+  if (view === undefined || leader !== undefined || held !== undefined || obs.postgres.data.kind !== 'empty')
+    return false;
+  return view.sync.value.leader === undefined && view.members.every(({ data }) => data.role === 'uninitialized');
+}
+
+/** No member has data, so none could ever lead. The source may have another system identifier by now, as after a major upgrade. */
+function startOver(ctx: Context): Ruling | undefined {
+  const { view } = ctx;
+  if (view === undefined || ctx.config.standbyCluster === undefined || !isSystemId(view.initialize.value))
+    return undefined;
+  if (!hasNoData(ctx) || !hasSource(ctx) || unfinishedSwitch(view) !== undefined) return undefined;
+  if (isTagged(ctx, ctx.me, 'nofailover')) return undefined;
+  const member = absentMember(view, []);
+  // Rule B75 needs no other member.
+  if (member !== undefined)
+    return ctx.obs.self.restoresAlone === true ? undefined : asWarning(REPLICATION_ERRORS.dataMayBeAway({ member }));
+  return {
+    why: 'no member of the standby cluster has data; trying to acquire the /initialize key',
+    steps: [{ kind: 'raceInitialize', replaces: view.initialize.revision }],
+    wakeInMs: LIMITS.paceMs,
+  };
 }
 
 /** Releases /initialize after a failed clone, because another member may be able to reach the remote cluster. */
@@ -107,6 +135,7 @@ function takeFirstKey(ctx: Context): Ruling | undefined {
 
 /** These rules run before those that initialize an ordinary cluster. */
 export const COPY_CLUSTER_RULES: readonly Rule[] = [
+  { id: 'C72', title: 'create a standby cluster again when no member has data', match: startOver },
   { id: 'C75', title: 'release /initialize after a failed clone of the remote cluster', match: releaseClaim },
   { id: 'C77', title: 'let other members try to clone the remote cluster first', match: awaitTurn },
   { id: 'C80', title: 'clone the remote cluster', match: copy },

@@ -114,6 +114,7 @@ function noteClone(mem: Memory, ended: FinishedJob): Noted {
   const memory = {
     ...mem,
     cloneTries: 0,
+    unprovenClones: mem.unprovenClones + 1,
     cloneWantedMs: undefined,
     rewindTries: 0,
     reclone: undefined,

@@ -69,6 +69,7 @@ function noteServer(mem: Memory, obs: Observation): Memory {
     pause: notePause(mem, obs),
     startingSinceMs: busy ? (mem.startingSinceMs ?? obs.nowMs) : undefined,
     rewindTries: follows(obs) ? 0 : mem.rewindTries,
+    unprovenClones: follows(obs) ? 0 : mem.unprovenClones,
     received: noteReceived(mem, obs),
     connectingSinceMs: connectingSince(mem, obs),
     hasStreamed: mem.hasStreamed || streams(postgres),

@@ -137,7 +137,12 @@ function replaceData(ctx: Context): Ruling | undefined {
     const steps = [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why })];
     return { why: `${why}; stopping PostgreSQL`, steps, wakeInMs: LIMITS.paceMs };
   }
-  if (ctx.leader === undefined || ctx.nowMs < ctx.mem.holdOffMs)
+  const isStandbyCluster = ctx.config.standbyCluster !== undefined;
+  if (isStandbyCluster && ctx.held !== undefined) {
+    const steps = [releaseStep(ctx, ctx.held.term, undefined)];
+    return { why: `${why}; releasing the leader lock`, steps, wakeInMs: LIMITS.paceMs };
+  }
+  if ((ctx.leader === undefined && !isStandbyCluster) || ctx.nowMs < ctx.mem.holdOffMs)
     return { why: `${why}; waiting to clone it`, wakeInMs: LIMITS.primaryQuietMs };
   return {
     why: `${why}; moving aside the data directory to clone it`,

@@ -261,6 +261,8 @@ function replicationProblem(ctx: Context): Problem | undefined {
 /** PostgreSQL starts a WAL receiver only when replay runs out of WAL, so a stall is a reason too. */
 function whyNotStreaming(ctx: Context, { replayStall }: StandbyStatus): Problem {
   const { trouble } = ctx.obs.postgres;
+  if (trouble?.kind === 'foreign' && repairSource(ctx)?.isRemote === true)
+    return REPLICATION_ERRORS.sourceReplaced({ detail: trouble.text });
   if (trouble !== undefined) return troubleProblem(trouble);
   if (replayStall !== undefined) return STALL_ERRORS[replayStall]();
   return REPLICATION_ERRORS.notStreaming({

@@ -193,7 +193,7 @@ function warningsOf(
       facts.isArchiving &&
       'Timelines start again at 1. Your archive_command and restore_command must keep the WAL of each major version apart.',
     outsiders.length > 0 &&
-      `These standbys are not members, and must be cloned again afterwards: ${outsiders.join(', ')}. In a standby cluster, run "kornakctl reinit --from-source".`,
+      `These standbys are not members, and must be cloned again afterwards: ${outsiders.join(', ')}. For a standby cluster, run this command there.`,
     from < KEEPS_LOGICAL_SINCE &&
       facts.subscriptions.length > 0 &&
       `These subscriptions stay disabled: ${subscriptionNames(facts)}.`,

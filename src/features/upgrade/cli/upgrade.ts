@@ -18,6 +18,7 @@ import { UPGRADE_API } from '../api.ts';
 import { clusterObstacle, refusalOf } from '../check/review.ts';
 import type { UpgradeStatus } from '../protocol.ts';
 import { hasPrimary } from '../run/afterwards.ts';
+import { upgradeStandby } from './standby.ts';
 import { outcomeLines, planLines } from './texts.ts';
 
 export interface UpgradeFlags {
@@ -76,9 +77,6 @@ function actionOf(flags: UpgradeFlags): keyof typeof ACTIONS {
 
 async function start(command: Command): Promise<void> {
   const { session, cluster, view, flags } = command;
-  const primary = leaderOf(view);
-  const obstacle = clusterObstacle(view, primary.name);
-  if (obstacle !== undefined) throw new Refusal(obstacle);
   const request = {
     to: Number(flags.to),
     bin_dir: flags.binDir,
@@ -86,6 +84,10 @@ async function start(command: Command): Promise<void> {
     disable_subscriptions: flags.disableSubscriptions,
     allow_unknown_version: flags.allowUnknownVersion,
   };
+  if (view.config.value?.standbyCluster !== undefined) return upgradeStandby(command, request);
+  const primary = leaderOf(view);
+  const obstacle = clusterObstacle(view, primary.name);
+  if (obstacle !== undefined) throw new Refusal(obstacle);
   const planning = await post(command, primary, UPGRADE_API.plan, { ...request, rehearse: flags.rehearse });
   const plan = await followTask(session, primary, UPGRADE_API.plan, planning);
   if (plan.problems.length > 0) throw new Refusal(refusalOf(plan.problems));
