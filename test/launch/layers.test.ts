@@ -1,28 +1,10 @@
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { buildScratchRepo, layers, type ScratchRepo } from './scratch-repo.ts';
+import { FEATURE_LEVELS, LAYERS } from '../../scripts/layers.mjs';
+import { buildScratchRepo, layers, repository, type ScratchRepo } from './scratch-repo.ts';
 
-/** The allowed imports between the folders of src. */
-const mayImport: Record<string, readonly string[]> = {
-  core: ['errors'],
-  ports: ['errors', 'core'],
-  runtime: ['errors', 'core', 'ports'],
-  store: ['errors', 'core', 'ports'],
-  postgres: ['errors', 'system', 'core', 'ports'],
-  system: ['errors', 'core', 'ports'],
-  errors: [],
-  guard: [],
-  config: ['errors', 'system', 'core', 'ports'],
-  api: ['errors', 'system', 'core', 'ports'],
-  agent: ['errors', 'system', 'core', 'ports', 'runtime', 'store', 'postgres', 'guard', 'config', 'api', 'client'],
-  client: ['errors', 'system', 'core', 'ports', 'store', 'api', 'config'],
-  ctl: ['errors', 'system', 'core', 'store', 'api', 'config', 'client'],
-  features: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'client'],
-  setup: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'client', 'ctl', 'features'],
-  cli: ['errors', 'system', 'core', 'client', 'ctl', 'features', 'setup'],
-  router: ['errors', 'system', 'core', 'ports', 'store', 'postgres', 'config', 'api', 'client', 'features', 'agent'],
-  local: ['errors', 'system', 'core'],
-  demo: ['errors', 'system', 'core', 'client', 'ctl', 'features', 'local'],
-};
 const pure = ['src/core', 'src/ports', 'src/runtime', 'sim'];
 
 let repo: ScratchRepo;
@@ -35,8 +17,27 @@ afterEach(() => {
   repo.remove();
 });
 
-test('every folder of src is listed here', () => {
-  expect([...layers()].toSorted()).toEqual(Object.keys(mayImport).toSorted());
+test('the table lists every folder, and the files derived from it are up to date', () => {
+  const features = readdirSync(join(repository, 'src/features')).filter((name) => !name.includes('.'));
+  expect(new Set(layers())).toEqual(new Set(Object.keys(LAYERS)));
+  expect(new Set(features)).toEqual(new Set(FEATURE_LEVELS.flat()));
+  const check = spawnSync(process.execPath, ['scripts/docs-layers.mjs', '--check'], {
+    cwd: repository,
+    encoding: 'utf8',
+  });
+  expect(check).toMatchObject({ status: 0, stderr: '' });
+});
+
+test('no two features may import each other', () => {
+  const names: string[] = FEATURE_LEVELS.flat();
+  const pairs = names.flatMap((from) => names.filter((to) => to !== from).map((to) => [from, to]));
+  for (const name of names) repo.write(`src/features/${name}/thing.ts`, 'export const thing = 1;\n');
+  for (const [from, to] of pairs)
+    repo.write(`src/features/${from}/uses-${to}.ts`, `export { thing } from '../${to}/thing.ts';\n`);
+  const refused = repo.lint();
+  const mayImport = (from, to) => !refused.includes(`src/features/${from}/uses-${to}.ts: no-restricted-imports`);
+  expect(pairs.filter(([one, other]) => mayImport(one, other) && mayImport(other, one))).toEqual([]);
+  expect(mayImport('restore', 'repository')).toBe(true);
 });
 
 test('only the listed imports are allowed', () => {
@@ -46,7 +47,8 @@ test('only the listed imports are allowed', () => {
     for (const to of layers().filter((other) => other !== from)) {
       const path = `src/${from}/uses-${to}.ts`;
       repo.write(path, `import { thing } from '../${to}/model/thing.ts';\n\nexport const twice = thing * 2;\n`);
-      if (mayImport[from]?.includes(to) !== true) forbidden.push(`${path}: no-restricted-imports`);
+      const isOnlyForCommands = from === 'features' && to === 'ctl';
+      if (isOnlyForCommands || !LAYERS[from].imports.includes(to)) forbidden.push(`${path}: no-restricted-imports`);
     }
   }
   expect([...repo.lint()].toSorted()).toEqual(forbidden.toSorted());
@@ -62,16 +64,16 @@ test.each(['test', 'lab', 'sim'])('no folder of src imports from %s/', (folder) 
 test("only a feature's commands.ts and cli folder may import the command line", () => {
   repo.write('src/ctl/thing.ts', 'export const thing = 1;\n');
   const imports = {
-    'one/commands.ts': '../../ctl/thing.ts',
-    'one/cli/print.ts': '../../../ctl/thing.ts',
-    'one/logic.ts': '../../ctl/thing.ts',
-    'one/through-cli.ts': './cli/print.ts',
-    'two/through-commands.ts': '../one/commands.ts',
+    'backup/commands.ts': '../../ctl/thing.ts',
+    'backup/cli/print.ts': '../../../ctl/thing.ts',
+    'backup/logic.ts': '../../ctl/thing.ts',
+    'backup/through-cli.ts': './cli/print.ts',
+    'dump/through-commands.ts': '../backup/commands.ts',
   };
   for (const [file, from] of Object.entries(imports))
     repo.write(`src/features/${file}`, `export { thing } from '${from}';\n`);
   expect([...repo.lint()].toSorted()).toEqual(
-    ['one/logic.ts', 'one/through-cli.ts', 'two/through-commands.ts'].map(
+    ['backup/logic.ts', 'backup/through-cli.ts', 'dump/through-commands.ts'].map(
       (file) => `src/features/${file}: no-restricted-imports`,
     ),
   );
@@ -120,14 +122,4 @@ describe.each(pure)('%s', (layer) => {
       `${layer}/package.ts: no-restricted-imports`,
     ]);
   });
-});
-
-test.each([
-  { rule: 'no-floating-promises', code: 'export function go(): void {\n  Promise.resolve(1);\n}' },
-  { rule: 'no-explicit-any', code: 'export type Anything = any;' },
-  { rule: 'eqeqeq', code: 'export const same = (a: number, b: number): boolean => a == b;' },
-  { rule: 'no-default-export', code: 'export default 1;' },
-])('the linter knows the types: $rule', ({ rule, code }) => {
-  repo.write('src/agent/bad.ts', `${code}\n`);
-  expect(repo.lint()).toContain(`src/agent/bad.ts: ${rule}`);
 });

@@ -38,7 +38,13 @@ export function layers(): readonly string[] {
 
 export function buildScratchRepo(): ScratchRepo {
   const root = mkdtempSync(join(tmpdir(), 'kornak-repo-'));
-  const settings = ['package.json', 'tsconfig.base.json', '.oxlintrc.json', 'sim/tsconfig.json'];
+  const settings = [
+    'package.json',
+    'tsconfig.base.json',
+    '.oxlintrc.json',
+    'scripts/layers.oxlint.json',
+    'sim/tsconfig.json',
+  ];
   for (const path of [...settings, ...layers().map((name) => `src/${name}/tsconfig.json`)]) {
     if (existsSync(join(repository, path))) cpSync(join(repository, path), join(root, path));
   }

@@ -50,7 +50,7 @@ test('every relative link and anchor resolves', () => {
   expect(pages.flatMap((file) => brokenLinks(file, read(file)).map((link) => `${file}: ${link}`))).toEqual([]);
 });
 
-const SOURCES = ['.oxlintrc.json', ...filesIn('src').filter((file) => file.endsWith('.ts'))];
+const SOURCES = filesIn('src').filter((file) => file.endsWith('.ts'));
 
 function citations(pattern: RegExp): readonly { file: string; cited: string }[] {
   const found = SOURCES.flatMap((file) => [...read(file).matchAll(pattern)].map(([cited]) => ({ file, cited })));

@@ -61,6 +61,6 @@ test('the check finds commands, and reports unknown ones', () => {
   expect(unknownIn('nonsense')).toEqual(['nonsense']);
 });
 
-test.each(SHOWN)('%s: kornakctl %s exists', (_, line) => {
-  expect(unknownIn(line)).toEqual([]);
+test('every command and option that the manual shows exists', () => {
+  expect(SHOWN.filter(([, line]) => unknownIn(line).length > 0)).toEqual([]);
 });
