@@ -8,11 +8,15 @@ const cell = (text) =>
     .replaceAll(/[|<*]/g, '\\$&')
     .replaceAll('\n', ' ');
 
+function hintText(hint, advice = 'follow the hint that is printed with the error') {
+  return /^\{\w+\}$/.test(hint) ? `depends on the cause; ${advice}` : hint;
+}
+
 function section({ title, errors }) {
   const templates = Object.values(errors).map(({ template }) => template);
   const rows = templates
     .toSorted((a, b) => a.code.localeCompare(b.code))
-    .map(({ code, message, hint }) => [`\`${code}\``, cell(message), cell(hint)]);
+    .map(({ code, message, hint, advice }) => [`\`${code}\``, cell(message), cell(hintText(hint, advice))]);
   return `## ${title}\n\n${table(['Code', 'Message', 'Hint'], rows)}\n`;
 }
 

@@ -25,6 +25,7 @@ export type Arguments =
 const MODES = ['supervise', 'validate-config', 'generate-sample-config', 'generate-config'] as const;
 
 export const usage = `usage: kornak FILE.yml [FILE.yml | DIRECTORY]...
+       kornak demo [OPTION]...
        kornak router FILE.yml
        kornak gate --socket PATH --write-port PORT [OPTION]...
 
@@ -32,6 +33,10 @@ Manages one PostgreSQL server and keeps its cluster highly available.
 The configuration is a Patroni YAML file. Later files override earlier ones, and
 environment variables (PATRONI_*, KORNAK_*) override all files. Without a file,
 the configuration is read from PATRONI_CONFIGURATION.
+
+"demo" runs a cluster on this machine, "router" updates the proxies on a machine
+without PostgreSQL, and "gate" closes proxy ports that lead nowhere. To install
+or manage a cluster, see "kornakctl --help".
 
   --supervise                 restart the agent when it crashes, for hosts without a
                               service manager: at once, then with a delay of up to
@@ -49,8 +54,10 @@ the configuration is read from PATRONI_CONFIGURATION.
   --help                      print this help and exit
 
 Signals: TERM and INT stop PostgreSQL and release the leader lock. HUP reloads the
-configuration. --supervise forwards signals to the agent.
-Exit codes: 0 stopped, 1 refused to start, 2 invalid usage, 70 internal error.
+configuration. USR2 exits for an upgrade and leaves PostgreSQL running.
+--supervise forwards signals to the agent.
+Exit codes: 0 stopped, 1 refused to start, 2 invalid usage, 70 internal error,
+75 exited after USR2 and must be started again.
 `;
 
 export function readArguments(args: readonly string[]): Arguments {

@@ -1,7 +1,9 @@
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, CommanderError, Option } from 'commander';
 import type { CommandDefinition, ProgramParts } from '../ctl/command-definition.ts';
 import { formatProblem, type Problem } from '../errors/problem.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
+import { addCommonOptions } from './common-options.ts';
+import { HELP } from './help.ts';
 
 /** A command line with the global options and these commands. bin/command-name.cjs knows the global options too. */
 export function programWith(commands: readonly CommandDefinition[], parts: ProgramParts, name: string): Command {
@@ -12,6 +14,12 @@ export function programWith(commands: readonly CommandDefinition[], parts: Progr
     .addOption(new Option('--dcs <url>').hideHelp())
     .option('-k, --insecure', 'do not verify the TLS certificate of the REST API')
     .option('--strict-exit', 'exit with code 1 when the REST API refuses a request')
+    .option('--version', 'print the version')
+    .on('option:version', () => {
+      parts.terminal.out(`${name} version ${parts.ownVersion()}`);
+      throw new CommanderError(0, 'commander.version', 'the version was printed');
+    })
+    .configureHelp(HELP)
     .exitOverride()
     .configureOutput({
       writeOut: (text) => {
@@ -31,20 +39,4 @@ export function programWith(commands: readonly CommandDefinition[], parts: Progr
 
 export function usageProblem(commanderText: string): Problem {
   return CTL_ERRORS.invalidUsage({ detail: commanderText.replace(/^error: /, '').trimEnd() });
-}
-
-/** `--group` for every command, and `--json` for those that have no document of their own. */
-function addCommonOptions(program: Command, { onReport }: ProgramParts): void {
-  for (const command of program.commands.flatMap((each) => (each.commands.length > 0 ? each.commands : [each]))) {
-    command.addOption(new Option('--group <number>').hideHelp().argParser(refuseGroup));
-    if (command.options.some(({ long }) => long === '--json')) continue;
-    command.option('--json', 'print the outcome as a JSON object; implies --strict-exit').on('option:json', () => {
-      program.setOptionValue('strictExit', true);
-      onReport?.();
-    });
-  }
-}
-
-function refuseGroup(): never {
-  throw new InvalidArgumentError('Kornak does not support Citus clusters.');
 }

@@ -1,5 +1,10 @@
-import type { RunOptions } from '../client/operations/recorded.ts';
+import type { Observer } from '../client/client.ts';
+import { type RunOptions, runRecorded } from '../client/operations/recorded.ts';
+import type { OperationRequest } from '../client/record/operation.ts';
 import { OWNER_TTL_MS } from '../client/record/record-store.ts';
+import { KornakError } from '../errors/kornak-error.ts';
+import type { Problem } from '../errors/problem.ts';
+import type { Session } from './session.ts';
 import type { Terminal } from './terminal/terminal.ts';
 
 /** Long enough for the record of a command that was just interrupted to expire. */
@@ -16,5 +21,40 @@ export async function runFromTerminal<Result>(
     return await run({ observer: terminal, waitMs: QUEUE_MS });
   } finally {
     process.off('SIGHUP', ignore);
+  }
+}
+
+/** A failure that the command has already printed in patronictl's words. Only the record still needs it. */
+export class PrintedFailure extends KornakError {
+  readonly exitCode: number;
+
+  constructor(problem: Problem, exitCode: number) {
+    super(problem);
+    this.exitCode = exitCode;
+  }
+}
+
+/** Records work that the agents carry out once they are asked, so it cannot be cancelled and needs no record to run. Returns the exit code. */
+export async function runRequest(
+  { terminal, dcs }: Session,
+  { cluster, ...request }: Pick<OperationRequest, 'kind' | 'detail'> & { readonly cluster: string },
+  work: (observer: Observer) => Promise<void>,
+): Promise<number> {
+  try {
+    await runFromTerminal(terminal, (options) =>
+      runRecorded(
+        dcs.operations(cluster),
+        { ...request, withoutEtcd: 'continue' },
+        options,
+        async (operation, observer) => {
+          await operation.passPointOfNoReturn();
+          await work(observer);
+        },
+      ),
+    );
+    return 0;
+  } catch (error) {
+    if (error instanceof PrintedFailure) return error.exitCode;
+    throw error;
   }
 }

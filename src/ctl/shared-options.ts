@@ -1,8 +1,8 @@
 // Options that several commands take.
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { durationMsFromText } from '../core/settings/quantity.ts';
 import { MEMBER_ROLES, type MemberRole } from './chosen-members.ts';
 import { FORMATS } from './output/format.ts';
+import { parseTypedDuration } from './typed-duration.ts';
 
 const WATCH_MS = 2_000;
 /** Timers cannot be set further ahead than 2^31 ms. */
@@ -16,6 +16,7 @@ export interface WatchFlags {
 export interface MemberFlags {
   readonly role: MemberRole;
   readonly force?: boolean;
+  readonly dryRun?: boolean;
 }
 
 export function formatOption(): Option {
@@ -24,6 +25,13 @@ export function formatOption(): Option {
 
 export function jsonOption(): Option {
   return new Option('--json', 'print a JSON array').implies({ format: 'json' });
+}
+
+/** For a command that prints a table, and has a fuller document for `--json`. */
+export function addTableFormats(command: Command): Command {
+  return command.addOption(formatOption()).on('option:format', (format: string) => {
+    if (format === 'json') command.setOptionValue('json', true);
+  });
 }
 
 export function roleOption(): Option {
@@ -39,34 +47,34 @@ export function addMemberOptions(command: Command): Command {
 export function addWatchOptions(command: Command): Command {
   return command
     .option('-W', 'refresh every 2 seconds')
-    .option('-w, --watch <seconds>', 'refresh at this interval', secondsToMs);
+    .option('-w, --watch <interval>', 'refresh at this interval', secondsToMs);
 }
 
 export function watchIntervalMs({ watch, W }: WatchFlags): number | undefined {
   return watch ?? (W === true ? WATCH_MS : undefined);
 }
 
-/** Parser for an option that may be repeated. */
 /** Its value is in milliseconds. */
 export function durationOption(flags: string, description: string, fallback: string): Option {
   return new Option(flags, description).argParser(parseDuration).default(parseDuration(fallback), fallback);
 }
 
 function parseDuration(text: string): number {
-  const ms = durationMsFromText(text.replace(/(?<=\d)m$/, 'min'));
+  const ms = parseTypedDuration(text);
   if (ms === undefined || ms < 1000)
     throw new InvalidArgumentError('It must be at least 1s, such as 30s, 10min, 2h or 1d.');
   return ms;
 }
 
+/** Parser for an option that may be repeated. */
 export function collect(value: string, earlier: readonly string[]): readonly string[] {
   return [...earlier, value];
 }
 
 function secondsToMs(text: string): number {
-  const seconds = Number(text);
+  const seconds = (parseTypedDuration(text) ?? Number(text) * 1000) / 1000;
   if (text.trim() === '' || !(seconds >= 0 && seconds <= SECONDS_MAX))
-    throw new InvalidArgumentError(`It must be a number of seconds between 0 and ${SECONDS_MAX}.`);
+    throw new InvalidArgumentError(`It must be a duration between 0 and ${SECONDS_MAX} seconds, such as 5s.`);
   return seconds * 1000;
 }
 

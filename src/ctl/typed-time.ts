@@ -1,19 +1,10 @@
-// Reads a recovery target time as people type it. A restore to the wrong hour loses data, so nothing is guessed.
+// Reads every time on the command line. A restore to the wrong hour loses data, so `parseTypedTime` guesses nothing.
 import { RESTORE_ERRORS } from '../errors/features/restore.ts';
 import { WrongUsage } from '../system/refusal.ts';
+import { amountsMs, DAY_MS, MINUTE_MS } from './typed-duration.ts';
 
-const MINUTE_MS = 60_000;
-const DAY_MS = 86_400_000;
-const UNITS: readonly (readonly [name: RegExp, ms: number])[] = [
-  [/^(s|secs?|seconds?)$/, 1_000],
-  [/^(m|mins?|minutes?)$/, MINUTE_MS],
-  [/^(h|hrs?|hours?)$/, 60 * MINUTE_MS],
-  [/^(d|days?)$/, DAY_MS],
-  [/^(w|weeks?)$/, 7 * DAY_MS],
-];
-const AMOUNT = /(\d+(?:\.\d+)?|an? )\s*([a-z]+)(?:\s+and\s+|[\s,]*)/gy;
 const ABSOLUTE =
-  /^(?<day>\d{4}[-/.]\d\d?[-/.]\d\d?|\d{8}|today|yesterday)(?:T| | at )(?<hour>\d\d?(?=:)|\d\d):?(?<minute>\d\d)(?::?(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?)?(?: ?(?<half>[ap]m)\b)? ?(?<zone>.*)$/i;
+  /^(?<day>\d{4}[-/.]\d\d?[-/.]\d\d?|\d{8}|today|yesterday|tomorrow)(?:T| | at )(?<hour>\d\d?(?=:)|\d\d):?(?<minute>\d\d)(?::?(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?)?(?: ?(?<half>[ap]m)\b)? ?(?<zone>.*)$/i;
 /** Abbreviations with one meaning: their offset in hours, and a zone that uses them. */
 const ABBREVIATIONS = new Map<string, readonly [hours: number, zone: string]>([
   ['WET', [0, 'Europe/Lisbon']],
@@ -47,6 +38,7 @@ const NAMED_MONTH = [
   /^(?<month>[a-z]{3,}) (?<day>\d\d?) (?<time>.+) (?<year>\d{4})$/i,
   /^(?<day>\d\d?) (?<month>[a-z]{3,}) (?<time>.+) (?<year>\d{4})$/i,
 ];
+const PROCESS_ZONE = '';
 const ADD_OFFSET = 'add an offset, such as +03:00 or UTC';
 
 /** Returns ISO 8601 in UTC, with microseconds if they were typed. `localZone` applies if the text names none. */
@@ -55,6 +47,35 @@ export function parseTypedTime(typed: string, now: Date, localZone: string): str
   const agoMs = relativeMs(text.toLowerCase());
   if (agoMs !== undefined) return new Date(now.getTime() - agoMs).toISOString();
   return absoluteTime(text, now, localZone);
+}
+
+/**
+ * For times that put no data at risk. A date is its midnight, a duration counts from now, and a time of day is its nearest
+ * occurrence in that direction.
+ */
+export function parseLooseTime(typed: string, now: Date, direction: 'past' | 'future'): string {
+  const sign = direction === 'past' ? -1 : 1;
+  const text = typed.trim().replace(/^(\d{4}-\d\d-\d\d|today|yesterday)\s*(Z|UTC|[+-][\d:]+)?$/i, '$1 00:00$2');
+  const ms = amountsMs(text);
+  if (ms !== undefined) return new Date(Math.max(0, now.getTime() + sign * ms)).toISOString();
+  if (/^([01]?\d|2[0-3])(:[0-5]\d){1,2}$/.test(text)) {
+    const [hours = 0, minutes = 0, seconds = 0] = text.split(':').map(Number);
+    const at = new Date(now);
+    if (sign * (at.setHours(hours, minutes, seconds, 0) - now.getTime()) < 0) at.setDate(at.getDate() + sign);
+    return at.toISOString();
+  }
+  if (!/^\d{4}-\d\d-\d\d[T ][\d:]+$/.test(text)) return parseTypedTime(text, now, PROCESS_ZONE);
+  // Date also has an answer for the hour in which the clocks change.
+  return new Date(parseTypedTime(text, now, 'UTC').slice(0, -1)).toISOString();
+}
+
+/** Writes a parsed time with the offset that was typed, or else with the local one. */
+export function withTypedOffset(iso: string, typed: string): string {
+  const zone = /(?::\d\d(?:\.\d+)?|-\d\d-\d\d) ?(Z|UTC|[+-][\d:]+)$/i.exec(typed.trim())?.[1] ?? PROCESS_ZONE;
+  const offsetMs = offsetsOf(zone, typed)(Date.parse(iso));
+  const wall = new Date(Date.parse(iso) + offsetMs).toISOString().slice(0, 19);
+  const fraction = /(?<=:\d\d)\.\d+/.exec(typed)?.[0] ?? '';
+  return `${wall}${fraction}${offsetMs < 0 ? '-' : '+'}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`;
 }
 
 function absoluteTime(text: string, now: Date, localZone: string): string {
@@ -115,27 +136,24 @@ function inSeason(wallMs: number, hours: number, offsetAt: OffsetAt, text: strin
 
 function relativeMs(text: string): number | undefined {
   if (text === 'now') return 0;
-  const amounts = /^(.+) ago$/.exec(text)?.[1];
-  if (amounts === undefined) return undefined;
-  const found = [...amounts.matchAll(AMOUNT)];
-  const totalMs = found.reduce((sum, [, count = '', unit = '']) => {
-    const unitMs = UNITS.find(([name]) => name.test(unit))?.[1] ?? Number.NaN;
-    return sum + (count.startsWith('a') ? 1 : Number(count)) * unitMs;
-  }, 0);
-  const isComplete = found.map(([all]) => all).join('') === amounts;
-  return isComplete && totalMs < 36_500 * DAY_MS ? Math.round(totalMs) : undefined;
+  const [, ago, ahead] = /^(?:(.+) ago|in (.+))$/.exec(text) ?? [];
+  const ms = amountsMs(ago ?? ahead ?? '');
+  return ms !== undefined && ago === undefined ? -ms : ms;
 }
 
 function dateOf(day: string, wallNowMs: number): string {
   const [, ...numbers] = /^(\d{4})\D?(\d\d?)\D?(\d\d?)$/.exec(day) ?? [];
   if (numbers.length > 0) return numbers.map((number) => number.padStart(2, '0')).join('-');
-  return new Date(wallNowMs - (day === 'today' ? 0 : DAY_MS)).toISOString().slice(0, 10);
+  return new Date(wallNowMs + (['yesterday', 'today', 'tomorrow'].indexOf(day) - 1) * DAY_MS)
+    .toISOString()
+    .slice(0, 10);
 }
 
 /** The zone's offset from UTC at an instant, in milliseconds. */
 type OffsetAt = (atMs: number) => number;
 
 function offsetsOf(zone: string, text: string): OffsetAt {
+  if (zone === PROCESS_ZONE) return (atMs) => -new Date(atMs).getTimezoneOffset() * MINUTE_MS;
   if (/^(z|utc|gmt)$/i.test(zone)) return () => 0;
   const fixedMs = fixedOffsetMs(zone);
   if (fixedMs !== undefined) return () => fixedMs;
@@ -164,7 +182,7 @@ function onlyInstant(wallMs: number, offsetAt: OffsetAt, text: string): number {
 }
 
 function unreadable(text: string): WrongUsage {
-  if (/^(\d{4}[-/.]\d\d?[-/.]\d\d?|today|yesterday)$/i.test(yearFirst(text)))
+  if (/^(\d{4}[-/.]\d\d?[-/.]\d\d?|today|yesterday|tomorrow)$/i.test(yearFirst(text)))
     return ambiguous(text, 'it has no time of day', `add one, as in "${text} 00:00:00"`);
   if (/^\d\d?:\d\d(:\d\d)?$/.test(text)) return ambiguous(text, 'it has no date', `add one, as in "today ${text}"`);
   if (/^\d\d?[./-]\d\d?[./-]\d{2,4}\b/.test(yearFirst(text)))

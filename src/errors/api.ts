@@ -179,7 +179,7 @@ export const API_ERRORS = {
   candidateNotSynchronous: defineError({
     code: 'KN4307',
     message: 'candidate name does not match with sync_standby',
-    hint: 'choose a synchronous standby, or request a failover to accept possible data loss',
+    hint: 'choose a synchronous standby, or run "kornakctl failover --candidate NAME": as long as the leader stays healthy, it hands over only when that member has all WAL, so no commit is lost',
     isPatroniText: true,
   }),
   noSuchCandidate: defineError({

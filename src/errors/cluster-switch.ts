@@ -5,6 +5,7 @@ export const CLUSTER_SWITCH_ERRORS = {
     code: 'KN2500',
     message: 'cannot switch over to {target}: {reason}',
     hint: '{remedy}',
+    advice: 'run "kornakctl doctor" on both clusters, and check again with --dry-run',
   }),
   inProgress: defineError({
     code: 'KN2501',

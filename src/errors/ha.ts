@@ -48,6 +48,7 @@ export const HA_ERRORS = {
     code: 'KN7101',
     message: 'the cluster has no primary: {reason}',
     hint: '{action}',
+    advice: '"kornakctl recover --plan" shows what to do',
   }),
   unguardedLastLeader: defineError({
     code: 'KN7102',
@@ -134,6 +135,7 @@ export const HA_ERRORS = {
     code: 'KN7404',
     message: 'cannot stop the cluster for the {kind}: {reason}',
     hint: '{remedy}',
+    advice: '"kornakctl list" and "kornakctl operations" show what is in the way',
   }),
   stopTaken: defineError({
     code: 'KN7405',

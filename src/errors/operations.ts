@@ -15,6 +15,7 @@ export const OPERATION_ERRORS = {
     code: 'KN0052',
     message: 'the {kind} operation was interrupted: its process on {member} has ended or cannot reach etcd',
     hint: '{recovery}',
+    advice: 'run "kornakctl operations resume", or repeat the command',
   }),
   recordLost: defineError({
     code: 'KN0053',
@@ -30,6 +31,7 @@ export const OPERATION_ERRORS = {
     code: 'KN0055',
     message: 'cannot cancel {kind} {id}: its state is "{state}"',
     hint: '{recovery}',
+    advice: 'only a running operation can be cancelled, so resume or undo one that stopped halfway',
   }),
   notFound: defineError({
     code: 'KN0056',
@@ -55,5 +57,25 @@ export const OPERATION_ERRORS = {
     code: 'KN0060',
     message: '{name} finished before it could be cancelled',
     hint: 'see its result with "kornakctl operations show"',
+  }),
+  requestFailed: defineError({
+    code: 'KN0061',
+    message: 'the request to {member} failed: {detail}',
+    hint: 'check with "kornakctl list" whether it took effect before you repeat it',
+  }),
+  unconfirmed: defineError({
+    code: 'KN0062',
+    message: 'the configuration was changed, but the {change} was not complete when the command stopped waiting',
+    hint: 'follow it with "kornakctl list"',
+  }),
+  noStep: defineError({
+    code: 'KN0063',
+    message: 'cannot {step} {name}: {reason}',
+    hint: '"kornakctl operations show ID" shows the state of an operation, and what to do if it has failed',
+  }),
+  needsArguments: defineError({
+    code: 'KN0064',
+    message: 'cannot {step} {name} without arguments that its record does not have',
+    hint: 'pass them as you did the first time: "kornakctl operations {step} {id} -- {needs}"',
   }),
 };

@@ -17,6 +17,8 @@ export interface ErrorTemplate<Message extends string = string, Hint extends str
   readonly code: ErrorCode;
   readonly message: Message;
   readonly hint: Hint;
+  /** What the reference says if the hint is only a placeholder. */
+  readonly advice?: string;
   readonly isPatroniText?: true;
 }
 
@@ -43,8 +45,9 @@ function fill(text: string, values: Readonly<Record<string, string | number | bi
 export function defineError<const Message extends string, const Hint extends string>(
   template: ErrorTemplate<Message, Hint>,
 ): ErrorDefinition<Placeholders<Message> | Placeholders<Hint>> {
+  const { advice: _, ...shown } = template;
   const create = (values?: Readonly<Record<string, string | number | bigint>>): Problem => ({
-    ...template,
+    ...shown,
     message: fill(template.message, values),
     hint: fill(template.hint, values),
   });

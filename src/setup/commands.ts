@@ -84,9 +84,10 @@ const setupCommand: CommandDefinition = (program, { terminal, done }) => {
     .description('Show the plan, and carry it out over SSH')
     .option('--force', 'do not prompt')
     .option('--plan <id>', 'do not prompt, but refuse unless the plan still has this id')
-    .action(async (file: string, flags: Flags) => {
-      const { apply } = await import('./plan-and-apply.ts');
-      done(await apply({ ...flags, file }, terminal));
+    .option('--dry-run', 'only show the plan, like "setup plan"')
+    .action(async (file: string, { dryRun, ...flags }: Flags & { readonly dryRun?: boolean }) => {
+      const { apply, showPlan } = await import('./plan-and-apply.ts');
+      done(await (dryRun === true ? showPlan : apply)({ ...flags, file }, terminal));
     });
   addReplaceCa(setup, { terminal, done });
   addRecover(setup, { terminal, done });

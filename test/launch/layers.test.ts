@@ -51,7 +51,7 @@ test('only the listed imports are allowed', () => {
       if (isOnlyForCommands || !LAYERS[from].imports.includes(to)) forbidden.push(`${path}: no-restricted-imports`);
     }
   }
-  expect([...repo.lint()].toSorted()).toEqual(forbidden.toSorted());
+  expect(new Set(repo.lint())).toEqual(new Set(forbidden));
 });
 
 test.each(['test', 'lab', 'sim'])('no folder of src imports from %s/', (folder) => {

@@ -52,3 +52,13 @@ export function cell(value: string | number): Cell {
 export function optionalCell(value: string | number): Cell {
   return { pretty: String(value), tsv: String(value), data: value === '' ? undefined : value };
 }
+
+/** For a script: the named fields of each item, as they are in the command's JSON document. */
+export function printedFields<Name extends string>(
+  format: Format,
+  names: readonly Name[],
+  items: readonly Readonly<Record<NoInfer<Name>, string | number>>[],
+): string {
+  const rows = items.map((item) => names.map((name) => cell(item[name])));
+  return printedRows(format, { columns: names.map((title) => ({ title })), rows });
+}

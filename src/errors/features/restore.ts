@@ -10,7 +10,12 @@ export const RESTORE_ERRORS = {
     hint: 'see "kornakctl restore --help"',
   }),
   invalidTime: defineError({ code: 'KN0202', message: '"{text}" is not a valid time', hint: TIME_EXAMPLES }),
-  ambiguousTime: defineError({ code: 'KN0203', message: 'the time "{text}" is ambiguous: {reason}', hint: '{remedy}' }),
+  ambiguousTime: defineError({
+    code: 'KN0203',
+    message: 'the time "{text}" is ambiguous: {reason}',
+    hint: '{remedy}',
+    advice: 'write the date, the time and the offset, as in "2024-01-16 12:00:00+03:00"',
+  }),
   notConfirmed: defineError({
     code: 'KN0204',
     message: 'the restore was not confirmed, and nothing was changed',
@@ -78,7 +83,12 @@ export const RESTORE_ERRORS = {
     message: 'the backup is from PostgreSQL {theirs}, but {member} runs PostgreSQL {ours}',
     hint: 'restore it on a member whose postgresql.bin_dir has PostgreSQL {theirs}',
   }),
-  clusterNotReady: defineError({ code: 'KN0221', message: 'cannot restore the cluster: {reason}', hint: '{remedy}' }),
+  clusterNotReady: defineError({
+    code: 'KN0221',
+    message: 'cannot restore the cluster: {reason}',
+    hint: '{remedy}',
+    advice: 'correct it, and check again with "kornakctl restore --dry-run" and your target',
+  }),
   sharedArchive: defineError({
     code: 'KN0222',
     message: 'cluster {cluster} would archive its WAL into the archive of {source}',

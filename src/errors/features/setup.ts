@@ -161,6 +161,7 @@ export const SETUP_ERRORS = {
     code: 'KN0879',
     message: 'the cluster runs PostgreSQL {from}, and setup cannot change it to {to}: {reason}',
     hint: '{remedy}',
+    advice: 'check the version in the cluster file against the one that the cluster runs',
   }),
   packageUnavailable: defineError({
     code: 'KN0825',

@@ -16,7 +16,12 @@ export const UPGRADE_ERRORS = {
     message: 'the request was not confirmed, and nothing was changed',
     hint: 'answer "y", or use --force to skip the question',
   }),
-  notReady: defineError({ code: 'KN0273', message: 'the cluster is not ready for this: {reason}', hint: '{remedy}' }),
+  notReady: defineError({
+    code: 'KN0273',
+    message: 'the cluster is not ready for this: {reason}',
+    hint: '{remedy}',
+    advice: 'correct it, and check again with --dry-run',
+  }),
   programs: defineError({
     code: 'KN0274',
     message: '{member} has no usable programs of PostgreSQL {version}: {reason}',
@@ -36,6 +41,7 @@ export const UPGRADE_ERRORS = {
     code: 'KN0277',
     message: 'the files of {member} cannot be upgraded in place: {reason}',
     hint: '{remedy}',
+    advice: 'correct the directories on that member, and check again with --dry-run',
   }),
   pgUpgrade: defineError({
     code: 'KN0278',
@@ -66,6 +72,7 @@ export const UPGRADE_ERRORS = {
     code: 'KN0283',
     message: 'the upgrade was rolled back, and the cluster keeps PostgreSQL {version} and all of its data: {reason}',
     hint: '{remedy}',
+    advice: 'correct it, and try --rehearse before you upgrade again',
   }),
   interrupted: defineError({
     code: 'KN0284',

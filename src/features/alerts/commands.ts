@@ -1,7 +1,7 @@
 import { type Command, CommanderError, InvalidArgumentError } from 'commander';
 import { oneLine } from '../../core/layout/one-line.ts';
 import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
-import { durationOption, memberUrlOption } from '../../ctl/shared-options.ts';
+import { addTableFormats, durationOption, memberUrlOption } from '../../ctl/shared-options.ts';
 import type { CheckOptions } from './cli/check.ts';
 import type { GenerateOptions } from './cli/generate.ts';
 import type { ListOptions } from './cli/list.ts';
@@ -36,7 +36,7 @@ const alertsCommand: CommandDefinition = (program, parts) => {
       .command(usage)
       .description(description)
       .option('--cluster <name>', 'cluster name; the default is the configured scope');
-  subcommand('list', 'Show active alerts, silences, and the state of each channel')
+  addTableFormats(subcommand('list', 'Show active alerts, silences, and the state of each channel'))
     .option('--resolved', 'also show recently resolved alerts')
     .option('--json', 'print a JSON object')
     .action(

@@ -5,6 +5,7 @@ import {
   type ProgramParts,
   withSession,
 } from '../../ctl/command-definition.ts';
+import { addTableFormats } from '../../ctl/shared-options.ts';
 import type { ListFlags } from './cli/list.ts';
 import type { OperationFlags, OperationName } from './cli/operations.ts';
 
@@ -36,7 +37,9 @@ const backupCommand: CommandDefinition = (program, parts) => {
     .addOption(new Option('--type <type>', 'type of backup').choices(['full', 'diff', 'incr']).default('full'))
     .option('--member <name>', 'member to back up; the default is a healthy replica, or else the primary')
     .option('--start-over', 'create the stanza again if the repository has lost it; check first that it is mounted');
-  subcommand('list', 'List the backups and the time ranges that can be restored; needs no running cluster')
+  addTableFormats(
+    subcommand('list', 'List the backups and the time ranges that can be restored; needs no running cluster'),
+  )
     .addOption(repoOption('both'))
     .option('--repository <dir>', 'read this directory instead of asking the cluster')
     .option('--stanza <name>', "stanza in that directory; the default is the cluster's name")

@@ -1,5 +1,6 @@
 import { type CommandDefinition, withSession } from '../../ctl/command-definition.ts';
-import { collect } from '../../ctl/shared-options.ts';
+import { dryRunOption } from '../../ctl/plan-options.ts';
+import { addTableFormats, collect } from '../../ctl/shared-options.ts';
 import type { CreateFlags, ListFlags, RestoreFlags } from './cli/dump.ts';
 
 const JSON_HELP = 'print a JSON object';
@@ -17,8 +18,7 @@ const dumpCommand: CommandDefinition = (program, parts) => {
         (await import('./cli/dump.ts')).create(cluster, flags, session),
       ),
     );
-  group
-    .command('list [cluster]')
+  addTableFormats(group.command('list [cluster]'))
     .description('List the dumps')
     .option('--json', JSON_HELP)
     .action(
@@ -35,6 +35,7 @@ const dumpCommand: CommandDefinition = (program, parts) => {
     .option('--dump <id>', 'dump to restore from; the default is the newest one with that database')
     .option('--file <path>', "restore from a plain SQL file, gzipped or not, or from a file in pg_dump's custom format")
     .option('--roles', "first create those of the dump's roles that do not exist")
+    .addOption(dryRunOption())
     .option('--member <name>', 'member that can read the dump or the file')
     .option('--json', JSON_HELP)
     .action(

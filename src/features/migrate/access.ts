@@ -3,6 +3,7 @@ import { type CallApi, httpUrlFrom, withPath } from '../../api/client.ts';
 import { failureDetail } from '../../client/call-member.ts';
 import type { Observer } from '../../client/client.ts';
 import { writeRefusal } from '../../client/etcd-dcs.ts';
+import type { Operations } from '../../client/record/operations.ts';
 import { parseJson } from '../../core/layout/compact-json.ts';
 import { decodeCluster } from '../../core/layout/decode-cluster.ts';
 import type { Keys } from '../../core/layout/keys.ts';
@@ -10,6 +11,7 @@ import { encodeMigration } from '../../core/layout/migration-key.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { Migration } from '../../core/model/migration.ts';
+import { operationKeys } from '../../core/operations/record.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 import type { Compare, Op, Store } from '../../ports/store.ts';
@@ -22,11 +24,12 @@ export interface MigrationAccess {
   /** With the credentials of the members' REST API. */
   readonly callApi: CallApi;
   readonly observer: Observer;
+  readonly operations: Operations;
 }
 
 export interface Target {
   readonly view: ClusterView;
-  /** The names of all keys of the cluster. */
+  /** The names of all keys of the cluster, except the records of operations. */
   readonly stored: readonly string[];
 }
 
@@ -37,9 +40,10 @@ const POLL_MS = 500;
 export async function readTarget({ store, keys }: MigrationAccess): Promise<Target> {
   const answer = await store.range(keys.prefix, { budgetMs: ETCD_MS });
   if (answer.kind !== 'ok') throw new Refusal(CTL_ERRORS.etcdUnreachable({ detail: answer.why }));
+  const records = Object.values<string>({ ...operationKeys(keys) });
   return {
     view: decodeCluster(answer.keyValues, answer.revision, keys),
-    stored: answer.keyValues.map(({ key }) => key),
+    stored: answer.keyValues.map(({ key }) => key).filter((key) => !records.some((prefix) => key.startsWith(prefix))),
   };
 }
 
@@ -63,6 +67,18 @@ export async function writeMigration(
   );
   if (outcome.kind !== 'done') throw writeRefusal(outcome, 'record the migration', MIGRATE_ERRORS.conflict());
   return outcome.revision;
+}
+
+/** Shows a step in `kornakctl operations`. It is the migration's own key that keeps steps from overlapping. */
+export function recordedStep<Result>(
+  { operations }: MigrationAccess,
+  detail: 'start' | 'finish' | 'abort',
+  work: () => Promise<Result>,
+): Promise<Result> {
+  return operations.run({ kind: 'migration', detail, withoutEtcd: 'continue' }, async (operation) => {
+    await operation.passPointOfNoReturn();
+    return work();
+  });
 }
 
 /** A GET request, or a PATCH request if there is a body. Returns the parsed response. */

@@ -9,7 +9,7 @@ import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 import type { Op } from '../../ports/store.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { callPatroni, type MigrationAccess, readTarget, waitFor, writeMigration } from './access.ts';
+import { callPatroni, type MigrationAccess, readTarget, recordedStep, waitFor, writeMigration } from './access.ts';
 import { abortObstacle, finishObstacle, type MigrationState } from './checks.ts';
 
 const RESUME_MS = 60_000;
@@ -27,9 +27,11 @@ export async function finishMigration(access: MigrationAccess, without: readonly
   const state = await readMigration(access);
   const obstacle = finishObstacle(state, without);
   if (obstacle !== undefined) throw new Refusal(obstacle);
-  if (state.migration.phase !== 'finished') await commit(access, state);
-  const awaited = await waitFor(access, RESUME_MS, async () => awaitedForFailover((await readTarget(access)).view));
-  if (awaited !== '') throw new Refusal(MIGRATE_ERRORS.resumeUnconfirmed({ awaited }));
+  await recordedStep(access, 'finish', async () => {
+    if (state.migration.phase !== 'finished') await commit(access, state);
+    const awaited = await waitFor(access, RESUME_MS, async () => awaitedForFailover((await readTarget(access)).view));
+    if (awaited !== '') throw new Refusal(MIGRATE_ERRORS.resumeUnconfirmed({ awaited }));
+  });
 }
 
 function isSynchronous({ config }: ClusterView): boolean {
@@ -84,10 +86,12 @@ export async function abortMigration(access: MigrationAccess, without: readonly 
   if (migration.phase === 'aborted') return migration;
   const obstacle = abortObstacle(state, without);
   if (obstacle !== undefined) throw new Refusal(obstacle);
-  const revision = await writeMigration(access, { ...migration, phase: 'aborting' }, { revision: state.revision });
-  const [name = migration.leader] = namesRunning('patroni', members);
-  if (!migration.wasPaused) await callPatroni(access, migration.members[name] ?? '', '/config', { pause: null });
-  const aborted: Migration = { ...migration, phase: 'aborted' };
-  await writeMigration(access, aborted, { revision });
-  return aborted;
+  return recordedStep(access, 'abort', async () => {
+    const revision = await writeMigration(access, { ...migration, phase: 'aborting' }, { revision: state.revision });
+    const [name = migration.leader] = namesRunning('patroni', members);
+    if (!migration.wasPaused) await callPatroni(access, migration.members[name] ?? '', '/config', { pause: null });
+    const aborted: Migration = { ...migration, phase: 'aborted' };
+    await writeMigration(access, aborted, { revision });
+    return aborted;
+  });
 }

@@ -10,7 +10,15 @@ import { settingProblemToText } from '../../core/settings/setting-problem.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 import type { Op } from '../../ports/store.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { callPatroni, type MigrationAccess, readTarget, type Target, waitFor, writeMigration } from './access.ts';
+import {
+  callPatroni,
+  type MigrationAccess,
+  readTarget,
+  recordedStep,
+  type Target,
+  waitFor,
+  writeMigration,
+} from './access.ts';
 import { roleChange, whyNotRunning } from './checks.ts';
 
 export interface StartPlan {
@@ -63,13 +71,17 @@ function assertFree({ keys }: MigrationAccess, { view, stored }: Target, found: 
 
 /** Safe to repeat with a new plan. The record comes first, so that it tells whether Patroni was paused before. */
 export async function runStart(access: MigrationAccess, plan: StartPlan): Promise<Migration> {
+  // Tests the credentials before anything is written. Patroni does not store a change that has no effect.
+  await callPatroni(access, plan.apiUrl, '/config', { kornak_access_check: null });
+  return recordedStep(access, 'start', () => pauseAndCopy(access, plan));
+}
+
+async function pauseAndCopy(access: MigrationAccess, plan: StartPlan): Promise<Migration> {
   const { keys } = access;
   const {
     apiUrl,
     target: { view, stored },
   } = plan;
-  // Tests the credentials before anything is written. Patroni does not store a change that has no effect.
-  await callPatroni(access, apiUrl, '/config', { kornak_access_check: null });
   let revision = await writeMigration(access, plan.migration, {
     revision: view.migration?.revision ?? 0,
     compares: [{ target: 'mod', key: keys.initialize, revision: view.initialize.revision }],

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
-import { withZone } from '../../ctl/output/local-time.ts';
+import { dryRunOption } from '../../ctl/plan-options.ts';
 import {
   addWatchOptions,
   collect,
@@ -9,6 +9,8 @@ import {
   type WatchFlags,
   watchIntervalMs,
 } from '../../ctl/shared-options.ts';
+import { parseLooseTime } from '../../ctl/typed-time.ts';
+import { WrongUsage } from '../../system/refusal.ts';
 import {
   DEFAULT_LIMIT,
   DEFAULT_SESSIONS,
@@ -36,7 +38,6 @@ const VIEWS: Readonly<Record<StatsView, string>> = {
   tables: 'Show the size, row counts and activity of tables',
   locks: 'Show sessions that wait for a lock, and those that block them',
 };
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1e3, m: 6e4, min: 6e4, h: 3.6e6, d: 8.64e7 };
 
 const statsCommand: CommandDefinition = (program, parts) => {
   const stats = program.command('stats').description("Show PostgreSQL's statistics");
@@ -82,6 +83,7 @@ const sessionsCommand: CommandDefinition = (program, parts) => {
       .requiredOption('--pid <pid>', 'process ID of the session', parsePid)
       .option('--started <time>', 'act only if the session has this start time, as in started_at of "sessions --json"')
       .option('-m, --member <name>', 'the member that has the session; the default is the leader')
+      .addOption(dryRunOption())
       .option('--force', 'do not ask for confirmation')
       .option('--allow-unreplicated', 'with --force: act even on a commit that waits for a synchronous standby')
       .addOption(memberUrlOption())
@@ -145,11 +147,7 @@ const logsCommand: CommandDefinition = (program, parts) => {
   program
     .command('logs [cluster]')
     .description('Show the agent, PostgreSQL, etcd and HAProxy logs of all members in time order')
-    .option(
-      '--since <time>',
-      'start at a time such as "2026-05-01 03:00" or 03:00, or this long ago: 90s, 10m, 2h, 1d',
-      parseTime,
-    )
+    .option('--since <time>', 'start at a time such as "2026-05-01 03:00", 03:00, "10 minutes ago" or 10m', parseTime)
     .addOption(
       new Option('--until <time>', 'end at this time; written like --since').argParser(parseTime).conflicts('follow'),
     )
@@ -199,17 +197,11 @@ function addSources(text: string, earlier: readonly string[]): readonly string[]
   throw new InvalidArgumentError(`It must be one of ${LOG_SOURCES.join(', ')}.`);
 }
 
-/** Returns ISO 8601 in UTC. A time of day means its most recent occurrence. */
+/** Returns ISO 8601 in UTC. */
 function parseTime(text: string): string {
-  const now = new Date();
-  const [, amount, unit = ''] = /^(\d{1,6}(?:\.\d+)?) ?(s|m|min|h|d)(?: ago)?$/.exec(text.trim()) ?? [];
-  if (amount !== undefined)
-    return new Date(Math.max(0, now.getTime() - Number(amount) * (UNIT_MS[unit] ?? 0))).toISOString();
-  const [, hours, minutes, seconds = '0'] = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/.exec(text.trim()) ?? [];
-  const at = new Date(hours === undefined ? (withZone(text) ?? Number.NaN) : now);
-  if (hours !== undefined && at.setHours(Number(hours), Number(minutes), Number(seconds), 0) > now.getTime())
-    at.setDate(at.getDate() - 1);
-  if (Number.isNaN(at.getTime()))
-    throw new InvalidArgumentError('It must be a time such as "2026-05-01 03:00" or 03:00, or a duration such as 10m.');
-  return at.toISOString();
+  try {
+    return new Date(parseLooseTime(text, new Date(), 'past')).toISOString();
+  } catch (error) {
+    throw error instanceof WrongUsage ? new InvalidArgumentError(`${error.message}; ${error.problem.hint}.`) : error;
+  }
 }

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { LONG_LEASE, shareCluster, startMembers, startWriter } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, until } from '../../support/kornak-cluster.ts';
+import { patchConfig } from '../../support/sync-cluster.ts';
 
 describe('an asynchronous cluster of three', () => {
   let cluster: TestCluster;
@@ -52,6 +53,23 @@ describe('an asynchronous cluster of three', () => {
     expect({ code, stderr: stderr.replaceAll(/^\[\d+ s\] .*\n/gm, '') }).toEqual({ code: 0, stderr: '' });
     expect(stdout).toContain(`Successfully switched over to "${candidate?.name}"`);
     expect(await cluster.streaming()).toBe(candidate);
+    await writer.acknowledges();
+    await writer.stop();
+    expect(await writer.lost()).toEqual([]);
+  });
+
+  test('in synchronous mode, names the command that moves the primary to the third member without loss', async () => {
+    const before = await cluster.streaming();
+    await patchConfig(before, { synchronous_mode: true });
+    await cluster.synchronous();
+    const [row] = await before.sql("select application_name from pg_stat_replication where sync_state = 'async'");
+    const third = cluster.member(String(row?.['application_name']));
+    const writer = await startWriter(cluster);
+    const { stderr } = await cluster.ctl('switchover', '--candidate', third.name, '--force');
+    expect(stderr).toContain('KN4307');
+    const command = /command: kornakctl (.*)/.exec(stderr)?.[1] ?? '';
+    expect(await cluster.ctl(...command.split(' '), '--force')).toMatchObject({ code: 0 });
+    expect(await cluster.streaming()).toBe(third);
     await writer.acknowledges();
     await writer.stop();
     expect(await writer.lost()).toEqual([]);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { DumpRestored } from '../../../src/features/dump/status.ts';
 import { HAS_PGBACKREST } from '../../support/backups.ts';
+import { recordsOf } from '../../support/operation-records.ts';
 import { ctl, expectStateAt, failOverAndDrop, restore, withRepository } from '../../support/restores.ts';
 
 test.skipIf(!HAS_PGBACKREST)(
@@ -19,7 +20,15 @@ test.skipIf(!HAS_PGBACKREST)(
     expect(await cluster.healthy()).toBe(primary);
     for (const member of cluster.members) await expectStateAt(member, accident);
 
+    expect(await ctl(primary, 'backup', 'list', '-f', 'csv')).toMatch(/^label,type,.*\s+\S+,full,/);
+    expect(await ctl(primary, 'dump', 'list', '-f', 'tsv')).toContain('\tpostgres\t');
+    expect(await ctl(primary, 'dump', 'restore', '--table', 'orders', '--dry-run')).toContain('would restore table');
     const { table } = JSON.parse(await ctl(primary, 'dump', 'restore', '--table', 'orders', '--json')) as DumpRestored;
     expect(await primary.sql(`select count(*)::int from ${table}`)).toEqual([{ count: 1000 }]);
+
+    const [record] = await recordsOf(primary, 'restore');
+    await ctl(primary, 'operations', 'undo', record?.id ?? '', '--force');
+    expect(await primary.sql("select to_regclass('orders')")).toEqual([{ to_regclass: null }]);
+    expect((await primary.ctl('operations', 'undo', record?.id ?? '', '--force')).stderr).toContain('KN0063');
   },
 );

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { LONG_LEASE, ownCluster, START_MS_MAX, startMembers } from '../../support/cluster-fixtures.ts';
 import { until } from '../../support/kornak-cluster.ts';
+import { recordsOf } from '../../support/operation-records.ts';
 import { answers } from '../../support/sync-cluster.ts';
 
 test('a standby cluster follows another cluster until it is promoted', async () => {
@@ -27,8 +28,10 @@ test('a standby cluster follows another cluster until it is promoted', async () 
   await origin.ctl('demote-cluster', origin.scope, '--force', '--host', '127.0.0.1', '--port', String(member.port));
   expect(JSON.parse((await member.api('/kornak/source')).text)).toEqual([{ ...standby_cluster, state: 'standby' }]);
 
+  expect(await recordsOf(origin, 'cluster demotion')).toMatchObject([{ state: 'succeeded' }]);
   await source.killNode();
   expect(await promote()).toMatchObject({ code: 0 });
+  expect(await recordsOf(cluster, 'cluster promotion')).toMatchObject([{ state: 'succeeded' }]);
   await answers(member, '/primary', 200);
   await member.sql('insert into replicated values (2)');
   expect(await member.sql('table replicated order by n')).toEqual([{ n: 1 }, { n: 2 }]);

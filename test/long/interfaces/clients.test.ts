@@ -198,7 +198,7 @@ test('an interrupted rolling restart resumes, restarts each member once and lose
   const first = started(ctl('restart', 'demo', '--rolling', '--force'));
   const done = await until('one is restarted', () => /^(\w) \(standby\)/m.exec(first.output)?.[1], 90_000);
   first.child.kill('SIGKILL');
-  const { stdout, stderr } = await cluster.ctl('restart', 'demo', '--rolling', '--force');
+  const { stdout, stderr } = await cluster.ctl('operations', 'resume', '--force');
   await writer.stop();
   expect(stdout + stderr).toMatch(new RegExp(`Resuming[^]*\\n${leader.name} \\(leader, by switchover.*\\nSuccess`));
   expect(stdout).not.toContain(`${done} (`);

@@ -19,6 +19,7 @@ import {
   type TestMember,
   until,
 } from '../../support/kornak-cluster.ts';
+import { recordsOf } from '../../support/operation-records.ts';
 import { fitForPatroni, PATRONI } from '../../support/patroni-member.ts';
 
 const CONSUL = findProgram('consul') ?? '/opt/kornak-test/consul/bin/consul';
@@ -204,6 +205,8 @@ test.skipIf(!existsSync(PATRONI))(
     await replaceAgents(cluster, primary);
     await follow(cluster, 'finish', replica);
     expect.soft(await refusal(primary, 'migrate', 'abort')).toBe('KN2315');
+    const steps = (await recordsOf(primary, 'migration')).filter(({ state }) => state === 'succeeded');
+    expect.soft(steps.map(({ detail }) => detail).toReversed()).toEqual(['start', 'abort', 'start', 'finish']);
     await failOver(cluster, primary, await stopWriting());
   },
 );

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import type { LeaderAction } from '../../../src/core/operations/leader-change.ts';
 import { type ManualFailoverOptions, manualFailover } from '../../../src/ctl/commands/failover/manual-failover.ts';
-import { withZone } from '../../../src/ctl/output/local-time.ts';
+import { futureTime } from '../../../src/ctl/time-options.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 import { failure, aSession, BATMAN, member, STREAMS, type Scenario, ETCD_DOWN } from './a-session.ts';
 
@@ -230,6 +230,6 @@ test.each([
   { typed: 'tomorrow', at: undefined },
   { typed: '2030-13-01T00:00', at: undefined },
 ])('$typed is $at', ({ typed, at }) => {
-  if (at instanceof RegExp) expect(withZone(typed)).toMatch(at);
-  else expect(withZone(typed)).toBe(at);
+  if (at instanceof RegExp) expect(futureTime(typed, new Date())).toMatch(at);
+  else expect(futureTime(typed, new Date())).toBe(at);
 });

@@ -43,7 +43,7 @@ function unknownIn(line: string): readonly string[] {
   let command: Command = program;
   const unknown: string[] = [];
   const words = [...wordsOf(line)];
-  for (let word = words.shift(); word !== undefined; word = words.shift()) {
+  for (let word = words.shift(); word !== undefined && word !== '--'; word = words.shift()) {
     const name = word.split('=')[0] ?? '';
     const option = [...command.options, ...program.options].find(({ long, short }) => long === name || short === name);
     const below: Command | undefined = command.commands.find((each) => each.name() === name);

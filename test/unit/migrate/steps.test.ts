@@ -7,6 +7,7 @@ import { type MigrationAccess, readTarget } from '../../../src/features/migrate/
 import { abortMigration, finishMigration } from '../../../src/features/migrate/end.ts';
 import { planStart, runStart } from '../../../src/features/migrate/start.ts';
 import type { KeyValue, Txn, TxnOutcome } from '../../../src/ports/store.ts';
+import { OperationsRig } from '../../support/operations-rig.ts';
 
 const keys = keysFor('service', 'shop');
 const code = (value: string): object => ({ problem: { code: value } });
@@ -15,6 +16,7 @@ const code = (value: string): object => ({ problem: { code: value } });
 class Site implements MigrationAccess {
   readonly scope = 'shop';
   readonly keys = keys;
+  readonly operations = new OperationsRig().process('laptop').operations;
   readonly stored = new Map<string, KeyValue>();
   agents: Record<string, 'patroni' | 'kornak'> = { pg1: 'patroni', pg2: 'patroni' };
   config: JsonRecord = { ttl: 30 };

@@ -4,6 +4,7 @@ import { ctlProgram } from '../../../src/cli/program.ts';
 import { exitCodeOf } from '../../../src/cli/run.ts';
 import { etcdDcs } from '../../../src/client/etcd-dcs.ts';
 import type { Checkpoint } from '../../../src/client/record/operation.ts';
+import type { OperationKind } from '../../../src/core/operations/kinds.ts';
 import { OPERATION_ERRORS } from '../../../src/errors/operations.ts';
 import { OperationsRig, type RigProcess } from '../../support/operations-rig.ts';
 import { aSession, BATMAN } from '../ctl/a-session.ts';
@@ -87,4 +88,58 @@ test('an operation that stops halfway shows how to finish it, until it is abando
   expect((await ctl('doctor --json')).out).toContain('operation-unfinished');
   expect((await ctl(abandon)).code).toBe(0);
   expect((await ctl('list')).out).not.toContain(id);
+});
+
+async function ended(
+  kind: OperationKind,
+  outcome: 'succeeded' | 'failed' | 'halfway',
+  detail?: string,
+): Promise<string> {
+  const { record } = await owner.operations.start({ kind, detail }, async (operation) => {
+    if (outcome === 'halfway') await operation.confirm({ recovery: RECOVERY });
+    if (outcome !== 'succeeded') throw new Error('broken');
+  });
+  await rig.advance(200);
+  return record().id;
+}
+
+test.each([
+  ['restore', 'halfway', undefined, 'resume', 'restore --resume --cluster=batman'],
+  ['restore', 'succeeded', undefined, 'undo', 'restore --undo'],
+  ['upgrade', 'halfway', 'to PostgreSQL 18', 'resume', 'upgrade --resume'],
+  ['upgrade', 'succeeded', 'to PostgreSQL 18', 'undo', 'upgrade --undo'],
+  ['upgrade', 'failed', 'finish', 'resume', 'upgrade --finish'],
+  ['rolling restart', 'failed', 'of members with a pending restart', 'resume', 'restart --rolling --pending'],
+  ['rotation', 'failed', 'id', 'undo', 'secrets rotate --abort'],
+  ['migration', 'succeeded', 'start', 'resume', 'migrate finish'],
+  ['migration', 'succeeded', 'start', 'undo', 'migrate abort'],
+] as const)('%s, %s, %s: %s runs %s', async (...[kind, outcome, detail, step, line]) => {
+  const id = await ended(kind, outcome, detail);
+  expect((await ctl(`operations ${step} ${id} --dry-run`)).out).toContain(`kornakctl ${line}`);
+});
+
+test('undo never acts on another restore than the named one', async () => {
+  const [first, second] = [await ended('restore', 'succeeded'), await ended('restore', 'succeeded')];
+  const rolledBack = await ended('restore', 'failed');
+  for (const id of [first, rolledBack, await ended('backup', 'succeeded')])
+    expect((await ctl(`operations undo ${id} --force`)).err).toContain(OPERATION_ERRORS.noStep.code);
+  expect((await ctl(`operations undo ${second} --dry-run`)).code).toBe(0);
+});
+
+test('resume asks for a file that the record lacks, and passes it on', async () => {
+  expect((await ctl('operations resume')).err).toContain(OPERATION_ERRORS.notFound.code);
+  const id = await ended('cluster switchover', 'halfway');
+  expect((await ctl('operations resume')).err).toContain(`resume ${id} -- --to-cluster FILE`);
+  expect((await ctl(`operations resume ${id} --dry-run -- --to-cluster west.yml`)).out).toContain(
+    '--resume --to-cluster west.yml',
+  );
+});
+
+test("resume asks first, and then runs the operation's command", async () => {
+  const id = await ended('rolling restart', 'failed');
+  expect(await ctl(`operations resume ${id} -- --dry-run`)).toMatchObject({ code: 1, out: '' });
+  expect(await ctl(`operations resume ${id} --force -- --dry-run`)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('one at a time'),
+  });
 });

@@ -10,6 +10,7 @@ export interface ClusterFlags {
   readonly cancel?: boolean;
   readonly abandon?: boolean;
   readonly force?: boolean;
+  readonly dryRun?: boolean;
 }
 
 const NAMES = ['toCluster', 'host', 'port', 'timeout', 'resume', 'cancel', 'abandon'] as const;

@@ -1,5 +1,6 @@
 import { Option } from 'commander';
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
+import { dryRunOption } from '../../plan-options.ts';
 import type { Session } from '../../session.ts';
 import type { LeaderAction } from '../../../core/operations/leader-change.ts';
 import { addClusterOptions, type ClusterFlags, concernsOtherCluster } from './cluster-options.ts';
@@ -18,10 +19,11 @@ export const switchoverCommand: CommandDefinition = (program, parts) => {
     .command('switchover [cluster]')
     .description('Switch the leader role to a replica, or the primary role to a standby cluster')
     .option('--candidate <member>', 'the member to promote')
+    .addOption(dryRunOption())
     .option('--force', 'do not prompt')
     .option('--leader <member>', 'the current leader')
     .addOption(new Option('--primary <member>').hideHelp())
-    .option('--scheduled <time>', 'when to run it: an ISO 8601 time or "now"')
+    .option('--scheduled <time>', 'when to run it: "now", an ISO 8601 time, "tomorrow 03:00" or "in 2 hours"')
     .option('--site <site>', 'promote the best member of this site')
     .action(withSession(program, parts, run('switchover')));
   addClusterOptions(command);
@@ -32,6 +34,7 @@ export const failoverCommand: CommandDefinition = (program, parts) => {
     .command('failover [cluster]')
     .description('Promote a member, even if the cluster has no leader')
     .option('--candidate <member>', 'the member to promote')
+    .addOption(dryRunOption())
     .option('--force', 'do not prompt')
     .action(withSession(program, parts, run('failover')));
 };
@@ -40,11 +43,11 @@ function run(action: LeaderAction) {
   return async (session: Session, cluster: string | undefined, flags: FailoverFlags): Promise<number> => {
     if (concernsOtherCluster(flags)) return (await import('./to-cluster.ts')).switchToCluster(cluster, flags, session);
     const { manualFailover } = await import('./manual-failover.ts');
-    const { candidate, site, scheduled } = flags;
+    const { candidate, site, scheduled, dryRun: isDryRun = false } = flags;
     const leader = flags.leader ?? flags.primary;
     return manualFailover(
       action,
-      { cluster, leader, candidate, site, scheduled, isForced: flags.force === true },
+      { cluster, leader, candidate, site, scheduled, isForced: flags.force === true || isDryRun, isDryRun },
       session,
     );
   };

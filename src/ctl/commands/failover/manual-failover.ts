@@ -1,5 +1,5 @@
 // switchover and failover, with patronictl's questions and output.
-import { statusOf } from '../../../client/call-member.ts';
+import { errorOf, statusOf } from '../../../client/call-member.ts';
 import {
   currentLeader,
   type LeaderChange,
@@ -12,15 +12,18 @@ import {
 } from '../../../client/operations/switchover.ts';
 import { namedCluster, readExisting, tryRead } from '../../../client/read-cluster.ts';
 import { siteOf } from '../../../core/model/sites.ts';
-import type { LeaderAction } from '../../../core/operations/leader-change.ts';
+import { type LeaderAction, targetText } from '../../../core/operations/leader-change.ts';
 import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
+import { API_ERRORS } from '../../../errors/api.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { formatProblem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { shellQuote } from '../../../system/shell-quote.ts';
 import { warningText } from '../../output/code-lines.ts';
 import { localStamp } from '../../output/local-time.ts';
 import { printFailure } from '../../output/print-failure.ts';
 import { printedMembers } from '../../output/print-members.ts';
+import { endDryRun } from '../../plan-options.ts';
 import { runFromTerminal } from '../../run-operation.ts';
 import { scheduledTime } from '../../time-options.ts';
 import { refusedExit, type Session } from '../../session.ts';
@@ -33,6 +36,7 @@ export interface ManualFailoverOptions {
   readonly site?: string | undefined;
   readonly scheduled: string | undefined;
   readonly isForced: boolean;
+  readonly isDryRun?: boolean | undefined;
 }
 
 const WORDS = {
@@ -52,6 +56,7 @@ export async function manualFailover(
   terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
   const plan = await askForPlan({ action, cluster, view }, options, terminal);
   for (const warning of plan.warnings) terminal.talk(warningText(warning));
+  if (options.isDryRun === true) return preview(plan, terminal);
   if (!options.isForced) await confirm(plan, terminal);
   const print = (text: string): void => terminal.out(`${localStamp(terminal.now())} ${text}`);
   const onFallback = (): void => print(`Could not ${action} using Patroni api, falling back to DCS`);
@@ -61,13 +66,23 @@ export async function manualFailover(
     if (outcome.kind === 'promoted' && outcome.lacksStandby)
       terminal.talk(`Warning: synchronous_mode_strict blocks commits until a standby connects to ${outcome.leader}`);
   } catch (error) {
-    if (error instanceof LeaderNotChanged) return reportFailure(action, error, session);
+    if (error instanceof LeaderNotChanged) return reportFailure(plan, error, session);
     throw error;
   }
   const after = await tryRead(cluster, session);
   if ('why' in after) terminal.talk(`Warning: the new state of the cluster is unknown: ${after.why}`);
   else terminal.table(printedMembers({ cluster, view: after.view, format: 'pretty' }));
   return 0;
+}
+
+function preview({ action, request, isAsynchronous }: LeaderChangePlan, terminal: Terminal): number {
+  if (isAsynchronous && action === 'failover')
+    terminal.talk(
+      `Warning: ${request.candidate} is not synchronous. Unless a healthy leader hands over to it, commits may be lost`,
+    );
+  else if (isAsynchronous && request.site === undefined) throw new Refusal(API_ERRORS.candidateNotSynchronous());
+  const when = request.scheduledAt === undefined ? '' : ` at ${request.scheduledAt}`;
+  return endDryRun(terminal, `request a ${action} to ${targetText(request) ?? 'the best replica'}${when}`);
 }
 
 /** Each answer is checked before the next question. */
@@ -126,7 +141,11 @@ function outcomeText(
 }
 
 /** A request that the REST API did not accept gets patronictl's line and exit code. A later failure is an ordinary error. */
-function reportFailure(action: LeaderAction, error: LeaderNotChanged, session: Session): number {
+function reportFailure(
+  { action, cluster, request }: LeaderChangePlan,
+  error: LeaderNotChanged,
+  session: Session,
+): number {
   const { reply, isUnknown, problem } = error;
   if (statusOf(reply) === 200) throw error;
   const details = reply.kind === 'answered' ? `${reply.status}, ${reply.body}` : reply.why;
@@ -137,5 +156,9 @@ function reportFailure(action: LeaderAction, error: LeaderNotChanged, session: S
   );
   if (reply.kind !== 'answered' || problem.code !== CTL_ERRORS.leaderUnchanged.code)
     session.terminal.talk(formatProblem(problem));
+  if (errorOf(reply).code === API_ERRORS.candidateNotSynchronous.code)
+    session.terminal.talk(
+      `  command: kornakctl failover ${shellQuote(cluster)} --candidate ${shellQuote(request.candidate ?? '')}`,
+    );
   return refusedExit(session);
 }

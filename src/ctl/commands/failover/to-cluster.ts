@@ -20,6 +20,7 @@ import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { localStamp } from '../../output/local-time.ts';
 import { printedMembers } from '../../output/print-members.ts';
+import { endDryRun } from '../../plan-options.ts';
 import { realSession } from '../../real-session.ts';
 import { runFromTerminal } from '../../run-operation.ts';
 import type { Session } from '../../session.ts';
@@ -45,10 +46,12 @@ export async function switchToCluster(
     flags.resume === true || isCancelling
       ? await findClusterSwitch(given, isCancelling)
       : await confirmedPlan(given, flags, terminal);
+  const { source, target } = request.clusters;
+  if (flags.dryRun === true)
+    return endDryRun(terminal, `${isCancelling ? 'cancel' : 'carry out'} the switchover to ${target.label}`);
   const onWarning = (message: string): void => terminal.talk(`Warning: ${message}`);
   const onSwitched = (pair: Pair, record: ClusterSwitch): void => printSwitched(pair, record, terminal);
   await runFromTerminal(terminal, (run) => runClusterSwitch(request, { ...run, timeoutMs, onWarning, onSwitched }));
-  const { source, target } = request.clusters;
   const outcome = isCancelling
     ? `The switchover is cancelled, and ${source.label} is the primary cluster`
     : `Successfully switched over to ${target.label}; ${source.label} streams from it`;
@@ -70,8 +73,8 @@ async function openClusters(name: string, file: string, session: Session): Promi
   };
 }
 
-async function confirm(question: string, { force }: ClusterFlags, terminal: Terminal): Promise<void> {
-  if (force !== true && !(await terminal.confirm(question)))
+async function confirm(question: string, { force, dryRun }: ClusterFlags, terminal: Terminal): Promise<void> {
+  if (force !== true && dryRun !== true && !(await terminal.confirm(question)))
     throw new Refusal(CTL_ERRORS.failoverDeclined({ action: 'switchover' }));
 }
 
@@ -140,6 +143,7 @@ async function abandon(name: string, flags: ClusterFlags, session: Session): Pro
   terminal.talk(
     'Warning: the other cluster is not asked. It may be a primary cluster, and either cluster may have commits that the other lacks.',
   );
+  if (flags.dryRun === true) return endDryRun(terminal, `abandon the switchover in ${name}`);
   await confirm(`Are you sure you want to abandon the switchover in ${name}?`, flags, terminal);
   await runFromTerminal(terminal, (run) => abandonClusterSwitch({ name, label: name, client: session }, run));
   terminal.out(

@@ -1,9 +1,16 @@
 import type { Command } from 'commander';
-import { type CommandDefinition, withSession } from '../../command-definition.ts';
+import {
+  type CommandDefinition,
+  type GlobalOptions,
+  type ProgramParts,
+  withSession,
+} from '../../command-definition.ts';
+import { addPlanOptions } from '../../plan-options.ts';
+import { addTableFormats } from '../../shared-options.ts';
 import type { OperationFlags } from './operations.ts';
 
 export const operationsCommand: CommandDefinition = (program, parts) => {
-  const operations = program.command('operations').description('List, follow and cancel long operations');
+  const operations = program.command('operations').description('List, follow, cancel, resume and undo long operations');
   const subcommand = (name: 'show' | 'follow' | 'cancel', id: string): Command =>
     operations
       .command(`${name} ${id}`)
@@ -13,8 +20,7 @@ export const operationsCommand: CommandDefinition = (program, parts) => {
           (await import('./operations.ts'))[name](wanted, flags, session),
         ),
       );
-  operations
-    .command('list [cluster]', { isDefault: true })
+  addTableFormats(operations.command('list [cluster]', { isDefault: true }))
     .description('Show the running and the recent operations')
     .option('--json', 'print a JSON array')
     .action(
@@ -32,6 +38,7 @@ export const operationsCommand: CommandDefinition = (program, parts) => {
     .description('Stop an operation, and wait until it has stopped')
     .option('--abandon', 'let other operations run although this one has stopped halfway; nothing is undone')
     .option('--force', 'do not ask for confirmation');
+  addSteps(operations, program, parts);
   operations.command('hold-setup <caller> [detail]', { hidden: true }).action(
     withSession(program, parts, async (session, caller: string, detail: string | undefined) => {
       const [{ holdRecord }, { namedCluster }] = await Promise.all([
@@ -45,3 +52,24 @@ export const operationsCommand: CommandDefinition = (program, parts) => {
     }),
   );
 };
+
+function addSteps(operations: Command, program: Command, { open, done }: ProgramParts): void {
+  const steps = [
+    ['resume', '[id]', 'Continue an operation that stopped halfway; the default is the latest one'],
+    ['undo', '<id>', 'Undo a restore or a major upgrade, or an unfinished rotation, migration or cluster switchover'],
+  ] as const;
+  for (const [step, idArgument, description] of steps)
+    addPlanOptions(operations.command(`${step} ${idArgument}`))
+      .description(description)
+      .argument('[arguments...]', "after --: passed on to the operation's own command")
+      .option('--cluster <name>', 'cluster name; the default is the configured scope')
+      .action(async (id: string | undefined, extra: string[], flags: OperationFlags) => {
+        const { runStep } = await import('./run-step.ts');
+        const exitCode = await runStep(
+          { ...flags, step, id, extra },
+          program,
+          await open(program.opts<GlobalOptions>()),
+        );
+        if (exitCode !== undefined) done(exitCode);
+      });
+}

@@ -8,12 +8,14 @@ import { isUnfinished, type OperationRecord, operationText, phaseText } from '..
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { OPERATION_ERRORS } from '../../../errors/operations.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import type { Format } from '../../output/format.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { cell, printedRows } from '../../output/print-rows.ts';
 import type { Session } from '../../session.ts';
 
 export interface OperationFlags {
   readonly cluster?: string | undefined;
+  readonly format?: Format;
   readonly json?: boolean;
   readonly abandon?: boolean;
   readonly force?: boolean;
@@ -29,13 +31,14 @@ const COLUMNS = ['ID', 'Kind', 'State', 'On', 'Requested by', 'Started', 'Durati
 export async function list(flags: OperationFlags, session: Session): Promise<number> {
   const { terminal } = session;
   const { cluster, records } = await readRecords(flags, session);
+  const { format = 'pretty' } = flags;
   const rows = records.map((record) => {
     const fields = { ...fieldsOf(record, terminal.now()), ID: shortId(record.id) };
     return COLUMNS.map((name) => cell(fields[name] ?? ''));
   });
   if (flags.json === true) terminal.out(JSON.stringify(records));
-  else if (rows.length === 0) terminal.out(`Cluster ${cluster} has no recorded operations`);
-  else terminal.out(printedRows('pretty', { columns: COLUMNS.map((title) => ({ title })), rows }));
+  else if (rows.length === 0 && format === 'pretty') terminal.out(`Cluster ${cluster} has no recorded operations`);
+  else terminal.out(printedRows(format, { columns: COLUMNS.map((title) => ({ title })), rows }));
   return 0;
 }
 
@@ -93,7 +96,7 @@ export async function cancel(id: string | undefined, flags: OperationFlags, sess
   return 0;
 }
 
-async function readRecords(flags: OperationFlags, session: Session): Promise<Found> {
+export async function readRecords(flags: OperationFlags, session: Session): Promise<Found> {
   const cluster = namedCluster(flags.cluster, session);
   return { cluster, records: (await readExisting(cluster, session)).operations?.() ?? [] };
 }
@@ -103,7 +106,7 @@ function shortId(id: string): string {
   return /-([0-9a-f]{6})$/.exec(id)?.[1] ?? id;
 }
 
-function chosen(id: string | undefined, records: readonly OperationRecord[]): OperationRecord {
+export function chosen(id: string | undefined, records: readonly OperationRecord[]): OperationRecord {
   const outermost = records.filter(({ parent }) => records.every((other) => other.id !== parent));
   const found =
     id === undefined

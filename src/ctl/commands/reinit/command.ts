@@ -1,8 +1,10 @@
 import { Option } from 'commander';
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
+import { dryRunOption } from '../../plan-options.ts';
 
 interface ReinitFlags {
   readonly force?: boolean;
+  readonly dryRun?: boolean;
   readonly fromLeader?: boolean;
   readonly wait?: boolean;
   readonly timeout?: string;
@@ -12,6 +14,7 @@ export const reinitCommand: CommandDefinition = (program, parts) => {
   program
     .command('reinit <cluster> [members...]')
     .description('Reinitialize replicas; their old data directories are moved aside')
+    .addOption(dryRunOption())
     .option('--force', 'do not prompt, and cancel any operation in progress on the member')
     .option('--from-leader', 'copy from the leader even if another member is tagged clonefrom')
     .option('--wait', 'wait until the copies are complete')
@@ -24,7 +27,10 @@ export const reinitCommand: CommandDefinition = (program, parts) => {
       withSession(program, parts, async (session, cluster: string, members: string[], flags: ReinitFlags) => {
         const { reinit } = await import('./reinit.ts');
         const [isForced, fromLeader, waits] = [flags.force === true, flags.fromLeader === true, flags.wait === true];
-        return reinit({ cluster, members, isForced, fromLeader, waits, timeout: flags.timeout }, session);
+        return reinit(
+          { cluster, members, isForced, fromLeader, waits, timeout: flags.timeout, isDryRun: flags.dryRun },
+          session,
+        );
       }),
     );
 };

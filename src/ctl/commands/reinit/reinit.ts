@@ -1,3 +1,4 @@
+import type { Observer } from '../../../client/client.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import {
   completedCopies,
@@ -8,8 +9,12 @@ import {
   startReinit,
 } from '../../../client/operations/reinit.ts';
 import { failureDetail } from '../../../client/call-member.ts';
+import { OPERATION_ERRORS } from '../../../errors/operations.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { endDryRun } from '../../plan-options.ts';
+import { PrintedFailure, runRequest } from '../../run-operation.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { timeoutMsOf } from '../../time-options.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
@@ -25,6 +30,7 @@ export interface ReinitOptions {
   readonly waits: boolean;
   /** Time limit for the wait, as typed. */
   readonly timeout?: string | undefined;
+  readonly isDryRun?: boolean | undefined;
 }
 
 export async function reinit(options: ReinitOptions, session: Session): Promise<number> {
@@ -37,15 +43,25 @@ export async function reinit(options: ReinitOptions, session: Session): Promise<
   if (members.length === 0 && isForced) return 0;
   const names = members.length > 0 ? members : [await askForReplica(view, session)];
   const plan = planReinit(view, { names, isForced, fromLeader });
+  if (options.isDryRun === true)
+    return endDryRun(terminal, `move the data of ${memberNames(plan.members)} aside, and make a new copy`);
   if (
     !isForced &&
     !(await terminal.confirm(`Are you sure you want to reinitialize members ${memberNames(plan.members)}?`))
   )
     throw new Refusal(CTL_ERRORS.declined({ action: 'reinitialize' }));
-  const begun: Member[] = [];
-  for (const member of plan.members) if (await begin(member, plan, session)) begun.push(member);
-  if (options.waits) await follow(begun, timeoutMs, session);
-  return begun.length === plan.members.length ? 0 : refusedExit(session);
+  const detail = `${memberNames(plan.members)}${options.waits ? '' : ' (only the request; the copy is not awaited)'}`;
+  return runRequest(session, { cluster, kind: 'reinitialize', detail }, async (observer) => {
+    const begun: Member[] = [];
+    let refusal: Problem | undefined;
+    for (const member of plan.members) {
+      const problem = await begin(member, plan, session);
+      if (problem === undefined) begun.push(member);
+      refusal ??= problem;
+    }
+    if (options.waits) await follow(begun, timeoutMs, session, observer);
+    if (refusal !== undefined) throw new PrintedFailure(refusal, refusedExit(session));
+  });
 }
 
 async function askForReplica(view: ClusterView, { terminal }: Session): Promise<string> {
@@ -56,22 +72,28 @@ async function askForReplica(view: ClusterView, { terminal }: Session): Promise<
   return answer;
 }
 
-/** Returns false if the request was refused. */
-async function begin(member: Member, plan: ReinitPlan, session: Session): Promise<boolean> {
+/** Returns the reason if the request was refused. */
+async function begin(member: Member, plan: ReinitPlan, session: Session): Promise<Problem | undefined> {
   const { terminal } = session;
   const { kind, reply } = await startReinit(member, plan, session);
   if (kind === 'started') {
     terminal.out(`Success: reinitialize for member ${member.name}`);
-    return true;
+    return undefined;
   }
   printFailure(`Failed: reinitialize for member ${member.name}, ${failureDetail(reply)}`, reply, terminal);
   const insists = kind === 'busy' && (await terminal.confirm('Do you want to cancel it and reinitialize anyway?'));
-  return insists && begin(member, { ...plan, isForced: true }, session);
+  if (insists) return begin(member, { ...plan, isForced: true }, session);
+  return OPERATION_ERRORS.requestFailed({ member: member.name, detail: failureDetail(reply) });
 }
 
-async function follow(members: readonly Member[], timeoutMs: number, session: Session): Promise<void> {
+async function follow(
+  members: readonly Member[],
+  timeoutMs: number,
+  session: Session,
+  observer: Observer,
+): Promise<void> {
   const { terminal } = session;
   if (members.length > 0) terminal.out(`Waiting for reinitialize to complete on: ${memberNames(members)}`);
-  for await (const { name } of completedCopies(members, timeoutMs, session, terminal))
+  for await (const { name } of completedCopies(members, timeoutMs, session, observer))
     terminal.out(`Reinitialize is completed on: ${name}`);
 }

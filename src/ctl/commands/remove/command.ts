@@ -1,5 +1,6 @@
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
 import type { Format } from '../../output/format.ts';
+import { dryRunOption, type PlanFlags } from '../../plan-options.ts';
 import { formatOption } from '../../shared-options.ts';
 
 export const removeCommand: CommandDefinition = (program, parts) => {
@@ -7,10 +8,15 @@ export const removeCommand: CommandDefinition = (program, parts) => {
     .command('remove <cluster>')
     .description('Delete all keys of a cluster from etcd; always prompts for confirmation')
     .addOption(formatOption())
+    .addOption(dryRunOption())
     .action(
-      withSession(program, parts, async (session, cluster: string, { format }: { readonly format: Format }) => {
-        const { remove } = await import('./remove.ts');
-        return remove(cluster, format, session);
-      }),
+      withSession(
+        program,
+        parts,
+        async (session, cluster: string, { format, dryRun }: PlanFlags & { readonly format: Format }) => {
+          const { remove } = await import('./remove.ts');
+          return remove(cluster, format, session, dryRun);
+        },
+      ),
     );
 };

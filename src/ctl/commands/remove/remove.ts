@@ -2,19 +2,21 @@ import type { Problem } from '../../../errors/problem.ts';
 import type { Format } from '../../output/format.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { endDryRun } from '../../plan-options.ts';
 import { type Session, readOrWarn } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 
 const AWARE = 'Yes I am aware';
 
 /** Deletes all keys of a cluster. It always prompts, with the exact texts that playbooks expect. */
-export async function remove(cluster: string, format: Format, session: Session): Promise<number> {
+export async function remove(cluster: string, format: Format, session: Session, isDryRun = false): Promise<number> {
   const { dcs, terminal } = session;
   // An unset variable in a script would otherwise select the entire namespace.
   if (/^\/*$/.test(cluster)) throw new Refusal(CTL_ERRORS.noClusterName());
   const { view, nested = [] } = await readOrWarn(cluster, session);
   if (nested.length > 0) throw new Refusal(CTL_ERRORS.isNamespace({ cluster, clusters: nested.join(', ') }));
   terminal.table(printedMembers({ cluster, view, format }));
+  if (isDryRun) return endDryRun(terminal, `delete all keys of cluster ${cluster} from etcd`);
   const demand = async (question: string, answer: string, otherwise: Problem): Promise<void> => {
     if ((await terminal.ask(question)) !== answer) throw new Refusal(otherwise);
   };

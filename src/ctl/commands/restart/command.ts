@@ -1,5 +1,6 @@
 import { Option } from 'commander';
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
+import { dryRunOption } from '../../plan-options.ts';
 import { type MemberFlags, roleOption } from '../../shared-options.ts';
 
 interface RestartFlags extends MemberFlags {
@@ -25,29 +26,33 @@ export const restartCommand: CommandDefinition = (program, parts) => {
     )
     .addOption(new Option('--anew', 'like --rolling, but do not resume an interrupted run').implies({ rolling: true }))
     .option('--any', 'restart one of the selected members, chosen at random')
-    .option('--scheduled <time>', 'when to run it: an ISO 8601 time or "now"')
+    .option('--scheduled <time>', 'when to run it: "now", an ISO 8601 time, "tomorrow 03:00" or "in 2 hours"')
     .option('--pg-version <version>', 'restart only if the running PostgreSQL version is lower than this')
     .option('--pending', 'restart only if a restart is pending')
     .option(
       '--timeout <time>',
       'fail over if the restart takes longer; with --rolling, how long to wait for a healthy cluster before each step',
     )
+    .addOption(dryRunOption())
     .option('--force', 'do not prompt')
     .action(
       withSession(program, parts, async (session, cluster: string, members: string[], flags: RestartFlags) => {
-        const { role, scheduled, timeout, pgVersion: version } = flags;
+        const { role, scheduled, timeout, pgVersion: version, dryRun: isDryRun } = flags;
         const [isAny, isPending, isForced] = [flags.any === true, flags.pending === true, flags.force === true];
         if (flags.rolling === true) {
           if (members.length > 0)
             program.error('error: --rolling restarts all members and takes no member names', { exitCode: 2 });
           const { rollingRestart } = await import('./rolling-restart.ts');
           return rollingRestart(
-            { cluster, isPending, isForced, ignoresEarlierRun: flags.anew === true, timeout },
+            { cluster, isPending, isForced, ignoresEarlierRun: flags.anew === true, timeout, isDryRun },
             session,
           );
         }
         const { restart } = await import('./restart.ts');
-        return restart({ cluster, members, role, scheduled, version, timeout, isAny, isPending, isForced }, session);
+        return restart(
+          { cluster, members, role, scheduled, version, timeout, isAny, isPending, isForced, isDryRun },
+          session,
+        );
       }),
     );
 };

@@ -9,7 +9,8 @@ import type { Member } from '../../../core/model/cluster.ts';
 import { failureDetail } from '../../../client/call-member.ts';
 import { chosenMembers, type MemberSelection } from '../../chosen-members.ts';
 import { memberNames } from '../../../client/read-cluster.ts';
-import { scheduledTime } from '../../time-options.ts';
+import { endDryRun } from '../../plan-options.ts';
+import { durationForApi, scheduledTime } from '../../time-options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
@@ -23,20 +24,37 @@ export interface RestartOptions extends MemberSelection {
   readonly isPending: boolean;
   readonly timeout: string | undefined;
   readonly isForced: boolean;
+  readonly isDryRun?: boolean | undefined;
 }
 
 export async function restart(options: RestartOptions, session: Session): Promise<number> {
   const { view, chosen } = await chosenMembers(options, session);
   const question = (example: string): string => `When should the restart take place (e.g. ${example}) `;
-  const schedule = await scheduledTime({ ...options, action: 'restart', question, view }, session);
-  const { isPending, isForced, timeout } = options;
+  const { isPending, isForced, isDryRun = false } = options;
+  const schedule = await scheduledTime(
+    { ...options, isForced: isForced || isDryRun, action: 'restart', question, view },
+    session,
+  );
+  const timeout = options.timeout && durationForApi(options.timeout);
   const planned = planRestart(chosen, { schedule, isPending, timeout, replacesSchedule: isForced }, options.isAny);
+  if (isDryRun) return endDryRun(session.terminal, planText(planned, options));
   if (!isForced) await confirm(planned, session);
   const version = options.version ?? (isForced ? '' : await askVersion(session));
   const plan = { ...planned, belowVersion: version === '' ? undefined : version };
   let hasFailed = false;
   for (const member of plan.members) hasFailed = !(await restartOne(member, plan, session)) || hasFailed;
   return hasFailed ? refusedExit(session) : 0;
+}
+
+function planText({ members, schedule, isPending }: RestartPlan, { version, isAny }: RestartOptions): string {
+  const parts = [
+    `restart ${memberNames(members)}`,
+    isAny && 'or another member chosen at random',
+    schedule && `at ${schedule}`,
+    isPending && 'where a restart is pending',
+    version && `where the version is below ${version}`,
+  ];
+  return parts.filter(Boolean).join(', ');
 }
 
 function askVersion({ terminal }: Session): Promise<string> {

@@ -10,6 +10,7 @@ import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { chosenMembers } from '../../chosen-members.ts';
 import { warningText } from '../../output/code-lines.ts';
+import { endDryRun } from '../../plan-options.ts';
 import { runFromTerminal } from '../../run-operation.ts';
 import type { Session } from '../../session.ts';
 import { timeoutMsOf } from '../../time-options.ts';
@@ -22,6 +23,7 @@ export interface RollingOptions {
   readonly ignoresEarlierRun: boolean;
   /** How long to wait for a healthy cluster before each step. */
   readonly timeout: string | undefined;
+  readonly isDryRun?: boolean | undefined;
 }
 
 export async function rollingRestart(options: RollingOptions, session: Session): Promise<number> {
@@ -31,6 +33,11 @@ export async function rollingRestart(options: RollingOptions, session: Session):
   const { view, chosen } = await chosenMembers({ cluster, members: [], role: 'any' }, session);
   const plan = planRollingRestart(cluster, view, { isPending, resumes: !ignoresEarlierRun, withinMs });
   for (const warning of plan.warnings) terminal.talk(warningText(warning));
+  if (options.isDryRun === true)
+    return endDryRun(
+      terminal,
+      `restart ${memberNames(chosen)} one at a time${isPending ? ', where a restart is pending' : ''}`,
+    );
   const question = `Are you sure you want to restart members ${memberNames(chosen)} one at a time, including the leader?`;
   if (!isForced && !(await terminal.confirm(question))) throw new Refusal(CTL_ERRORS.declined({ action: 'restart' }));
   const { warnings } = await runFromTerminal(terminal, (run) =>

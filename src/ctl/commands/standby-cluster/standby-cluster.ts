@@ -9,11 +9,14 @@ import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
 import { callMember, failureDetail } from '../../../client/call-member.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
+import { OPERATION_ERRORS } from '../../../errors/operations.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { namedCluster, tryRead, readExisting } from '../../../client/read-cluster.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { ClusterReading } from '../../../client/client.ts';
+import { endDryRun } from '../../plan-options.ts';
+import { PrintedFailure, runRequest } from '../../run-operation.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { printFailure } from '../../output/print-failure.ts';
@@ -33,6 +36,7 @@ export interface ChangeOptions {
   /** Only for a promotion. */
   readonly requiresSourceStopped?: boolean;
   readonly takesOverArchive?: boolean;
+  readonly isDryRun?: boolean | undefined;
 }
 
 /** The requested change, and the words for it in messages. */
@@ -85,22 +89,28 @@ async function change(wanted: Change, options: ChangeOptions, session: Session):
     throw new Refusal(CTL_ERRORS.alreadyInState());
   terminal.table(printedMembers({ cluster, view: reading.view, format: 'pretty' }));
   const danger = wanted.verb === 'promote' ? await reviewSource(cluster, leader, options, session) : '';
+  if (options.isDryRun === true) return endDryRun(terminal, `${wanted.verb} cluster ${cluster}`);
   const question = `${danger}Are you sure you want to ${wanted.verb} ${cluster} cluster?`;
   if (!options.isForced && !(await terminal.confirm(question)))
     throw new Refusal(CTL_ERRORS.declined({ action: `cluster ${wanted.noun}` }));
+  return runRequest(session, { cluster, kind: `cluster ${wanted.noun}` }, async () => {
+    await request(wanted, cluster, leader, session);
+    const after = await reached(wanted, { cluster, before: leader.name }, session);
+    if (after === undefined) throw new PrintedFailure(OPERATION_ERRORS.unconfirmed({ change: wanted.noun }), 1);
+    if (wanted.verb === 'promote') await settleArchive(after, options, session);
+  });
+}
+
+async function request(wanted: Change, cluster: string, leader: Member, session: Session): Promise<void> {
   const reply = await callMember(
     leader,
     { method: 'PATCH', path: '/config', body: wanted.patch, budgetMs: CALL_MS },
     session,
   );
-  if (reply.kind !== 'answered' || reply.status !== 200) {
-    printFailure(`Failed to ${wanted.verb} ${cluster} cluster: ${failureDetail(reply)}`, reply, terminal);
-    return refusedExit(session);
-  }
-  const after = await reached(wanted, { cluster, before: leader.name }, session);
-  if (after === undefined) return 1;
-  if (wanted.verb === 'promote') await settleArchive(after, options, session);
-  return 0;
+  if (reply.kind === 'answered' && reply.status === 200) return;
+  const detail = failureDetail(reply);
+  printFailure(`Failed to ${wanted.verb} ${cluster} cluster: ${detail}`, reply, session.terminal);
+  throw new PrintedFailure(OPERATION_ERRORS.requestFailed({ member: leader.name, detail }), refusedExit(session));
 }
 
 /** Runs after the promotion, so that a repository can never delay or prevent it. */

@@ -1,6 +1,8 @@
 import { oneLine } from '../../../core/layout/one-line.ts';
+import { type Format, rowsFormat } from '../../../ctl/output/format.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
+import { printedFields } from '../../../ctl/output/print-rows.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import { groupsOf } from '../../health/verdict.ts';
@@ -11,9 +13,11 @@ import { ask, membersOf, noAnswer } from './call-members.ts';
 export interface ListOptions {
   readonly cluster?: string;
   readonly resolved?: boolean;
+  readonly format?: Format;
   readonly json?: boolean;
 }
 
+const FIELDS = ['id', 'alert', 'severity', 'member', 'started_at', 'resolved_at', 'summary'] as const;
 const STATUS_MS = 8_000;
 
 export async function list(options: ListOptions, session: Session): Promise<number> {
@@ -28,7 +32,17 @@ export async function list(options: ListOptions, session: Session): Promise<numb
     'problem' in answer ? [{ member, error: answer.problem.message }] : [],
   );
   const overview = overviewOf(statuses);
-  if (options.json === true) terminal.out(JSON.stringify({ ...overview, unanswered }));
+  const format = rowsFormat(options);
+  const rows = [...overview.alerts, ...(options.resolved === true ? overview.resolved : [])];
+  if (format !== undefined)
+    terminal.out(
+      printedFields(
+        format,
+        FIELDS,
+        rows.map((it) => ({ ...it, resolved_at: it.resolved_at ?? '' })),
+      ),
+    );
+  else if (options.json === true) terminal.out(JSON.stringify({ ...overview, unanswered }));
   else terminal.out(overviewText(overview, options.resolved === true));
   for (const { error } of unanswered) terminal.talk(oneLine(`Warning: ${error}`));
   return 0;

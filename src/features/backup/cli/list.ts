@@ -3,7 +3,9 @@ import type { RepositoryName } from '../../../config/features/backup.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import type { GlobalOptions, ProgramParts } from '../../../ctl/command-definition.ts';
 import { callFeature } from '../../../client/feature-client.ts';
+import { type Format, rowsFormat } from '../../../ctl/output/format.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
+import { printedFields } from '../../../ctl/output/print-rows.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { formatProblem, type Problem } from '../../../errors/problem.ts';
@@ -22,6 +24,7 @@ export interface ListFlags {
   readonly repo?: RepositoryName;
   readonly repository?: string;
   readonly stanza?: string;
+  readonly format?: Format;
   readonly json?: true;
 }
 
@@ -46,10 +49,24 @@ export function list(flags: ListFlags, options: GlobalOptions, parts: ProgramPar
     if (flags.repo === undefined && second !== undefined) return listBoth([first, second], flags, parts);
     const listing = await (flags.repo === 'second' ? second : first)?.();
     if (listing === undefined) throw new Refusal(BACKUP_ERRORS.noSecond());
-    const text = listingLines(listing).join('\n');
-    terminal.out(flags.json === true ? JSON.stringify(listing) : flags.repo === 'second' ? forSecond(text) : text);
+    terminal.out(listingText(listing, flags));
     return 0;
   });
+}
+
+function listingText(listing: BackupListing, flags: ListFlags): string {
+  const format = rowsFormat(flags);
+  if (format !== undefined) return backupRows(format, [listing]);
+  const text = listingLines(listing).join('\n');
+  return flags.json === true ? JSON.stringify(listing) : flags.repo === 'second' ? forSecond(text) : text;
+}
+
+function backupRows(format: Format, listings: readonly BackupListing[]): string {
+  const fields = ['label', 'type', 'finished_at', 'timeline', 'database_bytes', 'repository_bytes', 'state'] as const;
+  const items = listings.flatMap(({ repository, backups, before_upgrade: earlier = [] }) =>
+    [...earlier.map((it) => ({ ...it, state: 'before_upgrade' })), ...backups].map((it) => ({ ...it, repository })),
+  );
+  return printedFields(format, [...fields, 'repository'], items);
 }
 
 /** One that cannot be read does not hide the other. */
@@ -61,11 +78,21 @@ async function listBoth(
   const both = await Promise.all(reads.map((read) => read().catch(problemIn)));
   const [one, other] = both.map((it) => ('code' in it ? failureJson(it) : it));
   const texts = both.map((it) => ('code' in it ? formatProblem(it) : listingLines(it).join('\n')));
-  terminal.out(
-    flags.json === true
-      ? JSON.stringify({ ...one, second: other })
-      : `First repository\n${texts[0]}\n\nSecond repository\n${forSecond(texts[1] ?? '')}`,
-  );
+  const format = rowsFormat(flags);
+  if (format !== undefined) {
+    terminal.out(
+      backupRows(
+        format,
+        both.flatMap((it) => ('code' in it ? [] : it)),
+      ),
+    );
+    for (const it of both) if ('code' in it) terminal.talk(formatProblem(it));
+  } else
+    terminal.out(
+      flags.json === true
+        ? JSON.stringify({ ...one, second: other })
+        : `First repository\n${texts[0]}\n\nSecond repository\n${forSecond(texts[1] ?? '')}`,
+    );
   return both.some((it) => 'code' in it) ? 1 : 0;
 }
 

@@ -6,8 +6,10 @@ import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { followTask } from '../../../ctl/follow-task.ts';
+import { type Format, rowsFormat } from '../../../ctl/output/format.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
+import { printedFields } from '../../../ctl/output/print-rows.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
@@ -15,9 +17,10 @@ import { Refusal } from '../../../system/refusal.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { DUMP_API } from '../api.ts';
 import { checkedRestore, type DumpRestoreRequest, usageError } from '../request.ts';
-import type { Dump } from '../status.ts';
+import type { Dump, DumpRestored } from '../status.ts';
 
 export interface ListFlags {
+  readonly format?: Format;
   readonly json?: boolean;
 }
 
@@ -28,6 +31,7 @@ export interface CreateFlags extends ListFlags {
 
 export interface RestoreFlags extends ListFlags, DumpRestoreRequest {
   readonly member?: string;
+  readonly dryRun?: boolean;
 }
 
 /** A dump, and the members that can read it. */
@@ -89,6 +93,13 @@ async function findDumps(members: readonly Member[], session: Session): Promise<
 
 async function runList(named: string | undefined, flags: ListFlags, session: Session): Promise<number> {
   const dumps = await findDumps((await viewOf(named, session)).members, session);
+  const format = rowsFormat(flags);
+  if (format !== undefined) {
+    const items = dumps.flatMap((dump) =>
+      dump.databases.map(({ name, bytes }) => ({ ...dump, database: name, bytes })),
+    );
+    return print(session, flags, { dumps }, printedFields(format, ['id', 'started_at', 'database', 'bytes'], items));
+  }
   const columns = ['Dump', 'Started', 'Size', 'Databases', 'Readable on'].map((title) => ({
     title,
     isRight: title === 'Size',
@@ -109,7 +120,7 @@ async function runList(named: string | undefined, flags: ListFlags, session: Ses
 }
 
 async function runRestore(named: string | undefined, flags: RestoreFlags, session: Session): Promise<number> {
-  const { member: wanted, json: _, ...request } = flags;
+  const { member: wanted, json: _, dryRun, ...request } = flags;
   const view = await viewOf(named, session);
   const leader = leaderOf(view, named, session);
   const members = view.members.filter(({ name }) => wanted === undefined || name === wanted);
@@ -124,14 +135,25 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
             .map(({ name }) => name),
         };
   const member = holders.includes(leader.name) ? leader : (members.find(({ name }) => name === holders[0]) ?? leader);
+  if (dryRun === true) return preview(checkedRestore(body), member, flags, session);
   const task = await callFeature(session, member, { ...DUMP_API.restore, body: checkedRestore(body) });
   const result = await followTask(session, member, DUMP_API.restore, task);
+  return print(session, flags, result, restoredText(result));
+}
+
+function restoredText(result: DumpRestored): string {
   const what = result.table === null ? '' : `table ${result.table} in `;
   const roles = result.created_roles.length === 0 ? '' : ` Created roles: ${result.created_roles.join(', ')}.`;
   const rows = result.rows === undefined ? '' : `\nRows: ${result.rows}`;
   const notes = (result.notes ?? []).map((note) => `\nNote: ${note}`).join('');
-  const text = `Restored ${result.source} as ${what}database ${result.database}.${roles}${rows}${notes}`;
-  return print(session, flags, result, text);
+  return `Restored ${result.source} as ${what}database ${result.database}.${roles}${rows}${notes}`;
+}
+
+function preview(request: DumpRestoreRequest, { name }: Member, flags: RestoreFlags, session: Session): number {
+  const { table, database, file, dump, as = 'NAME_restored_TIME' } = request;
+  const what = `${table === undefined ? '' : `table ${table} of `}${database === undefined ? 'the database' : `database ${database}`}`;
+  const text = `Dry run: would restore ${what} from ${file ?? `dump ${dump}`} on ${name} as ${as}`;
+  return print(session, flags, { plan: { ...request, member: name } }, text);
 }
 
 /** The database need not be named if there is only one besides `postgres`. */

@@ -2,7 +2,8 @@
 import { readFile, stat } from 'node:fs/promises';
 import { apiClient } from '../../../api/client.ts';
 import { type CtlOptions, decodeCtlConfig, readCtlDocument } from '../../../client/ctl-config.ts';
-import { operatorIdentity } from '../../../client/operator-identity.ts';
+import { operatorIdentity, operatorOrigin } from '../../../client/operator-identity.ts';
+import { Operations } from '../../../client/record/operations.ts';
 import { OTHER_STORES } from '../../../config/review/review-stores.ts';
 import type { ConfigDocument } from '../../../config/sources/config-document.ts';
 import { decodeText } from '../../../config/yaml/decode-text.ts';
@@ -60,14 +61,9 @@ async function open(
   const etcdOptions = await etcdOptionsOf(etcd, PROCESS_CLOCK, systemAuthorities);
   if (etcdOptions.endpoints.length === 0) throw new Refusal(MIGRATE_ERRORS.noEtcd({ fault: 'missing' }));
   const callApi = apiClient({ ...config, userAgent: operatorIdentity() });
-  return {
-    scope,
-    apiUrl,
-    callApi,
-    keys: keysFor(namespace, scope),
-    store: new EtcdStore(etcdOptions),
-    observer: terminal,
-  };
+  const [keys, store] = [keysFor(namespace, scope), new EtcdStore(etcdOptions)];
+  const operations = new Operations(store, keys, PROCESS_CLOCK, operatorOrigin());
+  return { scope, apiUrl, callApi, keys, store, operations, observer: terminal };
 }
 
 async function start(flags: MigrateFlags, terminal: Terminal): Promise<void> {

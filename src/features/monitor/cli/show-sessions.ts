@@ -1,5 +1,6 @@
 // kornakctl sessions: the blocking tree, and cancelling or ending one session.
 import { namedCluster } from '../../../client/read-cluster.ts';
+import { endDryRun } from '../../../ctl/plan-options.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
@@ -21,6 +22,7 @@ import { chosenMember, type MemberChoice, showView, type ViewOptions } from './s
 export type SessionsOptions = ViewOptions & SessionFilter;
 
 export interface SignalOptions extends MemberChoice {
+  readonly dryRun?: boolean;
   readonly action: SessionAction;
   readonly pid: number;
   readonly started?: string;
@@ -91,11 +93,11 @@ function advice(cluster: string, { member, rows: [first] }: SessionList): readon
 }
 
 export async function signalSession(options: SignalOptions, session: Session): Promise<number> {
-  const { action, pid, started, force = false, allowUnreplicated = false } = options;
+  const { action, pid, started, force, allowUnreplicated } = options;
   const { terminal } = session;
   const member = await chosenMember(options, session);
   // An operator who confirms has seen the warning.
-  const wanted = { action, pid, started_at: started, allow_unreplicated: allowUnreplicated || !force };
+  const wanted = { action, pid, started_at: started, allow_unreplicated: allowUnreplicated === true || !force };
   const { session: found, steps, warnings } = await planSignal(session, member, wanted);
   terminal.table(
     blockLines([sessionTable(`Session on ${member.name}`, [{ ...found, depth: 0 }], 'short'), ...steps], 'short').join(
@@ -103,6 +105,7 @@ export async function signalSession(options: SignalOptions, session: Session): P
     ),
   );
   for (const warning of warnings) terminal.talk(`Warning: ${warning}`);
+  if (options.dryRun === true) return endDryRun(terminal, `${action} session ${pid}`);
   if (!force && !(await terminal.confirm(action === 'cancel' ? 'Cancel this query?' : 'End this session?')))
     throw new Refusal(MONITOR_ERRORS.signalDeclined({ pid }));
   await runSignal(session, member, {

@@ -22,6 +22,9 @@ export const tuneCommand: CommandDefinition = (program, parts) => {
     )
     .option('--apply', 'write the settings to the dynamic configuration')
     .addOption(new Option('--restart', 'apply, and run a rolling restart if one is needed').implies({ apply: true }))
+    .addOption(
+      new Option('--dry-run', 'only propose the settings, which is the default').conflicts(['apply', 'restart']),
+    )
     .option('--force', 'do not prompt; restart only with --restart')
     .addOption(formatOption())
     .addOption(jsonOption().conflicts(['apply', 'restart']))

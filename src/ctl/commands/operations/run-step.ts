@@ -1,0 +1,90 @@
+// operations resume and operations undo: find the operation's own command, and run it.
+import type { Command } from 'commander';
+import { showProgress } from '../../../client/feature-client.ts';
+import { isUnfinished, type OperationRecord, operationText } from '../../../core/operations/record.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { OPERATION_ERRORS } from '../../../errors/operations.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { shellQuote } from '../../../system/shell-quote.ts';
+import { endDryRun, type PlanFlags } from '../../plan-options.ts';
+import type { Session } from '../../session.ts';
+import { chosen, type OperationFlags, readRecords } from './operations.ts';
+import { type StepName, stepFor } from './steps.ts';
+
+export interface StepRequest extends OperationFlags, PlanFlags {
+  readonly step: StepName;
+  readonly id: string | undefined;
+  /** Passed on to the command. */
+  readonly extra: readonly string[];
+}
+
+/** Returns the exit code, or undefined if the operation's command has reported its own. */
+export async function runStep(request: StepRequest, program: Command, session: Session): Promise<number | undefined> {
+  const { terminal, dcs } = session;
+  const { cluster, records } = await readRecords(request, session);
+  let record = request.id === undefined ? latestWithStep(request.step, records) : chosen(request.id, records);
+  if (record.state === 'running' && request.dryRun !== true) {
+    if (request.step === 'undo') throw refusal(request, record, 'it is running; use "kornakctl operations cancel"');
+    // An operation that was just interrupted counts as running until its lease expires.
+    terminal.talk(`Waiting for ${operationText(record)} to end`);
+    record = await dcs.operations(cluster).follow(record.id, (now) => showProgress(terminal, now));
+    if (record.state === 'succeeded') {
+      terminal.out(`Success: ${record.kind} ${record.id} has finished`);
+      return 0;
+    }
+  }
+  const words = wordsFor(request, record, records);
+  const command = commandOf(program, words);
+  if (!accepts(command, '--cluster') && cluster !== session.scope)
+    throw refusal(request, record, "its command has no --cluster; name that cluster's file with -c");
+  const flags = [`--cluster=${cluster}`, ...(request.force === true ? ['--force'] : [])];
+  return run([...words, ...flags.filter((flag) => accepts(command, flag))], request, program, session);
+}
+
+async function run(
+  words: readonly string[],
+  { step, force, dryRun }: StepRequest,
+  program: Command,
+  { terminal }: Session,
+): Promise<number | undefined> {
+  const line = [program.name(), ...words].map(shellQuote).join(' ');
+  if (dryRun === true) return endDryRun(terminal, `run ${line}`);
+  if (force === true) terminal.talk(`Running ${line}`);
+  else if (!(await terminal.confirm(`Run "${line}"?`))) throw new Refusal(CTL_ERRORS.declined({ action: step }));
+  // Parsing from the top would discard the global options.
+  await commandOf(program, words.slice(0, 1)).parseAsync(words.slice(1), { from: 'user' });
+  return undefined;
+}
+
+function latestWithStep(step: StepName, records: readonly OperationRecord[]): OperationRecord {
+  const able = records.filter((it) => it.parent === undefined && typeof stepFor(step, it, records) !== 'string');
+  const record = able.find(isUnfinished) ?? able[0];
+  if (record === undefined) throw new Refusal(OPERATION_ERRORS.notFound({ id: `to ${step}` }));
+  return record;
+}
+
+function wordsFor(
+  request: StepRequest,
+  record: OperationRecord,
+  records: readonly OperationRecord[],
+): readonly string[] {
+  const [{ step, extra }, { kind, id }] = [request, record];
+  const found = stepFor(step, record, records);
+  if (typeof found === 'string') throw refusal(request, record, found);
+  if (found.needs !== undefined && extra.length === 0)
+    throw new Refusal(OPERATION_ERRORS.needsArguments({ step, name: `${kind} ${id}`, id, needs: found.needs }));
+  return [...found.words, ...extra];
+}
+
+function refusal({ step }: StepRequest, { kind, id }: OperationRecord, reason: string): Refusal {
+  return new Refusal(OPERATION_ERRORS.noStep({ step, name: `${kind} ${id}`, reason }));
+}
+
+function commandOf(parent: Command, [name, ...rest]: readonly string[]): Command {
+  const command = parent.commands.find((each) => each.name() === name);
+  return command === undefined ? parent : commandOf(command, rest);
+}
+
+function accepts(command: Command, flag: string): boolean {
+  return command.options.some(({ long }) => long === flag.split('=')[0]);
+}

@@ -1,0 +1,131 @@
+import type { Command } from 'commander';
+import { expect, test } from 'vitest';
+import { HELP_GROUPS } from '../../../src/cli/help-topics.ts';
+import { examplesOf } from '../../../src/cli/help.ts';
+import { ctlProgram } from '../../../src/cli/program.ts';
+import { durationForApi } from '../../../src/ctl/time-options.ts';
+import { parseTypedDuration } from '../../../src/ctl/typed-duration.ts';
+import { parseLooseTime } from '../../../src/ctl/typed-time.ts';
+import { FakeTerminal } from './a-session.ts';
+import { runCtl } from './run-ctl.ts';
+
+const newProgram = (): Command =>
+  ctlProgram({
+    terminal: new FakeTerminal(),
+    ownVersion: () => '',
+    open: () => Promise.reject(new Error('not to be run')),
+    done: () => {},
+  });
+const shownIn = (parent: Command): Command[] =>
+  parent
+    .createHelp()
+    .visibleCommands(parent)
+    .filter((it) => parent.commands.includes(it));
+const leavesOf = (command: Command): Command[] =>
+  command.commands.length === 0 ? [command] : shownIn(command).flatMap(leavesOf);
+
+/** The arguments and flags that the command's action receives. */
+async function parsed(line: string): Promise<unknown[]> {
+  const program = newProgram();
+  let received: unknown[] = [];
+  for (const command of leavesOf(program)) command.action((...args) => void (received = args.slice(0, -1)));
+  const words = [...line.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word);
+  await program.parseAsync(words, { from: 'user' });
+  return received;
+}
+
+test('the help lists every command once', () => {
+  const listed = Object.values(HELP_GROUPS).flatMap((group) => Object.keys(group));
+  expect(listed.toSorted()).toEqual(
+    shownIn(newProgram())
+      .map((it) => it.name())
+      .toSorted(),
+  );
+});
+
+test('every command has an example, and every example parses', async () => {
+  const lacking = leavesOf(newProgram()).filter((command) => !command.helpInformation().includes('Examples:'));
+  expect(lacking.map((command) => command.name())).toEqual([]);
+  for (const line of examplesOf(newProgram()))
+    await expect(parsed(line.replace('kornakctl ', '')), line).resolves.not.toEqual([]);
+}, 30_000);
+
+test('--version needs no configuration', async () => {
+  const { code, opened, session } = await runCtl(['--version']);
+  expect([code, opened, session.terminal.text]).toEqual([0, undefined, 'kornakctl version 1.2.3']);
+});
+
+test.each([
+  ['restart pg1 --cluster shop', 'restart shop pg1'],
+  ['restart --cluster shop -m pg1 -m pg2', 'restart shop pg1 pg2'],
+  ['reinit -m pg1 shop', 'reinit shop pg1'],
+  ['flush --cluster shop pg1 restart', 'flush shop pg1 restart'],
+  ['list --cluster a --cluster b', 'list a b'],
+  ['explain last-failover --cluster shop', 'explain last-failover shop'],
+  ['divergence show ID --cluster shop -m pg1', 'divergence show shop pg1 ID'],
+  ['routing forget proxy --cluster shop', 'routing forget proxy shop'],
+  ['sessions --cluster shop', 'sessions list shop'],
+  ['restore --undo --cluster shop -m pg1 --format json', 'restore shop --undo --member pg1 --json'],
+  ['topology -f json', 'topology --json'],
+  ['doctor --format pretty', 'doctor'],
+])('"%s" means "%s"', async (line, same) => {
+  expect(await parsed(line)).toEqual(await parsed(same));
+});
+
+test.each([
+  'pause a --cluster b',
+  'pause --cluster a --cluster b',
+  'restart -m pg1',
+  'flush --cluster a',
+  'doctor -f xml',
+])('"%s" is wrong usage', async (line) => {
+  expect(await runCtl(line.split(' '))).toMatchObject({ code: 2, opened: undefined });
+});
+
+test.each([
+  'switchover',
+  'failover --candidate postgresql1 --force',
+  'restart batman',
+  'restart batman --rolling --force',
+  'reload batman',
+  'reinit batman postgresql1 --force',
+  'demote-cluster --host h',
+  'remove batman',
+])('"%s --dry-run" asks and changes nothing', async (line) => {
+  const { code, session } = await runCtl([...line.split(' '), '--dry-run']);
+  expect([code, session.terminal.text]).toEqual([0, expect.stringContaining('Dry run: would')]);
+  expect(session).toMatchObject({ calls: [], written: [], configs: [], removed: [], terminal: { questions: [] } });
+  expect(await session.dcs.operations('batman').list()).toEqual([]);
+});
+
+test.each(['reinit batman postgresql1', 'demote-cluster --host h'])(
+  'a refused "%s" keeps its exit code, and is recorded as failed',
+  async (line) => {
+    const { code, session } = await runCtl([...line.split(' '), '--force']);
+    expect(code).toBe(0);
+    expect(await session.dcs.operations('batman').list()).toMatchObject([
+      { state: 'failed', problem: { code: 'KN0061' } },
+    ]);
+  },
+);
+
+test('durations', () => {
+  for (const text of ['5400', '5400s', '90m', '90min', '1.5h', '1h30m', '1 hour and 30 minutes', '5400000ms'])
+    expect(parseTypedDuration(text), text).toBe(5_400_000);
+  for (const text of ['', 'soon', '5 months', '1h30', 'm']) expect(parseTypedDuration(text), text).toBeUndefined();
+  expect(['5m', '5min', '30', 'soon'].map(durationForApi)).toEqual(['300000ms', '5min', '30', 'soon']);
+});
+
+test.each([
+  ['10 minutes ago', 'past', '2026-05-10T11:50'],
+  ['10m', 'past', '2026-05-10T11:50'],
+  ['yesterday 17:30', 'past', '2026-05-09T17:30'],
+  ['17:30', 'past', '2026-05-09T17:30'],
+  ['2026-05-01', 'past', '2026-05-01T00:00'],
+  ['2026-05-01 03:00 UTC', 'past', '2026-05-01T03:00Z'],
+  ['3:00', 'future', '2026-05-11T03:00'],
+  ['tomorrow 03:00', 'future', '2026-05-11T03:00'],
+  ['in 2 hours', 'future', '2026-05-10T14:00'],
+] as const)('"%s" in the %s is %s', (text, direction, expected) => {
+  expect(new Date(parseLooseTime(text, new Date('2026-05-10T12:00'), direction))).toEqual(new Date(expected));
+});
