@@ -50,7 +50,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- stack    [--runs N] [--seconds S] [--fault ${STACK_WORKLOADS.join('|')}]...
        npm run bench -- tables   [--runs N] [--sizes 20000]
        npm run bench -- tune     [--seconds S] [--fault ${TUNE_VARIANTS.join('|')}]...
-       npm run bench -- upgrade  [--sizes 1,10 (GB)] [--fault data]
+       npm run bench -- upgrade  [--sizes 1,10 (GB)] [--fault data] [--baseline CHECKOUT [--runs N]]
        npm run bench -- report
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
 report turns the journal into build/bench/report.md. --json FILE also writes the results of this run to FILE.
@@ -204,7 +204,15 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
     values.runs === undefined
       ? measureTuning({ seconds, only: faults(TUNE_VARIANTS), journal, say })
       : refuse('tune makes one run: use --seconds instead of --runs'),
-  upgrade: () => measureUpgrade({ sizes: sizes([1, 10]), only: faults(['data']), journal, say }),
+  upgrade: () =>
+    measureUpgrade({
+      sizes: sizes([1, 10]),
+      only: faults(['data']),
+      baseline: values.baseline,
+      runs: count(values.runs ?? '2', '--runs'),
+      journal,
+      say,
+    }),
   report: () => writeReport(values.journal, REPORT_FOLDER),
 };
 

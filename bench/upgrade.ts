@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { type Cluster, prepareCluster } from '../lab/cluster/cluster.ts';
 import { proxiesFor, ProxyClients } from '../lab/proxy/cluster-proxies.ts';
 import { PASSWORDS } from '../src/local/cluster/member.ts';
-import { KORNAK } from '../src/local/cluster/product.ts';
+import { KORNAK, kornakAt, type Product } from '../src/local/cluster/product.ts';
 import { AS_POSTGRES, findServerOwner, giveTo } from '../src/local/process/postgres-account.ts';
 import { runChecked } from '../src/local/process/run.ts';
 import type { Proxies } from '../src/local/proxy/proxies.ts';
@@ -17,6 +17,9 @@ export interface UpgradeOrder {
   readonly sizes: readonly number[];
   /** `data` only prepares the data directories, for the next run. */
   readonly only: readonly string[];
+  /** A built checkout. With it, both builds upgrade the schema without data to the newest version, in turns. */
+  readonly baseline: string | undefined;
+  readonly runs: number;
   readonly journal: Journal;
   readonly say: (line: string) => void;
 }
@@ -36,31 +39,44 @@ function binDir(version: number): string {
 }
 
 export async function measureUpgrade(order: UpgradeOrder): Promise<void> {
-  for (const sizeGb of order.sizes) {
-    const dir = join(tmpdir(), `kornak-bench-upgrade-${sizeGb}`);
-    if (!existsSync(join(dir, 'b'))) await createData(dir, sizeGb);
-    if (order.only.includes('data')) continue;
-    const cluster = await prepareCluster({ members: MEMBERS, dcs: { synchronous_mode: true } });
-    let proxies: Proxies | undefined;
-    try {
-      for (const member of cluster.members) await rename(join(dir, member.name), member.dataDir);
-      cluster.startAll();
-      await cluster.streaming();
-      await cluster.synchronous();
-      proxies = await proxiesFor(cluster);
-      await proxies.start();
-      for (const to of TARGETS) {
-        const result = await upgradeOnce(cluster, proxies, to);
-        order.journal.add('upgrade', KORNAK, { sizeGb, to, ...result });
-        order.say(
-          `${sizeGb} GB to ${to}: clients waited ${result.waitMs} ms, and pg_upgrade took ${result.pgUpgradeMs} ms`,
-        );
-      }
-    } finally {
-      await proxies?.stop();
-      await cluster.stop();
-      await rm(dir, { recursive: true, force: true });
+  if (order.baseline === undefined) {
+    for (const sizeGb of order.sizes) await measureCluster(order, { sizeGb, targets: TARGETS, product: KORNAK });
+    return;
+  }
+  const products = [kornakAt(resolve(order.baseline)), KORNAK];
+  for (let run = 0; run < order.runs; run += 1)
+    for (const product of run % 2 === 0 ? products : products.toReversed())
+      await measureCluster(order, { sizeGb: 0, targets: TARGETS.slice(-1), product });
+}
+
+async function measureCluster(
+  order: UpgradeOrder,
+  { sizeGb, targets, product }: { sizeGb: number; targets: readonly number[]; product: Product },
+): Promise<void> {
+  const dir = join(tmpdir(), `kornak-bench-upgrade-${sizeGb}`);
+  if (!existsSync(join(dir, 'b'))) await createData(dir, sizeGb);
+  if (order.only.includes('data')) return;
+  const cluster = await prepareCluster({ members: MEMBERS, product: () => product, dcs: { synchronous_mode: true } });
+  const build = product === KORNAK ? 'this build' : 'baseline';
+  let proxies: Proxies | undefined;
+  try {
+    for (const member of cluster.members) await rename(join(dir, member.name), member.dataDir);
+    cluster.startAll();
+    await cluster.streaming();
+    await cluster.synchronous();
+    proxies = await proxiesFor(cluster);
+    await proxies.start();
+    for (const to of targets) {
+      const result = await upgradeOnce(cluster, proxies, to);
+      order.journal.add('upgrade', product, { build, sizeGb, to, ...result });
+      order.say(
+        `${build}, ${sizeGb} GB to ${to}: clients waited ${result.waitMs} ms, and pg_upgrade took ${result.pgUpgradeMs} ms`,
+      );
     }
+  } finally {
+    await proxies?.stop();
+    await cluster.stop();
+    await rm(dir, { recursive: true, force: true });
   }
 }
 
@@ -92,7 +108,7 @@ async function createData(dir: string, sizeGb: number): Promise<void> {
 
 async function upgradeOnce(cluster: Cluster, proxies: Proxies, to: number) {
   const upgrade = async (...flags: readonly string[]): Promise<string> => {
-    const { code, stdout, stderr } = await cluster.ctl('upgrade', '--force', '--json', ...flags);
+    const { code, stdout, stderr } = await cluster.member('a').ctl('upgrade', '--force', '--json', ...flags);
     if (code !== 0) throw new Error(stdout + stderr);
     return stdout;
   };

@@ -11,6 +11,8 @@ export const RELEASE_SET = [
   // Also S3, encryption, and a member of release 0.3.0.
   'backup/two-repositories',
   'packaging/install',
+  // Debian's layout, refusals, index rebuilds, and an upgrade that release 0.3.0 made.
+  'major-upgrade/surroundings',
 
   // Compatibility: this version runs beside each release, opens what it stored, and keeps its interfaces.
   'upgrade/rolling-upgrade',

@@ -57,6 +57,7 @@ import { systemRandom } from './system-random.ts';
 import type { HandOver } from './renew-first.ts';
 import { recordSwitchovers } from './switchover-recorder.ts';
 import { awaitPatroniStopped } from './migration-check.ts';
+import type { ConfigMove } from '../system/upgrade-file.ts';
 
 export interface Agent {
   readonly runtime: Runtime;
@@ -109,6 +110,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     () => [live.now, gate.leadsStandby],
     () => ({
       ...withBackups(serverOptions(live.now, around, gate.leadsStandby), live.outcome),
+      onConfigMove: (move: ConfigMove) => live.moveConfig(move),
       holdClients: (isForced: boolean) => hold.begin(isForced),
     }),
   );

@@ -16,6 +16,8 @@ import { prepare, requireBootstrapSection } from './prepare.ts';
 import type { InitialState } from './compose.ts';
 import { type LoadedConfig, stateDirOf } from './load-config.ts';
 import { explainRefusal } from './migration-check.ts';
+import { configMoveOf, readUpgradeFile } from '../system/upgrade-file.ts';
+import { canonicalPath } from './state-dir.ts';
 
 const firstReadMs = 1_000;
 const nodeMajorMin = 22;
@@ -33,6 +35,10 @@ export async function run(paths: readonly string[], loaded: LoadedConfig, starte
   const stored = mayBeStale ? await storedConfig(store, config, firstReadMs) : undefined;
   if ((stored ?? kept) === undefined) requireBootstrapSection(findings);
   const inEffect = new LiveConfig(loaded.document, stored ?? initialConfig);
+  const dataDir = canonicalPath(config.postgresql.dataDir);
+  // The HA loop reports a file that is damaged.
+  const configMove = configMoveOf(dataDir, await readUpgradeFile(dataDir).catch(() => undefined));
+  if (configMove !== undefined) inEffect.moveConfig(configMove);
   // Log the warnings only after all checks have passed, so that they cannot hide an error.
   const place = await prepare({ ...loaded, config: withOwnCommands(inEffect.now, config) }).catch((error: unknown) =>
     explainRefusal(error, store, config, log),

@@ -6,6 +6,7 @@ import type { LogLevel } from '../ports/log.ts';
 import type { SystemAccount } from '../system/as-account.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { ServedAddress } from './control/served-address.ts';
+import type { ConfigMove } from '../system/upgrade-file.ts';
 
 export interface Login {
   readonly username: string;
@@ -27,6 +28,8 @@ export interface PostgresOptions {
   readonly dataDir: string;
   /** The directory of postgresql.conf, pg_hba.conf and pg_ident.conf. Defaults to the data directory. */
   readonly configDir?: string | undefined;
+  /** Called before a stopped server is used, if a major upgrade has moved that directory. */
+  readonly onConfigMove?: ((move: ConfigMove) => void) | undefined;
   /** The name of postgresql.conf without its extension. */
   readonly configBaseName?: string | undefined;
   /** Included in place of the base file. */

@@ -134,6 +134,7 @@ function measured(name: string, change: MemberChange): MemberSnapshot {
       api: API,
       hba: null,
       other_services: [],
+      older_debian_clusters: [],
       has_setup_etcd: false,
       inspection_copy: null,
       unmanaged_primaries: [],
@@ -380,6 +381,9 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   },
   backup_problem: { backup: problems(BACKUP_ERRORS.restartPending) },
   no_backups: { more: { backup: 'off' } },
+  old_debian_cluster: inspection({
+    older_debian_clusters: [{ name: '15/main', dir: '/etc/postgresql/15/main', is_in_use: true, data_dir: '/data' }],
+  }),
   competing_service: inspection({ other_services: [{ kind: 'systemd-unit', name: 'patroni.service', file: '/unit' }] }),
   settings_rejected: { c: publishes({ settings: { refusedLocal: 'work_mem is invalid' } as never }) },
   pending_restart: { c: { status: { pending_restart: true } } },

@@ -1,9 +1,13 @@
 // Clusters that change their major version.
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { TaskRecord } from '../../src/core/model/task.ts';
 import type { UpgradeOutcome, UpgradeStatus } from '../../src/features/upgrade/protocol.ts';
-import { runChecked } from '../../src/local/process/run.ts';
+import { KORNAK, type Product } from '../../src/local/cluster/product.ts';
+import { AS_POSTGRES, findServerOwner, giveTo } from '../../src/local/process/postgres-account.ts';
+import { run, runChecked } from '../../src/local/process/run.ts';
 import { LONG_LEASE, ownCluster } from './cluster-fixtures.ts';
 import { type ClusterOptions, PASSWORDS, type TestCluster, type TestMember, until } from './kornak-cluster.ts';
 import { type Address, LoneServer, valueAt } from './lone-server.ts';
@@ -141,4 +145,42 @@ export async function slotCopied(cluster: TestCluster): Promise<void> {
     return copies.flat().length === cluster.members.length;
   });
   await cluster.healthy();
+}
+
+/** An agent for which Debian's clusters are in `etc` beside its file. */
+export function debianAgent(product: () => Product = () => KORNAK): NonNullable<ClusterOptions['command']> {
+  return () =>
+    (...args) => ['env', `PG_CLUSTER_CONF_ROOT=${dirname(args.at(-1) ?? '')}/etc`, ...product().agent(...args)];
+}
+
+export function debianDir({ dir }: TestMember, version: number): string {
+  return `${dir}/etc/${version}/kornak-test`;
+}
+
+/** Each form of include contributes one of `includedSettings`. */
+export async function useDebianLayout(member: TestMember, version: number): Promise<void> {
+  const [root, dir] = [`${member.dir}/etc`, debianDir(member, version)];
+  mkdirSync(`${dir}/conf.d`, { recursive: true });
+  const files = {
+    'postgresql.conf': `data_directory = '${member.dataDir}'\ninclude_dir = 'conf.d'\ninclude '${dir}/more.conf'\ninclude '../../host.conf'`,
+    'start.conf': 'manual',
+    'conf.d/own.conf': 'work_mem = 7MB',
+    'more.conf': 'temp_buffers = 9MB',
+    '../../host.conf': 'maintenance_work_mem = 11MB',
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(`${dir}/${name}`, `${text}\n`);
+  for (const name of readdirSync(root, { recursive: true })) giveTo(findServerOwner(), `${root}/${String(name)}`);
+  await member.edit({ postgresql: { config_dir: dir, parameters: { hba_file: `${dir}/pg_hba.conf` } } });
+}
+
+export async function includedSettings(member: TestMember): Promise<string> {
+  return (
+    await Promise.all(['work_mem', 'temp_buffers', 'maintenance_work_mem'].map((name) => member.show(name)))
+  ).join();
+}
+
+/** Runs one of Debian's tools, which sees only this member's clusters. */
+export async function debianTool({ dir }: TestMember, ...command: readonly string[]): Promise<string> {
+  const { stdout, stderr } = await run([...AS_POSTGRES, 'env', `PG_CLUSTER_CONF_ROOT=${dir}/etc`, ...command]);
+  return stdout + stderr;
 }

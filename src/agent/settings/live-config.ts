@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type ConfigDocument, valueAt } from '../../config/sources/config-document.ts';
 import type { InEffect } from '../../config/effective-values.ts';
@@ -9,6 +10,7 @@ import { differs } from '../../core/model/changed.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
+import { type ConfigMove, movedPath } from '../../system/upgrade-file.ts';
 
 /** The PostgreSQL settings from the local and from the dynamic configuration. */
 export type Layers = Readonly<Record<'local' | 'shared', SettingMap>>;
@@ -20,6 +22,7 @@ export interface Sources {
   readonly shared: SettingMap;
   /** The tested PostgreSQL settings, which replace those in `document` and `shared`. */
   readonly layers: Layers;
+  readonly configMove?: ConfigMove;
 }
 
 export interface Outcome extends InEffect {
@@ -63,6 +66,10 @@ export class LiveConfig {
     this.#sources = { ...this.#sources, ...change };
   }
 
+  moveConfig(configMove: ConfigMove): void {
+    if (this.#sources.configMove?.from !== configMove.from) this.take({ configMove });
+  }
+
   /** The configuration that would be in effect after the change. */
   outcomeOf(change: Partial<Sources>): Outcome {
     const sources = { ...this.#sources, ...change };
@@ -71,14 +78,15 @@ export class LiveConfig {
     return this.#last.outcome;
   }
 
-  #decode({ document: written, shared: stored, layers }: Sources): Outcome {
+  #decode({ document: written, shared: stored, layers: tested, configMove }: Sources): Outcome {
     const own = asAtStart(written.map, this.#first.document.map, READ_AT_START);
     const common = asAtStart(
       stored,
       this.#first.shared,
       READ_AT_START.filter((key) => key.startsWith('postgresql.')),
     );
-    const document = { ...written, map: withLayer(own.map, layers.local) };
+    const { map, layers } = afterMove(own.map, tested, configMove);
+    const document = { ...written, map: withLayer(map, layers.local) };
     const shared = withLayer(common.map, layers.shared);
     const { config, taken, warnings } = withShared(document, postgresqlOf(shared), this.#isRoot);
     if (config === undefined) throw new Error('it conflicts with settings that only a restart of the agent can change');
@@ -101,6 +109,23 @@ export class LiveConfig {
 /** The layers as configured, before testing. */
 export function layersOf({ document, shared }: Omit<Sources, 'layers'>): Layers {
   return { local: serverLayer(postgresqlOf(document.map)), shared: serverLayer(postgresqlOf(shared)) };
+}
+
+/** The settings that name configuration files follow the directory. */
+function afterMove(map: SettingMap, layers: Layers, move: ConfigMove | undefined): { map: SettingMap; layers: Layers } {
+  const dir = postgresqlOf(map)['config_dir'];
+  if (typeof dir !== 'string' || move?.from !== resolve(dir)) return { map, layers };
+  const moved = (layer: SettingMap): SettingMap =>
+    Object.fromEntries(
+      Object.entries(layer).map(([key, value]) => {
+        const isPath = typeof value === 'string' && /^(custom_conf|hba_file|ident_file)$/i.test(key);
+        return [key, isPath ? movedPath(move, value) : isRecord(value) ? moved(value) : value];
+      }),
+    );
+  return {
+    map: { ...map, postgresql: { ...postgresqlOf(map), config_dir: move.to } },
+    layers: { local: moved(layers.local), shared: moved(layers.shared) },
+  };
 }
 
 function withLayer(map: SettingMap, layer: SettingMap): SettingMap {

@@ -3,6 +3,7 @@ import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { encodeTerm } from '../layout/own-keys.ts';
 import { encodeSync } from '../layout/sync-key.ts';
 import type { ClusterView, SyncState } from '../model/cluster.ts';
+import { unfinishedRestore } from '../model/restore.ts';
 import { isNeverSync } from '../model/sync-tags.ts';
 import { isNeverLeader } from '../model/tags.ts';
 import { isSameName } from '../sync/sync-names.ts';
@@ -25,6 +26,17 @@ export function commitVersion(state: StopState, data: OtherVersion): StopWrite {
   const isSynchronous = view.sync.value.leader !== undefined;
   const success = commit.txn.success.map((each) => (isSynchronous && each.key === keys.sync ? sync : each));
   return { kind: 'write', txn: { ...commit.txn, success } };
+}
+
+/** Rewrites a committed request unchanged, so that the other members go on waiting for the requester to start. */
+export function renewStart(state: StopState): StopWrite {
+  const { view, keys, request } = state;
+  const run = unfinishedRestore(view);
+  if (run?.id !== request.id || run.phase !== 'starting')
+    return { kind: 'refused', problem: RESTORE_ERRORS.superseded({ id: request.id, kind: 'upgrade' }) };
+  return write(state, inPhase(state, 'starting'), {
+    compares: [{ target: 'mod', key: keys.term, revision: view.term.revision }],
+  });
 }
 
 /** A synchronous standby that was not upgraded is replaced by one that was. */

@@ -35,7 +35,7 @@ export const UPGRADE_ERRORS = {
   extensions: defineError({
     code: 'KN0276',
     message: 'PostgreSQL {version} on {member} lacks {missing}',
-    hint: 'install their packages for the new version, or drop what uses them',
+    hint: 'install the packages or locales for the new version, copy the files from the old one, or drop what uses them',
   }),
   layout: defineError({
     code: 'KN0277',
@@ -93,5 +93,15 @@ export const UPGRADE_ERRORS = {
     code: 'KN0287',
     message: 'the cluster has the data of PostgreSQL {version}, but no primary is running yet',
     hint: 'run "kornakctl explain" to see why, and then "kornakctl upgrade --resume"',
+  }),
+  access: defineError({
+    code: 'KN0288',
+    message: 'PostgreSQL {version} cannot use a configuration file or certificate of {member}: {detail}',
+    hint: 'change it so that both versions accept it: in pg_hba or pg_ident of the configuration, or else in the file itself',
+  }),
+  ownArchive: defineError({
+    code: 'KN0289',
+    message: 'the restore_command of {member} would keep an upgraded replica from starting: {reason}',
+    hint: 'give each major version its own archive, as with "/archive/$(cat PG_VERSION)/%f" in archive_command and restore_command, or remove restore_command until the new version has its own archive',
   }),
 };

@@ -4,7 +4,7 @@ import type { Keys } from '../../core/layout/keys.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { awaitedForStop, silentLeader, type Vacancy, vacancyAt } from '../../core/stop/obstacles.ts';
 import { adoptSource, type Source } from '../../core/stop/source-writes.ts';
-import { commitVersion, type OtherVersion, restartUnchanged } from '../../core/stop/upgrade-writes.ts';
+import { commitVersion, type OtherVersion, renewStart, restartUnchanged } from '../../core/stop/upgrade-writes.ts';
 import * as writes from '../../core/stop/writes.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -109,6 +109,11 @@ export class ClusterStop {
   /** For a standby cluster, which needs no stop: its members move their data aside, and clone the source. */
   async adoptSource(source: Source): Promise<void> {
     await this.#transact((state) => adoptSource(state, source));
+  }
+
+  /** After `commitVersion`, while this member is not ready to start. */
+  async renew(): Promise<void> {
+    await this.#transact(renewStart);
   }
 
   /** Like `release`, but a primary that was shut down cleanly on `timeline` continues without an election. */

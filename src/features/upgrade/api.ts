@@ -7,6 +7,7 @@ const { endpoint, task } = endpointsOf('upgrade');
 
 export const UPGRADE_API = {
   status: endpoint('GET', '/status', UPGRADE_STATUS),
+  cleanup: endpoint('GET', '/cleanup', z.object({ notes: z.array(z.string()) })),
   plan: task('/plan', UPGRADE_PLAN),
   start: task('/start', UPGRADE_OUTCOME),
   resume: task('/resume', UPGRADE_OUTCOME),

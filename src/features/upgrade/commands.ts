@@ -14,6 +14,7 @@ const upgradeCommand: CommandDefinition = (program, parts) => {
     )
     .option('--allow-unknown-version', 'accept a major version with which this Kornak has not been tested')
     .option('--dry-run', 'check every member, show the plan and stop')
+    .option('--reindex-first', 'rebuild the affected indexes before clients resume, instead of concurrently')
     .option('--rehearse', 'like --dry-run, and upgrade a copy of the schema to predict the wait')
     .option('--resume', 'wait for a running or interrupted upgrade, and show its outcome')
     .option('--undo', "return to the kept member's data, and discard every commit since the upgrade")

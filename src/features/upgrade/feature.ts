@@ -6,7 +6,10 @@ import type { Feature, FeatureRoute } from '../feature.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { UPGRADE_API } from './api.ts';
+import { cleanupNotes } from './data/debian.ts';
 import { MEMBER_STEP, STEP_OF, UPGRADE_REQUEST } from './protocol.ts';
+import { FOLLOW_SOURCE, SOURCE_STEP } from './standby/api.ts';
+import { followSource } from './standby/follow-source.ts';
 import { Upgrader } from './upgrader.ts';
 
 const route = routesOf<Upgrader>(({ detail }) => refused(400, UPGRADE_ERRORS.usage({ reason: detail })));
@@ -28,6 +31,11 @@ export const upgradeFeature: Feature<'upgrade', Upgrader> = {
       ...UPGRADE_API.status,
       doc: "This member's part in a major upgrade, and the task that it is running.",
       handle: async (_, upgrader) => ok(await upgrader.status()),
+    }),
+    route({
+      ...UPGRADE_API.cleanup,
+      doc: 'What an operator must do on this member before the old version is removed.',
+      handle: async (_, { site }) => ok({ notes: await cleanupNotes(site) }),
     }),
     route({
       ...UPGRADE_API.plan,
@@ -57,6 +65,12 @@ export const upgradeFeature: Feature<'upgrade', Upgrader> = {
       doc: 'For a replica: an encrypted part of the upgraded files.',
       query: z.object({ name: z.string().regex(/^(probe|manifest|0|[1-9]\d*)$/) }),
       handle: async ({ query: { name } }, upgrader) => ok({ data: await upgrader.part(name) }),
+    }),
+    route({
+      ...FOLLOW_SOURCE,
+      doc: 'In a standby cluster: one step of cloning it again from its source, which now runs the version `to`.',
+      body: SOURCE_STEP,
+      handle: async ({ body }, { site }) => ok({ system_id: await followSource(site, body) }),
     }),
   ],
   start(context) {

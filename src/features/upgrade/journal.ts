@@ -23,6 +23,8 @@ const JOURNAL = z.object({
   tablespaces: z.array(z.string()),
   walHome: z.string().optional(),
   stoppedAt: z.string().optional(),
+  /** Debian's configuration directory, once it has been copied. The copy takes effect with the new version. */
+  configCopiedFrom: z.string().optional(),
 });
 export type Journal = Readonly<z.infer<typeof JOURNAL>>;
 
@@ -36,17 +38,17 @@ export async function readJournal({ dataDir }: Site): Promise<Journal | undefine
 export async function writeJournal(site: Site, journal: Journal): Promise<void> {
   const { from, to, stage } = journal;
   const isNew = stage === 'switching' || stage === 'switched' || stage === 'discarding';
-  await write(site, isNew ? [to, from] : [from, to], journal);
+  await write(site, isNew ? [to, from] : [from, to], journal, isNew ? journal.configCopiedFrom : undefined);
 }
 
 /** Ends the hold. `current` is the cluster's version. */
-export async function closeJournal(site: Site, current: Programs): Promise<void> {
-  await write(site, [current], undefined);
+export async function closeJournal(site: Site, current: Programs, configMovedFrom?: string): Promise<void> {
+  await write(site, [current], undefined, configMovedFrom);
 }
 
 /** Makes the agent clone with these programs, and run them on data of their version. */
-export async function recordPrograms(site: Site, current: Programs): Promise<void> {
-  await write(site, [current], await readJournal(site));
+export async function recordPrograms(site: Site, current: Programs, configMovedFrom?: string): Promise<void> {
+  await write(site, [current], await readJournal(site), configMovedFrom);
 }
 
 type Programs = Pick<Version, 'major' | 'bin_dir'>;
@@ -55,14 +57,17 @@ async function write(
   { dataDir, member }: Site,
   versions: readonly [Programs, ...Programs[]],
   journal: Journal | undefined,
+  configMovedFrom: string | undefined,
 ): Promise<void> {
+  const before = await readUpgradeFile(dataDir);
   const binDirs = {
-    ...(await readUpgradeFile(dataDir))?.binDirs,
+    ...before?.binDirs,
     ...Object.fromEntries(versions.map(({ major, bin_dir: dir }) => [major, dir])),
   };
   await writeUpgradeFile(dataDir, member.runAs, {
     major: versions[0].major,
     binDirs,
+    configMovedFrom: configMovedFrom ?? before?.configMovedFrom,
     hold: journal && holdOf(journal),
     journal,
   });

@@ -7,6 +7,7 @@ import type { ClusterStop } from '../host/cluster-stop.ts';
 import { type Host, hostOf, readView } from '../copies/host.ts';
 import { UPGRADE_API } from './api.ts';
 import { checkMember } from './check/member-check.ts';
+import { copyConfiguration, copyForClone, removeCopy, unregister } from './data/debian.ts';
 import {
   completeNew,
   discardKept,
@@ -103,7 +104,10 @@ export class Participant {
       const file = await readUpgradeFile(site.dataDir);
       if (file?.major === major || file?.hold !== undefined || lastRestore(await readView(site))?.major !== major)
         return;
-      await recordPrograms(site, { major, bin_dir: file?.binDirs[major] ?? (await findPrograms(site, major)).dir });
+      const dir = file?.binDirs[major] ?? (await findPrograms(site, major)).dir;
+      const next = { ...site, binaries: { dir, majorVersion: major } };
+      await recordPrograms(site, { major, bin_dir: dir }, await copyForClone(next));
+      await unregister(site);
     });
   }
 
@@ -116,8 +120,11 @@ export class Participant {
       await writeJournal(site, { ...journal, stage: 'switched' });
     } else {
       await (action === 'revert' ? revertToOld : discardKept)(site, journal);
-      await closeJournal(site, view.initialize.value === to.system_id ? to : from);
+      const isUpgraded = view.initialize.value === to.system_id;
+      if (!isUpgraded) await removeCopy(site, journal);
+      await (isUpgraded ? closeJournal(site, to, journal.configCopiedFrom) : closeJournal(site, from));
     }
+    await unregister(site);
     this.#key = undefined;
     const texts = {
       switch: `switched the data directory to PostgreSQL ${to.major}`,
@@ -181,6 +188,7 @@ export class Participant {
   async #finish(): Promise<boolean> {
     const site = this.#site;
     const [journal, view] = [await readJournal(site), await readView(site)];
+    await unregister(site);
     if (journal === undefined) return false;
     const isUpgraded = view.initialize.value === journal.to.system_id;
     if (journal.stage === 'switched') {
@@ -188,11 +196,17 @@ export class Participant {
       await removeOld(site, journal);
       await closeJournal(site, view.initialize.value === journal.from.system_id ? journal.from : journal.to);
     } else if (journal.role === 'kept' && journal.stage !== 'prepared' && isUpgraded && view.leader !== undefined) {
-      if (journal.stage === 'held') await saveConfiguration(await this.#host());
-      await writeJournal(site, { ...journal, stage: 'discarding' });
+      if (journal.stage === 'held') await this.#giveUpKept(journal);
       await this.#apply('discard', journal, view);
     } else throw stepFailure(site, 'its part of the upgrade has not ended yet');
     return true;
+  }
+
+  async #giveUpKept(journal: Journal): Promise<void> {
+    const host = await this.#host();
+    await saveConfiguration(host);
+    const move = await copyConfiguration(host, journal.to.major);
+    await writeJournal(host, { ...journal, stage: 'discarding', configCopiedFrom: move?.from });
   }
 
   async #journalAt(id: string, stage: Journal['stage']): Promise<Journal> {
@@ -228,7 +242,16 @@ export async function openJournal(
   });
   const { walHome } = await outsideDirectories(old.dataDir);
   const [from, to] = [versionOf(old, view.initialize.value ?? ''), versionOf(next, newSystemId)];
-  const journal: Journal = { ...part, stage: 'prepared', from, to, walHome, tablespaces: [] };
+  const move = part.role === 'kept' ? undefined : await copyConfiguration(old, to.major);
+  const journal: Journal = {
+    ...part,
+    stage: 'prepared',
+    from,
+    to,
+    walHome,
+    tablespaces: [],
+    configCopiedFrom: move?.from,
+  };
   await writeJournal(old, journal);
   return journal;
 }

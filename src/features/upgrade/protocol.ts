@@ -12,6 +12,7 @@ export const UPGRADE_REQUEST = STEP_OF.extend({
   to: MAJOR,
   bin_dir: BIN_DIR.optional(),
   keep: z.string().min(1).optional(),
+  reindex_first: z.boolean().optional(),
   disable_subscriptions: z.boolean().optional(),
   allow_unknown_version: z.boolean().optional(),
 });
@@ -32,6 +33,25 @@ const TEMPLATE = z.object({
 });
 export type Template = z.infer<typeof TEMPLATE>;
 
+const LOCALE = z.object({
+  provider: z.enum(['libc', 'icu']),
+  collate: z.string(),
+  ctype: z.string(),
+  encoding: z.string(),
+});
+export type Locale = z.infer<typeof LOCALE>;
+
+/** The files are in the directory tsearch_data. */
+const TEXT_NEEDS = z.object({ locales: z.array(LOCALE), files: z.array(z.string().regex(/^\w+\.\w+$/)) });
+export type TextNeeds = z.infer<typeof TEXT_NEEDS>;
+
+/** The version of each of those locales, and the hash of each file, with the new programs. */
+const TEXT_SUPPORT = z.object({
+  versions: z.record(z.string(), z.string().nullable()),
+  hashes: z.record(z.string(), z.string()),
+});
+export type TextSupport = Shape<typeof TEXT_SUPPORT>;
+
 /** Where the old primary wrote its shutdown checkpoint. */
 const CHECKPOINT = z.object({ lsn: z.string(), timeline: z.int() });
 export type Checkpoint = z.infer<typeof CHECKPOINT>;
@@ -47,6 +67,7 @@ export const MEMBER_STEP = z.discriminatedUnion('step', [
     extensions: z.array(z.string()),
     libraries: z.array(z.string()),
     bytes: z.number(),
+    text: TEXT_NEEDS.optional(),
   }),
   TARGET.extend({
     step: z.literal('prepare'),
@@ -69,6 +90,8 @@ export const MEMBER_REPORT = z.object({
   release: z.string().optional(),
   is_delayed: z.boolean().optional(),
   has_checksums: z.boolean().optional(),
+  /** Kornak 0.3 does not report it. */
+  text: TEXT_SUPPORT.optional(),
 });
 export type MemberReport = Shape<typeof MEMBER_REPORT>;
 
@@ -100,6 +123,12 @@ export const UPGRADE_PLAN = z.object({
   /** From the last rehearsal. Null if there was none. */
   expected_wait_ms: z.number().nullable(),
   warnings: z.array(z.string()),
+  /** Indexes and other stored results that the new version may compute differently. */
+  affected: z
+    .array(
+      z.object({ database: z.string(), kind: z.string(), name: z.string(), reason: z.string(), bytes: z.number() }),
+    )
+    .optional(),
   /** The upgrade is refused unless this is empty. */
   problems: z.array(PROBLEM),
 });

@@ -48,6 +48,10 @@ export class Upgrader {
     });
   }
 
+  get site(): Site {
+    return this.#site;
+  }
+
   async status(): Promise<UpgradeStatus> {
     const journal = await readJournal(this.#site);
     // A refused start is reported to the request that made it.
@@ -72,12 +76,13 @@ export class Upgrader {
 
   upgrade(request: UpgradeRequest, caller: Caller): Promise<TaskRecord> {
     return this.#start({ ...caller, detail: `to PostgreSQL ${request.to}` }, async (host, operation) => {
-      const { plan, facts } = await survey(host, request, operation.progress);
+      const { plan, facts, changes } = await survey(host, request, operation.progress);
       if (plan.problems.length > 0) throw new Refusal(refusalOf(plan.problems));
       this.#run = new Run({
         ...(await hostsFor(host, request)),
         plan,
         facts,
+        changes,
         request,
         operation,
         participant: this.participant,

@@ -11,8 +11,12 @@ const SUM = / \[([0-9a-f]{8})\]$/m;
 export async function writeGenerated(options: PostgresOptions, target: FileTarget, text: string): Promise<void> {
   const before = (await readIfPresent(target.path)) ?? '';
   const storedSum = SUM.exec(before)?.[1];
-  if (storedSum !== undefined && storedSum !== sumOf(before.replace(SUM, ''))) await keepReplaced(options, target.path);
+  if (storedSum !== undefined && storedSum !== sumOf(withoutChecksum(before))) await keepReplaced(options, target.path);
   await replaceIfChanged(target, before, text.replace('\n', ` [${sumOf(text)}]\n`));
+}
+
+export function withoutChecksum(text: string): string {
+  return text.replace(SUM, '');
 }
 
 function sumOf(text: string): string {

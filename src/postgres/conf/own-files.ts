@@ -9,7 +9,7 @@ import { ensureDirectory, syncAll, syncDirectory } from '../../system/write-file
 
 /** Top-level entries of a data directory that PostgreSQL or the agent creates. */
 const NOT_OWN =
-  /^(PG_VERSION|base|global|log|lost\+found|pg_(?!(hba|ident|hosts)\.conf).*|postmaster\..*|postgresql\.auto\.conf|current_logfiles|backup_(label|manifest).*|tablespace_map.*|(standby|recovery)\.signal|promote|\.kornak.*)$/;
+  /^(PG_VERSION|base|global|log|lost\+found|pg_(?!hba|ident|hosts|.*\.conf$).*|postmaster\..*|postgresql\.auto\.conf|current_logfiles|backup_(label|manifest).*|tablespace_map.*|(standby|recovery)\.signal|promote|\.kornak.*)$/;
 /** Settings, certificates and keys are small. Anything larger is not treated as configuration. */
 const BYTES_MAX = 16 * 1024 * 1024;
 /** Preserves owners, modes and links. */

@@ -4,7 +4,7 @@ import { unknownVersionProblem } from '../../core/model/major-versions.ts';
 import { REPLICATION_ERRORS } from '../../errors/replication.ts';
 import { atMost, type Deadline, remainingMs } from '../../system/deadline.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
-import { readUpgradeFile, type UpgradeFile } from '../../system/upgrade-file.ts';
+import { configMoveOf, readUpgradeFile, type UpgradeFile } from '../../system/upgrade-file.ts';
 import { directoryVersion } from '../data/data-directory.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
@@ -73,6 +73,8 @@ export class Installation {
     try {
       const file = await readUpgradeFile(dataDir);
       if (file === undefined) return {};
+      const move = configMoveOf(dataDir, file);
+      if (move !== undefined) this.#options.onConfigMove?.(move);
       const held = file.hold && ({ kind: 'unreadable', why: 'a major upgrade holds it', hold: file.hold } as const);
       return { file, held, major: (await directoryVersion(dataDir)) ?? file.major };
     } catch (error) {

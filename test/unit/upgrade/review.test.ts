@@ -17,7 +17,8 @@ const facts = (more: object = {}) =>
     template: { has_checksums: true },
     ...more,
   }) as unknown as Facts;
-const REPORT: MemberReport = { problems: [], warnings: [], release: '18.1' };
+const TEXT = { versions: { 'icu locale de': '153.120', 'libc locale de_DE': '2.36' }, hashes: { 'own.stop': 'ab' } };
+const REPORT: MemberReport = { problems: [], warnings: [], release: '18.1', text: TEXT };
 const reports = (ofReplica: Partial<MemberReport>) =>
   new Map([
     ['a', REPORT],
@@ -48,6 +49,17 @@ test.each<[string, string, Partial<Findings>]>([
     'KN7404',
     { view: cluster({ members: [able('a'), { ...able('b'), data: { ...able('b').data, kornak: undefined } }] }) },
   ],
+  [
+    'another ICU on a replica',
+    'KN0273',
+    { reports: reports({ text: { ...TEXT, versions: { 'icu locale de': '153.136' } } }) },
+  ],
+  [
+    'another dictionary on a replica',
+    'KN0273',
+    { reports: reports({ text: { ...TEXT, hashes: { 'own.stop': 'cd' } } }) },
+  ],
+  ['an install user that cannot log in', 'KN0273', { facts: facts({ installUserFix: 'ALTER ROLE founder LOGIN' }) }],
   ['different releases', 'KN0274', { reports: reports({ release: '18.2' }) }],
   ['keeping a delayed replica', 'KN0273', { ...KEEP, reports: reports({ is_delayed: true }) }],
   [
@@ -95,4 +107,14 @@ test('the plan says how to keep the room for locks when it reaches PostgreSQL 19
     planOf({ ...HEALTHY, view: cluster(more), request: { to } }).warnings.join();
   expect(warnings(19, { config })).toContain('edit-config -p max_locks_per_transaction=400');
   expect(warnings(18, { config }) + warnings(19)).not.toContain('max_locks');
+});
+
+test.each([
+  ['Kornak 0.3', undefined],
+  ['another C library', { ...TEXT, versions: { 'libc locale de_DE': '2.41' } }],
+])('a replica with %s is a warning', (words, text) => {
+  expect(planOf({ ...HEALTHY, reports: reports({ text }) })).toMatchObject({
+    problems: [],
+    warnings: [expect.stringContaining(words)],
+  });
 });

@@ -16,6 +16,7 @@ import {
 } from '../condition.ts';
 import { agentUnit, bySetup, ctl, restartEtcd } from '../fixes.ts';
 import type { MemberSnapshot, Snapshot } from '../snapshot.ts';
+import { dropHazard, unregisterCommand, unregisterSteps } from '../../../postgres/conf/debian-clusters.ts';
 
 const SKEW_MS_MAX = 1_000;
 
@@ -37,6 +38,22 @@ export const CONSISTENCY_CONDITIONS = {
           commands: [isDebian ? `echo disabled > ${shellCommand(file)}` : shellCommand('systemctl', 'disable', name)],
         };
       }),
+    ),
+  },
+  old_debian_cluster: {
+    title: 'registered under an old version',
+    severity: 'critical',
+    about: 'member',
+    quiet: 'advice',
+    hint: 'unregister that cluster before you remove the old version',
+    detect: eachMember(({ name: member, inspection }) =>
+      inspection?.older_debian_clusters?.map((each) => ({
+        summary: dropHazard(each, member),
+        evidence: [`${each.dir} belongs to an earlier version than ${each.data_dir}`],
+        ...(each.is_in_use
+          ? { fix: unregisterSteps(each, each.data_dir) }
+          : { commands: [shellCommand(...unregisterCommand(each))] }),
+      })),
     ),
   },
   settings_rejected: {

@@ -79,6 +79,10 @@ const INSPECTION = z.object({
   /** Null if PostgreSQL did not answer. */
   hba: HBA_FACTS.nullable(),
   other_services: z.array(OTHER_SERVICE),
+  /** Debian's clusters of an earlier major version that have the member's data or configuration. */
+  older_debian_clusters: z
+    .array(z.object({ name: z.string(), dir: z.string(), is_in_use: z.boolean(), data_dir: z.string() }))
+    .optional(),
   /** This host runs etcd as `kornakctl setup` installs it. */
   has_setup_etcd: z.boolean(),
   /** `kornakctl setup` wrote the member's file. Kornak 0.3 lacks this and the next three fields. */

@@ -28,6 +28,8 @@ import { jsonRows, selectRow } from '../../query.ts';
 import { INSPECT_LABEL, parked } from '../../copies/places.ts';
 import { ownUnit } from '../logs/journal.ts';
 import { hasSetupEtcd, otherServices, servicePlaces } from './other-services.ts';
+import { olderRegistrations } from '../../../postgres/conf/debian-clusters.ts';
+import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 
 type Context = FeatureContext<'monitor'>;
 
@@ -42,7 +44,7 @@ const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
 export async function inspectMember(context: Context, member: LocalMember): Promise<Inspection> {
   const config = member.config();
   const places = servicePlaces(process.env, ownUnit());
-  const [facts, hba, services, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, roster] =
+  const [facts, hba, services, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, older, roster] =
     await Promise.all([
       collectMemberFacts(member),
       member
@@ -55,6 +57,7 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
       unmanagedPrimaries(context, member),
       inspectVirtualIp(),
       fromDisk('manifest', () => exists(join(dirname(member.configPaths[0] ?? '/'), SETUP_MANIFEST))),
+      fromDisk('older Debian clusters', () => olderClusters(member)),
       rosterOf(context, config),
     ]);
   const alerts = featureSettingsOf(context.sources(), 'alerts');
@@ -71,6 +74,7 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
         ? null
         : { ...hba, source: hbaSource(context, config, facts.postgres?.is_in_recovery === true) },
     other_services: services ?? [],
+    older_debian_clusters: older,
     has_setup_etcd: hasEtcd,
     is_from_setup: hasManifest,
     alert_channels: 'settings' in alerts && alerts.settings.isEnabled ? alerts.settings.channels.length : 0,
@@ -124,4 +128,13 @@ function hbaSource(context: Context, { postgresql }: LocalConfig, isReplica: boo
   const lines = postgresql.byRole[isReplica ? 'replica' : 'primary'].pgHba ?? postgresql.pgHba ?? [];
   if (lines.length === 0) return 'file';
   return isDeepStrictEqual(lines, context.cluster().view?.config.value?.pgHba) ? 'cluster' : 'member';
+}
+
+async function olderClusters(member: LocalMember): Promise<Inspection['older_debian_clusters']> {
+  const { dataDir } = member;
+  const found = await olderRegistrations(
+    { ...member.config().postgresql, dataDir },
+    (await directoryVersion(dataDir)) ?? 0,
+  );
+  return found.map((each) => ({ ...each, data_dir: dataDir }));
 }

@@ -1,6 +1,7 @@
 // Finds services that would start the member's data directory behind the agent's back, typically at the next boot.
 import { readdir, readFile, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { debianRoot } from '../../../postgres/conf/debian-clusters.ts';
 import { fromDisk } from '../../health/facts/from-disk.ts';
 import type { OtherService } from '../../health/facts/inspection.ts';
 import { SETUP_ETCD_UNIT } from '../../health/fixes.ts';
@@ -27,7 +28,7 @@ export function servicePlaces(env: NodeJS.ProcessEnv, ownUnit: string | undefine
     ...given.split(':').filter((dir) => dir !== ''),
     ...(given === '' || given.endsWith(':') ? UNIT_DIRS : []),
   ];
-  return { clusterRoot: env['PG_CLUSTER_CONF_ROOT'] ?? '/etc/postgresql', unitDirs, ownUnit };
+  return { clusterRoot: debianRoot(env), unitDirs, ownUnit };
 }
 
 /** False if the disk does not answer. */
@@ -55,6 +56,7 @@ async function debianClusters(root: string): Promise<readonly Candidate[]> {
   for (const version of await namesIn(root))
     for (const name of await namesIn(join(root, version))) {
       const file = join(root, version, name, 'start.conf');
+      if (!(await namesIn(join(root, version, name))).includes('postgresql.conf')) continue;
       // A missing start.conf means auto.
       if (/^\s*(?:manual|disabled)\b/m.test(await textOf(file))) continue;
       // The agent moves the original settings to postgresql.base.conf.

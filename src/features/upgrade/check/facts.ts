@@ -1,7 +1,10 @@
 // What the running primary says about its databases.
+import type { Host } from '../../copies/host.ts';
+import { librariesIn } from '../../copies/server-settings.ts';
 import type { Site } from '../journal.ts';
 import { readReplication, type Replication } from '../data/replication.ts';
 import type { Template } from '../protocol.ts';
+import { type TextFacts, textFactsSql } from './text-support.ts';
 
 export interface Subscription {
   readonly name: string;
@@ -10,6 +13,9 @@ export interface Subscription {
 
 export interface Facts extends Replication {
   readonly template: Template;
+  /** pg_upgrade logs in as the role that created the cluster. This statement allows that, if it is needed. */
+  readonly installUserFix?: string | null;
+  readonly text: readonly TextFacts[];
   readonly subscriptions: readonly Subscription[];
   readonly extensions: readonly string[];
   readonly libraries: readonly string[];
@@ -30,6 +36,7 @@ export interface Facts extends Replication {
 
 const SQL_MS = 120_000;
 
+export const DATABASES = 'SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1';
 export const SUBSCRIPTIONS = `SELECT quote_ident(subname) AS name, datname AS database FROM pg_subscription JOIN pg_database d ON d.oid = subdbid`;
 
 const SERVER = `SELECT
@@ -38,6 +45,8 @@ const SERVER = `SELECT
     'has_group_access', current_setting('data_directory_mode') = '0750',
     'segment_mb', pg_size_bytes(current_setting('wal_segment_size')) >> 20) AS template,
   (SELECT coalesce(json_agg(s), '[]') FROM (${SUBSCRIPTIONS}) s) AS subscriptions,
+  (SELECT format('ALTER ROLE %I SUPERUSER LOGIN', rolname) FROM pg_roles WHERE oid = 10 AND NOT (rolsuper AND rolcanlogin)) AS "installUserFix",
+  ARRAY(SELECT option_value FROM pg_db_role_setting, pg_options_to_table(setconfig) WHERE option_name = 'session_preload_libraries') AS libraries,
   (SELECT count(*)::int FROM pg_replication_origin) AS "activeOrigins",
   current_setting('lo_compat_privileges')::bool OR EXISTS (SELECT FROM pg_db_role_setting, pg_options_to_table(setconfig)
     WHERE setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
@@ -60,7 +69,7 @@ interface DatabaseRow extends Pick<Facts, 'extensions' | 'libraries' | 'earlyTab
   readonly bytes: number;
 }
 
-export async function readFacts(site: Site): Promise<Facts> {
+export async function readFacts(site: Host): Promise<Facts> {
   const server = await site.member.sql({ timeoutMs: SQL_MS, signal: site.signal }, async (query) => ({
     ...((await query(SERVER))[0] as unknown as Facts),
     ...(await readReplication(query)),
@@ -69,8 +78,11 @@ export async function readFacts(site: Site): Promise<Facts> {
   const plugins = server.slots.flatMap(({ plugin }) => plugin ?? []);
   return {
     ...server,
+    text: await inEachDatabase<TextFacts>(site, textFactsSql(site.binaries.majorVersion)),
     extensions: [...new Set(rows.flatMap(({ extensions }) => extensions))],
-    libraries: [...new Set([...rows.flatMap(({ libraries }) => libraries), ...plugins])],
+    libraries: [
+      ...new Set([...rows.flatMap(({ libraries }) => libraries), ...plugins, ...server.libraries.flatMap(librariesIn)]),
+    ],
     earlyTables: rows.flatMap(({ earlyTables }) => earlyTables),
     largeObjects: rows.filter(({ count }) => count > 0),
     catalogBytes: rows.reduce((sum, { bytes }) => sum + bytes, 0),
@@ -83,9 +95,7 @@ export async function inEachDatabase<Row>(
   statement: string,
 ): Promise<readonly (Row & { readonly database: string })[]> {
   const options = { timeoutMs: SQL_MS, signal };
-  const databases = await member.sql(options, (query) =>
-    query('SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1'),
-  );
+  const databases = await member.sql(options, (query) => query(DATABASES));
   const rows: (Row & { database: string })[] = [];
   for (const database of databases.map(({ datname }) => String(datname)))
     for (const row of await member.sql({ ...options, database }, (query) => query(statement)))

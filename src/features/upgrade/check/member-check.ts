@@ -5,6 +5,7 @@ import { hasRepository } from '../../../config/features/backup.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import type { Problem } from '../../../errors/problem.ts';
+import { serverFiles } from '../../../postgres/conf/debian-clusters.ts';
 import { ownFilesIn } from '../../../postgres/conf/own-files.ts';
 import { linksOf } from '../../../postgres/data/linked-directories.ts';
 import { sizeUpTo } from '../../../postgres/data/relocate.ts';
@@ -17,22 +18,26 @@ import { linksIn, versionDirectoryIn, whyNotRenamable } from '../../copies/place
 import { librariesIn, refusedSettings } from '../../copies/server-settings.ts';
 import { type Host, within } from '../../copies/host.ts';
 import { settingsFor } from '../../repository/settings.ts';
+import { tryMove } from '../data/debian.ts';
 import { outsideDirectories, placesOf } from '../data/directories.ts';
 import { type Hosts, hostsFor, runTool } from '../data/programs.ts';
 import { closeWorkshop, NO_ARCHIVE, stopServer, Workshop } from '../data/workshop.ts';
 import { readJournal } from '../journal.ts';
 import type { MemberReport, StepOf } from '../protocol.ts';
+import { accessErrors, archiveProblems, identErrors, type TrialParts } from './own-files.ts';
+import { tryTextNeeds } from './text-support.ts';
 
 type Check = StepOf<'check'>;
 type Obstacle = readonly [reason: string, remedy: string];
 /** Further checks with the empty directory of the new version. They throw what they find. */
-export type Trial = (parts: Hosts & { readonly workshop: Workshop; readonly newDir: string }) => Promise<void>;
+export type Trial = (parts: TrialParts) => Promise<void>;
 
+const NOT_TRIED: MemberReport = { problems: [], warnings: [] };
 const ASK_MS = 30_000;
 /** For an empty cluster, and the WAL that restoring the schema writes. */
 const SPARE_BYTES = 256 << 20;
 const LOCAL = `SELECT current_setting('recovery_min_apply_delay') <> '0' AS is_delayed, current_setting('data_checksums') = 'on' AS has_checksums,
-  current_setting('session_preload_libraries') AS libraries,
+  concat_ws(',', current_setting('session_preload_libraries'), current_setting('archive_library', true)) AS libraries,
   ARRAY(SELECT slot_name::text FROM pg_replication_slots s JOIN pg_stat_replication r ON r.pid = s.active_pid
     WHERE pg_is_in_recovery() AND slot_type = 'logical') AS slots`;
 
@@ -65,8 +70,10 @@ export async function checkMember(old: Host, check: Check, trial?: Trial): Promi
     const hosts = await hostsFor(old, check);
     const { stdout } = await runTool(hosts.next, 'postgres', { args: ['--version'] });
     const libraries = [...check.libraries, ...librariesIn(local.libraries)];
-    if (obstacles.length === 0) problems.push(...(await tryNewVersion(hosts, { ...check, libraries }, trial)));
-    return { ...report, release: /\) (\S+)/.exec(stdout)?.[1] ?? stdout };
+    const tried = obstacles.length === 0 ? await tryNewVersion(hosts, { ...check, libraries }, trial) : NOT_TRIED;
+    problems.push(...tried.problems);
+    warnings.push(...tried.warnings);
+    return { ...report, text: tried.text, release: /\) (\S+)/.exec(stdout)?.[1] ?? stdout };
   } catch (error) {
     old.signal.throwIfAborted();
     return { ...report, problems: [...problems, problemOf('upgrade', error)] };
@@ -129,7 +136,7 @@ async function backupProblems(host: Host, to: number): Promise<readonly Problem[
   }
 }
 
-async function tryNewVersion(hosts: Hosts, check: Check, trial: Trial | undefined): Promise<readonly Problem[]> {
+async function tryNewVersion(hosts: Hosts, check: Check, trial: Trial | undefined): Promise<MemberReport> {
   const { old, next } = hosts;
   const about = { member: old.context.name, version: check.to };
   const workshop = await Workshop.open(old, check.template);
@@ -138,19 +145,32 @@ async function tryNewVersion(hosts: Hosts, check: Check, trial: Trial | undefine
   await rm(join(workshop.dir, 'link'));
   const newDir = join(workshop.dir, 'new-data');
   await workshop.initdb(next, newDir);
+  const parts = { ...hosts, workshop, newDir };
+  const { where, warnings } = await tryMove(old, check.to, join(workshop.dir, 'configuration'));
+  const files = await serverFiles(where);
   const options = (more = {}): Promise<string> =>
-    workshop.options(next, newDir, { ...NO_ARCHIVE, fsync: 'off', ...more });
-  const findMissing = (): Promise<readonly string[]> => missingParts(next, workshop, check);
+    workshop.options(next, newDir, { ...NO_ARCHIVE, fsync: 'off', ident_file: files.ident, ...more });
+  const ask = async () => ({
+    text: await tryTextNeeds(next, workshop, check.text ?? { locales: [], files: [] }),
+    absent: await missingParts(next, workshop, check),
+    ident: await workshop.sql(next, 'template1', (query) => identErrors(next, query, files)),
+  });
   const detail = (await refusedSettings(next)) ?? (await workshop.start(next, newDir, await options()));
-  const missing =
+  const { text, absent, ident } =
     detail === undefined
-      ? await findMissing()
-      : await workshop.withServer(next, newDir, await options({ include: 'empty.conf' }), findMissing);
+      ? await ask()
+      : await workshop.withServer(next, newDir, await options({ include: 'empty.conf' }), ask);
   await stopServer(next, newDir);
-  const problems = missing.length === 0 ? [] : [UPGRADE_ERRORS.extensions({ ...about, missing: missing.join(', ') })];
-  if (detail !== undefined) return [UPGRADE_ERRORS.settings({ ...about, detail }), ...problems];
-  if (problems.length === 0) await trial?.({ ...hosts, workshop, newDir });
-  return problems;
+  const missing = [...absent, ...text.missing];
+  const refused = [...(detail === undefined ? await accessErrors(parts, files) : []), ...ident];
+  const problems = [
+    ...(detail === undefined ? [] : [UPGRADE_ERRORS.settings({ ...about, detail })]),
+    ...(missing.length === 0 ? [] : [UPGRADE_ERRORS.extensions({ ...about, missing: missing.join(', ') })]),
+    ...refused.map((each) => UPGRADE_ERRORS.access({ ...about, detail: each })),
+    ...(await archiveProblems(parts, files)),
+  ];
+  if (problems.length === 0) await trial?.(parts);
+  return { problems, warnings, text: text.support };
 }
 
 function missingParts(next: Host, workshop: Workshop, { extensions, libraries }: Check): Promise<readonly string[]> {

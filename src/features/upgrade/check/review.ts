@@ -83,11 +83,13 @@ export function planOf(findings: Findings): UpgradePlan {
     warnings: [
       ...versionWarnings(view, from, request.to),
       ...warningsOf(findings, waitMs),
+      ...memberWarnings(findings),
       ...[...reports.values()].flatMap(({ warnings }) => warnings),
     ],
     problems: [
       ...[...reports.values()].flatMap(({ problems }) => problems),
       ...memberProblems(findings, members),
+      ...textProblems(findings),
       ...dataProblems(findings),
       ...backupProblems(findings),
     ],
@@ -133,6 +135,42 @@ function memberProblems(
   return problems;
 }
 
+/** The locales and dictionary files in which a member's new version differs from the primary's. */
+function textDifferences({ reports, primary }: Findings, { text }: MemberReport): readonly string[] {
+  const { versions, hashes } = reports.get(primary)?.text ?? {};
+  const expected = { ...versions, ...hashes };
+  return Object.entries({ ...text?.versions, ...text?.hashes })
+    .filter(([name, value]) => name in expected && expected[name] !== value)
+    .map(([name]) => name);
+}
+
+/** The C library belongs to the host, so the upgrade does not make a difference in it worse. */
+function isOfHost(name: string): boolean {
+  return name.startsWith('libc ');
+}
+
+function textProblems(findings: Findings): readonly Problem[] {
+  return [...findings.reports].flatMap(([member, report]) => {
+    const names = textDifferences(findings, report).filter((name) => !isOfHost(name));
+    const reason = `indexes would give wrong answers on ${member}, where the new version differs from that on ${findings.primary} in ${names.join(', ')}`;
+    return names.length === 0
+      ? []
+      : [notReady(reason, 'install the same ICU version and dictionary files on every member')];
+  });
+}
+
+function memberWarnings(findings: Findings): readonly string[] {
+  return [...findings.reports]
+    .flatMap(([member, report]) => [
+      textDifferences(findings, report).some(isOfHost) &&
+        `${member} has another C library than ${findings.primary}, so indexes on text may give wrong answers there.`,
+      report.text === undefined &&
+        report.problems.length === 0 &&
+        `${member} runs Kornak 0.3, which checks neither its access rules, locales, dictionaries nor restore_command, and does not protect its data from pg_dropcluster. Update Kornak there first.`,
+    ])
+    .filter((text) => text !== false);
+}
+
 function whyNotKept(view: ClusterView, members: readonly MemberPlan[], keep: string | undefined): string | undefined {
   if (isNeverLeader(view.members.find(({ name }) => name === keep)?.data.tags)) return 'it may not become the leader';
   return members.find(({ name }) => name === keep)?.reason;
@@ -154,6 +192,13 @@ function dataProblems({ facts, from, request, running }: Findings): readonly Pro
       notReady(
         `pg_upgrade would empty tables that were created in single-user mode: ${facts.earlyTables.join(', ')}`,
         'dump these tables, drop them, and restore them',
+      ),
+    );
+  if (typeof facts.installUserFix === 'string')
+    problems.push(
+      notReady(
+        'pg_upgrade cannot log in as the role that created the cluster',
+        `run: ${facts.installUserFix}; it needs no password`,
       ),
     );
   if (facts.hasOpenLargeObjects)

@@ -13,6 +13,8 @@ import { ROUTING_API } from '../../routing/api.ts';
 import { checkRepositories } from '../backups.ts';
 import { pgUpgradeCheck } from '../data/pg-upgrade.ts';
 import { originSettings } from '../data/replication.ts';
+import type { TextChanges } from '../indexes/affected.ts';
+import { planIndexes } from '../indexes/plan.ts';
 import type { Site } from '../journal.ts';
 import { askMember, callOn } from '../peers.ts';
 import type { MemberReport, UpgradePlan, UpgradeRequest } from '../protocol.ts';
@@ -20,10 +22,12 @@ import { type Facts, readFacts } from './facts.ts';
 import { checkMember, type Trial } from './member-check.ts';
 import { rehearse } from './rehearse.ts';
 import { firstObstacle, originLimit, planOf } from './review.ts';
+import { textNeeds } from './text-support.ts';
 
 export interface Survey {
   readonly plan: UpgradePlan;
   readonly facts: Facts;
+  readonly changes: TextChanges | undefined;
 }
 
 const CHECK_MS = 600_000;
@@ -47,7 +51,7 @@ export async function survey(
   const warnings = [...repositories.warnings];
   const trial: Trial = async (parts) => {
     const upgrade = { ...parts, settings: originSettings(originLimit(facts, from, to)) };
-    await pgUpgradeCheck(upgrade);
+    warnings.push(...(await pgUpgradeCheck(upgrade)));
     if (request.rehearse !== true) return;
     progress({ phase: 'upgrading a copy of the schema' });
     const { pgUpgradeMs, skipped } = await rehearse(upgrade, facts);
@@ -75,8 +79,13 @@ export async function survey(
     rehearsedMs:
       rehearsal['from'] === from && rehearsal['to'] === to ? countField(rehearsal, 'pg_upgrade_ms') : undefined,
   });
-  const problems = [...plan.problems, ...repositories.problems];
-  return { plan: { ...plan, problems, warnings: [...plan.warnings, ...warnings] }, facts };
+  const { affected, changes, ...indexes } = await planIndexes(host, request, facts, reports.get(context.name));
+  const problems = [...plan.problems, ...indexes.problems, ...repositories.problems];
+  return {
+    plan: { ...plan, problems, affected, warnings: [...plan.warnings, ...warnings, ...indexes.warnings] },
+    facts,
+    changes,
+  };
 }
 
 export function assertPrimary({ member, context }: Site): void {
@@ -103,6 +112,7 @@ async function checkMembers(
     extensions: [...facts.extensions],
     libraries: [...facts.libraries],
     bytes: facts.catalogBytes,
+    text: textNeeds(facts.text),
   };
   const reportOf = async (name: string): Promise<readonly [string, MemberReport]> => {
     try {

@@ -28,6 +28,7 @@ export interface UpgradeFlags {
   readonly disableSubscriptions?: boolean;
   readonly allowUnknownVersion?: boolean;
   readonly dryRun?: boolean;
+  readonly reindexFirst?: boolean;
   readonly rehearse?: boolean;
   readonly resume?: boolean;
   readonly undo?: boolean;
@@ -65,11 +66,18 @@ function actionOf(flags: UpgradeFlags): keyof typeof ACTIONS {
   if (action === undefined || others.length > 0) throw usage('give exactly one of --to, --resume, --undo and --finish');
   if (
     action !== 'to' &&
-    [flags.binDir, flags.keep, flags.rehearse, flags.disableSubscriptions, flags.allowUnknownVersion].some(
-      (flag) => flag !== undefined,
-    )
+    [
+      flags.binDir,
+      flags.keep,
+      flags.rehearse,
+      flags.reindexFirst,
+      flags.disableSubscriptions,
+      flags.allowUnknownVersion,
+    ].some((flag) => flag !== undefined)
   )
-    throw usage('--bin-dir, --keep, --rehearse, --disable-subscriptions and --allow-unknown-version need --to');
+    throw usage(
+      '--bin-dir, --keep, --rehearse, --reindex-first, --disable-subscriptions and --allow-unknown-version need --to',
+    );
   if (action === 'resume' && flags.dryRun === true) throw usage('--resume has no dry run');
   if (flags.to !== undefined && !/^\d\d$/.test(flags.to)) throw usage('--to must be a major version, such as 18');
   return action;
@@ -81,6 +89,7 @@ async function start(command: Command): Promise<void> {
     to: Number(flags.to),
     bin_dir: flags.binDir,
     keep: flags.keep,
+    reindex_first: flags.reindexFirst,
     disable_subscriptions: flags.disableSubscriptions,
     allow_unknown_version: flags.allowUnknownVersion,
   };

@@ -70,6 +70,8 @@ export async function switchToNew(site: Site, journal: Journal): Promise<void> {
     if ((await directoryVersion(dataDir)) === to.major) return;
     throw stepFailure(site, `the upgraded directory ${newDir} is missing`);
   }
+  // An interrupted rebuild of the indexes may have left its server running.
+  if (await exists(join(newDir, 'postmaster.pid'))) await closeWorkshop(site, [newDir]);
   await parkOld(site, journal);
   await applyMove({ from: join(oldDir, CONTROL), to: join(oldDir, DISABLED_CONTROL) }, runAs);
   if (walHome !== undefined) {

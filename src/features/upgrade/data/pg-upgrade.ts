@@ -1,5 +1,5 @@
 // Runs pg_upgrade, and explains its failures.
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { basename, join } from 'node:path';
 import { masked } from '../../../core/settings/mask.ts';
@@ -48,9 +48,9 @@ export async function pgUpgrade(upgrade: PgUpgrade): Promise<number> {
 
 /**
  * Checks the running primary. pg_upgrade first tries to start the old directory, and then connects to the socket in its postmaster.pid.
- * So it gets a stand-in that cannot be started, and that names the address at which the agent logs in.
+ * So it gets a stand-in that cannot be started, and that names the address at which the agent logs in. Returns its warnings.
  */
-export async function pgUpgradeCheck(upgrade: Omit<PgUpgrade, 'oldDir'>): Promise<void> {
+export async function pgUpgradeCheck(upgrade: Omit<PgUpgrade, 'oldDir'>): Promise<readonly string[]> {
   const { dataDir, member } = upgrade.old;
   const oldDir = join(upgrade.workshop.dir, 'stand-in');
   for (const name of ['', ...REQUIRED_DIRECTORIES]) await ensureDirectory(join(oldDir, name), member.runAs);
@@ -62,12 +62,55 @@ export async function pgUpgradeCheck(upgrade: Omit<PgUpgrade, 'oldDir'>): Promis
     { path: join(oldDir, 'postmaster.pid'), mode: 0o600, owner: member.runAs },
     lines.join('\n'),
   );
-  await withMemberLogin(upgrade.old, (env) =>
-    run({ ...upgrade, oldDir }, ['--check', `--old-port=${port}`], { ...env, PGHOST: undefined }),
+  const [{ username }, { superuser }] = [member.config().postgresql.superuser, upgrade.workshop.template];
+  const newDir = username === superuser ? upgrade.newDir : await withHiddenLogin(upgrade, username);
+  const check = { ...upgrade, oldDir, newDir };
+  const args = ['--check', '--retain', `--old-port=${port}`, `--username=${username}`];
+  const role = `-c role=${superuser.replaceAll(/[\s\\]/g, String.raw`\$&`)}`;
+  const { stdout } = await withMemberLogin(upgrade.old, (env) =>
+    run(check, args, { ...env, PGHOST: undefined, PGOPTIONS: `${env['PGOPTIONS']} ${role}` }),
   );
+  const paths = await outputFiles(check);
+  const warnings: string[] = [];
+  for (const text of warningsIn(stdout)) {
+    const lists = await tails(
+      upgrade.next,
+      paths.filter((path) => text.includes(basename(path))),
+    );
+    // The files that it names are about to be deleted.
+    warnings.push([`pg_upgrade: ${text.replaceAll(/\n\s+\/.*/g, '')}`, ...lists].join('\n').replaceAll('\n', '\n  '));
+  }
+  for (const path of paths) await rm(path);
+  return warnings;
 }
 
-async function run(upgrade: PgUpgrade, more: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
+/** The text that follows a check with the status "warning" or "notice", up to the next check. */
+function warningsIn(output: string): readonly string[] {
+  return output
+    .split(/^(?=Checking |Creating |\*Clusters are)/m)
+    .flatMap((section) => /^.*(?:warning|notice) *\n([^]*)/.exec(section)?.[1]?.trim() ?? []);
+}
+
+/**
+ * pg_upgrade must run as the install user, whose password the agent does not know. So the check logs in as the agent's superuser, and
+ * assumes that role. It uses the same login for the new cluster, in which it must see no second role. Returns such a throwaway cluster.
+ */
+async function withHiddenLogin({ next, workshop }: Omit<PgUpgrade, 'oldDir'>, username: string): Promise<string> {
+  const dir = join(workshop.dir, 'check-data');
+  await workshop.initdb(next, dir);
+  const options = await workshop.options(next, dir, { ...NO_ARCHIVE, fsync: 'off', allow_system_table_mods: 'on' });
+  const script = `SELECT format('CREATE ROLE %I SUPERUSER LOGIN', $1::text) AS statement UNION ALL
+    SELECT format('CREATE OR REPLACE VIEW pg_catalog.pg_roles AS %s WHERE rolname <> %L', rtrim(pg_get_viewdef('pg_roles'::regclass), ';'), $1)`;
+  await workshop.withServer(next, dir, options, () =>
+    workshop.sql(next, 'template1', async (query) => {
+      for (const { statement } of await query(script, [username])) await query(String(statement));
+    }),
+  );
+  return dir;
+}
+
+/** An option in `more` overrides the usual one. */
+async function run(upgrade: PgUpgrade, more: readonly string[], env: NodeJS.ProcessEnv): Promise<ProgramResult> {
   const { old, next, workshop, oldDir, newDir, settings } = upgrade;
   const args = [
     '--link',
@@ -87,19 +130,23 @@ async function run(upgrade: PgUpgrade, more: readonly string[], env: NodeJS.Proc
   next.signal.throwIfAborted();
   if (!hasSucceeded(result))
     throw await failureOf(upgrade, more.includes('--check') ? 'pg_upgrade --check' : 'pg_upgrade', result);
+  return result;
 }
 
-/** Its files are deleted with the new directory, so their ends are saved. The `.txt` files list the objects that are in the way. */
-async function failureOf(
-  { next, workshop, newDir }: PgUpgrade,
-  program: string,
-  result: ProgramResult,
-): Promise<Refusal> {
-  const { context, member } = next;
+/** Before version 15, they are in its working directory. */
+async function outputFiles({ workshop, newDir }: PgUpgrade): Promise<readonly string[]> {
   const outputDir = join(newDir, 'pg_upgrade_output.d');
   const paths = (await exists(outputDir))
     ? (await readdir(outputDir, { recursive: true })).map((name) => join(outputDir, name))
     : (await readdir(workshop.dir)).map((name) => join(workshop.dir, name));
+  return paths.filter((path) => /\.(txt|log)$/.test(path));
+}
+
+/** Its files are deleted with the new directory, so their ends are saved. The `.txt` files list the objects that are in the way. */
+async function failureOf(upgrade: PgUpgrade, program: string, result: ProgramResult): Promise<Refusal> {
+  const { next } = upgrade;
+  const { context, member } = next;
+  const paths = await outputFiles(upgrade);
   const [lists, logs] = [
     await tails(
       next,

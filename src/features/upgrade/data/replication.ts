@@ -68,13 +68,14 @@ export function originSettings(limit: number | undefined): Parameters {
 }
 
 /** Waits until every logical consumer has confirmed all WAL that exists now. */
-export function drainSlots(host: Host): Promise<Replication> {
+export function drainSlots(host: Host, onWait: (awaited: string) => void): Promise<Replication> {
   return host.member.sql({ timeoutMs: 2 * DRAIN_MS, signal: host.signal }, async (query) => {
     const end = positionOf((await query('SELECT pg_current_wal_flush_lsn()::text AS lsn'))[0]?.['lsn']);
     let slot: string | undefined;
     const look = async (): Promise<Replication | undefined> => {
       const now = await readReplication(query);
       slot = logicalSlots(now).find((each) => positionOf(each.confirmed_flush_lsn) < end)?.slot_name;
+      if (slot !== undefined) onWait(`the consumer of slot ${slot} to catch up`);
       return slot === undefined ? now : undefined;
     };
     const drained = await poll(look, POLL_MS, within(host, DRAIN_MS));

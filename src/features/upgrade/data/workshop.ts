@@ -1,6 +1,7 @@
 // A directory beside the data in which the upgrade runs servers of its own. No client can reach them, and they run no jobs.
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { versionFacts } from '../../../core/model/major-versions.ts';
 import { isRecoveryParameter } from '../../../core/settings/recovery-parameters.ts';
 import { writersOf } from '../../../postgres/clone/copy-programs.ts';
 import { confLine } from '../../../postgres/conf/postgresql-conf.ts';
@@ -30,6 +31,7 @@ const POLL_MS = 10;
 const STOP_MS = 60_000;
 const KILL_MS = 5_000;
 const SQL_MS = 3_600_000;
+const ROUTINE_LINES = /^.*LOG: {2}(starting PostgreSQL|listening on|database system is shut down).*\n/gm;
 /** These keep the member's values. The old server must retain its WAL, in case the upgrade is rolled back. */
 const NOT_ISOLATED = new Set([
   'archive_mode',
@@ -45,8 +47,11 @@ export class Workshop {
   readonly dir: string;
   readonly socketDir: string;
   readonly template: Template;
+  /** The member's max_locks_per_transaction, as a multiple of its version's default. */
+  readonly #locks: number;
 
-  private constructor(dir: string, socketDir: string, template: Template) {
+  private constructor(dir: string, socketDir: string, template: Template, locks: number) {
+    this.#locks = locks;
     this.dir = dir;
     this.socketDir = socketDir;
     this.template = template;
@@ -59,13 +64,16 @@ export class Workshop {
     await closeWorkshop(host);
     await ensureDirectory(dir, member.runAs);
     const files = [confPathOf({ ...member.config().postgresql, dataDir }), join(dataDir, 'postgresql.auto.conf')];
-    const settings = [...inEffect((await Promise.all(files.map((file) => readSettings(file)))).flat()).values()]
+    const own = inEffect((await Promise.all(files.map((file) => readSettings(file)))).flat());
+    const locks =
+      Number(own.get('max_locks_per_transaction')?.value) / versionFacts(host.binaries.majorVersion).locks || 1;
+    const settings = [...own.values()]
       .filter(({ name }) => !isRecoveryParameter(name) && name !== 'external_pid_file')
       .map(({ name, value }) => `${confLine(name, value)}\n`);
     const texts = { 'member.conf': settings.join(''), 'hba.conf': OWN_SOCKET_RULE, 'empty.conf': '' };
     for (const [name, text] of Object.entries(texts))
       await writeFileIfChanged({ path: join(dir, name), mode: 0o600, owner: member.runAs }, text);
-    return new Workshop(dir, await createSocketDirectory(host, dir), template);
+    return new Workshop(dir, await createSocketDirectory(host, dir), template, locks);
   }
 
   async initdb(host: Host, dir: string, walDir?: string): Promise<void> {
@@ -95,6 +103,7 @@ export class Workshop {
       ...Object.fromEntries(Object.entries(isolationSettings(host)).filter(([name]) => !NOT_ISOLATED.has(name))),
       // A background worker could change a table after the replicas have stopped.
       max_worker_processes: '0',
+      max_locks_per_transaction: String(Math.ceil(this.#locks * versionFacts(host.binaries.majorVersion).locks)),
       max_slot_wal_keep_size: '-1',
       default_tablespace: '',
       temp_tablespaces: '',
@@ -121,7 +130,8 @@ export class Workshop {
     const args = ['start', '--wait', '-D', dir, '-l', log, '-o', options];
     const result = await runAsPostgres(host, { program: postgresProgram(host, 'pg_ctl'), args, fills: this.dir });
     host.signal.throwIfAborted();
-    return hasSucceeded(result) ? undefined : lastLines((await readAsPostgres(host, log)) ?? result.stderr, 4);
+    if (hasSucceeded(result)) return undefined;
+    return lastLines(((await readAsPostgres(host, log)) ?? result.stderr).replaceAll(ROUTINE_LINES, ''), 12);
   }
 
   /** Runs `work` while a server is running, and shuts it down. */
@@ -135,9 +145,9 @@ export class Workshop {
     }
   }
 
-  sql<T>(host: Host, database: string, work: (query: Query) => Promise<T>): Promise<T> {
+  sql<T>(host: Host, database: string, work: (query: Query) => Promise<T>, budgetMs = SQL_MS): Promise<T> {
     const place = { host: this.socketDir, port: PORT, database, login: { username: this.template.superuser } };
-    const deadline = within(host, SQL_MS);
+    const deadline = within(host, budgetMs);
     return withConnection(place, 'upgrade', deadline, async (connection) => {
       await connection.query('SET statement_timeout = 0', deadline);
       return work((text, values = []) => connection.query({ text, values: [...values] }, deadline));

@@ -9,23 +9,21 @@ import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { BACKUP_API } from '../../backup/api.ts';
-import type { BackupListing } from '../../repository/status.ts';
 import { BULK_MS, type Host, readView } from '../../copies/host.ts';
+import { startBackup } from '../backups.ts';
 import { inEachDatabase, SUBSCRIPTIONS } from '../check/facts.ts';
-import { hasBackups } from '../check/survey.ts';
 import { JOBS } from '../data/pg-upgrade.ts';
 import { setLookupHidden } from '../data/pooler-lookup.ts';
 import { runTool, withMemberLogin } from '../data/programs.ts';
 import { KEEPS_LOGICAL_SINCE } from '../data/replication.ts';
 import { closeWorkshop } from '../data/workshop.ts';
+import { IndexRebuild } from '../indexes/rebuild.ts';
 import { readJournal, type Site } from '../journal.ts';
 import { stopOf } from '../participant.ts';
-import { callOn } from '../peers.ts';
 import type { UpgradeOutcome } from '../protocol.ts';
+import { withNamedWaits } from './waits.ts';
 
 const POLL_MS = 25;
-const RETRY_MS = 1_000;
 const WAIT_MS = 60_000;
 const OUTDATED = `SELECT quote_ident(name) AS name FROM pg_available_extensions WHERE installed_version <> default_version ORDER BY 1`;
 
@@ -48,10 +46,19 @@ export function isComplete({ context }: Site, systemId: string): boolean {
 }
 
 /** On the primary. It can be repeated. */
-export async function afterStart(
+export function afterStart(
   host: Host,
   operation: RunningOperation,
   linked: readonly string[],
+): Promise<UpgradeOutcome> {
+  return withNamedWaits(host, operation.progress, (progress) => lastSteps(host, operation, linked, progress));
+}
+
+async function lastSteps(
+  host: Host,
+  operation: RunningOperation,
+  linked: readonly string[],
+  progress: RunningOperation['progress'],
 ): Promise<UpgradeOutcome> {
   const { context } = host;
   const journal = await readJournal(host);
@@ -62,23 +69,30 @@ export async function afterStart(
   const { from, to } = journal;
   const notes: string[] = [];
   const attempt = async (phase: string, work: () => Promise<readonly string[]>): Promise<void> => {
-    operation.progress({ phase });
+    progress({ phase });
     context.log.log('INFO', `upgrade: ${phase}`);
     notes.push(
       ...(await work().catch((error: unknown) => [`The step "${phase}" failed, so do it by hand: ${reasonOf(error)}`])),
     );
     host.signal.throwIfAborted();
   };
-  if (!isComplete(host, to.system_id)) {
+  const isFirst = !isComplete(host, to.system_id);
+  if (isFirst) {
     const hold = holdFor('replica rebuild');
-    // The new version has no backup until the last of these steps starts one.
+    // The new version has no backup until one of these steps starts one.
     await operation.save({ hold: { ...hold, alerts: [...hold.alerts, 'backup_too_old'] } });
-    await attempt('waiting for the replicas', () => awaitReplicas(host, linked));
+    await attempt('waiting for the replicas', () => awaitReplicas(host, linked, progress));
     await stopOf(host, journal.id).release();
     await closeWorkshop(host);
     await attempt("hiding PgBouncer's lookup function from dumps", () => setLookupHidden(host, true).then(() => []));
     await attempt('rebuilding the statistics', () => analyze(host));
     await attempt('starting a full backup', () => startBackup(host));
+  }
+  await attempt('rebuilding the indexes', async () => {
+    const rebuild = await IndexRebuild.open(host, to.system_id);
+    return (await rebuild?.concurrently(operation, progress)) ?? [];
+  });
+  if (isFirst) {
     await context.keys.update('completed', () => ({ version: 1, system_id: to.system_id }));
     const text = [`the cluster was upgraded from PostgreSQL ${from.major} to ${to.major}`, ...notes].join('. ');
     context.publish({ kind: 'upgrade.finished', text });
@@ -89,12 +103,21 @@ export async function afterStart(
   return { outcome: 'upgraded', version: to.major, notes };
 }
 
-async function awaitReplicas({ context, signal }: Site, linked: readonly string[]): Promise<readonly string[]> {
+async function awaitReplicas(
+  { context, signal }: Site,
+  linked: readonly string[],
+  progress: RunningOperation['progress'],
+): Promise<readonly string[]> {
   const late = (): readonly string[] =>
     (context.cluster().view?.members ?? [])
       .filter(({ name, data }) => linked.includes(name) && !followsLeader(data))
       .map(({ name }) => name);
-  await poll(() => late().length === 0 || undefined, POLL_MS, deadlineIn(context.clock, WAIT_MS, signal));
+  const look = (): true | undefined => {
+    if (late().length === 0) return true;
+    progress({ phase: 'starting the replicas', waiting_for: `${late().join(', ')} to stream` });
+    return undefined;
+  };
+  await poll(look, POLL_MS, deadlineIn(context.clock, WAIT_MS, signal));
   return late().map((name) => `${name} does not stream yet. See "kornakctl explain".`);
 }
 
@@ -111,21 +134,6 @@ async function analyze(host: Host): Promise<readonly string[]> {
   for (const { database, name } of tables)
     await host.member.sql({ timeoutMs: BULK_MS, database, signal: host.signal }, (query) => query(`ANALYZE ${name}`));
   return [];
-}
-
-/** Reading the repository makes the backup feature run `stanza-upgrade`, which has to wait for the archiver's lock. */
-export async function startBackup(site: Site): Promise<readonly string[]> {
-  const { context, signal } = site;
-  if (!hasBackups(site)) return [];
-  const read = (): Promise<BackupListing> => callOn(site, context.name, BACKUP_API.list);
-  const { backups } =
-    (await poll(() => read().catch(() => undefined), RETRY_MS, deadlineIn(context.clock, WAIT_MS, signal))) ??
-    (await read());
-  // The backup feature may have been quicker. Another full backup would expire those from before the upgrade.
-  if (backups.some(({ state }) => state === 'ok')) return [];
-  const running = context.operations.list().find(({ kind, state }) => kind === 'backup' && state === 'running');
-  const { id } = running ?? (await callOn(site, context.name, { ...BACKUP_API.create, body: { type: 'full' } }));
-  return [`A full backup has started as operation ${id}. New commits can be restored only once it has finished.`];
 }
 
 async function extensionNotes(site: Site): Promise<readonly string[]> {

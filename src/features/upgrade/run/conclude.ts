@@ -8,13 +8,17 @@ import { reasonOf } from '../../../postgres/job-failure.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Host, QUEUE_MS, readView } from '../../copies/host.ts';
+import { UPGRADE_API } from '../api.ts';
+import { keepOldBackups, startBackup } from '../backups.ts';
 import { assertPrimary } from '../check/survey.ts';
 import { controlOf } from '../data/programs.ts';
+import { IndexRebuild } from '../indexes/rebuild.ts';
+import { listed, rebuildOrder, remedyLine } from '../indexes/report.ts';
 import { readJournal } from '../journal.ts';
 import { type Participant, stopOf } from '../participant.ts';
-import { askMember } from '../peers.ts';
+import { askMember, callOn } from '../peers.ts';
 import type { UpgradeOutcome } from '../protocol.ts';
-import { awaitPrimary, startBackup } from './afterwards.ts';
+import { awaitPrimary } from './afterwards.ts';
 
 const MAY_SERVE = new Set(['running', 'starting', 'stopping', 'restarting', 'stop failed']);
 
@@ -47,7 +51,7 @@ export async function undoUpgrade(
   });
   await operation.passPointOfNoReturn();
   await stop.commitVersion({ systemId, timeline, major: journal.from.major, replicas: [] });
-  operation.progress({ phase: 'starting the old version' });
+  operation.progress({ phase: 'starting the old version', waiting_for: `${context.name} to accept writes` });
   await participant.settle();
   const version = journal.from.major;
   await awaitPrimary(host, version);
@@ -80,8 +84,27 @@ export async function finishUpgrade(host: Host, operation: RunningOperation): Pr
   const results = await allEnded(
     names.map((name) => askMember(host, name, { step: 'finish', id: operation.id }, QUEUE_MS)),
   );
+  await keepOldBackups(host, false);
   const removed = names.filter((_, index) => results[index] === true);
   const note =
     removed.length === 0 ? 'No running member had old files.' : `Removed the old files on ${removed.join(', ')}.`;
-  return { outcome: 'finished', version: host.binaries.majorVersion, notes: [note] };
+  const cleanup = names.map((name) =>
+    callOn(host, name, UPGRADE_API.cleanup).then(
+      ({ notes }) => notes,
+      (error: unknown) => [
+        `Warning: do not run pg_dropcluster or purge the old version on ${name} if pg_lsclusters shows its data directory. It could not be checked: ${reasonOf(error)}`,
+      ],
+    ),
+  );
+  const indexes = indexNotes(host).catch((error: unknown) => [
+    `Warning: the indexes could not be checked: ${reasonOf(error)}`,
+  ]);
+  const notes = [note, ...(await Promise.all([...cleanup, indexes])).flat()];
+  return { outcome: 'finished', version: host.binaries.majorVersion, notes };
+}
+
+async function indexNotes(host: Host): Promise<readonly string[]> {
+  const rebuild = await IndexRebuild.open(host, (await readView(host)).initialize.value);
+  const left = rebuildOrder((await rebuild?.left()) ?? [], true);
+  return listed('Warning: these have not been rebuilt, and may give wrong answers:', left.map(remedyLine));
 }

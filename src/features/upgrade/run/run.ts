@@ -16,6 +16,7 @@ import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { logFailure, problemOf } from '../../host/problem-of.ts';
 import { type Host, readView } from '../../copies/host.ts';
 import { ROUTING_API } from '../../routing/api.ts';
+import { keepOldBackups } from '../backups.ts';
 import { needsLinkedReplica, originLimit } from '../check/review.ts';
 import { assertPrimary, hasBackups, type Survey } from '../check/survey.ts';
 import { completeNew, parkOld, placesOf, removeNew } from '../data/directories.ts';
@@ -31,6 +32,7 @@ import {
   type Replication,
 } from '../data/replication.ts';
 import { Workshop } from '../data/workshop.ts';
+import { recordChanges } from '../indexes/rebuild.ts';
 import { type Journal, writeJournal } from '../journal.ts';
 import { CHECKPOINT_MS, holdData, openJournal, type Participant, REPLAY_MS, stopOf } from '../participant.ts';
 import { askMember, callOn } from '../peers.ts';
@@ -38,11 +40,17 @@ import type { Checkpoint, MemberPlan, UpgradeOutcome, UpgradeRequest } from '../
 import { withNewKey } from '../transfer/channel.ts';
 import { Sender } from '../transfer/sender.ts';
 import { afterStart, awaitPrimary } from './afterwards.ts';
+import { reindexFirst } from './reindex-first.ts';
 
 export interface RunParts extends Hosts, Survey {
   readonly request: UpgradeRequest;
   readonly operation: RunningOperation;
   readonly participant: Participant;
+}
+
+interface Prepared {
+  readonly journal: Journal;
+  readonly upgrade: PgUpgrade;
 }
 
 /** PgBouncer resumes as soon as a primary is running, so this only limits a pause after which none does. */
@@ -64,6 +72,7 @@ export class Run {
   #replicaFailure: string | undefined;
   #heldAtMs: number | undefined;
   #pgUpgradeMs = 0;
+  #currentPhase = '';
 
   constructor(parts: RunParts) {
     const { old, operation, plan, facts } = parts;
@@ -82,18 +91,18 @@ export class Run {
       kind: 'upgrade.started',
       text: `upgrading the cluster from PostgreSQL ${plan.from} to ${plan.to}`,
     });
-    let journal: Journal | undefined;
+    let prepared: Prepared | undefined;
     try {
       await this.#stop.announce();
-      const prepared = await this.#prepare();
-      journal = prepared.journal;
-      await this.#upgrade(journal, prepared.upgrade);
+      prepared = await this.#prepare();
+      await this.#upgrade(prepared.journal, prepared.upgrade);
     } catch (error) {
-      await this.#rollBack(error, journal);
+      await this.#rollBack(error, prepared?.journal);
     } finally {
       this.sender = undefined;
     }
-    this.#phase('starting the new version');
+    const notes = prepared === undefined ? [] : await this.#reindexFirst(prepared);
+    this.#phase('starting the new version', `${context.name} to accept writes`);
     await participant.settle().catch((error: unknown) => Promise.reject(this.#interrupted(error)));
     await awaitPrimary(next, plan.to);
     const stoppedMs = Math.round(context.clock.bootMs() - (this.#heldAtMs ?? 0));
@@ -101,6 +110,7 @@ export class Run {
     const outcome = await afterStart(next, operation, this.#named('link'));
     return {
       ...outcome,
+      notes: [...notes, ...outcome.notes],
       members: [...this.#members.values()],
       stopped_ms: stoppedMs,
       pg_upgrade_ms: this.#pgUpgradeMs,
@@ -108,7 +118,7 @@ export class Run {
   }
 
   /** Everything that can be done while clients are served. */
-  async #prepare(): Promise<{ journal: Journal; upgrade: PgUpgrade }> {
+  async #prepare(): Promise<Prepared> {
     const {
       old,
       next,
@@ -116,6 +126,7 @@ export class Run {
       request: { to, bin_dir: binDir },
     } = this.#parts;
     this.#phase('preparing the members');
+    await keepOldBackups(old, true);
     const places = placesOf(old.dataDir, to);
     const opened = await openJournal(this.#parts, { id: this.#id, role: 'primary' }, NOT_CREATED);
     const workshop = await Workshop.open(old, facts.template);
@@ -124,12 +135,14 @@ export class Run {
     await workshop.initdb(next, places.newDir, walHome && placesOf(walHome, to).newDir);
     const { systemId } = await controlOf(next, places.newDir);
     const journal = { ...opened, to: { ...opened.to, system_id: systemId } };
+    if (this.#parts.changes !== undefined) await recordChanges(old, systemId, this.#parts.changes);
     await setLookupHidden(old, false);
     await this.#checkpoint();
     await withNewKey(old, async (key, oid) => {
       this.sender = new Sender(key);
       const step = { step: 'prepare', id: this.#id, to, bin_dir: binDir, system_id: systemId } as const;
       const replicas = [...this.#members.values()].filter(({ action }) => action !== 'upgrade');
+      if (replicas.length > 0) this.#waitFor(`a checkpoint on ${replicas.map(({ name }) => name).join(', ')}`);
       await allEnded(
         replicas.map(({ name, action }) =>
           askMember(
@@ -158,7 +171,7 @@ export class Run {
     const { state, systemId, checkpointLsn, checkpointTimeline: timeline } = await controlOf(next, newDir);
     if (state !== 'shut down' || systemId !== journal.to.system_id || timeline !== 1)
       throw stepFailure(old, `the new directory is "${state}" on timeline ${timeline} of system ${systemId}`);
-    this.#phase('linking the replicas');
+    this.#phase('linking the replicas', this.#named('link').join(', ') || undefined);
     const slots = copiedSlots(replication, await readView(old));
     await this.sender?.offer({ dir: oldDir, major: plan.from }, { dir: newDir, major: plan.to }, slots);
     await allEnded([completeNew(next, journal, oldDir, settings), this.#linkReplicas()]);
@@ -174,22 +187,32 @@ export class Run {
     });
   }
 
+  /** The upgrade is committed, so the cluster starts even if this fails. */
+  async #reindexFirst({ upgrade, journal }: Prepared): Promise<readonly string[]> {
+    const { request, plan, operation } = this.#parts;
+    if (request.reindex_first !== true || plan.affected?.length === 0) return [];
+    this.#phase('rebuilding the indexes before the start');
+    return reindexFirst(upgrade, journal.to.system_id, this.#stop, operation).then(
+      () => [],
+      (error: unknown) => [`Warning: clients resumed before all indexes were rebuilt: ${reasonOf(error)}`],
+    );
+  }
+
   async #stopCluster(): Promise<{ checkpoint: Checkpoint; replication: Replication }> {
     const { old, operation, plan } = this.#parts;
-    const phase = 'stopping the cluster';
-    this.#phase(phase);
+    this.#phase('stopping the cluster');
     const estimateMs = plan.expected_wait_ms === null ? undefined : 2 * plan.expected_wait_ms + REPLICA_MS;
     await operation.confirm({ hold: holdFor('cluster stop', { estimateMs }) });
     assertPrimary(old);
     this.#heldAtMs = old.context.clock.bootMs();
     const body = { pauseMs: PAUSE_MS };
     if (plan.holds_clients) await callOn(old, old.context.name, { ...ROUTING_API.hold, body });
-    const replication = await drainSlots(old);
+    const replication = await drainSlots(old, (awaited) => this.#waitFor(awaited));
     let checkpoint: Checkpoint = { lsn: '', timeline: 0 };
     await this.#stop.stop({
       highestTimeline: undefined,
       signal: old.signal,
-      onWait: (awaited) => operation.progress({ phase, waiting_for: awaited }),
+      onWait: (awaited) => this.#waitFor(awaited),
       alsoAwait: async (view) => {
         checkpoint = await this.#lastCheckpoint(view);
         const step = { step: 'replay', id: this.#id, lsn: checkpoint.lsn } as const;
@@ -296,7 +319,8 @@ export class Run {
   }
 
   async #checkpoint(): Promise<void> {
-    const { member, signal } = this.#old;
+    const { member, signal, context } = this.#old;
+    this.#waitFor(`a checkpoint on ${context.name}`);
     await member.sql({ timeoutMs: CHECKPOINT_MS, signal }, (query) => query('CHECKPOINT'));
   }
 
@@ -304,8 +328,13 @@ export class Run {
     return [...this.#members.values()].filter(({ action }) => actions.includes(action)).map(({ name }) => name);
   }
 
-  #phase(phase: string): void {
-    this.#parts.operation.progress({ phase });
+  #waitFor(awaited: string | undefined): void {
+    this.#parts.operation.progress({ phase: this.#currentPhase, waiting_for: awaited });
+  }
+
+  #phase(phase: string, awaited?: string): void {
+    this.#currentPhase = phase;
+    this.#waitFor(awaited);
     this.#old.context.log.log('INFO', `upgrade: ${phase}`);
   }
 

@@ -1,0 +1,193 @@
+// Rebuilds the affected indexes on the new version. etcd has what changed, and the catalogs show what is left, so any primary can continue.
+import { z } from 'zod';
+import type { RunningOperation } from '../../../client/record/operation.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import type { Query } from '../../feature.ts';
+import { BULK_MS } from '../../copies/host.ts';
+import { DATABASES } from '../check/facts.ts';
+import type { Site } from '../journal.ts';
+import {
+  type Affected,
+  affectedIn,
+  BOUNDARY,
+  type Boundary,
+  changedProviders,
+  TEXT_CHANGES,
+  type TextChanges,
+} from './affected.ts';
+import { listed, objectText, rebuildOrder, remedyLine } from './report.ts';
+
+/** Runs `work` in a superuser's session. */
+export type Connect = <T>(database: string, work: (query: Query) => Promise<T>) => Promise<T>;
+type Progress = RunningOperation['progress'];
+
+/** An operation of its own, which can be cancelled although the upgrade no longer can. */
+export const REBUILD_STEP = { kind: 'upgrade', detail: 'rebuild indexes' } as const;
+const KEY = 'indexes';
+const RECORD = z.object({
+  version: z.literal(1),
+  system_id: z.string(),
+  changes: TEXT_CHANGES,
+  since: BOUNDARY.optional(),
+});
+const SESSION = 'Kornak reindex';
+const CLEAN_UP_MS = 600_000;
+/** Not for the collations that initdb created, which already have the new version. */
+const REFRESH = `SELECT format('ALTER COLLATION %s.%I REFRESH VERSION', collnamespace::regnamespace, collname) AS statement FROM pg_collation
+  WHERE CASE WHEN oid >= 16384 AND collprovider::text = ANY ($1) THEN collversion <> pg_collation_actual_version(oid) END
+  UNION ALL SELECT format('ALTER DATABASE %I REFRESH COLLATION VERSION', datname) FROM pg_database d, to_jsonb(d) j
+  WHERE datname = current_database() AND j ->> 'datlocprovider' = ANY ($1) AND j ->> 'datcollversion' IS NOT NULL`;
+
+export function memberSessions({ member, signal }: Site, timeoutMs = BULK_MS): Connect {
+  return (database, work) => member.sql({ timeoutMs, database, signal }, work);
+}
+
+export async function findAffected(
+  connect: Connect,
+  changes: TextChanges,
+  since?: Boundary,
+): Promise<readonly Affected[]> {
+  const found: (readonly Affected[])[] = [];
+  for (const { datname } of await connect('template1', (query) => query(DATABASES)))
+    found.push(await connect(String(datname), (query) => affectedIn(query, String(datname), changes, since)));
+  return found.flat();
+}
+
+/** Before the cluster stops. `systemId` is that of the new version. */
+export async function recordChanges({ context }: Site, systemId: string, changes: TextChanges): Promise<void> {
+  await context.keys.update(KEY, () => ({ version: 1, system_id: systemId, changes }));
+}
+
+export class IndexRebuild {
+  readonly #site: Site;
+  readonly #changes: TextChanges;
+  readonly #since: Boundary;
+  readonly #failures: string[] = [];
+  #rebuilt = 0;
+
+  private constructor(site: Site, changes: TextChanges, since: Boundary) {
+    this.#site = site;
+    this.#changes = changes;
+    this.#since = since;
+  }
+
+  /** Undefined if no changes are recorded for this data, as after an upgrade by Kornak 0.3. */
+  static async open(
+    site: Site,
+    systemId: string | undefined,
+    connect = memberSessions(site),
+  ): Promise<IndexRebuild | undefined> {
+    const { keys } = site.context;
+    const record = RECORD.optional().parse((await keys.read(KEY))?.value);
+    if (record === undefined || record.system_id !== systemId) return undefined;
+    const since = record.since ?? (await connect('template1', boundaryNow));
+    await keys.update(KEY, () => ({ ...record, since }));
+    return new IndexRebuild(site, record.changes, since);
+  }
+
+  left(connect = memberSessions(this.#site)): Promise<readonly Affected[]> {
+    return findAffected(connect, this.#changes, this.#since);
+  }
+
+  /** On a server without clients. An index that fails is tried again, and reported, by `concurrently`. */
+  async offline(connect: Connect, signal: AbortSignal, progress: Progress): Promise<void> {
+    await this.#each(rebuildOrder(await this.left(connect), true), { signal, progress }, ({ database, name }) =>
+      connect(database, (query) => query(`REINDEX INDEX ${name}`)),
+    );
+  }
+
+  /** Returns the notes for the operator. */
+  async concurrently(operation: Pick<RunningOperation, 'child'>, progress: Progress): Promise<readonly string[]> {
+    const { context } = this.#site;
+    let left = await this.left();
+    if (left.some(({ kind }) => ['leftover', 'index', 'unique index'].includes(kind))) {
+      await operation
+        .child(REBUILD_STEP, ({ signal }) => this.#rebuild(left, signal, progress))
+        .catch((error: unknown) => this.#failures.push(reasonOf(error)));
+      left = await this.left();
+    }
+    const lines = left.map(remedyLine);
+    for (const line of lines) context.log.log('WARNING', `upgrade: not rebuilt: ${line}`);
+    return [
+      ...(this.#rebuilt === 0 ? [] : [`Rebuilt ${this.#rebuilt} ${this.#rebuilt === 1 ? 'index' : 'indexes'}.`]),
+      ...listed(
+        'Warning: the rebuild is incomplete. Fix the cause, and run "kornakctl upgrade --resume":',
+        this.#failures,
+      ),
+      ...listed('Warning: these may give wrong answers until you act:', lines),
+      ...listed('After that, record the new collation versions:', await this.#refreshVersions(left)),
+    ];
+  }
+
+  async #rebuild(left: readonly Affected[], signal: AbortSignal, progress: Progress): Promise<void> {
+    const connect = memberSessions({ ...this.#site, signal });
+    const interrupted = left.filter(({ kind }) => kind === 'leftover').map(({ database }) => database);
+    for (const database of new Set(interrupted)) await this.#cleanUp(database);
+    await this.#each(rebuildOrder(left, false), { signal, progress }, async ({ database, name }) => {
+      try {
+        await connect(database, async (query) => {
+          await query(`SET application_name = '${SESSION}'`);
+          await query(`REINDEX INDEX CONCURRENTLY ${name}`);
+        });
+      } catch (error) {
+        await this.#cleanUp(database).catch((failure: unknown) => this.#failures.push(reasonOf(failure)));
+        throw error;
+      }
+    });
+  }
+
+  async #each(
+    indexes: readonly Affected[],
+    { signal, progress }: Pick<RunningOperation, 'signal' | 'progress'>,
+    rebuild: (index: Affected) => Promise<unknown>,
+  ): Promise<void> {
+    for (const [done, index] of indexes.entries()) {
+      progress({ phase: `rebuilding ${objectText(index)}`, fraction: done / indexes.length });
+      try {
+        await rebuild(index);
+        this.#rebuilt += 1;
+        this.#site.context.log.log('INFO', `upgrade: rebuilt ${objectText(index)}`);
+      } catch (error) {
+        signal.throwIfAborted();
+        this.#failures.push(`${objectText(index)}: ${reasonOf(error)}`);
+      }
+    }
+  }
+
+  /** A rebuild outlives its client, and one that fails leaves an invalid index, which every write must still maintain. */
+  #cleanUp(database: string): Promise<void> {
+    const connect = memberSessions({ ...this.#site, signal: this.#site.context.signal }, CLEAN_UP_MS);
+    return connect(database, async (query) => {
+      await query(
+        'SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE application_name = $1 AND usename = session_user',
+        [SESSION],
+      );
+      for (const { kind, name } of await affectedIn(query, database, this.#changes, this.#since))
+        if (kind === 'leftover') await query(`DROP INDEX CONCURRENTLY IF EXISTS ${name}`);
+    });
+  }
+
+  /** PostgreSQL's own warning about the version stays while anything depends on the old order. Returns the statements for later. */
+  async #refreshVersions(left: readonly Affected[]): Promise<readonly string[]> {
+    const connect = memberSessions(this.#site);
+    const later: string[] = [];
+    for (const { datname } of await connect('template1', (query) => query(DATABASES))) {
+      const [database, providers] = [String(datname), changedProviders(this.#changes, String(datname))];
+      if (providers.length === 0) continue;
+      const isOpen = left.some((each) => each.database === database && /index|exclusion|partition/.test(each.kind));
+      await connect(database, async (query) => {
+        for (const { statement } of await query(REFRESH, [providers]))
+          if (isOpen) later.push(`in database ${database}, run: ${String(statement)};`);
+          else await query(String(statement));
+      });
+    }
+    return later;
+  }
+}
+
+async function boundaryNow(query: Query): Promise<Boundary> {
+  await query('BEGIN');
+  const [row] = await query('SELECT pg_current_xact_id()::xid::text AS xid, lo_create(0)::text AS oid');
+  await query('ROLLBACK');
+  return BOUNDARY.parse(row);
+}

@@ -1,0 +1,50 @@
+// Which objects each kind of change affects, as read from real catalogs.
+import { expect, test } from 'vitest';
+import { type TextFacts, textFactsSql } from '../../../src/features/upgrade/check/text-support.ts';
+import { affectedIn, type TextChanges } from '../../../src/features/upgrade/indexes/affected.ts';
+import { LoneServer, withQuery } from '../../support/lone-server.ts';
+import { lacksVersion } from '../../support/major-upgrade.ts';
+
+const SCHEMA = `create extension pg_trgm; create extension unaccent; create extension ltree;
+  create function plain(text) returns text immutable language sql as $$ select public.unaccent($1) $$;
+  create function nested(text) returns text immutable language plpgsql as $$ begin return public.plain($1); end $$;
+  create table t (id int primary key, c text, icu text collate "de-x-icu", words tsvector, path ltree,
+    low text collate "C" generated always as (lower(icu)) stored, constraint is_late check (icu > 'm'), constraint apart exclude (icu with =));
+  create unique index sorted on t (icu);
+  create index folded on t (md5(lower(icu)) collate "C");
+  create index smallest on t (least(icu, c) collate "C");
+  create index partial on t (id) where icu ilike 'a%';
+  create index normal on t (normalize(c));
+  create index wrapped on t (nested(c));
+  create index search on t using gin (to_tsvector('english', c));
+  create index paths on t using gist (path);
+  create index on t (c); create index on t (icu text_pattern_ops); create index on t using hash (icu);
+  create index on t (id) where icu = 'x'; create index on t using gin (c gin_trgm_ops);
+  create table ranges (k text collate "de-x-icu") partition by range (k);
+  create table lists (k text collate "de-x-icu") partition by list (k);
+  create materialized view loud as select upper(icu) from t`;
+const NONE = { from: 15, to: 17, icu: [], libc: [], dictionaries: [], unaccent: [] };
+
+test.for([15, 18].filter((version) => !lacksVersion(version)))('on PostgreSQL %i', async (version) => {
+  const server = await LoneServer.start(version, undefined, { archive_mode: 'off', jit: 'off' });
+  await server.sql("create database shop template template0 locale 'C'");
+  await withQuery({ ...server.target, database: 'shop' }, async (query) => {
+    await query(SCHEMA);
+    const names = async (more: Partial<TextChanges>) =>
+      (await affectedIn(query, 'shop', { ...NONE, ...more }))
+        .map(({ name }) => name)
+        .toSorted()
+        .join(', ');
+    expect(await names({})).toBe('normal');
+    expect(await names({ libc: ['shop'] })).toBe('normal');
+    expect(await names({ icu: ['shop'] })).toBe(
+      'apart, folded, is_late on t, loud, normal, partial, ranges, smallest, sorted, t.low',
+    );
+    expect(await names({ unaccent: ['shop'] })).toBe('normal, wrapped');
+    expect(await names({ dictionaries: ['shop'] })).toBe('normal, search, t.words');
+    expect(await names({ to: 18 })).toBe('normal, paths');
+    const [facts] = (await query(textFactsSql(version))) as unknown as TextFacts[];
+    expect(facts?.locales).toMatchObject([{ locale: { provider: 'icu', collate: 'de', encoding: 'UTF8' } }]);
+    expect(Object.keys(facts?.files ?? {})).toEqual(expect.arrayContaining(['english.stop', 'unaccent.rules']));
+  });
+});
