@@ -1,11 +1,12 @@
-import type { Host } from '../cluster-file/cluster-spec.ts';
+import { type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { clientUrl, peerUrl } from '../observe/etcd-members.ts';
 import type { Blueprint } from './blueprint.ts';
 import { ETCD_DIR, PATHS, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
-import { AFTER_NETWORK, cpuPriority, KEEP_RUNNING, sandbox, unitFile } from './unit-file.ts';
+import { AFTER_NETWORK, cpuPriority, dropIn, KEEP_RUNNING, sandbox, unitFile } from './unit-file.ts';
 
-export function etcdFiles({ name, address }: Host, { spec, secrets, etcdHosts }: Blueprint): readonly ManagedFile[] {
+export function etcdFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
+  const [{ name, address }, { spec, secrets, etcdHosts }] = [host, blueprint];
   const tls = (prefix: string) => ({
     [`${prefix}CERT_FILE`]: `${ETCD_DIR}/server.crt`,
     [`${prefix}KEY_FILE`]: `${ETCD_DIR}/server.key`,
@@ -33,6 +34,7 @@ export function etcdFiles({ name, address }: Host, { spec, secrets, etcdHosts }:
     // The restart of a single member would be an outage of etcd.
     { ...sandbox(UNITS.etcd, ['MemoryDenyWriteExecute=yes']), ...(etcdHosts.length > 1 && { restarts }) },
     cpuPriority(UNITS.etcd),
+    ...(hostsWith('database', spec.hosts).length > 1 ? [dataCheck(host, blueprint)] : []),
     unitFile(
       UNITS.etcd,
       'etcd for Kornak',
@@ -55,6 +57,20 @@ export function etcdFiles({ name, address }: Host, { spec, secrets, etcdHosts }:
       ],
     ),
   ];
+}
+
+/** The mark is in the file that a member gets again whenever it joins. A node that has lost its database too may start over. */
+function dataCheck({ roles }: Host, { fixed }: Blueprint): ManagedFile {
+  const mark = '"# This member has started."';
+  const [hasData, isMarked] = [`test -d ${PATHS.etcdData}/member/wal`, `grep -qxF ${mark} ${PATHS.etcdInitial}`];
+  const isEmptyNode = roles.includes('database') ? [`! test -e "${fixed['postgresql.data_dir']}/PG_VERSION"`] : [];
+  const message = 'this member has lost its data: run kornakctl setup apply, or setup recover if etcd has no quorum';
+  return dropIn(UNITS.etcd, 'data', [
+    '[Service]',
+    '# Members without their data would form an empty cluster, in which a node that lacks commits could become the primary.',
+    `ExecCondition=+/bin/sh -c '${[hasData, `! ${isMarked}`, ...isEmptyNode, `! echo ${message}`].join(' || ')}'`,
+    `ExecStartPost=-+/usr/bin/timeout 10 sh -c 'until ${hasData}; do sleep 0.1; done; ${isMarked} || echo ${mark} >>${PATHS.etcdInitial}'`,
+  ]);
 }
 
 export function initialCluster(members: readonly Pick<Host, 'name' | 'address'>[], state: 'new' | 'existing'): string {
