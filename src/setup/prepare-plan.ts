@@ -22,6 +22,7 @@ import { identityProblems, postgresVersion, type Preflight, preflightProblems } 
 import type { Plan } from './plan/step.ts';
 import { transitionOf } from './plan/transition.ts';
 import { programVersions } from './plan/versions.ts';
+import { checkRecovery, withFence } from './recover/fence.ts';
 import { fixedSettings } from './render/blueprint.ts';
 import { checkConfigs } from './render/check-configs.ts';
 import { finalBlueprint, KORNAK_PACKAGE } from './render/host-setup.ts';
@@ -64,6 +65,7 @@ async function survey(
   const leaving = valuesOf<Observation['leaving'][number]>(
     await Promise.all(former.map((host) => readLeaving(host, observer))),
   );
+  checkRecovery([...hosts, ...leaving]);
   const [version = 0] = valuesOf<number>([postgresVersion(spec, { hosts, leaving })]);
   const [recorded] = [...hosts, ...leaving].flatMap(({ facts }) => facts?.manifest?.fixed['postgresql.data_dir'] ?? []);
   const fixed = fixedSettings(spec, version, recorded);
@@ -108,7 +110,12 @@ export async function preparePlan(options: PlanOptions, observer: Observer, term
   checkConfigs(finalBlueprint(base));
   const input = { observation, base, packageFile: isProblem(found) ? undefined : found };
   if (adoption === undefined)
-    return { observation, base, secretsDir, plan: planAfterExpiry(input, new Date()) ?? makePlan(input) };
+    return {
+      observation,
+      base,
+      secretsDir,
+      plan: withFence(planAfterExpiry(input, new Date()) ?? makePlan(input), observation),
+    };
   refuse(adoptionProblems(adoption, observation, base, secretsDir), terminal);
   return { observation, base, secretsDir, plan: planAdoption(adoption, input) };
 }

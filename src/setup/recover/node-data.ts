@@ -16,7 +16,7 @@ export interface NodeData {
   readonly name: string;
   readonly tags: Tags;
   readonly systemId: string;
-  /** Where its last readable record begins. Undefined if it cannot read its checkpoint, or WAL that it has replayed. */
+  /** Where its last readable record begins. Undefined if it cannot read its checkpoint, or a timeline that it has replayed. */
   readonly position: WalPosition | undefined;
   /** Where that timeline began. Two promotions can have used one number. */
   readonly fork: string;
@@ -92,13 +92,13 @@ export function chooseLeader(nodes: readonly NodeData[], view: ClusterView | und
 
 /** `absent` names the nodes that are lost or have no data. The lost majority may have changed etcd after the survivor's last update. */
 export function lossText(leader: Leader, absent: readonly string[], view: ClusterView | undefined): string {
-  if (absent.length === 0) return `All nodes were compared, and none has newer WAL than ${leader.name}.`;
+  if (absent.length === 0) return 'All nodes were compared, and none has newer WAL than the new leader.';
   const risk = `Acknowledged commits that only ${absent.join(' or ')} had are lost.`;
   if (view === undefined) return `${risk} No record is left of which nodes were the primary or synchronous.`;
   const role = survivingRole(absent, view);
   const last = view.last.value;
   if (role !== undefined && leader.position.timeline >= (last?.timeline ?? 0))
-    return `The surviving copy of etcd shows that ${role}. If that held until the end, ${leader.name} has every commit that was acknowledged synchronously. The copy is out of date if the survivors were cut off first, and what the other machines committed after that is lost.`;
+    return `The surviving copy of etcd shows that ${role}. If that held until the end, the new leader has every commit that was acknowledged synchronously. The copy is out of date if the survivors were cut off first, and what the other machines committed after that is lost.`;
   const published = last === undefined ? '' : ` ${last.name} last published the position ${positionToText(last)}.`;
   return `${risk} The surviving copy of etcd does not show that a survivor had them all.${published}`;
 }

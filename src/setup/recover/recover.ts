@@ -36,6 +36,9 @@ interface Run extends Observer {
   readonly id: string;
 }
 
+/** A lost machine may have booted while the prompt waited for longer than this. */
+const RECHECK_MS = 3_000;
+
 /** Without `file`, this machine must be one of the survivors. */
 export async function recover(file: string | undefined, options: RecoverOptions, terminal: Terminal): Promise<void> {
   const manifest = parseManifest((await readIfPresent(PATHS.manifest)) ?? '');
@@ -63,7 +66,7 @@ function specOf(manifest: Manifest | undefined): ClusterSpec {
 }
 
 async function recoverCluster(run: Run): Promise<void> {
-  const { hosts, terminal, options, id } = run;
+  const { hosts, terminal, id } = run;
   // Each of these may wait for a timeout, so they start together. Their errors count in this order.
   const checks = [isDone(run), checkSilence(hosts, run), readEtcdCopies(hosts, run), readNodes(hosts, run)] as const;
   await Promise.allSettled(checks);
@@ -76,8 +79,10 @@ async function recoverCluster(run: Run): Promise<void> {
     hosts.lost.length === 0
       ? 'Stop the cluster and rebuild etcd?'
       : `Are the lost machines (${namesOf(hosts.lost)}) off, and will they stay off?`;
+  const checkedMs = performance.now();
   if (!(await approve(stages, summaryLines(survey, shown), question, run))) return;
-  if (options.force !== true && (await Promise.all([isDone(run), checkSilence(hosts, run)]))[0]) return finish(run);
+  const isStale = performance.now() - checkedMs > RECHECK_MS;
+  if (isStale && (await Promise.all([isDone(run), checkSilence(hosts, run)]))[0]) return finish(run);
   const total = stages.flatMap(({ steps }) => steps).length;
   await execute([shown.stop], run, { finished: 0, total });
   const plan = survey.nodes.length === 1 ? shown : planRecovery({ ...survey, nodes: await readNodes(hosts, run) }, id);

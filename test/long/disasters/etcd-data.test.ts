@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Machine } from '../../../lab/machines/machine.ts';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
-import { type Client, installCluster, type SetupLab } from '../../support/setup-lab.ts';
+import { type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
 import { expectAllRows, machineWithRole } from './lost-machines.ts';
 import { runSection } from './page.ts';
 
@@ -12,7 +12,7 @@ describe.skipIf(machinesMissing())("the loss of etcd's data", { timeout: 600_000
   let behind: Machine;
 
   beforeAll(async () => {
-    ({ lab, client } = await installCluster());
+    ({ lab, client } = await installCluster(clusterFile([1, 2, 3], 'backup: {repository: {path: /mnt/backups}}')));
     await client.startWriting();
   });
   afterAll(() => lab.remove());
@@ -41,15 +41,15 @@ describe.skipIf(machinesMissing())("the loss of etcd's data", { timeout: 600_000
 
   it('starts no agent after an interrupted run and a power cut', async () => {
     await lab.operator.run(`kornakctl setup recover cluster.yml --force >log 2>&1 &
-      until grep -q '^\\[.*create a new etcd' log; do kill -0 $! || { cat log; exit 1; }; sleep 0.1; done; kill -KILL $!`);
+      until grep -q '/[0-9]*] pg1: create a new etcd' log; do kill -0 $! || { cat log; exit 1; }; sleep 0.1; done; kill -KILL $!`);
     await lab.node(1).cut();
     await lab.node(1).boot();
     expect(await onAll('systemctl is-active kornak || :')).not.toContain('active');
-    expect.soft((await lab.operator.try('kornakctl setup apply cluster.yml --force')).stderr).toContain('KN2612');
+    expect((await lab.operator.try('kornakctl setup apply cluster.yml --force')).stderr).toContain('KN2612');
   });
 
   it('continues from the node with the most WAL, with its settings', async () => {
-    await runSection(lab.room, "etcd's data is lost");
+    expect(await runSection(lab.room, "etcd's data is lost")).toContain('from its copy');
     await expectAllRows(client);
     expect((await machineWithRole(lab, 'Leader')).name).not.toBe(behind.name);
     expect(await lab.etcdMembers(1)).toEqual(['pg1', 'pg2', 'pg3']);

@@ -46,7 +46,9 @@ describe('the node that a recovery continues from', () => {
 
 describe('what a recovery may lose', () => {
   it('is nothing for a synchronous standby, unless its copy of etcd is old', () => {
-    expect(lossText(node('pg3', 2, 100), ['pg1', 'pg2'], viewWith('pg3'))).toMatch(/pg3 has every commit.*out of date/);
+    expect(lossText(node('pg3', 2, 100), ['pg1', 'pg2'], viewWith('pg3'))).toMatch(
+      /pg3 was a synchronous.*has every commit.*out of date/,
+    );
   });
 
   it.each([
