@@ -16,7 +16,7 @@ import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { copyrightText } from './package/copyright.mjs';
-import { addArchiveRuntime, addCondaRuntime, NODE_PROGRAM } from './package/node-runtime.mjs';
+import { addArchiveRuntime, addCondaRuntime, NODE_PROGRAM, RUNTIME_MANIFEST } from './package/node-runtime.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const build = join(root, 'build');
@@ -172,6 +172,11 @@ async function main() {
   const stage = mkdtempSync(join(build, 'package-'));
   try {
     const runtime = archive ? addArchiveRuntime(stage, archive) : addCondaRuntime(stage, join(build, 'node-runtime'));
+    const components = runtime.components.map(({ name, version, license }) => ({ name, version, license }));
+    put(
+      join(stage, RUNTIME_MANIFEST),
+      JSON.stringify({ version: 1, origin: runtime.origin, cpu: runtime.cpu, components }),
+    );
     addProgram(stage, runtime.cpu);
     put(join(stage, DOC, 'copyright'), copyrightText(root, runtime));
     await addDocumentation(stage, release);

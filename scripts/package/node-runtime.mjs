@@ -18,6 +18,8 @@ import { judgeNode } from '../setup/node-version.mjs';
 export const NODE_PREFIX = '/usr/lib/kornak/node';
 /** Its own name tells it apart from the host's Node.js in a process list. */
 export const NODE_PROGRAM = `${NODE_PREFIX}/bin/kornak-node`;
+/** Says where the runtime came from, and what it consists of. */
+export const RUNTIME_MANIFEST = `${NODE_PREFIX}/runtime.json`;
 
 const LIBC = 'libc6 (>= 2.28)';
 const ARCHIVE_PROGRAM = /^(node-v((\d+)\.\d+\.\d+)-linux-(x64|arm64))\/bin\/node$/m;

@@ -1,19 +1,27 @@
-// Installs the last commit the way users do. Needs git and an npm registry.
+// Builds a release of the last commit, and installs each file the way users do. Needs git and an npm registry.
+// KORNAK_TEST_RELEASE may name a directory that has the files already.
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { chmod, mkdtemp, readdir, rm } from 'node:fs/promises';
+import { chmod, cp, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { type Machine, SHARED } from '../../../lab/machines/machine.ts';
+import { MachineRoom, machinesMissing } from '../../../lab/machines/machines.ts';
 import { ownVersion } from '../../../src/client/own-version.ts';
+import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
+import { hasPrograms } from './build-package.ts';
 
-const repository = resolve(import.meta.dirname, '../../..');
-const timeout = 600_000;
+const timeout = 900_000;
+const PORTABLE = `kornak-${ownVersion()}-linux-${process.arch}`;
+const FAILOVER = 'wait 1; kill-leader; wait 10; restore; wait 1; quit';
+const RECOVERED = /recovered=yes .* lost=0 streaming=2\/2/;
+const PRINT_VERSIONS = 'kornak --version; kornakctl version; patronictl version';
+const VERSIONS = ['kornak', 'kornakctl version', 'patronictl version'].map((it) => `${it} ${ownVersion()}`).join('\n');
 
 let directory: string;
-let clone: string;
-let prefix: string;
+let files: string;
 
 /** Returns the standard output. Rejects unless the exit code is 0. */
 async function run(cwd: string, program: string, ...args: readonly string[]): Promise<string> {
@@ -23,43 +31,81 @@ async function run(cwd: string, program: string, ...args: readonly string[]): Pr
   return stdout.trim();
 }
 
-async function expectWorkingPrograms(): Promise<void> {
+/** The clone is deleted afterwards, so that nothing can depend on it. */
+async function withClone(work: (clone: string) => Promise<unknown>): Promise<void> {
+  const clone = await mkdtemp(join(directory, 'clone-'));
+  await run(directory, 'git', 'clone', '--quiet', PACKAGE_ROOT, clone);
+  await work(clone);
   await rm(clone, { recursive: true });
-  expect(await run('/', join(prefix, 'bin/kornak'), '--version')).toBe(`kornak ${ownVersion()}`);
-  for (const name of ['kornakctl', 'patronictl'])
-    expect(await run('/', join(prefix, 'bin', name), 'version')).toBe(`${name} version ${ownVersion()}`);
 }
 
-describe.skipIf(!existsSync(join(repository, '.git')))('installing from a fresh clone', { timeout }, () => {
-  beforeEach(async () => {
+async function expectFailover(shell: (script: string) => Promise<string>, demoDir: string): Promise<void> {
+  expect(await shell(PRINT_VERSIONS)).toBe(VERSIONS);
+  expect(await shell(`kornak demo --dir '${demoDir}' --script '${FAILOVER}' 2>&1 || :`)).toMatch(RECOVERED);
+}
+
+const shellWith = (prefix: string) => (script: string) => run('/', 'sh', '-ec', `PATH=$0/bin:$PATH; ${script}`, prefix);
+
+async function machineWithoutNode(): Promise<Machine> {
+  const room = await MachineRoom.create(['pg1']);
+  onTestFinished(() => room.remove());
+  await cp(files, join(room.sharedDir, 'release'), { recursive: true });
+  expect(await room.at('pg1').run('command -v node kornak || :')).toBe('');
+  return room.at('pg1');
+}
+
+describe.skipIf(!existsSync(join(PACKAGE_ROOT, '.git')) || !hasPrograms('micromamba'))('a release', { timeout }, () => {
+  beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), 'kornak-install-'));
     // The demo runs the installed programs as the owner of PostgreSQL.
     await chmod(directory, 0o755);
-    clone = join(directory, 'clone');
-    prefix = join(directory, 'prefix');
-    await run(directory, 'git', 'clone', '--quiet', repository, clone);
+    files = join(directory, 'files');
+    const prebuilt = process.env['KORNAK_TEST_RELEASE'];
+    if (prebuilt !== undefined) await cp(prebuilt, files, { recursive: true });
+    else
+      await withClone(async (clone) => {
+        await run(clone, 'npm', 'ci', '--ignore-scripts');
+        await run(clone, 'npm', 'run', 'release', '--', '--fast');
+        await cp(join(clone, 'build/release'), files, { recursive: true });
+      });
   });
-  afterEach(() => rm(directory, { recursive: true, force: true }));
+  afterAll(() => rm(directory, { recursive: true, force: true }));
 
-  test('npm pack gives a package whose demo survives a failover', async () => {
-    const tarball = `kornak-${ownVersion()}.tgz`;
-    expect((await run(clone, 'npm', 'pack')).split('\n').at(-1)).toBe(tarball);
-    await run(directory, 'npm', 'install', '--global', '--prefix', prefix, join(clone, tarball));
-    await expectWorkingPrograms();
-    const installed = await readdir(join(prefix, 'lib/node_modules/kornak'));
-    expect(installed).toContain('LICENSE');
-    expect(installed).not.toContain('src');
-    const built = await readdir(join(prefix, 'lib/node_modules/kornak/dist'));
-    expect(built.filter((name) => ['lab', 'sim'].includes(name))).toEqual([]);
-
-    const script = 'wait 1; kill-leader; wait 10; restore; wait 1; quit';
-    const args = ['demo', '--dir', join(directory, 'demo'), '--script', script];
-    expect(await run('/', join(prefix, 'bin/kornak'), ...args)).toMatch(/recovered=yes .* lost=0 /);
+  test('has a checksum for each file, and an SBOM of what is shipped', async () => {
+    expect((await run(files, 'sha256sum', '--check', 'SHA256SUMS')).match(/: OK$/gm)).toHaveLength(4);
+    const text = await readFile(join(files, `${PORTABLE}.cdx.json`), 'utf8');
+    const names = (JSON.parse(text) as { components: { name: string }[] }).components.map(({ name }) => name);
+    expect(names).toEqual(expect.arrayContaining(['nodejs', 'pg', 'pg-protocol', 'koffi', 'preact']));
+    expect(text).not.toMatch(/vitest|koffi-darwin/);
   });
 
-  test('npm install --global from a git URL gives working programs', async () => {
-    await run(directory, 'npm', 'install', '--global', '--prefix', prefix, `git+file://${clone}`);
-    await expectWorkingPrograms();
+  test.skipIf(machinesMissing())('survives a failover when installed from the Debian package', async () => {
+    const machine = await machineWithoutNode();
+    await machine.run(`apt-get -qq update; apt-get -qq install ${SHARED}/release/*.deb`);
+    await expectFailover((script) => machine.run(script), '/tmp/demo');
+  });
+
+  test.skipIf(machinesMissing())('survives a failover when installed from the portable archive', async () => {
+    const machine = await machineWithoutNode();
+    await machine.run(`mkdir '/opt/my tools'; cd '/opt/my tools'; tar -xf ${SHARED}/release/${PORTABLE}.tar.gz
+      ln -s "$PWD"/${PORTABLE}/bin/* /usr/bin
+      cp ${PORTABLE}/lib/systemd/system/* /etc/systemd/system
+      systemd-analyze verify --recursive-errors=no --man=no kornak.service`);
+    await expectFailover((script) => machine.run(script), '/tmp/demo');
+  });
+
+  test('survives a failover when installed from the npm tarball', async () => {
+    const prefix = join(directory, 'from-tarball');
+    await run(directory, 'npm', 'install', '--global', '--prefix', prefix, join(files, `kornak-${ownVersion()}.tgz`));
+    const has = (path: string): boolean => existsSync(join(prefix, 'lib/node_modules/kornak', path));
+    expect(['LICENSE', 'src', 'dist/lab', 'dist/sim'].filter(has)).toEqual(['LICENSE']);
+    await expectFailover(shellWith(prefix), `${prefix}-demo`);
+  });
+
+  test('survives a failover when installed from a git URL', async () => {
+    const prefix = join(directory, 'from-git');
+    await withClone((clone) => run(directory, 'npm', 'install', '--global', '--prefix', prefix, `git+file://${clone}`));
     expect(await readdir(join(prefix, 'lib/node_modules'))).toEqual(['kornak']);
+    await expectFailover(shellWith(prefix), `${prefix}-demo`);
   });
 });

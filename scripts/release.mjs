@@ -1,0 +1,81 @@
+// `npm run release`: builds the files of a release in build/release. It does not test, tag or publish anything.
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { RUNTIME_MANIFEST } from './package/node-runtime.mjs';
+import { writePortableArchive } from './package/portable-archive.mjs';
+import { sbomOf } from './package/sbom.mjs';
+
+const USAGE = `usage: npm run release -- [OPTION...]
+
+  --node ARCHIVE  take Node.js and the architecture from an archive of nodejs.org, instead of conda-forge
+  --tag TAG       fail unless TAG is "v" and the version, and CHANGELOG.md has a date for that version
+  --allow-dirty   build although there are uncommitted changes
+  --fast          compress the Debian package less`;
+
+const OPTIONS = {
+  node: { type: 'string' },
+  tag: { type: 'string' },
+  'allow-dirty': { type: 'boolean' },
+  fast: { type: 'boolean' },
+  help: { type: 'boolean' },
+};
+
+const root = resolve(import.meta.dirname, '..');
+const out = join(root, 'build/release');
+const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+
+const output = (program, args, cwd = root) => execFileSync(program, args, { cwd, encoding: 'utf8' });
+
+function checkSources({ tag, 'allow-dirty': allowDirty }) {
+  if (tag !== undefined) {
+    if (tag !== `v${version}`) throw new Error(`the tag is ${tag}, but package.json has version ${version}`);
+    const heading = /^## .*/m.exec(readFileSync(join(root, 'CHANGELOG.md'), 'utf8'))?.[0] ?? '';
+    if (/^## (\S+) \(\d{4}-\d\d-\d\d\)$/.exec(heading)?.[1] !== version)
+      throw new Error(`CHANGELOG.md begins with "${heading}"; change that to "## ${version} (YYYY-MM-DD)"`);
+  }
+  if (!allowDirty && output('git', ['status', '--porcelain', '--untracked-files=normal']) !== '')
+    throw new Error('there are uncommitted changes; commit them, or use --allow-dirty for a trial build');
+}
+
+function buildFiles(files, unpacked, { node, fast }) {
+  const flags = [...(node === undefined ? [] : ['--node', node]), ...(fast ? ['--fast'] : [])];
+  execFileSync(process.execPath, [join(root, 'scripts/package.mjs'), '--out', files, ...flags], { stdio: 'inherit' });
+  output('dpkg-deb', ['--extract', join(files, readdirSync(files)[0]), unpacked]);
+  const runtime = JSON.parse(readFileSync(join(unpacked, RUNTIME_MANIFEST), 'utf8'));
+  const stem = join(files, `kornak-${version}-linux-${runtime.cpu}`);
+  const sbom = sbomOf(root, join(unpacked, 'usr/lib/kornak'), runtime);
+  writeFileSync(`${stem}.cdx.json`, `${JSON.stringify(sbom, undefined, 2)}\n`);
+  writePortableArchive(unpacked, `${stem}.tar.gz`, process.env.SOURCE_DATE_EPOCH);
+  // Building the Debian package has brought dist/ up to date.
+  output('npm', ['pack', '--ignore-scripts', '--loglevel=warn', '--pack-destination', files]);
+  writeFileSync(join(files, 'SHA256SUMS'), output('sha256sum', readdirSync(files).toSorted(), files));
+}
+
+/** A failed build leaves no build/release, so that old or incomplete files cannot be published by mistake. */
+function release(options) {
+  checkSources(options);
+  process.umask(0o022);
+  process.env.SOURCE_DATE_EPOCH ||= output('git', ['log', '-1', '--no-show-signature', '--format=%ct']).trim();
+  rmSync(out, { recursive: true, force: true });
+  mkdirSync(join(root, 'build'), { recursive: true });
+  const stage = mkdtempSync(join(root, 'build/stage-'));
+  try {
+    buildFiles(join(stage, 'files'), join(stage, 'unpacked'), options);
+    renameSync(join(stage, 'files'), out);
+  } finally {
+    rmSync(stage, { recursive: true, force: true });
+  }
+  console.log([`Wrote ${out}:`, ...readdirSync(out)].join('\n  '));
+}
+
+try {
+  const { values } = parseArgs({ options: OPTIONS });
+  if (values.help) console.log(USAGE);
+  else release(values);
+} catch (error) {
+  const isUsage = String(error.code).startsWith('ERR_PARSE_ARGS');
+  console.error(isUsage ? `${error.message}\n\n${USAGE}` : `error: ${error.message}`);
+  process.exitCode = isUsage ? 2 : 1;
+}
