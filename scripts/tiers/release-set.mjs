@@ -29,6 +29,8 @@ export const RELEASE_SET = [
   'probe/outages',
   'operations/leader-changes',
 
+  'hardware/watchdog',
+
   // One small real test of each capability, and the simulation.
   'npm-test',
 ];
