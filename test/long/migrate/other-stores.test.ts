@@ -1,148 +1,26 @@
-// Runs the commands of docs/start/from-patroni.md on real Patroni clusters, under writes. The lab stands in for systemctl.
+// Migrations of real Patroni clusters from other stores, under writes.
 import { Resolver } from 'node:dns/promises';
-import { existsSync, readFileSync } from 'node:fs';
-import { copyFile, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Settings } from '../../../lab/cluster/member-config.ts';
 import { freePorts } from '../../../src/local/network/ports.ts';
-import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { findProgram, launch } from '../../../src/local/process/launch.ts';
-import { AS_POSTGRES, findServerOwner, giveTo } from '../../../src/local/process/postgres-account.ts';
-import { run, runChecked } from '../../../src/local/process/run.ts';
-import { newClient } from '../../../src/local/writer/session.ts';
-import {
-  kornakCommand,
-  prepareCluster,
-  type TestCluster,
-  type TestMember,
-  until,
-} from '../../support/kornak-cluster.ts';
+import { run } from '../../../src/local/process/run.ts';
+import { kornakCommand, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { recordsOf } from '../../support/operation-records.ts';
-import { fitForPatroni, PATRONI } from '../../support/patroni-member.ts';
+import { PATRONI } from '../../support/patroni-member.ts';
+import {
+  allRunning,
+  etcdHost,
+  follow,
+  keepWriting,
+  PATIENCE_MS,
+  patroniCluster,
+  replaceAgents,
+} from '../../support/store-migration.ts';
 
 const CONSUL = findProgram('consul') ?? '/opt/kornak-test/consul/bin/consul';
-const PATIENCE_MS = 60_000;
-const PAGE = readFileSync(join(PACKAGE_ROOT, 'docs/start/from-patroni.md'), 'utf8');
-const BLOCKS = [...PAGE.matchAll(/```sh\n([^`]+)```/g)].map(([, block = '']) => block.trim().split(/\n\s*/));
-const STEPS = [
-  'config',
-  'start',
-  'suspend checks',
-  'stop Patroni',
-  'start Kornak',
-  'resume checks',
-  'finish',
-  'go back',
-  'abort',
-] as const;
-const units = new Map<string, string>();
-
-const patroniFile = (file: string): string => file.replace(/kornak\.yml$/, 'patroni.yml');
-const etcdHost = (cluster: TestCluster): string => new URL(cluster.etcd.endpoints[0] ?? '').host;
-
-async function systemctl(member: TestMember, [verb = '', ...rest]: readonly string[]): Promise<void> {
-  // A masked unit loses its KillMode, so stopping it would also stop PostgreSQL.
-  if (['mask', 'unmask'].includes(verb)) return expect(rest).not.toContain('--now');
-  if (verb === 'disable') {
-    member.signal('SIGTERM');
-    expect(await member.exited()).toBe(0);
-    return;
-  }
-  units.set(member.name, rest.at(-1) ?? '');
-  member.start();
-}
-
-async function follow(
-  cluster: TestCluster,
-  step: (typeof STEPS)[number],
-  ...members: readonly TestMember[]
-): Promise<void> {
-  expect(BLOCKS).toHaveLength(STEPS.length);
-  for (const member of members)
-    for (const line of BLOCKS[STEPS.indexOf(step)] ?? []) {
-      const command = line
-        .replace(/^kornakctl/, `KORNAKCTL_CONFIG_FILE=${member.file} ${process.execPath} ${PACKAGE_ROOT}/bin/kornakctl`)
-        .replaceAll(/\/etc\/(?:patroni|kornak)|\/run\/haproxy/g, member.dir)
-        .replace(/10\.0\.0\.11\S+/, etcdHost(cluster));
-      if (line.startsWith('systemctl')) await systemctl(member, line.split(' ').slice(1));
-      else await runChecked(['sh', '-c', command], { input: 'y\n', timeoutMs: 2 * PATIENCE_MS });
-    }
-}
-
-async function patroniCluster(store: (cluster: TestCluster) => Settings, dcs: Settings): Promise<TestCluster> {
-  units.clear();
-  const cluster = await prepareCluster({
-    dcs: { loop_wait: 1, ...dcs },
-    etcdFlags: { 'enable-v2': 'true' },
-    command: (name) => (file) =>
-      units.get(name) === 'kornak' ? kornakCommand(file) : [...AS_POSTGRES, PATRONI, patroniFile(file)],
-  });
-  onTestFinished(async ({ task }) => {
-    if (task.result?.state === 'fail') process.stderr.write(await cluster.lastWords());
-    await cluster.stop();
-  });
-  for (const member of cluster.members) {
-    await fitForPatroni(member);
-    await member.edit({ etcd3: null, ...store(cluster) });
-    await copyFile(member.file, patroniFile(member.file));
-    giveTo(findServerOwner(), patroniFile(member.file));
-  }
-  cluster.startAll();
-  await follow(cluster, 'config', ...cluster.members);
-  await cluster.streaming();
-  await allRunning(cluster);
-  return cluster;
-}
-
-async function allRunning({ members }: TestCluster): Promise<void> {
-  for (const member of members) {
-    const isReady = async (): Promise<boolean> => {
-      const [{ json }, { text }] = [await member.api('/patroni'), await member.api('/cluster')];
-      return (
-        json['state'] === 'running' &&
-        json['cluster_unlocked'] !== true &&
-        text.match(/"(running|streaming)"/g)?.length === members.length
-      );
-    };
-    await until(`${member.name} sees a healthy cluster`, () => isReady().catch(() => false), PATIENCE_MS);
-  }
-}
-
-/** Writes on one connection, without retries. The result stops it, checks that no server restarted, and returns the row count. */
-async function keepWriting(
-  cluster: TestCluster,
-  primary: TestMember,
-  port = primary.port,
-): Promise<() => Promise<number>> {
-  const startTimes = (): Promise<unknown> =>
-    Promise.all(cluster.members.map((member) => member.sql('select pg_postmaster_start_time()')));
-  const [before, stop] = [await startTimes(), new AbortController()];
-  const client = newClient({ ...primary.target, port }, { query_timeout: 10_000 });
-  await client.connect();
-  await client.query('create table written (n int)');
-  let rows = 0;
-  const failure = (async (): Promise<void> => {
-    for (; !stop.signal.aborted; rows += 1)
-      await Promise.all([client.query('insert into written values (1)'), sleep(20)]);
-    await client.end();
-  })().catch((error: unknown) => error);
-  return async () => {
-    stop.abort();
-    expect(await failure).toBeUndefined();
-    expect(await startTimes()).toEqual(before);
-    return rows;
-  };
-}
-
-async function replaceAgents(cluster: TestCluster, primary: TestMember): Promise<void> {
-  await follow(cluster, 'stop Patroni', ...cluster.others(primary), primary);
-  await follow(cluster, 'start Kornak', primary);
-  await until('Kornak holds the leader lock', () => cluster.storeValue('status'), PATIENCE_MS);
-  await follow(cluster, 'start Kornak', ...cluster.others(primary));
-  await allRunning(cluster);
-}
 
 async function failOver(cluster: TestCluster, primary: TestMember, rows: number): Promise<TestMember> {
   await primary.killNode();

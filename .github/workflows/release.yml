@@ -1,0 +1,51 @@
+# Builds the release files and runs the release set. It publishes nothing: see docs/develop/releasing.md.
+name: Release
+
+on:
+  push:
+    tags: ['v*']
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  release:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container:
+      image: node:20-bookworm
+      # As in test.yml. The lab's images in /var/tmp are overlay layers, so they need a volume too.
+      options: --privileged --init --tmpfs /dev/shm:exec,size=10g --volume /tmp --volume /var/tmp
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The compatibility tests build the earlier releases.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - name: Give the checkout to root, so that git trusts it
+        run: chown -R root .
+      - run: .ci/install --release
+      - run: npm ci
+      - name: Build the files
+        env:
+          TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
+        run: npm run release -- ${TAG:+--tag "$TAG"}
+      - name: Run the release set
+        env:
+          KORNAK_TEST_RELEASE: build/release
+        run: npm run test:long -- --release --workers 2 --minutes 200
+      - uses: actions/upload-artifact@v5
+        with:
+          name: release
+          path: build/release
+          if-no-files-found: error
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v5
+        with:
+          name: results
+          path: build/results
