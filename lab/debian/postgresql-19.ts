@@ -1,6 +1,9 @@
 // PostgreSQL 19 from Debian's experimental suite, unpacked but not installed. No Debian release has it yet.
-import { join } from 'node:path';
+import { mkdir, rm, symlink } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { cached, FIND_MIRROR } from './cache.ts';
+
+const LINK = '/opt/kornak-test/postgresql-19';
 
 /** PostgreSQL finds its other files relative to its programs, so Debian's directories keep their names. */
 const UNPACK = `${FIND_MIRROR}
@@ -28,7 +31,10 @@ for file in result/bin/*; do
   patchelf --force-rpath --set-rpath "$0/lib" "$file"
 done`;
 
-/** The directory of the programs, which work only at this path. Building it needs root, patchelf and a Debian mirror. */
-export async function postgresql19(): Promise<string> {
-  return join(await cached('postgresql-19', UNPACK, {}), 'bin');
+/** Puts it where the tests look for other versions. Needs root, patchelf and a Debian mirror. */
+export async function installPostgresql19(): Promise<void> {
+  const dir = await cached('postgresql-19', UNPACK, {});
+  await mkdir(dirname(LINK), { recursive: true });
+  await rm(LINK, { force: true });
+  await symlink(dir, LINK);
 }

@@ -10,6 +10,8 @@ export const RELEASE_SET = [
   'setup/lifecycle',
   // Also S3, encryption, and a member of release 0.3.0.
   'backup/two-repositories',
+  // PostgreSQL 18 to 19, with two repositories and a standby cluster.
+  'major-upgrade/newest',
   'packaging/install',
   // Debian's layout, refusals, index rebuilds, and an upgrade that release 0.3.0 made.
   'major-upgrade/surroundings',

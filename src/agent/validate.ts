@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { findBinDir } from '../config/checks/find-bin-dir.ts';
 import { type Finding, finding, formatFinding } from '../config/finding.ts';
 import type { Loaded } from '../config/load.ts';
+import { withoutMemberSecrets } from '../config/settings/secrets.ts';
 import { postgresqlOf, withShared } from '../config/sources/with-shared.ts';
 import { type ValidateArguments, validateConfig } from '../config/validate-config.ts';
 import { yamlBlock } from '../config/yaml/yaml-text.ts';
-import { withoutSecrets } from '../core/settings/hidden-secrets.ts';
 import { ServedAddress } from '../postgres/control/served-address.ts';
 import type { Arguments } from './arguments.ts';
 import { accountFor } from './run-as.ts';
@@ -23,7 +23,7 @@ export async function validate(wanted: Extract<Arguments, { kind: 'validate' }>)
   const { findings, document } = await validated(wanted);
   for (const found of findings) process.stderr.write(`${found.severity}: ${formatFinding(found)}\n`);
   if (findings.some(({ severity }) => severity === 'error')) return 1;
-  if (wanted.prints) process.stdout.write(yamlBlock(withoutSecrets(document.map)));
+  if (wanted.prints) process.stdout.write(yamlBlock(withoutMemberSecrets(document.map)));
   return 0;
 }
 

@@ -1,11 +1,11 @@
 // Every value that is in effect on a member, and its source.
 import { decodeDynamicConfig, type DynamicConfig } from '../core/settings/dynamic-config.ts';
-import { withoutSecrets } from '../core/settings/hidden-secrets.ts';
 import { isRecord } from '../core/model/json-record.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
 import type { SettingsRole } from '../core/settings/role-settings.ts';
 import { serverParameters } from '../core/settings/server-parameters.ts';
 import type { EffectiveValue } from '../ports/config-api.ts';
+import { withoutMemberSecrets } from './settings/secrets.ts';
 import { type ConfigDocument, locate } from './sources/config-document.ts';
 import { LOCAL_DEFAULTS, SHARED_DEFAULTS } from './settings/catalog.ts';
 import { locationToText, type Path } from './finding.ts';
@@ -54,7 +54,7 @@ export function effectiveValues(
   ].filter(({ key }) => !MERGED.test(key));
   const last = new Map([...rows, ...serverValues(inEffect, role, majorVersion)].map((row) => [row.key, row]));
   return [...last.values()]
-    .map((row) => ({ ...row, value: withoutSecrets({ [row.key]: row.value })[row.key] }))
+    .map((row) => ({ ...row, value: withoutMemberSecrets({ [row.key]: row.value })[row.key] }))
     .toSorted((a, b) => (a.key < b.key ? -1 : 1));
 }
 

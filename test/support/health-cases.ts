@@ -404,5 +404,6 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   hba_world_open: hba({ address: 'all' }),
   hba_without_tls: hba({ type: 'host' }),
   peers_unverified: inspection({ api: { ...API, verifies_peers: false } }),
+  lookup_exposed: inspection({ unsafe_lookups: { databases: ['shop'], is_complete: true } }),
   firewall_missing: inspection({ is_firewall_missing: true }),
 };

@@ -30,14 +30,14 @@ const CHANNELS_MAX = 16;
 const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 
 /** The path or the query of a hook's URL is often its only credential. */
-export const secretUrl = kind({ types: ['text'] }, (value) => {
+export const secretUrl = kind({ types: ['text'], isSecret: true }, (value) => {
   const url = parseText(parseAnyText(value).trim());
   if (!/^https?:\/\//i.test(url) || !URL.canParse(url))
     throw new InvalidValue('must be a URL that starts with http:// or https://');
   return new Redacted(url);
 });
 
-const headers = kind({ types: ['map'] }, (value) => {
+const headers = kind({ types: ['map'], isSecret: true }, (value) => {
   const entries = Object.entries(parseMap(value)).map(([name, content]) => {
     if (!HEADER_NAME.test(name)) throw new InvalidValue('must have valid HTTP header names as keys');
     if (typeof content !== 'string' || !/^[ -~]*$/.test(content))
@@ -47,7 +47,7 @@ const headers = kind({ types: ['map'] }, (value) => {
   return new Redacted<Readonly<Record<string, string>>>(Object.fromEntries(entries));
 });
 
-const botToken = kind({ types: ['text'] }, (value) => {
+const botToken = kind({ types: ['text'], isSecret: true }, (value) => {
   const token = parseAnyText(value).trim();
   if (!/^[\w:-]+$/.test(token)) throw new InvalidValue('must be a bot token, such as 123456:ABC-def');
   return new Redacted(token);
@@ -182,7 +182,7 @@ function decodeChannel(
   return { ...common, name, type, target } as ChannelSettings;
 }
 
-export const channelList = kind({ types: ['list'] }, (value, place): readonly ChannelSettings[] => {
+export const channelList = kind({ types: ['list'], isSecret: true }, (value, place): readonly ChannelSettings[] => {
   if (!Array.isArray(value) || !value.every(isRecord)) throw new InvalidValue('must be a list of maps');
   if (value.length > CHANNELS_MAX) throw new InvalidValue(`must have at most ${CHANNELS_MAX} channels`);
   const channels: ChannelSettings[] = [];

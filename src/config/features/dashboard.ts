@@ -22,7 +22,7 @@ export function parseUserName(value: unknown): string {
 
 const userName = kind({ types: ['text'] }, parseUserName);
 
-const passwordHash = kind({ types: ['text'] }, (value) => {
+const passwordHash = kind({ types: ['text'], isSecret: true }, (value) => {
   const hash = typeof value === 'string' ? passwordHashFrom(value.trim()) : undefined;
   if (hash === undefined)
     throw new InvalidValue('must be a hash that "kornakctl hash-password" printed, not the password');

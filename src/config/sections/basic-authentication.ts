@@ -9,7 +9,10 @@ export interface BasicAuthentication {
 
 /** As in Patroni, either part may be empty. Both are sent in base64, so any character is safe. */
 const name = kind({ types: ['text'] }, parseCredential);
-const password = kind({ types: ['text'] }, (value, place) => new Redacted(parseCredential(value, place)));
+const password = kind(
+  { types: ['text'], isSecret: true },
+  (value, place) => new Redacted(parseCredential(value, place)),
+);
 
 /** The two ways to give credentials in `restapi` and `ctl`. `env` is the first part of the variables' names. */
 export function basicAuthentication(env: string, description: string) {
@@ -21,7 +24,7 @@ export function basicAuthentication(env: string, description: string) {
   return {
     authentication: section(settings, { ignored, finish: (values) => values })({ key: 'authentication', description }),
     auth: kind(
-      { types: ['text'] },
+      { types: ['text'], isSecret: true },
       parsePair,
     )({
       key: 'auth',

@@ -22,6 +22,8 @@ export interface LocalInfo extends SettingInfo {
   readonly fromEtcd?: 'never' | 'unprivileged';
   /** For keys of `postgresql`: a change is tested against PostgreSQL before it is applied. */
   readonly isTried?: true;
+  /** The value, and everything below it, is masked wherever the settings are shown. */
+  readonly isSecret?: true;
   /** Names a file that holds the value of the key without `_file`. See ../sources/secret-files.ts. */
   readonly isSecretFile?: true;
   readonly settings?: Readonly<Record<string, LocalInfo>>;
@@ -59,7 +61,10 @@ export class InvalidValue extends Error {}
 type Parser<Value> = (value: unknown, place: Place, info: LocalInfo) => Value;
 
 /** Defines a value type. `parse` gets the written value or the default, and is not called if there is neither. */
-export function kind<Value>(shape: Pick<LocalInfo, 'types' | 'unit' | 'choices'>, parse: Parser<Value>): Kind<Value> {
+export function kind<Value>(
+  shape: Pick<LocalInfo, 'types' | 'unit' | 'choices' | 'isSecret'>,
+  parse: Parser<Value>,
+): Kind<Value> {
   const declare = (declared: Declared): LocalSetting<Value | undefined> => {
     const info = { ...shape, ...declared };
     const parseOrSkip = (value: unknown, place: Place): Value | undefined => {

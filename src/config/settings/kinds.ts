@@ -45,11 +45,14 @@ export const text = kind({ types: ['text'] }, parseText);
 /** Text in which whitespace at the ends has no meaning. */
 export const trimmedText = kind({ types: ['text'] }, (value) => parseText(parseAnyText(value).trim()));
 
-export const secret = kind({ types: ['text'] }, (value, place) => new Redacted(parseCredential(value, place)));
+export const secret = kind(
+  { types: ['text'], isSecret: true },
+  (value, place) => new Redacted(parseCredential(value, place)),
+);
 
 /** A secret that goes into the pgpass file or a connection string. */
 export const oneLineSecret = kind(
-  { types: ['text'] },
+  { types: ['text'], isSecret: true },
   (value, place) => new Redacted(singleLine(parseCredential(value, place))),
 );
 

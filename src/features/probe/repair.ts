@@ -13,6 +13,7 @@ import { passwordClause } from '../admin/roles/steps.ts';
 import type { LocalMember } from '../feature.ts';
 import { AUTH_FUNCTION_SQL, AUTH_USER, DATABASES_SQL, HAS_HIDDEN_LOOKUP } from '../routing/pgbouncer/auth-sql.ts';
 import { passwordInAuthFile } from '../routing/pgbouncer/config.ts';
+import { unsafeLookups } from '../routing/pgbouncer/unsafe-lookups.ts';
 import { IS_COMPLETE_SQL, PASSWORD_SQL, SCHEMA_SQL } from './schema.ts';
 
 type Server = Pick<LocalMember, 'sql'>;
@@ -49,21 +50,23 @@ export function repairProbe(server: Server): Promise<readonly string[]> {
   });
 }
 
-/** Does nothing unless this member has PgBouncer's password. Returns what it changed. Throws Refusal. */
+/** Without PgBouncer's password, it only replaces unsafe lookup functions. Returns what it changed. Throws Refusal. */
 export function repairPooler(
   member: Pick<LocalMember, 'sql' | 'configPaths'>,
   authFile: string | undefined,
 ): Promise<readonly string[]> {
   return repairing(AUTH_USER, async () => {
+    const secured = await secureLookups(member);
     const [beside] = member.configPaths.map((path) => join(dirname(path), 'secrets/pgbouncer-users.txt'));
     const file = authFile ?? beside;
     const password = file && passwordInAuthFile((await readIfPresent(file)) ?? '');
-    if (password === undefined && authFile === undefined) return [];
+    if (password === undefined && authFile === undefined) return secured;
     if (password === undefined || /^(SCRAM-SHA-256\$|md5[0-9a-f]{32}$)/.test(password))
       throw new Error(`${file} does not have its password in clear text`);
     const databases = await member.sql({ timeoutMs: SQL_MS }, (query) => query(DATABASES_SQL));
     const names = databases.map(({ datname }) => String(datname));
     return [
+      ...secured,
       ...(await createRole(member, AUTH_USER)),
       ...(await allowLogin(member, AUTH_USER, password)),
       ...(await createLookups(member, names)),
@@ -112,6 +115,15 @@ async function createLookups(server: Server, databases: readonly string[]): Prom
     if ((await firstRow(server, HAS_LOOKUP_SQL, database))?.['works'] === true) continue;
     await change(server, AUTH_FUNCTION_SQL, database);
     changes.push(`let PgBouncer look up passwords in database ${database}`);
+  }
+  return changes;
+}
+
+async function secureLookups(server: Server): Promise<readonly string[]> {
+  const changes: string[] = [];
+  for await (const database of unsafeLookups(server, { timeoutMs: SQL_MS })) {
+    await change(server, AUTH_FUNCTION_SQL, database);
+    changes.push(`restricted the lookup of passwords in database ${database} to PgBouncer`);
   }
   return changes;
 }

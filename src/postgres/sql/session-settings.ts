@@ -1,10 +1,23 @@
 // The settings that the agent's sessions rely on. They override the defaults of the server, the database and the role, which
 // operators choose for their applications.
 
-const EVERY_VERSION = {
+/** The owner of a database can set these for every session in it, including the superuser's. */
+const AS_SUPERUSER = {
   role: 'none',
-  search_path: 'pg_catalog',
   default_transaction_read_only: 'off',
+  standard_conforming_strings: 'on',
+  // One that is missing refuses the login.
+  local_preload_libraries: '',
+};
+
+/** In the form of `PGOPTIONS`, for programs that choose their own search path and timeouts. */
+export const SUPERUSER_OPTIONS = Object.entries(AS_SUPERUSER)
+  .map(([name, value]) => `-c ${name}=${value}`)
+  .join(' ');
+
+const EVERY_VERSION = {
+  ...AS_SUPERUSER,
+  search_path: 'pg_catalog',
   // A standby cannot run serializable transactions.
   default_transaction_isolation: 'read committed',
   lock_timeout: '0',

@@ -157,7 +157,7 @@ function startMigration(runner: StepRunner): Promise<string> {
 
 /** The primary must not have moved since the plan was made. */
 async function pauseCluster(runner: StepRunner, configPath: string, patch: JsonRecord): Promise<void> {
-  const edit = `kornakctl -c ${shellQuote(configPath)} --strict-exit edit-config --apply - --force --quiet`;
+  const edit = `runuser -u postgres -- kornakctl -c ${shellQuote(configPath)} --strict-exit edit-config --apply - --force --quiet`;
   await runner.change(`${printText(yamlBlock({ ...patch, pause: true }))} | ${edit}`, SLOTS_MS);
   await waitPaused(runner);
   const { stdout } = await runner.try(withSql(runner, `echo 'SELECT pg_is_in_recovery()' | sql`));

@@ -73,6 +73,11 @@ export function layoutProblems(host: Host, server: Server): readonly Problem[] {
       'move these out of the data directory, or give them to postgres',
     ],
     [
+      server.unwritable.length > 0,
+      `postgres cannot write to ${server.unwritable.join(', ')}, where its configuration files must be replaced`,
+      'give that directory to postgres, or move the files',
+    ],
+    [
       lost.length > 0,
       `the slots ${lost.join(', ')} have lost their WAL`,
       'drop them, and resynchronize their consumers',

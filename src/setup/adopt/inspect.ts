@@ -95,6 +95,8 @@ export interface Server extends Postmaster, z.infer<typeof DATABASE> {
   readonly files: readonly string[];
   /** A few of the files that a clone would copy, and that postgres cannot read. */
   readonly unreadable: readonly string[];
+  /** Directories of configuration files in which postgres cannot replace a file. */
+  readonly unwritable: readonly string[];
   /** Where pg_wal leads. Empty unless it is a link. */
   readonly walLink: string;
   readonly agent: OldAgent | undefined;
@@ -125,7 +127,7 @@ const POSTMASTERS = String.raw`for process in $(grep -lxE 'postgres|postmaster' 
   unit=$(sed -n 's|^[01]:.*/\([^/]*\.service\)$|\1|p' /proc/$process/cgroup | head -n 1)
   main=$([ -z "$unit" ] || systemctl show --property=MainPID --value "$unit" | grep -x $process)
   debian=$(pg_lsclusters -h | while read -r version name _ _ _ data _; do [ ! "$data" -ef "$dir" ] || echo "$version/$name"; done)
-  echo "$(sed -n 4p $file)|$(cat "$dir/PG_VERSION")|$(stat -Lc %U "$dir")|$unit|$main|$debian|$dir"
+  echo "$(sed -n 4p $file)|$(head -c 2 "$dir/PG_VERSION")|$(stat -Lc %U "$dir")|$unit|$main|$debian|$dir"
 done`;
 
 const AGENTS = String.raw`for unit in $(systemctl list-units --type=service --state=running --plain --no-legend | cut -d' ' -f1); do
@@ -188,7 +190,7 @@ export function sqlFunction({ dataDir, version }: Pick<Postmaster, 'dataDir' | '
     export PGPASSWORD=${shellQuote(password)} PGDATABASE="\${1:-postgres}" PGCLIENTENCODING=UTF8 PGCONNECT_TIMEOUT=10
     export PGOPTIONS='${SESSION_OPTIONS}'
     runuser -u postgres -- ${binDir(version)}/psql -XAtqw -v ON_ERROR_STOP=1 -U ${SYSTEM_ROLES.superuser} \\
-      -h "$(realpath "$(sed -n 5p postmaster.pid)")" -p "$(sed -n 4p postmaster.pid)"
+      -h "$(realpath "$(runuser -u postgres -- sed -n 5p postmaster.pid)")" -p "$(runuser -u postgres -- sed -n 4p postmaster.pid)"
   )`;
 }
 
@@ -202,8 +204,12 @@ export async function readSections(
   return parseSections(result.stdout);
 }
 
+/** For a file that the old agent's configuration names. Throws Refusal unless postgres can read it. */
 export async function readRemoteFile(place: Place, path: string): Promise<string> {
-  return decoded((await readSections(place, { file: `base64 < ${shellQuote(path)}` }))('file'));
+  const text = await filesOn(place).read(path);
+  if (text !== undefined) return text;
+  const [reason, remedy] = [`postgres cannot read ${path}`, 'make that file readable for postgres'];
+  throw new Refusal(ADOPT_ERRORS.unsupported({ host: hostLabel(place.host), reason, remedy }));
 }
 
 function decoded(base64: string): string {
@@ -279,7 +285,7 @@ export async function inspectServer(place: Place, postmaster: Postmaster, passwo
     ...new Set(contents.flatMap((each) => each[key])),
   ];
   const rulesOf = async (key: 'hba' | 'ident'): Promise<string> =>
-    (await inlinedRules(decoded(database[key]), database.running[`${key}_file`] ?? '', ruleFilesOn(place))).join('\n');
+    (await inlinedRules(decoded(database[key]), database.running[`${key}_file`] ?? '', filesOn(place))).join('\n');
   const section = await readSections(
     place,
     diskSections({ ...postmaster, ...database }, all('libraries'), all('dictionaries')),
@@ -298,6 +304,7 @@ export async function inspectServer(place: Place, postmaster: Postmaster, passwo
     locales: all('locales'),
     files: linesOf(section('files')),
     unreadable: linesOf(section('unreadable')),
+    unwritable: linesOf(section('unwritable')),
     walLink: section('walLink'),
   };
 }
@@ -333,14 +340,16 @@ function diskSections(
     files: `for file in ${files.join(' ')}; do [ ! -e "$file" ] || echo "$file"; done`,
     unreadable: `runuser -u postgres -- find ${dir}/ ${dir}/pg_tblspc/*/PG_${version}_* -name pg_wal -prune \\
       -o -type f,d ! -readable -exec test -e {} ';' -print | head -n 5`,
+    unwritable: `dirname ${shellCommand(...['config', 'hba', 'ident'].map((name) => running[`${name}_file`] ?? ''))} | sort -u |
+      while read -r path; do [ ! -e "$path" ] || runuser -u postgres -- test -w "$path" || echo "$path"; done`,
     walLink: `readlink ${dir}/pg_wal`,
     // pg_file_settings shows the same error for a setting that needs a restart, and for one that would make the restart fail.
     startError: `ulimit -s hard; output=$(runuser -u postgres -- ${parse} 2>&1) || sed -n '1{s/^.*:  //;p}' <<< "$output"`,
   };
 }
 
-/** postgres can edit the rules, so their files are read with its rights. */
-function ruleFilesOn(place: Place): RuleFiles {
+/** postgres can choose these paths, so they are read with its rights. */
+function filesOn(place: Place): RuleFiles {
   const run = async (program: string, path: string): Promise<string | undefined> => {
     const script = `text=$(runuser -u postgres -- ${program} ${shellQuote(path)} | base64 -w0) && echo ":$text"`;
     const output = (await readSections(place, { output: script }))('output');

@@ -27,9 +27,13 @@ export const DYNAMIC_FILE = 'patroni.dynamic.json';
 const SETTINGS_SQL = String.raw`SELECT format('%s = ''%s''', name, replace(replace(replace(setting, E'\\', E'\\\\'), '''', ''''''), E'\n', E'\\n'))
   FROM pg_file_settings WHERE setting IS NOT NULL ORDER BY seqno`;
 
-/** `put` replaces a file atomically with its input. It keeps a copy of the first version. */
-const FILE_FUNCTIONS = `keep() { [ ! -e "$1" ] || [ -e "$1${KEPT}" ] || { cp -pL --remove-destination "$1" "$1.new"; sync "$1.new"; mv -T "$1.new" "$1${KEPT}"; }; }
-put() { keep "$1"; install -o postgres -g postgres -m "$mode" /dev/stdin "$1.new"; sync "$1.new"; mv -fT "$1.new" "$1"; }`;
+/**
+ * postgres chooses where its files are, and can make any of them a link. So `pg` reads and changes them with its rights, never with
+ * root's. `put` replaces a file atomically with its input, and keeps a copy of the first version.
+ */
+const FILE_FUNCTIONS = `pg() { runuser -u postgres -- "$@"; }
+keep() { [ ! -e "$1" ] || [ -e "$1${KEPT}" ] || pg sh -ec 'cp -pL --remove-destination "$0" "$0.new"; sync "$0.new"; mv -T "$0.new" "$0${KEPT}"' "$1"; }
+put() { keep "$1"; pg sh -ec 'umask 077; rm -f "$0.new"; cat > "$0.new"; chmod "$1" "$0.new"; sync "$0.new"; mv -fT "$0.new" "$0"' "$1" "$mode"; }`;
 
 function orFail(test: string, message: string): string {
   return `${test} || { echo ${shellQuote(message)} >&2; exit 1; }`;
@@ -50,7 +54,7 @@ export function detached(script: string): string {
 /** Debian's tools know a cluster by its postgresql.conf. Without it, neither pg_dropcluster nor a purge can delete the data. */
 function unregisterScript(cluster: string): string {
   const file = shellQuote(`/etc/postgresql/${cluster}/postgresql.conf`);
-  return `${FILE_FUNCTIONS}\nkeep ${file}; rm -f ${file}\n${SERVICES.rereadUnits}`;
+  return `${FILE_FUNCTIONS}\nkeep ${file}; pg rm -f ${file}\n${SERVICES.rereadUnits}`;
 }
 
 /** On a new node, the package's empty cluster is where the clone must go. */
@@ -60,7 +64,7 @@ export function moveStockScript({ dataDir, version }: Target): string {
     orFail(`[ ! -e ${PATHS.adoption} ] && [ ! -e ${dataDir}/${DYNAMIC_FILE} ]`, "it holds a member's data"),
     disableStockScript(stockClusterUnit(version)),
     unregisterScript(`${version}/main`),
-    `mv -T ${dataDir} ${dataDir}${KEPT}`,
+    `pg mv -T ${dataDir} ${dataDir}${KEPT}`,
   ].join('\n');
 }
 
@@ -126,14 +130,14 @@ function convertScript({ files }: OldNode, { dataDir, stateDir, port, systemId }
   const link = (path: string, name: string): string =>
     `old=${shellQuote(path)}; new=${dataDir}/${name}; keep "$old"
     if [ -e "$old" ] && [ ! "$(realpath "$(dirname "$old")")/$(basename "$old")" = "$(realpath ${dataDir})/${name}" ]; then
-      put "$new" < "$old"; ln -sfT "$new" "$old.new"; mv -fT "$old.new" "$old"
+      pg test -r "$old"; pg cat "$old" | put "$new"; pg ln -sfT "$new" "$old.new"; pg mv -fT "$old.new" "$old"
     fi`;
   const forward = `data_directory = '${dataDir}'\nport = ${port}\ninclude '${conf}'\n`;
   return `${orFail(`[ ${systemIdIn(dataDir)} = ${systemId} ]`, `${dataDir} has another system identifier`)}
     settings=$(${printText(SETTINGS_SQL)} | sql)
     # The first lines tell the new agent who has managed the server.
-    head=$(sed -n '1,2{/^#/p}' ${old})
-    recovery=$(sed -n '/^${RECOVERY_MARK}$/,$p' ${old})
+    head=$(pg sed -n '1,2{/^#/p}' ${old})
+    recovery=$(pg sed -n '/^${RECOVERY_MARK}$/,$p' ${old})
     printf '%s\\n' "$head" '${INTERIM_MARK}' "$settings" "$recovery" | put ${conf}
     [ ${old} -ef ${conf} ] || { echo "$head"; ${printText(forward)}; } | mode=644 put ${old}
     echo '# The settings are in the cluster file.' | put ${dataDir}/postgresql.base.conf
@@ -141,7 +145,7 @@ function convertScript({ files }: OldNode, { dataDir, stateDir, port, systemId }
     ${link(files.hba, 'pg_hba.conf')}
     ${link(files.ident, 'pg_ident.conf')}
     # The new agent would start with the settings that an earlier Kornak agent has tested, and those need the old files.
-    rm -f ${shellQuote(stateDir)}/settings.json ~postgres/.local/state/kornak/${sha256(dataDir).slice(0, 12)}/settings.json
+    pg rm -f ${shellQuote(stateDir)}/settings.json ~postgres/.local/state/kornak/${sha256(dataDir).slice(0, 12)}/settings.json
     sync ${dataDir} "$(dirname ${old})"
     install -D -m 644 /dev/null ${handedOverMark(systemId)}; sync ${handedOverMark(systemId)}`;
 }
@@ -168,6 +172,7 @@ export function isInterim({ dataDir }: Target): string {
 /** The old units have ended with their main processes, so none is stopped. Needs `sql`. */
 export function retireScript({ files, units, debianCluster }: OldNode, { dataDir }: Target): string {
   return [
+    FILE_FUNCTIONS,
     orFail(
       `[ "$(echo 'SHOW config_file' | sql)" -ef ${dataDir}/postgresql.conf ]`,
       'PostgreSQL still reads its old files',
@@ -175,7 +180,7 @@ export function retireScript({ files, units, debianCluster }: OldNode, { dataDir
     ...units.map((unit) => orFail(`[ "$(${SERVICES.mainPid(unit)})" = 0 ]`, `${unit} is still running`)),
     ...(debianCluster === '' ? [] : [unregisterScript(debianCluster)]),
     `for file in ${shellCommand(...Object.values(files))}; do
-      [ "$(dirname "$file")" -ef ${dataDir} ] || [ ! -e "$file${KEPT}" ] || rm -f "$file"
+      [ "$(dirname "$file")" -ef ${dataDir} ] || [ ! -e "$file${KEPT}" ] || pg rm -f "$file"
     done`,
   ].join('\n');
 }

@@ -48,7 +48,7 @@ export function factsScript(spec: ClusterSpec): string {
     services: SERVICES.states([...Object.values(UNITS), ...Object.values(STOCK_UNITS)]),
     stock: STOCK_SCRIPT,
     files: `find ${CONFIG_DIR} ${UNIT_DIR}/kornak-*.service ${UNIT_DIR}/*.service.d/kornak-*.conf -type f -size -512k -printf '%u %m %p\\n' 2>/dev/null |
-      while read -r owner mode path; do echo "$owner $mode :$(base64 -w0 < "$path") $path"; done`,
+      while read -r owner mode path; do echo "$owner $mode :$(dd status=none iflag=nofollow if="$path" | base64 -w0) $path"; done`,
     pending: `ls ${PATHS.pending} 2>/dev/null`,
     firewallDrift: `[ ! -e ${PATHS.firewall} ] ||
       [ "$(nft list table inet kornak | grep -c dport)" = "$(grep -c dport ${PATHS.firewall})" ] || echo yes`,

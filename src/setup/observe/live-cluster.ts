@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { KEPT_TAG } from '../../core/model/restore.ts';
 import { AUTH_USER, HAS_HIDDEN_LOOKUP } from '../../features/routing/pgbouncer/auth-sql.ts';
+import { SUPERUSER_OPTIONS } from '../../postgres/sql/session-settings.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { type Host, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { binDir, passwordPath, PATHS } from '../render/layout.ts';
@@ -47,9 +48,7 @@ const CATALOG_SQL = `SELECT json_build_object(
 
 /** Statements may contain password verifiers. */
 const NO_STATEMENT_LOG = '-c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1';
-/** ALTER DATABASE and ALTER ROLE may have set these. */
-const AS_SUPERUSER = '-c default_transaction_read_only=off -c role=none';
-export const SESSION_OPTIONS = `-c statement_timeout=30s -c client_min_messages=warning -c search_path=pg_catalog ${AS_SUPERUSER} ${NO_STATEMENT_LOG}`;
+export const SESSION_OPTIONS = `-c statement_timeout=30s -c client_min_messages=warning -c search_path=pg_catalog ${SUPERUSER_OPTIONS} ${NO_STATEMENT_LOG}`;
 
 export function kornakctl(...args: readonly string[]): string {
   return shellCommand('kornakctl', '-c', PATHS.member, '--strict-exit', ...args);

@@ -21,7 +21,7 @@ postgres_use() {
     echo "it has databases or tables"; return
   fi
   "/usr/lib/postgresql/$1/bin/pg_isready" -q -h /run/postgresql -p "$port" && [ -e "$data/postmaster.pid" ] || return 0
-  [ "$(runuser -u postgres -- psql -XAt -h /run/postgresql -p "$port" -w -c "
+  [ "$(PGOPTIONS='-c role=none -c search_path=pg_catalog' runuser -u postgres -- psql -XAt -h /run/postgresql -p "$port" -w -c "
     SELECT EXISTS (SELECT FROM pg_roles WHERE oid >= 16384) OR EXISTS (SELECT FROM pg_replication_slots) OR EXISTS
       (SELECT FROM pg_stat_activity WHERE client_port IS NOT NULL AND pid <> pg_backend_pid())" 2>&1)" = f ] ||
     echo "it has roles or clients"
@@ -107,7 +107,7 @@ export function disableStockScript(unit: string): string {
     ...(version === undefined ? [] : [`[ -e ${startFile} ] || exit 0`]),
     `use=$(stock_use ${shellQuote(unit)})`,
     `if [ -n "$use" ]; then echo "it is in use: $use" >&2; exit 1; fi`,
-    version === undefined ? SERVICES.disable(unit) : `sed -i 's/^auto$/manual/' ${startFile}`,
+    version === undefined ? SERVICES.disable(unit) : `runuser -u postgres -- sed -i 's/^auto$/manual/' ${startFile}`,
     SERVICES.stop(unit),
     // It may have been started without systemd.
     ...(version === undefined

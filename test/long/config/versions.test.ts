@@ -13,7 +13,7 @@ const PARAMETERS = {
   archive_timeout: -5,
 };
 
-test.for([12, 13, 14, 16, 17, 18])(
+test.for([12, 13, 14, 16, 17, 18, 19])(
   'PostgreSQL %d is configured, streams, hands over, fails over and stops',
   async (version, { skip, onTestFinished }) => {
     const binDir = binDirOf(version);

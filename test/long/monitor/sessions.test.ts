@@ -62,7 +62,7 @@ function refusal(name: keyof typeof MONITOR_ERRORS): object {
 
 const EARLIER = '2020-01-01T00:00:00.000000Z';
 
-describe.for([13, 14, 15, 16, 17, 18].filter((version) => binDirOf(version) !== undefined))(
+describe.for([13, 14, 15, 16, 17, 18, 19].filter((version) => binDirOf(version) !== undefined))(
   'PostgreSQL %i',
   (version) => {
     it('finds and ends a blocker while even the reserved connections are taken', async () => {

@@ -36,7 +36,7 @@ function localMember({ options }: PostgresMember): LocalMember {
   return { sql, config: () => ({ name: options.memberName }) as LocalConfig } as LocalMember;
 }
 
-const installed = [13, 14, 15, 16, 17, 18].filter((version) => binDirOf(version) !== undefined);
+const installed = [13, 14, 15, 16, 17, 18, 19].filter((version) => binDirOf(version) !== undefined);
 
 describe.for(installed)('statistics on PostgreSQL %i', (version) => {
   const binDir = binDirOf(version) ?? '';

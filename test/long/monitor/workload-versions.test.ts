@@ -18,7 +18,7 @@ const settings = {
   ...SETTINGS,
   parameters: { ...SETTINGS.parameters, max_prepared_transactions: '2', autovacuum: 'off' },
 };
-const installed = [13, 14, 15, 16, 17, 18].filter((version) => binDirOf(version) !== undefined);
+const installed = [13, 14, 15, 16, 17, 18, 19].filter((version) => binDirOf(version) !== undefined);
 
 describe.for(installed)('facts on PostgreSQL %i', (version) => {
   let bench: PostgresBench;

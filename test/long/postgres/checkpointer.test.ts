@@ -5,7 +5,7 @@ import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/post
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { eventually } from '../../support/real-clock.ts';
 
-const installed = [13, 14, 15, 16, 17, 18].flatMap((version) => {
+const installed = [13, 14, 15, 16, 17, 18, 19].flatMap((version) => {
   const binDir = binDirOf(version);
   return binDir === undefined ? [] : [{ version, binDir }];
 });

@@ -17,7 +17,7 @@ max_prepared_transactions = 3
 max_locks_per_transaction = 70
 `;
 
-test.for([12, 13, 14, 15, 16, 17, 18])('pg_control of PostgreSQL %d', (version, { skip, onTestFinished }) => {
+test.for([12, 13, 14, 15, 16, 17, 18, 19])('pg_control of PostgreSQL %d', (version, { skip, onTestFinished }) => {
   const binDir = binDirOf(version);
   skip(binDir === undefined, 'it is not installed');
   const dir = mkdtempSync(join(tmpdir(), 'kornak-control-'));

@@ -151,6 +151,19 @@ describe('users’ programs', () => {
     await member.done(STOP);
   });
 
+  test.each([
+    ['version', 'echo 11 > "$1/PG_VERSION"', {}, 'PostgreSQL 11'],
+    ['cluster', ':', { systemId: '7000000000000000001' }, 'not 7000000000000000001'],
+  ])('a method fails if it restores another %s', async (name, change, demand, detail) => {
+    const member = await bench.member(name, {
+      replicaMethods: [method(`cp -aT ${cold} "$1"; touch "$1/stale"; ${change}`, name), 'basebackup'],
+    });
+    const { code, message } = await member.problem({ ...clone(), ...demand, from: undefined });
+    expect([code, message]).toEqual([POSTGRES_ERRORS.methodLeftOtherData.code, expect.stringContaining(detail)]);
+    await member.done({ ...clone(), ...demand });
+    expect(existsSync(join(dataDirOf(name), 'stale'))).toBe(false);
+  });
+
   test('a keep_data method finds the old files, which are set aside only when another method takes over', async () => {
     const delta = { ...method('test -e "$1/old"; test ! -e "$1/fail"', 'delta'), keepsData: true } as const;
     const member = await bench.member('delta', { replicaMethods: [delta, 'basebackup'] });

@@ -15,7 +15,7 @@ function open(server: LoneServer, target: Target) {
   return inspect(host, { target, inspect: true, ...server.source }, () => undefined);
 }
 
-describe.each([13, 14, 15, 16, 17, 18])('PostgreSQL %i', (version) => {
+describe.each([13, 14, 15, 16, 17, 18, 19])('PostgreSQL %i', (version) => {
   const isMissing = binDirOf(version) === undefined;
 
   test.skipIf(isMissing)('a copy reaches its target, also after max_connections was raised', async () => {

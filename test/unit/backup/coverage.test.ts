@@ -10,8 +10,10 @@ import {
   fullBackupsToKeep,
   reasonForBackup,
   retentionArguments,
+  runsKeepingEarlier,
 } from '../../../src/features/backup/operations/choices.ts';
 import { planDrill } from '../../../src/features/backup/operations/drill.ts';
+import type { BackupEntry } from '../../../src/features/repository/status.ts';
 import { aBackup, aCatalog, at, segment, SEGMENT_BYTES, segments } from './a-catalog.ts';
 
 const HISTORY = '00000002.history';
@@ -139,4 +141,21 @@ test('a backup prefers an asynchronous replica that does not lag', () => {
   ];
   expect(bestReplica([sync, lagging, { ...lagging, name: 'c', lagBytes: 1 }])).toBe('c');
   expect([bestReplica([sync, lagging]), bestReplica([lagging])]).toEqual(['a', undefined]);
+});
+
+test.each([
+  ['a count', { full: 2 }, undefined, ['day 1'], 5],
+  ['an age', { full: 1, days: 5 }, undefined, ['day 1'], 5],
+  ['an age that no backup has', { full: 1, days: 30 }, undefined, [], 6],
+  ['a label', { full: 1 }, 'day 2', ['day 2'], 5],
+])('until an upgrade is finished, %s expires only backups of the new version', (_, retention, label, expired, left) => {
+  const backups = [1, 2, 3, 9].map((day) => ({
+    label: `day ${day}`,
+    type: 'full',
+    state: day === 3 ? 'damaged' : 'ok',
+    finished_at: `2026-01-0${day}`,
+  })) as BackupEntry[];
+  const runs = runsKeepingEarlier(backups, label, retention, { earlierFulls: 2, nowMs: Date.parse('2026-01-10') });
+  expect(runs.flatMap(({ set }) => set ?? [])).toEqual(expired);
+  expect(runs.at(-1)?.args).toContain(`--repo1-retention-archive=${left}`);
 });

@@ -50,6 +50,7 @@ const SERVER: Server = {
   hasUnloggedTables: false,
   files: [],
   unreadable: [],
+  unwritable: [],
   walLink: '',
   standbys: [],
   locales: ['C.UTF-8'],

@@ -9,7 +9,9 @@ import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { realPath } from '../../../postgres/control/find-postmaster.ts';
+import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
+import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { type SqlPlace, withConnection } from '../../../postgres/sql/sql-connection.ts';
 import { type Deadline, isOver, remainingMs } from '../../../system/deadline.ts';
 import { lastLines } from '../../../system/run-program.ts';
@@ -167,7 +169,7 @@ async function runAmcheck({ setup, task, deadline }: Operation, program: string,
       PGPORT: String(port),
       PGUSER: login.username,
       PGDATABASE: undefined,
-      PGOPTIONS: '-c statement_timeout=0 -c default_transaction_read_only=off -c session_replication_role=replica',
+      PGOPTIONS: `${sessionOptions(0, await directoryVersion(setup.member.dataDir))} -c session_replication_role=replica`,
     },
     runAs: setup.member.runAs,
     deadline,

@@ -81,6 +81,22 @@ export const SECURITY_CONDITIONS = {
       return [{ summary, evidence, commands: [ctl('reload', snapshot.cluster)], ...bySetup(snapshot, RESTORE_FILES) }];
     }),
   },
+  lookup_exposed: {
+    title: 'password lookup exposed',
+    severity: 'critical',
+    about: 'member',
+    quiet: 'advice',
+    hint: 'replace the function. Then change the passwords, unless you trust every role in those databases',
+    detect: eachMember(({ inspection }) => {
+      const { databases = [], is_complete: isComplete } = inspection?.unsafe_lookups ?? {};
+      if (databases.length === 0) return [];
+      const summary = 'other roles can use or replace the function with which PgBouncer reads password verifiers';
+      const evidence = [
+        `in ${databases.join(', ')}${isComplete === true ? '' : '; not all databases could be checked'}`,
+      ];
+      return [{ summary, evidence, commands: [ctl('probe', '--repair')] }];
+    }),
+  },
   firewall_missing: {
     title: 'firewall not loaded',
     severity: 'warning',

@@ -95,6 +95,8 @@ const INSPECTION = z.object({
   api_urls: z.record(z.string(), z.string()).optional(),
   /** `kornakctl setup` wrote firewall rules for this host, but the kernel does not have them. */
   is_firewall_missing: z.boolean().optional(),
+  /** On the primary: the databases in which other roles can use or replace PgBouncer's lookup function. */
+  unsafe_lookups: z.object({ databases: z.array(z.string()), is_complete: z.boolean() }).optional(),
   virtual_ip: VIRTUAL_IP_FACTS.optional(),
   /** The directory that `restore --inspect` created, if it exists. */
   inspection_copy: z.string().nullable(),

@@ -26,6 +26,7 @@ import { inspectVirtualIp } from '../../health/facts/virtual-ip.ts';
 import { thresholdsIn } from '../../health/thresholds.ts';
 import { jsonRows, selectRow } from '../../query.ts';
 import { INSPECT_LABEL, parked } from '../../copies/places.ts';
+import { unsafeLookups } from '../../routing/pgbouncer/unsafe-lookups.ts';
 import { ownUnit } from '../logs/journal.ts';
 import { hasSetupEtcd, otherServices, servicePlaces } from './other-services.ts';
 import { olderRegistrations } from '../../../postgres/conf/debian-clusters.ts';
@@ -43,6 +44,7 @@ const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
 
 export async function inspectMember(context: Context, member: LocalMember): Promise<Inspection> {
   const config = member.config();
+  const lookups = inspectLookups(member);
   const places = servicePlaces(process.env, ownUnit());
   const [facts, hba, services, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, older, roster] =
     await Promise.all([
@@ -81,10 +83,23 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
     roster,
     api_urls: member.status()?.apiUrls,
     is_firewall_missing: lacksFirewall === true,
+    unsafe_lookups: await lookups,
     virtual_ip: virtualIp,
     inspection_copy: copy ?? null,
     unmanaged_primaries: primaries,
   };
+}
+
+async function inspectLookups(member: LocalMember): Promise<Inspection['unsafe_lookups']> {
+  if (member.status()?.isPrimary !== true) return undefined;
+  const databases: string[] = [];
+  try {
+    const options = { timeoutMs: SQL_MS, signal: AbortSignal.timeout(SQL_MS) };
+    for await (const database of unsafeLookups(member, options)) databases.push(database);
+    return { databases, is_complete: true };
+  } catch {
+    return { databases, is_complete: false };
+  }
 }
 
 /** The alerts remember a dead member for longer than etcd does. A request would start them if they are not configured. */

@@ -1,6 +1,6 @@
 // `pgbouncer generate --create-auth`. It can be repeated, and keeps the password that the authentication file has.
 import { randomBytes } from 'node:crypto';
-import { appendFile, chown, stat } from 'node:fs/promises';
+import { constants, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Client } from 'pg';
 import { connected } from '../../../ctl/commands/query/sql-client.ts';
@@ -36,7 +36,7 @@ export async function createAuth(
     if (!(client instanceof Client)) throw new Refusal(client);
     const timer = setTimeout(() => void client.end(), DATABASE_WITHIN_MS);
     try {
-      await client.query('SET default_transaction_read_only = off');
+      await client.query('SET default_transaction_read_only = off; SET role = none; SET search_path = pg_catalog');
       return await work(client);
     } catch (error) {
       if (error instanceof KornakError) throw error;
@@ -68,13 +68,21 @@ async function rolePassword(file: string, mayCreate: boolean): Promise<string> {
   if (!mayCreate) throw new Refusal(ROUTING_ERRORS.authPasswordUnknown({ role: AUTH_USER, file }));
   const password = randomBytes(24).toString('base64url');
   const separator = /[^\n]$/.test(text ?? '') ? '\n' : '';
-  await appendFile(file, separator + authFileLine(password), { mode: 0o600 }).catch(refuse);
-  if (text === undefined) await giveToDirectoryOwner(file).catch(refuse);
+  await append(file, separator + authFileLine(password), text === undefined).catch(refuse);
   return password;
 }
 
-/** PgBouncer does not run as root, so it could not read a private file that root has created. */
-async function giveToDirectoryOwner(file: string): Promise<void> {
+/** In another account's directory, root follows no link, and gives a new file to that account so that PgBouncer can read it. */
+async function append(file: string, text: string, isNew: boolean): Promise<void> {
+  const { O_APPEND, O_CREAT, O_EXCL, O_NOFOLLOW, O_WRONLY } = constants;
   const { uid, gid } = await stat(dirname(file));
-  if (process.getuid?.() === 0) await chown(file, uid, gid);
+  const isRoot = process.getuid?.() === 0;
+  const flags = O_WRONLY | O_APPEND | (isNew ? O_CREAT | O_EXCL : 0) | (isRoot && uid !== 0 ? O_NOFOLLOW : 0);
+  const handle = await open(file, flags, 0o600);
+  try {
+    if (isNew && isRoot) await handle.chown(uid, gid);
+    await handle.appendFile(text);
+  } finally {
+    await handle.close();
+  }
 }

@@ -1,0 +1,86 @@
+// What the owner of a database, or the account postgres, can arrange must not affect what Kornak does with higher rights.
+import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { createDump } from '../../../src/features/dump/create.ts';
+import { repairPooler } from '../../../src/features/probe/repair.ts';
+import { unsafeLookups } from '../../../src/features/routing/pgbouncer/unsafe-lookups.ts';
+import { run } from '../../../src/local/process/run.ts';
+import { handOverScript } from '../../../src/setup/adopt/scripts.ts';
+import { LoneServer, TASK, valueAt } from '../../support/lone-server.ts';
+import { scratchDirectory } from '../../support/restores.ts';
+
+/** As Kornak 0.3 created it. */
+const OLD_LOOKUP = `create schema kornak_pgbouncer;
+  create function kornak_pgbouncer.lookup(wanted text) returns table (username text, password text)
+  language sql security definer as 'select rolname::text, rolpassword from pg_authid where rolname = wanted';
+  revoke all on function kornak_pgbouncer.lookup from public;
+  grant usage on schema kornak_pgbouncer to kornak_pgbouncer;
+  grant execute on function kornak_pgbouncer.lookup to kornak_pgbouncer`;
+
+test("a dump is complete whatever defaults a database's owner has set", async () => {
+  const server = await LoneServer.start();
+  await server.sql('create role shop');
+  await server.sql('create database shop owner shop');
+  await server.sql("create table audit as select 'superuser only' as entry", 'shop');
+  await server.sql(
+    'set role shop; alter database shop set role = shop; alter database shop set local_preload_libraries = absent',
+  );
+  const dir = `${scratchDirectory('dumps')}/dumps`;
+  await createDump(server.dumpContext(dir), TASK);
+  const { stdout } = await run(['find', dir, '-name', '*shop*', '-exec', 'pg_restore', '--file=-', '{}', ';']);
+  expect(stdout).toContain('superuser only');
+});
+
+test('lookup functions that other roles can call or replace are found and repaired', async () => {
+  const server = await LoneServer.start();
+  const member = { ...server.restoreHost().member, configPaths: [] };
+  await server.sql('create role app login; create role kornak_pgbouncer login');
+  const defaults = {
+    granted:
+      'alter default privileges grant usage on schemas to app; alter default privileges grant execute on functions to app',
+    owned: 'set role app',
+    sound: '',
+  };
+  for (const [name, statements] of Object.entries(defaults)) {
+    await server.sql(`create database ${name} owner app`);
+    await server.sql(`${statements}; ${OLD_LOOKUP}`, name);
+  }
+  const unsafe = async (): Promise<readonly string[]> => {
+    const found: string[] = [];
+    for await (const database of unsafeLookups(member, { timeoutMs: 10_000 })) found.push(database);
+    return found;
+  };
+  const lookUp = (user: string, database: string) =>
+    valueAt({ ...server.target, user, database }, "select username as value from kornak_pgbouncer.lookup('postgres')");
+  expect(await lookUp('app', 'granted')).toBe('postgres');
+  expect(await unsafe()).toEqual(['granted', 'owned']);
+
+  expect(await repairPooler(member, undefined)).toHaveLength(2);
+  expect(await unsafe()).toEqual([]);
+  for (const database of Object.keys(defaults)) {
+    await expect(lookUp('app', database)).rejects.toMatchObject({ code: '42501' });
+    expect(await lookUp('kornak_pgbouncer', database)).toBe('postgres');
+  }
+});
+
+test.skipIf(process.getuid?.() !== 0)("an adoption does not follow a link to root's files", async () => {
+  const dir = scratchDirectory('data', 'etc');
+  const [dataDir, secret] = [`${dir}/data`, `${dir}/secret`];
+  const files = { config: `${dataDir}/postgresql.conf`, hba: `${dir}/etc/pg_hba.conf`, ident: `${dir}/etc/absent` };
+  writeFileSync(secret, 'only for root', { mode: 0o600 });
+  mkdirSync(`${dataDir}/global`);
+  writeFileSync(`${dataDir}/global/pg_control`, Buffer.from([7, 0, 0, 0, 0, 0, 0, 0]));
+  for (const path of [files.config, `${dataDir}/PG_VERSION`]) writeFileSync(path, '');
+  symlinkSync(secret, files.hba);
+  const target = { dataDir, stateDir: `${dir}/state`, version: 15, port: 5432, systemId: '7' };
+  const script = handOverScript({ name: 'a', units: [], debianCluster: '', files }, target, undefined);
+  // The later steps would change this machine.
+  const fileSteps = `${script.slice(0, script.indexOf('install -D'))}fi`;
+  const convert = () => run(['bash', '-euo', 'pipefail', '-c', `cd /; sql() { cat >/dev/null; }\n${fileSteps}`]);
+  expect((await convert()).code).not.toBe(0);
+  expect(existsSync(`${dataDir}/pg_hba.conf`)).toBe(false);
+
+  chmodSync(secret, 0o644);
+  expect(await convert()).toMatchObject({ code: 0, stderr: '' });
+  expect(readFileSync(`${dataDir}/pg_hba.conf`, 'utf8')).toBe('only for root');
+});
