@@ -89,7 +89,7 @@ against the installed PostgreSQL.
 
 ## Versions of PostgreSQL
 
-12 to 18. All tests run on 15. The others are tried for configuration, start, streaming, a pending restart, switchover, failover and stop
+12 to 19. All tests run on 15. The others are tried for configuration, start, streaming, a pending restart, switchover, failover and stop
 (\`test/long/config/versions.test.ts\`), and for nothing else. Version 12 changes its upstream only by a restart, which a failover
 waits for.
 

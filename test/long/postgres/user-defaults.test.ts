@@ -26,7 +26,7 @@ test("a dump is complete whatever defaults a database's owner has set", async ()
     'set role shop; alter database shop set role = shop; alter database shop set local_preload_libraries = absent',
   );
   const dir = `${scratchDirectory('dumps')}/dumps`;
-  await createDump(server.dumpContext(dir), TASK);
+  await createDump(server.dumpContext(dir), [], TASK);
   const { stdout } = await run(['find', dir, '-name', '*shop*', '-exec', 'pg_restore', '--file=-', '{}', ';']);
   expect(stdout).toContain('superuser only');
 });

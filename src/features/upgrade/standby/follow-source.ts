@@ -5,20 +5,22 @@ import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
 import { withConnection } from '../../../postgres/sql/sql-connection.ts';
-import { deadlineIn } from '../../../system/deadline.ts';
+import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readUpgradeFile, writeUpgradeFile } from '../../../system/upgrade-file.ts';
-import { hostOf, readView } from '../../copies/host.ts';
+import { type Host, hostOf, readView } from '../../copies/host.ts';
 import { refusedSettings } from '../../copies/server-settings.ts';
+import { copyForClone, unregister } from '../data/debian.ts';
 import { findPrograms } from '../data/programs.ts';
-import type { Site } from '../journal.ts';
+import { recordPrograms, type Site } from '../journal.ts';
 import type { SourceStep } from './api.ts';
 
 const ASK_MS = 5_000;
+const FOLLOW_MS = 10_000;
+const POLL_MS = 50;
 
 /** Every step repeats the checks. Returns the source's system identifier. */
 export async function followSource(site: Site, { step, to, bin_dir: binDir }: SourceStep): Promise<string> {
-  const { context, dataDir, member } = site;
   const view = await readView(site);
   const obstacle = whyNotReplaceable(view);
   if (obstacle !== undefined) throw new Refusal(obstacle);
@@ -28,17 +30,33 @@ export async function followSource(site: Site, { step, to, bin_dir: binDir }: So
       `it is a standby cluster, and its source runs PostgreSQL ${source.major}`,
       'upgrade the source first',
     );
-  const binaries = await findPrograms(site, to, binDir);
-  if (step === 'check') {
-    const detail = await refusedSettings({ ...site, binaries });
-    if (detail !== undefined) throw new Refusal(UPGRADE_ERRORS.settings({ member: context.name, version: to, detail }));
-    return source.systemId;
-  }
-  if (step === 'commit') await context.clusterStop({ id: source.systemId }).adoptSource(source);
-  const file = await readUpgradeFile(dataDir);
-  const major = step === 'commit' ? to : (file?.major ?? (await hostOf(context, site.signal)).binaries.majorVersion);
-  await writeUpgradeFile(dataDir, member.runAs, { ...file, major, binDirs: { ...file?.binDirs, [to]: binaries.dir } });
+  const next = { ...site, binaries: await findPrograms(site, to, binDir) };
+  await { check, prepare, commit }[step](next, source);
   return source.systemId;
+}
+
+async function check(next: Host, { major: version }: Source): Promise<void> {
+  const detail = await refusedSettings(next);
+  if (detail !== undefined) throw new Refusal(UPGRADE_ERRORS.settings({ member: next.context.name, version, detail }));
+}
+
+/** The member keeps its version for now. */
+async function prepare({ context, dataDir, member, binaries, signal }: Host): Promise<void> {
+  const file = await readUpgradeFile(dataDir);
+  const major = file?.major ?? (await hostOf(context, signal)).binaries.majorVersion;
+  const binDirs = { ...file?.binDirs, [binaries.majorVersion]: binaries.dir };
+  await writeUpgradeFile(dataDir, member.runAs, { ...file, major, binDirs });
+}
+
+/** A member follows the version in etcd by itself. etcd shows none while the first clone is running or failing. */
+async function commit(next: Host, source: Source): Promise<void> {
+  const { context, dataDir, binaries, signal } = next;
+  const { major } = source;
+  await context.clusterStop({ id: source.systemId }).adoptSource(source);
+  const hasFollowed = async () => (await readUpgradeFile(dataDir))?.major === major || undefined;
+  if (await poll(hasFollowed, POLL_MS, deadlineIn(context.clock, FOLLOW_MS, signal))) return;
+  await recordPrograms(next, { major, bin_dir: binaries.dir }, await copyForClone(next));
+  await unregister(next);
 }
 
 function notReady(reason: string, remedy: string): Refusal {
