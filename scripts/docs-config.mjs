@@ -85,13 +85,13 @@ ${keyTable(dynamic, 'immediately')}
 ${table(['parameter', 'default', 'accepted', 'takes effect'], controlled)}
 
 \`listen_addresses\`, \`port\` and \`cluster_name\` come from \`postgresql.listen\` and \`scope\`. Kornak checks all other parameters
-against the installed PostgreSQL.
+against the installed PostgreSQL. From PostgreSQL 19 on, \`max_locks_per_transaction\` defaults to 128.
 
 ## Versions of PostgreSQL
 
 12 to 19. All tests run on 15. The others are tried for configuration, start, streaming, a pending restart, switchover, failover and stop
 (\`test/long/config/versions.test.ts\`), and for nothing else. Version 12 changes its upstream only by a restart, which a failover
-waits for.
+waits for. With any other version, the agent runs and logs warning \`KN5017\`.
 
 ## Environment variables
 

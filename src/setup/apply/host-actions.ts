@@ -114,12 +114,20 @@ export function accountScript(uid: number, gid: number | undefined): string {
     useradd --system --uid ${uid} --gid postgres --home-dir /var/lib/postgresql --shell /bin/bash --comment PostgreSQL postgres`;
 }
 
+/** A shell test. Through such a link, postgres could have root give it any directory. */
+function hasLinkOfPostgres(...paths: readonly string[]): string {
+  return `grep -q '^ *l postgres ' <<< "$(${shellCommand('namei', '-o', ...paths)} 2>/dev/null)"`;
+}
+
 /** A restore renames the data directory, so postgres gets the parent if that is new. An existing parent keeps its owner. */
 export function dataDirectoryScript(path: string): string {
   const parent = shellQuote(dirname(path));
   const create = 'install -d -o postgres -g postgres';
-  return `[ -e ${parent} ] || ${create} -m 755 ${parent}
-    runuser -u postgres -- test -w ${parent} || ${create} -m 700 ${shellCommand(path, stateDirOf(path))}`;
+  const dirs = [path, stateDirOf(path)];
+  return `if ${hasLinkOfPostgres(...dirs)}; then runuser -u postgres -- mkdir -p ${parent}; else
+      [ -e ${parent} ] || ${create} -m 755 ${parent}
+      runuser -u postgres -- test -w ${parent} -o -O ${parent} || ${create} -m 700 ${shellCommand(...dirs)}
+    fi`;
 }
 
 /**
@@ -128,7 +136,8 @@ export function dataDirectoryScript(path: string): string {
  */
 export function repositoryDirectoryScript(path: string): string {
   const dir = shellQuote(`${path}/.`);
-  return `if [ "$(stat -c %u ${dir} 2>/dev/null)" = 0 ] && ! ls -A ${dir} | grep -qvxF lost+found; then chown postgres ${dir} || :; fi`;
+  return `if ! ${hasLinkOfPostgres(path)} &&
+    [ "$(stat -c %u ${dir} 2>/dev/null)" = 0 ] && ! ls -A ${dir} | grep -qvxF lost+found; then chown postgres ${dir} || :; fi`;
 }
 
 /** Changes nothing unless every file is still as it was when the plan was made. */

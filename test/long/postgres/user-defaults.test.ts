@@ -1,11 +1,13 @@
 // What the owner of a database, or the account postgres, can arrange must not affect what Kornak does with higher rights.
-import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { createDump } from '../../../src/features/dump/create.ts';
 import { repairPooler } from '../../../src/features/probe/repair.ts';
 import { unsafeLookups } from '../../../src/features/routing/pgbouncer/unsafe-lookups.ts';
-import { run } from '../../../src/local/process/run.ts';
+import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
+import { run, runChecked } from '../../../src/local/process/run.ts';
 import { handOverScript } from '../../../src/setup/adopt/scripts.ts';
+import { dataDirectoryScript, repositoryDirectoryScript } from '../../../src/setup/apply/host-actions.ts';
 import { LoneServer, TASK, valueAt } from '../../support/lone-server.ts';
 import { scratchDirectory } from '../../support/restores.ts';
 
@@ -83,4 +85,17 @@ test.skipIf(process.getuid?.() !== 0)("an adoption does not follow a link to roo
   chmodSync(secret, 0o644);
   expect(await convert()).toMatchObject({ code: 0, stderr: '' });
   expect(readFileSync(`${dataDir}/pg_hba.conf`, 'utf8')).toBe('only for root');
+});
+
+test.skipIf(process.getuid?.() !== 0)('setup does not give postgres the target of its link', async () => {
+  const dir = scratchDirectory('home');
+  const [link, target] = [`${dir}/home/data`, `${dir}/of-root`];
+  mkdirSync(target);
+  await runChecked([...AS_POSTGRES, 'sh', '-c', `ln -s ${target} ${link}; chmod 555 ${dir}/home`]);
+  const apply = (script: string) => runChecked(['bash', '-euo', 'pipefail', '-c', script]);
+  await apply(`${dataDirectoryScript(link)}\n${repositoryDirectoryScript(link)}`);
+  expect(statSync(target).uid).toBe(0);
+
+  await apply(`${repositoryDirectoryScript(target)}\n${dataDirectoryScript(`${dir}/new/data`)}`);
+  expect([statSync(target).uid, statSync(`${dir}/new`).uid]).not.toContain(0);
 });
