@@ -144,11 +144,11 @@ test('a backup prefers an asynchronous replica that does not lag', () => {
 });
 
 test.each([
-  ['a count', { full: 2 }, undefined, ['day 1'], 5],
-  ['an age', { full: 1, days: 5 }, undefined, ['day 1'], 5],
-  ['an age that no backup has', { full: 1, days: 30 }, undefined, [], 6],
-  ['a label', { full: 1 }, 'day 2', ['day 2'], 5],
-])('until an upgrade is finished, %s expires only backups of the new version', (_, retention, label, expired, left) => {
+  ['a count', { full: 2 }, undefined, ['day 1']],
+  ['an age', { full: 1, days: 5 }, undefined, ['day 1']],
+  ['an age that no backup has', { full: 1, days: 30 }, undefined, []],
+  ['a label', { full: 1 }, 'day 2', ['day 2']],
+])('until an upgrade is finished, %s expires only backups of the new version', (_, retention, label, expired) => {
   const backups = [1, 2, 3, 9].map((day) => ({
     label: `day ${day}`,
     type: 'full',
@@ -157,5 +157,5 @@ test.each([
   })) as BackupEntry[];
   const runs = runsKeepingEarlier(backups, label, retention, { earlierFulls: 2, nowMs: Date.parse('2026-01-10') });
   expect(runs.flatMap(({ set }) => set ?? [])).toEqual(expired);
-  expect(runs.at(-1)?.args).toContain(`--repo1-retention-archive=${left}`);
+  expect(runs.at(-1)?.args).toContain(`--repo1-retention-archive=${6 - expired.length}`);
 });
