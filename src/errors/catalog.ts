@@ -18,6 +18,7 @@ import { MIGRATE_ERRORS } from './features/migrate.ts';
 import { MONITOR_ERRORS } from './features/monitor.ts';
 import { PROBE_ERRORS } from './features/probe.ts';
 import { RECOVER_ERRORS } from './features/recover.ts';
+import { REBUILD_ERRORS } from './features/rebuild.ts';
 import { RESTORE_ERRORS } from './features/restore.ts';
 import { ROUTING_ERRORS } from './features/routing.ts';
 import { SETUP_ERRORS } from './features/setup.ts';
@@ -43,6 +44,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Adopting a running server', prefix: 'KN24', errors: ADOPT_ERRORS },
   { title: 'Switching between two clusters', prefix: 'KN25', errors: CLUSTER_SWITCH_ERRORS },
   { title: 'Recovering from the loss of etcd', prefix: 'KN26', errors: RECOVER_ERRORS },
+  { title: 'Lost secrets, and rebuilding from backups', prefix: 'KN27', errors: REBUILD_ERRORS },
   { title: 'Configuration', prefix: 'KN3', errors: CONFIG_ERRORS },
   { title: 'REST API', prefix: 'KN4', errors: API_ERRORS },
   { title: 'PostgreSQL and its data directory', prefix: 'KN5', errors: POSTGRES_ERRORS },

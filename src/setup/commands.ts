@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import type { CommandDefinition } from '../ctl/command-definition.ts';
+import { type CommandDefinition, withSession } from '../ctl/command-definition.ts';
 import type { InitOptions } from './adopt/init.ts';
-import type { ApplyOptions } from './plan-and-apply.ts';
 import { addPlanOptions } from '../ctl/plan-options.ts';
 import { addRecover } from './recover/command.ts';
+import type { RebuildOptions } from './rebuild/rebuild.ts';
 import type { ReplaceCaOptions } from './replace-ca.ts';
 import type { UpdateOptions } from './update/update.ts';
 
-type Flags = Omit<ApplyOptions, 'file'>;
+type Flags = Omit<RebuildOptions, 'file'> & { readonly fromBackup?: boolean };
 type Context = Pick<Parameters<CommandDefinition>[1], 'terminal' | 'done'>;
 
 function collect(value: string, others: readonly string[] | undefined): readonly string[] {
@@ -21,14 +21,47 @@ function withPlanOptions(command: Command): Command {
       '--package <deb>',
       'the Kornak package for hosts that lack it (default: kornak_VERSION_ARCH.deb beside the file)',
     )
-    .option('--verbose', 'also show the contents of new files');
+    .option('--from-backup', 'restore the cluster from its repository onto new machines; by default as a rehearsal')
+    .option('--to-time <time>', 'with --from-backup: the time to restore (default: the end of the archive)')
+    .option('--take-over-archive', 'with --from-backup: confirm that the original is lost, and take its place')
+    .option('--verbose', 'also show the contents of new files')
+    .hook('preAction', () => {
+      const { fromBackup, toTime, takeOverArchive, local } = command.opts<Flags>();
+      if (!fromBackup && (toTime ?? takeOverArchive) !== undefined)
+        command.error('error: --to-time and --take-over-archive need --from-backup', { exitCode: 2 });
+      if (fromBackup && local !== undefined)
+        command.error('error: --from-backup cannot be used with --local', { exitCode: 2 });
+    });
+}
+
+async function planOrApply(options: RebuildOptions & Flags, terminal: Context['terminal']): Promise<number> {
+  if (options.fromBackup === true) return (await import('./rebuild/rebuild.ts')).rebuild(options, terminal);
+  const { apply, showPlan } = await import('./plan-and-apply.ts');
+  return (options.isDryRun === true ? showPlan : apply)(options, terminal);
+}
+
+/** `--from-backup` runs these on a node. */
+function addRebuildCalls(setup: Command, ...[program, parts]: Parameters<CommandDefinition>): void {
+  setup.command('rebuild-source', { hidden: true }).action(async () => {
+    const { answer, describeSource } = await import('./rebuild/on-node.ts');
+    parts.done(await answer(parts.terminal, describeSource));
+  });
+  setup.command('rebuild-state', { hidden: true }).action(
+    withSession(program, parts, async (session) => {
+      const { answer, describeState } = await import('./rebuild/on-node.ts');
+      return answer(session.terminal, (request) => describeState(request, session));
+    }),
+  );
 }
 
 function addInit(setup: Command, { terminal, done }: Context): void {
   setup
     .command('init [file]')
     .description('Write a commented cluster file (default: cluster.yml)')
-    .option('--from <host>', 'describe the server or cluster that runs on [USER@]HOST, so that apply adopts it')
+    .option(
+      '--from <host>',
+      'get the file and secrets of the cluster on [USER@]HOST back, or describe a server there for apply to adopt',
+    )
     .option('--name <cluster>', "with --from: the cluster's name (default: its scope, or main)")
     .option('--port <port>', 'with --from: the port of the server, if the host runs several')
     .option('--node <name=address>', 'with --from: a node to add; repeat it for each', collect)
@@ -71,14 +104,15 @@ function withUpdateOptions(command: Command): Command {
     .option('--allow-downtime', 'also update a host that no other can replace, such as a single node');
 }
 
-const setupCommand: CommandDefinition = (program, { terminal, done }) => {
+const setupCommand: CommandDefinition = (program, parts) => {
+  const { terminal, done } = parts;
   const setup = program.command('setup').description('Install and change a whole cluster from one file');
   addInit(setup, { terminal, done });
+  addRebuildCalls(setup, program, parts);
   withPlanOptions(setup.command('plan <file>'))
     .description('Check the hosts, and show what apply would change')
     .action(async (file: string, flags: Flags) => {
-      const { showPlan } = await import('./plan-and-apply.ts');
-      done(await showPlan({ ...flags, file }, terminal));
+      done(await planOrApply({ ...flags, file, isDryRun: true }, terminal));
     });
   withPlanOptions(setup.command('apply <file>'))
     .description('Show the plan, and carry it out over SSH')
@@ -86,8 +120,7 @@ const setupCommand: CommandDefinition = (program, { terminal, done }) => {
     .option('--plan <id>', 'do not prompt, but refuse unless the plan still has this id')
     .option('--dry-run', 'only show the plan, like "setup plan"')
     .action(async (file: string, { dryRun, ...flags }: Flags & { readonly dryRun?: boolean }) => {
-      const { apply, showPlan } = await import('./plan-and-apply.ts');
-      done(await (dryRun === true ? showPlan : apply)({ ...flags, file }, terminal));
+      done(await planOrApply({ ...flags, file, isDryRun: dryRun === true }, terminal));
     });
   addReplaceCa(setup, { terminal, done });
   addRecover(setup, { terminal, done });

@@ -2,18 +2,44 @@
 import { join } from 'node:path';
 import type { Endpoints } from '../client/connect/endpoints.ts';
 import { recipeFor } from '../client/connect/recipe.ts';
+import { locationOf } from '../config/features/backup-repository.ts';
 import { shellQuote } from '../system/shell-quote.ts';
+import type { ClusterSpec } from './cluster-file/cluster-spec.ts';
+import { withSecrets } from './cluster-file/feature-sections.ts';
+import { repositoriesIn } from './cluster-file/repositories.ts';
 import { userPasswordName } from './credentials/complete-secrets.ts';
+import type { Secrets } from './credentials/directory.ts';
 
-export function connectionLines(endpoints: Endpoints, secretsDir: string): readonly string[] {
+/** What a rebuild would need, and cannot get from the repository. */
+export function disasterLines(spec: ClusterSpec, secretsDir: string): readonly string[] {
+  if (spec.rebuild?.isRehearsal === true)
+    return ['', 'This cluster is a rehearsal. Backups, alerts, the virtual IP, subscriptions and jobs are off.'];
+  const places = repositoriesIn(spec).map(locationOf).join(' and ');
+  if (places === '') return [];
+  const files = new Set<string>();
+  withSecrets(spec.backup ?? {}, (name) => {
+    files.add(shellQuote(join(secretsDir, name)));
+    return name;
+  });
+  return [
+    '',
+    'To rebuild after losing every machine, keep these somewhere else:',
+    `  the cluster's name, and the file's backup section with the address ${places}`,
+    `  any credentials and passphrase of the repository${files.size === 0 ? '' : `: ${[...files].join(', ')}`}`,
+  ];
+}
+
+export function connectionLines(endpoints: Endpoints, secretsDir: string, secrets?: Secrets): readonly string[] {
   const { cluster, proxy, users } = endpoints;
   const { text } = recipeFor(endpoints, { driver: 'psql', mode: 'session', caFile: join(secretsDir, 'ca.crt') });
-  const passwordFile = join(secretsDir, users[0] ? userPasswordName(users[0].name) : 'superuser.password');
+  const passwordFile = users[0] ? userPasswordName(users[0].name) : 'superuser.password';
   return [
     '',
     `Connect to ${cluster} with:`,
     `  ${text}`,
-    `The password is in ${shellQuote(passwordFile)}.`,
+    secrets?.has(passwordFile) === false
+      ? 'The user keeps its old password, which setup does not have.'
+      : `The password is in ${shellQuote(join(secretsDir, passwordFile))}.`,
     'This URL is for psql, pg_dump and other libpq programs. For a restore or a bulk load, remove tcp_user_timeout.',
     'For an application\'s settings, run "kornakctl connect --driver NAME".',
     ...(proxy === undefined

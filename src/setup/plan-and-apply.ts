@@ -9,12 +9,12 @@ import { runFinalProbe } from './apply/final-probe.ts';
 import { recorded } from './apply/recorded.ts';
 import { type Host, hostLabel, hostsWith } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
-import { connectionLines } from './connection-lines.ts';
+import { connectionLines, disasterLines } from './connection-lines.ts';
 import { authorityNotes } from './credentials/complete-secrets.ts';
-import { saveKnownHosts, saveSecrets } from './credentials/directory.ts';
+import { saveKnownHosts, saveSecrets, withAppliedFile } from './credentials/directory.ts';
 import { kornakctl } from './observe/live-cluster.ts';
 import { accessProblem } from './observe/observe.ts';
-import { planId, planLines } from './plan/plan-text.ts';
+import { planId, planLines, summaryLines } from './plan/plan-text.ts';
 import { type PlanOptions, type Prepared, preparePlan } from './prepare-plan.ts';
 import { type ShellFor, withConnections } from './remote/connections.ts';
 import { endpointsOf } from './render/endpoints-file.ts';
@@ -29,11 +29,13 @@ export interface ApplyOptions extends ShowOptions {
   readonly plan?: string;
 }
 
+type Shown = Pick<Prepared, 'plan' | 'summary'> & { readonly base: Pick<Prepared['base'], 'spec'> };
+
 const DOCTOR = { timeoutMs: 60_000, attempts: 4, pauseMs: 2_000, warningExitCode: 1 };
 
 export function showPlan(options: ShowOptions, terminal: Terminal): Promise<number> {
   return withPlan(options, terminal, (prepared) => {
-    print(prepared, options, terminal);
+    printPlan(prepared, options, terminal);
     warnAboutAuthority(prepared, terminal);
     return Promise.resolve(0);
   });
@@ -42,22 +44,37 @@ export function showPlan(options: ShowOptions, terminal: Terminal): Promise<numb
 export function apply(options: ApplyOptions, terminal: Terminal): Promise<number> {
   const builds = options.force === true ? 'always' : 'ask';
   return withPlan({ ...options, builds }, terminal, async (prepared, shellFor) => {
-    const { plan, base, observation, secretsDir } = prepared;
-    const hasSteps = plan.stages.length > 0;
     await approve(prepared, options, terminal);
-    await carryOut(prepared, shellFor, terminal);
-    warnAboutAuthority(prepared, terminal);
-    for (const note of hasSteps ? plan.notes : []) terminal.talk(`Note: ${note}`);
-    const [node] = hostsWith('database', observation.hosts);
-    if (!plan.isComplete || node === undefined) return 0;
-    await saveKnownHosts(secretsDir, base.spec.hosts);
-    const doEndpointsWork = await runFinalProbe(node, shellFor, terminal, options.local !== undefined);
-    const isHealthy = await runDoctor(node, hasSteps, shellFor, terminal);
-    for (const line of connectionLines(endpointsOf(base), secretsDir)) terminal.out(line);
-    if (!isHealthy) throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));
-    if (!doEndpointsWork) throw new KornakError(PROBE_ERRORS.endpointsFail({ host: hostLabel(node) }));
-    return 0;
+    return applyPrepared(prepared, options, shellFor, terminal);
   });
+}
+
+/** Carries out an approved plan, and checks the result. */
+export async function applyPrepared(
+  prepared: Prepared,
+  options: ApplyOptions,
+  shellFor: ShellFor,
+  terminal: Terminal,
+): Promise<number> {
+  const { plan, base, observation, secretsDir } = prepared;
+  const hasSteps = plan.stages.length > 0;
+  await carryOut(prepared, shellFor, terminal);
+  warnAboutAuthority(prepared, terminal);
+  for (const note of hasSteps ? plan.notes : []) terminal.talk(`Note: ${note}`);
+  const [node] = hostsWith('database', observation.hosts);
+  if (!plan.isComplete || node === undefined) return 0;
+  // A rehearsal may share the directory with its original.
+  if (base.spec.rebuild?.isRehearsal !== true) await saveKnownHosts(secretsDir, base.spec.hosts);
+  const doEndpointsWork = await runFinalProbe(node, shellFor, terminal, options.local !== undefined);
+  const isHealthy = await runDoctor(node, hasSteps, shellFor, terminal);
+  for (const line of [
+    ...disasterLines(base.spec, secretsDir),
+    ...connectionLines(endpointsOf(base), secretsDir, base.secrets),
+  ])
+    terminal.out(line);
+  if (!isHealthy) throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));
+  if (!doEndpointsWork) throw new KornakError(PROBE_ERRORS.endpointsFail({ host: hostLabel(node) }));
+  return 0;
 }
 
 export async function carryOut(
@@ -65,7 +82,7 @@ export async function carryOut(
   shellFor: ShellFor,
   terminal: Terminal,
 ): Promise<void> {
-  await saveSecrets(secretsDir, base.secrets);
+  await saveSecrets(secretsDir, withAppliedFile(base.secrets, base.spec.text ?? ''));
   const nodes = hostsWith('database', [
     ...base.spec.hosts,
     ...observation.leaving.filter(({ facts }) => facts !== undefined),
@@ -80,11 +97,11 @@ function warnAboutAuthority({ base, secretsDir }: Prepared, terminal: Terminal):
   for (const note of authorityNotes(base.secrets, secretsDir, terminal.now())) terminal.talk(`Warning: ${note}`);
 }
 
-async function approve(prepared: Prepared, options: ApplyOptions, terminal: Terminal): Promise<void> {
+export async function approve(prepared: Shown, options: ApplyOptions, terminal: Terminal): Promise<void> {
   const { plan } = prepared;
   if (options.plan !== undefined && options.plan !== planId(plan))
     throw new Refusal(SETUP_ERRORS.planChanged({ current: planId(plan), expected: options.plan }));
-  print(prepared, options, terminal);
+  printPlan(prepared, options, terminal);
   const needsAnswer = plan.stages.length > 0 && options.force !== true && options.plan === undefined;
   if (needsAnswer && !(await terminal.confirm('Apply this plan?'))) throw new Refusal(SETUP_ERRORS.declined());
 }
@@ -100,9 +117,9 @@ async function withPlan(
   );
 }
 
-function print({ plan, base }: Prepared, { verbose }: ShowOptions, terminal: Terminal): void {
+export function printPlan({ plan, summary, base }: Shown, { verbose }: ShowOptions, terminal: Terminal): void {
   const count = plan.stages.flatMap(({ steps }) => steps).length;
-  for (const line of planLines(plan, verbose === true)) terminal.out(line);
+  for (const line of [...planLines(plan, verbose === true), ...summaryLines(summary)]) terminal.out(line);
   terminal.out(
     count === 0
       ? 'Nothing to change.'

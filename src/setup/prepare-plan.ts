@@ -6,9 +6,11 @@ import { Refusal } from '../system/refusal.ts';
 import { adoptionProblems } from './adopt/checks.ts';
 import { adoptedView, observeAdoption } from './adopt/observe.ts';
 import { planAdoption } from './adopt/plan.ts';
-import { type ClusterSpec, type Host, hostLabel, isSameHost } from './cluster-file/cluster-spec.ts';
+import { type ClusterSpec, type Host, hostLabel, isSameHost, type Rebuild } from './cluster-file/cluster-spec.ts';
 import { completeSecrets, secretLine } from './credentials/complete-secrets.ts';
-import { knownHosts, readSecrets, type Secrets, secretsDirOf } from './credentials/directory.ts';
+import { appliedHistory, knownHosts, readSecrets, type Secrets, secretsDirOf } from './credentials/directory.ts';
+import { recoverSecrets } from './credentials/from-hosts.ts';
+import { type Applied, appliedBefore } from './installed/applied-file.ts';
 import type { HostProbe, Observation, ObservedHost } from './observe/facts.ts';
 import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from './observe/observe.ts';
 import { neededPorts, probeHost } from './observe/probe.ts';
@@ -20,9 +22,11 @@ import { extensionPackages } from './plan/major-upgrade.ts';
 import { makePlan, type PlanInput } from './plan/make-plan.ts';
 import { identityProblems, postgresVersion, type Preflight, preflightProblems } from './plan/preflight.ts';
 import type { Plan } from './plan/step.ts';
+import { planSummary } from './plan/summary.ts';
 import { transitionOf } from './plan/transition.ts';
 import { programVersions } from './plan/versions.ts';
 import { checkRecovery, withFence } from './recover/fence.ts';
+import { specDuring, specOnHosts } from './rebuild/record.ts';
 import { fixedSettings } from './render/blueprint.ts';
 import { checkConfigs } from './render/check-configs.ts';
 import { finalBlueprint, KORNAK_PACKAGE } from './render/host-setup.ts';
@@ -33,33 +37,45 @@ export interface PlanOptions extends PackageOptions {
   readonly local?: string | undefined;
   /** Files that count as if they were in the secrets directory. */
   readonly unsaved?: Secrets;
+  /** For `--from-backup`. The hosts of the original do not count as leaving. */
+  readonly rebuild?: Rebuild;
+  readonly planner?: (input: PlanInput) => Plan;
 }
 
 export interface Prepared extends Pick<PlanInput, 'observation' | 'base'> {
   readonly plan: Plan;
+  readonly summary: readonly string[];
   readonly secretsDir: string;
 }
 
-async function survey(
-  options: PlanOptions,
+/** Throws Refusal unless each host answers, and is the one that the file means. */
+export async function readHosts(
+  targets: readonly Host[],
   observer: Observer,
-  stored: Secrets,
   terminal: Terminal,
-): Promise<Preflight> {
-  const { spec } = observer;
-  const secretsDir = secretsDirOf(options.file, spec.name);
+): Promise<readonly ObservedHost[]> {
+  terminal.progress('checking the hosts');
+  const results = await Promise.all(targets.map((host) => readFacts(host, observer)));
+  refuse(results.filter(isProblem), terminal);
+  const hosts = results.filter((result) => 'facts' in result);
+  refuse(
+    hosts.flatMap((host) => [...identityProblems(host, hosts, observer.spec)]),
+    terminal,
+  );
+  return hosts;
+}
+
+async function survey(options: PlanOptions, given: Observer, stored: Secrets, terminal: Terminal): Promise<Preflight> {
+  const secretsDir = secretsDirOf(options.file, given.spec.name);
   const valuesOf = <Value>(results: readonly (Value | Problem)[]): readonly Value[] => {
     refuse(results.filter(isProblem), terminal);
     return results as readonly Value[];
   };
-  terminal.progress('checking the hosts');
-  const targets = targetsOf(options, spec, stored, secretsDir);
-  const hosts = valuesOf<ObservedHost>(await Promise.all(targets.map((host) => readFacts(host, observer))));
-  refuse(
-    hosts.flatMap((host) => [...identityProblems(host, hosts, spec)]),
-    terminal,
-  );
-  const known = knownHosts(stored);
+  const hosts = await readHosts(targetsOf(options, given.spec, stored, secretsDir), given, terminal);
+  const spec = options.rebuild === undefined ? specOnHosts(given.spec, hosts) : specDuring(given.spec, options.rebuild);
+  const observer = { ...given, spec };
+  // The directory may still list the original's hosts.
+  const known = spec.rebuild === undefined ? knownHosts(stored) : [];
   const former = formerHosts(hosts, known, spec);
   if (options.local !== undefined && former.length > 0) throw new Refusal(SETUP_ERRORS.localRemoval());
   const leaving = valuesOf<Observation['leaving'][number]>(
@@ -81,16 +97,18 @@ async function survey(
 }
 
 /** Changes nothing on a host. Throws Refusal if a check fails. */
-export async function preparePlan(options: PlanOptions, observer: Observer, terminal: Terminal): Promise<Prepared> {
-  const secretsDir = secretsDirOf(options.file, observer.spec.name);
+export async function preparePlan(options: PlanOptions, given: Observer, terminal: Terminal): Promise<Prepared> {
+  const secretsDir = secretsDirOf(options.file, given.spec.name);
   const stored = new Map([...(await readSecrets(secretsDir)), ...(options.unsaved ?? [])]);
-  const { spec, fixed, probes, observation: seen } = await survey(options, observer, stored, terminal);
-  const adoption = await observeAdoption(seen, observer, fixed, secretLine(stored, 'superuser.password'));
+  const { spec, fixed, probes, observation: seen } = await survey(options, given, stored, terminal);
+  const observer = { ...given, spec };
+  const adoption = spec.rebuild
+    ? undefined
+    : await observeAdoption(seen, observer, fixed, secretLine(stored, 'superuser.password'));
   const observation = adoption === undefined ? seen : adoptedView(seen, adoption, fixed);
-  const [{ hosts, leaving }, version] = [observation, fixed['postgresql.version']];
-  const lacking = hosts.find((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE));
-  if (lacking) await offerBuild(options, lacking.facts.architecture, terminal);
-  const found = lacking && packageFor(lacking, options);
+  const version = fixed['postgresql.version'];
+  const lacking = observation.hosts.find((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE));
+  const found = lacking && (await packageToCopy(lacking, options, terminal));
   refuse(
     [
       ...preflightProblems({ spec, fixed, observation, probes }),
@@ -99,25 +117,46 @@ export async function preparePlan(options: PlanOptions, observer: Observer, term
     ],
     terminal,
   );
-  const withFacts = transitionOf(spec, observation).hosts.map((host) => ({
+  const applied = appliedBefore(seen, spec.text);
+  const base = await baseOf({ spec, fixed, observation, probes }, { dir: secretsDir, stored }, applied);
+  const input = { observation, base, packageFile: isProblem(found) ? undefined : found };
+  if (adoption !== undefined) {
+    refuse(adoptionProblems(adoption, observation, base, secretsDir), terminal);
+    const summary = [`Adopts the database on ${adoption.origin.name}. The notes above say what changes for it.`];
+    return { observation, base, secretsDir, summary, plan: planAdoption(adoption, input) };
+  }
+  const plan = (options.planner ?? ordinaryPlan)(input);
+  const summary = planSummary(plan, { spec, observation, applied, history: appliedHistory(stored) });
+  return { observation, base, secretsDir, summary, plan };
+}
+
+function ordinaryPlan(input: PlanInput): Plan {
+  return withFence(planAfterExpiry(input, new Date()) ?? makePlan(input), input.observation);
+}
+
+async function baseOf(
+  { spec, fixed, observation, probes }: Preflight,
+  { dir, stored }: { readonly dir: string; readonly stored: Secrets },
+  applied: Applied,
+): Promise<PlanInput['base']> {
+  const seen = [...observation.hosts, ...observation.leaving];
+  const hosts = transitionOf(spec, observation).hosts.map((host) => ({
     ...host,
-    facts: [...hosts, ...leaving].find((each) => isSameHost(each, host))?.facts,
+    facts: seen.find((each) => isSameHost(each, host))?.facts,
   }));
-  const secrets = await completeSecrets({ spec, dir: secretsDir, stored, hosts: withFacts, now: new Date() });
-  const nodes = hosts.filter(({ roles }) => roles.includes('database')).map(({ facts }) => facts.hardware);
-  const versions = new Map(withFacts.map((host) => [host.name, programVersions(host, probes.get(host.address))]));
+  const previous = typeof applied === 'object' && !applied.isReconstructed ? applied.spec : spec;
+  const { catalog } = observation.cluster ?? {};
+  const isOld = (applied ?? spec.rebuild) !== undefined;
+  const existingUsers = catalog
+    ? Object.keys(catalog.roles)
+    : previous.users.flatMap(({ name }) => (isOld ? name : []));
+  const recovered = recoverSecrets(stored, previous, seen);
+  const secrets = await completeSecrets({ spec, dir, stored: recovered, hosts, existingUsers, now: new Date() });
+  const nodes = observation.hosts.filter(({ roles }) => roles.includes('database')).map(({ facts }) => facts.hardware);
+  const versions = new Map(hosts.map((host) => [host.name, programVersions(host, probes.get(host.address))]));
   const base = { spec, fixed, secrets, versions, hardware: nodes.length === 0 ? undefined : smallestHardware(nodes) };
   checkConfigs(finalBlueprint(base));
-  const input = { observation, base, packageFile: isProblem(found) ? undefined : found };
-  if (adoption === undefined)
-    return {
-      observation,
-      base,
-      secretsDir,
-      plan: withFence(planAfterExpiry(input, new Date()) ?? makePlan(input), observation),
-    };
-  refuse(adoptionProblems(adoption, observation, base, secretsDir), terminal);
-  return { observation, base, secretsDir, plan: planAdoption(adoption, input) };
+  return base;
 }
 
 async function probeOf(
@@ -141,8 +180,13 @@ function targetsOf({ local }: PlanOptions, { hosts }: ClusterSpec, stored: Secre
   return hosts.slice(index, index + 1);
 }
 
-function packageFor(host: ObservedHost, options: PlanOptions): string | Problem {
+export async function packageToCopy(
+  host: ObservedHost,
+  options: PlanOptions,
+  terminal: Terminal,
+): Promise<string | Problem> {
   const { architecture } = host.facts;
+  await offerBuild(options, architecture, terminal);
   const name = options.package ?? packageName(architecture);
   return findPackageFile(options, architecture) ?? SETUP_ERRORS.noPackageFile({ host: hostLabel(host), name });
 }

@@ -24,15 +24,17 @@ import {
   replacementIn,
   replacementRecord,
 } from './credentials/ca-replacement.ts';
+import { certificatesOf } from './credentials/complete-secrets.ts';
 import { accessing, readSecrets, saveSecrets, type Secrets, secretsDirOf } from './credentials/directory.ts';
-import { isReady } from './observe/facts.ts';
+import { recoverSecrets } from './credentials/from-hosts.ts';
+import { isReady, ownFile } from './observe/facts.ts';
 import { jsonOf, kornakctl } from './observe/live-cluster.ts';
 import { answerOf, type Observer } from './observe/observe.ts';
 import { carryOut } from './plan-and-apply.ts';
 import type { PlanFlags } from '../ctl/plan-options.ts';
 import { versionChange } from './plan/major-upgrade.ts';
-import { planLines } from './plan/plan-text.ts';
-import { type Prepared, preparePlan } from './prepare-plan.ts';
+import { planLines, summaryLines } from './plan/plan-text.ts';
+import { type Prepared, preparePlan, readHosts } from './prepare-plan.ts';
 import { withConnections } from './remote/connections.ts';
 import { UNITS } from './render/layout.ts';
 import { createAuthority, issueCertificate } from '../features/admin/tls/authority.ts';
@@ -62,10 +64,18 @@ const TLS_STATUS = z.array(z.object({ host: z.string(), services: z.array(z.stri
 export async function replaceCa(options: ReplaceCaOptions, terminal: Terminal): Promise<number> {
   const spec = await readClusterFile(options.file);
   const dir = secretsDirOf(options.file, spec.name);
-  const stored = await readSecrets(dir);
-  const replacement = await chooseReplacement(options, { cluster: spec.name, dir, stored }, terminal.now());
+  const saved = await readSecrets(dir);
+  const hosts = saved.has('ca.key')
+    ? []
+    : await withConnections(spec.ssh, false, (shellFor) => readHosts(spec.hosts, { spec, shellFor }, terminal));
+  const cannotRenew = hosts.some((host) =>
+    certificatesOf(host, spec).some(({ path }) => hasExpired(ownFile(host.facts, `${path}.crt`) ?? '', terminal.now())),
+  );
+  const stored = recoverSecrets(saved, spec, hosts);
+  const chosen = await chooseReplacement(options, { cluster: spec.name, dir, stored }, terminal.now());
+  const replacement: CaReplacement = cannotRenew ? { ...chosen, phase: 'retire', isAtOnce: true } : chosen;
   const phases = options.finish === true ? PHASES.slice(PHASES.indexOf(replacement.phase)) : [replacement.phase];
-  const isExpired = hasExpired(replacement.previous.certificate, terminal.now());
+  const isExpired = replacement.isAtOnce === true || hasExpired(replacement.previous.certificate, terminal.now());
   const isApplied = await withConnections(spec.ssh, false, async (shellFor) => {
     const run = { options, replacement, observer: { spec, shellFor }, terminal };
     if (isExpired) return replaceAtOnce(run);
@@ -105,7 +115,7 @@ export async function chooseReplacement(
     throw new Refusal(SETUP_ERRORS.cannotAccess({ path: dir, detail: 'it has no ca.crt' }));
   const next = given ?? (await createAuthority(cluster, now));
   if (hasExpired(previous.certificate, now)) return { phase: 'retire', previous, next };
-  if (checkAuthority(previous, now)[0].publicKey.equals(checkAuthority(next, now)[0].publicKey))
+  if (certificatesIn(previous.certificate)[0]?.publicKey.equals(checkAuthority(next, now)[0].publicKey))
     throw new Refusal(ADMIN_ERRORS.unusableAuthority({ reason: 'it has the same key as the current CA' }));
   return { phase: 'trust', previous, next };
 }
@@ -144,7 +154,7 @@ async function replaceAtOnce(run: Run, mayRepeat = true): Promise<boolean> {
   const record = replacementRecord(run.replacement, 'retire');
   const prepared = await preparePlan({ file: run.options.file, unsaved: record }, run.observer, run.terminal);
   checkSameVersion(prepared);
-  if (mayRepeat) run.terminal.out('The CA has expired, so it is replaced in one phase.');
+  if (mayRepeat) run.terminal.out('The certificates have expired, so the CA is replaced in one phase.');
   if (!(await showAndApply(prepared, record, run))) return false;
   // An incomplete plan only brings the cluster back. Reloads may be left from an interrupted run.
   if (!prepared.plan.isComplete && mayRepeat) return replaceAtOnce(run, false);
@@ -160,7 +170,7 @@ async function showAndApply(
 ): Promise<boolean> {
   const { plan, secretsDir } = prepared;
   const hasSteps = plan.stages.length > 0;
-  for (const line of planLines(plan, false)) terminal.out(line);
+  for (const line of [...planLines(plan, false), ...summaryLines(prepared.summary)]) terminal.out(line);
   if (options.dryRun === true) return false;
   if (hasSteps && options.force !== true && !(await terminal.confirm('Apply this plan?')))
     throw new Refusal(SETUP_ERRORS.declined());

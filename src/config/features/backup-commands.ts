@@ -4,6 +4,9 @@ import { commandQuote } from '../../system/shell-quote.ts';
 
 export const BACKUP_SCRIPTS = { pgbackrest: 'pgbackrest', restoreWal: 'restore-wal', clone: 'clone' } as const;
 
+/** Setup keeps the cluster file under this name beside a member's file, and the backup feature copies it into the repository. */
+export const APPLIED_FILE_NAME = 'applied-cluster.yml';
+
 /** The backup feature's directory. */
 export function backupDirOf(stateDir: string): string {
   return `${stateDir}/features/backup`;

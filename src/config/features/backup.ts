@@ -113,6 +113,12 @@ const BACKUP = {
     default: false,
     description: 'Require a passphrase on every member. A passphrase alone also turns encryption on.',
   }),
+  isReadOnly: flag({
+    key: 'read_only',
+    default: false,
+    description:
+      'Use the repositories only to restore a copy of their cluster. Nothing is archived, backed up or expired.',
+  }),
   ...perRepository('BACKUP'),
   drill: DRILL({ key: 'drill', default: {}, description: 'Restore drills.' }),
   prefersReplica: flag({
@@ -186,7 +192,10 @@ export const BACKUP_SETTINGS = section(BACKUP, {
         remedy: 'choose storage that does not fail together with it',
       });
     // Removing a lost first repository must not turn backups off.
-    return hasRepository(values) || !hasRepository(values.second) ? values : secondOf(values);
+    const settings = hasRepository(values) || !hasRepository(values.second) ? values : secondOf(values);
+    if (!values.isReadOnly) return settings;
+    const none = BACKUP.second.decode(undefined, { path, report });
+    return { ...values, repository: none.repository, second: none, readOnly: settings };
   },
 })({ key: 'backup', default: {}, description: 'Physical backups with pgBackRest.' });
 
@@ -194,6 +203,8 @@ export const BACKUP_SETTINGS = section(BACKUP, {
 export type BackupSettings = ValuesOf<typeof BACKUP> & {
   /** Set if they come from `second` instead. */
   readonly isFromSecond?: true;
+  /** With `read_only`, only this has the repositories, so that nothing but a restore finds them. */
+  readonly readOnly?: BackupSettings;
 };
 
 export const REPOSITORY_NAMES = ['first', 'second'] as const;

@@ -58,7 +58,7 @@ export const SETUP_ERRORS = {
   otherAuthority: defineError({
     code: 'KN0805',
     message: '{host} trusts another certificate authority than ca.crt in {dir}',
-    hint: 'copy the secrets directory from where the cluster was set up; if you replaced the CA, put its ca.crt and ca.key there',
+    hint: 'copy the secrets directory from where the cluster was set up; if that is lost, move this one away, and setup recovers what the hosts have',
   }),
   passwordsDiffer: defineError({
     code: 'KN0806',
@@ -234,7 +234,7 @@ export const SETUP_ERRORS = {
   dataAtRisk: defineError({
     code: 'KN0833',
     message: 'cannot remove {host}, which may hold the only current copy of the data: {reason}',
-    hint: 'keep it in the file until another node is the primary or a streaming replica; to start a new, empty cluster instead, delete hosts.json in the secrets directory',
+    hint: 'keep it in the file until another node is the primary or a streaming replica; if all nodes are lost, add --from-backup; to start a new, empty cluster instead, delete hosts.json in the secrets directory',
   }),
   stillRunning: defineError({
     code: 'KN0834',

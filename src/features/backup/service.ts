@@ -15,6 +15,7 @@ import { serveClone } from './operations/clone.ts';
 import { withdrawStaleDelegation } from './operations/delegate.ts';
 import { removeScratch } from './operations/run-drill.ts';
 import type { Service, Services } from './operations/start.ts';
+import { settingsKeeper } from './saved-settings.ts';
 
 const QUICK_MS = 500;
 const SERVER_MS = 2_000;
@@ -71,6 +72,7 @@ async function startService(setup: Setup): Promise<Service> {
     await announcer.publish();
   });
   repeat(QUICK_MS, () => watcher.inspectIfDue());
+  repeat(SERVER_MS, settingsKeeper({ setup, watcher }));
   repeat(QUICK_MS, () => answerWanted(setup, (files) => watcher.supply(files)));
   repeat(QUICK_MS, () => reviewHold({ setup, watcher }));
   context.repeat(QUICK_MS, () => withdrawStaleDelegation(setup));

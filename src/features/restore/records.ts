@@ -1,6 +1,7 @@
 // The files in which a member records its restores. Each is written durably before the step that it announces.
 import { join } from 'node:path';
 import { recordFromJson } from '../../core/layout/fields.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { NewData } from '../../core/stop/writes.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
@@ -60,6 +61,8 @@ export interface Journal extends CopyState {
 interface Records {
   readonly journal: Journal;
   readonly last: LastSwitch;
+  /** The /config in a backup that was restored into an empty cluster. Setup reads it. */
+  readonly original: { readonly config: JsonRecord };
   readonly inspection: CopyState & { readonly open?: Inspection };
 }
 

@@ -21,10 +21,12 @@ import { decodeClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { NAME_PATTERN } from '../cluster-file/value-kinds.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
 import { accessing, readSecrets, saveSecrets, secretsDirOf } from '../credentials/directory.ts';
+import { initFromInstalled } from '../installed/init.ts';
 import { linesOf } from '../observe/host-facts.ts';
 import { type ShellFor, withConnections } from '../remote/connections.ts';
 import { PATHS } from '../render/layout.ts';
 import { createAuthority } from '../../features/admin/tls/authority.ts';
+import { parseManifest } from '../render/manifest.ts';
 import { ruleLines } from './access-rules.ts';
 import { layoutProblems, passwordProblems } from './checks.ts';
 import {
@@ -93,6 +95,15 @@ export async function initFrom(file: string, options: InitOptions, terminal: Ter
   const ssh = { user, port: undefined, identityFile: undefined, configFile: undefined };
   terminal.progress(`reading ${target}`);
   await withConnections(ssh, false, async (shellFor) => {
+    const host = { name: target, address: target, roles: [] };
+    const manifest = parseManifest(await readRemoteFile({ host, shellFor }, PATHS.manifest));
+    if (manifest !== undefined) {
+      clusterName(options.name, manifest.cluster);
+      if (added.length > 0)
+        throw invalidOption('--node', 'does not apply to an installed cluster; edit the file instead');
+      await initFromInstalled(file, { manifest, target, user, shellFor }, terminal);
+      return;
+    }
     const source = await readSource(target, options.port, secretLine(given, 'superuser.password'), shellFor);
     const { server } = source.primary;
     const name = clusterName(options.name, textAt(server.agent?.config, 'scope'));

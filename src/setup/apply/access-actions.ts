@@ -23,7 +23,9 @@ export async function createDatabase(runner: StepRunner, name: string): Promise<
 export async function createUser(runner: StepRunner, { name, database, access }: UserSpec): Promise<void> {
   const catalog = await readCatalog(reader(runner));
   const exists = catalog.roles.some((role) => role.name === name);
-  const verifier = exists ? undefined : scramVerifier(secretLine(runner.context.secrets, userPasswordName(name)));
+  const password = secretLine(runner.context.secrets, userPasswordName(name));
+  if (!exists && password === '') await runner.fail('the user was thought to exist, so it has no password yet');
+  const verifier = exists ? undefined : scramVerifier(password);
   const stated = runner.context.spec.roleOptions.find((role) => role.name === name);
   const tolerated = stated?.canCreateDb === undefined ? [] : ['CREATEDB'];
   await runSteps(runner, planUser({ name, verifier, grant: { database, access }, tolerated }, catalog));

@@ -4,6 +4,7 @@ import { ADOPT_EXECUTORS } from '../adopt/actions.ts';
 import { disableStockScript, maskStockScript } from '../observe/stock-services.ts';
 import { stepTitle } from '../plan/plan-text.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
+import { REBUILD_EXECUTORS } from '../rebuild/actions.ts';
 import { SERVICES } from '../remote/services.ts';
 import { watchdogScript } from '../render/agent-files.ts';
 import { UNITS } from '../render/layout.ts';
@@ -48,6 +49,7 @@ const HOST_UNITS: ReadonlySet<string> = new Set([
 ]);
 
 const EXECUTORS: Executors = {
+  ...REBUILD_EXECUTORS,
   ...UPDATE_EXECUTORS,
   ...ADOPT_EXECUTORS,
   install: (runner, { packages, packageFile }) => install(runner, packages, packageFile),

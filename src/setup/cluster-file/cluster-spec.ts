@@ -90,7 +90,21 @@ export interface DashboardSpec {
   readonly hostNames: readonly string[];
 }
 
+/** What the hosts record of `setup apply --from-backup`. */
+export interface Rebuild {
+  readonly version: 1;
+  readonly isRehearsal: boolean;
+  /** Undefined for the end of the archive. */
+  readonly time?: { readonly typed: string; readonly utc: string } | undefined;
+  /** The repository had the cluster file and /config. */
+  readonly hasSavedSettings: boolean;
+  readonly isRestored: boolean;
+}
+
 export interface ClusterSpec {
+  /** The file as it was written. The nodes keep it. */
+  readonly text?: string | undefined;
+  readonly rebuild?: Rebuild | undefined;
   readonly name: string;
   readonly hosts: readonly Host[];
   readonly adopt: AdoptSpec | undefined;

@@ -32,13 +32,19 @@ export function withSecrets(
 }
 
 /** The reverse of `withSecrets`. `keep` stores a secret under a name, and returns what stands for it. */
-export function withoutSecrets(sections: JsonRecord, keep: (name: string, value: string) => JsonRecord): JsonRecord {
+export function withoutSecrets(
+  sections: JsonRecord,
+  keep: (name: string, value: string) => JsonRecord,
+  mayBeSecret = (_key: string) => false,
+): JsonRecord {
   const replace = (value: unknown, path: readonly string[]): unknown => {
     if (Array.isArray(value)) return value.map((item, index) => replace(item, [...path, String(index)]));
     if (isRecord(value))
       return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, replace(item, [...path, key])]));
     const isText = typeof value === 'string' || typeof value === 'number';
-    return isText && isSecret(value, path) ? keep(path.join('.').replaceAll(/[^\w.]/g, '-'), String(value)) : value;
+    return isText && (isSecret(value, path) || mayBeSecret(path.at(-1) ?? ''))
+      ? keep(path.join('.').replaceAll(/[^\w.]/g, '-'), String(value))
+      : value;
   };
   return replace(sections, []) as JsonRecord;
 }

@@ -1,4 +1,4 @@
-import { stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { BlockList, isIPv4 } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
@@ -9,9 +9,11 @@ import { refuse, type Report } from '../../config/report.ts';
 import type { LocalInfo } from '../../config/settings/declaration.ts';
 import { locate, mapAt } from '../../config/sources/config-document.ts';
 import { readConfigPath } from '../../config/sources/read-config-path.ts';
-import type { YamlFile } from '../../config/yaml/yaml-file.ts';
-import { isRecord } from '../../core/model/json-record.ts';
 import { NEWEST_MAJOR } from '../../core/model/major-versions.ts';
+import { decodeText } from '../../config/yaml/decode-text.ts';
+import { readYaml, type YamlFile } from '../../config/yaml/yaml-file.ts';
+import { yamlLines } from '../../config/yaml/yaml-text.ts';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
@@ -48,7 +50,16 @@ export async function readClusterFile(path: string): Promise<ClusterSpec> {
   const isDirectory = (await stat(path).catch(() => undefined))?.isDirectory() === true;
   const [file] = isDirectory ? [] : await readConfigPath(path);
   if (file === undefined) throw new Refusal(SETUP_ERRORS.cannotAccess({ path, detail: 'it is a directory' }));
-  return decodeClusterFile(file, path);
+  return { ...decodeClusterFile(file, path), text: decodeText(await readFile(path)) };
+}
+
+export function decodeClusterText(text: string, path: string): ClusterSpec {
+  return { ...decodeClusterFile(readYaml(text, path), path), text };
+}
+
+/** For a file that setup has put together. */
+export function decodeClusterMap(map: JsonRecord): ClusterSpec {
+  return decodeClusterText(yamlLines(map), '(generated)');
 }
 
 /** Throws Refusal with every mistake in the file. Warnings count as mistakes, because they mean that a value is ignored or misread. */
@@ -73,7 +84,7 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
   check();
   const spec = specOf(withoutDefaultDatabase(file, report), assignRoles(file, report), dirname(path));
   const backup = checkFeatureSection(BACKUP_SETTINGS, spec.backup, report);
-  if (backup !== undefined && !hasRepository(backup))
+  if (backup !== undefined && !hasRepository(backup.readOnly ?? backup))
     refuse(report, 'missingKey', {
       path: ['backup'],
       reason: 'has no repository',

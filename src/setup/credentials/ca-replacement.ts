@@ -14,12 +14,21 @@ const PAIR = z.object({ certificate: z.string(), key: z.string() });
 export const PHASES = ['trust', 'issue', 'retire'] as const;
 export type Phase = (typeof PHASES)[number];
 
-const RECORD = z.object({ version: z.literal(1), phase: z.enum([...PHASES, 'done']), previous: PAIR, next: PAIR });
+const RECORD = z.object({
+  version: z.literal(1),
+  phase: z.enum([...PHASES, 'done']),
+  previous: PAIR,
+  next: PAIR,
+  isAtOnce: z.boolean().optional(),
+});
 
 export interface CaReplacement {
   readonly phase: Phase;
+  /** Its key is empty if it is lost. */
   readonly previous: KeyPair;
   readonly next: KeyPair;
+  /** The hosts' certificates have expired, and the old CA cannot renew them. */
+  readonly isAtOnce?: boolean | undefined;
 }
 
 export interface Authorities {
@@ -39,11 +48,13 @@ export function replacementIn(secrets: Secrets, dir: string): CaReplacement | un
     throw new Refusal(
       SETUP_ERRORS.cannotAccess({ path: `${dir}/${FILE}`, detail: 'it is damaged, or from a newer version' }),
     );
-  return data.phase === 'done' ? undefined : { phase: data.phase, previous: data.previous, next: data.next };
+  return data.phase === 'done'
+    ? undefined
+    : { phase: data.phase, previous: data.previous, next: data.next, isAtOnce: data.isAtOnce };
 }
 
-export function replacementRecord({ previous, next }: CaReplacement, phase: Phase | 'done'): Secrets {
-  return new Map([[FILE, `${JSON.stringify({ version: 1, phase, previous, next }, null, 2)}\n`]]);
+export function replacementRecord({ previous, next, isAtOnce }: CaReplacement, phase: Phase | 'done'): Secrets {
+  return new Map([[FILE, `${JSON.stringify({ version: 1, phase, previous, next, isAtOnce }, null, 2)}\n`]]);
 }
 
 /** Judges the first certificate in the text. */
@@ -52,10 +63,13 @@ export function hasExpired(pem: string, now: Date): boolean {
   return certificate !== undefined && new Date(certificate.validTo) <= now;
 }
 
-export function authoritiesDuring({ phase, previous, next }: CaReplacement, now: Date): Authorities {
+export function authoritiesDuring({ phase, previous, next, isAtOnce }: CaReplacement, now: Date): Authorities {
   const both = { certificate: `${previous.certificate.trim()}\n${next.certificate}`, key: previous.key };
   if (phase === 'trust') return { issuer: previous, published: both, earlier: [previous.certificate] };
   // The first two phases are skipped for an expired CA.
-  const earlier = [both.certificate, ...(hasExpired(previous.certificate, now) ? [previous.certificate] : [])];
+  const earlier = [
+    both.certificate,
+    ...(isAtOnce === true || hasExpired(previous.certificate, now) ? [previous.certificate] : []),
+  ];
   return { issuer: next, published: phase === 'issue' ? both : next, earlier };
 }

@@ -1,5 +1,6 @@
 // Generates the passwords and certificates that the secrets directory lacks.
 import { secretFromText } from '../../config/sources/secret-files.ts';
+import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { checkPassword, generatePassword } from '../../postgres/sql/password-verifier.ts';
 import {
@@ -15,7 +16,7 @@ import { passwordInAuthFile } from '../../features/routing/pgbouncer/config.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
-import type { HostFacts } from '../observe/facts.ts';
+import { type HostFacts, ownFile, trustedBy } from '../observe/facts.ts';
 import { ETCD_DIR, passwordPath, PATHS, SYSTEM_PASSWORDS, TLS_DIR } from '../render/layout.ts';
 import { createAuthority } from '../../features/admin/tls/authority.ts';
 import { issueServiceCertificate, type TlsService } from '../../features/admin/tls/member-certificates.ts';
@@ -71,6 +72,8 @@ export interface SecretsRequest {
   readonly stored: Secrets;
   /** All hosts of the cluster, including those that are leaving. */
   readonly hosts: readonly KnownHost[];
+  /** No password is generated for these, because it would not be theirs. */
+  readonly existingUsers?: readonly string[];
   readonly now: Date;
 }
 
@@ -79,19 +82,13 @@ export interface SecretsRequest {
  * Refusal if the directory belongs to another cluster, or lacks a secret that the cluster file names.
  */
 export async function completeSecrets(request: SecretsRequest): Promise<Secrets> {
-  const { spec, stored, hosts } = request;
-  const secrets = new Map(stored);
+  const { spec, stored, hosts, existingUsers = [] } = request;
+  const secrets = new Map([...stored, ...passwordsOnHosts(hosts)]);
   checkNamedSecrets(request);
   const { issuer, published } = await authoritiesOf(request);
-  secrets.set('ca.crt', published.certificate).set('ca.key', published.key);
-  for (const name of SYSTEM_PASSWORDS) {
-    const used = new Set(hosts.flatMap(({ facts }) => ownFile(facts, passwordPath(name)) ?? []).map(secretFromText));
-    if (used.size > 1) throw new Refusal(SETUP_ERRORS.passwordsDiffer({ path: passwordPath(name) }));
-    for (const password of used) secrets.set(`${name}.password`, `${password}\n`);
-  }
-  const [pooler] = hosts.flatMap(({ facts }) => passwordInAuthFile(ownFile(facts, PATHS.pgbouncerUsers) ?? '') ?? []);
-  if (pooler !== undefined) secrets.set('pgbouncer.password', `${pooler}\n`);
-  const users = spec.users.map(({ name }) => userPasswordName(name));
+  secrets.set('ca.crt', published.certificate);
+  if (published.key !== '') secrets.set('ca.key', published.key);
+  const users = spec.users.flatMap(({ name }) => (existingUsers.includes(name) ? [] : userPasswordName(name)));
   for (const name of [...[...SYSTEM_PASSWORDS, 'pgbouncer'].map((each) => `${each}.password`), ...users]) {
     if (!secrets.has(name)) secrets.set(name, `${generatePassword()}\n`);
     checkPassword(secretLine(secrets, name));
@@ -104,15 +101,27 @@ export async function completeSecrets(request: SecretsRequest): Promise<Secrets>
   return secrets;
 }
 
-function ownFile(facts: HostFacts | undefined, path: string): string | undefined {
-  return facts?.manifest?.files.includes(path) === true ? facts.files.get(path)?.content : undefined;
+/** Throws Refusal if the nodes disagree. */
+export function passwordsOnHosts(hosts: readonly KnownHost[]): Secrets {
+  const secrets = new Map<string, string>();
+  for (const name of SYSTEM_PASSWORDS) {
+    const used = new Set(hosts.flatMap(({ facts }) => ownFile(facts, passwordPath(name)) ?? []).map(secretFromText));
+    if (used.size > 1) throw new Refusal(SETUP_ERRORS.passwordsDiffer({ path: passwordPath(name) }));
+    for (const password of used) secrets.set(`${name}.password`, `${password}\n`);
+  }
+  const [pooler] = hosts.flatMap(({ facts }) => passwordInAuthFile(ownFile(facts, PATHS.pgbouncerUsers) ?? '') ?? []);
+  if (pooler !== undefined) secrets.set('pgbouncer.password', `${pooler}\n`);
+  return secrets;
+}
+
+/** Throws Refusal if it is missing or empty. */
+export function requiredSecret(secrets: Secrets, name: string, dir: string): string {
+  if (secretLine(secrets, name) === '') throw new Refusal(SETUP_ERRORS.secretMissing({ name, dir }));
+  return secretLine(secrets, name);
 }
 
 function checkNamedSecrets({ spec, stored, dir }: SecretsRequest): void {
-  const require = (name: string): string => {
-    if (secretLine(stored, name) === '') throw new Refusal(SETUP_ERRORS.secretMissing({ name, dir }));
-    return name;
-  };
+  const require = (name: string): string => requiredSecret(stored, name, dir);
   withSecrets({ ...featureSections(spec), member: spec.adopt?.member }, require);
   const { password, cacert, cert, key } = spec.existingEtcd ?? {};
   for (const name of [password, cacert, cert, key]) if (name !== undefined) require(name);
@@ -127,15 +136,20 @@ async function authoritiesOf({ spec, stored, hosts, dir, now }: SecretsRequest):
   const replacement = replacementIn(stored, dir);
   const authorities: Authorities =
     replacement === undefined ? { issuer: own, published: own } : authoritiesDuring(replacement, now);
-  const expected = [authorities.published.certificate, ...(authorities.earlier ?? [])].map((text) => text.trim());
-  for (const host of hosts) {
-    const trusted = ownFile(host.facts, PATHS.authority) ?? ownFile(host.facts, `${ETCD_DIR}/ca.crt`);
-    if (trusted !== undefined && !expected.includes(trusted.trim()))
-      throw new Refusal(SETUP_ERRORS.otherAuthority({ host: hostLabel(host), dir }));
-  }
+  const stranger = hosts.find(({ facts }) => !isExpected(trustedBy(facts), authorities));
+  if (stranger !== undefined) throw new Refusal(SETUP_ERRORS.otherAuthority({ host: hostLabel(stranger), dir }));
   if (hasExpired(authorities.issuer.certificate, now)) throw new Refusal(SETUP_ERRORS.authorityExpired({ dir }));
-  checkAuthority(authorities.issuer, now);
+  if (authorities.issuer.key !== '' || !hosts.some(({ facts }) => trustedBy(facts)))
+    checkAuthority(authorities.issuer, now);
   return authorities;
+}
+
+/** A ca.crt that was recovered without its key has every CA that any host trusts. */
+function isExpected(trusted: string | undefined, { issuer, published, earlier = [] }: Authorities): boolean {
+  if (trusted === undefined || [published.certificate, ...earlier].some((text) => text.trim() === trusted.trim()))
+    return true;
+  const known = new Set(certificatesIn(published.certificate).map(String));
+  return issuer.key === '' && certificatesIn(trusted).every((each) => known.has(String(each)));
 }
 
 /** What the user has to do about the CA. */
@@ -143,6 +157,10 @@ export function authorityNotes(secrets: Secrets, dir: string, now: Date): readon
   if (replacementIn(secrets, dir) !== undefined)
     return [
       `The CA is being replaced. When all clients have ${dir}/ca.crt, run "kornakctl setup replace-ca --finish" with this file.`,
+    ];
+  if (!secrets.has('ca.key'))
+    return [
+      `${dir} lacks the CA's key, so no host can be added and no certificate renewed. Run "kornakctl setup replace-ca".`,
     ];
   return certificatesIn(secrets.get('ca.crt') ?? '')
     .slice(0, 1)
@@ -158,7 +176,7 @@ async function certificateFor(
   host: KnownHost,
   { name, path, service }: HostCertificate,
   authority: KeyPair,
-  { spec, stored, hosts, now }: SecretsRequest,
+  { spec, stored, hosts, now, dir }: SecretsRequest,
 ): Promise<KeyPair> {
   // HAProxy passes TLS through, so clients see PostgreSQL's certificate at the proxy's address.
   const proxies = [...hostsWith('proxy', hosts).map(({ address }) => address), ...spec.proxy.names].concat(
@@ -174,9 +192,15 @@ async function certificateFor(
     { certificate: stored.get(`${name}.crt`) ?? '', key: stored.get(`${name}.key`) ?? '' },
   ];
   const expected = { hosts: names, authorities: authority.certificate };
+  const validAt = (time: Date) =>
+    candidates.find((pair) => certificateDefect(pair, { ...expected, now: time }) === undefined);
+  if (authority.key === '') return validAt(now) ?? refuseWithoutKey(host, dir);
   // No certificate outlasts its CA, so renewing is pointless shortly before the CA expires.
   const authorityEndMs = Date.parse(checkAuthority(authority, now)[0].validTo);
   const later = new Date(Math.min(now.getTime() + RENEW_BEFORE_MS, authorityEndMs - 1_000));
-  const usable = candidates.find((pair) => certificateDefect(pair, { ...expected, now: later }) === undefined);
-  return usable ?? issueServiceCertificate(authority, { name: host.name, hosts: names, service }, now);
+  return validAt(later) ?? issueServiceCertificate(authority, { name: host.name, hosts: names, service }, now);
+}
+
+function refuseWithoutKey(host: Host, dir: string): never {
+  throw new Refusal(REBUILD_ERRORS.authorityKeyLost({ host: hostLabel(host), dir }));
 }

@@ -8,6 +8,7 @@ import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { ensureDirectory, writeFileIfChanged } from '../../system/write-file.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
+import { sha256 } from '../observe/host-facts.ts';
 import { RECORDED_HOSTS, recordedHosts } from '../render/manifest.ts';
 
 /** File contents by their path in the directory. */
@@ -15,6 +16,9 @@ export type Secrets = ReadonlyMap<string, string>;
 
 const HOSTS_FILE = 'hosts.json';
 const HOSTS = z.object({ version: z.literal(1), hosts: RECORDED_HOSTS });
+const APPLIED_FILE = 'applied.json';
+const APPLIED = z.object({ version: z.literal(1), sha256: z.array(z.string()) });
+const APPLIED_MAX = 200;
 
 export function secretsDirOf(clusterFile: string, cluster: string): string {
   return resolve(dirname(clusterFile), `${cluster}.secrets`);
@@ -54,6 +58,16 @@ export function knownHosts(secrets: Secrets): readonly Host[] {
 export function saveKnownHosts(dir: string, hosts: readonly Host[]): Promise<void> {
   const text = JSON.stringify({ version: 1, hosts: recordedHosts(hosts) }, null, 2);
   return saveSecrets(dir, new Map([[HOSTS_FILE, `${text}\n`]]));
+}
+
+/** The checksums of the cluster files that were applied with this directory, oldest first. */
+export function appliedHistory(secrets: Secrets): readonly string[] {
+  return APPLIED.safeParse(recordFromJson(secrets.get(APPLIED_FILE) ?? '')).data?.sha256 ?? [];
+}
+
+export function withAppliedFile(secrets: Secrets, text: string): Secrets {
+  const all = [...appliedHistory(secrets).filter((each) => each !== sha256(text)), sha256(text)];
+  return new Map([...secrets, [APPLIED_FILE, `${JSON.stringify({ version: 1, sha256: all.slice(-APPLIED_MAX) })}\n`]]);
 }
 
 /** Turns an error of the file system into a Refusal. */

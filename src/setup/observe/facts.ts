@@ -1,9 +1,11 @@
 // What setup knows about the hosts and the cluster before it plans.
 import { followsLeader } from '../../client/members/roles.ts';
+import { readYaml } from '../../config/yaml/yaml-file.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { Hardware } from '../../features/admin/hardware.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
 import type { ServiceState } from '../remote/services.ts';
+import { ETCD_DIR, PATHS } from '../render/layout.ts';
 import type { Manifest } from '../render/manifest.ts';
 
 export interface ExistingFile {
@@ -59,6 +61,8 @@ export interface HostFacts {
   /** The files in the places where setup writes. */
   readonly files: ReadonlyMap<string, ExistingFile>;
   readonly manifest: Manifest | undefined;
+  /** When it got the cluster file that it keeps, such as `2024-01-16 12:00:00 UTC`. */
+  readonly appliedAt?: string | undefined;
   readonly pending: readonly string[];
   /** Only those that are not empty. */
   readonly dataDirs: readonly DataDirectory[];
@@ -109,6 +113,7 @@ export interface MemberState {
   readonly role: string;
   readonly state: string;
   readonly hasPendingRestart: boolean;
+  readonly pendingParameters?: readonly string[] | undefined;
   readonly tags?: JsonRecord | undefined;
   /** It stays stopped as the way back from a major upgrade. */
   readonly isKept?: boolean;
@@ -178,4 +183,19 @@ export function ownSystemId(facts: HostFacts | undefined): string | undefined {
 
 export function ownData(facts: HostFacts | undefined): DataDirectory | undefined {
   return facts?.dataDirs.find(({ path }) => path === facts.manifest?.fixed['postgresql.data_dir']);
+}
+
+/** The content of a file that setup has written. */
+export function ownFile(facts: HostFacts | undefined, path: string): string | undefined {
+  return facts?.manifest?.files.includes(path) === true ? facts.files.get(path)?.content : undefined;
+}
+
+export function memberConfig(facts: HostFacts | undefined): JsonRecord | undefined {
+  const text = ownFile(facts, PATHS.member);
+  return text === undefined ? undefined : readYaml(text, PATHS.member).map;
+}
+
+/** The host's ca.crt. */
+export function trustedBy(facts: HostFacts | undefined): string | undefined {
+  return ownFile(facts, PATHS.authority) ?? ownFile(facts, `${ETCD_DIR}/ca.crt`);
 }

@@ -49,6 +49,7 @@ export function factsScript(spec: ClusterSpec): string {
     stock: STOCK_SCRIPT,
     files: `find ${CONFIG_DIR} ${UNIT_DIR}/kornak-*.service ${UNIT_DIR}/*.service.d/kornak-*.conf -type f -size -512k -printf '%u %m %p\\n' 2>/dev/null |
       while read -r owner mode path; do echo "$owner $mode :$(dd status=none iflag=nofollow if="$path" | base64 -w0) $path"; done`,
+    appliedAt: `date -u -r ${PATHS.clusterFile} '+%F %T UTC' 2>/dev/null`,
     pending: `ls ${PATHS.pending} 2>/dev/null`,
     firewallDrift: `[ ! -e ${PATHS.firewall} ] ||
       [ "$(nft list table inet kornak | grep -c dport)" = "$(grep -c dport ${PATHS.firewall})" ] || echo yes`,
@@ -99,6 +100,7 @@ export function parseFacts(output: string): HostFacts {
     stock: parseStock(lines('stock'), services),
     files,
     manifest: parseManifest(files.get(PATHS.manifest)?.content ?? ''),
+    appliedAt: lines('appliedAt')[0],
     pending: lines('pending'),
     dataDirs: lines('dataDirs').map(parseDataDir),
     hasFirewallDrift: section('firewallDrift') === 'yes',

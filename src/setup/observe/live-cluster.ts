@@ -17,6 +17,7 @@ const MEMBERS = z.array(
     Role: z.string(),
     State: z.string(),
     'Pending restart': z.string().optional(),
+    'Pending restart reason': z.string().optional(),
     Tags: z.record(z.string(), z.unknown()).optional(),
   }),
 );
@@ -120,6 +121,7 @@ export function parseMemberStates(output: string): readonly MemberState[] | unde
     role: row.Role,
     state: row.State,
     hasPendingRestart: row['Pending restart'] === '*',
+    pendingParameters: row['Pending restart reason']?.match(/^[\w.]+(?=:)/gm) ?? undefined,
     isKept: row.Tags?.[KEPT_TAG] === true,
     tags: row.Tags,
   }));

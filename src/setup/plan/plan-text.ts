@@ -10,6 +10,7 @@ import { ADOPT_TITLES } from '../adopt/steps.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { sha256 } from '../observe/host-facts.ts';
 import { RECOVER_TITLES } from '../recover/steps.ts';
+import { REBUILD_TITLES } from '../rebuild/steps.ts';
 import { stateDirOf, UNITS } from '../render/layout.ts';
 import { UPDATE_TITLES } from '../update/steps.ts';
 import type { Action, FileChange, Plan, Step } from './step.ts';
@@ -18,6 +19,7 @@ type Titles = { readonly [Kind in Action['kind']]: (step: Step & { readonly kind
 
 const TITLES: Titles = {
   ...RECOVER_TITLES,
+  ...REBUILD_TITLES,
   ...UPDATE_TITLES,
   ...ADOPT_TITLES,
   install: ({ packages, packageFile }) =>
@@ -78,6 +80,10 @@ export function planLines({ stages, notes }: Plan, withNewFiles: boolean): reado
   return [...lines, ...notes.map((note) => `Note: ${note}`)];
 }
 
+export function summaryLines(summary: readonly string[]): readonly string[] {
+  return summary.length === 0 ? [] : ['Summary:', ...summary.map((line) => `  ${line}`)];
+}
+
 /** The same for two plans that make the same changes. Generated secrets do not count, since `plan` does not store them. */
 export function planId(plan: Plan): string {
   const addresses = plan.stages.flatMap(({ steps }) => steps.map(({ host }) => host.address));
@@ -86,6 +92,7 @@ export function planId(plan: Plan): string {
 
 function detailsOf(step: Step, withNewFiles: boolean): readonly string[] {
   if (step.kind === 'files') return step.changes.flatMap((change) => fileLines(change, withNewFiles));
+  if (step.kind === 'writeConfig') return yamlLines(maskedValue(step.config)).split('\n');
   if (step.kind !== 'editConfig') return [];
   return unifiedDiff(
     yamlLines(maskedValue(step.before)),

@@ -4,6 +4,7 @@ import type { AdoptAction } from '../adopt/steps.ts';
 import type { Host, UserSpec } from '../cluster-file/cluster-spec.ts';
 import type { ExistingFile } from '../observe/facts.ts';
 import type { RecoverAction } from '../recover/steps.ts';
+import type { RebuildAction } from '../rebuild/steps.ts';
 import type { Unit } from '../render/layout.ts';
 import type { ManagedFile } from '../render/managed-file.ts';
 import type { UpdateAction } from '../update/steps.ts';
@@ -18,6 +19,7 @@ export interface FileChange {
 
 export type Action =
   | RecoverAction
+  | RebuildAction
   | UpdateAction
   | AdoptAction
   | { readonly kind: 'install'; readonly packages: readonly string[]; readonly packageFile: string | undefined }

@@ -9,14 +9,23 @@ import { featureSections, withSecrets } from '../cluster-file/feature-sections.t
 import { secretLine } from '../credentials/complete-secrets.ts';
 import { type Blueprint, clientNetworks, networkOf, runsGate } from './blueprint.ts';
 import { initialConfig } from './dynamic-config.ts';
-import { binDir, passwordPath, PATHS, SECRETS_DIR, SYSTEM_PASSWORDS, TLS_DIR, type Unit, UNITS } from './layout.ts';
+import {
+  binDir,
+  ETCD_SECRETS,
+  passwordPath,
+  PATHS,
+  SECRETS_DIR,
+  SYSTEM_PASSWORDS,
+  TLS_DIR,
+  type Unit,
+  UNITS,
+} from './layout.ts';
 import { GENERATED, type ManagedFile, privateFile } from './managed-file.ts';
 import { HAPROXY_SOCKET, PGBOUNCER_SOCKET_DIR } from './proxy-files.ts';
 import { dropIn, sandbox } from './unit-file.ts';
 
 /** The agent and the router read this section only when they start. */
 const ETCD_SECTION = /^etcd3:\n(?: .*\n)*/m;
-const ETCD_SECRETS = ['password', 'cacert', 'cert', 'key'] as const;
 
 export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const { spec, secrets } = blueprint;
@@ -45,12 +54,13 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
     },
     etcd3: etcdSection(blueprint),
     // With this section, a node that finds neither data nor a cluster would create an empty one.
-    bootstrap: spec.adopt
-      ? undefined
-      : {
-          initdb: ['data-checksums', { encoding: 'UTF8' }, { locale: 'C.UTF-8' }],
-          dcs: initialConfig(blueprint),
-        },
+    bootstrap:
+      (spec.adopt ?? spec.rebuild)
+        ? undefined
+        : {
+            initdb: ['data-checksums', { encoding: 'UTF8' }, { locale: 'C.UTF-8' }],
+            dcs: initialConfig(blueprint),
+          },
     postgresql: postgresSection(host, blueprint),
     watchdog: spec.watchdog && {
       mode: spec.watchdog.mode,

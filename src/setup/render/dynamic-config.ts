@@ -1,15 +1,14 @@
 // The dynamic configuration. Setup keeps the values that the cluster file states, and writes its defaults only into a new cluster,
 // so that later changes with edit-config or tune stay. The exception is ESSENTIAL_PARAMETERS, which it adds wherever they are unset.
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
 import { siteNames } from '../../core/model/sites.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { KEEPALIVES } from '../../features/routing/keepalives.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { extensionParameters } from '../cluster-file/extensions.ts';
 import { proposeTuning } from '../../features/admin/tune/propose.ts';
+import { leafPaths, mapAt, type Path, valueAt, withValue } from '../setting-paths.ts';
 import type { Blueprint } from './blueprint.ts';
-
-type Path = readonly string[];
 
 const MAX_CONNECTIONS = 200;
 const MAX_READ_LAG_S = 10;
@@ -99,9 +98,7 @@ function withExtensions(patch: JsonRecord, current: JsonRecord, { extensions }: 
 }
 
 export function statedKeys(spec: ClusterSpec): readonly Path[] {
-  const leaves = (value: unknown, path: Path): readonly Path[] =>
-    isRecord(value) ? Object.entries(value).flatMap(([key, inner]) => leaves(inner, [...path, key])) : [path];
-  return leaves(statedConfig(spec), []);
+  return leafPaths(statedConfig(spec));
 }
 
 /** The merge patch for /config, empty if nothing changes. */
@@ -133,21 +130,11 @@ export function statedPatch(
 }
 
 export function parametersIn(config: JsonRecord): JsonRecord {
-  const parameters = valueAt(config, ['postgresql', 'parameters']);
-  return isRecord(parameters) ? parameters : {};
+  return mapAt(config, ['postgresql', 'parameters']);
 }
 
 /** PostgreSQL ignores the letter case of a parameter's name. */
 function unsetIn(parameters: JsonRecord, defaults: JsonRecord): JsonRecord {
   const names = new Set(Object.keys(parameters).map((name) => name.toLowerCase()));
   return Object.fromEntries(Object.entries(defaults).filter(([name]) => !names.has(name)));
-}
-
-function valueAt(map: JsonRecord, path: Path): unknown {
-  return path.reduce<unknown>((value, key) => (isRecord(value) ? value[key] : undefined), map);
-}
-
-function withValue(map: JsonRecord, [key = '', ...rest]: Path, value: unknown): JsonRecord {
-  const inner = map[key];
-  return { ...map, [key]: rest.length === 0 ? value : withValue(isRecord(inner) ? inner : {}, rest, value) };
 }

@@ -72,6 +72,7 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
     restarts: { units: [UNITS.agent, UNITS.router] },
   };
   const files = [
+    ...originFiles(host, spec),
     ...certificateFiles(host, blueprint),
     ...(isNode || isProxy ? [authority, endpointsFile(blueprint), ...etcdAccessFiles(blueprint)] : []),
     ...(host.roles.includes('etcd') ? etcdFiles(host, blueprint) : []),
@@ -97,6 +98,13 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
     files: [{ ...publicFile(PATHS.manifest, `${JSON.stringify(manifest, null, 2)}\n`), shown: 'path' }, ...files],
     units: unitsOf(host, blueprint),
   };
+}
+
+function originFiles({ roles }: Host, { rebuild, text }: ClusterSpec): readonly ManagedFile[] {
+  return [
+    ...(rebuild === undefined ? [] : [privateFile(PATHS.rebuild, `${JSON.stringify(rebuild)}\n`, 'root')]),
+    ...(text === undefined || !roles.includes('database') ? [] : [privateFile(PATHS.clusterFile, text)]),
+  ];
 }
 
 /** etcd reads its certificate for each connection, so it needs no reload. */

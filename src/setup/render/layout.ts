@@ -1,4 +1,5 @@
 // Where setup puts things on a host.
+import { APPLIED_FILE_NAME } from '../../config/features/backup-commands.ts';
 import { FIREWALL_FILE } from '../../system/firewall-probe.ts';
 
 export const CONFIG_DIR = '/etc/kornak';
@@ -11,6 +12,9 @@ export const PATHS = {
   manifest: `${CONFIG_DIR}/setup.json`,
   /** Exists while a running server is being adopted. */
   adoption: `${CONFIG_DIR}/adoption.json`,
+  /** Exists on hosts that `--from-backup` has set up. */
+  rebuild: `${CONFIG_DIR}/rebuild.json`,
+  clusterFile: `${CONFIG_DIR}/${APPLIED_FILE_NAME}`,
   member: `${CONFIG_DIR}/kornak.yml`,
   router: `${CONFIG_DIR}/router.yml`,
   haproxy: `${CONFIG_DIR}/haproxy.cfg`,
@@ -60,6 +64,9 @@ export function defaultDataDir(version: number | '*', cluster: string): string {
 export function stateDirOf(dataDir: string): string {
   return `${dataDir}.kornak`;
 }
+
+/** The credentials for an existing etcd. Each is in SECRETS_DIR as etcd.KEY. */
+export const ETCD_SECRETS = ['password', 'cacert', 'cert', 'key'] as const;
 
 /** The agent's passwords. They have the same file names in the secrets directory beside the cluster file. */
 export const SYSTEM_PASSWORDS = ['superuser', 'replication', 'rewind', 'restapi'] as const;

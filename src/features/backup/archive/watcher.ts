@@ -132,7 +132,11 @@ export class Watcher {
 
   /** Reads the repository now, after any inspection that is running. Rejects with KornakError. */
   inspect(startsOver = false): Promise<Inspection> {
-    const next = this.#inspecting.then(() => this.#inspect(startsOver));
+    return this.betweenInspections(() => this.#inspect(startsOver));
+  }
+
+  betweenInspections<Result>(work: () => Promise<Result>): Promise<Result> {
+    const next = this.#inspecting.then(work);
     this.#inspecting = next.catch(() => undefined);
     return next;
   }

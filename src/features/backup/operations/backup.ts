@@ -8,6 +8,7 @@ import { BACKUP_API } from '../api.ts';
 import { fractionFromLine, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState } from '../records.ts';
 import type { BackupResult, BackupType } from '../../repository/status.ts';
+import { saveSettings } from '../saved-settings.ts';
 import { effectiveType, expiryRefusal } from './choices.ts';
 import type { Operation } from './start.ts';
 import { chooseReplica, runOnReplica } from './delegate.ts';
@@ -57,6 +58,7 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
       throw new KornakError(BACKUP_ERRORS.walMissing({ detail: `backup ${label} cannot be restored` }));
     if (suspension !== undefined && suspension.resumed_at === setup.state.suspension?.resumed_at)
       await changeState(setup.context.keys, setup.id, { suspension: undefined });
+    await saveSettings(operation);
     // Only now, so that a bad backup never displaces a good one.
     const expired = expiryRefusal(backups, undefined) === undefined ? await expireAfterBackup(operation, notes) : [];
     return [{ backup, expired, notes }, `${backup.type} backup ${label} finished on ${findings.member}`];

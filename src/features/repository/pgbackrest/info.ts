@@ -6,6 +6,8 @@ import type { BackupType } from '../status.ts';
 import { problemFromOutput } from './failure.ts';
 import type { Repository } from './repository.ts';
 
+export const SETTINGS_ANNOTATION = 'kornak-settings';
+
 export interface Backup {
   readonly label: string;
   readonly type: BackupType;
@@ -25,6 +27,8 @@ export interface Backup {
   /** Empty unless the information was requested for this backup alone. */
   readonly tablespaceOids: readonly number[];
   readonly tablespacePaths?: readonly string[] | undefined;
+  /** For `decodeSettings`. */
+  readonly settings?: string | undefined;
 }
 
 /** One database in a stanza. Each `stanza-upgrade` begins another. */
@@ -57,6 +61,7 @@ interface BackupJson {
   readonly lsn?: Range<string>;
   readonly info: { readonly size: number; readonly repository: { readonly delta: number } };
   readonly error?: boolean;
+  readonly annotation?: Readonly<Record<string, string>>;
   readonly tablespace?: readonly { readonly oid: number; readonly destination: string }[] | null;
 }
 
@@ -113,6 +118,7 @@ function backupFromJson(json: BackupJson): readonly Backup[] {
       databaseBytes: info.size,
       repositoryBytes: info.repository.delta,
       hasPageErrors: json.error === true,
+      settings: json.annotation?.[SETTINGS_ANNOTATION],
       tablespaceOids: (json.tablespace ?? []).map(({ oid }) => oid),
       tablespacePaths: json.tablespace?.map(({ destination }) => destination),
     },

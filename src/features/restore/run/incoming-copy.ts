@@ -1,12 +1,13 @@
 // What a restore does with PostgreSQL on the copy that is to become the cluster's data.
 import type { NewData } from '../../../core/stop/writes.ts';
+import { readSharedConfig } from '../../../postgres/conf/shared-config-file.ts';
 import { adoptConfiguration } from '../copy/copy-files.ts';
 import { CopyServer } from '../../copies/copy-server.ts';
 import { parked } from '../../copies/places.ts';
 import { discardCopy, type Preparation, prepareCopy, serverOn } from '../copy/prepare.ts';
 import { assertCanServe, finishInterruptedPromotion, isPromoted, promote } from '../copy/promote.ts';
 import type { Host } from '../../copies/host.ts';
-import type { CopyState } from '../records.ts';
+import { type CopyState, writeRecord } from '../records.ts';
 import {
   DETACH_SUBSCRIPTIONS,
   REPLICATION,
@@ -63,6 +64,8 @@ export function incomingCopy(host: Host, { label, request }: CopyState): Incomin
       const idle = await serverOn(host, label);
       const { systemId, checkpointTimeline: timeline } = (await idle.control()).control;
       const schedulers = isSeparate(state) ? await schedulersOf(host, idle.dir) : [];
+      const config = clusterSystemId === undefined && (await readSharedConfig({ ...host.member, dataDir: idle.dir }));
+      if (config) await writeRecord(host, 'original', { config });
       // Kept data has the configuration that belongs to it.
       if (request !== undefined) await adoptConfiguration(host, idle.dir, isOther || systemId !== clusterSystemId);
       await turnOffSchedulers(host, idle.dir, schedulers);

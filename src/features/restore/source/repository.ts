@@ -48,12 +48,17 @@ interface Readable {
 type Probe = Readable | { readonly name: RepositoryName; readonly problem: Problem };
 
 function repositoriesFor({ context }: Host, cluster = context.scope, config: JsonRecord = {}): readonly Wanted[] {
-  const all = repositoriesOf(settingsFor(context.sources(), cluster === context.scope ? undefined : config));
+  const found = settingsFor(context.sources(), cluster === context.scope ? undefined : config);
+  const all = repositoriesOf(found.readOnly === undefined ? found : { ...found.readOnly, stanza: found.stanza });
   return all.map(([name, settings]) => ({ cluster, name, settings, isPaired: all.length > 1 }));
 }
 
+function archivesOf(host: Host): readonly Wanted[] {
+  return repositoriesFor(host).filter(({ settings }) => !settings.isReadOnly);
+}
+
 function isOwn(host: Host, wanted: Wanted): boolean {
-  return repositoriesFor(host).map(descriptionOf).includes(descriptionOf(wanted));
+  return archivesOf(host).map(descriptionOf).includes(descriptionOf(wanted));
 }
 
 /** `origin` is what etcd has of `cluster`. */
@@ -140,7 +145,7 @@ function chainIn({ context, member }: Host, purpose: string): Chain {
 
 /** Fetches WAL for the data in `dir`, whichever system identifier it has. Throws KornakError if no repository is usable. */
 export async function ownRestoreCommand(host: Host, dir: string): Promise<string> {
-  const all = repositoriesFor(host);
+  const all = archivesOf(host);
   const probes = all.length > 1 ? await Promise.all(all.map((each) => probe(host, each, {}))) : [];
   const [one, other] = probes.filter((each) => 'source' in each).map(({ source }) => source);
   if (one !== undefined)
@@ -185,7 +190,7 @@ async function singleSource(
 }
 
 /** Each `stanza-upgrade` begins another database in the stanza. Only a label or a time can lead to an earlier one. */
-function databaseFor(current: StanzaInfo, { backup, target }: Partial<RestoreRequest>): StanzaInfo {
+export function databaseFor(current: StanzaInfo, { backup, target }: Partial<RestoreRequest>): StanzaInfo {
   const fits = ({ label, finishedAtMs }: Backup): boolean =>
     backup === undefined ? target?.kind === 'time' && finishedAtMs <= Date.parse(target.value) : label === backup;
   return [...(current.earlier ?? []), current].findLast(({ backups }) => backups.some(fits)) ?? current;
@@ -193,7 +198,7 @@ function databaseFor(current: StanzaInfo, { backup, target }: Partial<RestoreReq
 
 /** Describes the stanza that this cluster archives into, if it belongs to this system identifier. Throws if it cannot be read. */
 export async function ownStanzaOf(host: Host, systemId: string): Promise<string | undefined> {
-  for (const wanted of repositoriesFor(host)) {
+  for (const wanted of archivesOf(host)) {
     const info = await readInfo(await openRepository(host, wanted), within(host, READ_MS)).catch((error: unknown) => {
       if (error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code) return undefined;
       throw error;

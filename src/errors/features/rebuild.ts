@@ -1,0 +1,70 @@
+// KN27xx: taking an installed cluster over again, and rebuilding one from its backups.
+import { defineError } from '../problem.ts';
+
+export const REBUILD_ERRORS = {
+  authorityKeyLost: defineError({
+    code: 'KN2701',
+    message: '{host} needs a new certificate, but {dir} does not have the key of the CA',
+    hint: 'put ca.key there, or first run "kornakctl setup replace-ca" with the file that was last applied; if a host is lost too, see "Disasters" in the manual',
+  }),
+  noNodeAnswers: defineError({
+    code: 'KN2702',
+    message: 'cannot recover the file of cluster {cluster}: {reason}',
+    hint: 'give --from a database node that setup has configured; if none is left, use "kornakctl setup apply --from-backup"',
+  }),
+  noRepository: defineError({
+    code: 'KN2710',
+    message: 'the cluster file has no backup section, so there is no repository to restore from',
+    hint: 'add backup.repository, with its credentials and any backup.passphrase',
+  }),
+  notBare: defineError({
+    code: 'KN2711',
+    message: '{host} already belongs to cluster {cluster}, and --from-backup needs new machines',
+    hint: 'to replace the data of a running cluster, use "kornakctl restore"; to keep the data of a surviving node, use "kornakctl setup recover"',
+  }),
+  emptyRepository: defineError({
+    code: 'KN2712',
+    message: 'the repository {repository} has no backups',
+    hint: 'check its address in the cluster file; a directory must be mounted on every node',
+  }),
+  otherRepository: defineError({
+    code: 'KN2713',
+    message: 'the repository {repository} has the backups of {found}, not of {cluster}',
+    hint: 'check its address; cluster and any backup.stanza in the file must be those of the lost cluster',
+  }),
+  otherVersion: defineError({
+    code: 'KN2714',
+    message: 'the backup is from PostgreSQL {found}, but postgresql.version is {wanted}',
+    hint: 'set it to {found}, and upgrade after the rebuild',
+  }),
+  unfinished: defineError({
+    code: 'KN2715',
+    message: 'the rebuild of cluster {cluster} from its backups has not finished',
+    hint: 'continue it with "kornakctl setup apply FILE {flags}"',
+  }),
+  otherRebuild: defineError({
+    code: 'KN2716',
+    message: 'these hosts have already begun to restore with other options: {flags}',
+    hint: 'continue with those options, or reinstall the machines; a rehearsal cannot take over the archive later',
+  }),
+  originalRuns: defineError({
+    code: 'KN2717',
+    message: 'cannot take over the archive: {host} is still a node of cluster {cluster}, and may have newer data',
+    hint: 'to rehearse, leave out --take-over-archive; to keep its data, use "kornakctl setup recover"; otherwise turn it off for good',
+  }),
+  etcdHasCluster: defineError({
+    code: 'KN2718',
+    message: 'etcd already has a cluster named {cluster}',
+    hint: 'rehearse on new machines without etcd.existing; only if that cluster is lost for good, run "kornakctl remove {cluster}" on a new node, and then this command again',
+  }),
+  rehearsalHost: defineError({
+    code: 'KN2719',
+    message: '{host} is part of a rehearsal, but {other} is not',
+    hint: "reinstall a rehearsal's machine before you use it in another cluster",
+  }),
+  nodeFailed: defineError({
+    code: 'KN2720',
+    message: 'kornakctl on {host} could not {work}: {detail}',
+    hint: 'the Kornak package there must be version 0.4 or later; fix the cause, and run the same command again',
+  }),
+};

@@ -1,0 +1,49 @@
+// The cluster file that the hosts were last given.
+import { yamlLines } from '../../config/yaml/yaml-text.ts';
+import { Refusal } from '../../system/refusal.ts';
+import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
+import { decodeClusterText } from '../cluster-file/read-cluster-file.ts';
+import { type LiveCluster, type Observation, type ObservedHost, ownFile } from '../observe/facts.ts';
+import { PATHS } from '../render/layout.ts';
+import { reconstructFile } from './reconstruct.ts';
+
+export interface AppliedFile {
+  readonly text: string;
+  /** The hosts do not keep the file itself. */
+  readonly isReconstructed: boolean;
+  readonly appliedAt?: string | undefined;
+}
+
+/** `unknown` if this version cannot read or reconstruct it. */
+export type Applied = (AppliedFile & { readonly spec: ClusterSpec }) | 'unknown' | undefined;
+
+const RECONSTRUCTED = `# yaml-language-server: $schema=/usr/lib/kornak/cluster.schema.json
+# Reconstructed from the hosts by "kornakctl setup init --from".`;
+
+/** The newest, because the nodes differ after an interrupted apply. `ssh` is added to a reconstructed file. Throws Refusal. */
+export function appliedFile(
+  hosts: readonly ObservedHost[],
+  cluster: LiveCluster | undefined,
+  ssh?: { readonly user: string },
+): AppliedFile | undefined {
+  const [kept] = hosts
+    .map(({ facts }) => ({ text: ownFile(facts, PATHS.clusterFile) ?? '', appliedAt: facts.appliedAt ?? '' }))
+    .filter(({ text }) => text !== '')
+    .toSorted((a, b) => b.appliedAt.localeCompare(a.appliedAt));
+  if (kept !== undefined) return { ...kept, isReconstructed: false };
+  const file = reconstructFile(hosts, cluster);
+  return file && { text: `${RECONSTRUCTED}\n${yamlLines({ ...file, ssh })}\n`, isReconstructed: true };
+}
+
+/** For a comparison with `text`. A node that already has it counts only if all do. */
+export function appliedBefore({ hosts, leaving, cluster }: Observation, text: string | undefined): Applied {
+  const all = [...hosts, ...leaving].flatMap((host) => (host.facts ? [{ ...host, facts: host.facts }] : []));
+  const behind = all.filter(({ facts }) => (ownFile(facts, PATHS.clusterFile) ?? text) !== text);
+  try {
+    const file = appliedFile(behind.length > 0 ? behind : all, cluster);
+    return file && { ...file, spec: decodeClusterText(file.text, PATHS.clusterFile) };
+  } catch (error) {
+    if (error instanceof Refusal) return 'unknown';
+    throw error;
+  }
+}

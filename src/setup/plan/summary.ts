@@ -1,0 +1,234 @@
+// The last lines of a plan: what it means for the operator. Everything that is removed is named. No secret appears.
+import { locationOf } from '../../config/features/backup-repository.ts';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { masked } from '../../core/settings/mask.ts';
+import { type ClusterSpec, type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
+import { withSecrets } from '../cluster-file/feature-sections.ts';
+import { repositoriesIn } from '../cluster-file/repositories.ts';
+import type { Applied } from '../installed/applied-file.ts';
+import { type Observation, ownSystemId } from '../observe/facts.ts';
+import { sha256 } from '../observe/host-facts.ts';
+import { specDuring } from '../rebuild/record.ts';
+import { UNITS } from '../render/layout.ts';
+import { leafPaths, pathsOf, valueAt, withoutPaths } from '../setting-paths.ts';
+import type { Plan, Step } from './step.ts';
+
+export interface SummaryInput {
+  readonly spec: ClusterSpec;
+  readonly observation: Observation;
+  readonly applied: Applied;
+  /** The checksums of the files that were applied with this secrets directory, oldest first. */
+  readonly history: readonly string[];
+}
+
+/** Something that a cluster has. A part of a feature is not named if the entire feature comes or goes. */
+interface Item {
+  readonly name: string;
+  readonly value?: unknown;
+  readonly partOf?: string;
+}
+
+const BACKUPS = 'BACKUPS AND WAL ARCHIVING';
+const ROLE_NAMES = { database: 'PostgreSQL', etcd: 'etcd', proxy: 'the proxies' };
+
+export function planSummary({ stages, isComplete }: Plan, input: SummaryInput): readonly string[] {
+  const { spec, observation } = input;
+  const steps = stages.flatMap((stage) => stage.steps);
+  if (steps.length === 0) return [];
+  const hasData = [...observation.hosts, ...observation.leaving].some(({ facts }) => ownSystemId(facts) !== undefined);
+  if (!hasData && isComplete && observation.hosts.length === spec.hosts.length && spec.adopt === undefined)
+    return [
+      `Creates a new, empty cluster on ${spec.hosts.map(({ name }) => name).join(', ')}.`,
+      ...(spec.backup === undefined ? [] : ['To restore the data in the repository instead, add --from-backup.']),
+    ];
+  const lines = [...originLines(input), ...changeLines(steps, input), ...serviceLines(steps, observation)];
+  return lines.length > 0 ? lines : ['Updates files on the hosts.'];
+}
+
+function* originLines({ spec, applied, history }: SummaryInput): Generator<string> {
+  if (applied === 'unknown') yield 'Warning: the last applied file is unreadable, so this list may be incomplete.';
+  if (typeof applied !== 'object' || applied.isReconstructed || applied.text === spec.text) return;
+  const [theirs, ours] = [history.indexOf(sha256(applied.text)), history.indexOf(sha256(spec.text ?? ''))];
+  const advice = `"kornakctl setup init applied.yml --from ${spec.hosts[0]?.address}" gets that one.`;
+  if (theirs < 0) yield `Warning: a different file was applied from elsewhere on ${applied.appliedAt}. ${advice}`;
+  else if (ours >= 0 && ours < theirs)
+    yield `Warning: a different file was applied since this one, on ${applied.appliedAt}. ${advice}`;
+}
+
+function changeLines(steps: readonly Step[], { spec, applied, observation }: SummaryInput): readonly string[] {
+  const previous = typeof applied === 'object' ? specDuring(applied.spec, spec.rebuild) : spec;
+  const [before, after] = [itemsOf(previous), itemsOf(spec)];
+  const changed = after.filter(({ name, value }) =>
+    before.some((old) => old.name === name && JSON.stringify(old.value) !== JSON.stringify(value)),
+  );
+  const settings = steps.flatMap((step) =>
+    step.kind === 'editConfig'
+      ? leafPaths(step.patch).map((path) => ({
+          name: path.at(-1) ?? '',
+          isRemoved: valueAt(step.patch, path) === null,
+        }))
+      : [],
+  );
+  const hosts = observation.hosts.map((host) => ({
+    host,
+    old: host.facts.manifest?.hosts.find((each) => isSameHost(each, host)),
+  }));
+  const isExact = typeof applied === 'object' && !applied.isReconstructed;
+  return [
+    ...line('Removes', [
+      ...observation.leaving.map((host) => `host ${hostLabel(host)}`),
+      ...hosts.flatMap(({ host, old = host }) => rolesOnlyIn(old, host)),
+      ...onlyIn(before, after),
+      ...settings.filter(({ isRemoved }) => isRemoved).map(({ name }) => `the setting ${name}`),
+    ]),
+    ...line('Keeps, but no longer manages', isExact ? onlyIn(objectsOf(previous), objectsOf(spec)) : []),
+    ...line('Adds', [
+      ...hosts.flatMap(({ host, old }) => (old === undefined ? `host ${hostLabel(host)}` : rolesOnlyIn(host, old))),
+      ...onlyIn(after, before),
+      ...steps.flatMap(createdBy),
+    ]),
+    ...line('Changes', [
+      ...[...changed, ...settings.filter(({ isRemoved }) => !isRemoved)].map(({ name }) => name),
+      ...steps.flatMap(changedBy),
+    ]),
+  ];
+}
+
+function line(verb: string, names: readonly string[]): readonly string[] {
+  return names.length === 0 ? [] : [`${verb}: ${[...new Set(names)].join(', ')}.`];
+}
+
+function rolesOnlyIn({ name, roles }: Host, other: Host): readonly string[] {
+  return roles.filter((role) => !other.roles.includes(role)).map((role) => `${ROLE_NAMES[role]} on ${name}`);
+}
+
+function onlyIn(items: readonly Item[], others: readonly Item[]): readonly string[] {
+  const names = new Set(others.map(({ name }) => name));
+  return items
+    .filter(({ name, partOf }) => !names.has(name) && (partOf === undefined || names.has(partOf)))
+    .map(({ name }) => name);
+}
+
+function named(kind: string, names: readonly string[]): readonly Item[] {
+  return names.map((name) => ({ name: `${kind} ${name}` }));
+}
+
+function settingsIn(key: string, section: JsonRecord = {}): readonly Item[] {
+  const map = withSecrets(section, () => '');
+  return leafPaths(map).map((path) => ({ name: [key, ...path].join('.'), value: valueAt(map, path) }));
+}
+
+function feature<Section>(
+  name: string,
+  section: Section | undefined | false,
+  partsOf: (section: Section) => readonly Item[] = () => [],
+): readonly Item[] {
+  if (section === undefined || section === false) return [];
+  return [{ name }, ...partsOf(section).map((part) => ({ ...part, partOf: name }))];
+}
+
+function itemsOf(spec: ClusterSpec): readonly Item[] {
+  const { proxy, watchdog, probe } = spec;
+  const repositories = repositoriesIn(spec).map(locationOf);
+  return [
+    ...feature(BACKUPS, repositories.length > 0 && spec.backup, (backup) => [
+      ...named('the repository', repositories),
+      ...settingsIn('backup', withoutPaths(backup, pathsOf('repository', 'second.repository'))),
+    ]),
+    ...feature('alerts', spec.alerts, ({ channels, ...rest }) => [
+      ...channelsIn(channels),
+      ...settingsIn('alerts', rest),
+    ]),
+    ...feature('the dashboard', spec.dashboard, ({ users, port, hostNames }) => [
+      ...users.map(({ name, role }) => ({ name: `dashboard user ${name}`, value: role })),
+      ...named('the dashboard name', hostNames),
+      { name: 'dashboard.port', value: port },
+    ]),
+    ...feature('the firewall', spec.firewall, ({ admins }) => named('admin access from', admins)),
+    ...feature('the watchdog', watchdog?.mode !== 'off' && watchdog, (value) => [{ name: 'watchdog', value }]),
+    ...feature('the client probe', probe?.['enabled'] !== false, () => settingsIn('probe', probe)),
+    ...feature('the proxies', hostsWith('proxy', spec.hosts).length > 0, () => [
+      ...named('port', [proxy.writePort, proxy.readPort, proxy.poolPort, proxy.statsPort].map(String)),
+      ...feature('the gate', proxy.hasGate),
+      ...feature('local reads', proxy.prefersLocalReads),
+      ...settingsIn('proxy.pgbouncer', proxy.pgbouncer),
+    ]),
+    ...feature(`the virtual IP ${proxy.virtualIp}`, proxy.virtualIp),
+    ...named('the certificate name', proxy.names),
+    ...named('client access from', spec.clients),
+    ...named(
+      'the pg_hba line',
+      spec.postgres.pgHba.map((text) => `"${masked(text)}"`),
+    ),
+    ...hostsWith('database', spec.hosts).flatMap(({ name, site, tags = {} }) =>
+      settingsIn(`nodes.${name}`, { tags, ...(site !== undefined && { site }) }),
+    ),
+    ...settingsIn('log', spec.log),
+    ...settingsIn('adopt.member', spec.adopt?.member),
+  ];
+}
+
+function channelsIn(channels: unknown): readonly Item[] {
+  const all = [channels].flat().filter(isRecord);
+  const kinds = all.map((channel) => Object.keys(channel).find((key) => isRecord(channel[key])) ?? 'command');
+  return all.map((channel, index) => {
+    const number = kinds.slice(0, index + 1).filter((kind) => kind === kinds[index]).length;
+    return {
+      name: `alert channel ${kinds[index]}${number > 1 ? ` ${number}` : ''}`,
+      value: withSecrets(channel, () => ''),
+    };
+  });
+}
+
+/** Setup never drops these. */
+function objectsOf({ databases, users, extensions }: ClusterSpec): readonly Item[] {
+  return [
+    ...named('database', databases),
+    ...named(
+      'user',
+      users.map(({ name }) => name),
+    ),
+    ...named(
+      'extension',
+      extensions.map(({ name }) => name),
+    ),
+  ];
+}
+
+function createdBy(step: Step): readonly string[] {
+  if (step.kind === 'createDatabase') return [`database ${step.database}`];
+  if (step.kind === 'createExtension') return [`extension ${step.name}`];
+  return step.kind === 'createUser' ? [`user ${step.user.name}`] : [];
+}
+
+function changedBy(step: Step): readonly string[] {
+  if (step.kind === 'alterUser') return [`user ${step.name} (${step.changes.map(({ shown }) => shown).join('; ')})`];
+  const isRenewed =
+    step.kind === 'files' && step.changes.some(({ path, before, after }) => before && after && path.endsWith('.crt'));
+  return isRenewed ? ['certificates'] : [];
+}
+
+function* serviceLines(steps: readonly Step[], { cluster, hosts }: Observation): Generator<string> {
+  const installed = new Set(hosts.filter(({ facts }) => facts.manifest !== undefined).map(({ name }) => name));
+  const units = (kind: Step['kind']): readonly string[] =>
+    steps.flatMap((step) =>
+      step.kind === kind && 'unit' in step && installed.has(step.host.name) ? step.unit.replace('.service', '') : [],
+    );
+  yield* line('Starts', units('start'));
+  yield* line('Restarts, one host at a time', units('restart'));
+  const pending = cluster?.members.filter(({ hasPendingRestart }) => hasPendingRestart) ?? [];
+  yield* new Set(steps.flatMap(interruptionBy));
+  if (pending.length === 0 || !steps.some(({ kind }) => kind === 'rollingRestart')) return;
+  const parameters = [...new Set(pending.flatMap(({ pendingParameters = [] }) => pendingParameters))].join(', ');
+  yield `This carries out a restart that is already pending on ${pending.map(({ name }) => name).join(', ')}${parameters && `, for ${parameters}`}.`;
+}
+
+function interruptionBy(step: Step): readonly string[] {
+  if (step.kind === 'majorUpgrade') return [`Stops the cluster to upgrade it to PostgreSQL ${step.to}.`];
+  if (step.kind === 'suspend' && step.unit === UNITS.agent) return ['Stops PostgreSQL on all nodes.'];
+  if (step.kind === 'switchover') return [`Switches over if ${step.host.name} is the primary.`];
+  if (step.kind !== 'rollingRestart') return [];
+  return [
+    `Restarts PostgreSQL on one node at a time${step.parameters.length > 0 ? `, for ${step.parameters.join(', ')}` : ''}.`,
+  ];
+}

@@ -1,0 +1,78 @@
+// What must be true before a rebuild changes a host. Each check throws Refusal.
+import { isIP } from 'node:net';
+import { isRecord } from '../../core/model/json-record.ts';
+import { sizeText } from '../../core/model/units.ts';
+import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { type ClusterSpec, type Host, hostLabel, type Rebuild } from '../cluster-file/cluster-spec.ts';
+import { knownHosts, type Secrets } from '../credentials/directory.ts';
+import { type ObservedHost, ownSystemId } from '../observe/facts.ts';
+import { type Observer, readLeaving } from '../observe/observe.ts';
+import type { Prepared } from '../prepare-plan.ts';
+import { PATHS } from '../render/layout.ts';
+import { mergeHosts } from '../render/manifest.ts';
+import { mapAt } from '../setting-paths.ts';
+import { restoreState, type Source } from './node-calls.ts';
+import { hasAgent, restoringNode } from './plan.ts';
+import { flagsOf, rebuildOn } from './record.ts';
+import { savedIn } from './settings.ts';
+
+/** The rebuild that this one continues. The options can change until a restore has begun, and after it has failed. */
+export async function earlierRun(
+  wanted: Rebuild,
+  hosts: readonly ObservedHost[],
+  { spec, shellFor }: Observer,
+): Promise<Rebuild | undefined> {
+  const earlier = rebuildOn(hosts);
+  const hasData = hosts.some(({ facts }) => ownSystemId(facts) !== undefined);
+  const hasLostData = earlier?.isRestored === true && !hasData;
+  const used = hosts.find(
+    ({ facts: { manifest } }) => manifest && (hasLostData || !manifest.files.includes(PATHS.rebuild)),
+  );
+  if (used !== undefined) throw new Refusal(REBUILD_ERRORS.notBare({ host: hostLabel(used), cluster: spec.name }));
+  if (earlier === undefined || isSameRequest(earlier, wanted)) return earlier;
+  const node = { host: restoringNode(hosts), shellFor };
+  if (hasData || (hosts.some(hasAgent) && (await restoreState(node)).phase !== 'empty'))
+    throw new Refusal(REBUILD_ERRORS.otherRebuild({ flags: flagsOf(earlier) }));
+  return undefined;
+}
+
+/** "10 minutes ago" keeps the meaning that it had in the first run. */
+function isSameRequest(a: Rebuild, b: Rebuild): boolean {
+  return a.isRehearsal === b.isRehearsal && (a.time?.typed === b.time?.typed || a.time?.utc === b.time?.utc);
+}
+
+export function checkVersion({ majorVersion: found }: Source, spec: ClusterSpec): void {
+  const { version: wanted = found } = spec.postgres;
+  if (wanted !== found) throw new Refusal(REBUILD_ERRORS.otherVersion({ found, wanted }));
+}
+
+export function checkSpace({ backup }: Source, { observation: { hosts }, base }: Prepared): void {
+  const path = base.fixed['postgresql.data_dir'];
+  // A restore that has begun has taken some of the space.
+  const small = hosts.find(
+    (host) => host.roles.includes('database') && !hasAgent(host) && host.facts.freeBytes < backup.bytes,
+  );
+  if (small === undefined) return;
+  const sizes = { free: sizeText(small.facts.freeBytes), needed: sizeText(backup.bytes) };
+  throw new Refusal(SETUP_ERRORS.diskFull({ host: hostLabel(small), path, ...sizes }));
+}
+
+/** Silence proves nothing, but a node of the original that answers proves the operator wrong. */
+export async function checkOriginalIsGone(source: Source, secrets: Secrets, observer: Observer): Promise<void> {
+  const [file, cluster] = [savedIn(source)?.file ?? {}, observer.spec.name];
+  const found = file['cluster'];
+  if (typeof found === 'string' && found !== cluster)
+    throw new Refusal(
+      REBUILD_ERRORS.otherRepository({ repository: source.repositories[0]?.location ?? '', found, cluster }),
+    );
+  const nodes = Object.entries(mapAt(file, ['nodes']))
+    .map(([name, entry]): Host => ({ name, address: String(isRecord(entry) ? entry['address'] : entry), roles: [] }))
+    .filter(({ address }) => isIP(address) !== 0);
+  const seen = await Promise.all(
+    mergeHosts([...knownHosts(secrets), ...nodes]).map((host) => readLeaving(host, observer)),
+  );
+  const survivor = seen.filter((host) => 'facts' in host).find(({ facts }) => ownSystemId(facts) !== undefined);
+  if (survivor !== undefined) throw new Refusal(REBUILD_ERRORS.originalRuns({ host: hostLabel(survivor), cluster }));
+}

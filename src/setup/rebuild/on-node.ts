@@ -1,0 +1,143 @@
+// The node's side of node-calls.ts.
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { namedCluster } from '../../client/read-cluster.ts';
+import { type BackupSettings, repositoriesOf } from '../../config/features/backup.ts';
+import { unfinishedRestore } from '../../core/model/restore.ts';
+import type { Session } from '../../ctl/session.ts';
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
+import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import type { Problem } from '../../errors/problem.ts';
+import type { Catalog } from '../../features/repository/coverage.ts';
+import { reportingFailure } from '../../ctl/output/json-failure.ts';
+import { readCatalog } from '../../features/repository/pgbackrest/catalog.ts';
+import { stanzaOf } from '../../features/repository/pgbackrest/config.ts';
+import { writeRepository } from '../../features/repository/pgbackrest/repository.ts';
+import { assertSupports, checkProgram, runPgBackRest } from '../../features/repository/pgbackrest/run.ts';
+import { decodeSettings } from '../../features/backup/saved-settings.ts';
+import { newestTimeline } from '../../features/restore/plan/catalog.ts';
+import { routesTo } from '../../features/restore/plan/route.ts';
+import type { Target } from '../../features/restore/request.ts';
+import { settingsFor } from '../../features/repository/settings.ts';
+import { catalogFrom, databaseFor } from '../../features/restore/source/repository.ts';
+import { mergeCatalogs } from '../../features/restore/source/two-repositories.ts';
+import { deadlineIn } from '../../system/deadline.ts';
+import { PROCESS_CLOCK } from '../../system/process-clock.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { linesOf } from '../observe/host-facts.ts';
+import { jsonOf } from '../observe/live-cluster.ts';
+import { type RestoreState, type Source, SOURCE_REQUEST, STATE_REQUEST } from './node-calls.ts';
+
+const READ_MS = 240_000;
+const OR_REMOVE = 'if one of the two repositories is lost, take it out of the file';
+
+interface Reading {
+  readonly location: string;
+  readonly isSecond: boolean;
+  readonly catalog: Catalog;
+}
+
+export function answer(terminal: Terminal, work: (request: unknown) => Promise<object>): Promise<number> {
+  return reportingFailure(terminal, true, async () => {
+    terminal.out(JSON.stringify(await work(jsonOf(await terminal.read('-')))));
+    return 0;
+  });
+}
+
+/** Only reads. Throws Refusal if a repository is unreadable, or the target is out of reach. */
+export async function describeSource(request: unknown): Promise<Source> {
+  const { cluster, backup, time } = SOURCE_REQUEST.parse(request);
+  const target: Target = time === undefined ? { kind: 'latest', value: '' } : { kind: 'time', value: time };
+  const settings = settingsFor({ local: { kornak: { backup } }, shared: {} });
+  const all = repositoriesOf(settings.readOnly ?? settings);
+  const results = await Promise.all(all.map(([, each]) => read(each, cluster, target))).catch((error: unknown) => {
+    if (!(error instanceof KornakError) || all.length === 1) throw error;
+    throw new Refusal({ ...error.problem, hint: `${error.problem.hint}; ${OR_REMOVE}` });
+  });
+  const [found, problems] = [results.filter((each) => 'catalog' in each), results.filter((each) => 'code' in each)];
+  if (found[0] === undefined) throw new Refusal(problems[0] ?? REBUILD_ERRORS.noRepository());
+  const ids = [...new Set(found.map(({ catalog }) => catalog.systemId))];
+  if (ids.length > 1) {
+    const problem = BACKUP_ERRORS.repositoriesDiffer({ detail: `their system identifiers are ${ids.join(' and ')}` });
+    throw new Refusal({ ...problem, hint: 'keep only the one to restore from in the file' });
+  }
+  const merged = found.map(({ catalog }) => catalogFrom(catalog, undefined)).reduce(mergeCatalogs);
+  const wish = { target, timeline: newestTimeline(merged), backup: undefined, liveLsn: undefined, nowMs: Date.now() };
+  const [route] = routesTo(merged, wish);
+  return {
+    majorVersion: found[0].catalog.majorVersion,
+    backup: { label: route.backup.label, bytes: route.backup.bytes },
+    lastWalAt: new Date(route.lastStoredMs).toISOString(),
+    repositories: found
+      .toSorted((a, b) => lastStoredMs(b) - lastStoredMs(a))
+      .map(({ catalog: { backups }, ...place }) => ({
+        ...place,
+        fullBackups: backups.filter(({ type }) => type === 'full').length,
+        saved: backups.map((each) => decodeSettings(each.settings ?? '')).findLast(Boolean),
+      })),
+    notes: problems.map(({ message }) => `One repository is not used, because ${message}.`),
+  };
+}
+
+/** A repository that had been failing has older settings. */
+function lastStoredMs({ catalog }: Reading): number {
+  return [...catalog.archived.values()].reduce((a, b) => Math.max(a, b), 0);
+}
+
+/** Returns a problem if the repository has nothing of this cluster. */
+async function read(settings: BackupSettings, cluster: string, target: Target): Promise<Reading | Problem> {
+  const [dir, deadline] = [await mkdtemp(join(tmpdir(), 'kornak-rebuild-')), deadlineIn(PROCESS_CLOCK, READ_MS)];
+  try {
+    const repository = await writeRepository(
+      { settings, stanza: stanzaOf(settings, cluster), dir },
+      undefined,
+      deadline,
+    );
+    const { location, stanza } = repository;
+    assertSupports(await checkProgram(repository, undefined, deadline), settings.repository);
+    const catalog = await readCatalog(repository, deadline, undefined, (info) => databaseFor(info, { target })).catch(
+      (error: unknown) => {
+        if (!(error instanceof KornakError) || error.problem.code !== BACKUP_ERRORS.noStanza.code) throw error;
+      },
+    );
+    if (catalog) return { location, isSecond: settings.isFromSecond === true, catalog };
+    const stanzas = linesOf(await runPgBackRest(repository, { command: 'repo-ls', args: ['backup'], deadline }));
+    const found = stanzas.filter((name) => name !== stanza).join(', ');
+    return found === ''
+      ? REBUILD_ERRORS.emptyRepository({ repository: location })
+      : REBUILD_ERRORS.otherRepository({ repository: location, found, cluster: stanza });
+  } finally {
+    await rm(dir, { recursive: true, force: true });
+  }
+}
+
+export async function describeState(request: unknown, session: Session): Promise<RestoreState> {
+  const { config, mustBeNew } = STATE_REQUEST.parse(request);
+  const [cluster, { dcs }] = [namedCluster(undefined, session), session];
+  const { view } = await dcs.read(cluster);
+  const running = (await dcs.operations(cluster).list()).find(
+    ({ kind, state }) => kind === 'restore' && state === 'running',
+  );
+  const [idle, busy] =
+    view.initialize.value === undefined ? (['empty', 'restoring'] as const) : (['restored', 'starting'] as const);
+  const phase = (running ?? unfinishedRestore(view)) === undefined ? idle : busy;
+  if (mustBeNew === true && (phase !== 'empty' || view.members.length > 0))
+    throw new Refusal(REBUILD_ERRORS.etcdHasCluster({ cluster }));
+  if (config !== undefined && phase === 'empty') await dcs.writeConfig(cluster, config, view.config.revision);
+  return {
+    phase,
+    members: view.members.map(({ name }) => name),
+    config: view.config.raw ?? {},
+    progress: progressText(running?.progress),
+  };
+}
+
+function progressText(
+  progress: { readonly phase: string; readonly fraction?: number | undefined } | null | undefined,
+): string {
+  const { phase = '', fraction } = progress ?? {};
+  return fraction === undefined ? phase : `${phase}, ${Math.round(fraction * 100)}%`;
+}

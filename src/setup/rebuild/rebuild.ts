@@ -1,0 +1,204 @@
+// `kornakctl setup apply --from-backup`: read the repository, complete the cluster file, restore, and then apply the file as usual.
+import { existsSync } from 'node:fs';
+import { copyFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readYaml } from '../../config/yaml/yaml-file.ts';
+import { yamlLines } from '../../config/yaml/yaml-text.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
+import { parseTypedTime } from '../../ctl/typed-time.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { executePlan } from '../apply/execute-plan.ts';
+import { recorded } from '../apply/recorded.ts';
+import type { ClusterSpec, Rebuild } from '../cluster-file/cluster-spec.ts';
+import { withSecrets } from '../cluster-file/feature-sections.ts';
+import { decodeClusterText, readClusterFile } from '../cluster-file/read-cluster-file.ts';
+import { requiredSecret } from '../credentials/complete-secrets.ts';
+import { accessing, readSecrets, type Secrets, secretsDirOf } from '../credentials/directory.ts';
+import { databaseSections } from '../installed/reconstruct.ts';
+import { type ObservedHost, ownSystemId } from '../observe/facts.ts';
+import type { Observer } from '../observe/observe.ts';
+import { applyPrepared, type ApplyOptions, approve, carryOut, printPlan } from '../plan-and-apply.ts';
+import { accountActions } from '../plan/postgres-account.ts';
+import type { Action } from '../plan/step.ts';
+import { packageToCopy, type Prepared, preparePlan, readHosts } from '../prepare-plan.ts';
+import { withConnections } from '../remote/connections.ts';
+import { fixedSettings } from '../render/blueprint.ts';
+import { KORNAK_PACKAGE } from '../render/host-setup.ts';
+import { checkOriginalIsGone, checkSpace, checkVersion, earlierRun } from './checks.ts';
+import { readSource, type Source } from './node-calls.ts';
+import { planRebuild, rebuildSummary, restoringNode } from './plan.ts';
+import { completeFile, savedIn } from './settings.ts';
+
+export interface RebuildOptions extends ApplyOptions {
+  readonly toTime?: string;
+  readonly takeOverArchive?: boolean;
+  /** For `setup plan`. */
+  readonly isDryRun?: boolean;
+}
+
+interface Run extends Observer {
+  readonly options: RebuildOptions;
+  readonly terminal: Terminal;
+  readonly hosts: readonly ObservedHost[];
+  readonly secrets: Secrets;
+}
+
+/** A file that starts with it is not completed again, so that the operator can delete a section. */
+const COMPLETED = '# Completed from the backup repository by "kornakctl setup apply --from-backup".';
+
+export async function rebuild(given: RebuildOptions, terminal: Terminal): Promise<number> {
+  const options = { ...given, builds: given.isDryRun ? undefined : given.force ? 'always' : 'ask' } as const;
+  const [spec, typed] = [await readClusterFile(options.file), options.toTime];
+  if (spec.backup === undefined) throw new Refusal(REBUILD_ERRORS.noRepository());
+  const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
+  const time = typed === undefined ? undefined : { typed, utc: parseTypedTime(typed, terminal.now(), timeZone) };
+  const isRehearsal = options.takeOverArchive !== true;
+  const wanted: Rebuild = { version: 1, isRehearsal, time, hasSavedSettings: false, isRestored: false };
+  const secrets = await readSecrets(secretsDirOf(options.file, spec.name));
+  return withConnections(spec.ssh, false, async (shellFor) => {
+    const hosts = await readHosts(spec.hosts, { spec, shellFor }, terminal);
+    const run = { options, terminal, spec, shellFor, hosts, secrets };
+    const record = (await earlierRun(wanted, hosts, run)) ?? wanted;
+    if (record.isRestored) return applyAgain(record, run);
+    const hasData = hosts.some(({ facts }) => ownSystemId(facts) !== undefined);
+    const prepared = await (hasData ? prepare(record, undefined, run) : prepareFromRepository(record, run));
+    if (prepared === undefined || !(await isApproved(prepared, run))) return 0;
+    // An operation record would keep the restore from starting.
+    await carryOut({ ...prepared, observation: { ...prepared.observation, cluster: undefined } }, shellFor, terminal);
+    return finish(prepared.base.spec.rebuild ?? record, prepared.plan.notes, run);
+  });
+}
+
+async function isApproved(shown: Parameters<typeof approve>[0], { options, terminal }: Run): Promise<boolean> {
+  if (options.isDryRun === true) printPlan(shown, options, terminal);
+  else await approve(shown, options, terminal);
+  return options.isDryRun !== true;
+}
+
+async function applyAgain(record: Rebuild, run: Run): Promise<number> {
+  const { options, terminal, shellFor } = run;
+  terminal.talk(
+    'Warning: these hosts have already been restored, so the file is only applied. To restore again, use "kornakctl restore".',
+  );
+  const prepared = await preparePlan({ ...options, rebuild: record }, run, terminal);
+  return (await isApproved(prepared, run)) ? applyPrepared(prepared, options, shellFor, terminal) : 0;
+}
+
+/** Undefined in a dry run that cannot read the repository yet. */
+async function prepareFromRepository(record: Rebuild, run: Run): Promise<Prepared | undefined> {
+  const { spec, options, terminal, hosts, secrets, shellFor } = run;
+  const dir = secretsDirOf(options.file, spec.name);
+  const backup = withSecrets(spec.backup ?? {}, (name) => requiredSecret(secrets, name, dir));
+  const host = restoringNode(hosts);
+  if (!(await installReader(host, run))) return undefined;
+  terminal.progress(`reading the repository on ${host.name}`);
+  const source = await readSource({ host, shellFor }, { cluster: spec.name, backup, time: record.time?.utc });
+  checkVersion(source, spec);
+  if (!record.isRehearsal) await checkOriginalIsGone(source, secrets, run);
+  const { spec: completed, notes } = await withSavedFile(source, run);
+  const pinned = { ...completed, postgres: { ...completed.postgres, version: source.majorVersion } };
+  const prepared = await prepare({ ...record, hasSavedSettings: savedIn(source) !== undefined }, source, {
+    ...run,
+    spec: pinned,
+  });
+  checkSpace(source, prepared);
+  const caNotes = secrets.has('ca.crt')
+    ? []
+    : [`The cluster has a new CA. Give ${join(dir, 'ca.crt')} to the clients that verify certificates.`];
+  return { ...prepared, plan: { ...prepared.plan, notes: [...notes, ...prepared.plan.notes, ...caNotes] } };
+}
+
+async function prepare(record: Rebuild, source: Source | undefined, run: Run): Promise<Prepared> {
+  const prepared = await preparePlan(
+    { ...run.options, rebuild: record, planner: (input) => planRebuild(input, source) },
+    run,
+    run.terminal,
+  );
+  return { ...prepared, summary: rebuildSummary(prepared.base.spec, source) };
+}
+
+/** Only the repository knows the version of PostgreSQL and its extensions, so this comes before the real plan. */
+async function installReader(host: ObservedHost, run: Run): Promise<boolean> {
+  const { spec, hosts, options, terminal, shellFor, secrets } = run;
+  const packages = ['pgbackrest'].filter((name) => !host.facts.packages.has(name));
+  const packageFile = host.facts.packages.has(KORNAK_PACKAGE)
+    ? undefined
+    : await packageToCopy(host, options, terminal);
+  if (typeof packageFile === 'object') throw new Refusal(packageFile);
+  if (packages.length === 0 && packageFile === undefined) return true;
+  const observation = { hosts, leaving: [], wasCreated: false, etcd: undefined, cluster: undefined };
+  const actions: readonly Action[] = [...accountActions(host, observation), { kind: 'install', packages, packageFile }];
+  const stages = [
+    { title: 'Install packages', isParallel: false, steps: actions.map((action) => ({ ...action, host })) },
+  ];
+  const plan = { stages, isComplete: false, notes: [] };
+  const summary = [
+    `Only lets ${host.name} read the repository. "setup apply" shows the plan for the restore after that.`,
+  ];
+  if (!(await isApproved({ plan, summary, base: { spec } }, run))) return false;
+  const warn = (text: string): void => terminal.talk(`Warning: ${text}`);
+  const context = { spec, secrets, shellFor, warn, nodes: [], fixed: fixedSettings(spec, 0) };
+  await recorded(plan, undefined, context, (operation) => executePlan(plan, context, terminal, operation));
+  return true;
+}
+
+async function withSavedFile(
+  source: Source,
+  run: Run,
+): Promise<{ readonly spec: ClusterSpec; readonly notes: readonly string[] }> {
+  const { spec, options, secrets } = run;
+  const [saved, copy] = [savedIn(source), `${options.file}.from-backup`];
+  const { file, added, leftOut } = completeFile(mapOf(spec), source, secrets);
+  const isCompleted = added.length > 0 && spec.text?.startsWith(COMPLETED) !== true;
+  const omitted = isCompleted ? leftOut : [...added, ...leftOut];
+  if (omitted.length > 0 && saved !== undefined && options.isDryRun !== true)
+    await accessing(copy, () => writeFile(copy, `${yamlLines(saved.file)}\n`, { mode: 0o600 }));
+  const notes = [
+    saved === undefined &&
+      `The repository has no cluster file, as before Kornak 0.4. Check that ${options.file} has the extensions, clients and retention that you need.`,
+    isCompleted && `${options.file} gets these settings of the original: ${added.join(', ')}.`,
+    omitted.length > 0 &&
+      `These settings of the original are left out: ${omitted.join(', ')}. Copy them from ${copy} if you need them.`,
+  ].filter((note) => note !== false);
+  return { spec: isCompleted ? await rewriteFile(file, options) : spec, notes };
+}
+
+function mapOf({ text = '' }: ClusterSpec): JsonRecord {
+  return readYaml(text, 'the cluster file').map ?? {};
+}
+
+/** The operator's own version is kept beside it. */
+async function rewriteFile(map: JsonRecord, { file, isDryRun }: RebuildOptions): Promise<ClusterSpec> {
+  const [text, kept] = [`${COMPLETED}\n${yamlLines(map)}\n`, `${file}.orig`];
+  const spec = decodeClusterText(text, file);
+  if (isDryRun !== true)
+    await accessing(file, async () => {
+      await copyFile(file, existsSync(kept) ? `${kept}.${Date.now()}` : kept);
+      await writeFile(file, text);
+    });
+  return spec;
+}
+
+async function finish(
+  record: Rebuild,
+  notes: readonly string[],
+  { options, shellFor, terminal }: Run,
+): Promise<number> {
+  const planFor = (spec: ClusterSpec): Promise<Prepared> =>
+    preparePlan({ ...options, rebuild: { ...record, isRestored: true } }, { spec, shellFor }, terminal);
+  const spec = await readClusterFile(options.file);
+  let prepared = await planFor(spec);
+  const { catalog } = prepared.observation.cluster ?? {};
+  const sections = databaseSections(catalog);
+  // Otherwise the default database would be created, and named in the connection string.
+  const lacksDefault =
+    !('databases' in mapOf(spec)) && spec.databases.some((name) => !catalog?.databases.includes(name));
+  if (lacksDefault && 'databases' in sections) {
+    terminal.talk(`Note: ${options.file} gets the databases and users that the backup has.`);
+    prepared = await planFor(await rewriteFile({ ...mapOf(spec), ...sections }, options));
+  }
+  const plan = { ...prepared.plan, notes: [...notes, ...prepared.plan.notes] };
+  return applyPrepared({ ...prepared, plan }, options, shellFor, terminal);
+}

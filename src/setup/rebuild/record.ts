@@ -1,0 +1,78 @@
+// What the hosts remember of `setup apply --from-backup`, and how that changes the meaning of the cluster file. Pure.
+import { z } from 'zod';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { shellCommand } from '../../system/shell-quote.ts';
+import { type ClusterSpec, hostLabel, type Rebuild } from '../cluster-file/cluster-spec.ts';
+import { type ObservedHost, ownFile, ownSystemId } from '../observe/facts.ts';
+import { PATHS } from '../render/layout.ts';
+import { mapAt, pathsOf, withoutPaths } from '../setting-paths.ts';
+
+const RECORD: z.ZodType<Rebuild> = z.object({
+  version: z.literal(1),
+  isRehearsal: z.boolean(),
+  time: z.object({ typed: z.string(), utc: z.string() }).optional(),
+  hasSavedSettings: z.boolean(),
+  isRestored: z.boolean(),
+});
+
+/** The settings, in /config or a member's file, through which a copy could act as its original. */
+export const OUTWARD_SETTINGS = pathsOf(
+  'slots',
+  ...['backup', 'dump', 'alerts', 'consul', 'routing'].map((key) => `kornak.${key}`),
+  ...['callbacks', 'pre_promote', 'before_stop', 'recovery_conf', 'create_replica_methods'].map(
+    (key) => `postgresql.${key}`,
+  ),
+  ...['archive_mode', 'archive_command', 'archive_library', 'archive_cleanup_command', 'restore_command'].map(
+    (name) => `postgresql.parameters.${name}`,
+  ),
+);
+
+function recordOf(host: ObservedHost): Rebuild | undefined {
+  const text = ownFile(host.facts, PATHS.rebuild);
+  if (text === undefined) return undefined;
+  const { data } = RECORD.safeParse(recordFromJson(text));
+  if (data === undefined) throw new Refusal(SETUP_ERRORS.foreignFile({ host: hostLabel(host), path: PATHS.rebuild }));
+  return data;
+}
+
+/** Throws Refusal if one machine of a rehearsal would turn another cluster into one. */
+export function rebuildOn(hosts: readonly ObservedHost[]): Rebuild | undefined {
+  const rehearses = (host: ObservedHost): boolean => recordOf(host)?.isRehearsal === true;
+  const [copy, other] = [hosts.find(rehearses), hosts.find((host) => !rehearses(host) && ownSystemId(host.facts))];
+  if (copy && other)
+    throw new Refusal(REBUILD_ERRORS.rehearsalHost({ host: hostLabel(copy), other: hostLabel(other) }));
+  const records = hosts.flatMap((host) => recordOf(host) ?? []);
+  return records.find(({ isRestored }) => isRestored) ?? records[0];
+}
+
+export function flagsOf({ isRehearsal, time }: Rebuild): string {
+  const target = time === undefined ? '' : ` --to-time ${shellCommand(time.utc)}`;
+  return `--from-backup${target}${isRehearsal ? '' : ' --take-over-archive'}`;
+}
+
+/** For any command but the rebuild. Throws Refusal while that is unfinished, because the nodes would create an empty database. */
+export function specOnHosts(spec: ClusterSpec, hosts: readonly ObservedHost[]): ClusterSpec {
+  const rebuild = rebuildOn(hosts);
+  if (rebuild?.isRestored === false)
+    throw new Refusal(REBUILD_ERRORS.unfinished({ cluster: spec.name, flags: flagsOf(rebuild) }));
+  return specDuring(spec, rebuild);
+}
+
+/** A rehearsal can use the original's file. Its members have the repository's settings only until the data is restored. */
+export function specDuring(spec: ClusterSpec, rebuild: Rebuild | undefined): ClusterSpec {
+  if (rebuild?.isRehearsal !== true) return { ...spec, rebuild };
+  const { postgres, proxy, adopt } = spec;
+  const harmless = withoutPaths({ postgresql: { parameters: postgres.parameters } }, OUTWARD_SETTINGS);
+  return {
+    ...spec,
+    rebuild,
+    backup: rebuild.isRestored ? undefined : { ...spec.backup, read_only: true },
+    alerts: undefined,
+    proxy: { ...proxy, virtualIp: undefined },
+    postgres: { ...postgres, parameters: { ...mapAt(harmless, ['postgresql', 'parameters']), archive_mode: 'off' } },
+    adopt: adopt && { ...adopt, member: withoutPaths(adopt.member, OUTWARD_SETTINGS) },
+  };
+}

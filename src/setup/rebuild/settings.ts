@@ -1,0 +1,163 @@
+// Carries the lost cluster's settings over to the new machines. What the operator's file states always wins. Pure.
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { siteNames } from '../../core/model/sites.ts';
+import { HIDDEN } from '../../core/settings/mask.ts';
+import { mergePatch } from '../../core/settings/merge-patch.ts';
+import { integerFromText } from '../../core/settings/quantity.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { withSecrets } from '../cluster-file/feature-sections.ts';
+import { decodeClusterMap } from '../cluster-file/read-cluster-file.ts';
+import { secretLine } from '../credentials/complete-secrets.ts';
+import type { Secrets } from '../credentials/directory.ts';
+import type { Blueprint } from '../render/blueprint.ts';
+import { configPatch, initialConfig, parametersIn, statedKeys } from '../render/dynamic-config.ts';
+import { leafPaths, mapAt, type Path, pathsOf, valueAt, withoutPaths, withValue } from '../setting-paths.ts';
+import { proposeTuning } from '../../features/admin/tune/propose.ts';
+import type { Source } from './node-calls.ts';
+import { OUTWARD_SETTINGS } from './record.ts';
+
+export interface Completed {
+  readonly file: JsonRecord;
+  /** The keys that were added, and those that were not with the reason. */
+  readonly added: readonly string[];
+  readonly leftOut: readonly string[];
+}
+
+type Candidate = readonly [Path, unknown];
+
+const DEFAULT_FULL_BACKUPS = 2;
+/** These are completed key by key, in this order because a later one may depend on an earlier one. */
+const MERGED = ['postgresql', 'databases', 'users', 'proxy', 'backup'];
+const PER_REPOSITORY = ['schedule', 'retention', 'drill'];
+const REPOSITORY_ACCESS = ['repository', 'stanza', 'encrypt', 'passphrase', 'passphrase_file'];
+const NEVER_TAKEN = pathsOf(
+  'cluster',
+  'nodes',
+  'ssh',
+  'postgresql.version',
+  ...[...PER_REPOSITORY, ...REPOSITORY_ACCESS, 'second'].map((key) => `backup.${key}`),
+);
+const OF_OLD_MACHINES = new Set(['etcd', 'proxy.hosts']);
+const NOT_CARRIED_OVER = pathsOf(
+  'pause',
+  'standby_cluster',
+  'kornak.etcd_sites',
+  ...REPOSITORY_ACCESS.flatMap((key) => [`kornak.backup.${key}`, `kornak.backup.second.${key}`]),
+);
+
+export function savedIn({ repositories }: Source): Source['repositories'][number]['saved'] {
+  return repositories.map(({ saved }) => saved).find(Boolean);
+}
+
+/** A setting that cannot be taken over is left out, so that it does not hold up the restore. */
+export function completeFile(given: JsonRecord, source: Source, secrets: Secrets): Completed {
+  const old = savedIn(source)?.file ?? {};
+  const [added, leftOut]: [string[], string[]] = [[], []];
+  let file = given;
+  for (const [path, value] of [...sectionsOf(old), ...source.repositories.flatMap(policiesOf)]) {
+    if (value === undefined || valueAt(file, path) !== undefined) continue;
+    const [key, next] = [path.join('.'), withValue(file, path, value)];
+    const reason = whyNotUsable(key, value, secrets) ?? (isValid(next) ? undefined : 'it does not fit the new hosts');
+    if (reason === undefined) {
+      file = next;
+      added.push(key);
+    } else leftOut.push(`${key} (${reason})`);
+  }
+  if (repositoryCount(old) > repositoryCount(given)) leftOut.push('the other repository (it may have newer WAL)');
+  return { file, added, leftOut };
+}
+
+function repositoryCount(file: JsonRecord): number {
+  return pathsOf('backup.repository', 'backup.second.repository').filter((path) => valueAt(file, path)).length;
+}
+
+function sectionsOf(old: JsonRecord): readonly Candidate[] {
+  const file = withoutPaths(old, NEVER_TAKEN);
+  const paths = [
+    ...Object.keys(file).flatMap((key) => (MERGED.includes(key) ? [] : [[key]])),
+    ...MERGED.flatMap((section) => Object.keys(mapAt(file, [section])).map((key) => [section, key])),
+  ];
+  return paths.map((path) => [path, valueAt(file, path)]);
+}
+
+/** With the default retention, the next backup could expire most of the old ones. The former second repository may now be the first. */
+function policiesOf({ isSecond, saved, fullBackups }: Source['repositories'][number]): readonly Candidate[] {
+  const sectionOf = (second: boolean): Path => (second ? ['backup', 'second'] : ['backup']);
+  if (saved === undefined)
+    return fullBackups > DEFAULT_FULL_BACKUPS ? [[[...sectionOf(isSecond), 'retention'], { full: fullBackups }]] : [];
+  const [stated, shared] = [
+    mapAt(saved.file, sectionOf(saved.isSecond)),
+    mapAt(saved.config, ['kornak', ...sectionOf(saved.isSecond)]),
+  ];
+  const policies = isSecond === saved.isSecond ? stated : mergePatch(shared, stated).value;
+  return PER_REPOSITORY.map((key) => [[...sectionOf(isSecond), key], policies[key]]);
+}
+
+function isMasked(value: unknown): boolean {
+  return JSON.stringify(value).includes(HIDDEN);
+}
+
+function whyNotUsable(key: string, value: unknown, secrets: Secrets): string | undefined {
+  if (OF_OLD_MACHINES.has(key) && isRecord(value)) return 'it names the old machines';
+  if (isMasked(value)) return 'it contained a secret';
+  const missing: string[] = [];
+  withSecrets({ value }, (name) => {
+    if (secretLine(secrets, name) === '') missing.push(name);
+    return name;
+  });
+  return missing.length === 0 ? undefined : `it needs the secret ${missing.join(' and ')}`;
+}
+
+function isValid(file: JsonRecord): boolean {
+  try {
+    decodeClusterMap(file);
+    return true;
+  } catch (error) {
+    if (error instanceof Refusal) return false;
+    throw error;
+  }
+}
+
+/** /config for the new cluster. Without `old`, it is that of any new cluster. */
+export function restoredConfig(
+  old: JsonRecord | undefined,
+  { spec, hardware }: Pick<Blueprint, 'spec' | 'hardware'>,
+): { readonly config: JsonRecord; readonly notes: readonly string[] } {
+  const isRehearsal = spec.rebuild?.isRehearsal === true;
+  const usable = withoutPaths(old ?? initialConfig({ spec, hardware }), [
+    ...NOT_CARRIED_OVER,
+    ...(isRehearsal ? OUTWARD_SETTINGS : []),
+    ...(siteNames(spec.hosts).length > 1 ? [] : pathsOf('synchronous_cross_site', 'kornak.preferred_site')),
+  ]);
+  const masked = leafPaths(usable).filter((path) => isMasked(valueAt(usable, path)));
+  const tuning = retuning(parametersIn(usable), { spec, hardware });
+  const { value: kept } = mergePatch(withoutPaths(usable, masked), { postgresql: { parameters: tuning ?? {} } });
+  const { value } = mergePatch(kept, configPatch(kept, { spec, hardware, dynamicKeys: statedKeys(spec) }));
+  const lost = masked.filter((path) => valueAt(value, path) === undefined).map((path) => path.join('.'));
+  return {
+    // This also holds if the members' files are changed by hand.
+    config: isRehearsal ? withValue(value, ['kornak', 'backup', 'read_only'], true) : value,
+    notes: [
+      ...(lost.length === 0
+        ? []
+        : [`These settings contained secrets. Set them again with "kornakctl edit-config": ${lost.join(', ')}.`]),
+      ...(tuning === undefined
+        ? []
+        : [
+            'The old shared_buffers is too large for these machines, so the parameters that the file does not state are tuned again.',
+          ]),
+    ],
+  };
+}
+
+/** Undefined unless the old settings would take more than half of the memory. */
+function retuning(
+  parameters: JsonRecord,
+  { spec, hardware }: Pick<Blueprint, 'spec' | 'hardware'>,
+): JsonRecord | undefined {
+  const bytes = (integerFromText(parameters['shared_buffers'], '8kB') ?? 0) * 8192;
+  if (hardware === undefined || bytes <= hardware.memoryBytes / 2) return undefined;
+  const maxConnections = Number(parameters['max_connections']) || 100;
+  const tuning = proposeTuning({ hardware, workload: spec.postgres.workload, maxConnections });
+  return Object.fromEntries(tuning.map(({ name, value }) => [name, value]));
+}

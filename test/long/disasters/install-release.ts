@@ -1,0 +1,21 @@
+import { join } from 'node:path';
+import { SHARED } from '../../../lab/machines/machine.ts';
+import { repack } from '../../../lab/machines/packages.ts';
+import type { SetupLab } from '../../support/setup-lab.ts';
+import { buildRelease } from '../upgrade/released-checkout.ts';
+
+/** Installs the package of a released version. */
+export async function installRelease(
+  { room }: SetupLab,
+  version: '0.2.0' | '0.3.0',
+  machines = room.machines,
+): Promise<void> {
+  const checkout = await buildRelease(version);
+  const edit = `home=usr/lib/kornak; rm -r $home/{bin,dist} lib/systemd/system
+    tar -c -C ${checkout} --exclude={'*.ts','*.map'} bin dist package.json | tar -x -C $home
+    sed -i "1s|^#!.*|#!/$home/node/bin/kornak-node|" $home/bin/*
+    cp -r ${checkout}/packaging/systemd lib/systemd/system; cp ${checkout}/packaging/debian/p* DEBIAN
+    sed -i 's/^Version:.*/Version: ${version}/' DEBIAN/control; chmod -R a+rX,go-w .; chmod 755 DEBIAN/p*`;
+  await repack(join(room.sharedDir, 'kornak.deb'), join(room.sharedDir, 'released.deb'), '', edit);
+  await Promise.all(machines.map((machine) => machine.run(`dpkg -i ${SHARED}/released.deb`)));
+}
