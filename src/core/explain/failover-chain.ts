@@ -19,11 +19,12 @@ export interface StoredEvent {
 }
 
 /**
+ * `last seen`: the last sign of life from a leader that failed silently.
  * `fault`: the old leader acted on what ended its term, which may be a planned switchover. `suspected`: a synchronous
  * standby presumed the leader dead. `key gone`: the new leader saw that the leader lock was free. `writable`: its
  * PostgreSQL left recovery.
  */
-export type LinkName = 'fault' | 'suspected' | 'key gone' | 'key taken' | 'promote sent' | 'writable';
+export type LinkName = 'last seen' | 'fault' | 'suspected' | 'key gone' | 'key taken' | 'promote sent' | 'writable';
 
 export interface Link {
   readonly name: LinkName;
@@ -45,6 +46,8 @@ export interface FailoverChain {
   /** The change was a planned switchover: the link named `fault` is then its start, and not a failure. */
   readonly isSwitchover: boolean;
   readonly links: readonly Link[];
+  /** From `last seen` until the election began. */
+  readonly detectionMs: number | undefined;
   /** From the first to the last link. */
   readonly totalMs: number;
   readonly longest: { readonly from: LinkName; readonly to: LinkName; readonly ms: number } | undefined;
@@ -86,10 +89,16 @@ function numberIn(event: StoredEvent | undefined, name: string): number | undefi
 export function failoverChain({ taken, story }: RoleChange): FailoverChain {
   const leader = taken.member;
   const promoted = story.find(({ kind, member }) => kind === 'postgres.promoted' && member === leader);
+  const previous = previousOf(story, taken);
+  const [suspected, gone] = [suspicionOf(story, taken), keyGone(story, taken)];
+  const detected = gone ?? suspected;
+  const seen = detected && lastSeen(story, taken, detected);
   const moments = [
-    faultOf(story, leader),
-    suspicionOf(story, taken),
-    keyGone(story, taken),
+    ...[seen, faultOf(story, leader, previous)]
+      .filter((each) => each !== undefined)
+      .toSorted((a, b) => a.wallMs - b.wallMs),
+    suspected,
+    gone,
     keyTaken(taken, promoted),
     ...promotion(promoted),
   ].filter((moment) => moment !== undefined);
@@ -97,10 +106,11 @@ export function failoverChain({ taken, story }: RoleChange): FailoverChain {
   const [first, last] = [links[0], links.at(-1)];
   return {
     leader,
-    previous: previousOf(story, taken),
+    previous,
     timeline: numberIn(promoted, 'timeline'),
     isSwitchover: isSwitchover(story, leader),
     links,
+    detectionMs: detected && since(detected, seen),
     totalMs: first === undefined || last === undefined ? 0 : last.wallMs - first.wallMs,
     longest: longestOf(links),
   };
@@ -118,8 +128,22 @@ function isSwitchover(story: readonly StoredEvent[], leader: string): boolean {
   return start >= 0 && after.includes('leader.released') && !after.some((kind) => ENDS_SWITCHOVER.has(kind));
 }
 
-function faultOf(story: readonly StoredEvent[], leader: string): Moment | undefined {
-  const fault = story.find(({ kind, member }) => FAULTS.has(kind) && member !== leader);
+/** An election of etcd extends a lease, so its last renewal may have been earlier than this says. */
+function lastSeen(story: readonly StoredEvent[], taken: StoredEvent, detected: Moment): Moment | undefined {
+  if (!isRevoked(taken) && fieldOf(taken.evidence, 'manner') !== 'expired') return undefined;
+  const [kind, field, text] = isRevoked(taken)
+    ? ['leader.suspected', 'silentMs', 'the last sign of life from the old leader']
+    : ['leader.gone', 'leaseTtlMs', 'the last renewal of the leader lease'];
+  const event = ofLeaderOrFirst(story, kind, taken);
+  const agoMs = numberIn(event, field);
+  if (event === undefined || !agoMs) return undefined;
+  const { wallMs } = event.member === detected.member ? detected : event;
+  return { ...momentOf(event, 'last seen'), wallMs: wallMs - agoMs, text };
+}
+
+/** A leader before the previous one records its faults late, when it returns. */
+function faultOf(story: readonly StoredEvent[], leader: string, previous: string | undefined): Moment | undefined {
+  const fault = story.find(({ kind, member }) => FAULTS.has(kind) && member !== leader && member === previous);
   return fault && momentOf(fault, 'fault');
 }
 
@@ -145,7 +169,8 @@ function keyGone(story: readonly StoredEvent[], taken: StoredEvent): Moment | un
 
 function ofLeaderOrFirst(story: readonly StoredEvent[], kind: string, taken: StoredEvent): StoredEvent | undefined {
   const all = story.filter((event) => event.kind === kind);
-  return all.find(({ member }) => member === taken.member) ?? all[0];
+  // An earlier suspicion was withdrawn.
+  return all.findLast(({ member }) => member === taken.member) ?? all[0];
 }
 
 /** Uses the new leader's clock, like all later links. */

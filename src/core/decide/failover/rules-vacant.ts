@@ -52,7 +52,7 @@ function goneEvent({ obs }: Context): EventDraft {
   return {
     kind: 'leader.gone',
     text: `the leader lock${whose} ${GONE[manner ?? 'vanished']}; starting a leader election`,
-    evidence: { reign: previous?.term ?? null, manner: manner ?? null },
+    evidence: { reign: previous?.term ?? null, manner: manner ?? null, leaseTtlMs: previous?.leaseTtlMs ?? null },
     level: manner === 'released' ? 'INFO' : 'WARNING',
   };
 }

@@ -3,15 +3,16 @@ import type { FailoverChain, Link, LinkName } from '../../../core/explain/failov
 
 const NAME_WIDTH = 12;
 
-export function chainLines({ links, totalMs, longest, isSwitchover }: FailoverChain): readonly string[] {
+export function chainLines({ links, totalMs, detectionMs, longest, isSwitchover }: FailoverChain): readonly string[] {
   const label = (name: LinkName): string => (isSwitchover && name === 'fault' ? 'switchover' : name);
   const memberWidth = Math.max(2, ...links.map(({ member }) => member.length));
   const head = `${'step'.padEnd(NAME_WIDTH)}  ${'at'.padEnd(12)}  ${'after'.padStart(10)}  ${'on'.padEnd(memberWidth)}  rule`;
   const rows = links.map((link) => lineOf(label(link.name), link, memberWidth));
   const total = links.length < 2 ? [] : [`Total${isSwitchover ? ' (planned switchover)' : ''}: ${seconds(totalMs)}`];
+  const detection = detectionMs === undefined ? [] : [`Detection: ${seconds(detectionMs)} of that`];
   const worst =
     longest === undefined ? [] : [`Longest: ${label(longest.from)} to ${label(longest.to)}, ${seconds(longest.ms)}`];
-  return [head, ...rows, ...total, ...worst, ...clockLine(links)];
+  return [head, ...rows, ...total, ...detection, ...worst, ...clockLine(links)];
 }
 
 function lineOf(name: string, { wallMs, member, rule, text, afterMs }: Link, memberWidth: number): string {
@@ -33,7 +34,7 @@ function seconds(ms: number): string {
 
 /** For `--format json`. */
 export function chainFields(chain: FailoverChain): Readonly<Record<string, unknown>> {
-  const { leader, previous, timeline, links, totalMs, longest, isSwitchover } = chain;
+  const { leader, previous, timeline, links, totalMs, detectionMs, longest, isSwitchover } = chain;
   return {
     leader,
     planned: isSwitchover,
@@ -48,6 +49,7 @@ export function chainFields(chain: FailoverChain): Readonly<Record<string, unkno
       text: link.text,
     })),
     total_ms: Math.round(totalMs),
+    detection_ms: detectionMs === undefined ? null : Math.round(detectionMs),
     longest: longest === undefined ? null : { ...longest, ms: Math.round(longest.ms) },
   };
 }

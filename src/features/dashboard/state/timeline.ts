@@ -24,6 +24,7 @@ const WARNING = /^(leader\.suspected|failsafe\.began|cluster\.paused)$|\.(blocke
 
 /** A step is named after the moment that ends it. */
 const STEP_NAMES: Readonly<Record<LinkName, string>> = {
+  'last seen': 'Last sign of life',
   fault: 'Failure',
   suspected: 'Detect the failure',
   'key gone': 'Wait for the leader lock',
@@ -123,7 +124,7 @@ function changeOf(change: RoleChange, events: readonly StoredEvent[]): LeaderCha
     from: previous,
     to: leader,
     timeline,
-    cause: masked((first ?? change.taken).text),
+    cause: masked((links.find(({ name }) => name !== 'last seen') ?? change.taken).text),
     actor: request && requesterOf(request),
     totalMs: Math.max(0, Math.round(totalMs)),
     steps,

@@ -63,6 +63,43 @@ describe('the chain of a failover', () => {
     expect(chain.longest).toEqual({ from: 'key gone', to: 'key taken', ms: 165 });
   });
 
+  const chainOf = (events: readonly Recorded[]) => {
+    const change = lastRoleChange(recorded(events), 'b');
+    return change && failoverChain(change);
+  };
+
+  test('counts the silence before a revocation, and not what earlier faults left behind', () => {
+    const chain = chainOf([
+      { kind: 'postgres.fenced', member: 'c', wallMs: 1_000 },
+      { kind: 'leader.suspected', member: 'b', wallMs: 2_000, evidence: { silentMs: 900 } },
+      { kind: 'leader.suspected', member: 'b', wallMs: 50_005, evidence: { silentMs: 2_750 } },
+      {
+        kind: 'leader.acquired',
+        member: 'b',
+        wallMs: 50_100,
+        evidence: { previous: 'a', manner: 'revoked', vacantMs: 100 },
+      },
+      { kind: 'postgres.promoted', member: 'b', wallMs: 50_350 },
+    ]);
+    expect(chain).toMatchObject({
+      totalMs: 3_100,
+      detectionMs: 2_750,
+      longest: { from: 'last seen', to: 'suspected' },
+    });
+  });
+
+  test.each([
+    ['expired', 5_000, ['last seen', 'fault', 'key gone', 'key taken']],
+    ['released', undefined, ['fault', 'key gone', 'key taken']],
+  ])('a lease that was %s has the detection time %s', (manner, detectionMs, names) => {
+    const chain = chainOf([
+      { kind: 'postgres.fenced', member: 'a', wallMs: 49_800 },
+      { kind: 'leader.gone', member: 'b', wallMs: 50_000, evidence: { leaseTtlMs: 5_000 } },
+      { kind: 'leader.acquired', member: 'b', wallMs: 50_100, evidence: { previous: 'a', manner, vacantMs: 100 } },
+    ]);
+    expect([chain?.detectionMs, chain?.links.map(({ name }) => name)]).toEqual([detectionMs, names]);
+  });
+
   test('follows the member that acquired the lock, not the last one that tried', () => {
     expect(lastRoleChange(NODE_DEATH)?.taken.member).toBe('c');
     expect(lastRoleChange(NODE_DEATH, 'b')?.taken.member).toBe('b');
