@@ -12,6 +12,7 @@ import { ALERTS_ERRORS } from './features/alerts.ts';
 import { BACKUP_ERRORS } from './features/backup.ts';
 import { CONSUL_ERRORS } from './features/consul.ts';
 import { DASHBOARD_ERRORS } from './features/dashboard.ts';
+import { DRILL_ERRORS } from './features/drill.ts';
 import { DUMP_ERRORS } from './features/dump.ts';
 import { HOST_ERRORS } from './features/host.ts';
 import { MIGRATE_ERRORS } from './features/migrate.ts';
@@ -45,6 +46,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Switching between two clusters', prefix: 'KN25', errors: CLUSTER_SWITCH_ERRORS },
   { title: 'Recovering from the loss of etcd', prefix: 'KN26', errors: RECOVER_ERRORS },
   { title: 'Lost secrets, and rebuilding from backups', prefix: 'KN27', errors: REBUILD_ERRORS },
+  { title: 'The fire drill', prefix: 'KN28', errors: DRILL_ERRORS },
   { title: 'Configuration', prefix: 'KN3', errors: CONFIG_ERRORS },
   { title: 'REST API', prefix: 'KN4', errors: API_ERRORS },
   { title: 'PostgreSQL and its data directory', prefix: 'KN5', errors: POSTGRES_ERRORS },

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { type CommandDefinition, withSession } from '../ctl/command-definition.ts';
 import type { InitOptions } from './adopt/init.ts';
+import { addDrill } from './drill/command.ts';
 import { addPlanOptions } from '../ctl/plan-options.ts';
 import { addRecover } from './recover/command.ts';
 import type { RebuildOptions } from './rebuild/rebuild.ts';
@@ -130,6 +131,7 @@ const setupCommand: CommandDefinition = (program, parts) => {
       const { update } = await import('./update/update.ts');
       done(await update(file, flags, terminal));
     });
+  addDrill(setup, program, parts);
   setup
     .command('render <file>')
     .description("Write every host's files into a directory, without contacting a host")

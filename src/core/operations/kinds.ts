@@ -18,6 +18,7 @@ const OPERATION_KINDS = [
   'rolling restart',
   'rotation',
   'setup',
+  'fire drill',
   'upgrade',
   'reinitialize',
   'cluster promotion',
@@ -28,7 +29,7 @@ const OPERATION_KINDS = [
   'edit-config',
 ] as const;
 
-/** undo: of a restore. remote restore: another cluster is reading this cluster's repository. */
+/** drill: of a backup. undo: of a restore. remote restore: another cluster is reading this cluster's repository. */
 export type OperationKind = (typeof OPERATION_KINDS)[number];
 
 type Kinds = readonly OperationKind[];
@@ -44,6 +45,7 @@ const EXCLUSIONS: readonly (readonly [Kinds, Kinds])[] = [
   [CLUSTER_CHANGES, CLUSTER_CHANGES],
   [['switchover'], ['switchover', 'rolling restart', 'rotation', 'upgrade']],
   [['cluster switchover'], ['switchover', ...REPOSITORY_JOBS]],
+  [['fire drill'], ['fire drill', 'switchover', 'dump', 'dump restore', ...CLUSTER_CHANGES, ...REPOSITORY_JOBS]],
   [['dump'], ['dump']],
   [['dump restore'], ['dump restore']],
 ];

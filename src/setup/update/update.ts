@@ -55,7 +55,7 @@ export async function update(file: string, options: UpdateOptions, terminal: Ter
 }
 
 /** Whether the cluster can do without a host is judged from the file, so the file must describe the cluster as it is. */
-async function readHosts(observer: Observer): Promise<{ hosts: readonly ObservedHost[]; fixed: FixedSettings }> {
+export async function readHosts(observer: Observer): Promise<{ hosts: readonly ObservedHost[]; fixed: FixedSettings }> {
   const { spec } = observer;
   const hosts = (await Promise.all(spec.hosts.map((host) => readFacts(host, observer)))).map((host) => {
     if ('code' in host) throw new Refusal(host);

@@ -1,0 +1,61 @@
+// `kornakctl setup drill`.
+import { failureJson } from '../../ctl/output/json-failure.ts';
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { DRILL_ERRORS } from '../../errors/features/drill.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
+import { withConnections } from '../remote/connections.ts';
+import { readHosts } from '../update/update.ts';
+import { selectFaults } from './faults.ts';
+import { planDrill, planLines } from './plan.ts';
+import { type DrillResult, resultDocument, resultLines } from './report.ts';
+import { runDrill } from './run.ts';
+
+export interface DrillOptions {
+  readonly only?: string;
+  /** In milliseconds. */
+  readonly duration: number;
+  readonly allowDataLoss?: boolean;
+  readonly dryRun?: boolean;
+  readonly force?: boolean;
+  readonly json?: boolean;
+}
+
+export async function drill(file: string, options: DrillOptions, terminal: Terminal): Promise<number> {
+  const isJson = options.json === true;
+  if (isJson) terminal.divert((line) => terminal.talk(line));
+  const result = await planAndRun(file, options, terminal).catch((error: unknown) => {
+    if (error instanceof KornakError) return error;
+    throw error;
+  });
+  terminal.progress(undefined);
+  terminal.divert(undefined);
+  if (result instanceof KornakError) {
+    if (isJson) terminal.out(JSON.stringify(failureJson(result.problem)));
+    throw result;
+  }
+  for (const line of isJson ? [JSON.stringify(resultDocument(result))] : resultLines(result)) terminal.out(line);
+  if (result.problem !== undefined) throw new KornakError(result.problem);
+  const primary = result.rows.at(-1)?.primaryAfter;
+  if (!isJson && primary !== undefined) terminal.out(`\nThe drill passed. The primary is ${primary}, as before.`);
+  return 0;
+}
+
+async function planAndRun(file: string, options: DrillOptions, terminal: Terminal): Promise<DrillResult> {
+  const faults = selectFaults(options.only);
+  const request = { file, faults, allowsLoss: options.allowDataLoss === true, durationMs: options.duration };
+  const spec = await readClusterFile(file);
+  const cluster = spec.name;
+  return withConnections(spec.ssh, false, async (shellFor) => {
+    terminal.progress('checking the cluster');
+    const context = { spec, shellFor, fixed: (await readHosts({ spec, shellFor })).fixed };
+    const plan = await planDrill(request, context);
+    terminal.progress(undefined);
+    for (const line of planLines(plan)) terminal.out(line);
+    if (options.dryRun === true) return { cluster, operation: undefined, rows: [], alerts: [], problem: undefined };
+    if (options.force !== true && (await terminal.ask("Type the cluster's name to start")) !== cluster)
+      throw new Refusal(DRILL_ERRORS.declined({ cluster }));
+    return runDrill(plan, context, terminal);
+  });
+}

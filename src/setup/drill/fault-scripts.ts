@@ -1,0 +1,122 @@
+// The scripts that cause a fault on a host. Each prints `caused` and the host's time at the moment of the fault.
+import { isIPv6 } from 'node:net';
+import { splitHostPort } from '../../config/values/address.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
+import { type ClusterSpec, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
+import { SERVICES } from '../remote/services.ts';
+import { portsOf } from '../render/firewall-files.ts';
+import { UNITS } from '../render/layout.ts';
+
+export const ANNOUNCE = 'echo "caused $EPOCHREALTIME"';
+/** As in keepalived.conf. Other instances of VRRP are left alone. */
+const VIRTUAL_ROUTER_ID = 75;
+const TABLES = ['inet kornak_drill', 'netdev kornak_drill'] as const;
+const DELETE_TABLES = TABLES.map((table) => `add table ${table}; delete table ${table}`).join('; ');
+
+/** The agent restarts it, as a primary or as a replica. */
+export function killPostgresScript(dataDir: string): string {
+  return `pid=$(head -n 1 ${shellQuote(`${dataDir}/postmaster.pid`)})
+[ "/proc/$pid/cwd" -ef ${shellQuote(dataDir)} ] || { echo 'postmaster.pid names no server of this cluster'; exit 1; }
+kill -KILL "$pid"; ${ANNOUNCE}`;
+}
+
+export const CHECK_AGENT_RESTARTS = `case $(systemctl show --property=Restart --value ${UNITS.agent}) in
+  always | on-failure | on-abnormal | on-abort) ;;
+  *) echo 'systemd would not restart ${UNITS.agent}; check its Restart setting'; exit 1 ;;
+esac`;
+
+export const KILL_AGENT = `${CHECK_AGENT_RESTARTS}
+pid=$(${SERVICES.mainPid(UNITS.agent)})
+[ "$pid" -gt 1 ] || { echo 'the agent is not running'; exit 1; }
+kill -KILL "$pid"; ${ANNOUNCE}`;
+
+/** Changes nothing, and fails if this host could not be cut off. */
+export function checkIsolationScript(spec: ClusterSpec): string {
+  return `command -v nft >/dev/null || { echo 'the package nftables is not installed'; exit 1; }
+${loadRules(spec, 1, '--check')}`;
+}
+
+/**
+ * Cuts the host off until the script's input ends. Every rule that drops a packet needs an element of a set, and the kernel deletes
+ * those after `limitS`. So the fault also ends if this script is killed.
+ */
+export function isolationScript(spec: ClusterSpec, limitS: number): string {
+  return `trap "nft '${DELETE_TABLES}'" EXIT
+${loadRules(spec, limitS, '')}
+${ANNOUNCE}
+read -r -t ${limitS} || :`;
+}
+
+function loadRules(spec: ClusterSpec, limitS: number, flags: string): string {
+  const { virtualIp } = spec.proxy;
+  const devices =
+    virtualIp === undefined
+      ? ''
+      : String.raw`for device in $(ip -o route show table all scope ${isIPv6(virtualIp) ? 'global' : 'link'} to match ${virtualIp} |
+    sed -n '/ via /d; /^[0-9a-f]*[.:]/s/.* dev \([^ ]*\).*/\1/p' | sort -u); do
+  echo "${announcementRules(virtualIp, limitS)}"
+done`;
+  return `rules=$(echo ${shellQuote(`${DELETE_TABLES}\n${trafficRules(spec, limitS)}`)}\n${devices}\n)
+nft ${flags} "$rules"`;
+}
+
+function expiringSet(name: string, type: string, elements: readonly (string | number)[], limitS: number): string {
+  return `set ${name} { type ${type}; timeout ${limitS}s; elements = { ${[...new Set(elements)].join(', ')} }; }`;
+}
+
+/** Root's connections to etcd are spared, because this host may hold the drill's record. None of the services uses etcd as root. */
+function trafficRules(spec: ClusterSpec, limitS: number): string {
+  const { virtualIp, writePort, readPort, poolPort } = spec.proxy;
+  const endpoints = [
+    ...spec.hosts.flatMap((host) => portsOf(host, spec).map(({ port }) => ({ address: host.address, port }))),
+    ...(virtualIp === undefined ? [] : [writePort, readPort, poolPort].map((port) => ({ address: virtualIp, port }))),
+  ];
+  const sets = ['set spared { type inet_service; flags dynamic; size 65535; }'];
+  const drops: string[] = [];
+  for (const { ip, type } of new Set(endpoints.map(({ address }) => familyOf(address)))) {
+    const own = endpoints.filter(({ address }) => familyOf(address).ip === ip);
+    const elements = own.map(({ address, port }) => `${address} . ${port}`);
+    sets.push(expiringSet(`${ip}_ports`, `${type} . inet_service`, elements, limitS));
+    drops.push(`${ip} daddr . tcp dport @${ip}_ports drop`, `${ip} saddr . tcp sport @${ip}_ports drop`);
+  }
+  if (virtualIp !== undefined) {
+    const { ip, type } = familyOf(virtualIp);
+    const proxies = hostsWith('proxy', spec.hosts).map(({ address }) => address);
+    sets.push(expiringSet('proxies', type, proxies, limitS));
+    drops.push(`meta l4proto 112 @th,8,8 ${VIRTUAL_ROUTER_ID} ${ip} daddr @proxies drop`);
+  }
+  // Other programs may share an etcd that setup did not install.
+  const etcdPorts = spec.existingEtcd?.hosts.map((text) => splitHostPort(text)?.port ?? PORTS.etcdClient);
+  if (etcdPorts !== undefined) sets.push(expiringSet('etcd', 'inet_service', etcdPorts, limitS));
+  return `table ${TABLES[0]} {
+  ${sets.join('\n')}
+  chain input {
+    type filter hook input priority raw;
+    iif lo accept
+    tcp sport ${PORTS.etcdClient} tcp dport @spared accept
+    ${drops.join('\n')}
+  }
+  chain output {
+    type filter hook output priority raw;
+    ${etcdPorts === undefined ? '' : 'meta skuid postgres tcp dport @etcd drop'}
+    oif lo accept
+    meta skuid 0 tcp dport ${PORTS.etcdClient} add @spared { tcp sport } accept
+    ${drops.join('\n')}
+  }
+}`;
+}
+
+/** keepalived announces the address through a packet socket, which only an egress hook sees. For use between double quotes in a shell. */
+function announcementRules(address: string, limitS: number): string {
+  const match = isIPv6(address) ? 'icmpv6 type { nd-neighbor-advert, nd-neighbor-solicit } ip6 saddr' : 'arp saddr ip';
+  return String.raw`table ${TABLES[1]} {
+  ${expiringSet('address', familyOf(address).type, [address], limitS)}
+  chain egress_$device { type filter hook egress device \"$device\" priority 0; ${match} @address drop; }
+}`;
+}
+
+const FAMILIES = { 4: { ip: 'ip', type: 'ipv4_addr' }, 6: { ip: 'ip6', type: 'ipv6_addr' } } as const;
+
+function familyOf(address: string): { readonly ip: string; readonly type: string } {
+  return FAMILIES[isIPv6(address) ? 6 : 4];
+}

@@ -1,0 +1,145 @@
+// What the drill reads from the hosts between two faults.
+import { z } from 'zod';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import { DRILL_ERRORS } from '../../errors/features/drill.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import { ALERT_STATUS, type AlertStatus } from '../../features/alerts/status.ts';
+import type { ConditionName } from '../../features/health/catalog.ts';
+import { DOCTOR_REPORT, type Finding } from '../../features/monitor/doctor/report.ts';
+import { PROBE_NAME } from '../../config/features/probe.ts';
+import { lastLines } from '../../system/run-program.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
+import { type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
+import { isReady, leaderOf } from '../observe/facts.ts';
+import { linesOf } from '../observe/host-facts.ts';
+import { kornakctl, psqlOnHost } from '../observe/live-cluster.ts';
+import { accessProblem, answerOf } from '../observe/observe.ts';
+import { UNITS } from '../render/layout.ts';
+import { readHealth, type UpdateContext } from '../update/observe.ts';
+import type { Survey } from './faults.ts';
+import type { Moment } from './measure.ts';
+
+export interface Obstacle {
+  readonly reason: string;
+  readonly fix: string;
+}
+
+/** The warnings of doctor that make a fault unsafe. A pending restart would take effect on one member only. */
+const BLOCKING_WARNINGS: ReadonlySet<string> = new Set<ConditionName>([
+  'maintenance_mode',
+  'paused_too_long',
+  'member_down',
+  'member_starting',
+  'no_candidate',
+  'sync_degraded',
+  'replica_lagging',
+  'replay_paused',
+  'pending_restart',
+  'settings_rejected',
+  'etcd_member_down',
+  'proxy_offline',
+  'virtual_ip_unreachable',
+  'keepalived_stopped',
+  'checks_incomplete',
+]);
+const ALERT_LIST = z.object({ alerts: z.array(ALERT_STATUS), resolved: z.array(ALERT_STATUS) });
+const SCRIPT_MS = 60_000;
+const ASK_DOCTOR = 'run "kornakctl doctor" on a node';
+
+/** The cheap checks come first, because this is repeated while a member rejoins. */
+export async function surveyCluster(context: UpdateContext): Promise<Survey | Obstacle> {
+  const { spec, fixed, shellFor } = context;
+  const nodes = hostsWith('database', spec.hosts);
+  const [health, holders] = await Promise.all([readHealth(context), virtualIpHolders(context)]);
+  const primary = nodes.find(({ name }) => name === leaderOf(health.members)?.name);
+  if (primary === undefined || health.primary === undefined)
+    return { reason: 'it has no primary that accepts writes', fix: ASK_DOCTOR };
+  const [reason] = [
+    ...nodes
+      .filter(({ name }) => !health.members.some((member) => member.name === name && isReady(member)))
+      .map(({ name }) => `${name} is not streaming`),
+    ...health.primary.catchingUp
+      .filter((name) => nodes.some((node) => node.name === name))
+      .map((name) => `${name} has not caught up with the primary`),
+    ...hostsWith('proxy', spec.hosts)
+      .filter(({ name }) => !health.routed.includes(name))
+      .map(({ name }) => `the proxies on ${name} are not ready for clients`),
+  ];
+  if (reason !== undefined) return { reason, fix: ASK_DOCTOR };
+  if (holders.length > 1)
+    return {
+      reason: `${holders.join(', ')} all have the virtual IP ${spec.proxy.virtualIp}`,
+      fix: 'allow VRRP, which is IP protocol 112, between the proxy hosts',
+    };
+  const show = `${psqlOnHost(primary.address, fixed)} -c 'SHOW synchronous_commit'`;
+  const [obstacle, shown] = await Promise.all([askDoctor(primary, context), answerOf(shellFor(primary), show)]);
+  if (shown === '') return { reason: `${primary.name} does not answer queries`, fix: ASK_DOCTOR };
+  return obstacle ?? { spec, health, primary, virtualIpHolder: holders[0], synchronousCommit: shown.trim() };
+}
+
+async function askDoctor(node: Host, { shellFor }: UpdateContext): Promise<Obstacle | undefined> {
+  const output = await answerOf(shellFor(node), kornakctl('doctor', '--json'));
+  const { data: report } = DOCTOR_REPORT.safeParse(recordFromJson(output));
+  if (report === undefined) return { reason: `doctor gave no report on ${node.name}`, fix: ASK_DOCTOR };
+  const finding = report.findings.find(isBlocking);
+  return finding && { reason: finding.summary, fix: `${ASK_DOCTOR}, and correct ${finding.id}` };
+}
+
+/** Who may log in has no bearing on a failover. */
+function isBlocking({ condition = '', severity }: Finding): boolean {
+  return BLOCKING_WARNINGS.has(condition) || (severity === 'critical' && !/^(hba|api)_/.test(condition));
+}
+
+/** The lines that a script prints on each host that can have the virtual IP. */
+async function askKeepalivedHosts(
+  { spec, shellFor }: UpdateContext,
+  script: string,
+): Promise<readonly { readonly name: string; readonly line: string }[]> {
+  const hosts = spec.proxy.virtualIp === undefined ? [] : hostsWith('proxy', spec.hosts);
+  const ask = async (host: Host) =>
+    linesOf(await answerOf(shellFor(host), script)).map((line) => ({ name: host.name, line }));
+  return (await Promise.all(hosts.map(ask))).flat();
+}
+
+async function virtualIpHolders(context: UpdateContext): Promise<readonly string[]> {
+  const lines = await askKeepalivedHosts(context, `ip -o address show to ${context.spec.proxy.virtualIp}`);
+  return lines.map(({ name }) => name);
+}
+
+/** A host that is cut off takes the address too, but no client can see that. */
+export async function virtualIpMoves(
+  context: UpdateContext,
+  sinceWallMs: number,
+  isolated: string | undefined,
+): Promise<readonly Moment[]> {
+  const log = `journalctl --quiet --output=short-unix --unit=${UNITS.keepalived} --since=@${Math.floor(sinceWallMs / 1000)}`;
+  return (await askKeepalivedHosts(context, `${log} | grep 'Entering MASTER'`))
+    .filter(({ name }) => name !== isolated)
+    .map(({ name, line }) => ({
+      afterMs: Number.parseFloat(line) * 1000 - sinceWallMs,
+      text: `${name} took the virtual IP`,
+    }));
+}
+
+/** The active and the recently resolved ones. Undefined if no member answers. */
+export async function readAlerts(node: Host, { shellFor }: UpdateContext): Promise<readonly AlertStatus[] | undefined> {
+  const output = await answerOf(shellFor(node), kornakctl('alerts', 'list', '--json'));
+  const { data } = ALERT_LIST.safeParse(recordFromJson(output));
+  return data && [...data.alerts, ...data.resolved];
+}
+
+/** Runs SQL as the superuser in the probe's database, and returns the rows. Throws KornakError. */
+export async function probeSql(primary: Host, sql: string, context: UpdateContext): Promise<readonly string[]> {
+  const psql = psqlOnHost(primary.address, context.fixed, PROBE_NAME);
+  const result = await context.shellFor(primary).run(`${psql} -c ${shellQuote(sql)}`, SCRIPT_MS);
+  if (result.kind !== 'exited') throw new KornakError(accessProblem(primary, result));
+  if (result.code !== 0) throw new KornakError(DRILL_ERRORS.noWriter({ detail: lastLines(result.stderr, 3) }));
+  return linesOf(result.stdout);
+}
+
+/** Undefined if the script succeeds. */
+export async function failureOf(host: Host, script: string, { shellFor }: UpdateContext): Promise<string | undefined> {
+  const result = await shellFor(host).run(script, SCRIPT_MS);
+  if (result.kind !== 'exited') throw new KornakError(accessProblem(host, result));
+  return result.code === 0 ? undefined : (linesOf(result.stdout + result.stderr)[0] ?? `exit code ${result.code}`);
+}

@@ -1,0 +1,145 @@
+// Runs the faults in turn under one operation record, and puts the primary back.
+import { operatorIdentity, PARENT_VARIABLE } from '../../client/operator-identity.ts';
+import { RemoteHolder } from '../../client/record/remote-owner.ts';
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { DRILL_ERRORS } from '../../errors/features/drill.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import type { Problem } from '../../errors/problem.ts';
+import type { AlertStatus } from '../../features/alerts/status.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
+import { runHeld, type SetupOperation } from '../apply/recorded.ts';
+import { hostLabel } from '../cluster-file/cluster-spec.ts';
+import { kornakctl } from '../observe/live-cluster.ts';
+import type { UpdateContext } from '../update/observe.ts';
+import { ANNOUNCE, isolationScript, KILL_AGENT, killPostgresScript } from './fault-scripts.ts';
+import { chooseTarget, type FaultName, FAULTS, type Survey, switchbackArguments } from './faults.ts';
+import { failureOf, probeSql, readAlerts } from './observe.ts';
+import { type DrillPlan, healthySurvey } from './plan.ts';
+import { type DrillResult, rowSummary } from './report.ts';
+import { type Row, runTrial } from './trial.ts';
+import { DROP_TABLE_SQL } from './writer.ts';
+
+interface Run {
+  readonly plan: DrillPlan;
+  readonly context: UpdateContext;
+  readonly terminal: Terminal;
+  readonly operation: SetupOperation;
+  readonly rows: Row[];
+  /** The members remember only the latest resolved alerts, so they are read after each fault. */
+  readonly alertReadings: (readonly AlertStatus[] | undefined)[];
+}
+
+/** Throws Refusal if it cannot start. A later failure is part of the result. */
+export async function runDrill(plan: DrillPlan, context: UpdateContext, terminal: Terminal): Promise<DrillResult> {
+  const node = plan.survey.primary;
+  const pipes = context
+    .shellFor(node)
+    .open(kornakctl('setup', 'hold-drill', operatorIdentity(), plan.faults.join(', ')));
+  try {
+    terminal.progress('waiting for other operations');
+    const holder = new RemoteHolder(pipes);
+    const { id, problem: refusal } = (await holder.greeting) ?? {};
+    if (id === undefined)
+      throw new Refusal(refusal ?? DRILL_ERRORS.noHelper({ host: hostLabel(node), detail: 'it took no record' }));
+    const run: Omit<Run, 'operation'> = { plan, context, terminal, rows: [], alertReadings: [] };
+    const problem = await problemOf(
+      runHeld({ id, node, holder, isBinding: () => true }, (operation) => runFaults({ ...run, operation })),
+    );
+    const alerts = new Map(run.alertReadings.flatMap((all = []) => all.map((alert) => [alert.id, alert] as const)));
+    const areKnown = run.alertReadings.at(-1) !== undefined;
+    const cluster = context.spec.name;
+    return { cluster, operation: id, rows: run.rows, alerts: areKnown ? [...alerts.values()] : undefined, problem };
+  } finally {
+    pipes.close();
+  }
+}
+
+async function runFaults(run: Run): Promise<void> {
+  const { plan, context, terminal } = run;
+  terminal.progress('checking the cluster');
+  // The prompt may have been open for a long time.
+  let survey = await healthySurvey(context);
+  const causeAll = async (): Promise<void> => {
+    for (const fault of plan.faults) survey = await runFault(fault, survey, run);
+  };
+  const problem = await problemOf(causeAll());
+  if (problem === undefined) return finish(survey, run);
+  // After a cancellation or a loss, the operator decides what happens next.
+  const mayTidy = !run.operation.signal.aborted && problem.code !== DRILL_ERRORS.commitsLost.code;
+  const untidy = mayTidy ? await problemOf(tidyAfterFailure(run)) : problem;
+  if (untidy !== undefined)
+    terminal.talk(`Warning: the primary may no longer be ${plan.survey.primary.name}: ${untidy.message}`);
+  throw new KornakError(problem);
+}
+
+/** Without the writer, which may be unable to connect. */
+async function tidyAfterFailure(run: Run): Promise<void> {
+  const survey = await healthySurvey(run.context);
+  const { primary } = survey;
+  await probeSql(primary, DROP_TABLE_SQL, run.context);
+  if (primary.name === run.plan.survey.primary.name) return;
+  await run.operation.confirm();
+  const detail = await failureOf(primary, leaderChangeScript('switchback', survey, run), run.context);
+  if (detail !== undefined)
+    throw new KornakError(DRILL_ERRORS.notCaused({ fault: 'switchback', host: primary.name, detail }));
+}
+
+async function finish(survey: Survey, run: Run): Promise<void> {
+  const home = run.plan.survey.primary.name;
+  const { primary } = survey.primary.name === home ? survey : await runFault('switchback', survey, run);
+  await probeSql(primary, DROP_TABLE_SQL, run.context);
+  if (primary.name === home) return;
+  const detail = `${primary.name} became the primary instead of ${home}`;
+  throw new KornakError(DRILL_ERRORS.notCaused({ fault: 'switchback', host: survey.primary.name, detail }));
+}
+
+/** Returns the cluster once it is healthy again. */
+async function runFault(fault: FaultName, before: Survey, run: Run): Promise<Survey> {
+  const { plan, context, terminal, operation } = run;
+  const target = chooseTarget(fault, before, plan.allowsLoss);
+  const report = (text: string): void => {
+    const phase = `${fault} on ${target.host.name}: ${text}`;
+    const fraction = run.rows.length / (plan.faults.length + 1);
+    terminal.progress(phase, fraction);
+    operation.progress({ phase, fraction });
+  };
+  report(FAULTS[fault].action);
+  await operation.confirm();
+  const shell = plan.whyOnNode === undefined ? undefined : context.shellFor(target.witness);
+  const request = { ...target, before, report, isolation: plan.isolation, signal: operation.signal };
+  const script = scriptOf(fault, before, run);
+  const result = await runTrial({ ...request, script, writerPlace: { ...plan.writer, shell } }, context);
+  run.rows.push(result.row);
+  terminal.talk(rowSummary(result.row));
+  run.alertReadings.push(await readAlerts(target.witness, context));
+  if (result.problem !== undefined) throw new KornakError(result.problem);
+  return result.after;
+}
+
+function scriptOf(fault: FaultName, before: Survey, run: Run): string {
+  const { plan, context } = run;
+  if (FAULTS[fault].isNetwork) return isolationScript(context.spec, plan.undoS);
+  if (fault === 'postgres') return killPostgresScript(context.fixed['postgresql.data_dir']);
+  return fault === 'agent' ? KILL_AGENT : `${ANNOUNCE}\n${leaderChangeScript(fault, before, run)}`;
+}
+
+function leaderChangeScript(fault: FaultName, before: Survey, { plan, operation }: Run): string {
+  const words =
+    fault === 'switchback'
+      ? switchbackArguments(plan.survey.primary, before)
+      : ['switchover', '--leader', before.primary.name];
+  // With its output captured, the command finishes even if the connection ends.
+  return `export ${PARENT_VARIABLE}=${shellQuote(operation.id ?? '')}
+errors=$(${kornakctl(...words, '--force')} 2>&1 >/dev/null </dev/null) || { echo "$errors"; exit 1; }`;
+}
+
+async function problemOf(work: Promise<void>): Promise<Problem | undefined> {
+  try {
+    await work;
+    return undefined;
+  } catch (error) {
+    if (error instanceof KornakError) return error.problem;
+    throw error;
+  }
+}

@@ -1,0 +1,60 @@
+// `setup drill` is killed in each fault, on two nodes with a third host for etcd. The tests build on each other.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { until } from '../../../src/local/wait.ts';
+import { DRILL, drill, lastDrill, leftovers } from '../../support/drill.ts';
+import { addressOf, type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
+
+const FILE = clusterFile([1, 2], `etcd: {hosts: {${[1, 2, 3].map((n) => `pg${n}: ${addressOf(n)}`).join(', ')}}}\n`);
+const PATIENCE = { timeout: 60_000, interval: 500 };
+/** Every fault changes what this prints on its host. */
+const SIGNS = 'pgrep -f "bin/postgres[ ]-D"; systemctl show --property=MainPID kornak; nft list tables | grep drill';
+
+describe.skipIf(machinesMissing())('an interrupted fire drill', { timeout: 600_000 }, () => {
+  let lab: SetupLab;
+  let client: Client;
+
+  beforeAll(async () => {
+    ({ lab, client } = await installCluster(FILE));
+    await client.startWriting();
+  });
+  afterAll(() => lab.remove());
+
+  it.each(['switchover', 'postgres', 'agent', 'standby-network', 'primary-network'])(
+    'leaves a healthy cluster if it is killed in %s',
+    async (fault) => {
+      const leader = await lab.leader(1);
+      const host = lab.node(fault === 'standby-network' ? 3 - leader : leader);
+      const before = (await host.try(SIGNS)).stdout;
+      const running = lab.operator.try(`echo $$ > drill.pid; exec ${DRILL} --force --only ${fault}`);
+      const caused = until('the fault has begun', async () => (await host.try(SIGNS)).stdout !== before, 60_000);
+      expect(await Promise.race([caused, running])).toBe(true);
+      await lab.operator.run('kill -KILL $(cat drill.pid)');
+      await running;
+
+      await expect.poll(() => leftovers(lab), PATIENCE).toBe('');
+      await expect
+        .poll(async () => (await lab.members(1)).map(({ Role, State }) => `${Role} ${State}`).toSorted(), PATIENCE)
+        .toEqual(['Leader running', 'Sync Standby streaming']);
+      await expect.poll(() => lab.node(1).try('kornakctl doctor'), PATIENCE).toMatchObject({ code: 0 });
+      await client.acknowledges();
+      expect(await client.lost()).toEqual([]);
+      expect(await lastDrill(lab)).toMatchObject({ state: 'interrupted', detail: fault });
+    },
+  );
+
+  it('passes afterwards, with the writer on a node if this machine cannot log in', async () => {
+    await lab.operator.run('rm writing; mv shop.secrets away');
+    const { code, stdout, stderr } = await drill(lab, '--force --only primary-network --duration 5');
+    await lab.operator.run('mv away shop.secrets');
+    expect(code, stderr).toBe(0);
+    expect(stdout).toMatch(/A writer on a node[^]*\| switchback /);
+  });
+
+  it('refuses if the only standby is tagged nofailover', async () => {
+    const address = addressOf(3 - (await lab.leader(1)));
+    await lab.apply(FILE.replace(address, `{address: ${address}, tags: {nofailover: true}}`));
+    const { code, stderr } = await drill(lab, '--force');
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/KN2802.*nofailover/)]);
+  });
+});

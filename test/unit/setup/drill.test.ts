@@ -1,0 +1,123 @@
+import { describe, expect, it } from 'vitest';
+import type { ClusterSpec, Host } from '../../../src/setup/cluster-file/cluster-spec.ts';
+import { isolationScript } from '../../../src/setup/drill/fault-scripts.ts';
+import { chooseTarget, selectFaults, type Survey, switchbackArguments } from '../../../src/setup/drill/faults.ts';
+import { measure, type Recording } from '../../../src/setup/drill/measure.ts';
+import { resultDocument, resultLines } from '../../../src/setup/drill/report.ts';
+import type { Row } from '../../../src/setup/drill/trial.ts';
+import { keepalivedFiles } from '../../../src/setup/render/keepalived-files.ts';
+import { blueprintOf, refusalOf, running, specOf } from './fixtures.ts';
+
+const SPEC = specOf([1, 2, 3], 'proxy: {virtual_ip: 10.0.0.100}');
+const TWO = specOf([1, 2], 'etcd: {hosts: {n1: 10.0.0.1, n2: 10.0.0.2, witness: 10.0.0.9}}');
+const [N1, N2, N3] = SPEC.hosts as [Host, Host, Host];
+const ALL = selectFaults(undefined);
+
+/** n1 is the primary. In synchronous mode, n2 is its standby. */
+function surveyOf(spec: ClusterSpec, config: Record<string, boolean> = { synchronous_mode: true }): Survey {
+  const { etcd, cluster, hosts } = running(spec);
+  const members = (cluster?.members ?? []).map((row) =>
+    row.name === 'n2' && config['synchronous_mode'] ? { ...row, role: 'Sync Standby' } : row,
+  );
+  const routed = hosts.map(({ name }) => name);
+  const health = { etcd, members, config, routed, primary: { standbyNames: '', catchingUp: [] } };
+  return { spec, health, primary: spec.hosts[0] as Host, virtualIpHolder: undefined, synchronousCommit: 'on' };
+}
+
+describe('the choice of faults', () => {
+  const refused = (survey: Survey, allowsLoss = false) =>
+    ALL.flatMap((fault) => {
+      const code = refusalOf(() => chooseTarget(fault, survey, allowsLoss))?.code;
+      return code === undefined ? [] : [`${fault} ${code}`];
+    });
+
+  it('keeps their order, and refuses unknown names', () => {
+    expect(selectFaults('agent, switchover,agent')).toEqual(['switchover', 'agent']);
+    for (const only of ['', 'agent,', 'switchback']) expect(refusalOf(() => selectFaults(only))?.code).toBe('KN2800');
+  });
+
+  it.each([
+    ['asynchronous replication', surveyOf(SPEC, {})],
+    ['local commits', { ...surveyOf(SPEC), synchronousCommit: 'local' }],
+  ])('needs consent to lose commits with %s', (_, survey) => {
+    expect(refused(survey)).toEqual(['postgres KN2804', 'agent KN2804', 'primary-network KN2804']);
+    expect(refused(survey, true)).toEqual([]);
+  });
+
+  it.each([
+    ['three nodes', surveyOf(SPEC), []],
+    ['two nodes', surveyOf(TWO), []],
+    ['one node', surveyOf(specOf([1])), ALL],
+    ['one proxy host', surveyOf(specOf([1, 2, 3], 'proxy: {hosts: [n2]}')), ['standby-network']],
+    ['one etcd member', surveyOf(specOf([1, 2, 3], 'etcd: {hosts: [n1]}')), ['primary-network']],
+    [
+      'two strict nodes',
+      surveyOf(TWO, { synchronous_mode: true, synchronous_mode_strict: true }),
+      ['standby-network', 'primary-network'],
+    ],
+  ])('refuses what %s would not survive', (_, survey, faults) => {
+    expect(refused(survey, true)).toEqual(faults.map((fault) => `${fault} KN2803`));
+  });
+
+  it.each([
+    ['n3', 'n3'],
+    ['n1', 'n2'],
+  ])('with the virtual IP on %s, cuts off the standby %s', (virtualIpHolder, name) => {
+    expect(chooseTarget('standby-network', { ...surveyOf(SPEC), virtualIpHolder }, false).host.name).toBe(name);
+  });
+
+  it('moves the primary back by a switchover where that is accepted', () => {
+    expect(switchbackArguments(N2, surveyOf(SPEC))[0]).toBe('switchover');
+    expect(switchbackArguments(N3, surveyOf(SPEC, {}))[0]).toBe('switchover');
+    expect(switchbackArguments(N3, surveyOf(SPEC))).toEqual(['failover', '--candidate', 'n3']);
+  });
+
+  it('blocks the instance of VRRP that setup configures', () => {
+    const [, id] = /virtual_router_id (\d+)/.exec(JSON.stringify(keepalivedFiles(N1, blueprintOf(SPEC)))) ?? [];
+    expect(isolationScript(SPEC, 60)).toContain(`@th,8,8 ${id} `);
+  });
+});
+
+describe('the result of a fault', () => {
+  const RECORDING: Recording = {
+    commits: [0, 980, 1_500, 4_000, 4_020].map((atMs, n) => ({ n, atMs, sentMs: atMs })),
+    sessions: [
+      { kind: 'disconnected', atMs: 3_000 },
+      { kind: 'connected', atMs: 3_900 },
+    ],
+    faultMs: 1_000,
+    endMs: 4_030,
+    surviving: new Set([0, 1, 3, 4, 99]),
+    moments: [1_200, 20_000].map((afterMs) => ({ afterMs, text: 'promoted' })),
+  };
+  const rowOf = (fault: Row['fault'], wallMs: number, more: Partial<Recording> = {}): Row => ({
+    ...measure({ ...RECORDING, ...more }),
+    fault,
+    wallMs,
+    host: 'n1',
+    hadVirtualIp: false,
+    protectedMs: undefined,
+    primaryAfter: 'n2',
+  });
+
+  it('counts a lost commit as part of the outage', () => {
+    const { timeline, ...figures } = measure(RECORDING);
+    expect(figures).toEqual({ outageMs: 3_020, commits: 5, lost: 1 });
+    expect(timeline.map(({ afterMs }) => afterMs)).toEqual([0, 1_200, 2_000, 2_900, 3_000]);
+  });
+
+  it('claims neither an end of the outage nor a number of lost commits that it has not seen', () => {
+    const rows = [rowOf('agent', 0, { endMs: 60_000, surviving: undefined })];
+    const lines = resultLines({ cluster: 'c', operation: 'o', rows, alerts: undefined, problem: undefined });
+    expect(lines.join('\n')).toMatch(/55\.98 s \| +unknown \| +never \| unknown/);
+    expect(lines.at(-1)).not.toContain('resumed');
+  });
+
+  it('gives each alert to the last fault before its problem began', () => {
+    const alerts = [5, 19, 21].map((at) => ({ alert: `at ${at}`, member: '', started_at: new Date(at).toISOString() }));
+    const rows = [rowOf('postgres', 10), rowOf('agent', 20)];
+    expect(resultDocument({ cluster: 'c', operation: 'o', rows, alerts, problem: undefined })).toMatchObject({
+      faults: [{ alerts: [{ alert: 'at 19' }] }, { alerts: [{ alert: 'at 21' }] }],
+    });
+  });
+});
