@@ -6,6 +6,7 @@ export const RELEASE_SET = [
   // Package updates, reboots and the virtual IP.
   'setup/update',
   'setup/adopt-server',
+  'setup/drill',
   // Adding, removing and rebuilding machines.
   'setup/lifecycle',
   // Also S3, encryption, and a member of release 0.3.0.

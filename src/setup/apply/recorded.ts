@@ -81,7 +81,7 @@ function changesEtcd(step: Step): boolean {
   return step.kind === 'joinEtcd' || step.kind === 'leaveEtcd' || ('unit' in step && step.unit === UNITS.etcd);
 }
 
-async function runHeld({ id, node, holder, isBinding }: Held, work: Work): Promise<void> {
+export async function runHeld({ id, node, holder, isBinding }: Held, work: Work): Promise<void> {
   const [stopped, ended] = [new AbortController(), new AbortController()];
   const lost = SETUP_ERRORS.connectionLost({
     host: hostLabel(node),

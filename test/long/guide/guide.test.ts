@@ -46,8 +46,8 @@ describe.skipIf(machinesMissing())('the guide', { timeout: 600_000 }, () => {
     return outcome;
   }
 
-  it.for(STEPS.map((step) => [prompted(step), step] as const))('%s', async ([title, step], { skip }) => {
-    if (step.options.skip !== undefined) skip(step.options.skip);
+  const runnable = STEPS.filter(({ options }) => options.skip === undefined);
+  it.for(runnable.map((step) => [prompted(step), step] as const))('%s', async ([title, step], { skip }) => {
     if (step.options['next-version'] !== undefined) {
       if (!existsSync(NEXT_POSTGRES.prefix)) skip(`${NEXT_POSTGRES.prefix} is missing`);
       await lab.offerNextVersion();
