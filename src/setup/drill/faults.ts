@@ -17,19 +17,19 @@ interface Fault {
   readonly isNetwork?: true;
   /** Unless commits wait for a standby. */
   readonly canLoseCommits?: true;
-  readonly movesPrimary?: true;
+  readonly canMovePrimary?: true;
 }
 
 export const FAULTS: Readonly<Record<FaultName, Fault>> = {
-  switchover: { action: 'switch over to a standby', movesPrimary: true },
-  postgres: { action: "kill the primary's PostgreSQL", canLoseCommits: true, movesPrimary: true },
-  agent: { action: "kill the primary's agent", canLoseCommits: true },
+  switchover: { action: 'switch over to a standby', canMovePrimary: true },
+  postgres: { action: "kill the primary's PostgreSQL", canLoseCommits: true, canMovePrimary: true },
+  agent: { action: "kill the primary's agent", canLoseCommits: true, canMovePrimary: true },
   'standby-network': { action: "cut a standby's machine off the network", isNetwork: true },
   'primary-network': {
     action: "cut the primary's machine off the network",
     isNetwork: true,
     canLoseCommits: true,
-    movesPrimary: true,
+    canMovePrimary: true,
   },
   switchback: { action: 'move the primary back' },
 };
@@ -82,9 +82,9 @@ function mostNeededStandby({ spec, health, primary, virtualIpHolder }: Survey): 
 }
 
 function whyNotSurvived(fault: FaultName, host: Host, { spec, health, primary }: Survey): string | undefined {
-  const { isNetwork, movesPrimary } = FAULTS[fault];
+  const { isNetwork, canMovePrimary } = FAULTS[fault];
   const tags = health.members.find(({ name }) => name === primary.name)?.tags;
-  if (movesPrimary && !canTakeOver({ tags }, decodeDynamicConfig(health.config).config))
+  if (canMovePrimary && !canTakeOver({ tags }, decodeDynamicConfig(health.config).config))
     return 'its tags would keep it from becoming the primary again';
   // After any other fault, the member returns at once, and its proxies and etcd keep running.
   return isNetwork && (troubleWithout(host, spec, health) ?? downtimeWithout(host, host.roles, spec, health)[0]);

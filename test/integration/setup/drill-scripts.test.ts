@@ -23,7 +23,7 @@ describe.skipIf(namespacesMissing())('the network fault', () => {
     (await bash(from, `${prefix} timeout 1 bash -c ': </dev/tcp/${target}'`)).stderr.includes('refused');
 
   async function isolate(limitS: number) {
-    const [program = '', ...args] = [...victim.enter, 'bash', '-ec', `exec 2>&1; ${isolationScript(SPEC, limitS)}`];
+    const [program, ...args] = [...victim.enter, 'bash', '-ec', `exec 2>&1; ${isolationScript(SPEC, limitS)}`];
     const child = spawn(program, args);
     onTestFinished(() => void child.kill());
     expect(String(await once(child.stdout, 'data'))).toMatch(/^caused \d/);

@@ -43,9 +43,24 @@ describe.skipIf(machinesMissing())('an interrupted fire drill', { timeout: 600_0
     },
   );
 
+  it('keeps its record on a host that is cut off, and reconnects it when it is cancelled', async () => {
+    const other = lab.node(3 - (await lab.leader(1)));
+    const running = drill(lab, '--force --only primary-network --duration 5min');
+    const explained = () => other.run('kornakctl explain last-failover');
+    await expect
+      .poll(explained, { ...PATIENCE, interval: 3_000 })
+      .toMatch(new RegExp(`${other.name} is the leader[^]*last seen[^]*writable[^]*Detection: `));
+    const [{ id }] = JSON.parse(await other.run('kornakctl operations --json'));
+    await other.run(`kornakctl operations cancel ${id} --force`);
+    expect((await running).code).toBe(1);
+    await expect.poll(() => leftovers(lab), PATIENCE).toBe('');
+    await expect.poll(() => drill(lab, '--dry-run'), PATIENCE).toMatchObject({ code: 0 });
+    expect(await lastDrill(lab)).toMatchObject({ state: 'cancelled' });
+  });
+
   it('passes afterwards, with the writer on a node if this machine cannot log in', async () => {
     await lab.operator.run('rm writing; mv shop.secrets away');
-    const { code, stdout, stderr } = await drill(lab, '--force --only primary-network --duration 5');
+    const { code, stdout, stderr } = await drill(lab, '--force --only primary-network --duration 5s');
     await lab.operator.run('mv away shop.secrets');
     expect(code, stderr).toBe(0);
     expect(stdout).toMatch(/A writer on a node[^]*\| switchback /);

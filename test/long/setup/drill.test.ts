@@ -49,7 +49,7 @@ describe.skipIf(machinesMissing())('a fire drill', { timeout: 600_000 }, () => {
     await client.sql('SELECT');
     const entry = await lab.operator.run(`ip neighbor show to ${ADDRESS} | cut -d' ' -f1-5`);
     await lab.operator.run(`ip neighbor replace ${entry} nud permanent`);
-    const { code, stdout } = await drill(lab, `--force --json --duration 5 --only ${fault}`);
+    const { code, stdout } = await drill(lab, `--force --json --duration 5s --only ${fault}`);
     await lab.operator.run(`ip neighbor delete ${entry}`);
     expect([code, JSON.parse(stdout)]).toMatchObject([1, { ok: false, code: 'KN2808' }]);
     expect(JSON.parse(stdout).faults[0]).toMatchObject({ fault, had_virtual_ip: true, lost_commits: 0 });

@@ -1,11 +1,14 @@
 import { describe, expect, it } from 'vitest';
+import { memberStatusFrom } from '../../../src/client/members/status.ts';
 import type { ClusterSpec, Host } from '../../../src/setup/cluster-file/cluster-spec.ts';
 import { isolationScript } from '../../../src/setup/drill/fault-scripts.ts';
 import { chooseTarget, selectFaults, type Survey, switchbackArguments } from '../../../src/setup/drill/faults.ts';
 import { measure, type Recording } from '../../../src/setup/drill/measure.ts';
+import { whyUnprotected } from '../../../src/setup/drill/protection.ts';
 import { resultDocument, resultLines } from '../../../src/setup/drill/report.ts';
 import type { Row } from '../../../src/setup/drill/trial.ts';
 import { keepalivedFiles } from '../../../src/setup/render/keepalived-files.ts';
+import { configKey, member, view } from '../../support/core-builders.ts';
 import { blueprintOf, refusalOf, running, specOf } from './fixtures.ts';
 
 const SPEC = specOf([1, 2, 3], 'proxy: {virtual_ip: 10.0.0.100}');
@@ -76,6 +79,30 @@ describe('the choice of faults', () => {
     const [, id] = /virtual_router_id (\d+)/.exec(JSON.stringify(keepalivedFiles(N1, blueprintOf(SPEC)))) ?? [];
     expect(isolationScript(SPEC, 60)).toContain(`@th,8,8 ${id} `);
   });
+});
+
+it.each([
+  ['its synchronous standby answers', { voters: ['b'], quorum: 0 }, ['a', 'b'], true],
+  ['only its key is left of the synchronous standby', { voters: ['b'], quorum: 0 }, ['a', 'c'], false],
+  ['only its key is left of the primary', { voters: ['b'], quorum: 0 }, ['b', 'c'], false],
+  ['an election would lack a vote', { voters: ['b', 'c'], quorum: 1 }, ['a', 'b'], false],
+  ['the synchronous standby may not be promoted', { voters: ['c'], quorum: 0 }, ['a', 'b', 'c'], false],
+])('protection: %s', (_, sync, answering, isProtected) => {
+  const cluster = view({
+    config: configKey({ synchronous_mode: true }),
+    leader: { name: 'a', term: 10, leaseId: 'lease-a' },
+    members: [member('a'), member('b'), member('c', { tags: { nofailover: true } })],
+    sync: { value: { ...view().sync.value, leader: 'a', ...sync }, revision: 1 },
+  });
+  const replication = ['b', 'c'].map((name) => ({ application_name: name, state: 'streaming' }));
+  const statusOf = (name: string) =>
+    memberStatusFrom({
+      state: 'running',
+      ...(name === 'a' ? { role: 'primary', replication } : { role: 'replica', replication_state: 'streaming' }),
+    });
+  expect(whyUnprotected(cluster, new Map(answering.map((name) => [name, statusOf(name)]))) === undefined).toBe(
+    isProtected,
+  );
 });
 
 describe('the result of a fault', () => {
