@@ -3,7 +3,12 @@ import type { WatchdogMode } from '../src/core/model/watchdog.ts';
 import type { FaultKind } from './fault/kinds.ts';
 import type { PgBehavior } from './database/world.ts';
 
-export type Disturbance = 'replica-and-etcd-leader-cut' | 'etcd-stall' | 'agent-restart' | 'agent-freeze';
+export type Disturbance =
+  | 'replica-and-etcd-leader-cut'
+  | 'standby-cut-and-etcd-transfer'
+  | 'etcd-stall'
+  | 'agent-restart'
+  | 'agent-freeze';
 
 export type GrayFault =
   | 'standby-loses-wal'

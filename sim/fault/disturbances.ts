@@ -6,7 +6,7 @@ import type { SimMember } from '../cluster/member.ts';
 import type { Disturbance } from '../options.ts';
 import type { Chance } from '../time/chance.ts';
 import { Recurring } from './recurring.ts';
-import { isolate } from './strike.ts';
+import { cutLinks, isolate } from './strike.ts';
 
 /** Longer than any lease in the simulation, so that a late consequence is still attributed to its disturbance. */
 const WATCH_MS = 45_000;
@@ -17,6 +17,19 @@ const DISTURB: Readonly<Record<Disturbance, (cluster: Cluster, leader: SimMember
     const replica = chance.pick(cluster.members.filter((member) => member !== leader));
     if (replica !== undefined) cluster.agenda.after(20_000, isolate(cluster, replica));
     cluster.store.elect();
+  },
+  'standby-cut-and-etcd-transfer': (cluster, { name }, chance) => {
+    const { agenda, ledger, store } = cluster;
+    for (const standby of ledger.sync.voters.slice(0, 1))
+      agenda.after(
+        20_000,
+        cutLinks({ cluster }, [
+          [name, standby],
+          [standby, name],
+        ]),
+      );
+    for (let atMs = chance.between(0, 1_000); atMs < 20_000; atMs += chance.between(2_000, 3_000))
+      agenda.after(atMs, () => store.transferLeadership());
   },
   'etcd-stall': ({ store, agenda, options }) => {
     store.stop('silent');

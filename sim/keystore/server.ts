@@ -66,6 +66,12 @@ export class StoreServer {
     });
   }
 
+  /** An orderly transfer of the leadership resets the leases like an election, but fails no request. */
+  transferLeadership(): void {
+    this.trace.note('store', () => 'transfer of leadership');
+    if (this.mode === 'up') this.state.rearm(this.agenda.nowMs);
+  }
+
   stop(mode: 'down' | 'silent'): void {
     this.electionNumber += 1;
     this.mode = mode;

@@ -25,6 +25,7 @@ import {
 } from './vote-mutants.ts';
 import { countLoweredFirst, promotedForTooFew, quorumLoweredFirst, votersUnmarked } from './quorum-mutants.ts';
 import {
+  revokedAfterTransfer,
   revokedAsynchronous,
   revokedBlindly,
   revokedByOneCutOff,
@@ -106,6 +107,7 @@ export const MUTANTS: readonly Mutant[] = [
   promotedForTooFew,
   votersUnmarked,
   revokedUnasked,
+  revokedAfterTransfer,
   revokedByOneCutOff,
   revokedByTooFew,
   revokedBlindly,

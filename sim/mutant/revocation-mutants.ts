@@ -168,3 +168,23 @@ export const revokedInPause: Mutant = {
     return { ...view, members, unguarded: [], config: { ...view.config, value: { ...value, paused: false } } };
   }),
 };
+
+export const revokedAfterTransfer: Mutant = {
+  name: 'revoked-after-etcd-transfer',
+  without: "the distinction between an etcd election and an orderly transfer of etcd's leadership",
+  options: (options) => ({
+    ...silenced(options, {}),
+    faults: new Map(),
+    disturbance: 'standby-cut-and-etcd-transfer',
+    isQuorum: false,
+    isLeaseDefault: true,
+    lostAnswerRate: 0,
+    // Without writes, the standby stays in /sync.
+    thinkMs: 60_000,
+    faultyMs: 130_000,
+  }),
+  decide: withSigns(({ lease, ...signs }) => ({
+    ...signs,
+    lease: lease && { ...lease, rearm: lease.rearm && { ...lease.rearm, outageSinceMs: -Infinity } },
+  })),
+};

@@ -36,6 +36,8 @@ export interface LeaseAge {
 export interface Rearm {
   readonly grantedMs: number;
   readonly sinceMs: number;
+  /** Since when etcd had not answered before that. An orderly transfer of etcd's leadership has no such outage. */
+  readonly outageSinceMs?: number | undefined;
   /** When the TTL first dropped again. The lease then looks freshly renewed, whether it was or not. */
   readonly endedMs?: number;
 }

@@ -10,6 +10,8 @@ export interface LeaseAnswerSeen {
   readonly answeredMs: number;
   readonly grantedMs: number;
   readonly remainingMs: number;
+  /** When the first of the unanswered requests directly before this one was sent. */
+  readonly outageSinceMs?: number | undefined;
 }
 
 export interface LeaseAgeSeen extends LeaseAge {
@@ -34,11 +36,11 @@ export function leaseAgeAfter(before: LeaseAgeSeen | undefined, answer: LeaseAns
 
 /** A new etcd leader resets each lease to its TTL plus an election timeout. After a renewal, etcd reports less than the full TTL. */
 function rearmAfter(before: LeaseAgeSeen | undefined, answer: LeaseAnswerSeen): Rearm | undefined {
-  const { askedMs, answeredMs, grantedMs, remainingMs } = answer;
+  const { askedMs, answeredMs, grantedMs, remainingMs, outageSinceMs } = answer;
   const last = before?.rearm;
   if (remainingMs < grantedMs) return last && { endedMs: answeredMs, ...last };
   const isUnbroken = before !== undefined && askedMs - before.answeredMs <= GAP_MS_MAX;
-  return (isUnbroken ? standingRearm(before) : undefined) ?? { grantedMs, sinceMs: answeredMs };
+  return (isUnbroken ? standingRearm(before) : undefined) ?? { grantedMs, sinceMs: answeredMs, outageSinceMs };
 }
 
 /** The reset caused by an etcd election, if the last answer still showed it. */

@@ -173,7 +173,7 @@ class TermWatch {
     this.later('postgres', this.pauseMs(sinceMs), () => void this.askPostgres(sinceMs));
   }
 
-  private async askLease(sinceMs: number): Promise<void> {
+  private async askLease(sinceMs: number, outageSinceMs?: number): Promise<void> {
     const { clock, store, wake } = this.parts;
     const askedMs = clock.bootMs();
     const answer = await store.leaseRemaining(this.leader.leaseId, { budgetMs: BUDGETS.leaseAge });
@@ -182,14 +182,19 @@ class TermWatch {
       const answeredMs = clock.bootMs();
       const { grantedMs, remainingMs } = answer;
       const before = this.lease;
-      this.lease = leaseAgeAfter(before, { askedMs, answeredMs, grantedMs, remainingMs });
+      this.lease = leaseAgeAfter(before, { askedMs, answeredMs, grantedMs, remainingMs, outageSinceMs });
       // If the lease was not renewed in the last second, any further answer may be enough for a decision.
       if (isUnrenewed(this.lease) || isUnrenewed(before)) wake('checked the lease of the unresponsive leader');
     }
     // The lease's reset by an etcd election is visible for about a second. Until it is seen, retry immediately after a timeout.
     const isUrgent = answer.kind === 'unanswered' && standingRearm(this.lease) === undefined;
     const waitedMs = isUrgent ? clock.bootMs() - askedMs : 0;
-    this.later('lease', Math.max(0, this.pauseMs(sinceMs) - waitedMs), () => void this.askLease(sinceMs));
+    const failingSinceMs = answer.kind === 'unanswered' ? (outageSinceMs ?? askedMs) : undefined;
+    this.later(
+      'lease',
+      Math.max(0, this.pauseMs(sinceMs) - waitedMs),
+      () => void this.askLease(sinceMs, failingSinceMs),
+    );
   }
 }
 

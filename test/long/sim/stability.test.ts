@@ -52,6 +52,14 @@ describe.each([
 test('a synchronous primary keeps running while its agent is frozen for 5 s', () =>
   expectPrimaryKept(5, { isSynchronous: true, disturbance: 'agent-freeze' }));
 
+test("a cut-off standby does not replace the primary when etcd's leadership is transferred", () =>
+  expectPrimaryKept(8, {
+    isSynchronous: true,
+    isQuorum: false,
+    thinkMs: 60_000,
+    disturbance: 'standby-cut-and-etcd-transfer',
+  }));
+
 test('an armed watchdog does not reset the machine while the agent is frozen for 5 s', () =>
   expectPrimaryKept(6, { isSynchronous: false, watchdog: 'required', disturbance: 'agent-freeze' }));
 

@@ -71,7 +71,13 @@ function silent(more: Partial<LeaderSigns> = {}): LeaderSigns {
 
 /** The leader is silent, and an etcd election has reset its lease of three seconds. */
 function rearmed(rearm: Partial<Rearm> & Pick<Rearm, 'sinceMs'>): LeaderSigns {
-  return silent({ lease: { askedMs: NOW_MS - 50, minAgeMs: 0, rearm: { grantedMs: 3_000, ...rearm } } });
+  return silent({
+    lease: {
+      askedMs: NOW_MS - 50,
+      minAgeMs: 0,
+      rearm: { grantedMs: 3_000, outageSinceMs: rearm.sinceMs - 700, ...rearm },
+    },
+  });
 }
 
 /** The leader's host refuses connections. */
@@ -230,6 +236,14 @@ describe('a leader is suspected', () => {
     {
       name: 'it has had no time to renew since an etcd election',
       signs: rearmed({ sinceMs: NOW_MS - 600 }),
+    },
+    {
+      name: "etcd's leadership was transferred, and no renewal has been due since",
+      signs: rearmed({ sinceMs: NOW_MS - 1_000, outageSinceMs: undefined }),
+    },
+    {
+      name: 'one request failed before such a transfer',
+      signs: rearmed({ sinceMs: NOW_MS - 900, outageSinceMs: NOW_MS - 1_200 }),
     },
     {
       name: 'it has had no time to renew a longer lease since an etcd election',

@@ -45,10 +45,12 @@ function isOverdue(lease: LeaseAge | undefined, renewMs: number): boolean {
   return lease !== undefined && lease.minAgeMs >= renewMs + LIMITS.renewalLateMs;
 }
 
-/** The leader's host often runs the etcd leader too, and an etcd election resets the age of every lease. */
-function isUnrenewedSinceEtcdElection(lease: LeaseAge | undefined): boolean {
+/** The leader's host may run the etcd leader too, and an etcd election resets the age of every lease. */
+function isUnrenewedSinceEtcdElection(lease: LeaseAge | undefined, renewMs: number): boolean {
   const rearm = standingRearm(lease);
   if (lease === undefined || rearm === undefined) return false;
+  // After a transfer of etcd's leadership no renewal has failed, and the next one may not be due yet.
+  if (lease.askedMs - (rearm.outageSinceMs ?? rearm.sinceMs) < renewMs + LIMITS.renewalLateMs) return false;
   // A leader whose renewal failed during the etcd election has retried by then.
   const { requestMs, pauseMs } = renewalTry(rearm.grantedMs);
   return lease.askedMs - rearm.sinceMs >= requestMs + pauseMs;
@@ -148,7 +150,7 @@ function decidedBy(
   isRefused: boolean,
 ): keyof typeof EVIDENCE | undefined {
   if (isOverdue(lease, renewMs)) return 'age';
-  if (isUnrenewedSinceEtcdElection(lease)) return 'election';
+  if (isUnrenewedSinceEtcdElection(lease, renewMs)) return 'election';
   return isRefused ? 'refusal' : undefined;
 }
 
