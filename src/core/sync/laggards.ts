@@ -10,6 +10,8 @@ const KEEP_UP_MS = 900;
 const STALLED_MS = 1_500;
 /** A standby is late in a speed check if it needs longer than this. It is just below the interval of quick cycles. */
 const LATE_MS = 90;
+/** How long a late standby may confirm nothing while its agent does not answer. It is just below four quick cycles. */
+const SILENT_MS = 390;
 /** A slow standby was late in this many checks of a window, in which its replacement was never late. */
 const SLOW_CHECKS = 10;
 const SLOW_WINDOW_MS = 20_000;
@@ -28,6 +30,8 @@ export interface LagInput {
   readonly count: number;
   /** `kornak.replace_slow_standby`. */
   readonly replacesSlow: boolean;
+  /** When a member's agent last answered a probe. */
+  readonly answeredMs: (name: string) => number;
   /** The standbys that commits would wait for with these laggards, according to tags and sites. */
   readonly chosenWith: (laggards: LagWatch['laggards']) => readonly string[];
 }
@@ -93,6 +97,31 @@ function checkSpeed(watch: LagWatch, input: LagInput): LagWatch {
   });
 }
 
+/**
+ * A standby whose machine has failed confirms nothing, and its agent does not answer. An equally preferred standby then takes over
+ * long before the stall limit. As with a slow standby, /sync is never empty meanwhile, so a wrong judgment costs little.
+ */
+function checkSilence(watch: LagWatch, before: LagWatch['lags'], input: LagInput): LagWatch {
+  const { nowMs, standbys } = input;
+  let result = watch;
+  for (const [name, lag] of watch.lags) {
+    const isBehind = (other: string): boolean => standbys.some((each) => each.name === other && each.lsn < lag.dueLsn);
+    const { blocking, spare } = compare(input, isBehind);
+    const isStuck = before.get(name)?.lsn === lag.lsn && nowMs - lag.dueSinceMs >= LATE_MS && blocking.includes(name);
+    const isSilent = isStuck && input.answeredMs(name) < lag.dueSinceMs && !watch.laggards.has(name);
+    const probedMs = isSilent ? (lag.probedMs ?? nowMs) : undefined;
+    if (probedMs !== lag.probedMs) result = { ...result, lags: new Map(result.lags).set(name, { ...lag, probedMs }) };
+    if (nowMs - (probedMs ?? nowMs) >= patienceOf(watch, nowMs) * SILENT_MS)
+      result = replace(result, input, { cause: 'silent', names: [name], spare });
+  }
+  return result;
+}
+
+/** The standbys whose agents have to answer now. */
+export function silentStandbys({ lags }: LagWatch, nowMs: number): readonly string[] {
+  return [...lags].filter(([, { probedMs }]) => probedMs === nowMs).map(([name]) => name);
+}
+
 interface Replacement {
   readonly cause: Laggard['cause'];
   readonly names: readonly string[];
@@ -132,10 +161,11 @@ export function watchLag(before: LagWatch, input: LagInput): LagWatch {
   const limitMs = patienceOf(watch, nowMs) * STALLED_MS;
   const { blocking, spare } = compare(input, (name) => isLagging(lags, name, nowMs));
   const names = blocking.filter((name) => nowMs - (lags.get(name)?.blocksSinceMs ?? nowMs) >= limitMs);
-  return checkSpeed(replace(watch, input, { cause: 'stalled', names, spare }), input);
+  const checked = checkSpeed(replace(watch, input, { cause: 'stalled', names, spare }), input);
+  return input.replacesSlow ? checkSilence(checked, before.lags, input) : checked;
 }
 
 /** Whether the next cycle should be a quick one. */
 export function isMeasuring({ check, lags }: LagWatch): boolean {
-  return check?.isOpen === true || [...lags.values()].some(({ blocksSinceMs }) => blocksSinceMs !== undefined);
+  return check?.isOpen === true || [...lags.values()].some((lag) => (lag.blocksSinceMs ?? lag.probedMs) !== undefined);
 }

@@ -19,13 +19,13 @@ function keptVoters({ snapshot }: SyncContext, chosen: readonly string[]): reado
   return leastQuorum(kept, snapshot) === 0 ? kept : [];
 }
 
-/** A slow voter stays until its replacement is in /sync, so that a failover remains possible throughout. */
+/** A slow or silent voter stays until its replacement is in /sync, so that a failover remains possible throughout. */
 function chosenNow({ input, snapshot: { sync }, active }: SyncContext): readonly string[] {
   const count = Math.max(1, input.count);
   const best = active.slice(0, count);
   if (best.every((name) => sync.voters.includes(name))) return best;
   const isSlowVoter = (name: string): boolean =>
-    sync.voters.includes(name) && input.laggards?.get(name)?.cause === 'slow';
+    sync.voters.includes(name) && (input.laggards?.get(name)?.cause ?? 'stalled') !== 'stalled';
   return [...best, ...active.slice(count).filter((name) => isSlowVoter(name))];
 }
 

@@ -98,6 +98,30 @@ function lead(scene: Scene) {
 const QUORUM = { config: { synchronous_mode: 'quorum' }, names: 'ANY 1 (b,c)' };
 const REMOTE_B = { b: { site: 'west' }, c: { site: 'east' } };
 
+describe('a synchronous standby whose machine is silent', () => {
+  const scene = {
+    standbys: { b: stalled, c: fast },
+    config: { kornak: { replace_slow_standby: true } },
+    answer: () => unknown('timed out'),
+    forMs: FAULT_MS + 1_500,
+  };
+
+  test('stays in /sync until a spare standby has joined, within 1.5 s', () => {
+    expect(lead(scene)).toMatchObject({ changes: ['2 (b,c)', 'c'], codes: ['KN8221'], sync: { voters: ['c'] } });
+  });
+
+  test.for<[string, Partial<Scene>]>([
+    ['its agent answers', { answer: () => undefined }],
+    ['it still confirms WAL', { standbys: { b: slow, c: fast } }],
+    ['the silence lasts 0.4 s', { standbys: { b: stalledUntil(FAULT_MS + 400), c: fast } }],
+    ['the other standby stalls too', { standbys: { b: stalled, c: stalled } }],
+    ['it has a higher priority', { data: { b: { tags: { sync_priority: 5 } } } }],
+    ['replace_slow_standby is off', { config: {} }],
+  ])('is not replaced early if %s', ([, more]) => {
+    expect(lead({ ...scene, ...more }).codes).toEqual([]);
+  });
+});
+
 describe('a stalled synchronous standby', () => {
   const standbys = { b: stalled, c: fast };
 

@@ -8,7 +8,7 @@ import { allowsSite, type SitePolicy, sitePolicyOf } from '../../model/sites.ts'
 import { isNeverSync, syncPriority } from '../../model/sync-tags.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import type { Step } from '../../model/plan.ts';
-import { isMeasuring, watchLag } from '../../sync/laggards.ts';
+import { isMeasuring, silentStandbys, watchLag } from '../../sync/laggards.ts';
 import { chosenStandbys, planSync } from '../../sync/plan-sync.ts';
 import { deadStandbys, noteStalls, type Stalls, suspects } from '../../sync/stalled.ts';
 import { acknowledgingStandbys, type SyncMember } from '../../sync/standbys.ts';
@@ -121,12 +121,20 @@ function lagNow({ ctx, held, primary }: Leading, input: SyncInput): LagWatch {
     standbys: standbys.map(({ name, lsn }) => ({ name, lsn, isListed: names.some((each) => isSameName(each, name)) })),
     count,
     replacesSlow: ctx.config.replaceSlowStandby && !ctx.paused,
+    answeredMs(name) {
+      const answer = ctx.obs.peers.get(name);
+      return answer?.kind === 'seen' ? answer.atMs : -Infinity;
+    },
     chosenWith: (laggards) => chosenStandbys({ ...input, laggards }),
   });
   return watch === before ? before : { ...watch, term: held.term };
 }
 
-const LAG_TEXT = { stalled: 'has stopped confirming WAL', slow: 'keeps delaying commits' } as const;
+const LAG_TEXT = {
+  stalled: 'has stopped confirming WAL',
+  slow: 'keeps delaying commits',
+  silent: 'does not respond',
+} as const;
 
 function replacementEvents({ ctx, primary }: Leading, { laggards, replacedMs }: LagWatch): readonly EventDraft[] {
   if (replacedMs.at(-1) !== ctx.nowMs || replacedMs === ctx.mem.lagWatch.replacedMs) return [];
@@ -223,7 +231,7 @@ export function syncTask(leadership: Leading): Task | undefined {
     why: whyOf(move, syncStalls),
     level: levelOf(move),
     steps,
-    probe: standbysToProbe(ctx, syncStalls),
+    probe: [...standbysToProbe(ctx, syncStalls), ...silentStandbys(lagWatch, ctx.nowMs)],
     memory: {
       syncWatch: { stalls: syncStalls, strictHeld: move?.holds === true, leaving: undefined, unread },
       lagWatch,

@@ -37,11 +37,13 @@ export interface StandbyLag {
   readonly dueSinceMs: number;
   /** Since when it has confirmed nothing and made commits wait, while another standby kept up. */
   readonly blocksSinceMs: number | undefined;
+  /** Since when its agent has been probed, because it confirmed nothing while a spare standby reached `dueLsn`. */
+  readonly probedMs?: number | undefined;
 }
 
 /** A standby that is passed over while others can take its place. */
 export interface Laggard {
-  readonly cause: 'stalled' | 'slow';
+  readonly cause: 'stalled' | 'slow' | 'silent';
   /** When it last failed to keep up. */
   readonly behindMs: number;
 }
