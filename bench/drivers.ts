@@ -4,6 +4,7 @@ import { type ClientChoice, DriverLab } from '../lab/drivers/driver-lab.ts';
 import { driversMissing, installedDrivers } from '../lab/drivers/install.ts';
 import { stalled } from '../lab/drivers/writer.ts';
 import { installedMissing } from '../lab/installed/cluster.ts';
+import { moveEtcdLeader } from '../lab/installed/etcd.ts';
 import type { InstalledNode } from '../lab/installed/node.ts';
 import { DRIVER_NAMES, DRIVER_TITLES, type DriverName } from '../src/client/connect/choices.ts';
 import { DRIVERS } from '../src/client/connect/recipe.ts';
@@ -70,6 +71,9 @@ async function losePower(lab: DriverLab, node: InstalledNode, isPooled: boolean)
   const { nodes } = lab.cluster;
   await Promise.all(nodes.map((each) => each.boot()));
   const list = await lab.concentrateOn(node);
+  // The agent would do this too, but at most every ten minutes.
+  const replica = (await lab.cluster.members(node)).find(({ role }) => role === 'replica');
+  await moveEtcdLeader(nodes, lab.cluster.at(replica?.name ?? 'replica'));
   const others = nodes.flatMap((each) => (each === node ? [] : ['--host', each.address]));
   const hosts = { 'virtual IP': [], 'host list': list, 'host list and sysctl': list, 'surviving proxy': others };
   const choiceOf = ({ driver, route }: Subject): ClientChoice => ({

@@ -21,17 +21,24 @@ import { measureRest } from './cost/rest.ts';
 import { measureSupervise } from './cost/supervise.ts';
 import { measureTables } from './cost/tables.ts';
 import { outage } from './outage.ts';
+import { LOSSES } from './power/losses.ts';
+import { measurePowerLoss } from './power/measure.ts';
 import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
 import { measureRouting, ROUTING_PARTS } from './routing/measure.ts';
 import { measureStack, STACK_WORKLOADS } from './routing/stack.ts';
 import { SETUPS } from './stability/disturbances.ts';
 import { measureStability } from './stability/measure.ts';
+import { INSTALLED_DISTURBANCES, measureInstalledStability } from './stability/virtual-ip.ts';
 import { measureTuning, TUNE_VARIANTS } from './tune.ts';
 import { measureUpgrade } from './upgrade.ts';
 
-const DISTURBANCE_IDS = SETUPS.flatMap(({ disturbances }) => disturbances.map(({ id }) => id));
+const DISTURBANCE_IDS = [...SETUPS.flatMap(({ disturbances }) => disturbances), ...INSTALLED_DISTURBANCES].map(
+  ({ id }) => id,
+);
+const LOSS_IDS = LOSSES.map(({ id }) => id);
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy] [--pooled]
        npm run bench -- drivers  [--runs N] [--pooled]
+       npm run bench -- power    [--peer patroni] [--runs N] [--fault ${LOSS_IDS.join('|')}]...
        npm run bench -- stability [--runs N] [--mode on|quorum|off] [--fault ID]... [--no-peer]
        npm run bench -- growth   [--runs N] [--fault ${GROWTH_PARTS.join('|')}]... [--sizes N,N]
        npm run bench -- idle     [--peer patroni] [--seconds S] [--sizes 2,3,5,9]
@@ -61,6 +68,7 @@ report turns the journal into build/bench/report.md. --json FILE also writes the
 KORNAK_TEST_PATRONI names another Patroni program, with patronictl in the same directory.
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
+The vip- disturbances run on the installed cluster, where a move of the virtual IP or a client's error counts too.
 Disturbances: ${DISTURBANCE_IDS.join(', ')}
 `;
 
@@ -134,6 +142,7 @@ function faults(ids: readonly string[] = [START, ...FAULTS.map(({ id }) => id)])
 }
 
 const runs = count(values.runs ?? (positionals[0] === 'stability' ? '3' : '5'), '--runs');
+const peerRuns = count(values['peer-runs'] ?? String(runs), '--peer-runs');
 // A tuned server starts its first timed checkpoint after ten minutes.
 const seconds = count(values.seconds ?? (positionals[0] === 'tune' ? '780' : '30'), '--seconds');
 const journal = new Journal(values.journal);
@@ -145,15 +154,16 @@ async function stability(): Promise<void> {
   let stopped = 0;
   for (const mode of values['peer-only'] ? [] : modes(['on', 'off']))
     stopped += await measureStability({ ...order, product: 'kornak', mode, runs });
+  const harmful = values['peer-only'] ? 0 : await measureInstalledStability({ ...order, runs });
   const noPeer = values['no-peer'] ? '--no-peer' : PRODUCTS.patroni.missing();
   if (noPeer === undefined) await measureStability({ ...order, product: 'patroni', mode: 'on', runs: 1 });
   else say(`patroni is skipped: ${noPeer}`);
   if (stopped > 0) throw new Error(`Kornak stopped a healthy primary in ${stopped} runs`);
+  if (harmful > 0) throw new Error(`${harmful} disturbances harmed the installed cluster`);
 }
 
 const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   failover: async () => {
-    const peerRuns = count(values['peer-runs'] ?? String(runs), '--peer-runs');
     const order = {
       runs,
       peerRuns,
@@ -173,6 +183,16 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
       });
   },
   drivers: () => measureDrivers({ runs: count(values.runs ?? '3', '--runs'), isPooled: values.pooled, journal, say }),
+  power: () =>
+    measurePowerLoss({
+      products: products(),
+      runs,
+      peerRuns,
+      isPeerAtOnce: values['peer-at-once'],
+      only: faults(LOSS_IDS),
+      journal,
+      say,
+    }),
   stability,
   growth: () => {
     const given = values.sizes === undefined ? undefined : sizes([]);

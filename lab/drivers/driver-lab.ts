@@ -3,6 +3,7 @@ import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { InstalledCluster } from '../installed/cluster.ts';
 import type { InstalledNode } from '../installed/node.ts';
+import type { PatroniTimings } from '../installed/patroni.ts';
 import type { DriverName } from '../../src/client/connect/choices.ts';
 import { RETRIES_SYSCTL } from '../../src/client/connect/recipe.ts';
 import { runChecked } from '../../src/local/process/run.ts';
@@ -15,7 +16,7 @@ import { DriverWriter } from './writer.ts';
 /** More compilers and interpreters at once would starve the cluster. */
 const STARTS_AT_ONCE = 3;
 const FIRST_ANSWER_MS = 60_000;
-const VIRTUAL_IP = '10.0.0.100';
+export const VIRTUAL_IP = '10.0.0.100';
 /** The pools of all drivers together need more than the default of 100 connections. */
 const CLUSTER_FILE = `proxy: { virtual_ip: ${VIRTUAL_IP} }\npostgresql: { parameters: { max_connections: 200 } }`;
 
@@ -33,10 +34,11 @@ export interface ClientChoice {
 
 export class DriverLab {
   readonly cluster: InstalledCluster;
+  readonly #built = new Map<string, ClientCommand>();
   readonly #running: { stop(): void }[] = [];
 
-  static async create(): Promise<DriverLab> {
-    const cluster = await InstalledCluster.create(CLUSTER_FILE);
+  static async create(patroni?: PatroniTimings): Promise<DriverLab> {
+    const cluster = await InstalledCluster.create(CLUSTER_FILE, undefined, patroni);
     try {
       await runChecked([...cluster.otherApp.enter, 'sysctl', RETRIES_SYSCTL]);
       await until('the virtual IP answers', () => cluster.sql(cluster.url(VIRTUAL_IP, 5000), 'SELECT 1'));
@@ -81,7 +83,9 @@ export class DriverLab {
     const waiting = choices.entries();
     const work = async (): Promise<void> => {
       for (const [index, choice] of waiting) {
-        const client = await this.start(await this.build(choice));
+        const command = this.#built.get(JSON.stringify(choice)) ?? (await this.build(choice));
+        this.#built.set(JSON.stringify(choice), command);
+        const client = await this.start(command);
         await withTimeout(client.request('SELECT 1'), FIRST_ANSWER_MS);
         clients[index] = client;
       }
@@ -109,8 +113,13 @@ export class DriverLab {
 
   /** Gives `node` the primary and the virtual IP. Returns the flags for a host list that starts with it. */
   async concentrateOn(node: InstalledNode): Promise<readonly string[]> {
+    await this.cluster.lead(node);
+    return this.routeThrough(node);
+  }
+
+  /** Gives `node` the virtual IP. Returns the flags for a host list that starts with it. */
+  async routeThrough(node: InstalledNode): Promise<readonly string[]> {
     const { cluster } = this;
-    await cluster.lead(node);
     const others = cluster.nodes.filter((each) => each !== node);
     await until(`only ${node.name} has the virtual IP`, async () => {
       const holders = await cluster.holdersOf(VIRTUAL_IP);

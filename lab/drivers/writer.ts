@@ -10,6 +10,7 @@ export class DriverWriter {
   readonly name: string;
   readonly acknowledged: { readonly id: string; readonly sentMs: number; readonly atMs: number }[] = [];
   readonly errors: string[] = [];
+  firstErrorMs: number | undefined;
   #isStopped = false;
 
   /** `lineFor` gives the request that stores an id. */
@@ -35,12 +36,17 @@ export class DriverWriter {
     this.#isStopped = true;
   }
 
+  #noteError(error: unknown): void {
+    this.firstErrorMs ??= performance.now();
+    this.errors.push(String(error));
+  }
+
   async #write(client: DriverClient, lineFor: (id: string) => string): Promise<void> {
     while (!this.#isStopped) {
       const [id, sentMs] = [randomUUID(), performance.now()];
       await client.request(lineFor(id)).then(
         () => this.#isStopped || this.acknowledged.push({ id, sentMs, atMs: performance.now() }),
-        (error: unknown) => this.#isStopped || this.errors.push(String(error)),
+        (error: unknown) => this.#isStopped || this.#noteError(error),
       );
       await sleep(INTERVAL_MS);
     }

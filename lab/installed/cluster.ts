@@ -10,6 +10,7 @@ import { findProgram } from '../../src/local/process/launch.ts';
 import { run, runChecked, type RunOptions, type RunResult } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
 import { InstalledNode } from './node.ts';
+import { installPatroni, type PatroniTimings } from './patroni.ts';
 
 const NAMES = ['pg1', 'pg2', 'pg3'];
 const OTHER_APP_ADDRESS = '10.0.0.6';
@@ -20,9 +21,9 @@ const HEALTHY_WITHIN_MS = 120_000;
 const LOG_DIR = join(PACKAGE_ROOT, 'build/results/installed');
 
 /** What `setup apply` does after the cluster has formed. */
-const CREATE_ACCESS = `kornakctl database create shop --force
-kornakctl user create shop --database shop --access owner --password-file shop.secrets/users/shop.password --force
-export PGPASSWORD=$(cat shop.secrets/superuser.password) PGSSLMODE=verify-full PGSSLROOTCERT=/etc/kornak/tls/ca.crt
+const CREATE_USER = `kornakctl database create shop --force
+kornakctl user create shop --database shop --access owner --password-file shop.secrets/users/shop.password --force`;
+const CREATE_AUTH = `export PGPASSWORD=$(cat shop.secrets/superuser.password) PGSSLMODE=verify-full PGSSLROOTCERT=/etc/kornak/tls/ca.crt
 kornakctl pgbouncer generate --create-auth --auth-file /etc/kornak/secrets/pgbouncer-users.txt`;
 
 interface ListedMember {
@@ -49,8 +50,8 @@ export class InstalledCluster {
   readonly caFile: string;
   readonly #workspace: Workspace;
 
-  /** The guide's cluster, with the database and user `shop`. `more` is added to its cluster file. `checkout` has the programs. */
-  static async create(more = '', checkout = PACKAGE_ROOT): Promise<InstalledCluster> {
+  /** The guide's cluster, with the database and user `shop`. `more` is added to its cluster file. `checkout` has the programs. With `patroni`, Patroni replaces the agents. */
+  static async create(more = '', checkout = PACKAGE_ROOT, patroni?: PatroniTimings): Promise<InstalledCluster> {
     const workspace = await Workspace.create(true);
     let cluster: InstalledCluster | undefined;
     try {
@@ -59,7 +60,7 @@ export class InstalledCluster {
         ...['ops', ...NAMES].map(machineAddress),
       ]);
       cluster = new InstalledCluster(workspace, network);
-      await cluster.#install(more, resolve(checkout));
+      await cluster.#install(more, resolve(checkout), patroni);
       return cluster;
     } catch (error) {
       await (cluster ?? workspace).remove();
@@ -136,11 +137,11 @@ export class InstalledCluster {
   async lead(node: InstalledNode): Promise<void> {
     const primary = await this.healthy();
     if (primary === node) return;
-    const standby = (await this.#members(primary)).find(({ role }) => role === 'sync_standby')?.name ?? node.name;
+    const standby = (await this.members(primary)).find(({ role }) => role === 'sync_standby')?.name ?? node.name;
     if (standby !== node.name) {
       await this.at(standby).stop('kornak');
       const isChosen = ({ name, role }: ListedMember): boolean => name === node.name && role === 'sync_standby';
-      await until(`${node.name} is synchronous`, async () => (await this.#members(primary)).some(isChosen));
+      await until(`${node.name} is synchronous`, async () => (await this.members(primary)).some(isChosen));
     }
     await node.run(`kornakctl switchover --force --candidate ${node.name}`);
     await this.at(standby).start('kornak');
@@ -162,13 +163,17 @@ export class InstalledCluster {
     await this.#workspace.remove();
   }
 
-  async #install(more: string, checkout: string): Promise<void> {
+  async #install(more: string, checkout: string, patroni: PatroniTimings | undefined): Promise<void> {
     const file = join(this.dir, 'cluster.yml');
     await writeFile(file, `${CLUSTER_FILE}\n${more}\n`);
     await runChecked([join(checkout, 'bin/kornakctl'), 'setup', 'render', file, '--out', join(this.dir, 'out')]);
-    await Promise.all(this.nodes.map((node) => node.install(checkout).then(() => node.boot())));
+    await Promise.all(this.nodes.map((node) => node.install(checkout)));
+    if (patroni !== undefined) await Promise.all(this.nodes.map((node) => installPatroni(node, patroni)));
+    await Promise.all(this.nodes.map((node) => node.boot()));
     const primary = await until('the cluster has formed', () => this.#protectedPrimary(), HEALTHY_WITHIN_MS);
-    await primary.run(CREATE_ACCESS);
+    if (patroni === undefined) await primary.run(CREATE_USER);
+    else await primary.sql(`CREATE USER shop PASSWORD '${this.password}'; CREATE DATABASE shop OWNER shop`, 'postgres');
+    await primary.run(CREATE_AUTH);
     await this.healthy();
   }
 
@@ -179,13 +184,13 @@ export class InstalledCluster {
 
   async #protectedPrimary(): Promise<InstalledNode | undefined> {
     const primary = await this.#findPrimary();
-    const members = await this.#members(primary);
+    const members = await this.members(primary);
     const replicas = members.filter(({ name, state }) => state === 'streaming' && this.at(name).isOn);
     const isComplete = replicas.length === this.nodes.filter(({ isOn }) => isOn).length - 1;
     return isComplete && replicas.some(({ role }) => role.endsWith('_standby')) ? primary : undefined;
   }
 
-  async #members(node: InstalledNode): Promise<readonly ListedMember[]> {
+  async members(node: InstalledNode): Promise<readonly ListedMember[]> {
     return (JSON.parse(await this.api(node, '/cluster')) as { members: ListedMember[] }).members;
   }
 }

@@ -29,6 +29,8 @@ export function serviceScript(name: string, unit: string): string {
     });
   return [
     `exec >>/var/log/${name}.log 2>&1; export HOME=~${user}`,
+    // The nice value of the service's session stands in for the weight of its cgroup.
+    ...(values('CPUWeight').at(-1) === '1000' ? ['echo -10 >/proc/self/autogroup'] : []),
     ...Object.entries(DIRECTORIES).flatMap(([key, parent]) =>
       values(key).map((dir) => `install -d -o ${user} -g ${user} ${parent}/${dir}`),
     ),

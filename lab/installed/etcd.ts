@@ -1,0 +1,33 @@
+// etcd's leadership in the installed cluster, through etcd's JSON gateway and independently of the product's client.
+import { until } from '../../src/local/wait.ts';
+import type { InstalledNode } from './node.ts';
+
+interface EtcdStatus {
+  readonly header: { readonly member_id: string };
+  readonly leader?: string;
+}
+
+export async function etcdLeader(nodes: readonly InstalledNode[]): Promise<InstalledNode | undefined> {
+  const running = nodes.filter(({ isOn }) => isOn);
+  const all = await Promise.all(running.map(statusOf));
+  return running[all.findIndex(({ header, leader }) => header.member_id === leader)];
+}
+
+export async function moveEtcdLeader(nodes: readonly InstalledNode[], to: InstalledNode): Promise<void> {
+  await until(`${to.name} leads etcd`, async () => {
+    const leader = await etcdLeader(nodes);
+    if (leader !== undefined && leader !== to)
+      await request(leader, 'transfer-leadership', { targetID: (await statusOf(to)).header.member_id });
+    return leader === to;
+  });
+}
+
+async function statusOf(node: InstalledNode): Promise<EtcdStatus> {
+  return JSON.parse(await request(node, 'status', {})) as EtcdStatus;
+}
+
+function request(node: InstalledNode, path: string, body: object): Promise<string> {
+  const curl = 'curl -sSf --max-time 5 --cacert ca.crt --cert etcd.crt --key etcd.key --data @-';
+  const url = `https://${node.address}:2379/v3/maintenance/${path}`;
+  return node.run(`cd /etc/kornak/tls; ${curl} ${url}`, JSON.stringify(body));
+}
