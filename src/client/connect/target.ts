@@ -38,6 +38,8 @@ export interface Target {
 export const PAUSE_SECONDS = 40;
 /** How long a client with several hosts waits for one of them. */
 export const NEXT_HOST_SECONDS = 3;
+/** A client waits this long twice when its host fails: on the old connection, and when it tries that host again. */
+const HOST_SILENCE_SECONDS = 2.5;
 const ONE_HOST_LOGIN_SECONDS = 10;
 /** The address's next holder resets old connections, so this limit matters only if there is none. */
 const VIRTUAL_IP_SILENCE_SECONDS = 60;
@@ -61,7 +63,7 @@ export function targetOf(endpoints: Endpoints, request: TargetRequest): Target {
     prepares: !isPooled || endpoints.proxy?.poolPrepares === true,
     sessionAttributes: proxies === undefined ? wanted : undefined,
     loginSeconds: isPooled ? PAUSE_SECONDS : loginSeconds,
-    silenceSeconds: isVirtualIp ? VIRTUAL_IP_SILENCE_SECONDS : NEXT_HOST_SECONDS,
+    silenceSeconds: isVirtualIp ? VIRTUAL_IP_SILENCE_SECONDS : HOST_SILENCE_SECONDS,
   };
 }
 

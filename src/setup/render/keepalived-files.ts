@@ -80,7 +80,8 @@ vrrp_instance kornak {
     interface $HOST_INTERFACE
     virtual_router_id 75
     priority 50
-    advert_int 0.5
+    # The address then moves within 0.81 s, just before a waiting client's third retransmission. The fourth comes after 1.7 s.
+    advert_int 0.25
     # After a switchover, the hosts find the new primary up to 3 s apart. That must not move the address.
     preempt_delay 3
     # If two hosts take the address at once, the one that keeps it announces it again.

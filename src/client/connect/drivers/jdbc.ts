@@ -36,7 +36,7 @@ public class Database {
             return socket
                 .setOption(ExtendedSocketOptions.TCP_KEEPIDLE, 1)
                 .setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, 1)
-                .setOption(ExtendedSocketOptions.TCP_KEEPCOUNT, ${target.silenceSeconds});
+                .setOption(ExtendedSocketOptions.TCP_KEEPCOUNT, ${Math.ceil(target.silenceSeconds)});
         }
 
         // pgJDBC does not call these.

@@ -183,7 +183,13 @@ function backends({ members, maxLagBytes, site }: HaproxyOptions): readonly (rea
     ];
   };
   return [
-    [`backend ${BACKENDS.write}`, ...checks('/primary'), ...servers],
+    [
+      `backend ${BACKENDS.write}`,
+      ...checks('/primary'),
+      '# Without this, HAProxy 2.6 does not end the sessions that are still connecting when a server goes down.',
+      'option abortonclose',
+      ...servers,
+    ],
     readers(BACKENDS.read, {}),
     ...(site === undefined ? [] : [readers(LOCAL_BACKEND, { site })]),
   ];
