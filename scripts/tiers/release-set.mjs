@@ -29,6 +29,7 @@ export const RELEASE_SET = [
   'hardware/gray-network',
   'hardware/power-and-disks',
   'drivers/power-loss',
+  'routing/etcd-leader',
   'probe/outages',
   'operations/leader-changes',
 

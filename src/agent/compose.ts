@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiSettings } from '../api/api-settings.ts';
 import { type ApiClientOptions, loadTrust, trust } from '../api/client.ts';
 import { type ApiServer, createApiServer } from '../api/server.ts';
+import { Operations } from '../client/record/operations.ts';
 import type { ConfigDocument } from '../config/sources/config-document.ts';
 import { featureRefusals } from '../config/features/feature-settings.ts';
 import type { LocalConfig } from '../config/local-config.ts';
@@ -25,6 +26,7 @@ import { createRuntime, type Runtime } from '../runtime/runtime.ts';
 import { AuditTrail } from '../store/audit-trail.ts';
 import type { EtcdStore } from '../store/etcd-store.ts';
 import { CallbackRunner } from './callbacks/callback-runner.ts';
+import { EtcdLeaderMover } from './etcd-leader-mover.ts';
 import { followMembers } from './etcd-members.ts';
 import { watchEtcdSpace } from './etcd-space.ts';
 import { ClientHold } from './features/client-hold.ts';
@@ -129,7 +131,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const { runtimeApi } = runtime;
   runtimeApi.onSnapshot((snapshot) => gate.look(snapshot));
   runtimeApi.onSnapshot(settingsKeeper(live, tried, place, log.of('config')));
-  informOthers(runtimeApi, features, hold, live.now.scope);
+  informOthers(initial, runtimeApi, features, hold);
   const switchovers = recordSwitchovers(initial, runtimeApi);
   const api = apiOf(initial, runtimeApi, configApiOf(live, tried, runtimeApi), features);
   return {
@@ -158,6 +160,22 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   };
 }
 
+function placeEtcdLeader({ live, store, clock, log }: InitialState, runtimeApi: RuntimeApi): void {
+  const keys = keysBelow(live.now.storePrefix);
+  const operations = new Operations(store, keys, clock, { member: live.now.name, requestedBy: 'the agent' });
+  const isEnabled = (): boolean => live.now.kornak.movesEtcdLeader;
+  const mover = new EtcdLeaderMover({
+    isEnabled,
+    etcd: store.leadership,
+    store,
+    keys,
+    operations,
+    clock,
+    log: log.of('dcs'),
+  });
+  runtimeApi.onSnapshot(({ observation }) => mover.look(observation));
+}
+
 function clientHoldOf({ live, store, clock, log }: InitialState, features: FeatureHost): ClientHold {
   return new ClientHold({
     features,
@@ -169,10 +187,11 @@ function clientHoldOf({ live, store, clock, log }: InitialState, features: Featu
   });
 }
 
-function informOthers(runtimeApi: RuntimeApi, features: FeatureHost, hold: ClientHold, scope: string): void {
+function informOthers(initial: InitialState, runtimeApi: RuntimeApi, features: FeatureHost, hold: ClientHold): void {
   runtimeApi.onSnapshot(() => features.wake());
   runtimeApi.onSnapshot((snapshot) => hold.look(snapshot));
-  runtimeApi.onSnapshot(serviceStatusReporter(scope));
+  runtimeApi.onSnapshot(serviceStatusReporter(initial.live.now.scope));
+  placeEtcdLeader(initial, runtimeApi);
 }
 
 function apiOf(

@@ -169,6 +169,11 @@ export const AGENT_ERRORS = {
     message: 'no configured etcd endpoint answers; using the discovered members {endpoints}',
     hint: 'update the etcd3 section before you restart this agent',
   }),
+  etcdLeaderNotMoved: defineError({
+    code: 'KN1310',
+    message: "could not move etcd's leadership to {member}: {reason}",
+    hint: 'the agent tries again later, and a failover may take longer until then. Check etcd with "kornakctl doctor"',
+  }),
   logFileUnwritable: defineError({
     code: 'KN1304',
     message: 'could not write to log.dir; logging to standard error instead: {detail}',

@@ -14,6 +14,7 @@ import type {
   WatchSink,
 } from '../ports/store.ts';
 import { headerFrom, keyValuesFrom, leaseTimesFrom, txnAnswerFrom } from './answers.ts';
+import { EtcdLeadership } from './etcd-leadership.ts';
 import type { EtcdOptions } from './etcd-options.ts';
 import { EtcdWatch } from './etcd-watch.ts';
 import { concernsOneMember, isLeaseNotFound, isQuotaExceeded } from './gateway-error.ts';
@@ -49,6 +50,7 @@ type Asked<T> =
   | { readonly kind: 'spent'; readonly sent: boolean; readonly why: string };
 
 export class EtcdStore implements Store {
+  readonly leadership = new EtcdLeadership((...call) => this.#callMember(...call));
   readonly #options: EtcdOptions;
   readonly #login = new Login(undefined);
   #gateways: readonly Gateway[];
@@ -115,9 +117,17 @@ export class EtcdStore implements Store {
     const ending = await this.#rotation.spend<Reply>({ budgetMs, mayRepeat: true }, async (gateway, deadlineMs) => {
       const reply = await gateway.call(path, {}, deadlineMs);
       if (reply.kind === 'failed') return { kind: 'next', sent: reply.sent, why: reply.why };
+      if (reply.kind === 'ok') this.leadership.note(reply.body);
       return { kind: 'final', value: reply };
     });
     return ending.kind === 'final' ? ending.value : undefined;
+  }
+
+  /** Calls one of the endpoints in use. Any other address that etcd advertises might get the password without TLS. */
+  #callMember(url: string, path: string, body: JsonRecord, budgetMs: number): Promise<Reply> {
+    const gateway = this.#gateways.find(({ name }) => name === new URL(url).origin);
+    if (gateway !== undefined) return gateway.call(path, body, this.#options.clock.bootMs() + budgetMs);
+    return Promise.resolve({ kind: 'failed', sent: false, why: `${url} is not one of the etcd endpoints` });
   }
 
   #gatewayTo(endpoint: string): Gateway {

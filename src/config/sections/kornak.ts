@@ -49,6 +49,13 @@ const SETTINGS = {
     default: false,
     description: "Verify the CA and the host name in the certificates of other members' REST APIs.",
   }),
+  movesEtcdLeader: flag({
+    key: 'move_etcd_leader',
+    env: 'MOVE_ETCD_LEADER',
+    default: false,
+    description:
+      "Keep etcd's leader off the primary's machine. Only for an etcd that serves this cluster alone, and whose members are named like the cluster's.",
+  }),
   requiresMigration: flag({
     key: 'require_migration',
     env: 'REQUIRE_MIGRATION',

@@ -30,6 +30,8 @@ export interface Keys {
   /** The root of the features' keys, which the HA loop ignores, and of their journal. */
   readonly features: string;
   readonly featureEvents: string;
+  /** Exists for some minutes after an attempt to move etcd's leadership. */
+  readonly etcdLeaderMove: string;
   member(name: string): string;
   vote(name: string): string;
   unguarded(name: string): string;
@@ -70,6 +72,7 @@ export function keysBelow(prefix: string): Keys {
     rolling: `${prefix}kornak/rolling`,
     features: `${prefix}kornak/features`,
     featureEvents: `${prefix}kornak/features/events`,
+    etcdLeaderMove: `${prefix}kornak/features/etcd-leader-move`,
     member: (name) => members + name,
     vote: (name) => votes + name,
     unguarded: (name) => unguardedMarks + name,

@@ -68,7 +68,13 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
       safety_margin: spec.watchdog.safetyMarginS,
     },
     tags: host.tags,
-    ...filled({ kornak: { verify_peers: true, ...featureSections(spec, dashboard) } }),
+    ...filled({
+      kornak: {
+        verify_peers: true,
+        ...(spec.existingEtcd === undefined && { move_etcd_leader: true }),
+        ...featureSections(spec, dashboard),
+      },
+    }),
   };
   const { value: merged } = mergePatch(config, filled(spec.adopt?.member ?? {}));
   const passwords = SYSTEM_PASSWORDS.map((name) => ({
