@@ -102,12 +102,8 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const { live, store, clock, place, log } = initial;
   const around = { ...place, clock, served: new ServedAddress(), log: log.of('postgresql') };
   const tried = new TriedSettings(live, around, log.of('config'));
-  const gate = new SettingsGate({
-    live,
-    tried,
-    log: log.of('config'),
-    wake: () => runtime.wake('settings were tested'),
-  });
+  const wake = (): void => runtime.wake('settings were tested');
+  const gate = new SettingsGate({ live, tried, log: log.of('config'), wake });
   const postgres = viewOf(
     () => [live.now, gate.leadsStandby],
     () => ({

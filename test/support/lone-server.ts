@@ -133,7 +133,7 @@ export class LoneServer {
   #context(parameters: Readonly<Record<string, string>>, systemId?: string) {
     const [owner, address] = [findServerOwner(), { host: this.dir, port: PORT }];
     const logins = { superuser: { username: 'postgres' }, replication: { username: 'replicator' } };
-    const postgresql = { dataDir: this.dataDir, database: 'postgres', parameters, ...logins };
+    const postgresql = { dataDir: this.dataDir, database: 'postgres', parameters, byRole: { replica: {} }, ...logins };
     const cluster = { view: view({ initialize: { value: systemId, revision: 0 } }) };
     const member = {
       dataDir: this.dataDir,

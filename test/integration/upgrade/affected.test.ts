@@ -42,7 +42,7 @@ test.for([15, 18].filter((version) => !lacksVersion(version)))('on PostgreSQL %i
     );
     expect(await names({ unaccent: ['shop'] })).toBe('normal, wrapped');
     expect(await names({ dictionaries: ['shop'] })).toBe('normal, search, t.words');
-    expect(await names({ to: 18 })).toBe('normal, paths');
+    expect(await names({ to: 18 })).toBe('normal, paths, search, t.words');
     const [facts] = (await query(textFactsSql(version))) as unknown as TextFacts[];
     expect(facts?.locales).toMatchObject([{ locale: { provider: 'icu', collate: 'de', encoding: 'UTF8' } }]);
     expect(Object.keys(facts?.files ?? {})).toEqual(expect.arrayContaining(['english.stop', 'unaccent.rules']));

@@ -30,7 +30,11 @@ alter database shop set enable_seqscan = off
 END`;
 
 test.skipIf(lacksVersion(15, 18))('the data and the answers survive an upgrade and the usual clean-up', async () => {
-  const cluster = await clusterOn(15, { members: ['a', 'b'], command: debianAgent(), dcs: { synchronous_mode: true } });
+  const cluster = await clusterOn(15, {
+    members: ['a', 'b'],
+    command: debianAgent(),
+    dcs: { synchronous_mode: true, loop_wait: 2 },
+  });
   const [primary, replica] = [cluster.member('a'), cluster.member('b')];
   for (const member of cluster.members) await useDebianLayout(member, 15);
   await runChecked([...AS_POSTGRES, 'sh', '-c', CREATE, binDirOf(15) ?? '', primary.dataDir]);
@@ -63,6 +67,9 @@ test.skipIf(lacksVersion(15, 18))('the data and the answers survive an upgrade a
     "select count(*) as value from towns where to_tsvector('simple', name) @@ to_tsquery('simple', 'Αθήνα')";
   for (const member of cluster.members) {
     expect(await valueAt({ ...member.target, database: 'shop' }, search)).toBe('1');
+    expect(
+      await member.sql('select from pg_database where datcollversion <> pg_database_collation_actual_version(oid)'),
+    ).toEqual([]);
     expect(await includedSettings(member)).toBe('7MB,9MB,11MB');
     expect(await member.show('hba_file')).toBe(`${member.dataDir}.pgconf/pg_hba.conf`);
     expect(await member.sql(FOUNDER)).toEqual(founder);

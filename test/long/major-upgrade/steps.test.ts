@@ -33,7 +33,7 @@ import { scratchDirectory } from '../../support/restores.ts';
 
 const TARGET = { to: 18, bin_dir: binDirOf(18) };
 const settings = originSettings(130);
-const pgUpgradeTrial: Trial = (parts) => pgUpgradeCheck({ ...parts, settings });
+const pgUpgradeTrial: Trial = async (parts) => void (await pgUpgradeCheck({ ...parts, settings }));
 
 async function check(server: LoneServer, trial: Trial, more: object = {}) {
   const host = server.restoreHost();

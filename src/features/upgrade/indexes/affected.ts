@@ -82,7 +82,8 @@ const CHANGED_COLLATIONS = `db AS (SELECT coalesce(j ->> 'datlocprovider', 'c') 
 
 /**
  * Changes to single functions, by a pattern for their source or library. PostgreSQL 18 and 19 moved text search and some extensions
- * from LC_CTYPE to the database's locale provider. 18 also changed how ltree folds case, and 19 has new stemmers.
+ * from LC_CTYPE to the database's locale provider. 18 also changed how ltree folds case. Stemmers change without
+ * advice to reindex: "added" is "ad" in 17 and "add" in 18, and "university" is "univers" in 18 and "universiti" in 19.
  */
 const TEXT_SEARCH = 'to_tsvector|to_tsquery|ts_lexize';
 const CHANGED_FUNCTIONS = `patterns(pattern, reason) AS (
@@ -90,7 +91,7 @@ const CHANGED_FUNCTIONS = `patterns(pattern, reason) AS (
     UNION ALL SELECT '${TEXT_SEARCH}|trgm|ltree|citext', reason FROM changed WHERE oid = 100
     UNION ALL SELECT '${TEXT_SEARCH}|trgm|ltree|fuzzystrmatch', 'locale handling' FROM db WHERE provider <> 'c' AND $2::int < 19 AND $3::int >= 18
     UNION ALL SELECT 'ltree', 'case folding' FROM db WHERE is_multibyte AND $2 < 18 AND $3 >= 18
-    UNION ALL SELECT '${TEXT_SEARCH}', 'stemmers' WHERE $2 < 19 AND $3 >= 19
+    UNION ALL SELECT '${TEXT_SEARCH}', 'stemmers' WHERE $2 < 14 OR $3 >= 18
     UNION ALL SELECT '${TEXT_SEARCH}', 'dictionary files' WHERE $4::bool OR $5::bool AND EXISTS (
       SELECT FROM pg_ts_config_map JOIN pg_ts_dict d ON d.oid = mapdict WHERE dictinitoption ~ 'rules')
     UNION ALL SELECT 'unaccent', 'unaccent rules' WHERE $5)`;
@@ -134,7 +135,7 @@ const BY_CALL = `calls AS (SELECT DISTINCT kind, name, bytes, coalesce(m[1]::oid
     CASE WHEN prosrc = '' THEN pg_get_functiondef(oid) ELSE concat(probin, ' ', prosrc) END AS source FROM pg_proc WHERE prokind = 'f'),
   reached AS (SELECT oid AS func, is_text, source FROM functions WHERE oid IN (SELECT func FROM calls)
     UNION SELECT func, f.is_text, f.source FROM reached r, regexp_matches(r.source, '(\\w+)"?\\s*[(]', 'g') m, functions f
-      WHERE r.is_text AND f.oid >= 16384 AND f.proname IN (m[1]::name, lower(m[1])::name)),
+      WHERE r.is_text AND f.oid >= 16384 AND lower(f.proname) = lower(m[1])),
   by_call AS (SELECT kind, name, bytes, reason FROM calls JOIN reached USING (func) JOIN patterns ON source ~* pattern
     UNION ALL SELECT kind, name, bytes, reason FROM calls JOIN functions f ON f.oid = func JOIN changed c ON c.oid = coll
       WHERE func >= 16384 OR NOT is_exact OR sorts AND proname ~ '(lt|le|gt|ge|cmp|larger|smaller)$'
@@ -155,7 +156,8 @@ export async function affectedIn(
 ): Promise<readonly Affected[]> {
   const { from, to, dictionaries, unaccent } = changes;
   const files = [dictionaries.includes(database), unaccent.includes(database)];
-  await query('SET standard_conforming_strings = on');
+  // The planner expects few rows here, and its nested loops would take quadratic time on a large schema.
+  await query('SET standard_conforming_strings = on; SET enable_nestloop = off');
   const values = [changedProviders(changes, database), from, to, ...files, since?.xid ?? null, since?.oid ?? null];
   return (await query(AFFECTED, values)) as unknown as readonly Affected[];
 }
