@@ -21,6 +21,8 @@ interface InstalledDisturbance {
 /** Longer than keepalived takes to act on a failed check. */
 const WATCH_MS = 6_000;
 const IDENTITY = 'SELECT pg_postmaster_start_time(), pg_is_in_recovery()';
+/** A change of the synchronous standby is reported, but is no harm. */
+const COUNT_REPLACEMENTS = 'grep -r code=KN8221 /var/log/kornak | wc -l';
 
 export const INSTALLED_DISTURBANCES: readonly InstalledDisturbance[] = [
   {
@@ -82,6 +84,7 @@ async function doesHarm(lab: DriverLab, { id, title, run }: InstalledDisturbance
   const clients = await lab.connect(ways.map((flags) => ({ driver: 'psql', flags })));
   const writers = clients.map((client) => lab.write(client));
   const before = await primary.sql(IDENTITY);
+  const replacedBefore = Number(await primary.run(COUNT_REPLACEMENTS));
   const address = new AddressWatch(lab.cluster.nodes, VIRTUAL_IP);
   const endLoad = starveCpu(1);
   const startMs = performance.now();
@@ -104,8 +107,18 @@ async function doesHarm(lab: DriverLab, { id, title, run }: InstalledDisturbance
     lost: (await lab.lost(writers)).length,
   };
   const longestGapMs = Math.max(...writers.map((writer) => writer.longestGapMs(startMs)));
-  journal.add('installed-stability', PRODUCTS.kornak, { disturbance: id, title, runs, longestGapMs, ...harm });
-  const counts = Object.entries(harm).map(([name, count]) => `${name} ${count}`);
+  const standbysReplaced = Number(await primary.run(COUNT_REPLACEMENTS)) - replacedBefore;
+  journal.add('installed-stability', PRODUCTS.kornak, {
+    disturbance: id,
+    title,
+    runs,
+    longestGapMs,
+    standbysReplaced,
+    ...harm,
+  });
+  const counts = Object.entries({ ...harm, 'standbys replaced': standbysReplaced }).map(
+    ([name, count]) => `${name} ${count}`,
+  );
   say(
     `installed cluster, ${title}, ${runs} runs: ${counts.join(', ')}, longest gap ${(longestGapMs / 1_000).toFixed(1)} s`,
   );

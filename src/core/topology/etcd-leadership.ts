@@ -9,6 +9,7 @@ export interface Roles {
   readonly leader: string;
   readonly leaseId: string;
   readonly voters: readonly string[];
+  /** Only those in the leader's site, because each lease renewal goes to etcd's leader. */
   readonly replicas: readonly string[];
 }
 
@@ -19,7 +20,7 @@ export function healthyRoles({ cluster, lease, self }: Observation): Roles | und
   if (lease.failingSinceMs !== undefined || lease.failsafeSinceMs !== undefined || !isCalm(view)) return undefined;
   const others = view.members.filter(({ name }) => name !== self.name);
   if (others.some(({ data }) => data.replicationState !== 'streaming')) return undefined;
-  const replicas = others.map(({ name }) => name);
+  const replicas = others.filter(({ data }) => data.site === self.site).map(({ name }) => name);
   return { leader: self.name, leaseId: lease.leaseId, voters: view.sync.value.voters, replicas };
 }
 
@@ -28,11 +29,11 @@ function isCalm(view: ClusterView): boolean {
   return isLeftAlone && runningMembers(view).length === view.members.length;
 }
 
-/** The etcd member that should take over from `current`, if any. A machine with only etcd may be a small witness, so it comes last. */
+/** The etcd member that should take over from `current`, if any. A machine with only etcd may be a distant witness, so it is never chosen. */
 export function betterEtcdLeader(roles: Roles, current: string, etcdMembers: readonly string[]): string | undefined {
-  const others = etcdMembers.filter((name) => name !== current);
-  const spare = others.find((name) => roles.replicas.includes(name) && !roles.voters.includes(name));
-  if (current === roles.leader) return spare ?? others.find((name) => roles.voters.includes(name)) ?? others[0];
+  const others = etcdMembers.filter((name) => name !== current && roles.replicas.includes(name));
+  const spare = others.find((name) => !roles.voters.includes(name));
+  if (current === roles.leader) return spare ?? others[0];
   // Replacing a lost synchronous standby needs etcd too.
   return roles.voters.includes(current) ? spare : undefined;
 }

@@ -81,6 +81,11 @@ test.for<[string, Scene]>([
   expect(await transfersAfter(30)).toHaveLength(1);
 });
 
+test("it stays in the leader's site", async () => {
+  const members = MEMBERS.with(2, member('c', { replicationState: 'streaming', site: 'west' }));
+  expect(await anAgent().transfersAfter(70, { view: { members } })).toEqual(['http://a to "b"']);
+});
+
 test('it waits for an operation', async () => {
   const { operations, transfersAfter } = anAgent();
   expect(await operations.run({ kind: 'setup' }, () => transfersAfter(90))).toEqual([]);
@@ -93,7 +98,7 @@ test.for([
   { current: 'b', voters: ['b', 'c'], etcd: NAMES, better: undefined },
   { current: 'a', voters: ['b'], etcd: ['witness', 'a', 'b'], better: 'b' },
   { current: 'witness', voters: ['b'], etcd: ['witness', 'a', 'c'], better: undefined },
-  { current: 'a', voters: ['b'], etcd: ['a'], better: undefined },
+  { current: 'a', voters: ['b'], etcd: ['a', 'witness'], better: undefined },
 ])('with voters $voters, the leader $current of $etcd gives way to $better', ({ current, voters, etcd, better }) => {
   expect(betterEtcdLeader({ leader: 'a', leaseId: '1', voters, replicas: ['b', 'c'] }, current, etcd)).toBe(better);
 });
