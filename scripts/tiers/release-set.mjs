@@ -7,6 +7,7 @@ export const RELEASE_SET = [
   'setup/update',
   'setup/adopt-server',
   'setup/drill',
+  'disasters/',
   // Adding, removing and rebuilding machines.
   'setup/lifecycle',
   // Also S3, encryption, and a member of release 0.3.0.
@@ -18,6 +19,7 @@ export const RELEASE_SET = [
   'major-upgrade/surroundings',
 
   // Compatibility: this version runs beside each release, opens what it stored, and keeps its interfaces.
+  'upgrade/installed',
   'upgrade/rolling-upgrade',
   'upgrade/responses',
   'upgrade/restore',
@@ -27,12 +29,8 @@ export const RELEASE_SET = [
 
   'hardware/damaged-wal',
   'hardware/gray-network',
-  'hardware/power-and-disks',
   'drivers/power-loss',
   'routing/etcd-leader',
-  'probe/outages',
-  'operations/leader-changes',
-
   'hardware/watchdog',
 
   // One small real test of each capability, and the simulation.
