@@ -44,7 +44,7 @@ const ledger = {
   },
 };
 
-/** One project per folder of test/. docs/explain/testing.md says which tier runs it. */
+/** One project per folder of test/. docs/develop/testing.md says which tier runs it. */
 const project = (name: string, timeoutMs: number, { isolate = true, retry = 0 } = {}) => ({
   plugins: [usesBuild ? builtModules : ruleRemoval, ledger],
   test: {

@@ -19,7 +19,7 @@ test.each(CONDITION_NAMES)('%s has one entry, without Markdown', async (alert) =
 test('links become commands and paths', async () => {
   const text = await runbookText('no_primary');
   expect(text).toContain('("kornakctl alerts runbook etcd_unreachable")');
-  expect(text).toContain(`(${resolve('docs/operate/after-a-total-outage.md')})`);
+  expect(text).toContain(`(${resolve('docs/incidents/failover.md')})`);
 });
 
 test('an unknown alert is refused with the list of entries', async () => {
