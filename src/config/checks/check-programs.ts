@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { execFile, type ExecFileException } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -63,20 +63,22 @@ async function compareVersions(
 ): Promise<readonly Observed[]> {
   const at = { path: ['postgresql', 'data_dir'], value: dataDir, kind: 'versionMismatch' } as const;
   const binMajor = await postgresMajor(join(binDir, binNames.postgres));
-  if (binMajor === undefined) {
-    const reason = 'cannot determine the PostgreSQL version: postgres --version failed';
-    return [{ kind: 'unusableProgram', path: ['postgresql', 'bin_dir'], value: binDir, reason, severity: 'error' }];
+  if (typeof binMajor !== 'string') {
+    // systemd does not restart an agent that has refused its configuration, so a slow boot must not look like a mistake.
+    const severity = binMajor.isSlow ? 'warning' : 'error';
+    const reason = `cannot determine the PostgreSQL version: postgres --version ${binMajor.isSlow ? 'timed out' : 'failed'}`;
+    return [{ kind: 'unusableProgram', path: ['postgresql', 'bin_dir'], value: binDir, reason, severity }];
   }
   if (binMajor === dataMajor) return [];
   const reason = `was created by PostgreSQL ${dataMajor}, but the programs are version ${binMajor}`;
   return [{ ...at, reason, remedy: installHint(dataMajor), severity: 'error' }];
 }
 
-async function postgresMajor(program: string): Promise<string | undefined> {
+async function postgresMajor(program: string): Promise<string | { readonly isSlow: boolean }> {
   try {
     const { stdout } = await promisify(execFile)(program, ['--version'], { timeout: VERSION_WAIT_MS });
-    return / ([0-9]+)/.exec(stdout)?.[1];
-  } catch {
-    return undefined;
+    return / ([0-9]+)/.exec(stdout)?.[1] ?? { isSlow: false };
+  } catch (error) {
+    return { isSlow: (error as ExecFileException).killed === true };
   }
 }
