@@ -9,6 +9,7 @@ import type { FeatureContext, LocalMember } from '../feature.ts';
 import { type Host, hostOf, readView } from '../copies/host.ts';
 import { refusalOf } from './check/review.ts';
 import { assertPrimary, survey } from './check/survey.ts';
+import { unregister } from './data/debian.ts';
 import { hostsFor } from './data/programs.ts';
 import { fileAction, requestAction, requestState } from './decide.ts';
 import { readJournal, type Site } from './journal.ts';
@@ -36,6 +37,10 @@ export class Upgrader {
   constructor(context: FeatureContext<'upgrade'>, member: LocalMember) {
     this.#site = { context, member, dataDir: member.dataDir, signal: context.signal };
     this.participant = new Participant(this.#site);
+    // An earlier agent may have ended between recording the new version and this step.
+    void this.participant.exclusively(async () => {
+      if ((await readJournal(this.#site).catch(() => undefined))?.stage === 'switched') await unregister(this.#site);
+    });
     let wake: (() => void) | undefined;
     context.onChange(() => wake?.());
     context.repeat(1, async () => {

@@ -236,7 +236,8 @@ function warningsOf(
     backupAgeMs === undefined && 'Kornak takes no backups of this cluster. Make sure that you have a recent one.',
     backupAgeMs === undefined &&
       facts.isArchiving &&
-      'Timelines start again at 1. Your archive_command and restore_command must keep the WAL of each major version apart.',
+      'Timelines start again at 1. Your archive_command and restore_command must keep the WAL of each major version apart, which no check can prove. ' +
+        'If the archive has a history file, the next failover otherwise overwrites it, or archiving fails on it until pg_wal is full.',
     outsiders.length > 0 &&
       `These standbys are not members, and must be cloned again afterwards: ${outsiders.join(', ')}. For a standby cluster, run this command there.`,
     from < KEEPS_LOGICAL_SINCE &&

@@ -1,7 +1,10 @@
 // Rebuilds the affected indexes on the new version. etcd has what changed, and the catalogs show what is left, so any primary can continue.
+import { statfs } from 'node:fs/promises';
 import { z } from 'zod';
 import type { RunningOperation } from '../../../client/record/operation.ts';
+import { sizeText } from '../../../core/model/units.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
+import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import type { Query } from '../../feature.ts';
 import { BULK_MS } from '../../copies/host.ts';
 import { DATABASES } from '../check/facts.ts';
@@ -31,6 +34,8 @@ const RECORD = z.object({
   since: BOUNDARY.optional(),
 });
 const SESSION = 'Kornak reindex';
+/** Of a function, a table or another object. */
+const UNKNOWN_NAME = new Set(['42883', '42P01', '42704']);
 const CLEAN_UP_MS = 600_000;
 /** Not for the collations that initdb created, which already have the new version. */
 const REFRESH = `SELECT format('ALTER COLLATION %s.%I REFRESH VERSION', collnamespace::regnamespace, collname) AS statement FROM pg_collation
@@ -92,7 +97,7 @@ export class IndexRebuild {
   /** On a server without clients. An index that fails is tried again, and reported, by `concurrently`. */
   async offline(connect: Connect, signal: AbortSignal, progress: Progress): Promise<void> {
     await this.#each(rebuildOrder(await this.left(connect), true), { signal, progress }, ({ database, name }) =>
-      connect(database, (query) => query(`REINDEX INDEX ${name}`)),
+      connect(database, (query) => reindex(query, 'INDEX', name)),
     );
   }
 
@@ -127,7 +132,7 @@ export class IndexRebuild {
       try {
         await connect(database, async (query) => {
           await query(`SET application_name = '${SESSION}'`);
-          await query(`REINDEX INDEX CONCURRENTLY ${name}`);
+          await reindex(query, 'INDEX CONCURRENTLY', name);
         });
       } catch (error) {
         await this.#cleanUp(database).catch((failure: unknown) => this.#failures.push(reasonOf(failure)));
@@ -149,7 +154,9 @@ export class IndexRebuild {
         this.#site.context.log.log('INFO', `upgrade: rebuilt ${objectText(index)}`);
       } catch (error) {
         signal.throwIfAborted();
-        this.#failures.push(`${objectText(index)}: ${reasonOf(error)}`);
+        const isUnknownName = error instanceof SqlFailure && UNKNOWN_NAME.has(error.code ?? '');
+        const hint = isUnknownName ? '; its function may need ALTER FUNCTION ... SET search_path' : '';
+        this.#failures.push(`${objectText(index)}: ${reasonOf(error)}${hint}`);
       }
     }
   }
@@ -183,6 +190,19 @@ export class IndexRebuild {
     }
     return later;
   }
+}
+
+/** A full disk would stop the primary. The copy needs room, and so do its temporary files and its WAL. */
+async function reindex(query: Query, how: 'INDEX' | 'INDEX CONCURRENTLY', name: string): Promise<void> {
+  const [row] = await query(
+    "SELECT current_setting('data_directory') AS dir, pg_relation_filepath($1::regclass) AS file, pg_relation_size($1::regclass)::float8 AS bytes",
+    [name],
+  );
+  const { dir, file, bytes } = row as { dir: string; file: string; bytes: number };
+  const { bavail, bsize } = await statfs(`${dir}/${file}`);
+  if (bavail * bsize < 3 * bytes)
+    throw new Error(`its disk has ${sizeText(bavail * bsize)} free, and the rebuild may need ${sizeText(3 * bytes)}`);
+  await query(`REINDEX ${how} ${name}`);
 }
 
 async function boundaryNow(query: Query): Promise<Boundary> {

@@ -18,12 +18,13 @@ import { runTool, withMemberLogin } from '../data/programs.ts';
 import { KEEPS_LOGICAL_SINCE } from '../data/replication.ts';
 import { closeWorkshop } from '../data/workshop.ts';
 import { IndexRebuild } from '../indexes/rebuild.ts';
-import { readJournal, type Site } from '../journal.ts';
+import { type Journal, readJournal, type Site } from '../journal.ts';
 import { stopOf } from '../participant.ts';
 import type { UpgradeOutcome } from '../protocol.ts';
 import { withNamedWaits } from './waits.ts';
 
 const POLL_MS = 25;
+const KEEPS_STATISTICS_SINCE = 18;
 const WAIT_MS = 60_000;
 const OUTDATED = `SELECT quote_ident(name) AS name FROM pg_available_extensions WHERE installed_version <> default_version ORDER BY 1`;
 
@@ -54,6 +55,15 @@ export function afterStart(
   return withNamedWaits(host, operation.progress, (progress) => lastSteps(host, operation, linked, progress));
 }
 
+async function switchedJournal(host: Host): Promise<Journal> {
+  const journal = await readJournal(host);
+  if (journal?.stage !== 'switched' || (await readView(host)).initialize.value !== journal.to.system_id) {
+    const reason = `the cluster runs PostgreSQL ${host.binaries.majorVersion}, and any upgrade was rolled back or is finished`;
+    throw new Refusal(UPGRADE_ERRORS.nothingTo({ action: 'resume', reason }));
+  }
+  return journal;
+}
+
 async function lastSteps(
   host: Host,
   operation: RunningOperation,
@@ -61,11 +71,7 @@ async function lastSteps(
   progress: RunningOperation['progress'],
 ): Promise<UpgradeOutcome> {
   const { context } = host;
-  const journal = await readJournal(host);
-  if (journal?.stage !== 'switched' || (await readView(host)).initialize.value !== journal.to.system_id) {
-    const reason = `the cluster runs PostgreSQL ${host.binaries.majorVersion}, and any upgrade was rolled back or is finished`;
-    throw new Refusal(UPGRADE_ERRORS.nothingTo({ action: 'resume', reason }));
-  }
+  const journal = await switchedJournal(host);
   const { from, to } = journal;
   const notes: string[] = [];
   const attempt = async (phase: string, work: () => Promise<readonly string[]>): Promise<void> => {
@@ -76,6 +82,8 @@ async function lastSteps(
     );
     host.signal.throwIfAborted();
   };
+  // Wrong answers are more urgent than the statistics, unless there are none at all.
+  const hasStatistics = to.major >= KEEPS_STATISTICS_SINCE;
   const isFirst = !isComplete(host, to.system_id);
   if (isFirst) {
     const hold = holdFor('replica rebuild');
@@ -85,14 +93,19 @@ async function lastSteps(
     await stopOf(host, journal.id).release();
     await closeWorkshop(host);
     await attempt("hiding PgBouncer's lookup function from dumps", () => setLookupHidden(host, true).then(() => []));
-    await attempt('rebuilding the statistics', () => analyze(host));
+    if (!hasStatistics) await attempt('rebuilding the statistics', () => analyze(host));
     await attempt('starting a full backup', () => startBackup(host));
   }
+  let hasTriedAll = false;
   await attempt('rebuilding the indexes', async () => {
     const rebuild = await IndexRebuild.open(host, to.system_id);
-    return (await rebuild?.concurrently(operation, progress)) ?? [];
+    const left = (await rebuild?.concurrently(operation, progress)) ?? [];
+    hasTriedAll = host.member.status()?.isPrimary === true;
+    return left;
   });
-  if (isFirst) {
+  if (isFirst && hasStatistics) await attempt('rebuilding the statistics', () => analyze(host));
+  // Otherwise the next primary continues.
+  if (isFirst && hasTriedAll) {
     await context.keys.update('completed', () => ({ version: 1, system_id: to.system_id }));
     const text = [`the cluster was upgraded from PostgreSQL ${from.major} to ${to.major}`, ...notes].join('. ');
     context.publish({ kind: 'upgrade.finished', text });
@@ -123,7 +136,7 @@ async function awaitReplicas(
 
 /** PostgreSQL 18 keeps most statistics, and the first stages would replace them with worse ones. */
 async function analyze(host: Host): Promise<readonly string[]> {
-  const mode = host.binaries.majorVersion >= 18 ? '--analyze-only' : '--analyze-in-stages';
+  const mode = host.binaries.majorVersion >= KEEPS_STATISTICS_SINCE ? '--analyze-only' : '--analyze-in-stages';
   const args = ['--all', mode, `--jobs=${Math.ceil(JOBS / 2)}`, '--no-password'];
   await withMemberLogin(host, (env) => runTool(host, 'vacuumdb', { args, env }));
   // vacuumdb and autovacuum leave out partitioned tables.

@@ -1,8 +1,12 @@
 // Which objects each kind of change affects, as read from real catalogs.
+import { statfsSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import type { RunningOperation } from '../../../src/client/record/operation.ts';
+import type { Site } from '../../../src/features/upgrade/journal.ts';
 import { type TextFacts, textFactsSql } from '../../../src/features/upgrade/check/text-support.ts';
 import { affectedIn, type TextChanges } from '../../../src/features/upgrade/indexes/affected.ts';
-import { LoneServer, withQuery } from '../../support/lone-server.ts';
+import { IndexRebuild } from '../../../src/features/upgrade/indexes/rebuild.ts';
+import { LoneServer, smallDisk, withQuery } from '../../support/lone-server.ts';
 import { lacksVersion } from '../../support/major-upgrade.ts';
 
 const SCHEMA = `create extension pg_trgm; create extension unaccent; create extension ltree;
@@ -47,4 +51,20 @@ test.for([15, 18].filter((version) => !lacksVersion(version)))('on PostgreSQL %i
     expect(facts?.locales).toMatchObject([{ locale: { provider: 'icu', collate: 'de', encoding: 'UTF8' } }]);
     expect(Object.keys(facts?.files ?? {})).toEqual(expect.arrayContaining(['english.stop', 'unaccent.rules']));
   });
+});
+
+test.skipIf(process.getuid?.() !== 0)('an index is not rebuilt on a disk that it could fill', async () => {
+  const disk = smallDisk(32);
+  const server = await LoneServer.start(15, undefined, { archive_mode: 'off', jit: 'off' });
+  await server.sql(`create tablespace small location '${disk}'`);
+  await server.sql(`create table t as select md5(n::text) as c from generate_series(1, 20000) n;
+    create index tight on t (normalize(c)) tablespace small; create index roomy on t (normalize(c))`);
+  const { bavail, bsize } = statfsSync(disk);
+  writeFileSync(`${disk}/filler`, Buffer.alloc(bavail * bsize - 2_000_000));
+  const host = server.restoreHost();
+  const keys = { read: () => ({ value: { version: 1, system_id: '1', changes: NONE } }), update: () => undefined };
+  const rebuild = await IndexRebuild.open({ ...host, context: { ...host.context, keys } } as unknown as Site, '1');
+  const child: RunningOperation['child'] = (_, work) => work({ signal: host.signal } as RunningOperation);
+  const notes = await rebuild?.concurrently({ child }, () => undefined);
+  expect(notes?.join()).toMatch(/^Rebuilt 1 index[^]*tight in database postgres: its disk has/);
 });
