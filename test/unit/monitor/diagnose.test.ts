@@ -160,6 +160,21 @@ describe('a timeout', () => {
   const etcd = { has_quorum: false, endpoints: [endpoint as EndpointHealth], member_count: 1, alarms: [] };
   const lateLeader = member('a', {}, { isLate: true, why: 'did not answer in 4 s' });
 
+  it.each([true, false])(
+    'of the leader without a quorum is an outage, unless failsafe mode is active (%s)',
+    (isActive) => {
+      const status = { ...REPLICA, replication_state: 'streaming', failsafe_mode_is_active: isActive };
+      const endpoints = [{ url: 'http://e', state: 'no-quorum', error: 'no leader' } as EndpointHealth];
+      const snapshot = evidence([lateLeader, member('b', status, { etcdError: 'no leader' })], {
+        view: undefined,
+        lastLeader: 'a',
+        etcd: { ...etcd, endpoints },
+        etcdError: 'no leader',
+      });
+      expect(found(snapshot).some((text) => text.startsWith('no-primary'))).toBe(!isActive);
+    },
+  );
+
   it.each<[string, Snapshot, string]>([
     ["of the leader's agent", evidence([lateLeader]), 'warning member-unreachable'],
     ['of the primary', evidence([member('a', { ...PRIMARY, state: 'unknown' })]), 'warning postgres-slow'],

@@ -43,10 +43,21 @@ function asked({ members }: Snapshot): readonly MemberSnapshot[] {
   return members.filter((member) => member.status !== undefined || isSilent(member));
 }
 
+/** A leader needs etcd's quorum or failsafe grants. A WAL receiver shows a dead one as streaming until wal_receiver_timeout. */
+function isLeaderUnconfirmed(snapshot: Snapshot): boolean {
+  const { view, etcd, members } = snapshot;
+  if (view !== undefined || etcd?.has_quorum !== false || isPaused(snapshot)) return false;
+  const hasSignOfLeader = members.some(({ status, etcdError, doesServerAnswer }) =>
+    status === undefined ? doesServerAnswer === true : status.isFailsafe || typeof etcdError !== 'string',
+  );
+  return !hasSignOfLeader && etcd.endpoints.some(({ state }) => state === 'no-quorum');
+}
+
 /** For each member that knows its state, whether it streams. */
-function streaming({ members }: Snapshot): readonly boolean[] {
-  return members.flatMap(({ status }) =>
-    status === undefined || status.state === 'unknown' ? [] : [status.replicationState === 'streaming'],
+function streaming(snapshot: Snapshot): readonly boolean[] {
+  const isStale = isLeaderUnconfirmed(snapshot);
+  return snapshot.members.flatMap(({ status }) =>
+    status === undefined || status.state === 'unknown' ? [] : [status.replicationState === 'streaming' && !isStale],
   );
 }
 
