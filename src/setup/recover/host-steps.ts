@@ -25,7 +25,7 @@ function statefulUnits({ roles }: Host): readonly Unit[] {
   ];
 }
 
-/** PostgreSQL and the guard outlive an agent that has crashed, or that stops in maintenance mode. */
+/** PostgreSQL and the guard outlive an agent that has crashed, or that stops in maintenance mode. The archiver may wait for a lost machine. */
 function leftoverScript({ facts }: ObservedHost): readonly string[] {
   const data = ownData(facts);
   if (data?.version === undefined) return [];
@@ -33,7 +33,7 @@ function leftoverScript({ facts }: ObservedHost): readonly string[] {
   const lock = shellQuote(`${stateDirOf(data.path)}/guard.lock`);
   const isPostmaster = `[ "/proc/$(head -n 1 ${shellQuote(data.path)}/postmaster.pid 2>/dev/null)/cwd" -ef ${shellQuote(data.path)} ]`;
   return [
-    `if ${isPostmaster}; then ${control} stop -m fast -t 3600 || ! ${control} status; fi`,
+    `if ${isPostmaster}; then ${control} stop -m fast -t 10 || ${control} stop -m immediate || ! ${control} status; fi`,
     `if [ -e ${lock} ] && ! flock -w 1 ${lock} true; then
       runuser -u postgres -- sh -c 'kill -KILL "$(cat "$0")"' ${lock} || :; flock -w 10 ${lock} true
     fi`,
@@ -92,18 +92,30 @@ export function startSteps(host: Host): readonly Step[] {
   return units.toReversed().map((unit) => ({ kind: 'start', host, unit }));
 }
 
-/** A linked pg_wal or tablespace moves too, because a clone needs its place. The link changes first, so that the step can be repeated. */
+/**
+ * A linked pg_wal or tablespace moves too, because a clone needs its place. The link changes first, so that the step can be repeated.
+ * postgres controls the links, so root moves only directories that the service's account owns.
+ */
 function setAsideScript(dataDir: string, id: string): string {
   const [data, state] = [shellQuote(dataDir), shellQuote(stateDirOf(dataDir))];
-  return `keep() { if [ -n "$(ls -A "$1" 2>/dev/null)" ]; then mv -T "$1" "$2"; mkdir -m 700 "$1"; chown --reference="$2" "$1"; fi; }
+  const links = `${data}/pg_wal ${data}/pg_tblspc/*`;
+  return `has_files() { [ -n "$(ls -A "$1" 2>/dev/null)" ]; }
+    check() {
+      if has_files "$1" && { mountpoint -q "$1" || [ "$(stat -Lc %U "$1")" != $2 ]; }; then
+        echo "$1 is a mount point, or does not belong to $2; move its contents elsewhere yourself" >&2; exit 1
+      fi
+    }
+    keep() { check "$1" $3; if has_files "$1"; then mv -T "$1" "$2"; mkdir -m 700 "$1"; chown -h $3: "$1"; fi; }
+    for dir in ${data} ${state} ${links}; do check "$dir" postgres; done
     [ ! -e ${data}/PG_VERSION ] || runuser -u postgres -- touch ${data}/standby.signal
-    for link in ${data}/pg_wal ${data}/pg_tblspc/*; do
+    for link in ${links}; do
       [ -L "$link" ] || continue
       kept=$(readlink -m "$link")
-      [[ $kept = ${keptPath('*', '*')} ]] || { kept=${keptPath('$kept', id)}; ln -sfT "$kept" "$link"; }
-      [ -e "$kept" ] || keep "\${kept%${keptPath('', '*')}}" "$kept"
+      [[ $kept = ${keptPath('*', '*')} ]] || { kept=${keptPath('$kept', id)}; runuser -u postgres -- ln -sfT "$kept" "$link"; }
+      [[ -e $kept || \${kept##${keptPath('*', '')}} = */* ]] || keep "\${kept%${keptPath('', '*')}}" "$kept" postgres
     done
-    for dir in ${state} ${PATHS.etcdData} ${data}; do dir=$(readlink -m "$dir"); keep "$dir" "${keptPath('$dir', id)}"; done`;
+    keep ${PATHS.etcdData} ${keptPath(PATHS.etcdData, id)} etcd
+    for dir in ${state} ${data}; do dir=$(readlink -m "$dir"); keep "$dir" "${keptPath('$dir', id)}" postgres; done`;
 }
 
 /** Leaves a machine that has returned without data, so that `apply` treats it as a new one. */

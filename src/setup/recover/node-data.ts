@@ -1,5 +1,4 @@
 // Reads how far each node's WAL goes, without a server or an agent, and chooses the node to continue from.
-import { containsName } from '../../core/election/union.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import type { ClusterView, Tags } from '../../core/model/cluster.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
@@ -38,9 +37,10 @@ export function nodeDataScript(dataDir: string, binDir: string): string {
       last=$(${binDir}/pg_waldump -p pg_wal -t $timeline -s "$start" 2>/dev/null | grep -a '^rmgr: ' | tail -n 1)
       if [[ $last =~ lsn:\ ([0-9A-F/]+) ]]; then echo $timeline $BASH_REMATCH $fork; break; fi
     done`;
-  return `cd ${shellQuote(dataDir)}; [ ! -e ${shellQuote(stateDirOf(dataDir))}/unfinished ] || exit 0
+  const script = `cd ${shellQuote(dataDir)}; [ ! -e ${shellQuote(stateDirOf(dataDir))}/unfinished ] || exit 0
     control=$(${binDir}/pg_controldata .)
     ${sectionsScript({ control: 'echo "$control"', wal, config: 'cat patroni.dynamic.json' })}`;
+  return `runuser -u postgres -- bash -euo pipefail -c ${shellQuote(script)}`;
 }
 
 /** Undefined for an unfinished clone or rewind. */
@@ -105,8 +105,8 @@ export function lossText(leader: Leader, absent: readonly string[], view: Cluste
 
 function survivingRole(absent: readonly string[], { term, sync }: ClusterView): string | undefined {
   const primary = term.value?.name;
-  if (primary !== undefined && !containsName(absent, primary)) return `${primary} was the primary`;
-  const voters = sync.value.voters.filter((name) => !containsName(absent, name));
+  if (primary !== undefined && !absent.includes(primary)) return `${primary} was the primary`;
+  const voters = sync.value.voters.filter((name) => !absent.includes(name));
   if (voters.length <= sync.value.quorum) return undefined;
   return `${voters.join(' and ')} ${voters.length === 1 ? 'was a synchronous standby' : 'were synchronous standbys'}`;
 }

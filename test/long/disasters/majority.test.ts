@@ -47,6 +47,7 @@ describe.skipIf(machinesMissing())("the loss of etcd's majority", { timeout: 600
   it('continues from the synchronous standby with every row', async () => {
     const output = await runSection(lab.room, 'Most machines are lost', disaster.substitutions);
     await expectAllRows(client);
+    expect(client.url).toContain(`@${VIRTUAL_IP}:6432/`);
     expect(output).toContain(`${disaster.survivor.name} was a synchronous standby`);
     const files = await disaster.survivor.run(
       String.raw`cd /etc/kornak; ls /var/lib/kornak-etcd/data.before-*/member/snap/db; cat endpoints.json; grep -h ':2379\| server ' *.yml haproxy.cfg`,

@@ -1,12 +1,11 @@
 // Recovers clusters that a released version installed, and whose hosts still run it. Only the operator has this version.
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SHARED } from '../../../lab/machines/machine.ts';
 import { LAB_PACKAGE, machinesMissing } from '../../../lab/machines/machines.ts';
-import { repack } from '../../../lab/machines/packages.ts';
 import { until } from '../../../src/local/wait.ts';
 import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from '../upgrade/released-checkout.ts';
+import { BUILD_TIMEOUT_MS, historyHasRelease } from '../upgrade/released-checkout.ts';
+import { installRelease } from './install-release.ts';
 import { type Disaster, expectAllRows, loseAllBut, untilFenced } from './lost-machines.ts';
 import { runSection } from './page.ts';
 
@@ -14,17 +13,6 @@ const CASES = [
   ['0.2.0', 'Leader'],
   ['0.3.0', 'Sync Standby'],
 ] as const;
-
-async function installRelease({ room }: SetupLab, version: '0.2.0' | '0.3.0'): Promise<void> {
-  const checkout = await buildRelease(version);
-  const edit = `home=usr/lib/kornak; rm -r $home/{bin,dist} lib/systemd/system
-    tar -c -C ${checkout} --exclude={'*.ts','*.map'} bin dist package.json | tar -x -C $home
-    sed -i "1s|^#!.*|#!/$home/node/bin/kornak-node|" $home/bin/*
-    cp -r ${checkout}/packaging/systemd lib/systemd/system; cp ${checkout}/packaging/debian/p* DEBIAN
-    sed -i 's/^Version:.*/Version: ${version}/' DEBIAN/control; chmod -R a+rX,go-w .; chmod 755 DEBIAN/p*`;
-  await repack(join(room.sharedDir, 'kornak.deb'), join(room.sharedDir, 'released.deb'), '', edit);
-  await Promise.all(room.machines.map((machine) => machine.run(`dpkg -i ${SHARED}/released.deb`)));
-}
 
 const isUnavailable = machinesMissing() !== undefined || !historyHasRelease('0.2.0');
 
