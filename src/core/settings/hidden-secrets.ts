@@ -6,6 +6,8 @@ import type { SettingMap } from './read-settings.ts';
 /** Narrower than the pattern for messages, because tools compare the configuration they read with the one they want. */
 const SECRET_KEY =
   /(^|[_.-])((ssl)?pass(word|wd|phrase)?|secret|token|(api|access|secret|license)[-_]?key)$|^auth(orization)?$|passphrase_command$/i;
+/** They have no effect in /config, but may have been put there. This layer cannot read their declarations. */
+const ALERT_SECRET = /\balerts\.(heartbeat_url|channels\..*(url|headers\..*))$/;
 const DEPTH_MAX = 32;
 
 type Change = (value: string | number, path: readonly string[]) => unknown;
@@ -38,7 +40,7 @@ export function withSecretsOf(
 }
 
 function shown(value: string | number, path: readonly string[]): string | number {
-  if (SECRET_KEY.test(path.at(-1) ?? '') || isStorageKey(path)) return HIDDEN;
+  if (SECRET_KEY.test(path.at(-1) ?? '') || isStorageKey(path) || ALERT_SECRET.test(path.join('.'))) return HIDDEN;
   return typeof value === 'string' ? masked(value) : value;
 }
 

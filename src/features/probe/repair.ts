@@ -56,19 +56,18 @@ export function repairPooler(
   authFile: string | undefined,
 ): Promise<readonly string[]> {
   return repairing(AUTH_USER, async () => {
-    const secured = await secureLookups(member);
     const [beside] = member.configPaths.map((path) => join(dirname(path), 'secrets/pgbouncer-users.txt'));
     const file = authFile ?? beside;
     const password = file && passwordInAuthFile((await readIfPresent(file)) ?? '');
-    if (password === undefined && authFile === undefined) return secured;
+    if (password === undefined && authFile === undefined) return secureLookups(member);
     if (password === undefined || /^(SCRAM-SHA-256\$|md5[0-9a-f]{32}$)/.test(password))
       throw new Error(`${file} does not have its password in clear text`);
     const databases = await member.sql({ timeoutMs: SQL_MS }, (query) => query(DATABASES_SQL));
     const names = databases.map(({ datname }) => String(datname));
     return [
-      ...secured,
       ...(await createRole(member, AUTH_USER)),
       ...(await allowLogin(member, AUTH_USER, password)),
+      ...(await secureLookups(member)),
       ...(await createLookups(member, names)),
     ];
   });
@@ -119,12 +118,16 @@ async function createLookups(server: Server, databases: readonly string[]): Prom
   return changes;
 }
 
+/** The owner of one database can make its repair fail, which must not leave the others exposed. */
 async function secureLookups(server: Server): Promise<readonly string[]> {
   const changes: string[] = [];
-  for await (const database of unsafeLookups(server, { timeoutMs: SQL_MS })) {
-    await change(server, AUTH_FUNCTION_SQL, database);
-    changes.push(`restricted the lookup of passwords in database ${database} to PgBouncer`);
-  }
+  const failures: string[] = [];
+  for await (const database of unsafeLookups(server, { timeoutMs: SQL_MS }))
+    await change(server, AUTH_FUNCTION_SQL, database).then(
+      () => changes.push(`restricted the lookup of passwords in database ${database} to PgBouncer`),
+      (error: unknown) => failures.push(`in database ${database}: ${reasonOf(error)}`),
+    );
+  if (failures.length > 0) throw new Error(failures.join('; '));
   return changes;
 }
 

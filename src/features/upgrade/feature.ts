@@ -70,7 +70,7 @@ export const upgradeFeature: Feature<'upgrade', Upgrader> = {
       ...FOLLOW_SOURCE,
       doc: 'In a standby cluster: one step of cloning it again from its source, which now runs the version `to`.',
       body: SOURCE_STEP,
-      handle: async ({ body }, { site }) => ok({ system_id: await followSource(site, body) }),
+      handle: async ({ body }, { site }) => ok(await followSource(site, body)),
     }),
   ],
   start(context) {

@@ -119,6 +119,15 @@ describe.skipIf(lacksVersion(18) || process.getuid?.() !== 0)('PostgreSQL 19', {
     await ctl(member, 'edit-config', '--force', '-p', 'work_mem=7MB');
     expect((await member.ctl('upgrade', '--force', ...flagsFor(19))).stderr).toContain('upgrade the source first');
 
+    const other = await clusterOn(18, { members: ['other'], scope: 'other' });
+    const [stranger] = await startMembers(other);
+    const follow = ({ port }: TestMember) =>
+      ctl(member, 'edit-config', '--force', '-s', `standby_cluster.port=${port}`);
+    await follow(stranger);
+    expect((await member.ctl('upgrade', '--force', ...flagsFor(18))).stderr).toContain('its source has other data');
+    await follow(source);
+    await stranger.killNode();
+
     await upgrade(source, ...flagsFor(19));
     const missing = await member.ctl('upgrade', '--force', '--to', '19', '--bin-dir', '/nowhere');
     expect(missing.stderr).toContain('KN0274');

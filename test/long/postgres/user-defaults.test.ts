@@ -47,6 +47,7 @@ test('lookup functions that other roles can call or replace are found and repair
     await server.sql(`create database ${name} owner app`);
     await server.sql(`${statements}; ${OLD_LOOKUP}`, name);
   }
+  await server.sql('set role app; create function kornak_pgbouncer.lookup(int) returns int return 1', 'owned');
   const unsafe = async (): Promise<readonly string[]> => {
     const found: string[] = [];
     for await (const database of unsafeLookups(member, { timeoutMs: 10_000 })) found.push(database);

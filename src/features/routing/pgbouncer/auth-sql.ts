@@ -44,6 +44,13 @@ END $$;`;
  */
 export const AUTH_FUNCTION_SQL = `SET role = none;
 ${UNHIDE_LOOKUP_SQL}
+DO $$ DECLARE other regprocedure; BEGIN
+  FOR other IN SELECT p.oid FROM pg_proc p JOIN pg_roles r ON r.oid = proowner
+    WHERE pronamespace = to_regnamespace('${AUTH_USER}') AND proname = 'lookup' AND NOT rolsuper
+  LOOP
+    EXECUTE format('DROP ROUTINE %s', other);
+  END LOOP;
+END $$;
 CREATE SCHEMA IF NOT EXISTS ${AUTH_USER};
 ALTER SCHEMA ${AUTH_USER} OWNER TO ${AUTH_USER};
 CREATE OR REPLACE FUNCTION ${AUTH_USER}.lookup(wanted text) RETURNS TABLE (username text, password text)

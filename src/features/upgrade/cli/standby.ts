@@ -33,25 +33,31 @@ export async function upgradeStandby(command: Command, request: UpgradeRequest):
     throw new Refusal(UPGRADE_ERRORS.usage({ reason: '--keep and --rehearse do not apply to a standby cluster' }));
   const obstacle = view.members.length === 0 ? CTL_ERRORS.noMembers({ cluster }) : unknownTarget(request);
   if (obstacle !== undefined) throw new Refusal(obstacle);
-  const everywhere = (step: SourceStep['step']) => {
-    const call = { ...FOLLOW_SOURCE, body: { step, to, bin_dir: request.bin_dir }, budgetMs: STEP_MS };
-    return Promise.all(view.members.map(async (member) => (await callFeature(session, member, call)).system_id));
+  const everywhere = (step: SourceStep['step'], confirmed?: string) => {
+    const call = {
+      ...FOLLOW_SOURCE,
+      body: { step, to, bin_dir: request.bin_dir, system_id: confirmed },
+      budgetMs: STEP_MS,
+    };
+    return Promise.all(view.members.map((member) => callFeature(session, member, call)));
   };
   await session.dcs.operations(cluster).check({ kind: 'upgrade', parent: process.env[PARENT_VARIABLE] || undefined });
-  const [systemId] = await everywhere('check');
+  const reports = await everywhere('check');
+  const [systemId, warnings] = [reports[0]?.system_id, reports.flatMap((report) => report.warnings)];
   const isReplaced = systemId !== view.initialize.value && Boolean(view.initialize.value);
   const lines = isReplaced
     ? [
         `${cluster} is a standby cluster, so it is cloned again from its source, which runs PostgreSQL ${to}. It keeps its configuration.`,
         `These members stop, and move their data aside as for "kornakctl reinit": ${memberNames(view.members)}.`,
         'Until the first clone is complete, the cluster serves no reads and cannot be promoted.',
+        ...warnings.map((text) => `Warning: ${text}`),
       ]
     : [`${cluster} has no data to replace. The command waits until it streams from its source.`];
-  const plan = { to, members: isReplaced ? view.members.map(({ name }) => ({ name, action: 'clone' })) : [] };
+  const plan = { to, warnings, members: isReplaced ? view.members.map(({ name }) => ({ name, action: 'clone' })) : [] };
   const question = `Upgrade standby cluster ${cluster}?`;
   if (!(await confirmPlan(command, { lines, plan, question }, UPGRADE_ERRORS.notConfirmed()))) return;
-  await everywhere('prepare');
-  await everywhere('commit');
+  await everywhere('prepare', systemId);
+  await everywhere('commit', systemId);
   session.terminal.talk('The members continue even if you interrupt the command. Run it again to wait for them.');
   await awaitClones(
     command,

@@ -304,6 +304,7 @@ export class Run {
       await this.#releaseClients();
     }
     await hideLookupAgain(site);
+    await keepOldBackups(site, false).catch((failure: unknown) => logFailure(context.log, 'upgrade', failure));
     throw new Refusal(
       UPGRADE_ERRORS.rolledBack({ version: plan.from, reason: `${cause.message} (${cause.code})`, remedy: cause.hint }),
     );

@@ -2,6 +2,7 @@
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type Source, whyNotReplaceable } from '../../../core/stop/source-writes.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
+import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
 import { withConnection } from '../../../postgres/sql/sql-connection.ts';
@@ -9,18 +10,21 @@ import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readUpgradeFile, writeUpgradeFile } from '../../../system/upgrade-file.ts';
 import { type Host, hostOf, readView } from '../../copies/host.ts';
-import { refusedSettings } from '../../copies/server-settings.ts';
 import { copyForClone, unregister } from '../data/debian.ts';
 import { findPrograms } from '../data/programs.ts';
 import { recordPrograms, type Site } from '../journal.ts';
-import type { SourceStep } from './api.ts';
+import type { SourceReport, SourceStep } from './api.ts';
+import { checkStandby } from './check.ts';
 
 const ASK_MS = 5_000;
 const FOLLOW_MS = 10_000;
 const POLL_MS = 50;
 
-/** Every step repeats the checks. Returns the source's system identifier. */
-export async function followSource(site: Site, { step, to, bin_dir: binDir }: SourceStep): Promise<string> {
+/** Every step checks the cluster and its source again. */
+export async function followSource(
+  site: Site,
+  { step, to, bin_dir: binDir, system_id: confirmed }: SourceStep,
+): Promise<SourceReport> {
   const view = await readView(site);
   const obstacle = whyNotReplaceable(view);
   if (obstacle !== undefined) throw new Refusal(obstacle);
@@ -30,14 +34,18 @@ export async function followSource(site: Site, { step, to, bin_dir: binDir }: So
       `it is a standby cluster, and its source runs PostgreSQL ${source.major}`,
       'upgrade the source first',
     );
+  if (confirmed !== undefined && confirmed !== source.systemId)
+    throw notReady(`${site.context.name} finds other data at the source than the plan did`, 'check standby_cluster');
+  // A source that was lost and created again is empty, and this cluster may have the only copy.
+  if ((view.initialize.value || source.systemId) !== source.systemId && (await directoryVersion(site.dataDir)) === to)
+    throw notReady(
+      `it runs PostgreSQL ${to} already, and its source has other data`,
+      "if the source's data is the right one, start all members with empty data directories",
+    );
   const next = { ...site, binaries: await findPrograms(site, to, binDir) };
-  await { check, prepare, commit }[step](next, source);
-  return source.systemId;
-}
-
-async function check(next: Host, { major: version }: Source): Promise<void> {
-  const detail = await refusedSettings(next);
-  if (detail !== undefined) throw new Refusal(UPGRADE_ERRORS.settings({ member: next.context.name, version, detail }));
+  if (step === 'check') return { system_id: source.systemId, warnings: await checkStandby(next) };
+  await { prepare, commit }[step](next, source);
+  return { system_id: source.systemId, warnings: [] };
 }
 
 /** The member keeps its version for now. */
