@@ -6,7 +6,7 @@ import { ctlProgram } from '../../../src/cli/program.ts';
 import { durationForApi } from '../../../src/ctl/time-options.ts';
 import { parseTypedDuration } from '../../../src/ctl/typed-duration.ts';
 import { parseLooseTime } from '../../../src/ctl/typed-time.ts';
-import { FakeTerminal } from './a-session.ts';
+import { BATMAN, FakeTerminal, member } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
 
 const newProgram = (): Command =>
@@ -78,6 +78,8 @@ test.each([
   'restart -m pg1',
   'flush --cluster a',
   'doctor -f xml',
+  'tune --dry-run --apply',
+  'tune --restart --dry-run',
 ])('"%s" is wrong usage', async (line) => {
   expect(await runCtl(line.split(' '))).toMatchObject({ code: 2, opened: undefined });
 });
@@ -98,6 +100,34 @@ test.each([
   expect(await session.dcs.operations('batman').list()).toEqual([]);
 });
 
+const SCHEDULED = '2030-01-01T00:00:00+00:00';
+
+test.each([
+  ['pause --wait', {}, 'would pause'],
+  ['resume', { config: '{"pause":true}' }, 'would resume'],
+  ['flush batman restart', {}, 'would do nothing'],
+  [
+    'flush batman restart --force',
+    { 'members/postgresql1': member(35431, 'replica', `,"scheduled_restart":{"schedule":"${SCHEDULED}"}`) },
+    'restart of postgresql1',
+  ],
+  ['flush batman switchover', { failover: `{"leader":"postgresql0","scheduled_at":"${SCHEDULED}"}` }, 'would cancel'],
+  [
+    'promote-cluster --take-over-archive --force',
+    { config: '{"standby_cluster":{"host":"far"}}', 'members/postgresql0': member(35430, 'standby_leader') },
+    'would promote',
+  ],
+  ['tune --memory 8GB --cores 4 --force', {}, 'shared_buffers'],
+])('"%s --dry-run" only reads', async (line, keys, text) => {
+  const { code, session } = await runCtl([...line.split(' '), '--dry-run'], {
+    clusters: { batman: { ...BATMAN, ...keys } },
+  });
+  expect([code, session.terminal.text]).toEqual([0, expect.stringContaining(text)]);
+  expect(session.calls.filter(({ method }) => method !== 'GET')).toEqual([]);
+  expect(session).toMatchObject({ written: [], configs: [], terminal: { questions: [] } });
+  expect(await session.dcs.operations('batman').list()).toEqual([]);
+});
+
 test.each(['reinit batman postgresql1', 'demote-cluster --host h'])(
   'a refused "%s" keeps its exit code, and is recorded as failed',
   async (line) => {
@@ -113,6 +143,7 @@ test('durations', () => {
   for (const text of ['5400', '5400s', '90m', '90min', '1.5h', '1h30m', '1 hour and 30 minutes', '5400000ms'])
     expect(parseTypedDuration(text), text).toBe(5_400_000);
   for (const text of ['', 'soon', '5 months', '1h30', 'm']) expect(parseTypedDuration(text), text).toBeUndefined();
+  expect(['.5m', '+1m', '010s'].map(parseTypedDuration)).toEqual([30_000, 60_000, 8_000]);
   expect(['5m', '5min', '30', 'soon'].map(durationForApi)).toEqual(['300000ms', '5min', '30', 'soon']);
 });
 
@@ -123,6 +154,10 @@ test.each([
   ['17:30', 'past', '2026-05-09T17:30'],
   ['2026-05-01', 'past', '2026-05-01T00:00'],
   ['2026-05-01 03:00 UTC', 'past', '2026-05-01T03:00Z'],
+  ['2026-04-30 24:00', 'past', '2026-05-01T00:00'],
+  ['2026-05-31T24:00:00+02:00', 'future', '2026-05-31T22:00Z'],
+  ['99999d', 'past', '1970-01-01T00:00Z'],
+  ['99999d ago', 'past', '1970-01-01T00:00Z'],
   ['3:00', 'future', '2026-05-11T03:00'],
   ['tomorrow 03:00', 'future', '2026-05-11T03:00'],
   ['in 2 hours', 'future', '2026-05-10T14:00'],

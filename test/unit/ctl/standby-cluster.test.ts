@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { demoteCluster, promoteCluster } from '../../../src/ctl/commands/standby-cluster/standby-cluster.ts';
+import { reinit } from '../../../src/ctl/commands/reinit/reinit.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
 import type { ClusterReading } from '../../../src/client/client.ts';
+import { OperationsRig } from '../../support/operations-rig.ts';
 import { aSession, BATMAN, type FakeSession, readingOf, type Scenario, ETCD_DOWN } from './a-session.ts';
 
 const OPTIONS = { cluster: 'batman', isForced: false };
@@ -146,5 +148,27 @@ describe('promote-cluster', () => {
     const late = session([before]);
     expect(await promoteCluster(OPTIONS, late)).toBe(1);
     expect(late.terminal.text).toContain('has not been promoted after 10 minutes');
+  });
+});
+
+describe.each(['unreachable', 'full'])('without a record, because etcd is %s', (fault) => {
+  function unrecorded(one: FakeSession): FakeSession {
+    const rig = new OperationsRig();
+    const laptop = rig.process('laptop');
+    if (fault === 'unreachable') laptop.isConnected = false;
+    else rig.store.txn = () => Promise.resolve({ kind: 'notDone', why: 'database space exceeded' });
+    return { ...one, dcs: { ...one.dcs, operations: () => laptop.operations } };
+  }
+
+  test('promote-cluster still sends its request', async () => {
+    const one = unrecorded(session([{ config: OF_STANDBY, 'members/postgresql0': member('standby_leader') }, LEADS]));
+    expect(await promoteCluster(OPTIONS, one)).toBe(0);
+    expect(one.calls.at(-1)).toMatchObject({ method: 'PATCH', body: { standby_cluster: null } });
+  });
+
+  test('reinit still sends its request', async () => {
+    const one = unrecorded(session([LEADS]));
+    expect(await reinit({ ...OPTIONS, members: ['postgresql1'], fromLeader: false, waits: false }, one)).toBe(0);
+    expect(one.calls).toMatchObject([{ method: 'POST', url: expect.stringContaining('/reinitialize') }]);
   });
 });

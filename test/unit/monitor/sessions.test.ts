@@ -109,3 +109,11 @@ it('shows the queries of a lock wait whatever the role', () => {
   const waiter = { ...row(1), mode: 'ShareLock', target: 'transactionid 7' };
   expect(statsTable('locks', { waiting_count: 1, rows: [waiter] }).rows[0]).toContain(waiter.query);
 });
+
+it.each(['end', 'cancel', 'end --force'])('"%s --dry-run" sends no signal', async (action) => {
+  expect(await ctl(`sessions ${action} --pid 7 --dry-run`)).toMatchObject({
+    code: 0,
+    sent: [],
+    out: expect.stringContaining('Dry run: would'),
+  });
+});

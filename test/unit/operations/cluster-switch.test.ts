@@ -13,8 +13,10 @@ import { keysFor } from '../../../src/core/layout/keys.ts';
 import { encodeMember } from '../../../src/core/layout/member-key.ts';
 import { SWITCH_CAPABILITY } from '../../../src/core/model/cluster-switch.ts';
 import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import { switchToCluster } from '../../../src/ctl/commands/failover/to-cluster.ts';
 import { at, memberData } from '../../support/core-builders.ts';
 import { FakeClock, FakeStore } from '../../support/runtime-ports.ts';
+import { aSession } from '../ctl/a-session.ts';
 
 const KEYS = keysFor('service', 'shop');
 const WRITES = [1, 2, 3, 4, 5, 6];
@@ -282,4 +284,14 @@ test("a cancelled attempt does not lose the source's standby settings", async ()
   east.remoteState = 'standby';
   await start();
   expect(east.view.config.value?.standbyCluster?.primarySlotName).toBe('mine');
+});
+
+test.each(['force', 'resume', 'cancel', 'abandon'])('--dry-run with --%s writes to neither cluster', async (flag) => {
+  const { east, west } = flag === 'force' ? rig() : await killedAfter(3);
+  const revisions = () => [east, west].map(({ store }) => store.revision);
+  const [before, session] = [revisions(), { ...aSession({}), ...east.cluster.client }];
+  const open = () => Promise.resolve({ source: east.cluster, target: west.cluster });
+  expect(await switchToCluster('shop', { toCluster: 'west.yml', dryRun: true, [flag]: true }, session, open)).toBe(0);
+  expect(session.terminal.text).toContain('Dry run: would');
+  expect(revisions()).toEqual(before);
 });

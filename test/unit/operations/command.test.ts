@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { beforeEach, expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { ctlProgram } from '../../../src/cli/program.ts';
 import { exitCodeOf } from '../../../src/cli/run.ts';
 import { etcdDcs } from '../../../src/client/etcd-dcs.ts';
@@ -142,4 +143,15 @@ test("resume asks first, and then runs the operation's command", async () => {
     code: 0,
     out: expect.stringContaining('one at a time'),
   });
+});
+
+test('the list is printed as CSV, TSV and YAML, also when it is empty', async () => {
+  const printed = async (format: string) => (await ctl(`operations -f ${format}`)).out;
+  expect(await printed('csv')).toMatch(/^ID,Kind,State,.*$/);
+  expect(parse(await printed('yaml'))).toEqual([]);
+  const id = (await ended('dump', 'succeeded')).slice(-6);
+  expect(await printed('csv')).toContain(`\n${id},dump,succeeded,pg1,alice,`);
+  expect(await printed('tsv')).toContain(`\n${id}\tdump\tsucceeded\tpg1\talice\t`);
+  expect(parse(await printed('yaml'))).toMatchObject([{ ID: id, Kind: 'dump', State: 'succeeded' }]);
+  expect(await printed('json')).toBe((await ctl('operations --json')).out);
 });

@@ -34,13 +34,14 @@ export async function switchToCluster(
   cluster: string | undefined,
   flags: ClusterFlags,
   session: Session,
+  open = openClusters,
 ): Promise<number> {
   const { terminal } = session;
   const name = namedCluster(cluster, session);
   if (flags.abandon === true) return abandon(name, flags, session);
   if (flags.toCluster === undefined) throw new Refusal(CLUSTER_SWITCH_ERRORS.needsFile());
   const timeoutMs = timeoutMsOf(flags.timeout, TIMEOUT_MS);
-  const given = await openClusters(name, flags.toCluster, session);
+  const given = await open(name, flags.toCluster, session);
   const isCancelling = flags.cancel === true;
   const request =
     flags.resume === true || isCancelling

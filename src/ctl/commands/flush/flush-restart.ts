@@ -3,6 +3,7 @@ import { callMember, failureDetail } from '../../../client/call-member.ts';
 import { chosenMembers, type MemberSelection } from '../../chosen-members.ts';
 import { memberNames } from '../../../client/read-cluster.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { endDryRun } from '../../plan-options.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { printFailure } from '../../output/print-failure.ts';
@@ -11,11 +12,18 @@ const BUDGET_MS = 15_000;
 
 /** Cancels scheduled restarts. */
 export async function flushRestart(
-  options: MemberSelection & { readonly isForced: boolean },
+  options: MemberSelection & { readonly isForced: boolean; readonly isDryRun?: boolean | undefined },
   session: Session,
 ): Promise<number> {
   const { chosen } = await chosenMembers(options, session);
   const { terminal } = session;
+  if (options.isDryRun === true) {
+    const names = memberNames(chosen.filter(({ data }) => data.scheduledRestart !== undefined));
+    return endDryRun(
+      terminal,
+      names === '' ? 'do nothing, because no restart is scheduled' : `cancel the scheduled restart of ${names}`,
+    );
+  }
   const question = `Are you sure you want to flush members ${memberNames(chosen)}?`;
   if (!options.isForced && !(await terminal.confirm(question)))
     throw new Refusal(CTL_ERRORS.declined({ action: 'flush' }));

@@ -1,0 +1,39 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { runCtl } from '../ctl/run-ctl.ts';
+
+/** Logs each script instead of running it, and answers like a bare machine. */
+const SSH = String.raw`#!/bin/bash
+script=$(/bin/cat)
+echo "$script" >> "$0.log"
+echo kornak-setup-started
+case $script in
+  *@@os*) printf '\n%s' @@os debian 12 Debian @@systemd yes @@architecture amd64 @@addresses 10.0.0.1 \
+    @@hardware 8000000 4 100000000000 90000000000 max 0 ;;
+  *EPOCHREALTIME*) LC_ALL=C; echo "$EPOCHREALTIME" ;;
+esac
+`;
+
+test('"setup apply --dry-run" runs only the scripts of "setup plan", and writes no file, even with --force', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'kornak-dry-run-'));
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(dir, { recursive: true });
+  });
+  const [file, deb, log] = [join(dir, 'cluster.yml'), join(dir, 'kornak.deb'), join(dir, 'ssh.log')];
+  writeFileSync(join(dir, 'ssh'), SSH, { mode: 0o755 });
+  writeFileSync(file, 'cluster: shop\nnodes: {n1: 10.0.0.1}\n');
+  writeFileSync(deb, '');
+  vi.stubEnv('PATH', dir);
+  const scriptsOf = async (...words: readonly string[]): Promise<string> => {
+    writeFileSync(log, '');
+    const { code, session } = await runCtl(['setup', ...words, file, '--package', deb]);
+    expect(code, session.terminal.talkLines.join('\n')).toBe(0);
+    expect(session.terminal.text).toMatch(/for shop: \d+ steps/);
+    return readFileSync(log, 'utf8');
+  };
+  expect(await scriptsOf('apply', '--dry-run', '--force')).toBe(await scriptsOf('plan'));
+  expect(readdirSync(dir).toSorted()).toEqual(['cluster.yml', 'kornak.deb', 'ssh', 'ssh.log']);
+}, 120_000);
