@@ -52,6 +52,17 @@ export const REBUILD_ERRORS = {
     message: 'cannot take over the archive: {host} is still a node of cluster {cluster}, and may have newer data',
     hint: 'to rehearse, leave out --take-over-archive; to keep its data, use "kornakctl setup recover"; otherwise turn it off for good',
   }),
+  originalAnswers: defineError({
+    code: 'KN2721',
+    message:
+      'cannot take over the archive: {host} was a node of the original, accepts connections on port {port}, and allows no login',
+    hint: 'turn it off for good; if it is now another machine, give setup SSH access to it, or block its address on {witness}',
+  }),
+  shorterRetention: defineError({
+    code: 'KN2722',
+    message: 'the retention in the cluster file would keep only {kept} of the {count} full backups in {repository}',
+    hint: 'raise {key} in the file; you can lower it after the rebuild',
+  }),
   etcdHasCluster: defineError({
     code: 'KN2718',
     message: 'etcd already has a cluster named {cluster}',

@@ -7,6 +7,7 @@ import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
+import { HIDDEN } from '../../core/settings/mask.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import { problemOf } from '../host/problem-of.ts';
 import { runningJobs, type Service } from './operations/start.ts';
@@ -27,11 +28,23 @@ const BYTES_MAX = 8 * 2 ** 20;
 export function encodeSettings({ file, config, isSecond }: Omit<SavedSettings, 'version'>): string {
   const saved = {
     version: 1,
-    file: withReferences(withoutSecrets(file), file),
+    file: withReferences(withoutSecrets({ ...file, alerts: withoutTargets(file['alerts']) }), file),
     config: withoutSecrets(config),
     isSecond,
   };
   return gzipSync(JSON.stringify(saved)).toString('base64url');
+}
+
+/** The path of a URL, a header or an argument can be a token that nothing gives away. */
+function withoutTargets(value: unknown, isTarget = false): unknown {
+  if (Array.isArray(value)) return value.map((item) => withoutTargets(item, isTarget));
+  if (!isRecord(value)) return isTarget ? HIDDEN : value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, item]) => [
+      key,
+      withoutTargets(item, isTarget || /url$|^(headers|command)$/.test(key)),
+    ]),
+  );
 }
 
 /** `{secret: NAME}` only names a file. */

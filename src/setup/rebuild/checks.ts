@@ -5,10 +5,11 @@ import { sizeText } from '../../core/model/units.ts';
 import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { type ClusterSpec, type Host, hostLabel, type Rebuild } from '../cluster-file/cluster-spec.ts';
+import { type ClusterSpec, type Host, hostLabel, PORTS, type Rebuild } from '../cluster-file/cluster-spec.ts';
 import { knownHosts, type Secrets } from '../credentials/directory.ts';
 import { type ObservedHost, ownSystemId } from '../observe/facts.ts';
-import { type Observer, readLeaving } from '../observe/observe.ts';
+import { linesOf } from '../observe/host-facts.ts';
+import { answerOf, type Observer, readFacts } from '../observe/observe.ts';
 import type { Prepared } from '../prepare-plan.ts';
 import { PATHS } from '../render/layout.ts';
 import { mergeHosts } from '../render/manifest.ts';
@@ -17,6 +18,9 @@ import { restoreState, type Source } from './node-calls.ts';
 import { hasAgent, restoringNode } from './plan.ts';
 import { flagsOf, rebuildOn } from './record.ts';
 import { savedIn } from './settings.ts';
+
+/** Twice archive_timeout. */
+const RECENT_WAL_MS = 120_000;
 
 /** The rebuild that this one continues. The options can change until a restore has begun, and after it has failed. */
 export async function earlierRun(
@@ -59,8 +63,12 @@ export function checkSpace({ backup }: Source, { observation: { hosts }, base }:
   throw new Refusal(SETUP_ERRORS.diskFull({ host: hostLabel(small), path, ...sizes }));
 }
 
-/** Silence proves nothing, but a node of the original that answers proves the operator wrong. */
-export async function checkOriginalIsGone(source: Source, secrets: Secrets, observer: Observer): Promise<void> {
+/** Silence proves nothing, but a node of the original that answers proves the operator wrong. Returns warnings. */
+export async function checkOriginalIsGone(
+  source: Source,
+  secrets: Secrets,
+  observer: Observer,
+): Promise<readonly string[]> {
   const [file, cluster] = [savedIn(source)?.file ?? {}, observer.spec.name];
   const found = file['cluster'];
   if (typeof found === 'string' && found !== cluster)
@@ -70,9 +78,33 @@ export async function checkOriginalIsGone(source: Source, secrets: Secrets, obse
   const nodes = Object.entries(mapAt(file, ['nodes']))
     .map(([name, entry]): Host => ({ name, address: String(isRecord(entry) ? entry['address'] : entry), roles: [] }))
     .filter(({ address }) => isIP(address) !== 0);
-  const seen = await Promise.all(
-    mergeHosts([...knownHosts(secrets), ...nodes]).map((host) => readLeaving(host, observer)),
+  const old = mergeHosts([...knownHosts(secrets), ...nodes]);
+  const others = old.filter(({ address }) => !observer.spec.hosts.some((host) => host.address === address));
+  const port = Number(mapAt(file, ['postgresql'])['port']) || observer.spec.postgres.port;
+  await Promise.all(others.map((host) => checkIsGone(host, port, observer)));
+  const mayRun = old.length === 0 || others.length > 0;
+  return [
+    old.length === 0 && "Warning: the original's machines are unknown, so setup could not check that they are off.",
+    mayRun &&
+      Date.now() - Date.parse(source.lastWalAt) < RECENT_WAL_MS &&
+      'Warning: WAL was archived in the last two minutes. THE ORIGINAL MAY STILL BE RUNNING.',
+  ].filter((text) => text !== false);
+}
+
+async function checkIsGone(old: Host, postgresPort: number, observer: Observer): Promise<void> {
+  const [{ spec, shellFor }, host] = [observer, hostLabel(old)];
+  const witness = restoringNode(spec.hosts);
+  const connect = [postgresPort, PORTS.api].map(
+    (port) => `timeout 5 bash -c ': </dev/tcp/${old.address}/${port}' && echo ${port} &`,
   );
-  const survivor = seen.filter((host) => 'facts' in host).find(({ facts }) => ownSystemId(facts) !== undefined);
-  if (survivor !== undefined) throw new Refusal(REBUILD_ERRORS.originalRuns({ host: hostLabel(survivor), cluster }));
+  const [seen, open] = await Promise.all([
+    readFacts(old, observer),
+    answerOf(shellFor(witness), `${connect.join('\n')}\nwait`),
+  ]);
+  const [port] = linesOf(open);
+  if ('facts' in seen) {
+    if (seen.facts.manifest?.cluster === spec.name && ownSystemId(seen.facts) !== undefined)
+      throw new Refusal(REBUILD_ERRORS.originalRuns({ host, cluster: spec.name }));
+  } else if (port !== undefined)
+    throw new Refusal(REBUILD_ERRORS.originalAnswers({ host, port, witness: witness.name }));
 }

@@ -29,7 +29,8 @@ const SOURCE = z.object({
     z.object({
       location: z.string(),
       isSecond: z.boolean(),
-      fullBackups: z.number(),
+      /** When each finished, oldest first. */
+      fullBackupsMs: z.array(z.number()),
       saved: SAVED_SETTINGS.optional(),
     }),
   ),

@@ -75,7 +75,7 @@ export async function describeSource(request: unknown): Promise<Source> {
       .toSorted((a, b) => lastStoredMs(b) - lastStoredMs(a))
       .map(({ catalog: { backups }, ...place }) => ({
         ...place,
-        fullBackups: backups.filter(({ type }) => type === 'full').length,
+        fullBackupsMs: backups.filter(({ type }) => type === 'full').map(({ finishedAtMs }) => finishedAtMs),
         saved: backups.map((each) => decodeSettings(each.settings ?? '')).findLast(Boolean),
       })),
     notes: problems.map(({ message }) => `One repository is not used, because ${message}.`),

@@ -13,7 +13,7 @@ import type { Action, Plan, Stage, Step } from '../plan/step.ts';
 import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import type { Source } from './node-calls.ts';
-import { restoredConfig, savedIn } from './settings.ts';
+import { configFor } from './settings.ts';
 
 const BEFORE_AGENTS: ReadonlySet<Unit> = new Set([UNITS.firewall, UNITS.etcd]);
 
@@ -50,7 +50,7 @@ export function planRebuild({ observation, base, packageFile }: PlanInput, sourc
     );
   const wait = (role: 'etcd' | 'database', action: Action): readonly Step[] =>
     hostsWith(role, spec.hosts).map((host) => ({ ...action, host }));
-  const { config, notes } = restoredConfig(source && savedIn(source)?.config, base);
+  const { config, notes = [] } = source ? configFor(source, base) : {};
   const stages = Object.entries({
     'Install packages': models.flatMap(install),
     'Write the configuration': models.flatMap((model) => [
@@ -58,7 +58,7 @@ export function planRebuild({ observation, base, packageFile }: PlanInput, sourc
       ...model.write(hostSetup(model.host, blueprint).files),
     ]),
     'Start etcd': [...start(true), ...wait('etcd', { kind: 'waitEtcd' })],
-    'Prepare etcd': source ? onNode({ kind: 'writeConfig', config, mustBeNew: !hosts.some(hasAgent) }) : [],
+    'Prepare etcd': config ? onNode({ kind: 'writeConfig', config, mustBeNew: !hosts.some(hasAgent) }) : [],
     'Start the services, without a database': start(false),
     'Restore the data': onNode({ kind: 'restoreBackup' }),
     'Wait for the nodes': wait('database', { kind: 'waitMember' }),

@@ -29,7 +29,7 @@ import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { checkOriginalIsGone, checkSpace, checkVersion, earlierRun } from './checks.ts';
 import { readSource, type Source } from './node-calls.ts';
 import { planRebuild, rebuildSummary, restoringNode } from './plan.ts';
-import { completeFile, savedIn } from './settings.ts';
+import { checkRetention, completeFile, savedIn } from './settings.ts';
 
 export interface RebuildOptions extends ApplyOptions {
   readonly toTime?: string;
@@ -86,7 +86,7 @@ async function applyAgain(record: Rebuild, run: Run): Promise<number> {
   return (await isApproved(prepared, run)) ? applyPrepared(prepared, options, shellFor, terminal) : 0;
 }
 
-/** Undefined in a dry run that cannot read the repository yet. */
+/** Undefined if the run ends with the plan that lets a node read the repository. */
 async function prepareFromRepository(record: Rebuild, run: Run): Promise<Prepared | undefined> {
   const { spec, options, terminal, hosts, secrets, shellFor } = run;
   const dir = secretsDirOf(options.file, spec.name);
@@ -96,7 +96,7 @@ async function prepareFromRepository(record: Rebuild, run: Run): Promise<Prepare
   terminal.progress(`reading the repository on ${host.name}`);
   const source = await readSource({ host, shellFor }, { cluster: spec.name, backup, time: record.time?.utc });
   checkVersion(source, spec);
-  if (!record.isRehearsal) await checkOriginalIsGone(source, secrets, run);
+  const warnings = record.isRehearsal ? [] : await checkOriginalIsGone(source, secrets, run);
   const { spec: completed, notes } = await withSavedFile(source, run);
   const pinned = { ...completed, postgres: { ...completed.postgres, version: source.majorVersion } };
   const prepared = await prepare({ ...record, hasSavedSettings: savedIn(source) !== undefined }, source, {
@@ -104,10 +104,15 @@ async function prepareFromRepository(record: Rebuild, run: Run): Promise<Prepare
     spec: pinned,
   });
   checkSpace(source, prepared);
+  if (!record.isRehearsal) checkRetention(source, prepared.base);
   const caNotes = secrets.has('ca.crt')
     ? []
     : [`The cluster has a new CA. Give ${join(dir, 'ca.crt')} to the clients that verify certificates.`];
-  return { ...prepared, plan: { ...prepared.plan, notes: [...notes, ...prepared.plan.notes, ...caNotes] } };
+  return {
+    ...prepared,
+    summary: [...prepared.summary, ...warnings],
+    plan: { ...prepared.plan, notes: [...notes, ...prepared.plan.notes, ...caNotes] },
+  };
 }
 
 async function prepare(record: Rebuild, source: Source | undefined, run: Run): Promise<Prepared> {
@@ -141,7 +146,9 @@ async function installReader(host: ObservedHost, run: Run): Promise<boolean> {
   const warn = (text: string): void => terminal.talk(`Warning: ${text}`);
   const context = { spec, secrets, shellFor, warn, nodes: [], fixed: fixedSettings(spec, 0) };
   await recorded(plan, undefined, context, (operation) => executePlan(plan, context, terminal, operation));
-  return true;
+  if (options.plan === undefined) return true;
+  terminal.out('Nothing is restored yet. Run "kornakctl setup plan" with the same options again, and apply that plan.');
+  return false;
 }
 
 async function withSavedFile(

@@ -4,6 +4,8 @@ import { siteNames } from '../../core/model/sites.ts';
 import { HIDDEN } from '../../core/settings/mask.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
+import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
+import type { SavedSettings } from '../../features/backup/saved-settings.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { decodeClusterMap } from '../cluster-file/read-cluster-file.ts';
@@ -23,6 +25,12 @@ export interface Completed {
   readonly leftOut: readonly string[];
 }
 
+interface RestoredConfig {
+  readonly config: JsonRecord;
+  readonly notes: readonly string[];
+}
+
+type Repository = Source['repositories'][number];
 type Candidate = readonly [Path, unknown];
 
 const DEFAULT_FULL_BACKUPS = 2;
@@ -45,7 +53,7 @@ const NOT_CARRIED_OVER = pathsOf(
   ...REPOSITORY_ACCESS.flatMap((key) => [`kornak.backup.${key}`, `kornak.backup.second.${key}`]),
 );
 
-export function savedIn({ repositories }: Source): Source['repositories'][number]['saved'] {
+export function savedIn({ repositories }: Source): SavedSettings | undefined {
   return repositories.map(({ saved }) => saved).find(Boolean);
 }
 
@@ -54,7 +62,10 @@ export function completeFile(given: JsonRecord, source: Source, secrets: Secrets
   const old = savedIn(source)?.file ?? {};
   const [added, leftOut]: [string[], string[]] = [[], []];
   let file = given;
-  for (const [path, value] of [...sectionsOf(old), ...source.repositories.flatMap(policiesOf)]) {
+  for (const [path, value] of [
+    ...sectionsOf(old),
+    ...source.repositories.flatMap((each) => policiesOf(each, 'file')),
+  ]) {
     if (value === undefined || valueAt(file, path) !== undefined) continue;
     const [key, next] = [path.join('.'), withValue(file, path, value)];
     const reason = whyNotUsable(key, value, secrets) ?? (isValid(next) ? undefined : 'it does not fit the new hosts');
@@ -80,17 +91,53 @@ function sectionsOf(old: JsonRecord): readonly Candidate[] {
   return paths.map((path) => [path, valueAt(file, path)]);
 }
 
-/** With the default retention, the next backup could expire most of the old ones. The former second repository may now be the first. */
-function policiesOf({ isSecond, saved, fullBackups }: Source['repositories'][number]): readonly Candidate[] {
-  const sectionOf = (second: boolean): Path => (second ? ['backup', 'second'] : ['backup']);
-  if (saved === undefined)
-    return fullBackups > DEFAULT_FULL_BACKUPS ? [[[...sectionOf(isSecond), 'retention'], { full: fullBackups }]] : [];
-  const [stated, shared] = [
-    mapAt(saved.file, sectionOf(saved.isSecond)),
-    mapAt(saved.config, ['kornak', ...sectionOf(saved.isSecond)]),
-  ];
-  const policies = isSecond === saved.isSecond ? stated : mergePatch(shared, stated).value;
-  return PER_REPOSITORY.map((key) => [[...sectionOf(isSecond), key], policies[key]]);
+function sectionOf({ isSecond }: { readonly isSecond: boolean }): Path {
+  return isSecond ? ['backup', 'second'] : ['backup'];
+}
+
+/** They follow their repository, because the former second one may now be the first. */
+function policiesOf(repository: Repository, document: 'file' | 'config'): readonly Candidate[] {
+  const [{ saved }, top] = [repository, document === 'config' ? ['kornak'] : []];
+  const old = saved === undefined ? {} : mapAt(saved[document], [...top, ...sectionOf(saved)]);
+  return PER_REPOSITORY.map((key) => [[...top, ...sectionOf(repository), key], old[key]]);
+}
+
+/** /config for the new cluster. A repository whose retention is unknown keeps its number of full backups. */
+export function configFor(source: Source, base: Pick<Blueprint, 'spec' | 'hardware'>): RestoredConfig {
+  let config = savedIn(source)?.config ?? initialConfig(base);
+  for (const repository of source.repositories) {
+    for (const [path, value] of policiesOf(repository, 'config'))
+      config = value === undefined ? withoutPaths(config, [path]) : withValue(config, path, value);
+    const full = repository.fullBackupsMs.length;
+    if (repository.saved === undefined && full > DEFAULT_FULL_BACKUPS)
+      config = withValue(config, ['kornak', ...sectionOf(repository), 'retention'], { full });
+  }
+  return restoredConfig(config, base);
+}
+
+/** Throws Refusal if the new cluster would expire backups that the original kept. */
+export function checkRetention(source: Source, base: Pick<Blueprint, 'spec' | 'hardware'>): void {
+  const { config } = configFor(source, base);
+  for (const { location: repository, fullBackupsMs, saved, isSecond } of source.repositories) {
+    const [count, key] = [fullBackupsMs.length, [...sectionOf({ isSecond }), 'retention'].join('.')];
+    const kept = keptBy({ file: { backup: base.spec.backup }, config, isSecond }, fullBackupsMs);
+    if (kept < (saved === undefined ? count : keptBy(saved, fullBackupsMs)))
+      throw new Refusal(REBUILD_ERRORS.shorterRetention({ repository, kept, count, key }));
+  }
+}
+
+/** As of the newest full backup. A retention by time also keeps the last one from before its period. */
+function keptBy(settings: Omit<SavedSettings, 'version'>, fullBackupsMs: readonly number[]): number {
+  const path = [...sectionOf(settings), 'retention'];
+  const { days, full = DEFAULT_FULL_BACKUPS } = mergePatch(
+    mapAt(settings.config, ['kornak', ...path]),
+    mapAt(settings.file, path),
+  ).value;
+  const sinceMs = (fullBackupsMs.at(-1) ?? 0) - Number(days) * 86_400_000;
+  return Math.min(
+    fullBackupsMs.length,
+    days === undefined ? Number(full) : fullBackupsMs.filter((ms) => ms >= sinceMs).length + 1,
+  );
 }
 
 function isMasked(value: unknown): boolean {
@@ -118,13 +165,13 @@ function isValid(file: JsonRecord): boolean {
   }
 }
 
-/** /config for the new cluster. Without `old`, it is that of any new cluster. */
+/** Fits the original's /config to the new machines and the file. */
 export function restoredConfig(
-  old: JsonRecord | undefined,
+  old: JsonRecord,
   { spec, hardware }: Pick<Blueprint, 'spec' | 'hardware'>,
-): { readonly config: JsonRecord; readonly notes: readonly string[] } {
+): RestoredConfig {
   const isRehearsal = spec.rebuild?.isRehearsal === true;
-  const usable = withoutPaths(old ?? initialConfig({ spec, hardware }), [
+  const usable = withoutPaths(old, [
     ...NOT_CARRIED_OVER,
     ...(isRehearsal ? OUTWARD_SETTINGS : []),
     ...(siteNames(spec.hosts).length > 1 ? [] : pathsOf('synchronous_cross_site', 'kornak.preferred_site')),

@@ -18,6 +18,7 @@ import { runningVersion } from '../plan/major-upgrade.ts';
 import { planLines } from '../plan/plan-text.ts';
 import { identityProblems } from '../plan/preflight.ts';
 import type { Plan, Stage } from '../plan/step.ts';
+import { specOnHosts } from '../rebuild/record.ts';
 import { withConnections } from '../remote/connections.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { PATHS } from '../render/layout.ts';
@@ -34,10 +35,10 @@ export interface UpdateOptions extends PlanFlags {
 }
 
 export async function update(file: string, options: UpdateOptions, terminal: Terminal): Promise<number> {
-  const spec = await readClusterFile(file);
-  return withConnections(spec.ssh, false, async (shellFor) => {
+  const written = await readClusterFile(file);
+  return withConnections(written.ssh, false, async (shellFor) => {
     terminal.progress('checking the hosts');
-    const { hosts, fixed } = await readHosts({ spec, shellFor });
+    const { spec, hosts, fixed } = await readHosts({ spec: written, shellFor });
     const context = { spec, fixed, shellFor };
     terminal.progress('looking for new versions');
     const plan = await preparePlan(hosts, { ...options, file }, context);
@@ -55,12 +56,14 @@ export async function update(file: string, options: UpdateOptions, terminal: Ter
 }
 
 /** Whether the cluster can do without a host is judged from the file, so the file must describe the cluster as it is. */
-export async function readHosts(observer: Observer): Promise<{ hosts: readonly ObservedHost[]; fixed: FixedSettings }> {
-  const { spec } = observer;
-  const hosts = (await Promise.all(spec.hosts.map((host) => readFacts(host, observer)))).map((host) => {
+export async function readHosts(
+  observer: Observer,
+): Promise<{ spec: Observer['spec']; hosts: readonly ObservedHost[]; fixed: FixedSettings }> {
+  const hosts = (await Promise.all(observer.spec.hosts.map((host) => readFacts(host, observer)))).map((host) => {
     if ('code' in host) throw new Refusal(host);
     return host;
   });
+  const spec = specOnHosts(observer.spec, hosts);
   const layoutOf = (all: readonly Host[]): string =>
     all
       .flatMap((host) => host.roles.map((role) => `${hostLabel(host)} ${role}`))
@@ -81,7 +84,7 @@ export async function readHosts(observer: Observer): Promise<{ hosts: readonly O
     return manifest.fixed;
   });
   if (fixed === undefined) throw new Error('a cluster file has at least one host');
-  return { hosts, fixed };
+  return { spec, hosts, fixed };
 }
 
 type Request = UpdateOptions & { readonly file: string };

@@ -1,4 +1,4 @@
-// pg1 is a cluster of Kornak 0.3.0 that keeps running. The operator has this version, and rehearses on pg2, a bare machine.
+// pg1 is a cluster of Kornak 0.3.0 that keeps running. The operator has this version, and rehearses on pg2.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { LAB_PACKAGE, machinesMissing } from '../../../lab/machines/machines.ts';
 import { addressOf, Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
@@ -24,7 +24,7 @@ describe.skipIf(isUnavailable)('a cluster and a repository of Kornak 0.3.0', { t
     (await lab.operator.try(`cat > rehearsal.yml; ! ${APPLY} ${flags}`, file)).stderr;
 
   beforeAll(async () => {
-    lab = await SetupLab.create(2, { withKornak: [], bare: ['pg2'] });
+    lab = await SetupLab.create(2, { withKornak: [] });
     await installRelease(lab, '0.3.0', [lab.operator, lab.node(1)]);
     client = await installShop(lab, clusterFile([1], `${SHOP}firewall: {admins: [10.0.0.5]}`));
     await lab.operator.run(`dpkg -i ${LAB_PACKAGE}; echo wrong > shop.secrets/wrong; cp -r {shop,blog}.secrets`);
@@ -50,6 +50,13 @@ describe.skipIf(isUnavailable)('a cluster and a repository of Kornak 0.3.0', { t
     await lab.node(2).run('test ! -e /etc/kornak/setup.json');
   });
 
+  it('refuses the archive of an original that runs, but allows no login', async () => {
+    await lab.node(1).run('systemctl stop ssh');
+    const error = await errorOf(REHEARSAL, '--from-backup --take-over-archive');
+    await lab.node(1).run('systemctl start ssh');
+    expect(error).toContain('KN2721');
+  });
+
   it('accepts only the same command after a power cut during the restore', async () => {
     await lab.operator.run(
       `cat > rehearsal.yml; ${APPLY} --from-backup --to-time '${target}' >progress 2>&1 & echo $! > pid
@@ -67,7 +74,7 @@ describe.skipIf(isUnavailable)('a cluster and a repository of Kornak 0.3.0', { t
   });
 
   it('rehearses to a time, with the settings and without subscriptions', async () => {
-    await runSection(lab.room, 'Rehearse it', { '10 minutes ago': target });
+    await runSection(lab.room, 'Rehearse it', { '10 minutes ago': target, '--force': '--force 2>&1 | tee progress' });
     const copy = new Client(lab.operator, client.url.replace(addressOf(1), addressOf(2)), '/etc/shop/shop.password');
     const state = "SELECT count(*) > 0, to_regclass('later'), current_setting('work_mem') FROM counted";
     for (const port of PORTS) expect(await copy.onPort(port).sql(state)).toBe('t||77MB');

@@ -9,7 +9,7 @@ import type { Rebuild } from '../../../src/setup/cluster-file/cluster-spec.ts';
 import { memberConfig } from '../../../src/setup/observe/facts.ts';
 import type { Source } from '../../../src/setup/rebuild/node-calls.ts';
 import { specDuring, specOnHosts } from '../../../src/setup/rebuild/record.ts';
-import { completeFile, restoredConfig } from '../../../src/setup/rebuild/settings.ts';
+import { checkRetention, completeFile, configFor, restoredConfig } from '../../../src/setup/rebuild/settings.ts';
 import { parametersIn } from '../../../src/setup/render/dynamic-config.ts';
 import { blueprintOf, refusalOf, running, specOf } from './fixtures.ts';
 
@@ -28,16 +28,30 @@ alerts: {channels: [{slack: {url: {secret: slack}}}]}
 backup: {repository: {path: /a}, retention: {full: 1}, second: {repository: {path: /b}, retention: {full: 8}}}`);
 
 function sourceWith(settings: string): Source {
-  const repositories = [{ location: '/b', isSecond: false, fullBackups: 5, saved: decodeSettings(settings) }];
+  const repositories = [
+    {
+      location: '/b',
+      isSecond: false,
+      fullBackupsMs: [1, 8, 15, 22, 29].map((day) => day * 86_400_000),
+      saved: decodeSettings(settings),
+    },
+  ];
   return { majorVersion: 15, backup: { label: 'F', bytes: 1 }, lastWalAt: '', notes: [], repositories };
 }
 
 describe('the settings in the repository', () => {
-  const config = { postgresql: { parameters: { 'shop.token': 'hunter2' } } };
+  const config = {
+    kornak: { backup: { retention: { days: 1 } } },
+    postgresql: { parameters: { 'shop.token': 'hunter2' } },
+  };
   const saved = encodeSettings({ file: ORIGINAL, config, isSecond: true });
 
   it('have no secrets', () => {
-    expect(gunzipSync(Buffer.from(saved, 'base64url')).toString()).not.toContain('hunter2');
+    const alerts = mapOf(
+      '{heartbeat_url: https://a.test/hunter2, channels: [{webhook: {url: https://a.test/hunter2, headers: {X: hunter2}}}]}',
+    );
+    const encoded = encodeSettings({ file: { ...ORIGINAL, alerts }, config, isSecond: false });
+    expect(gunzipSync(Buffer.from(encoded, 'base64url')).toString()).not.toContain('hunter2');
   });
 
   it('complete a short file, with the retention of the repository that it names', () => {
@@ -61,9 +75,20 @@ describe('the settings in the repository', () => {
   });
 
   it('may be missing or damaged, and then the number of full backups is kept', () => {
-    expect(completeFile(GIVEN, sourceWith('damaged'), new Map()).file['backup']).toMatchObject({
-      retention: { full: 5 },
+    expect(configFor(sourceWith('damaged'), blueprintOf(specOf([1]))).config['kornak']).toMatchObject({
+      backup: { retention: { full: 5 } },
     });
+  });
+
+  it.each([
+    ['full: 2', 'KN2722'],
+    ['days: 14', 'KN2722'],
+    ['days: 22', undefined],
+    ['full: 8', undefined],
+  ])('let no shorter retention expire their backups: %s', (retention, code) => {
+    const base = blueprintOf(specOf([1], `backup: {repository: {path: /b}, retention: {${retention}}}`));
+    for (const settings of [saved, ''])
+      expect(refusalOf(() => checkRetention(sourceWith(settings), base))?.code).toBe(code);
   });
 });
 
