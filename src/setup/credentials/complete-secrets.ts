@@ -172,21 +172,29 @@ export function authorityNotes(secrets: Secrets, dir: string, now: Date): readon
     );
 }
 
+function namesOf(
+  host: Host,
+  service: TlsService,
+  { spec, hosts }: Pick<SecretsRequest, 'spec' | 'hosts'>,
+): readonly string[] {
+  // HAProxy passes TLS through, so clients see PostgreSQL's certificate at the proxy's address.
+  const proxies = [...hostsWith('proxy', hosts).map(({ address }) => address), ...spec.proxy.names].concat(
+    spec.proxy.virtualIp ?? [],
+  );
+  return [
+    host.address,
+    ...(service === 'postgresql' ? proxies : []),
+    ...((service === 'restapi' ? spec.dashboard?.hostNames : undefined) ?? []),
+  ];
+}
+
 async function certificateFor(
   host: KnownHost,
   { name, path, service }: HostCertificate,
   authority: KeyPair,
   { spec, stored, hosts, now, dir }: SecretsRequest,
 ): Promise<KeyPair> {
-  // HAProxy passes TLS through, so clients see PostgreSQL's certificate at the proxy's address.
-  const proxies = [...hostsWith('proxy', hosts).map(({ address }) => address), ...spec.proxy.names].concat(
-    spec.proxy.virtualIp ?? [],
-  );
-  const names = [
-    host.address,
-    ...(service === 'postgresql' ? proxies : []),
-    ...((service === 'restapi' ? spec.dashboard?.hostNames : undefined) ?? []),
-  ];
+  const names = namesOf(host, service, { spec, hosts });
   const candidates = [
     { certificate: ownFile(host.facts, `${path}.crt`) ?? '', key: ownFile(host.facts, `${path}.key`) ?? '' },
     { certificate: stored.get(`${name}.crt`) ?? '', key: stored.get(`${name}.key`) ?? '' },

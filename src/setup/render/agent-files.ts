@@ -53,14 +53,7 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
       }),
     },
     etcd3: etcdSection(blueprint),
-    // With this section, a node that finds neither data nor a cluster would create an empty one.
-    bootstrap:
-      (spec.adopt ?? spec.rebuild)
-        ? undefined
-        : {
-            initdb: ['data-checksums', { encoding: 'UTF8' }, { locale: 'C.UTF-8' }],
-            dcs: initialConfig(blueprint),
-          },
+    bootstrap: bootstrapSection(blueprint),
     postgresql: postgresSection(host, blueprint),
     watchdog: spec.watchdog && {
       mode: spec.watchdog.mode,
@@ -88,6 +81,12 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
     ...agentDropIns(blueprint),
     { ...yamlFile(PATHS.member, merged, UNITS.agent), secretKeys },
   ];
+}
+
+/** With this section, a node that finds neither data nor a cluster would create an empty one. */
+function bootstrapSection(blueprint: Blueprint): JsonRecord | undefined {
+  if ((blueprint.spec.adopt ?? blueprint.spec.rebuild) !== undefined) return undefined;
+  return { initdb: ['data-checksums', { encoding: 'UTF8' }, { locale: 'C.UTF-8' }], dcs: initialConfig(blueprint) };
 }
 
 /** Any node may have to repair PgBouncer's role after a restore. A proxy host has this file already. */
