@@ -1,4 +1,4 @@
-// `npm run docs:config`: writes config.schema.json and docs/reference/config.md from the setting declarations. `--check` only compares.
+// `npm run docs:config`: writes the schemas and references of both configuration files from the setting declarations. `--check` only compares.
 import { readFileSync } from 'node:fs';
 import { VARIABLES } from '../src/config/sources/environment-variables.ts';
 import { DYNAMIC_CATALOG, LOCAL_CATALOG } from '../src/config/settings/catalog.ts';
@@ -10,6 +10,7 @@ import {
   WAL_KEEP_SIZE,
 } from '../src/core/settings/controlled-parameters.ts';
 import { clusterJsonSchema } from '../src/setup/cluster-file/json-schema.ts';
+import { clusterFilePage } from './docs-cluster-file.mjs';
 import { at, table, writeOrCheck } from './generated.mjs';
 
 const versions = Object.entries(JSON.parse(readFileSync(at('scripts/patroni-versions.json'), 'utf8')));
@@ -61,7 +62,7 @@ function page() {
   ]);
   return `# Configuration reference
 
-Every setting. [Changing the configuration](../operate/configuration.md) explains how settings are merged, tested and reloaded.
+The settings of a member, and of the cluster in etcd. Setup derives them from [the cluster file](cluster-file.md). [Changing the configuration](../operate/configuration.md) explains how settings are merged, tested and reloaded.
 \`npm run docs:config\` generates this page. Patroni versions come from its release notes up to 4.1.1, and \`?\` means that those do not say.
 
 For completion in an editor, start a file with \`# yaml-language-server: $schema=PATH/config.schema.json\`. The schema is in the package's top directory.
@@ -105,4 +106,5 @@ writeOrCheck('docs:config', {
   'config.schema.json': `${JSON.stringify(configJsonSchema(), null, 2)}\n`,
   'cluster.schema.json': `${JSON.stringify(clusterJsonSchema(), null, 2)}\n`,
   'docs/reference/config.md': page(),
+  'docs/reference/cluster-file.md': clusterFilePage(),
 });

@@ -53,6 +53,7 @@ export interface RouteRequest extends FeatureRequest {
   readonly params: Readonly<Record<string, string>>;
 }
 
+/** Build one with `metric` in metrics.ts, so that the reference lists it. */
 export interface FeatureMetric {
   /** Starts with `kornak_`. The host adds the labels `scope` and `name`, and escapes all label values. */
   readonly name: string;

@@ -45,7 +45,7 @@ const IDLE_MS = 300_000;
 const RESTART_FIRST_MS = 250;
 const RESTART_MAX_MS = 30_000;
 
-const HOST_METRICS = [
+export const HOST_METRICS = [
   metricsOf<Health>('kornak', 'gauge')('feature_host_up', '1 if the feature host is running.', ({ isUp }) => isUp),
   metricsOf<Health>('kornak', 'counter')(
     'feature_host_restarts_total',

@@ -1,5 +1,6 @@
 // A member's alerts as the REST API and the metrics show them.
 import type { FeatureMetric } from '../feature.ts';
+import { metric } from '../metrics.ts';
 import { ALERT_NAMES, CONDITIONS, runbookReference } from '../health/catalog.ts';
 import { byCause, keyOf, type Subject } from '../health/verdict.ts';
 import type { Alerting } from './alerting.ts';
@@ -82,41 +83,26 @@ export function metricsOf({ ledger, outboxes, pending }: Alerting): readonly Fea
   const byChannel = (read: (channel: ChannelStatus) => number): FeatureMetric['samples'] =>
     channels.map((channel) => ({ labels: { channel: channel.name }, value: read(channel) }));
   return [
-    {
-      name: 'kornak_alert_firing',
-      type: 'gauge',
-      help: '1 for each active alert. The label member is empty for the cluster.',
-      samples: byAlert(active),
-    },
-    {
-      name: 'kornak_alert_held',
-      type: 'gauge',
-      help: '1 for each alert that planned work holds back.',
-      samples: byAlert(pending.filter(({ heldBy }) => heldBy !== undefined).map(({ subject }) => subject)),
-    },
-    {
-      name: 'kornak_alert_channel_failing',
-      type: 'gauge',
-      help: '1 if the last attempt to send on a channel failed.',
-      samples: byChannel(({ state }) => Number(state === 'failing')),
-    },
-    {
-      name: 'kornak_alert_queue_length',
-      type: 'gauge',
-      help: 'Notifications waiting for delivery.',
-      samples: byChannel(({ queued }) => queued),
-    },
-    {
-      name: 'kornak_alert_notifications_sent_total',
-      type: 'counter',
-      help: 'Notifications that this member delivered.',
-      samples: byChannel(({ sent }) => sent),
-    },
-    {
-      name: 'kornak_alert_notifications_dropped_total',
-      type: 'counter',
-      help: 'Notifications discarded because the queue was full or they were too old.',
-      samples: byChannel(({ dropped }) => dropped),
-    },
+    metric('kornak_alert_firing', byAlert(active)),
+    metric(
+      'kornak_alert_held',
+      byAlert(pending.filter(({ heldBy }) => heldBy !== undefined).map(({ subject }) => subject)),
+    ),
+    metric(
+      'kornak_alert_channel_failing',
+      byChannel(({ state }) => Number(state === 'failing')),
+    ),
+    metric(
+      'kornak_alert_queue_length',
+      byChannel(({ queued }) => queued),
+    ),
+    metric(
+      'kornak_alert_notifications_sent_total',
+      byChannel(({ sent }) => sent),
+    ),
+    metric(
+      'kornak_alert_notifications_dropped_total',
+      byChannel(({ dropped }) => dropped),
+    ),
   ];
 }

@@ -5,6 +5,7 @@ import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { isDefined } from '../../system/is-defined.ts';
 import type { FeatureMetric } from '../feature.ts';
+import { metric, type MetricName } from '../metrics.ts';
 import { nextRun } from '../schedule.ts';
 import { gapToText } from '../repository/coverage.ts';
 import { isSuspended } from './archive/suspension.ts';
@@ -125,10 +126,8 @@ function repositoryStatus(service: Service): BackupStatus {
   };
 }
 
-function gauge(name: string, help: string, value: number | boolean | undefined): readonly FeatureMetric[] {
-  return value === undefined
-    ? []
-    : [{ name: `kornak_${name}`, type: 'gauge', help, samples: [{ value: Number(value) }] }];
+function gauge(name: MetricName, value: number | boolean | undefined): readonly FeatureMetric[] {
+  return value === undefined ? [] : [metric(name, [{ value: Number(value) }])];
 }
 
 function seconds(time: string | undefined): number {
@@ -140,46 +139,31 @@ function repositoryMetrics({ listing, last_backup: last }: BackupStatus): readon
   const { backups, gaps, restorable } = listing;
   const range = restorable.at(-1);
   return [
+    gauge('kornak_backup_last_success_timestamp_seconds', seconds(last?.finished_at)),
     gauge(
-      'backup_last_success_timestamp_seconds',
-      'When the newest good backup finished; 0 if there is none.',
-      seconds(last?.finished_at),
-    ),
-    gauge(
-      'backup_last_duration_seconds',
-      'How long the newest good backup took.',
+      'kornak_backup_last_duration_seconds',
       last ? seconds(last.finished_at) - seconds(last.started_at) : undefined,
     ),
     gauge(
-      'backup_repository_bytes',
-      'Size of all backups in the repository, without WAL.',
+      'kornak_backup_repository_bytes',
       backups.reduce((sum, each) => sum + each.repository_bytes, 0),
     ),
     gauge(
-      'backup_unusable_backups',
-      'Backups that are damaged or lack WAL.',
+      'kornak_backup_unusable_backups',
       backups.filter(({ state }) => state !== 'ok' && state !== 'other_timeline').length,
     ),
-    gauge(
-      'backup_restorable_from_timestamp_seconds',
-      'Start of the newest range that can be restored.',
-      range && seconds(range.from),
-    ),
-    gauge('archive_gaps', 'Gaps in the WAL archive.', gaps.length),
-    gauge(
-      'archive_uncovered_gaps',
-      'Gaps in the WAL archive with no backup after them.',
-      gaps.filter((gap) => !gap.is_covered).length,
-    ),
+    gauge('kornak_backup_restorable_from_timestamp_seconds', range && seconds(range.from)),
+    gauge('kornak_archive_gaps', gaps.length),
+    gauge('kornak_archive_uncovered_gaps', gaps.filter((gap) => !gap.is_covered).length),
   ].flat();
 }
 
 /** The second repository's samples have a label. Those of the first stay as they are with one repository. */
 export function metricsOf([first, second]: Services): readonly FeatureMetric[] {
-  const metrics = new Map(serviceMetrics(first).map((metric) => [metric.name, metric]));
-  for (const metric of serviceMetrics(second)) {
-    const samples = metric.samples.map((sample) => ({ ...sample, labels: { repo: 'second' } }));
-    metrics.set(metric.name, { ...metric, samples: [...(metrics.get(metric.name)?.samples ?? []), ...samples] });
+  const metrics = new Map(serviceMetrics(first).map((each) => [each.name, each]));
+  for (const each of serviceMetrics(second)) {
+    const samples = each.samples.map((sample) => ({ ...sample, labels: { repo: 'second' } }));
+    metrics.set(each.name, { ...each, samples: [...(metrics.get(each.name)?.samples ?? []), ...samples] });
   }
   return [...metrics.values()];
 }
@@ -188,37 +172,21 @@ export function metricsOf([first, second]: Services): readonly FeatureMetric[] {
 function serviceMetrics(service: Service): readonly FeatureMetric[] {
   const { setup, watcher } = service;
   if (!setup.isConfigured) return [];
-  const ready = gauge(
-    'backup_ready',
-    '1 if this member could archive and back up as the leader.',
-    watcher.problem === undefined,
-  );
+  const ready = gauge('kornak_backup_ready', watcher.problem === undefined);
   if (!setup.isPrimary) return ready;
   const status = repositoryStatus(service);
   const { archive, last_successful_drill: drill } = status;
   return [
     ready,
     repositoryMetrics(status),
-    gauge(
-      'backup_members_not_ready',
-      'Other members that could become the leader but could not archive.',
-      memberProblems(setup.context, status.members).length,
-    ),
-    gauge('backup_last_attempt_failed', '1 if the last backup failed.', status.last_attempt?.ok === false),
-    gauge('backup_last_drill_failed', '1 if the last restore drill failed.', status.last_drill?.ok === false),
-    gauge(
-      'backup_last_drill_success_timestamp_seconds',
-      'When the last successful drill finished; 0 if none has.',
-      seconds(drill?.finished_at),
-    ),
-    gauge(
-      'backup_last_drill_duration_seconds',
-      'How long the last successful drill took.',
-      drill ? drill.duration_ms / 1000 : undefined,
-    ),
-    gauge('archive_failing', '1 if the last attempt to archive WAL failed.', archive?.failing),
-    gauge('archive_suspended', '1 if this one of two repositories receives no WAL.', isSuspended(setup)),
-    gauge('archive_lag_bytes', 'Size of the complete WAL segments that wait to be archived.', archive?.lag_bytes),
-    gauge('archive_lag_seconds', 'How long the oldest of those segments has waited.', archive?.lag_seconds),
+    gauge('kornak_backup_members_not_ready', memberProblems(setup.context, status.members).length),
+    gauge('kornak_backup_last_attempt_failed', status.last_attempt?.ok === false),
+    gauge('kornak_backup_last_drill_failed', status.last_drill?.ok === false),
+    gauge('kornak_backup_last_drill_success_timestamp_seconds', seconds(drill?.finished_at)),
+    gauge('kornak_backup_last_drill_duration_seconds', drill ? drill.duration_ms / 1000 : undefined),
+    gauge('kornak_archive_failing', archive?.failing),
+    gauge('kornak_archive_suspended', isSuspended(setup)),
+    gauge('kornak_archive_lag_bytes', archive?.lag_bytes),
+    gauge('kornak_archive_lag_seconds', archive?.lag_seconds),
   ].flat();
 }

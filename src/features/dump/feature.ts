@@ -11,6 +11,7 @@ import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Feature, FeatureMetric } from '../feature.ts';
+import { metric } from '../metrics.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { nextRun, runIfDue } from '../schedule.ts';
@@ -152,17 +153,7 @@ function metricsOf(context: Context): readonly FeatureMetric[] {
   const { configured, last_success_at: at, problem } = statusOf(context);
   if (!configured) return [];
   return [
-    {
-      name: 'kornak_dump_last_success_timestamp_seconds',
-      type: 'gauge',
-      help: 'When the last complete dump finished.',
-      samples: at === null ? [] : [{ value: Date.parse(at) / 1000 }],
-    },
-    {
-      name: 'kornak_dump_failing',
-      type: 'gauge',
-      help: '1 if the last dump failed.',
-      samples: [{ value: Number(problem !== null) }],
-    },
+    metric('kornak_dump_last_success_timestamp_seconds', at === null ? [] : [{ value: Date.parse(at) / 1000 }]),
+    metric('kornak_dump_failing', [{ value: Number(problem !== null) }]),
   ];
 }

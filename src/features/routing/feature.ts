@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import type { Feature, FeatureContext, FeatureMetric } from '../feature.ts';
+import { metric, type MetricName } from '../metrics.ts';
 import { ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { ROUTING_API } from './api.ts';
@@ -66,31 +67,18 @@ export const routingFeature: Feature<'routing', Routing> = {
     }),
   ],
   metrics({ router }) {
-    const gauge = (
-      name: string,
-      help: string,
-      read: (report: ProxyReport) => boolean | number | undefined,
-    ): FeatureMetric => ({
-      name,
-      type: 'gauge',
-      help,
-      samples: router.workers.flatMap(({ identity, report }) => {
-        const value = report && read(report);
-        return value === undefined ? [] : [{ value: Number(value), labels: { proxy: identity.kind } }];
-      }),
-    });
+    const gauge = (name: MetricName, read: (report: ProxyReport) => boolean | number | undefined): FeatureMetric =>
+      metric(
+        name,
+        router.workers.flatMap(({ identity, report }) => {
+          const value = report && read(report);
+          return value === undefined ? [] : [{ value: Number(value), labels: { proxy: identity.kind } }];
+        }),
+      );
     return [
-      gauge('kornak_routing_proxy_ok', '1 if the proxy on this machine is up to date.', (it) => !it.problem),
-      gauge(
-        'kornak_routing_proxy_paused',
-        '1 while it holds clients.',
-        (it) => (it.hold?.state ?? 'failed') !== 'failed',
-      ),
-      gauge(
-        'kornak_routing_clients_waiting',
-        'Clients that wait in PgBouncer for a server connection.',
-        (it) => it.waiting,
-      ),
+      gauge('kornak_routing_proxy_ok', (it) => !it.problem),
+      gauge('kornak_routing_proxy_paused', (it) => (it.hold?.state ?? 'failed') !== 'failed'),
+      gauge('kornak_routing_clients_waiting', (it) => it.waiting),
     ];
   },
 };
