@@ -37,6 +37,7 @@ async function run(program, args) {
 /** Exits with the program's exit code, even if it left handles open. */
 async function runBuilt(program, args) {
   const main = `dist/${program}/main.js`;
+  // oxlint-disable-next-line import/no-unassigned-import -- it configures the process
   if (program !== 'cli' && program !== 'demo') require('./small-process.cjs');
   const problem = buildProblem(root) ?? (existsSync(nodePath.join(root, main)) ? undefined : `${main} is missing`);
   if (problem !== undefined) {

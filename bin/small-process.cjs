@@ -10,4 +10,4 @@ setFlagsFromString('--heap-growing-percent=20');
 globalThis.navigator ??= { userAgent: 'Node.js' };
 
 // glibc has read this value of the units and of SMALL_MALLOC. PostgreSQL and other children must not inherit it.
-if (process.env.MALLOC_MMAP_THRESHOLD_ === '131000') delete process.env.MALLOC_MMAP_THRESHOLD_;
+if (process.env['MALLOC_MMAP_THRESHOLD_'] === '131000') delete process.env['MALLOC_MMAP_THRESHOLD_'];

@@ -16,9 +16,9 @@ test("children inherit the user's malloc threshold, but not that of the units", 
     evaluated("child_process.execSync('echo $MALLOC_MMAP_THRESHOLD_').toString()", { MALLOC_MMAP_THRESHOLD_: value });
   for (const name of ['kornak', 'kornak-router', 'kornak-gate']) {
     const unit = readFileSync(join(root, `packaging/systemd/${name}.service`), 'utf8');
-    expect(/MALLOC_MMAP_THRESHOLD_=(\d+)/.exec(unit)?.[1]).toBe(SMALL_MALLOC.MALLOC_MMAP_THRESHOLD_);
+    expect(/MALLOC_MMAP_THRESHOLD_=(\d+)/.exec(unit)?.[1]).toBe(SMALL_MALLOC['MALLOC_MMAP_THRESHOLD_']);
   }
-  expect(inherited(SMALL_MALLOC.MALLOC_MMAP_THRESHOLD_)).toBe('');
+  expect(inherited(SMALL_MALLOC['MALLOC_MMAP_THRESHOLD_'])).toBe('');
   expect(inherited('1048576')).toBe('1048576');
 });
 

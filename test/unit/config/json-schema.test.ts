@@ -30,7 +30,12 @@ test('the schema describes every key that is known, and no other', () => {
 });
 
 /** The keys that an optional section needs before any of its defaults can be written. */
-const REQUIRED = { kornak: { routing: { haproxy: { socket: '/run/h.sock' }, pgbouncer: { host: '/run' } } } };
+const REQUIRED = {
+  kornak: {
+    backup: { second: { drill: { directory: '/srv/drill' } } },
+    routing: { haproxy: { socket: '/run/h.sock' }, pgbouncer: { host: '/run' } },
+  },
+};
 
 test.each(Object.entries(LOCAL_DEFAULTS))('writing out the default of %s changes nothing', (key, value) => {
   const written = mergePatch(REQUIRED, nested(key, value)).value;
