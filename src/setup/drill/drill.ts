@@ -38,7 +38,7 @@ export async function drill(file: string, options: DrillOptions, terminal: Termi
   for (const line of isJson ? [JSON.stringify(resultDocument(result))] : resultLines(result)) terminal.out(line);
   if (result.problem !== undefined) throw new KornakError(result.problem);
   const primary = result.rows.at(-1)?.primaryAfter;
-  if (!isJson && primary !== undefined) terminal.out(`\nThe drill passed. The primary is ${primary}, as before.`);
+  if (!isJson && primary !== undefined) terminal.out(`\nThe drill passed. The primary is ${primary}.`);
   return 0;
 }
 

@@ -99,9 +99,12 @@ export function possibleLoss(fault: FaultName, { health, synchronousCommit }: Su
     : undefined;
 }
 
-/** The arguments of kornakctl. A switchover accepts only a synchronous standby. A failover from a running primary also waits for all WAL. */
-export function switchbackArguments(home: Host, { primary, health }: Survey): readonly string[] {
+/**
+ * The flags of the next switchover towards `home`. A switchover accepts only a synchronous standby or a site, and a manual failover
+ * would lose commits if the primary died meanwhile. So the primary may first move to another node, which then chooses a new standby.
+ */
+export function switchbackFlags(home: Host, { primary, health }: Survey): readonly string[] {
   const synchronous = health.members.filter(isSynchronousStandby);
-  const isAccepted = synchronous.length === 0 || synchronous.some(({ name }) => name === home.name);
-  return [...(isAccepted ? ['switchover', '--leader', primary.name] : ['failover']), '--candidate', home.name];
+  if (synchronous.length === 0 || synchronous.some(({ name }) => name === home.name)) return ['--candidate', home.name];
+  return home.site === undefined || home.site === primary.site ? [] : ['--site', home.site];
 }

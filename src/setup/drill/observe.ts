@@ -52,6 +52,8 @@ export async function surveyCluster(context: UpdateContext): Promise<Survey | Ob
   const nodes = hostsWith('database', spec.hosts);
   const [health, holders] = await Promise.all([readHealth(context), virtualIpHolders(context)]);
   const primary = nodes.find(({ name }) => name === leaderOf(health.members)?.name);
+  if (health.members.some(({ role }) => role === 'Standby Leader'))
+    return { reason: 'it is a standby cluster, which accepts no writes', fix: 'run the drill on its source cluster' };
   if (primary === undefined || health.primary === undefined)
     return { reason: 'it has no primary that accepts writes', fix: ASK_DOCTOR };
   const [reason] = [
@@ -128,7 +130,7 @@ export async function readAlerts(node: Host, { shellFor }: UpdateContext): Promi
   return data && [...data.alerts, ...data.resolved];
 }
 
-/** Runs SQL as the superuser in the probe's database, and returns the rows. Throws KornakError. */
+/** Runs SQL as the superuser in the probe's database, where the probe's role owns nothing and can create nothing. Throws KornakError. */
 export async function probeSql(primary: Host, sql: string, context: UpdateContext): Promise<readonly string[]> {
   const psql = psqlOnHost(primary.address, context.fixed, PROBE_NAME);
   const result = await context.shellFor(primary).run(`${psql} -c ${shellQuote(sql)}`, SCRIPT_MS);

@@ -1,6 +1,7 @@
 // Checks everything that can be checked before the first fault, and describes the drill. It changes nothing.
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Redacted } from '../../core/model/redacted.ts';
 import { durationText } from '../../core/model/units.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
@@ -38,13 +39,14 @@ export interface DrillPlan extends DrillRequest, Pick<TrialRequest, 'isolation'>
 
 /** The time for the election and the proxies, after the leader lease has expired. */
 const RESUME_MS = 20_000;
+const RETRY_MS = 1_000;
 const UNDO_MARGIN_S = 10;
 
 /** Throws Refusal. */
 export async function planDrill(request: DrillRequest, context: UpdateContext): Promise<DrillPlan> {
+  await Promise.all(hostsWith('database', context.spec.hosts).map((node) => checkNode(node, request.faults, context)));
   const survey = await healthySurvey(context);
   for (const fault of request.faults) chooseTarget(fault, survey, request.allowsLoss);
-  await Promise.all(hostsWith('database', context.spec.hosts).map((node) => checkNode(node, request.faults, context)));
   const leaseMs = leaderLeaseMs(decodeDynamicConfig(survey.health.config).config);
   const isolation = { minMs: request.durationMs, maxMs: Math.max(request.durationMs, leaseMs) + RESUME_MS };
   const undoS = Math.ceil(isolation.maxMs / 1000) + UNDO_MARGIN_S;
@@ -52,8 +54,13 @@ export async function planDrill(request: DrillRequest, context: UpdateContext): 
 }
 
 /** Throws Refusal. */
-export async function healthySurvey(context: UpdateContext): Promise<Survey> {
-  const survey = await surveyCluster(context);
+export async function healthySurvey(context: UpdateContext, waitMs = 0): Promise<Survey> {
+  const endMs = performance.now() + waitMs;
+  let survey = await surveyCluster(context);
+  while ('reason' in survey && performance.now() < endMs) {
+    await sleep(RETRY_MS);
+    survey = await surveyCluster(context);
+  }
   if ('reason' in survey) throw new Refusal(DRILL_ERRORS.unhealthy({ reason: survey.reason, fix: survey.fix }));
   return survey;
 }
@@ -95,7 +102,7 @@ export function planLines({ faults, survey, writer, whyOnNode, durationMs, undoS
     const { action, isNetwork } = FAULTS[fault];
     return `${fault}: ${action}${isNetwork ? ` for ${durationText(durationMs)}` : ''}`;
   });
-  const back = `switchback: ${FAULTS.switchback.action} to ${survey.primary.name}, if it has moved`;
+  const back = `switchback: ${FAULTS.switchback.action} to ${survey.primary.name}, by one or more switchovers`;
   return [
     `Fire drill of ${survey.spec.name}:`,
     ...[...steps, back].map((text, at) => `${at + 1}. ${text}`),

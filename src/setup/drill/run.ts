@@ -13,7 +13,7 @@ import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import type { UpdateContext } from '../update/observe.ts';
 import { ANNOUNCE, isolationScript, KILL_AGENT, killPostgresScript } from './fault-scripts.ts';
-import { chooseTarget, type FaultName, FAULTS, type Survey, switchbackArguments } from './faults.ts';
+import { chooseTarget, type FaultName, FAULTS, type Survey, switchbackFlags } from './faults.ts';
 import { failureOf, probeSql, readAlerts } from './observe.ts';
 import { type DrillPlan, healthySurvey } from './plan.ts';
 import { type DrillResult, rowSummary } from './report.ts';
@@ -29,6 +29,10 @@ interface Run {
   /** The members remember only the latest resolved alerts, so they are read after each fault. */
   readonly alertReadings: (readonly AlertStatus[] | undefined)[];
 }
+
+/** Three nodes need at most two, unless tags decide which standby is synchronous. */
+const SWITCHBACKS_MAX = 3;
+const REJOIN_MS = 120_000;
 
 /** Throws Refusal if it cannot start. A later failure is part of the result. */
 export async function runDrill(plan: DrillPlan, context: UpdateContext, terminal: Terminal): Promise<DrillResult> {
@@ -64,7 +68,7 @@ async function runFaults(run: Run): Promise<void> {
     for (const fault of plan.faults) survey = await runFault(fault, survey, run);
   };
   const problem = await problemOf(causeAll());
-  if (problem === undefined) return finish(survey, run);
+  if (problem === undefined) return finish(survey, run, (before) => runFault('switchback', before, run));
   // After a cancellation or a loss, the operator decides what happens next.
   const mayTidy = !run.operation.signal.aborted && problem.code !== DRILL_ERRORS.commitsLost.code;
   const untidy = mayTidy ? await problemOf(tidyAfterFailure(run)) : problem;
@@ -75,23 +79,31 @@ async function runFaults(run: Run): Promise<void> {
 
 /** Without the writer, which may be unable to connect. */
 async function tidyAfterFailure(run: Run): Promise<void> {
-  const survey = await healthySurvey(run.context);
-  const { primary } = survey;
-  await probeSql(primary, DROP_TABLE_SQL, run.context);
-  if (primary.name === run.plan.survey.primary.name) return;
-  await run.operation.confirm();
-  const detail = await failureOf(primary, leaderChangeScript('switchback', survey, run), run.context);
-  if (detail !== undefined)
-    throw new KornakError(DRILL_ERRORS.notCaused({ fault: 'switchback', host: primary.name, detail }));
+  const { context, operation } = run;
+  await finish(await healthySurvey(context), run, async (before) => {
+    await operation.confirm();
+    const detail = await failureOf(before.primary, switchoverScript('switchback', before, run), context);
+    if (detail !== undefined)
+      throw new KornakError(DRILL_ERRORS.notCaused({ fault: 'switchback', host: before.primary.name, detail }));
+    return healthySurvey(context, REJOIN_MS);
+  });
 }
 
-async function finish(survey: Survey, run: Run): Promise<void> {
-  const home = run.plan.survey.primary.name;
-  const { primary } = survey.primary.name === home ? survey : await runFault('switchback', survey, run);
-  await probeSql(primary, DROP_TABLE_SQL, run.context);
-  if (primary.name === home) return;
-  const detail = `${primary.name} became the primary instead of ${home}`;
-  throw new KornakError(DRILL_ERRORS.notCaused({ fault: 'switchback', host: survey.primary.name, detail }));
+async function finish(
+  start: Survey,
+  { plan, context, terminal }: Run,
+  switchBack: (before: Survey) => Promise<Survey>,
+): Promise<void> {
+  const home = plan.survey.primary.name;
+  let survey = start;
+  for (let count = 0; count < SWITCHBACKS_MAX && survey.primary.name !== home; count += 1)
+    survey = await switchBack(survey);
+  await probeSql(survey.primary, DROP_TABLE_SQL, context);
+  if (survey.primary.name !== home)
+    terminal.talk(
+      `Warning: the primary stays on ${survey.primary.name}, because ${home} did not become a synchronous standby. ` +
+        `"kornakctl failover --candidate ${home}" moves it back, and loses no commit unless the primary fails meanwhile.`,
+    );
 }
 
 /** Returns the cluster once it is healthy again. */
@@ -121,17 +133,14 @@ function scriptOf(fault: FaultName, before: Survey, run: Run): string {
   const { plan, context } = run;
   if (FAULTS[fault].isNetwork) return isolationScript(context.spec, plan.undoS);
   if (fault === 'postgres') return killPostgresScript(context.fixed['postgresql.data_dir']);
-  return fault === 'agent' ? KILL_AGENT : `${ANNOUNCE}\n${leaderChangeScript(fault, before, run)}`;
+  return fault === 'agent' ? KILL_AGENT : `${ANNOUNCE}\n${switchoverScript(fault, before, run)}`;
 }
 
-function leaderChangeScript(fault: FaultName, before: Survey, { plan, operation }: Run): string {
-  const words =
-    fault === 'switchback'
-      ? switchbackArguments(plan.survey.primary, before)
-      : ['switchover', '--leader', before.primary.name];
+function switchoverScript(fault: FaultName, before: Survey, { plan, operation }: Run): string {
+  const flags = fault === 'switchback' ? switchbackFlags(plan.survey.primary, before) : [];
   // With its output captured, the command finishes even if the connection ends.
   return `export ${PARENT_VARIABLE}=${shellQuote(operation.id ?? '')}
-errors=$(${kornakctl(...words, '--force')} 2>&1 >/dev/null </dev/null) || { echo "$errors"; exit 1; }`;
+errors=$(${kornakctl('switchover', '--leader', before.primary.name, ...flags, '--force')} 2>&1 >/dev/null </dev/null) || { echo "$errors"; exit 1; }`;
 }
 
 async function problemOf(work: Promise<void>): Promise<Problem | undefined> {

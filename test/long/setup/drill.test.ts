@@ -1,9 +1,13 @@
 // `setup drill` on one cluster with a virtual IP: a complete drill, and then planted mistakes.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { drill, lastDrill, leftovers } from '../../support/drill.ts';
 import { type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
 
+const RESULTS = join(PACKAGE_ROOT, 'build/results');
 const NODES = [1, 2, 3];
 const ADDRESS = '10.0.0.100';
 const PATIENCE = { timeout: 45_000, interval: 500 };
@@ -31,7 +35,9 @@ describe.skipIf(machinesMissing())('a fire drill', { timeout: 600_000 }, () => {
 
   it('passes, and leaves the cluster as it was', async () => {
     const [leader, objects] = [await lab.leader(1), await client.sql(OBJECTS)];
-    const { code, stdout, stderr } = await drill(lab, '', 'shop\n');
+    const { code, stdout, stderr } = await drill(lab, '--duration 10s', 'shop\n');
+    mkdirSync(RESULTS, { recursive: true });
+    writeFileSync(join(RESULTS, 'drill.txt'), stdout);
     expect(code, stderr).toBe(0);
     for (const fault of ['switchover', 'postgres', 'agent', 'standby-network', 'primary-network'])
       expect(stdout).toMatch(new RegExp(String.raw`^\| ${fault} .* s \| +0 \| +[\d.]+ s \|`, 'm'));
@@ -41,6 +47,12 @@ describe.skipIf(machinesMissing())('a fire drill', { timeout: 600_000 }, () => {
     expect([await lab.leader(1), await client.sql(OBJECTS)]).toEqual([leader, objects]);
     expect(await lastDrill(lab)).toMatchObject({ state: 'succeeded' });
     await expect.poll(() => leftovers(lab), PATIENCE).toBe('');
+  });
+
+  it('returns the primary to a node that is no longer the synchronous standby', async () => {
+    const leader = await lab.leader(1);
+    const { code, stderr } = await drill(lab, '--force --only postgres');
+    expect([code, await lab.leader(1)], stderr).toEqual([0, leader]);
   });
 
   it('fails if the network does not follow the virtual IP, and still puts the primary back', async () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { memberStatusFrom } from '../../../src/client/members/status.ts';
 import type { ClusterSpec, Host } from '../../../src/setup/cluster-file/cluster-spec.ts';
 import { isolationScript } from '../../../src/setup/drill/fault-scripts.ts';
-import { chooseTarget, selectFaults, type Survey, switchbackArguments } from '../../../src/setup/drill/faults.ts';
+import { chooseTarget, selectFaults, type Survey, switchbackFlags } from '../../../src/setup/drill/faults.ts';
 import { measure, type Recording } from '../../../src/setup/drill/measure.ts';
 import { whyUnprotected } from '../../../src/setup/drill/protection.ts';
 import { resultDocument, resultLines } from '../../../src/setup/drill/report.ts';
@@ -69,10 +69,11 @@ describe('the choice of faults', () => {
     expect(chooseTarget('standby-network', { ...surveyOf(SPEC), virtualIpHolder }, false).host.name).toBe(name);
   });
 
-  it('moves the primary back by a switchover where that is accepted', () => {
-    expect(switchbackArguments(N2, surveyOf(SPEC))[0]).toBe('switchover');
-    expect(switchbackArguments(N3, surveyOf(SPEC, {}))[0]).toBe('switchover');
-    expect(switchbackArguments(N3, surveyOf(SPEC))).toEqual(['failover', '--candidate', 'n3']);
+  it('names the first primary in a switchover only where that is accepted', () => {
+    expect(switchbackFlags(N2, surveyOf(SPEC))).toEqual(['--candidate', 'n2']);
+    expect(switchbackFlags(N3, surveyOf(SPEC, {}))).toEqual(['--candidate', 'n3']);
+    expect(switchbackFlags(N3, surveyOf(SPEC))).toEqual([]);
+    expect(switchbackFlags({ ...N3, site: 'east' }, surveyOf(SPEC))).toEqual(['--site', 'east']);
   });
 
   it('blocks the instance of VRRP that setup configures', () => {
