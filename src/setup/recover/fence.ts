@@ -55,7 +55,7 @@ export function isFencedBy(survivor: LeavingHost, { address }: Host): boolean {
   return recordOn([survivor])?.lost.some((host) => host.address === address) === true;
 }
 
-/** The fence leaves an etcd with this key alone: it is the recovered one, or has been told to stop already. */
+/** The fence leaves an etcd with this key alone: it is the recovered one, or already has the stop request. */
 export function markerKey({ id }: Pick<RecoveryRecord, 'id'>): string {
   return `/kornak-recovery/${id}`;
 }
@@ -78,7 +78,7 @@ function fenceScript(record: RecoveryRecord): string {
     (host) => `while sleep 0.3; do
   if ! answers ${host.address}; then continue; fi
   result=$(request | ${etcdctl([host.address], 'txn')} 2>&1) || continue
-  [[ $result != SUCCESS* ]] || echo "${hostLabel(host)} is back with the old etcd; told its cluster to stop PostgreSQL"
+  [[ $result != SUCCESS* ]] || echo "${hostLabel(host)} is back with the old etcd; asked its cluster to stop PostgreSQL"
   sleep 10
 done &`,
   );
