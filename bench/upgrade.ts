@@ -64,7 +64,7 @@ async function measureCluster(
     cluster.startAll();
     await cluster.streaming();
     await cluster.synchronous();
-    proxies = await proxiesFor(cluster);
+    proxies = await proxiesFor(cluster, { product });
     await proxies.start();
     for (const to of targets) {
       const result = await upgradeOnce(cluster, proxies, to);

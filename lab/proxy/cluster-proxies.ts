@@ -15,7 +15,7 @@ export async function proxiesFor(
   {
     name = 'proxy',
     ...options
-  }: Pick<ProxiesOptions, 'isDirect' | 'authFile' | 'pgbouncerFlags'> & { readonly name?: string } = {},
+  }: Pick<ProxiesOptions, 'isDirect' | 'authFile' | 'pgbouncerFlags' | 'product'> & { readonly name?: string } = {},
 ): Promise<Proxies> {
   const [write = 0, read = 0, stats = 0, pgbouncer = 0] = await freePorts(4);
   const { dir, scope, etcd } = cluster;

@@ -3,7 +3,7 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import type { Member } from '../cluster/member.ts';
-import { KORNAK } from '../cluster/product.ts';
+import { KORNAK, type Product } from '../cluster/product.ts';
 import { LOOPBACK } from '../network/host.ts';
 import type { Program } from '../process/launch.ts';
 import { findServerOwner, giveTo } from '../process/postgres-account.ts';
@@ -33,6 +33,8 @@ export interface ProxiesOptions {
   readonly authFile?: string;
   /** Further flags for `kornakctl pgbouncer generate`. */
   readonly pgbouncerFlags?: Readonly<Record<string, string>>;
+  /** Whose kornakctl generates their configuration. */
+  readonly product?: Product;
   readonly onStart?: (program: Program) => void;
 }
 
@@ -137,7 +139,7 @@ export class Proxies {
     const { file, target } = this.#options.member;
     const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
     const env = { PGUSER: target.user, PGPASSWORD: target.password };
-    return runChecked(KORNAK.ctl(file, proxy, 'generate', ...args, ...more), { env });
+    return runChecked((this.#options.product ?? KORNAK).ctl(file, proxy, 'generate', ...args, ...more), { env });
   }
 
   async #routerConfig(): Promise<JsonRecord> {
