@@ -10,7 +10,6 @@ export const RELEASE_SET = [
   'disasters/',
   // Adding, removing and rebuilding machines.
   'setup/lifecycle',
-  'disasters/',
   // Also S3, encryption, and a member of release 0.3.0.
   'backup/two-repositories',
   // PostgreSQL 18 to 19, with two repositories and a standby cluster.
