@@ -1,5 +1,5 @@
 // Revoking the term of an unresponsive leader (docs/explain/safety.md): when its synchronous standbys suspect it, what
-// they do, and what ends the suspicion. Titles name the rule, or a finding (F…) from docs/explain/safety-findings.md.
+// they do, and what ends the suspicion. Titles name the rule, or a finding (F…) from test/tables/safety-findings.md.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView, Member, MemberData } from '../../../src/core/model/cluster.ts';
