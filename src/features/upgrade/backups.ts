@@ -4,6 +4,7 @@ import { UPGRADE_ERRORS } from '../../errors/features/upgrade.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
 import { BACKUP_API } from '../backup/api.ts';
+import { logFailure } from '../host/problem-of.ts';
 import { settingsFor } from '../repository/settings.ts';
 import type { BackupListing } from '../repository/status.ts';
 import type { Site } from './journal.ts';
@@ -51,6 +52,11 @@ export async function checkRepositories(site: Site): Promise<Pick<UpgradePlan, '
 /** Exempts the backups from before the upgrade from the retention, or with `false` ends that. */
 export async function keepOldBackups(site: Site, keep: boolean): Promise<void> {
   if (isBackedUp(site)) await callOn(site, site.context.name, { ...BACKUP_API.keepForUpgrade, body: { keep } });
+}
+
+/** For a rollback or an undo, which a failure here must not prevent. */
+export function tryKeepingOldBackups(site: Site, keep: boolean): Promise<void> {
+  return keepOldBackups(site, keep).catch((error: unknown) => logFailure(site.context.log, 'upgrade', error));
 }
 
 /** Reading a repository makes the backup feature run `stanza-upgrade`, which has to wait for the archiver's lock. */

@@ -26,7 +26,7 @@ test.for([12, 13, 14, 16, 17, 18, 19])(
     for (const member of cluster.members) await member.edit({ postgresql: { bin_dir: binDir } });
     cluster.startAll();
     const first = await cluster.streaming();
-    expect(await first.show('server_version')).toMatch(new RegExp(`^${version}\\.`));
+    expect(await first.show('server_version')).toMatch(new RegExp(`^${version}\\D`));
     expect(await first.show(version < 13 ? 'wal_keep_segments' : 'wal_keep_size')).toBe(version < 13 ? '4' : '64MB');
     const { text } = await first.api('/patroni');
     expect(['vacuum_defer_cleanup_age', 'summarize_wal', '; 0 is used'].map((said) => text.includes(said))).toEqual([

@@ -136,7 +136,8 @@ describe.for(installed)('facts on PostgreSQL %i', (version) => {
     const dir = join(server.options.dataDir, 'pg_multixact/members');
     await writeFile(join(dir, '1000'), '');
     for (let count = 1; count < 1_650; count += 1) await link(join(dir, '1000'), join(dir, String(1_000 + count)));
-    expect((await facts()).workload?.multixact_members_percent).toBe(2);
+    // PostgreSQL 19 has no such limit.
+    expect((await facts()).workload?.multixact_members_percent).toBe(version >= 19 ? 0 : 2);
   });
 
   it('answers when its agent is late', async () => {

@@ -8,9 +8,8 @@ import { reasonOf } from '../../../postgres/job-failure.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Host, QUEUE_MS, readView } from '../../copies/host.ts';
-import { logFailure } from '../../host/problem-of.ts';
 import { UPGRADE_API } from '../api.ts';
-import { keepOldBackups, startBackup } from '../backups.ts';
+import { keepOldBackups, startBackup, tryKeepingOldBackups } from '../backups.ts';
 import { assertPrimary } from '../check/survey.ts';
 import { controlOf } from '../data/programs.ts';
 import { IndexRebuild } from '../indexes/rebuild.ts';
@@ -43,8 +42,8 @@ export async function undoUpgrade(
   const phase = 'stopping the cluster';
   operation.progress({ phase });
   await operation.confirm({ hold: holdFor('cluster stop') });
-  // An upgrade by Kornak 0.3 has not done this. A failure must not block the way back.
-  await keepOldBackups(host, true).catch((error: unknown) => logFailure(context.log, 'upgrade', error));
+  // An upgrade by Kornak 0.3 has not done this.
+  await tryKeepingOldBackups(host, true);
   await stop.announce();
   await stop.stop({
     highestTimeline: undefined,

@@ -16,7 +16,7 @@ import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { logFailure, problemOf } from '../../host/problem-of.ts';
 import { type Host, readView } from '../../copies/host.ts';
 import { ROUTING_API } from '../../routing/api.ts';
-import { keepOldBackups } from '../backups.ts';
+import { keepOldBackups, tryKeepingOldBackups } from '../backups.ts';
 import { needsLinkedReplica, originLimit } from '../check/review.ts';
 import { assertPrimary, hasBackups, type Survey } from '../check/survey.ts';
 import { completeNew, parkOld, placesOf, removeNew } from '../data/directories.ts';
@@ -304,7 +304,7 @@ export class Run {
       await this.#releaseClients();
     }
     await hideLookupAgain(site);
-    await keepOldBackups(site, false).catch((failure: unknown) => logFailure(context.log, 'upgrade', failure));
+    await tryKeepingOldBackups(site, false);
     throw new Refusal(
       UPGRADE_ERRORS.rolledBack({ version: plan.from, reason: `${cause.message} (${cause.code})`, remedy: cause.hint }),
     );
