@@ -147,7 +147,8 @@ export async function rollingRestart(runner: StepRunner, parameters: readonly st
   await runner.until(HANDOVER_MS, async () => {
     members = await readMembers(runner);
     const isNoticed = members.every(({ hasPendingRestart }) => hasPendingRestart) || performance.now() > endMs;
-    return members.length > 0 && isNoticed ? undefined : 'etcd does not answer';
+    if (members.length === 0) return 'etcd does not answer';
+    return isNoticed ? undefined : 'waiting until the members have read the new settings';
   });
   if (!members.some(({ hasPendingRestart }) => hasPendingRestart)) return;
   await runner.change(
