@@ -53,6 +53,11 @@ export function scheduleStep(schedule: Schedule, stored: JsonRecord | undefined,
   return { record: { ...record, attempts, retry_at: retryAt.toISOString() }, isDue: true };
 }
 
+/** A drill refuses backups and dumps, and can outlast all attempts of a run. So their schedulers wait for it. */
+export function isInFireDrill({ operations }: Pick<FeatureContext, 'operations'>): boolean {
+  return operations.list().some(({ kind, state }) => kind === 'fire drill' && state === 'running');
+}
+
 /**
  * Calls `run` if this member is the primary and the schedule is due, and waits for it. Call it from `context.repeat`. If `run` returns
  * false, throws, or is interrupted by a failover, it is tried again after some minutes, three times in all.

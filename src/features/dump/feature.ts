@@ -14,7 +14,7 @@ import type { Feature, FeatureMetric } from '../feature.ts';
 import { metric } from '../metrics.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
-import { nextRun, runIfDue } from '../schedule.ts';
+import { isInFireDrill, nextRun, runIfDue } from '../schedule.ts';
 import { DUMP_API } from './api.ts';
 import { createDump } from './create.ts';
 import { directoryOf, listDumps } from './directory.ts';
@@ -70,9 +70,10 @@ export const dumpFeature: Feature<'dump', Context> = {
   ],
   metrics: metricsOf,
   start(context) {
-    context.repeat(CHECK_MS, () => {
+    context.repeat(CHECK_MS, async () => {
+      if (isInFireDrill(context)) return;
       const { path, cron, timeZone } = context.settings();
-      return runIfDue(context, 'dump', { cron: path === undefined ? undefined : cron, timeZone }, () =>
+      await runIfDue(context, 'dump', { cron: path === undefined ? undefined : cron, timeZone }, () =>
         dumpAndWait(context),
       );
     });

@@ -39,6 +39,8 @@ export interface DrillPlan extends DrillRequest, Pick<TrialRequest, 'isolation'>
 
 /** The time for the election and the proxies, after the leader lease has expired. */
 const RESUME_MS = 20_000;
+/** For a cluster that has only just recovered from something else. */
+const SETTLE_MS = 15_000;
 const RETRY_MS = 1_000;
 const UNDO_MARGIN_S = 10;
 
@@ -54,7 +56,7 @@ export async function planDrill(request: DrillRequest, context: UpdateContext): 
 }
 
 /** Throws Refusal. */
-export async function healthySurvey(context: UpdateContext, waitMs = 0): Promise<Survey> {
+export async function healthySurvey(context: UpdateContext, waitMs = SETTLE_MS): Promise<Survey> {
   const endMs = performance.now() + waitMs;
   let survey = await surveyCluster(context);
   while ('reason' in survey && performance.now() < endMs) {

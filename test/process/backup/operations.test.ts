@@ -138,6 +138,19 @@ describe('expiry', () => {
     },
   );
 
+  test('like every automatic run, uses up no attempt during a fire drill', async () => {
+    const pg1 = new ScriptedMember();
+    const [reader, automatic] = [await pg1.elsewhere({ kind: 'inspect' }), new Automatic(pg1)];
+    await backUp(pg1);
+    await reader.end();
+    const drill = await pg1.elsewhere({ kind: 'fire drill' });
+    await automatic.run();
+    expect(pg1.calls('expire')).toEqual([]);
+    await drill.end();
+    await automatic.run();
+    expect(pg1.calls('expire')).toHaveLength(1);
+  });
+
   test('waits for a clone that has no record', async () => {
     const pg1 = new ScriptedMember({ clone_replicas: true });
     pg1.view = { ...pg1.view, members: [member('pg2', { state: 'creating replica' })] };
