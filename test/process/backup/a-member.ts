@@ -64,7 +64,10 @@ export class ScriptedMember {
     this.on('backup', `echo 'P00   INFO: new backup label = ${NEW}'`);
     this.on('expire', `echo 'P00   INFO: repo1: expire full backup ${OLD}'`);
     this.setup = new Setup(this.#context(backup, stopped.signal), this.#member());
-    const inspection = () => ({ catalog: this.catalog, coverage: coverageOf(this.catalog) });
+    const inspection = () => {
+      const coverage = coverageOf(this.catalog);
+      return { catalog: this.catalog, coverage, listing: coverage };
+    };
     this.watcher = {
       get inspection() {
         return inspection();
