@@ -8,7 +8,8 @@ const SQL_MS = 30_000;
 
 export async function setLookupHidden(site: Site, isHidden: boolean): Promise<void> {
   const { member, signal } = site;
-  const script = isHidden ? AUTH_FUNCTION_SQL : UNHIDE_LOOKUP_SQL;
+  // The users' event triggers must not record or refuse these statements.
+  const script = `SET session_replication_role = replica; ${isHidden ? AUTH_FUNCTION_SQL : UNHIDE_LOOKUP_SQL}`;
   for (const { database } of await inEachDatabase(site, `SELECT WHERE ${HAS_LOOKUP}`))
     await member.sql({ timeoutMs: SQL_MS, signal, database }, (query) => query(script));
 }
