@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { lsnToText } from '../../../src/core/model/lsn.ts';
 import { UPGRADE_ERRORS } from '../../../src/errors/features/upgrade.ts';
 import type { Host } from '../../../src/features/copies/host.ts';
+import { AUTH_FUNCTION_SQL, authRoleSql } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
 import { readFacts } from '../../../src/features/upgrade/check/facts.ts';
 import { checkMember, type Trial } from '../../../src/features/upgrade/check/member-check.ts';
 import { rehearse } from '../../../src/features/upgrade/check/rehearse.ts';
@@ -17,6 +18,7 @@ import {
   switchToNew,
 } from '../../../src/features/upgrade/data/directories.ts';
 import { pgUpgrade, pgUpgradeCheck } from '../../../src/features/upgrade/data/pg-upgrade.ts';
+import { setLookupHidden } from '../../../src/features/upgrade/data/pooler-lookup.ts';
 import { controlOf, hostsFor, runTool } from '../../../src/features/upgrade/data/programs.ts';
 import { assertDrained, originSettings, recreateReplication } from '../../../src/features/upgrade/data/replication.ts';
 import { stopServer, Workshop } from '../../../src/features/upgrade/data/workshop.ts';
@@ -137,3 +139,13 @@ describe.skipIf([14, 18].some((version) => binDirOf(version) === undefined))(
     });
   },
 );
+
+test("carrying over PgBouncer's lookup function fires no event trigger", async () => {
+  const server = await LoneServer.start();
+  await server.sql(authRoleSql('secret') + AUTH_FUNCTION_SQL);
+  await server.sql(`create table audit (tag text);
+    create function note() returns event_trigger language plpgsql as $$ begin insert into public.audit values (tg_tag); end $$;
+    create event trigger note on ddl_command_end execute function note()`);
+  for (const isHidden of [false, true]) await setLookupHidden(server.restoreHost(), isHidden);
+  expect(await server.sql('select count(*) as value from audit')).toBe('0');
+});
