@@ -1,6 +1,5 @@
 // Recovers clusters that a released version installed, and whose hosts still run it. Only the operator has this version.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SHARED } from '../../../lab/machines/machine.ts';
 import { LAB_PACKAGE, machinesMissing } from '../../../lab/machines/machines.ts';
 import { until } from '../../../src/local/wait.ts';
 import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
@@ -59,7 +58,7 @@ describe.skipIf(isUnavailable).each(CASES)('a cluster of Kornak %s', { timeout: 
     await Promise.all([replaced?.wipe(), gone?.cut()]);
     const nodes = [1, 2, 3].filter((node) => lab.node(node) !== gone);
     const file = clusterFile(nodes, `etcd: {hosts: [${disaster.survivor.name}]}`);
-    await lab.apply(file, `--force --package ${SHARED}/released.deb`);
+    await lab.apply(file);
     await expectAllRows(client);
     expect(await replaced?.run('ip rule')).toContain(gone?.address);
     await lab.operator.run(`kornakctl setup recover cluster.yml --destroyed ${gone?.name} --force`);
