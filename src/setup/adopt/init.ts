@@ -96,7 +96,8 @@ export async function initFrom(file: string, options: InitOptions, terminal: Ter
   terminal.progress(`reading ${target}`);
   await withConnections(ssh, false, async (shellFor) => {
     const host = { name: target, address: target, roles: [] };
-    const manifest = parseManifest(await readRemoteFile({ host, shellFor }, PATHS.manifest));
+    const section = await readSections({ host, shellFor }, { manifest: `cat ${PATHS.manifest}` });
+    const manifest = parseManifest(section('manifest'));
     if (manifest !== undefined) {
       clusterName(options.name, manifest.cluster);
       if (added.length > 0)
