@@ -4,6 +4,7 @@ import { durationText } from '../../core/model/units.ts';
 import { DRILL_ERRORS } from '../../errors/features/drill.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
+import type { ShellFor } from '../remote/connections.ts';
 import type { UpdateContext } from '../update/observe.ts';
 import { FAULTS, possibleLoss, type Survey, type Target } from './faults.ts';
 import { measure, type Measurement, memberMoments, type Moment } from './measure.ts';
@@ -42,13 +43,27 @@ const START_MS = 30_000;
 const RECOVERY_MS = 600_000;
 const WATCH_MS = 200;
 const SURVEY_MS = 1_000;
+const STAGGER_MS = 50;
 const DONE = 'done';
 
 /** Throws KornakError if the fault could not be caused or observed, or the drill is cancelled. The fault is then undone. */
 export async function runTrial(request: TrialRequest, context: UpdateContext): Promise<TrialResult> {
   await probeSql(request.before.primary, RESET_TABLE_SQL, context);
-  const trial = new Trial(request, context);
+  const trial = new Trial(request, { ...context, shellFor: staggered(context.shellFor) });
   return trial.run().finally(() => trial.close());
+}
+
+/** Starting ssh blocks this process, which also paces the writer. Many starts at once would be measured as an outage. */
+function staggered(shellFor: ShellFor): ShellFor {
+  let turn = Promise.resolve();
+  return (host) => ({
+    ...shellFor(host),
+    run(script, timeoutMs) {
+      const result = turn.then(() => shellFor(host).run(script, timeoutMs));
+      turn = turn.then(() => sleep(STAGGER_MS));
+      return result;
+    },
+  });
 }
 
 class Trial {
