@@ -12,10 +12,12 @@ export function holderOf(
   operations: readonly OperationRecord[],
   lastedMs = 0,
 ): HeldBy | undefined {
-  const { isNeverHeld = false, heldWith = alert } = CONDITIONS[alert];
+  const { isNeverHeld = false, heldWith = alert, heldBySetupMs = 0 } = CONDITIONS[alert];
   if (isNeverHeld) return undefined;
-  const holder = operations.find((record) =>
-    [alert, heldWith].some((name) => lastedMs < holdLimitMs(record, name, member)),
+  const holder = operations.find(
+    (record) =>
+      (record.kind === 'setup' && record.state === 'running' && lastedMs < heldBySetupMs) ||
+      [alert, heldWith].some((name) => lastedMs < holdLimitMs(record, name, member)),
   );
   return holder && { operation: holder.id, kind: holder.kind };
 }

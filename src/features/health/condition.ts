@@ -30,6 +30,8 @@ export interface Condition {
   readonly isNeverHeld?: true;
   /** Planned work that holds back this other alert holds it back too, even if an earlier release does that work. */
   readonly heldWith?: string;
+  /** Setup causes it in any phase, and may hold it back for this long. */
+  readonly heldBySetupMs?: number;
   /** Pure. It leaves out the subjects that the snapshot cannot decide, whose alerts then neither fire nor resolve. */
   readonly detect: (snapshot: Snapshot) => readonly Assessment[];
 }

@@ -21,7 +21,7 @@ function operation(hold: Hold | undefined, state: OperationRecord['state'] = 'ru
 function firesAt(alert: ConditionName, member: string, recordAt: (second: number) => OperationRecord): number {
   const verdict = { findings: [{ alert, member, summary: '' }], covers: () => true };
   let pending: readonly Change[] = [];
-  for (let second = 0; second < 1_000; second += 1) {
+  for (let second = 0; second < 4_000; second += 1) {
     const nowMs = second * 1_000;
     pending = pendingChanges(ledger(), verdict, pending, nowMs).map((each) =>
       withHold(each, [recordAt(second)], nowMs),
@@ -41,6 +41,7 @@ test.each<[string, ConditionName, string, number, OperationRecord]>([
   ['a restart of b', 'commits_blocked', '', 15, operation(RESTART)],
   ['a restart of b', 'no_sync_standby', '', 90, operation(RESTART)],
   ['a restart of b', 'etcd_member_down', '', 15, operation(RESTART)],
+  ['an update between two restarts', 'outdated_binary', 'b', 3600, { ...operation(undefined), kind: 'setup' }],
   ['a restart of etcd', 'etcd_member_down', '', 600, operation(holdFor('host restart'))],
   ['a restart of keepalived', 'keepalived_stopped', 'b', 600, operation(holdFor('host restart'))],
   ['a restart of b', 'wal_at_risk', 'b', 0, operation(RESTART)],

@@ -79,6 +79,7 @@ export const INTEGRITY_CONDITIONS = {
     title: 'update awaits a restart',
     severity: 'info',
     about: 'member',
+    heldBySetupMs: 3_600_000,
     hint: 'run "kornakctl doctor" for the command that loads the update',
     detect: eachServer(({ member, outdated_programs: programs }, _, snapshot) =>
       programs?.map(({ program, path }) => ({
