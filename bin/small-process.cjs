@@ -9,5 +9,7 @@ setFlagsFromString('--heap-growing-percent=20');
 // Without this global of Node.js 21, pg loads all of fetch to find out where it runs.
 globalThis.navigator ??= { userAgent: 'Node.js' };
 
-// glibc has read this value of the units and of SMALL_MALLOC. PostgreSQL and other children must not inherit it.
-if (process.env['MALLOC_MMAP_THRESHOLD_'] === '131000') delete process.env['MALLOC_MMAP_THRESHOLD_'];
+// The units set these for this process alone. PostgreSQL and other children inherit only a user's own values.
+const OWN = { MALLOC_MMAP_THRESHOLD_: '131000', NODE_OPTIONS: '--max-semi-space-size=1' };
+for (const [name, value] of Object.entries(OWN))
+  if (process.env[name] === value) Reflect.deleteProperty(process.env, name);

@@ -55,12 +55,16 @@ export class HostProcess {
     this.#listener = listener;
     const { NOTIFY_SOCKET: _socket, ...env } = process.env;
     // The host leads its own process group, so that the programs it has started end with it.
-    this.#child = spawn(process.execPath, [`--max-old-space-size=${limits.heapMiB}`, ...args], {
-      detached: true,
-      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
-      serialization: 'advanced',
-      env: { ...SMALL_MALLOC, ...env },
-    });
+    this.#child = spawn(
+      process.execPath,
+      [`--max-old-space-size=${limits.heapMiB}`, '--max-semi-space-size=1', ...args],
+      {
+        detached: true,
+        stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+        serialization: 'advanced',
+        env: { ...SMALL_MALLOC, ...env },
+      },
+    );
     this.#child.on('error', (error) => this.#end(reasonOf(error)));
     this.#child.on('exit', (code, signal) => this.#end(this.#exitReason(code, signal)));
     this.#child.on('message', (message: HostMessage) => this.#receive(message));
