@@ -15,8 +15,8 @@ const AS_IN_MEMBER_FILE = new Set(['backup', 'alerts', 'probe', 'log']);
 const code = (text) => (text === '' ? '' : `\`${text}\``);
 
 /** A map of named entries is shown by its names. */
-function defaultOf({ default: value = '' }) {
-  if (typeof value !== 'object') return String(value);
+function defaultOf({ default: value }) {
+  if (typeof value !== 'object') return String(value ?? '');
   return (Array.isArray(value) ? value : Object.keys(value)).join(', ');
 }
 

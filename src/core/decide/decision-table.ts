@@ -128,7 +128,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       held: rules('U30 C15 D40 C80'),
       named: rules('B80'),
       other: rules('B65 B70'),
-      nobody: rules('B40 C75 C77 C80 B60 B75 B80'),
+      nobody: rules('B40 C72 C75 C77 C80 B60 B75 B80'),
       unknown: rules('U30'),
     },
     unfinished: {

@@ -28,7 +28,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
     (id) => [id, 'agents bootstrap every simulated cluster; test/unit/core/conversion.test.ts tests the rule'] as const,
   ),
   ['F07', 'no simulated cluster has a post_bootstrap program; test/unit/core/first-lock.test.ts tests the rule'],
-  ...'C45 C75 C77 C80 C85'
+  ...'C45 C72 C75 C77 C80 C85'
     .split(' ')
     .map(
       (id) =>

@@ -71,7 +71,7 @@ describe('the cluster file', () => {
     ['postgresql: {parameters: {wal_level: minimal}}', /wal_level: minimal: must be replica or logical/],
     ['postgresql: {parameters: {"work mem": 4MB}}', /not a valid parameter name/],
     ['postgresql: {data_dir: /var}', /absolute path below/],
-    ['postgresql: {ssh: {port: 22}}', /the keys here are version, port/],
+    ['postgresql: {ssh: {port: 22}}', /the keys here are version, .*port/],
     ['users: {postgres: {database: app}}', /reserved/],
     ['users: {bob: {database: other}}', /not one of the databases/],
     ['backup: {repository: {pth: /b}}', /did you mean path\?/],
