@@ -24,6 +24,8 @@ export async function installPatroni({ disk }: InstalledNode, timings: PatroniTi
     config.deleteIn([...login, 'password_file']);
   }
   for (const [name, value] of Object.entries(timings)) config.setIn(['bootstrap', 'dcs', name], value);
+  // Patroni reads a replica's timeline through a local replication connection.
+  config.addIn(['postgresql', 'pg_hba'], 'hostssl replication replicator 127.0.0.1/32 scram-sha-256');
   config.delete('log');
   config.setIn(['watchdog', 'mode'], 'off');
   await writeFile(join(disk, CONFIG), String(config));
