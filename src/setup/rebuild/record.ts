@@ -53,12 +53,16 @@ export function flagsOf({ isRehearsal, time }: Rebuild): string {
   return `--from-backup${target}${isRehearsal ? '' : ' --take-over-archive'}`;
 }
 
-/** For any command but the rebuild. Throws Refusal while that is unfinished, because the nodes would create an empty database. */
-export function specOnHosts(spec: ClusterSpec, hosts: readonly ObservedHost[]): ClusterSpec {
+/** For any command but the rebuild. Throws Refusal while that is unfinished, because the nodes would start with incomplete data or none. */
+export function checkRebuild(cluster: string, hosts: readonly ObservedHost[]): void {
   const rebuild = rebuildOn(hosts);
-  if (rebuild?.isRestored === false)
-    throw new Refusal(REBUILD_ERRORS.unfinished({ cluster: spec.name, flags: flagsOf(rebuild) }));
-  return specDuring(spec, rebuild);
+  if (rebuild?.isRestored === false) throw new Refusal(REBUILD_ERRORS.unfinished({ cluster, flags: flagsOf(rebuild) }));
+}
+
+/** Throws Refusal during a rebuild. */
+export function specOnHosts(spec: ClusterSpec, hosts: readonly ObservedHost[]): ClusterSpec {
+  checkRebuild(spec.name, hosts);
+  return specDuring(spec, rebuildOn(hosts));
 }
 
 /** A rehearsal can use the original's file. Its members have the repository's settings only until the data is restored. */

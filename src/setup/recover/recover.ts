@@ -13,6 +13,7 @@ import { type Observer, readFacts } from '../observe/observe.ts';
 import type { PlanFlags } from '../../ctl/plan-options.ts';
 import { planLines } from '../plan/plan-text.ts';
 import type { Stage, Step } from '../plan/step.ts';
+import { checkRebuild } from '../rebuild/record.ts';
 import { withConnections } from '../remote/connections.ts';
 import { localShell } from '../remote/shell.ts';
 import { PATHS } from '../render/layout.ts';
@@ -67,6 +68,7 @@ function specOf(manifest: Manifest | undefined): ClusterSpec {
 
 async function recoverCluster(run: Run): Promise<void> {
   const { hosts, terminal, id } = run;
+  checkRebuild(run.spec.name, hosts.survivors);
   // Each of these may wait for a timeout, so they start together. Their errors count in this order.
   const checks = [isDone(run), checkSilence(hosts, run), readEtcdCopies(hosts, run), readNodes(hosts, run)] as const;
   await Promise.allSettled(checks);

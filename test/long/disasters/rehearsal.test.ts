@@ -70,6 +70,7 @@ describe.skipIf(isUnavailable)('a cluster and a repository of Kornak 0.3.0', { t
     await lab.operator.try('kill -KILL $(cat pid)');
     await lab.node(2).boot();
     expect(await errorOf(REHEARSAL, '')).toContain('KN2715');
+    expect((await lab.operator.try('kornakctl setup recover rehearsal.yml --force')).stderr).toContain('KN2715');
     expect(await errorOf(REHEARSAL, '--from-backup --take-over-archive')).toContain('KN2716');
   });
 
