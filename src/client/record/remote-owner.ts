@@ -78,7 +78,7 @@ export async function holdRecord(
         message.kind === 'confirm' || operation.signal.aborted
           ? operation.confirm({ hold: message.hold })
           : Promise.resolve();
-      answer({ problem: await failureOf(check) });
+      answer({ problem: await problemOf(check) });
     }
     gone.abort();
     operation.signal.throwIfAborted();
@@ -86,14 +86,15 @@ export async function holdRecord(
   const ignore = (): void => undefined;
   for (const name of TERMINAL_SIGNALS) process.on(name, ignore);
   try {
-    answer({ problem: await failureOf(operations.run({ ...request, signal: gone.signal }, serve)) });
+    answer({ problem: await problemOf(operations.run({ ...request, signal: gone.signal }, serve)) });
   } finally {
     for (const name of TERMINAL_SIGNALS) process.off(name, ignore);
   }
   input.destroy();
 }
 
-async function failureOf(work: Promise<void>): Promise<Problem | undefined> {
+/** Undefined if the work succeeds. An error without a problem is thrown. */
+export async function problemOf(work: Promise<void>): Promise<Problem | undefined> {
   try {
     await work;
     return undefined;

@@ -1,10 +1,9 @@
 // Runs the faults in turn under one operation record, and puts the primary back.
 import { operatorIdentity, PARENT_VARIABLE } from '../../client/operator-identity.ts';
-import { RemoteHolder } from '../../client/record/remote-owner.ts';
+import { problemOf, RemoteHolder } from '../../client/record/remote-owner.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { DRILL_ERRORS } from '../../errors/features/drill.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
-import type { Problem } from '../../errors/problem.ts';
 import type { AlertStatus } from '../../features/alerts/status.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
@@ -141,14 +140,4 @@ function switchoverScript(fault: FaultName, before: Survey, { plan, operation }:
   // With its output captured, the command finishes even if the connection ends.
   return `export ${PARENT_VARIABLE}=${shellQuote(operation.id ?? '')}
 errors=$(${kornakctl('switchover', '--leader', before.primary.name, ...flags, '--force')} 2>&1 >/dev/null </dev/null) || { echo "$errors"; exit 1; }`;
-}
-
-async function problemOf(work: Promise<void>): Promise<Problem | undefined> {
-  try {
-    await work;
-    return undefined;
-  } catch (error) {
-    if (error instanceof KornakError) return error.problem;
-    throw error;
-  }
 }
