@@ -145,6 +145,76 @@ test("resume asks first, and then runs the operation's command", async () => {
   });
 });
 
+test.each([
+  ['rolled a restore back', {}, 'restore --undo'],
+  ['switched back to the earlier data', { data: { run: 'second' } }, 'restore --resume'],
+])('resuming an undo that %s keeps its direction', async (_, ofUndo, line) => {
+  for (const [kind, checkpoint] of [
+    ['restore', { data: { run: 'first' } }],
+    ['undo', ofUndo],
+  ] as const) {
+    await owner.operations.start({ kind, resumes: true }, async (operation) => {
+      await operation.confirm({ ...checkpoint, recovery: RECOVERY });
+      throw new Error('broken');
+    });
+    await rig.advance(200);
+  }
+  expect((await ctl('operations resume --dry-run')).out).toContain(line);
+});
+
+test('a rollback that has released the cluster is not repeated, which would undo an earlier restore', async () => {
+  const { record } = await owner.operations.start({ kind: 'undo' }, async (operation) => {
+    await operation.passPointOfNoReturn();
+    throw new Error('broken');
+  });
+  await rig.advance(200);
+  expect((await ctl(`operations resume ${record().id} --dry-run`)).err).toContain(OPERATION_ERRORS.noStep.code);
+});
+
+test('resume does not go back to an older operation when the latest cannot be resumed', async () => {
+  const [older, drill] = [await ended('rolling restart', 'failed'), await ended('fire drill', 'failed')];
+  const { code, err } = await ctl('operations resume --dry-run');
+  expect(code).toBe(1);
+  for (const id of [older, drill]) expect(err).toContain(id);
+  expect(await ctl(`operations resume ${older} --dry-run`)).toMatchObject({
+    code: 0,
+    err: expect.stringContaining(older),
+  });
+});
+
+test.each([
+  [undefined, 'cluster.yml --from-backup', 'setup apply'],
+  ['update pg1, pg2', 'cluster.yml', 'setup update'],
+  ['replace-ca', 'cluster.yml --finish', 'setup replace-ca'],
+])('setup (%s) is resumed without an id', async (detail, args, command) => {
+  await ended('setup', 'failed', detail);
+  expect((await ctl(`operations resume --dry-run -- ${args}`)).out).toContain(`kornakctl ${command} ${args}`);
+});
+
+test('an apply does not replace an unfinished update', async () => {
+  const line = `operations resume ${await ended('setup', 'failed', 'update pg1')} --dry-run -- cluster.yml`;
+  await ended('setup', 'succeeded');
+  expect((await ctl(line)).code).toBe(0);
+  await ended('setup', 'succeeded', 'update pg2');
+  expect((await ctl(line)).code).toBe(1);
+});
+
+test("undoing an inspection leaves the other members' copies", async () => {
+  const first = await ended('inspect', 'succeeded');
+  owner = rig.process('pg2');
+  const second = await ended('inspect', 'succeeded');
+  expect((await ctl(`operations undo ${second} --dry-run`)).out).toContain('--end-inspection --member=pg2');
+  expect((await ctl(`operations undo ${first} --dry-run`)).out).toContain('--end-inspection --member=pg1');
+});
+
+test('a dry run leaves a running operation alone, and refuses what the real run would', async () => {
+  const id = await startRestore();
+  expect((await ctl(`operations undo ${id} --dry-run`)).err).toContain(OPERATION_ERRORS.noStep.code);
+  expect((await ctl(`operations cancel ${id} --dry-run --force`)).out).toContain('would cancel');
+  expect((await ctl(`operations cancel ${id} --dry-run --abandon`)).err).toContain(OPERATION_ERRORS.stillRunning.code);
+  expect(JSON.parse((await ctl('operations --json')).out)).toMatchObject([{ id, state: 'running' }]);
+});
+
 test('the list is printed as CSV, TSV and YAML, also when it is empty', async () => {
   const printed = async (format: string) => (await ctl(`operations -f ${format}`)).out;
   expect(await printed('csv')).toMatch(/^ID,Kind,State,.*$/);

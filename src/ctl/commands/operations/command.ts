@@ -5,7 +5,7 @@ import {
   type ProgramParts,
   withSession,
 } from '../../command-definition.ts';
-import { addPlanOptions } from '../../plan-options.ts';
+import { addPlanOptions, dryRunOption } from '../../plan-options.ts';
 import { addTableFormats } from '../../shared-options.ts';
 import type { OperationFlags } from './operations.ts';
 
@@ -37,6 +37,7 @@ export const operationsCommand: CommandDefinition = (program, parts) => {
   subcommand('cancel', '<id>')
     .description('Stop an operation, and wait until it has stopped')
     .option('--abandon', 'let other operations run although this one has stopped halfway; nothing is undone')
+    .addOption(dryRunOption())
     .option('--force', 'do not ask for confirmation');
   addSteps(operations, program, parts);
   operations.command('hold-setup <caller> [detail]', { hidden: true }).action(
@@ -65,8 +66,10 @@ function addSteps(operations: Command, program: Command, { open, done }: Program
       .option('--cluster <name>', 'cluster name; the default is the configured scope')
       .action(async (id: string | undefined, extra: string[], flags: OperationFlags) => {
         const { runStep } = await import('./run-step.ts');
+        // Commander drops the "--", so a file or an option after it arrives as the id.
+        const lacksId = step === 'resume' && id !== undefined && /^-|[./]/.test(id);
         const exitCode = await runStep(
-          { ...flags, step, id, extra },
+          { ...flags, step, ...(lacksId ? { id: undefined, extra: [id, ...extra] } : { id, extra }) },
           program,
           await open(program.opts<GlobalOptions>()),
         );

@@ -11,14 +11,14 @@ import { Refusal } from '../../../system/refusal.ts';
 import type { Format } from '../../output/format.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { cell, printedRows } from '../../output/print-rows.ts';
+import { endDryRun, type PlanFlags } from '../../plan-options.ts';
 import type { Session } from '../../session.ts';
 
-export interface OperationFlags {
+export interface OperationFlags extends PlanFlags {
   readonly cluster?: string | undefined;
   readonly format?: Format;
   readonly json?: boolean;
   readonly abandon?: boolean;
-  readonly force?: boolean;
 }
 
 interface Found {
@@ -72,6 +72,7 @@ export async function cancel(id: string | undefined, flags: OperationFlags, sess
   const { cluster, records } = await readRecords(flags, session);
   const record = chosen(id, records);
   const [operations, name] = [dcs.operations(cluster), `${record.kind} ${record.id}`];
+  if (flags.dryRun === true) return endDryRun(terminal, plannedCancellation(record, flags));
   const confirm = async (question: string): Promise<void> => {
     if (flags.force !== true && !(await terminal.confirm(question)))
       throw new Refusal(CTL_ERRORS.declined({ action: 'cancellation' }));
@@ -94,6 +95,14 @@ export async function cancel(id: string | undefined, flags: OperationFlags, sess
   if (ended.state !== 'cancelled') throw new Refusal(ended.problem ?? OPERATION_ERRORS.finishedFirst({ name }));
   terminal.out(`Success: ${name} was cancelled`);
   return 0;
+}
+
+function plannedCancellation(record: OperationRecord, { abandon }: OperationFlags): string {
+  const { kind, id, state } = record;
+  if (abandon === true && state === 'running') throw new Refusal(OPERATION_ERRORS.stillRunning({ kind, id }));
+  const refusal = abandon === true ? undefined : whyNotCancellable(record);
+  if (refusal !== undefined) throw new Refusal(refusal);
+  return `${abandon === true ? 'abandon' : 'cancel'} ${operationText(record)}`;
 }
 
 export async function readRecords(flags: OperationFlags, session: Session): Promise<Found> {

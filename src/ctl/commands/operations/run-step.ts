@@ -6,12 +6,12 @@ import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { OPERATION_ERRORS } from '../../../errors/operations.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { shellQuote } from '../../../system/shell-quote.ts';
-import { endDryRun, type PlanFlags } from '../../plan-options.ts';
+import { endDryRun } from '../../plan-options.ts';
 import type { Session } from '../../session.ts';
 import { chosen, type OperationFlags, readRecords } from './operations.ts';
-import { type StepName, stepFor } from './steps.ts';
+import { hasSteps, type StepName, stepFor } from './steps.ts';
 
-export interface StepRequest extends OperationFlags, PlanFlags {
+export interface StepRequest extends OperationFlags {
   readonly step: StepName;
   readonly id: string | undefined;
   /** Passed on to the command. */
@@ -22,9 +22,10 @@ export interface StepRequest extends OperationFlags, PlanFlags {
 export async function runStep(request: StepRequest, program: Command, session: Session): Promise<number | undefined> {
   const { terminal, dcs } = session;
   const { cluster, records } = await readRecords(request, session);
-  let record = request.id === undefined ? latestWithStep(request.step, records) : chosen(request.id, records);
+  let record = request.id === undefined ? latestWithStep(request, records) : chosen(request.id, records);
+  if (record.state === 'running' && request.step === 'undo')
+    throw refusal(request, record, 'it is running; use "kornakctl operations cancel"');
   if (record.state === 'running' && request.dryRun !== true) {
-    if (request.step === 'undo') throw refusal(request, record, 'it is running; use "kornakctl operations cancel"');
     // An operation that was just interrupted counts as running until its lease expires.
     terminal.talk(`Waiting for ${operationText(record)} to end`);
     record = await dcs.operations(cluster).follow(record.id, (now) => showProgress(terminal, now));
@@ -37,6 +38,7 @@ export async function runStep(request: StepRequest, program: Command, session: S
   const command = commandOf(program, words);
   if (!accepts(command, '--cluster') && cluster !== session.scope)
     throw refusal(request, record, "its command has no --cluster; name that cluster's file with -c");
+  terminal.talk(`Operation to ${request.step}: ${operationText(record)}`);
   const flags = [`--cluster=${cluster}`, ...(request.force === true ? ['--force'] : [])];
   return run([...words, ...flags.filter((flag) => accepts(command, flag))], request, program, session);
 }
@@ -56,11 +58,22 @@ async function run(
   return undefined;
 }
 
-function latestWithStep(step: StepName, records: readonly OperationRecord[]): OperationRecord {
-  const able = records.filter((it) => it.parent === undefined && typeof stepFor(step, it, records) !== 'string');
+function latestWithStep(request: StepRequest, records: readonly OperationRecord[]): OperationRecord {
+  const { step } = request;
+  const outermost = records.filter(({ parent }) => parent === undefined);
+  const able = outermost.filter((it) => typeof stepFor(step, it, records) !== 'string');
   const record = able.find(isUnfinished) ?? able[0];
   if (record === undefined) throw new Refusal(OPERATION_ERRORS.notFound({ id: `to ${step}` }));
-  return record;
+  // The operator may mean that one.
+  const later = outermost.find(
+    (it) => it.id > record.id && !hasSteps(it) && !['running', 'succeeded'].includes(it.state),
+  );
+  if (later === undefined || isUnfinished(record)) return record;
+  throw refusal(
+    request,
+    later,
+    `it can only be run again; to ${step} the earlier ${record.kind}, give its id, ${record.id}`,
+  );
 }
 
 function wordsFor(

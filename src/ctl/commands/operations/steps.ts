@@ -9,7 +9,7 @@ export interface Step {
   readonly needs?: string;
 }
 
-type Steps = (record: OperationRecord) => Partial<Record<StepName, Step | false>>;
+type Steps = (record: OperationRecord, records: readonly OperationRecord[]) => Partial<Record<StepName, Step | false>>;
 
 const run = (line: string, needs?: string): Step => ({ words: line.split(' '), ...(needs && { needs }) });
 const isIncomplete = ({ state }: OperationRecord): boolean => state !== 'succeeded';
@@ -24,11 +24,11 @@ const STEPS: Readonly<Record<string, Steps>> = {
     resume: wasCutShort(it) && run('restore --resume'),
     undo: hasEffect(it) && run('restore --undo'),
   }),
-  undo: (it) => ({
-    resume: wasCutShort(it) && run('restore --resume'),
+  undo: (it, records) => ({
+    resume: wasCutShort(it) && continuedUndo(it, records),
     undo: isUnfinished(it) && run('restore --undo'),
   }),
-  inspect: (it) => ({ undo: !isIncomplete(it) && run('restore --end-inspection') }),
+  inspect: (it) => ({ undo: !isIncomplete(it) && { words: ['restore', '--end-inspection', `--member=${it.member}`] } }),
   upgrade: (it) =>
     it.detail === 'undo' || it.detail === 'finish'
       ? { resume: isIncomplete(it) && run(`upgrade --${it.detail}`) }
@@ -46,9 +46,12 @@ const STEPS: Readonly<Record<string, Steps>> = {
         }
       : {},
   setup(it) {
-    const [command = 'apply'] = it.detail?.split(' ') ?? [];
+    const command = setupCommandOf(it);
     return {
-      resume: isIncomplete(it) && ['apply', 'update'].includes(command) && run(`setup ${command}`, 'FILE [OPTIONS]'),
+      resume:
+        isIncomplete(it) &&
+        ['apply', 'update', 'replace-ca'].includes(command) &&
+        run(`setup ${command}`, 'FILE [OPTIONS]'),
     };
   },
   migration(it) {
@@ -60,17 +63,42 @@ const STEPS: Readonly<Record<string, Steps>> = {
   },
 };
 
+/**
+ * Switching back to the earlier data is a run of its own. A rollback inherits the run of its restore, which `restore --resume` would
+ * complete. Once it has released the cluster, `restore --undo` could act on the restore before that one.
+ */
+function continuedUndo(record: OperationRecord, records: readonly OperationRecord[]): Step | false {
+  const previous = records.find(({ id }) => id === record.resumes);
+  if (record.resumes !== undefined && previous === undefined) return false;
+  if (record.data?.['run'] !== previous?.data?.['run']) return run('restore --resume');
+  return isUnfinished(record) && run('restore --undo');
+}
+
+function setupCommandOf({ detail }: OperationRecord): string {
+  return detail?.split(' ')[0] ?? 'apply';
+}
+
+export function hasSteps({ kind }: OperationRecord): boolean {
+  return Object.hasOwn(STEPS, kind);
+}
+
 /** Returns the reason if there is no such step. */
 export function stepFor(name: StepName, record: OperationRecord, records: readonly OperationRecord[]): Step | string {
-  if (!Object.hasOwn(STEPS, record.kind)) return 'this kind of operation has no such step';
-  const step = STEPS[record.kind]?.(record)[name];
+  if (!hasSteps(record)) return 'this kind of operation has no such step';
+  const step = STEPS[record.kind]?.(record, records)[name];
   if (!step) return `it has no such step in the state "${record.state}"`;
   const later = records.find((other) => supersedes(other, record));
   return later === undefined ? step : `${later.kind} ${later.id} came after it`;
 }
 
+/** Operations of one family act on the same thing. */
+function family(record: OperationRecord): string {
+  if (record.kind === 'setup') return `setup ${setupCommandOf(record)}`;
+  if (record.kind === 'inspect') return `inspect ${record.member}`;
+  return record.kind === 'undo' ? 'restore' : record.kind;
+}
+
 function supersedes(other: OperationRecord, record: OperationRecord): boolean {
-  const family = ({ kind }: OperationRecord): string => (kind === 'undo' ? 'restore' : kind);
   if (record.recovery !== undefined || family(other) !== family(record)) return false;
   return other.id > record.id && (hasEffect(other) || other.state === 'interrupted');
 }
