@@ -68,8 +68,9 @@ export function parseLooseTime(typed: string, now: Date, direction: 'past' | 'fu
     return at.toISOString();
   }
   if (!/^\d{4}-\d\d-\d\d[T ][\d:.]+$/i.test(text)) return parseTypedTime(text, now, PROCESS_ZONE);
-  // Date also has an answer for the hour in which the clocks change.
-  return new Date(parseTypedTime(text, now, 'UTC').slice(0, -1)).toISOString();
+  // Date also has an offset for the hour in which the clocks change.
+  const wall = parseTypedTime(text, now, 'UTC');
+  return new Date(Date.parse(wall) + new Date(wall.slice(0, -1)).getTimezoneOffset() * MINUTE_MS).toISOString();
 }
 
 /** In ISO 8601, 24:00 is the start of the next day. */

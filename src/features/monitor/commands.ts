@@ -9,7 +9,7 @@ import {
   type WatchFlags,
   watchIntervalMs,
 } from '../../ctl/shared-options.ts';
-import { parseLooseTime } from '../../ctl/typed-time.ts';
+import { parseLooseTime, parseTypedTime } from '../../ctl/typed-time.ts';
 import { WrongUsage } from '../../system/refusal.ts';
 import {
   DEFAULT_LIMIT,
@@ -81,7 +81,11 @@ const sessionsCommand: CommandDefinition = (program, parts) => {
           : 'Disconnect a session, and roll back its transaction',
       )
       .requiredOption('--pid <pid>', 'process ID of the session', parsePid)
-      .option('--started <time>', 'act only if the session has this start time, as in started_at of "sessions --json"')
+      .option(
+        '--started <time>',
+        'act only if the session has this start time, as in started_at of "sessions --json"',
+        parseStart,
+      )
       .option('-m, --member <name>', 'the member that has the session; the default is the leader')
       .addOption(dryRunOption())
       .option('--force', 'do not ask for confirmation')
@@ -195,6 +199,17 @@ function addSources(text: string, earlier: readonly string[]): readonly string[]
   const names = text.split(',');
   if (names.every((name) => LOG_SOURCES.some((source) => source === name))) return [...earlier, ...names];
   throw new InvalidArgumentError(`It must be one of ${LOG_SOURCES.join(', ')}.`);
+}
+
+/** Returns the form of started_at. A text that is not a time is kept, and matches no session. */
+function parseStart(text: string): string {
+  try {
+    const time = parseTypedTime(text, new Date(), Intl.DateTimeFormat().resolvedOptions().timeZone);
+    return time.replace(/\d+(?=Z$)/, (fraction) => fraction.padEnd(6, '0'));
+  } catch (error) {
+    if (error instanceof WrongUsage) return text;
+    throw error;
+  }
 }
 
 /** Returns ISO 8601 in UTC. */

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { HELP_GROUPS } from '../../../src/cli/help-topics.ts';
 import { examplesOf } from '../../../src/cli/help.ts';
 import { ctlProgram } from '../../../src/cli/program.ts';
@@ -66,6 +66,10 @@ test.each([
   ['routing forget proxy --cluster shop', 'routing forget proxy shop'],
   ['sessions --cluster shop', 'sessions list shop'],
   ['restore --undo --cluster shop -m pg1 --format json', 'restore shop --undo --member pg1 --json'],
+  [
+    'sessions end --pid 7 --started "2026-05-01 05:00:00.1234+02"',
+    'sessions end --pid 7 --started 2026-05-01T03:00:00.123400Z',
+  ],
   ['topology -f json', 'topology --json'],
   ['doctor --format pretty', 'doctor'],
 ])('"%s" means "%s"', async (line, same) => {
@@ -138,6 +142,27 @@ test.each(['reinit batman postgresql1', 'demote-cluster --host h'])(
     ]);
   },
 );
+
+test('flush -m selects members', async () => {
+  const due = `,"scheduled_restart":{"schedule":"${SCHEDULED}"}`;
+  const members = {
+    'members/postgresql0': member(35430, 'primary', due),
+    'members/postgresql1': member(35431, 'replica', due),
+  };
+  const { session } = await runCtl('flush --cluster batman -m postgresql1 restart --dry-run'.split(' '), {
+    clusters: { batman: { ...BATMAN, ...members } },
+  });
+  expect(session.terminal.text).toMatch(/restart of postgresql1$/);
+});
+
+test.each([
+  ['2026-03-29T02:30', '2026-03-29T00:30:00.000Z'],
+  ['2026-10-25T02:30', '2026-10-25T00:30:00.000Z'],
+])('%s, when the clocks change, means what it did in 0.3.0', (text, expected) => {
+  vi.stubEnv('TZ', 'Europe/Berlin');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(parseLooseTime(text, new Date(), 'future')).toBe(expected);
+});
 
 test('durations', () => {
   for (const text of ['5400', '5400s', '90m', '90min', '1.5h', '1h30m', '1 hour and 30 minutes', '5400000ms'])

@@ -192,6 +192,13 @@ describe('divergence', () => {
     expect(open.calls.at(-1)?.method).toBe('DELETE');
   });
 
+  test('a dry run discards nothing, even with --force', async () => {
+    const open = session({ api });
+    await divergence('discard', { ...ALL, isForced: true, isDryRun: true }, open);
+    expect(open.terminal.text).toContain(`would delete divergence ${LINE.id}`);
+    expect(open.calls.some(({ method }) => method === 'DELETE')).toBe(false);
+  });
+
   test('discards only after confirmation or with --force', async () => {
     const no = session({ api, answers: ['n'] });
     expect(await divergence('discard', ALL, no)).toBe(0);

@@ -11,6 +11,7 @@ import { type Session, readOrWarn } from '../../session.ts';
 import { failedRequest, errorOf } from '../../../client/call-member.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { codeLines } from '../../output/code-lines.ts';
+import { endDryRun } from '../../plan-options.ts';
 
 export type DivergenceAction = 'list' | 'show' | 'discard';
 
@@ -20,6 +21,7 @@ export interface DivergenceOptions {
   readonly id: string | undefined;
   readonly isJson: boolean;
   readonly isForced: boolean;
+  readonly isDryRun?: boolean | undefined;
 }
 
 const BUDGET_MS = 10_000;
@@ -191,9 +193,15 @@ function relationLine(relation: JsonRecord): string {
   return `  ${shown(relation['records']).padStart(10)}  ${shown(relation['name'])}`;
 }
 
-async function discard(member: Member, id: string, { isForced }: DivergenceOptions, session: Session): Promise<number> {
+async function discard(
+  member: Member,
+  id: string,
+  { isForced, isDryRun }: DivergenceOptions,
+  session: Session,
+): Promise<number> {
   const { terminal } = session;
   const what = await whatIsDeleted(member, id, session);
+  if (isDryRun === true) return endDryRun(terminal, `delete ${what}`);
   if (isForced) terminal.talk(`Deleting ${what}`);
   else if (!(await terminal.confirm(`Permanently delete ${what}?`))) return 0;
   const reply = await session.callApi({ method: 'DELETE', url: urlOf(member, id), budgetMs: DISCARD_MS });
