@@ -1,4 +1,3 @@
-import { type Hold, holdFor } from '../../core/operations/holds.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { ADOPT_EXECUTORS } from '../adopt/actions.ts';
 import { disableStockScript, maskStockScript } from '../observe/stock-services.ts';
@@ -10,6 +9,7 @@ import { watchdogScript } from '../render/agent-files.ts';
 import { UNITS } from '../render/layout.ts';
 import { UPDATE_EXECUTORS } from '../update/actions.ts';
 import { alterUser, createDatabase, createExtension, createUser, grantPoolerAccess } from './access-actions.ts';
+import { holdAt } from './alert-holds.ts';
 import * as cluster from './cluster-actions.ts';
 import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
 import {
@@ -38,15 +38,6 @@ interface PlanPart extends Plan {
   /** The steps of the entire plan, if these are only some of its stages. */
   readonly count?: { readonly finished: number; readonly total: number };
 }
-
-/** The services whose restart raises alerts of their own. */
-const HOST_UNITS: ReadonlySet<string> = new Set([
-  UNITS.haproxy,
-  UNITS.pgbouncer,
-  UNITS.router,
-  UNITS.keepalived,
-  UNITS.etcd,
-]);
 
 const EXECUTORS: Executors = {
   ...REBUILD_EXECUTORS,
@@ -123,7 +114,7 @@ export async function executePlan(
         showProgress();
       };
       report('');
-      await operation.confirm(holdAt(step, steps));
+      await operation.confirm(holdAt(step, steps, stages));
       const execute = EXECUTORS[step.kind] as (runner: StepRunner, step: Step) => Promise<unknown>;
       await execute(new StepRunner(step, { ...context, parent: operation.id, report, show }, failure.signal), step);
       running.delete(step);
@@ -137,20 +128,6 @@ export async function executePlan(
     await Promise.all(lanesOf(stage).map((lane) => runLane(lane).catch((error: unknown) => failure.abort(error))));
     failure.signal.throwIfAborted();
   }
-}
-
-/** The alerts that a restart causes are held back until the last step on its host. */
-function holdAt(step: Step, lane: readonly Step[]): Hold | undefined {
-  const members = [step.host.name];
-  const begun = lane.slice(0, lane.indexOf(step) + 1).filter(({ host }) => host.name === step.host.name);
-  const restarted = begun.flatMap((each) => (each.kind === 'restart' ? [each.unit] : []));
-  if (
-    begun.some(({ kind }) => kind === 'reboot' || kind === 'joinEtcd') ||
-    restarted.some((unit) => HOST_UNITS.has(unit))
-  )
-    return holdFor('host restart', { members });
-  const stopsPostgres = begun.some(({ kind }) => kind === 'switchover' || kind === 'restartMember');
-  return stopsPostgres || restarted.includes(UNITS.agent) ? holdFor('member restart', { members }) : undefined;
 }
 
 function lanesOf({ isParallel, steps }: Stage): readonly (readonly Step[])[] {
