@@ -4,6 +4,7 @@ import { metric } from '../metrics.ts';
 import { ALERT_NAMES, CONDITIONS, runbookReference } from '../health/catalog.ts';
 import { byCause, keyOf, type Subject } from '../health/verdict.ts';
 import type { Alerting } from './alerting.ts';
+import { headingOf } from './channels/notification.ts';
 import type { Incident, Silence } from './ledger/ledger.ts';
 import { isSilenced } from './ledger/queue.ts';
 import { isActive, plainSummary } from './ledger/transitions.ts';
@@ -18,15 +19,15 @@ export function statusOf(alerting: Alerting): AlertsStatus {
   const active = ledger.incidents.filter(isActive);
   const shown = (incident: Incident): AlertStatus => {
     const { id, alert, member, startedMs, resolvedMs } = incident;
-    const { title, severity, hint } = CONDITIONS[alert];
-    const { summary } = (isActive(incident) ? current.get(keyOf(incident)) : undefined) ?? incident;
+    const latest = (isActive(incident) ? current.get(keyOf(incident)) : undefined) ?? incident;
+    const { title, severity, hint } = headingOf(latest);
     return {
       id,
       alert,
       title,
       severity,
       member,
-      summary: plainSummary(summary),
+      summary: plainSummary(latest.summary),
       hint,
       runbook: runbookReference(sender.runbookUrl, alert),
       started_at: new Date(startedMs).toISOString(),

@@ -6,6 +6,7 @@ import { isDemotedForSwitch } from '../../core/model/cluster-switch.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { FeatureContext } from '../feature.ts';
 import { frozenLeader, isServing, isSilent, type MemberSnapshot, type Snapshot } from '../health/snapshot.ts';
+import { AbsentLeader, type ServerCheck, serverCheckOf } from './absent-leader.ts';
 import type { KnownMember, Ledger } from './ledger/ledger.ts';
 import { addressesOf } from './ledger/roster.ts';
 import { isActive } from './ledger/transitions.ts';
@@ -23,12 +24,14 @@ const PROBE_MS = 2_000;
 
 export class Observer {
   readonly #context: FeatureContext<'alerts'>;
+  readonly #absentLeader: AbsentLeader;
   #primary: { readonly probe: MemberSnapshot; readonly atMs: number } | undefined;
   #pausedSinceMs: number | undefined;
   #silentLeader: { readonly term: number; readonly sinceMs: number } | undefined;
 
-  constructor(context: FeatureContext<'alerts'>) {
+  constructor(context: FeatureContext<'alerts'>, checkServer: ServerCheck = serverCheckOf(context)) {
     this.#context = context;
+    this.#absentLeader = new AbsentLeader(context.clock, checkServer);
   }
 
   /** Turns false as soon as the primary fails to answer, before the other members have been asked. */
@@ -38,8 +41,11 @@ export class Observer {
   }
 
   async observe(ledger: Ledger): Promise<Observation> {
+    const startMs = this.#context.clock.bootMs();
+    this.#absentLeader.check();
     const probes = await this.#probe(addressesOf(ledger), this.#suspectsSecondPrimary(ledger));
     const view = currentView(this.#context);
+    this.#absentLeader.note(probes, view);
     const { name: self, member } = this.#context;
     const reachesEtcd = member?.status()?.isEtcdReachable ?? view !== undefined;
     const nowMs = this.#context.clock.bootMs();
@@ -52,6 +58,8 @@ export class Observer {
         roster: ledger.roster,
         members: [...probes, { name: self, etcdError: reachesEtcd ? null : 'no answer' }],
         history: {
+          observer: self,
+          isLeaderWritable: this.#absentLeader.wasWritableAfter(startMs - PROBE_INTERVAL_MS),
           leaderSilentMs: this.#leaderSilentMs(probes, view),
           pausedMs: nowMs - (this.#pausedSinceMs ?? nowMs),
           isNewCluster: view !== undefined && ledger.systemId === '',

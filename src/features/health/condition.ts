@@ -65,6 +65,8 @@ export interface Symptom extends Fix {
   readonly causes?: readonly string[];
   /** Identifies an event. Each event fires once, even if the alert of the previous one is still active. */
   readonly event?: string;
+  /** The observer, if it reaches no other member and may itself be cut off. */
+  readonly seenOnlyBy?: string;
 }
 
 /** Undefined if the facts cannot decide. */

@@ -53,6 +53,10 @@ export interface Snapshot {
 }
 
 export interface History {
+  /** The member or router that observes. */
+  readonly observer?: string;
+  /** The leader's agent is down or starting, but a login has just found its PostgreSQL running as a primary. */
+  readonly isLeaderWritable?: boolean;
   /** How long the holder of the leader lock has not answered, while etcd was reachable. */
   readonly leaderSilentMs: number;
   readonly pausedMs: number;

@@ -15,6 +15,7 @@ export interface Subject {
 export interface Finding extends Subject {
   readonly summary: string;
   readonly event?: string | undefined;
+  readonly seenOnlyBy?: string | undefined;
   readonly causes?: readonly string[] | undefined;
 }
 
@@ -53,7 +54,7 @@ export function verdictOf(snapshot: Snapshot, names: readonly ConditionName[] = 
       if (summary === undefined) return [];
       const lists = symptoms.map(causesOf);
       const causes = lists.every(({ length }) => length > 0) ? [...new Set(lists.flat())] : undefined;
-      return [{ alert, member, summary, event: symptoms[0]?.event, causes }];
+      return [{ alert, member, summary, event: symptoms[0]?.event, seenOnlyBy: symptoms[0]?.seenOnlyBy, causes }];
     }),
     details: all.filter(({ symptom }) => replacementOf(symptom) === undefined),
     covers: (subject) => isRemoved(subject.member, snapshot) || results.some((each) => keyOf(each) === keyOf(subject)),

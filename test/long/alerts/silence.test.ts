@@ -37,7 +37,30 @@ test('a blocked server, a silent agent, and a host that is silent together with 
   await leader.killPostgres('SIGSTOP');
   try {
     expect((await outage).summary).toContain('nor did its PostgreSQL');
+    expect((await outage).title).toBe(`no primary reachable from ${replica.name}`);
   } finally {
     await Promise.all([leader.killNode(), cluster.etcd.heal()]);
   }
+});
+
+test('a leader without an agent is an outage only when its PostgreSQL stops too', async () => {
+  const http = await startHttpReceiver();
+  onTestFinished(() => http.close());
+  const cluster = await ownCluster({
+    members: ['a', 'b'],
+    dcs: { ttl: 200, kornak: { leader_ttl: 200 } },
+    more: () => ({ kornak: { alerts: quickAlerts(http, { no_primary_delay: 5 }) } }),
+  });
+  const { leader, replica } = await startPair(cluster);
+  await quiet(replica);
+
+  http.requests.length = 0;
+  leader.signal('SIGKILL');
+  // Commits for three times the alert's delay.
+  for (let count = 0; count < 15; count += 1) await leader.sql('select txid_current(), pg_sleep(1)');
+  expect(http.notifications().filter(({ alert }) => alert === 'no_primary')).toEqual([]);
+
+  const outage = nextFiring(http, 'no_primary');
+  await leader.killNode();
+  expect(await outage).toMatchObject({ severity: 'critical' });
 });

@@ -2,6 +2,7 @@
 import { oneLine } from '../../../core/layout/one-line.ts';
 import { CONDITIONS, runbookReference } from '../../health/catalog.ts';
 import type { Severity } from '../../health/condition.ts';
+import type { Finding } from '../../health/verdict.ts';
 import type { QueuedNotification } from '../ledger/queue.ts';
 
 export interface Notification {
@@ -29,9 +30,19 @@ export interface Sender {
   readonly runbookUrl: string | undefined;
 }
 
+/** A member that may be cut off does not state as a fact that there is no primary. */
+export function headingOf({ alert, seenOnlyBy }: Finding): Pick<Notification, 'title' | 'severity' | 'hint'> {
+  if (alert !== 'no_primary' || seenOnlyBy === undefined) return CONDITIONS[alert];
+  return {
+    title: `no primary reachable from ${seenOnlyBy}`,
+    severity: CONDITIONS[alert].severity,
+    hint: `run "kornakctl list" on another host before you force a failover; if it shows a primary, check the network of ${seenOnlyBy}`,
+  };
+}
+
 export function notificationOf({ incident, status }: QueuedNotification, sender: Sender): Notification {
   const { id, alert, member, summary, startedMs, resolvedMs = startedMs } = incident;
-  const { title, severity, hint } = CONDITIONS[alert];
+  const { title, severity, hint } = headingOf(incident);
   return {
     version: 1,
     id,

@@ -23,6 +23,8 @@ const INCIDENT = z.object({
   sequence: z.int().min(1),
   event: z.string().optional(),
   summary: z.string(),
+  /** See `Symptom`. Releases before 0.4 drop it from their copies. */
+  seenOnlyBy: z.string().optional(),
   startedMs: time,
   resolvedMs: time.optional(),
   /** A `STAGE` by channel id. */
@@ -99,6 +101,7 @@ function mergeIncidents(a: Incident, b: Incident): Incident {
   const channels = Object.keys({ ...a.stages, ...b.stages }).toSorted();
   return {
     ...first,
+    seenOnlyBy: a.summary === b.summary ? (a.seenOnlyBy ?? b.seenOnlyBy) : first.seenOnlyBy,
     resolvedMs: ends.length === 0 ? undefined : Math.min(...ends),
     stages: Object.fromEntries(channels.map((id) => [id, Math.max(a.stages[id] ?? 0, b.stages[id] ?? 0)])),
   };

@@ -80,7 +80,7 @@ export function withChange(ledger: Ledger, change: Change, scope: string, wallMs
     const resolved = { ...change.subject, resolvedMs: Math.max(wallMs, change.subject.startedMs) };
     return { ...ledger, incidents: ledger.incidents.map((each) => (each.id === resolved.id ? resolved : each)) };
   }
-  const { alert, member, event, summary } = change.subject;
+  const { alert, member, event, summary, seenOnlyBy } = change.subject;
   const sequence = (latestIncidents(ledger.incidents).get(keyOf(change.subject))?.sequence ?? 0) + 1;
   const incident: Incident = {
     id: shortHash([scope, ledger.systemId, alert, member, event ?? sequence]),
@@ -89,6 +89,7 @@ export function withChange(ledger: Ledger, change: Change, scope: string, wallMs
     sequence,
     event,
     summary: plainSummary(summary),
+    seenOnlyBy,
     startedMs: wallMs,
     stages: {},
   };

@@ -139,7 +139,35 @@ function noPrimary(snapshot: Snapshot): Symptoms {
   const summary = outageText(snapshot, reason);
   if (reason !== undefined) return [outage(summary, snapshot)];
   if (isRenewingLock(snapshot)) return [];
-  return mayBeSlow(snapshot) ? undefined : [silentLeader(summary, snapshot) ?? outage(summary, snapshot)];
+  if (mayBeSlow(snapshot) || commitsWithoutAgent(snapshot)) return undefined;
+  return [isolation(snapshot) ?? silentLeader(summary, snapshot) ?? outage(summary, snapshot)];
+}
+
+/** Without its agent, the primary cannot replace a synchronous standby, so enough of them must still stream. */
+function commitsWithoutAgent({ view, members, history }: Snapshot): boolean {
+  if (view === undefined || history?.isLeaderWritable !== true) return false;
+  const [{ voters, quorum }, config] = [view.sync.value, view.config.value];
+  if (config?.synchronousMode === 'off') return true;
+  const standbys = members.filter(
+    ({ name, status }) =>
+      status?.replicationState === 'streaming' && voters.some((voter) => voter.toLowerCase() === name.toLowerCase()),
+  );
+  return standbys.length >= Math.max(voters.length - quorum, config?.synchronousModeStrict === true ? 1 : 0);
+}
+
+/**
+ * A member that is cut off sees the same as the last survivor, so the alert keeps its name and its delay. A view of etcd does not
+ * rule out the former, because the agent may not have noticed the loss of etcd yet.
+ */
+function isolation(snapshot: Snapshot): Symptom | undefined {
+  const self = snapshot.history?.observer;
+  const others = asked(snapshot).filter(({ name }) => name !== self);
+  if (self === undefined || others.length === 0 || !others.every(isSilent)) return undefined;
+  const etcd = snapshot.view === undefined ? ', and etcd is unreachable' : '';
+  return {
+    summary: `${self} cannot reach any other member (${statesText(others)})${etcd}; either ${self} is cut off, or the cluster has no primary`,
+    seenOnlyBy: self,
+  };
 }
 
 /** A cluster that is being created has no primary yet. */
@@ -174,13 +202,17 @@ function outage(summary: string, snapshot: Snapshot): Symptom {
   return { summary, evidence, fix: sentence(hint), commands: view === undefined ? [] : [ctl('explain', cluster)] };
 }
 
-function outageText(snapshot: Snapshot, reason: string | undefined): string {
-  const members = asked(snapshot).map(({ name, status, isLate, why }) =>
+function statesText(members: readonly MemberSnapshot[]): string {
+  const states = members.map(({ name, status, isLate, why }) =>
     status === undefined
       ? `${name}: ${isLate === true ? why : 'unreachable'}`
       : `${name}: ${status.role} ${status.state}`,
   );
-  const seen = `no member accepts writes (${listText(members) ?? 'no member is known'})`;
+  return listText(states) ?? 'no member is known';
+}
+
+function outageText(snapshot: Snapshot, reason: string | undefined): string {
+  const seen = `no member accepts writes (${statesText(asked(snapshot))})`;
   if (snapshot.view === undefined) return `${seen}, and etcd is unreachable`;
   return reason === undefined ? seen : `${seen}: ${reason}`;
 }

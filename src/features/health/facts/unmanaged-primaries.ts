@@ -35,7 +35,7 @@ export async function unmanagedPrimaries(
 }
 
 /** Uses the replication login, which pg_hba.conf allows between members. The address may belong to another cluster by now. */
-function isPrimaryOfCluster(
+export function isPrimaryOfCluster(
   context: Context,
   member: LocalMember,
   server: { host: string; port: number },
