@@ -77,10 +77,12 @@ export async function applyPrepared(
   return 0;
 }
 
+/** `command` names the run in its operation record, unless it is `apply`. */
 export async function carryOut(
   { plan, base, observation, secretsDir }: Prepared,
   shellFor: ShellFor,
   terminal: Terminal,
+  command?: string,
 ): Promise<void> {
   await saveSecrets(secretsDir, withAppliedFile(base.secrets, base.spec.text ?? ''));
   const nodes = hostsWith('database', [
@@ -90,7 +92,9 @@ export async function carryOut(
   const context = { ...base, shellFor, nodes, warn: (text: string) => terminal.talk(`Warning: ${text}`) };
   const reachable = [...observation.hosts, ...observation.leaving].filter(({ facts }) => facts !== undefined);
   const holder = reachable.find(({ name }) => observation.cluster?.members.some((member) => member.name === name));
-  await recorded(plan, holder, context, (operation) => executePlan(plan, context, terminal, operation));
+  await recorded(plan, holder, { ...context, detail: command }, (operation) =>
+    executePlan(plan, context, terminal, operation),
+  );
 }
 
 function warnAboutAuthority({ base, secretsDir }: Prepared, terminal: Terminal): void {

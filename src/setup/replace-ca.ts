@@ -175,7 +175,7 @@ async function showAndApply(
   if (hasSteps && options.force !== true && !(await terminal.confirm('Apply this plan?')))
     throw new Refusal(SETUP_ERRORS.declined());
   await saveSecrets(secretsDir, record);
-  await carryOut(prepared, observer.shellFor, terminal);
+  await carryOut(prepared, observer.shellFor, terminal, 'replace-ca');
   return true;
 }
 

@@ -27,7 +27,7 @@ export interface SetupOperation extends Pick<RunningOperation, 'signal' | 'progr
 type Work = (operation: SetupOperation) => Promise<void>;
 
 interface RecordRequest extends Pick<ApplyContext, 'shellFor' | 'warn'> {
-  readonly detail?: string;
+  readonly detail?: string | undefined;
   /** False for routine work, which waits for other operations even if it restarts etcd. */
   readonly mayRepair?: boolean;
 }

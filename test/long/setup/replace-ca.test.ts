@@ -40,6 +40,8 @@ describe.skipIf(machinesMissing())('replacing the CA', { timeout: 400_000 }, () 
     await lab.operator.run(`${REPLACE} --finish >progress 2>&1 &
       until grep -q '] pg1: reload kornak-pgbouncer' progress; do kill -0 $! || { cat progress >&2; exit 1; }; sleep 0.1; done
       kill -KILL $!`);
+    const resume = 'kornakctl operations resume --dry-run -- cluster.yml 2>&1 || :';
+    await expect.poll(() => lab.node(1).run(resume), { timeout: 60_000 }).toContain('setup replace-ca cluster.yml');
     await lab.operator.run(`${REPLACE} --finish; rm loading`);
     await until('the load has ended', async () => (await lab.operator.try('test -e ended')).code === 0, 30_000);
     expect(await lab.operator.run('cat errors')).toBe('');
