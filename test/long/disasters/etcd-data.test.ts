@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Machine } from '../../../lab/machines/machine.ts';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
-import { type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
+import { addressOf, type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
 import { expectAllRows, machineWithRole } from './lost-machines.ts';
 import { runSection } from './page.ts';
 
@@ -19,6 +19,26 @@ describe.skipIf(machinesMissing())("the loss of etcd's data", { timeout: 600_000
 
   const onAll = (script: string): Promise<readonly string[]> =>
     Promise.all([1, 2, 3].map((node) => lab.node(node).run(script)));
+
+  it("replaces a member after a CORRUPT alarm, in the runbook's order", async () => {
+    const url = `https://${addressOf(1)}:2379`;
+    const tls = '--cacert /etc/kornak/tls/ca.crt --cert /etc/kornak/tls/etcd.crt --key /etc/kornak/tls/etcd.key';
+    const etcdctl = `etcdctl ${tls} --endpoints ${url}`;
+    const idOfPg3 = (): Promise<string> => lab.node(1).run(`${etcdctl} member list | grep pg3 | cut -d, -f1`);
+    await machineWithRole(lab, 'Leader');
+    const id = await idOfPg3();
+    const alarm = { action: 'ACTIVATE', alarm: 'CORRUPT', memberID: String(BigInt(`0x${id}`)) };
+    await lab.node(1).run(`curl -fsS ${tls} -d @- ${url}/v3/maintenance/alarm`, JSON.stringify(alarm));
+    expect((await lab.node(1).try('kornakctl doctor')).stdout).toContain('etcd-corrupt');
+    await client.acknowledges();
+    await lab.node(3).run('systemctl stop kornak-etcd');
+    await lab.node(1).run(`${etcdctl} alarm disarm`);
+    await lab.node(3).run('mv /var/lib/kornak-etcd/data{,.corrupt}');
+    await lab.operator.run('kornakctl setup apply cluster.yml --force');
+    expect(await lab.etcdMembers(1)).toEqual(['pg1', 'pg2', 'pg3']);
+    expect(await idOfPg3()).not.toBe(id);
+    await expectAllRows(client);
+  });
 
   it('does not let empty members form a new etcd', async () => {
     behind = await machineWithRole(lab, 'Replica');

@@ -26,7 +26,7 @@ export const ETCD_CONDITIONS = {
     severity: 'critical',
     about: 'cluster',
     isNeverHeld: true,
-    hint: 'replace the etcd member that the alarm names, and then disarm the alarm',
+    hint: 'stop the etcd member that the alarm names, disarm the alarm, and then replace that member',
     detect: wholeCluster(({ etcd }) => {
       if (etcd?.alarms.includes('CORRUPT') !== true) return etcd?.has_quorum === true ? [] : undefined;
       const summary = 'etcd has detected corrupt data and refuses requests';
