@@ -1,15 +1,17 @@
-// The first of two repositories is lost, while an application writes.
+// A table is dropped, and then the first of two repositories is lost, while an application writes.
+import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SHARED } from '../../../lab/machines/machine.ts';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { until } from '../../../src/local/wait.ts';
-import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
+import { addressOf, type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { archiveNow, asSuperuser, installShop, PORTS, SHOP } from './application.ts';
 import { runSection } from './page.ts';
 
+const RESTORE_PAGE = new URL('../../../docs/backup/restore.md', import.meta.url);
 const SECOND = `  second: {repository: {path: ${SHARED}/offsite}, encrypt: false, schedule: {full: 'off', diff: 'off'}}\n`;
 
-describe.skipIf(machinesMissing())('the repository is lost', { timeout: 400_000 }, () => {
+describe.skipIf(machinesMissing())('a cluster with two repositories', { timeout: 400_000 }, () => {
   let lab: SetupLab;
   let client: Client;
   const loseFirst = (): Promise<string> => lab.operator.run('until rm -rf /mnt/backups/*; do :; done');
@@ -22,7 +24,25 @@ describe.skipIf(machinesMissing())('the repository is lost', { timeout: 400_000 
   }, 600_000);
   afterAll(() => lab.remove());
 
-  it('starts it over without a failed commit', async () => {
+  it("brings back a dropped table with the manual's commands", async () => {
+    await client.sql(
+      'CREATE TABLE orders (id serial PRIMARY KEY); INSERT INTO orders SELECT FROM generate_series(1, 500)',
+    );
+    const time = await client.sql('SELECT clock_timestamp() FROM pg_sleep(1)');
+    await client.sql('DROP TABLE orders');
+    const block = /^## Look before you restore.*?```sh\n(.*?)```/ms.exec(await readFile(RESTORE_PAGE, 'utf8'))?.[1];
+    const [inspect = '', ...rest] = block?.replace('10 minutes ago', time).split('\n') ?? [];
+    const socketDir = /psql -h (\S+)/.exec(await lab.node(2).run(inspect, 'y\n'))?.[1] ?? '';
+    const script = rest
+      .join('\n')
+      .replace('SOCKET_DIR', socketDir)
+      .replace('PRIMARY', addressOf(await lab.leader(1)));
+    const password = await lab.operator.run('cat shop.secrets/users/shop.password');
+    await lab.node(2).run(`export PGPASSWORD=$(cat)\n${script}`, password);
+    expect(await client.sql('INSERT INTO orders DEFAULT VALUES; SELECT count(*), max(id) FROM orders')).toBe('501|501');
+  });
+
+  it('starts the repository over without a failed commit', async () => {
     const primary = await lab.leader(1);
     await loseFirst();
     await asSuperuser(lab, primary, 'SELECT pg_switch_wal()');
