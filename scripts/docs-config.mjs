@@ -90,8 +90,7 @@ against the installed PostgreSQL. From PostgreSQL 19 on, \`max_locks_per_transac
 
 ## Versions of PostgreSQL
 
-12 to 19. All tests run on 15. The others are tried for configuration, start, streaming, a pending restart, switchover, failover and stop
-(\`test/long/config/versions.test.ts\`), and for nothing else. Version 12 changes its upstream only by a restart, which a failover
+12 to 19: see [the tested versions](tested-versions.md). Version 12 changes its upstream only by a restart, which a failover
 waits for. With any other version, the agent runs and logs warning \`KN5017\`.
 
 ## Environment variables

@@ -90,7 +90,7 @@ export const SETUP_ERRORS = {
   unreachable: defineError({
     code: 'KN0811',
     message: 'cannot log in to {host}: {detail}',
-    hint: 'make "ssh {destination}" work without a prompt (key, host key, and the ssh section of the cluster file), or take a lost node out of the file',
+    hint: 'make "ssh {destination}" work without a prompt (key, host key, and the ssh section of the cluster file), or replace a lost node in the file',
   }),
   noSudo: defineError({
     code: 'KN0812',

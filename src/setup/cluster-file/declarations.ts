@@ -179,7 +179,7 @@ const FIREWALL = plainSection({
   admins: listOf(parseNetwork)({
     key: 'admins',
     default: [],
-    description: 'Networks that may also reach the REST API and etcd.',
+    description: 'Networks that may also reach the dashboard, the REST API and etcd.',
   }),
 });
 
