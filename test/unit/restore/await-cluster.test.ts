@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { withHint } from '../../../src/core/decide/problem-ruling.ts';
 import type { MemberData } from '../../../src/core/model/cluster.ts';
+import { REPLICATION_ERRORS } from '../../../src/errors/replication.ts';
 import { ProgressWatch, whyUnhealthy } from '../../../src/features/restore/run/await-cluster.ts';
 import { at, leaderKey, member, view } from '../../support/core-builders.ts';
 
@@ -30,4 +32,15 @@ test('a clone may take any time, but may not start over forever', () => {
   const attempt = [cloning, cloning, stopped];
   const progress = progressIn(...attempt, ...attempt, ...attempt, ...attempt);
   expect(progress.filter((_, index) => index % 3 === 1)).toEqual([true, true, true, false]);
+});
+
+test.each([
+  [withHint(REPLICATION_ERRORS.divergenceHeld({ reason: 'diverged', member: 'b', id: '1' })), true],
+  [withHint(REPLICATION_ERRORS.divergenceProtected({ reason: 'diverged', member: 'b', id: '1' })), true],
+  [withHint(REPLICATION_ERRORS.dataDirectoryKept({ reason: 'diverged', member: 'b', setting: 'a setting' })), true],
+  ['the data directory is empty', false],
+])('the wait ends only for a cause that needs an operator: %s', (why, isStuck) => {
+  const kornak = { protocol: 1, can: [], healing: { rung: 'rewind', tries: 1, why } } as const;
+  const members = [member('a', { role: 'primary' }), member('b', { state: 'stopped', kornak })];
+  expect(whyUnhealthy(view({ leader: leaderKey('a'), members }), 1)).toMatchObject({ isStuck });
 });

@@ -18,7 +18,10 @@ const CLONES_MAX = 3;
 /** A replica that stays this close to the primary without streaming only follows the archive. */
 const CAUGHT_UP_BYTES = 64n << 20n;
 const STATES_MAX = 10_000;
-/** These errors need an operator: a held divergence, and a data directory that the settings say to keep. */
+/**
+ * These errors need an operator: a held divergence, and a data directory that the settings say to keep. A member key has only their
+ * message and hint, without the code.
+ */
 const NEEDS_OPERATOR = /kornakctl (divergence discard|reinit)/;
 
 export interface Unhealthy {
