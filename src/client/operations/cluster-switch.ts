@@ -74,16 +74,11 @@ function lastOutcome({ source, target }: Pair): ClusterSwitch {
 /** Returns when the clusters have the requested roles. Throws Refusal otherwise. */
 export function runClusterSwitch(request: SwitchRequest, options: SwitchOptions): Promise<void> {
   const { source, target } = request.clusters;
+  const detail = request.isCancelling === true ? 'cancel' : `from ${source.name} to ${target.name}`;
   const recorded = (
     { client, name }: SwitchCluster,
     work: (operation: RunningOperation) => Promise<void>,
-  ): Promise<void> =>
-    runRecorded(
-      client.dcs.operations(name),
-      { kind: KIND, detail: `from ${source.name} to ${target.name}`, resumes: true },
-      options,
-      work,
-    );
+  ): Promise<void> => runRecorded(client.dcs.operations(name), { kind: KIND, detail, resumes: true }, options, work);
   return recorded(source, (first) =>
     recorded(target, (second) => new SwitchRun(request, options, [first, second]).run()),
   );

@@ -15,6 +15,7 @@ import { SWITCH_CAPABILITY } from '../../../src/core/model/cluster-switch.ts';
 import type { JsonRecord } from '../../../src/core/model/json-record.ts';
 import { switchToCluster } from '../../../src/ctl/commands/failover/to-cluster.ts';
 import { at, memberData } from '../../support/core-builders.ts';
+import { stepFor } from '../../../src/ctl/commands/operations/steps.ts';
 import { FakeClock, FakeStore } from '../../support/runtime-ports.ts';
 import { aSession } from '../ctl/a-session.ts';
 
@@ -121,6 +122,12 @@ async function killedAfter(count: number) {
   });
   await expect(it.start()).rejects.toBe(KILLED);
   return it;
+}
+
+/** The flag with which each of the cluster's records would be resumed. */
+async function resumeFlags({ cluster: { client, name } }: Site) {
+  const steps = (await client.dcs.operations(name).list()).map((record) => stepFor('resume', record, []));
+  return steps.flatMap((step) => (typeof step === 'string' ? [] : step.words.slice(1))).toSorted();
 }
 
 function failure(code: string) {
@@ -265,7 +272,7 @@ test('the source stays demoted if the target was promoted by hand after the canc
 
 test('--cancel fails if the promotion overtakes it', async () => {
   let cancellations = 0;
-  const { start, cancel, primaries } = rig(({ record: { phase } }, site) => {
+  const { east, start, cancel, primaries } = rig(({ record: { phase } }, site) => {
     if (phase === 'promoting') site.isStuck = true;
     if (phase !== 'cancelled') return;
     if (cancellations++ === 0) throw KILLED;
@@ -273,6 +280,7 @@ test('--cancel fails if the promotion overtakes it', async () => {
   });
   await expect(start()).rejects.toBe(KILLED);
   await expect(cancel()).rejects.toMatchObject(failure('KN2508'));
+  expect(await resumeFlags(east)).toEqual(['--resume', '--resume']);
   expect(primaries()).toEqual(['west']);
 });
 
@@ -294,4 +302,14 @@ test.each(['force', 'resume', 'cancel', 'abandon'])('--dry-run with --%s writes 
   expect(await switchToCluster('shop', { toCluster: 'west.yml', dryRun: true, [flag]: true }, session, open)).toBe(0);
   expect(session.terminal.text).toContain('Dry run: would');
   expect(revisions()).toEqual(before);
+});
+
+test('an interrupted --cancel or --abandon is resumed as such', async () => {
+  let writes = 0;
+  const { east, west, start, cancel, abandon } = rig(() => {
+    if (writes++ >= 3) throw KILLED;
+  });
+  for (const run of [start, cancel, () => abandon(west)]) await expect(run()).rejects.toBe(KILLED);
+  expect(await resumeFlags(east)).toEqual(['--cancel', '--resume']);
+  expect(await resumeFlags(west)).toEqual(['--abandon', '--cancel', '--resume']);
 });

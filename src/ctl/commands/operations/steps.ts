@@ -1,5 +1,6 @@
 // Which command resumes or undoes an operation. Those commands take no id, so this also checks that they would act on the given one.
 import { isUnfinished, type OperationRecord } from '../../../core/operations/record.ts';
+import { CLUSTER_SWITCH_ERRORS } from '../../../errors/cluster-switch.ts';
 
 export type StepName = 'resume' | 'undo';
 
@@ -36,15 +37,18 @@ const STEPS: Readonly<Record<string, Steps>> = {
   'rolling restart': (it) => ({
     resume: isIncomplete(it) && run(`restart --rolling${it.detail === undefined ? '' : ' --pending'}`),
   }),
-  rotation: (it) =>
-    isIncomplete(it) ? { resume: run('secrets rotate --resume'), undo: run('secrets rotate --abort') } : {},
-  'cluster switchover': (it) =>
-    isIncomplete(it)
-      ? {
-          resume: run('switchover --resume', '--to-cluster FILE'),
-          undo: run('switchover --cancel', '--to-cluster FILE'),
-        }
-      : {},
+  rotation(it) {
+    if (!isIncomplete(it)) return {};
+    const undo = run('secrets rotate --abort');
+    return { resume: it.data?.['is_abort'] === true ? undo : run('secrets rotate --resume'), undo };
+  },
+  'cluster switchover'(it) {
+    if (!isIncomplete(it)) return {};
+    const undo = run('switchover --cancel', '--to-cluster FILE');
+    if (it.detail === 'abandon') return { resume: run('switchover --abandon'), undo };
+    const isCancelling = it.detail === 'cancel' && it.problem?.code !== CLUSTER_SWITCH_ERRORS.tooLate.code;
+    return { resume: isCancelling ? undo : run('switchover --resume', '--to-cluster FILE'), undo };
+  },
   setup(it) {
     const command = setupCommandOf(it);
     return {

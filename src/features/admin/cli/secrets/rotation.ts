@@ -183,6 +183,7 @@ export async function runRotation(
   const record: OperationRequest = {
     kind: 'rotation',
     detail: plan.id,
+    data: plan.kind === 'cancel' && !plan.isRestart ? { is_abort: true } : undefined,
     // The members need no etcd to switch, and stopping between two of them would be worse than going on without it.
     withoutEtcd: 'continue',
     waitsFor: ({ kind, detail }) => kind === 'rotation' && detail === plan.id,
