@@ -69,6 +69,7 @@ const backupCommand: CommandDefinition = (program, parts) => {
     .option('--member <name>', 'member to run it on; the default is a healthy replica, or else the primary');
   subcommand('take-over', "Let a promoted standby cluster archive into its source's stanza, and expire its backups")
     .addOption(repoOption('both'))
+    .option('--dry-run', 'only show the plan; the repository is not checked')
     .option('--force', 'do not ask for confirmation')
     .option('--json', 'print the result as a JSON object')
     .action(

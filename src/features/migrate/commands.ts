@@ -1,4 +1,5 @@
 import type { CommandDefinition, GlobalOptions } from '../../ctl/command-definition.ts';
+import { dryRunOption } from '../../ctl/plan-options.ts';
 import { collect } from '../../ctl/shared-options.ts';
 import type { MigrateFlags } from './cli/migrate.ts';
 
@@ -43,12 +44,14 @@ const migrateCommand: CommandDefinition = (program, { terminal, done }) => {
     .description('Turn automatic failover on, once Kornak runs on every member')
     .option(...KNOWN_ETCD)
     .option(...WITHOUT, collect, [])
+    .addOption(dryRunOption())
     .action(action('finish'));
   group
     .command('abort')
     .description('Resume Patroni on the old store, once it runs on every member again')
     .option(...KNOWN_ETCD)
     .option(...WITHOUT, collect, [])
+    .addOption(dryRunOption())
     .action(action('abort'));
 };
 

@@ -22,11 +22,17 @@ export async function readMigration(access: MigrationAccess): Promise<MigrationS
   return { migration, revision, view, members: await identifyMembers(access.scope, migration.members, access.callApi) };
 }
 
-/** Turns automatic failover on, and waits until it is in effect. Safe to repeat. */
-export async function finishMigration(access: MigrationAccess, without: readonly string[] = []): Promise<void> {
+/** Changes nothing. Throws Refusal if the migration cannot be finished. */
+export async function checkFinish(access: MigrationAccess, without: readonly string[] = []): Promise<MigrationState> {
   const state = await readMigration(access);
   const obstacle = finishObstacle(state, without);
   if (obstacle !== undefined) throw new Refusal(obstacle);
+  return state;
+}
+
+/** Turns automatic failover on, and waits until it is in effect. Safe to repeat. */
+export async function finishMigration(access: MigrationAccess, without: readonly string[] = []): Promise<void> {
+  const state = await checkFinish(access, without);
   await recordedStep(access, 'finish', async () => {
     if (state.migration.phase !== 'finished') await commit(access, state);
     const awaited = await waitFor(access, RESUME_MS, async () => awaitedForFailover((await readTarget(access)).view));
@@ -79,13 +85,19 @@ function awaitedForFailover(view: ClusterView): readonly string[] {
   ];
 }
 
+/** Changes nothing. Throws Refusal if the migration cannot be aborted. */
+export async function checkAbort(access: MigrationAccess, without: readonly string[] = []): Promise<MigrationState> {
+  const state = await readMigration(access);
+  const obstacle = state.migration.phase === 'aborted' ? undefined : abortObstacle(state, without);
+  if (obstacle !== undefined) throw new Refusal(obstacle);
+  return state;
+}
+
 /** Resumes Patroni, unless it was paused before. The record stays, and keeps Kornak agents from starting. Safe to repeat. */
 export async function abortMigration(access: MigrationAccess, without: readonly string[] = []): Promise<Migration> {
-  const state = await readMigration(access);
+  const state = await checkAbort(access, without);
   const { migration, members } = state;
   if (migration.phase === 'aborted') return migration;
-  const obstacle = abortObstacle(state, without);
-  if (obstacle !== undefined) throw new Refusal(obstacle);
   return recordedStep(access, 'abort', async () => {
     const revision = await writeMigration(access, { ...migration, phase: 'aborting' }, { revision: state.revision });
     const [name = migration.leader] = namesRunning('patroni', members);

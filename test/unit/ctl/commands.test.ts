@@ -9,6 +9,7 @@ import { serverVersion } from '../../../src/core/model/server-version.ts';
 import { version } from '../../../src/ctl/commands/version/version.ts';
 import { aSession, BATMAN, member, failure, ETCD_DOWN } from './a-session.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
+import { REPLICATION_ERRORS } from '../../../src/errors/replication.ts';
 import { formatProblem } from '../../../src/errors/problem.ts';
 
 const LIST = { clusters: [], format: 'tsv', isExtended: false, withTimestamp: false, everyMs: undefined } as const;
@@ -378,6 +379,18 @@ describe('bootstrap', () => {
     const { ownApiUrl, ...rest } = { ownApiUrl: undefined, ...scenario };
     const session = aSession(ownApiUrl === undefined ? rest : { ...rest, ownApiUrl });
     await expect(bootstrap(given, session)).rejects.toMatchObject(failure(error));
+    expect(session.calls.filter(({ method }) => method !== 'GET')).toEqual([]);
+  });
+
+  test.each([
+    [{}, undefined],
+    [BATMAN, REPLICATION_ERRORS.clusterHasLeader],
+    [{ initialize: '77' }, REPLICATION_ERRORS.clusterExists],
+    [{ initialize: '' }, REPLICATION_ERRORS.bootstrapInProgress],
+  ])('a dry run checks etcd, and sends no request (%#)', async (batman, error) => {
+    const session = aSession({ api: agent({ '/patroni': ok(WHO) }), ownApiUrl: own, clusters: { batman } });
+    const [outcome] = await Promise.allSettled([bootstrap({ ...options, isDryRun: true }, session)]);
+    expect(outcome).toMatchObject(error ? { reason: failure(error) } : { value: 0 });
     expect(session.calls.filter(({ method }) => method !== 'GET')).toEqual([]);
   });
 

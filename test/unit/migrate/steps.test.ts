@@ -4,7 +4,7 @@ import { keysFor } from '../../../src/core/layout/keys.ts';
 import type { JsonRecord } from '../../../src/core/model/json-record.ts';
 import { mergePatch } from '../../../src/core/settings/merge-patch.ts';
 import { type MigrationAccess, readTarget } from '../../../src/features/migrate/access.ts';
-import { abortMigration, finishMigration } from '../../../src/features/migrate/end.ts';
+import { abortMigration, checkAbort, checkFinish, finishMigration } from '../../../src/features/migrate/end.ts';
 import { planStart, runStart } from '../../../src/features/migrate/start.ts';
 import type { KeyValue, Txn, TxnOutcome } from '../../../src/ports/store.ts';
 import { OperationsRig } from '../../support/operations-rig.ts';
@@ -177,4 +177,16 @@ test('a resume or failover written directly to etcd has no effect, and finish le
     failover,
     sync: { value: { leader: 'pg1', voters: [] } },
   });
+});
+
+test('the checks of a dry run refuse what finish and abort would, and write nothing', async () => {
+  const site = await new Site().start();
+  await expect(checkFinish(site)).rejects.toThrow('pg1');
+  await checkAbort(site);
+  site.runKornak('pg1');
+  await expect(checkAbort(site)).rejects.toThrow('pg1');
+  await expect(checkFinish(site)).rejects.toMatchObject(code('KN2313'));
+  await checkFinish(site, ['pg2']);
+  expect((await readTarget(site)).view.migration?.value?.phase).toBe('moving');
+  expect(await site.operations.list()).toMatchObject([{ detail: 'start' }]);
 });

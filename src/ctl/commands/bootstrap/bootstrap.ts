@@ -10,11 +10,14 @@ import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import { documentOf, failedRequest } from '../../../client/call-member.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { readExisting } from '../../../client/read-cluster.ts';
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
+import { endDryRun } from '../../plan-options.ts';
 
 export interface BootstrapOptions {
   readonly cluster: string;
   /** If undefined, the member whose file was given with -c. */
   readonly member: string | undefined;
+  readonly isDryRun?: boolean | undefined;
 }
 
 const ASK_MS = 5_000;
@@ -30,6 +33,7 @@ export async function bootstrap(options: BootstrapOptions, session: Session): Pr
   const { terminal } = session;
   const apiUrl = await agentOf(options, session);
   const before = await statusOf(apiUrl, options, session);
+  if (options.isDryRun === true) return dryRun(options.cluster, before.name, session);
   const known = new Set(eventsOf(await explanationOf(apiUrl, session)).map(keyOf));
   const reply = await session.callApi({ method: 'POST', url: at(apiUrl, '/kornak/bootstrap'), budgetMs: ACCEPT_MS });
   if (reply.kind !== 'answered' || reply.status !== 202) throw failedRequest(before.name, reply);
@@ -37,6 +41,17 @@ export async function bootstrap(options: BootstrapOptions, session: Session): Pr
   await waitForPrimary(apiUrl, { name: before.name, known }, session);
   terminal.out(`Cluster ${options.cluster} is initialized; ${before.name} is the primary`);
   return 0;
+}
+
+/** Checks what etcd shows. Only the agent can check its data directory. */
+async function dryRun(cluster: string, name: string, { dcs, terminal }: Session): Promise<number> {
+  const { leader, initialize, bootstrapper } = (await dcs.read(cluster)).view;
+  if (leader !== undefined) throw new Refusal(REPLICATION_ERRORS.clusterHasLeader({ leader: leader.name }));
+  if (initialize.revision !== 0 && initialize.value !== '')
+    throw new Refusal(REPLICATION_ERRORS.clusterExists({ systemId: initialize.value ?? 'unknown', scope: cluster }));
+  if (initialize.value === '' && bootstrapper !== name)
+    throw new Refusal(REPLICATION_ERRORS.bootstrapInProgress({ member: bootstrapper ?? 'another member' }));
+  return endDryRun(terminal, `initialize cluster ${cluster} on ${name}, if its data directory is empty`);
 }
 
 async function agentOf({ cluster, member }: BootstrapOptions, session: Session): Promise<string> {

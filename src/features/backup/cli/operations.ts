@@ -3,8 +3,10 @@ import type { TaskEndpoint } from '../../../client/endpoint.ts';
 import type { RepositoryName } from '../../../config/features/backup.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
 import { followTask } from '../../../ctl/follow-task.ts';
+import { endDryRun } from '../../../ctl/plan-options.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { Refusal } from '../../../system/refusal.ts';
@@ -119,6 +121,7 @@ export function takeOver(flags: OperationFlags, session: Session): Promise<numbe
   const { terminal } = session;
   return reportingFailure(terminal, flags.json === true, async () => {
     const leader = await leaderOf(flags.cluster, session);
+    if (flags.dryRun === true) return showTakeover(leader, flags, session);
     const question =
       "This cluster's retention will delete the source's old backups. Has the source stopped using the stanza?";
     if (!flags.force && !(await terminal.confirm(question)))
@@ -136,4 +139,19 @@ export function takeOver(flags: OperationFlags, session: Session): Promise<numbe
     terminal.out(flags.json === true ? JSON.stringify({ ...result, ok: true }) : text);
     return 0;
   });
+}
+
+/** The leader is not asked, because its route has no dry run. */
+async function showTakeover({ name }: Member, flags: OperationFlags, session: Session): Promise<number> {
+  const { view } = await readExisting(namedCluster(flags.cluster, session), session);
+  if (view.config.value?.standbyCluster !== undefined) throw new Refusal(BACKUP_ERRORS.standbyCluster());
+  if (flags.json === true) {
+    session.terminal.out(JSON.stringify({ member: name, dry_run: true, ok: true }));
+    return 0;
+  }
+  const where = flags.repo === undefined ? 'each repository' : `the ${flags.repo} repository`;
+  return endDryRun(
+    session.terminal,
+    `ask ${name} to check the stanza in ${where}, archive into it, and apply this cluster's retention to its backups`,
+  );
 }

@@ -10,6 +10,7 @@ import { decodeText } from '../../../config/yaml/decode-text.ts';
 import { keysFor } from '../../../core/layout/keys.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
 import type { GlobalOptions } from '../../../ctl/command-definition.ts';
+import { endDryRun } from '../../../ctl/plan-options.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { MIGRATE_ERRORS } from '../../../errors/features/migrate.ts';
@@ -20,7 +21,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { systemAuthorities } from '../../../system/trust-store.ts';
 import type { MigrationAccess } from '../access.ts';
 import { finishObstacle, remainingStep, roleOf } from '../checks.ts';
-import { abortMigration, finishMigration, readMigration } from '../end.ts';
+import { abortMigration, checkAbort, checkFinish, finishMigration, readMigration } from '../end.ts';
 import { convertFile, convertSettings, oldStoreOf, reviewSettings } from '../member-file.ts';
 import { planStart, runStart, type StartPlan } from '../start.ts';
 
@@ -153,14 +154,32 @@ async function status(flags: MigrateFlags, terminal: Terminal): Promise<void> {
 }
 
 async function finish(flags: MigrateFlags, terminal: Terminal): Promise<void> {
-  await finishMigration(await open(await readSettings(flags), terminal), flags.without);
+  const access = await open(await readSettings(flags), terminal);
+  if (flags.dryRun === true) {
+    const { phase } = (await checkFinish(access, flags.without)).migration;
+    endDryRun(
+      terminal,
+      phase === 'finished'
+        ? 'only wait until automatic failover is on; the migration has finished'
+        : 'finish the migration, and turn automatic failover on',
+    );
+    return;
+  }
+  await finishMigration(access, flags.without);
   terminal.out('The migration has finished, and automatic failover is on.');
   terminal.out('Leave the old store paused, and keep Patroni masked on every member.');
   terminal.out(CHECKS_REMINDER);
 }
 
 async function abort(flags: MigrateFlags, terminal: Terminal): Promise<void> {
-  const { wasPaused } = await abortMigration(await open(await readSettings(flags), terminal), flags.without);
+  const access = await open(await readSettings(flags), terminal);
+  if (flags.dryRun === true) {
+    const { migration } = await checkAbort(access, flags.without);
+    const action = `abort the migration, and ${migration.wasPaused ? 'leave Patroni paused' : 'resume Patroni'}`;
+    endDryRun(terminal, migration.phase === 'aborted' ? 'change nothing; the migration was aborted' : action);
+    return;
+  }
+  const { wasPaused } = await abortMigration(access, flags.without);
   terminal.out(`The migration was aborted. Patroni ${wasPaused ? 'stays paused, as it was before' : 'was resumed'}.`);
   terminal.out(CHECKS_REMINDER);
 }
