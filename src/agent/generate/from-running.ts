@@ -27,7 +27,7 @@ const SLOTS_QUERY = 'SELECT slot_name AS name FROM pg_replication_slots WHERE NO
 const ELSEWHERE =
   /^(data_directory|config_file|cluster_name|listen_addresses|port|recovery_target.*|primary_conninfo|primary_slot_name)$/;
 /** Parameters that are specific to this host or may contain secrets. */
-const LOCAL = /_command$|^(hba|ident|external_pid)_file$/;
+const LOCAL = /_command$|^(hba|ident|hosts|external_pid)_file$/;
 
 export async function fromRunning(address: string, dsn: string | undefined, clock: Clock): Promise<SettingMap> {
   const place = await withPassword(placeFromDsn(dsn ?? '', process.env));

@@ -73,6 +73,9 @@ export async function startScratch(
   const deadline = atMost(place.deadline, START_S * 1000);
   const server = [
     programIn(binaries.dir, 'postgres', options),
+    // The default place of other configuration files, such as pg_hosts.conf from version 19.
+    '-D',
+    dataDirOf(place),
     `--config-file=${confPath}`,
     ...args,
     ...PLAIN_LOG_ARGUMENTS,
