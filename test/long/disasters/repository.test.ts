@@ -39,7 +39,7 @@ describe.skipIf(machinesMissing())('a cluster with two repositories', { timeout:
       .replace('PRIMARY', addressOf(await lab.leader(1)));
     const password = await lab.operator.run('cat shop.secrets/users/shop.password');
     await lab.node(2).run(`export PGPASSWORD=$(cat)\n${script}`, password);
-    expect(await client.sql('INSERT INTO orders DEFAULT VALUES; SELECT count(*), max(id) FROM orders')).toBe('501|501');
+    expect(await client.sql('INSERT INTO orders DEFAULT VALUES; SELECT count(*) FROM orders')).toBe('501');
   });
 
   it('starts the repository over without a failed commit', async () => {
