@@ -286,6 +286,12 @@ describe('backups', () => {
     keysOf(verdictFor({ backup: { ...emptyStatus('a'), listing, ...status }, backupsOnForMs }, { backup_age: '24h' }));
   const unready = { listing: null, problems: [BACKUP_ERRORS.restartPending({ scope: 'c', member: 'a' })] };
 
+  test('a first backup that a switchover has cancelled is still awaited, for a limited time', () => {
+    const problem = BACKUP_ERRORS.leaderChanged({ operation: 'backup', member: 'b' });
+    const status = { last_attempt: { ...failed, problem }, problems: [BACKUP_ERRORS.noBackup()] };
+    expect([alertsOf(status, 90_000), alertsOf(status, 1e6)]).toEqual([[], ['backup_too_old/']]);
+  });
+
   test.each<[string, Partial<BackupStatus>, string[]]>([
     ['a recent backup', { last_backup: backup('2030-01-09T00:00:00Z') }, []],
     ['an old backup', { last_backup: backup('2030-01-08T23:59:59Z') }, ['backup_too_old/']],

@@ -228,9 +228,10 @@ function cannotArchive(
   return [{ summary, problem: own ?? problem, causes: [`member_down/${name}`] }];
 }
 
-/** No backup has been tried. */
+/** No backup has been tried, except for one that the next primary will repeat. */
 function isNew({ listing, last_attempt: attempt }: BackupStatus): boolean {
-  return attempt === null && (listing === null || listing.backups.length === 0);
+  const isUntried = attempt === null || attempt.problem?.code === BACKUP_ERRORS.leaderChanged.code;
+  return isUntried && (listing === null || listing.backups.length === 0);
 }
 
 function isInGracePeriod(status: BackupStatus, { limits, backupsOnForMs = 0 }: Snapshot): boolean {
