@@ -5,6 +5,7 @@ import { lsnToText } from '../../../src/core/model/lsn.ts';
 import { UPGRADE_ERRORS } from '../../../src/errors/features/upgrade.ts';
 import type { Host } from '../../../src/features/copies/host.ts';
 import { AUTH_FUNCTION_SQL, authRoleSql } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
+import { checkColumnOptions } from '../../../src/features/upgrade/check/column-options.ts';
 import { readFacts } from '../../../src/features/upgrade/check/facts.ts';
 import { checkMember, type Trial } from '../../../src/features/upgrade/check/member-check.ts';
 import { rehearse } from '../../../src/features/upgrade/check/rehearse.ts';
@@ -76,6 +77,18 @@ describe.skipIf([14, 18].some((version) => binDirOf(version) === undefined))(
       );
       expect(codes).toEqual([UPGRADE_ERRORS.layout.code, UPGRADE_ERRORS.programs.code]);
       expect(readdirSync(server.dir)).toEqual(before);
+    });
+
+    test('the check refuses a release that does not know an internal column option', async () => {
+      const server = await LoneServer.start(14);
+      await server.sql(`create table "Odd.*" (id int); alter table "Odd.*" alter id set (n_distinct = 5)`);
+      expect(await check(server, checkColumnOptions)).toEqual([]);
+      await server.sql(
+        `update pg_attribute set attoptions = attoptions || '{pg_future=1}' where attrelid = '"Odd.*"'::regclass and attnum = 1`,
+      );
+      expect(await check(server, checkColumnOptions)).toMatchObject([
+        { code: UPGRADE_ERRORS.notReady.code, message: expect.stringContaining('pg_future') },
+      ]);
     });
 
     test('the rehearsal copies the entire schema', async () => {

@@ -18,6 +18,7 @@ import { planIndexes } from '../indexes/plan.ts';
 import type { Site } from '../journal.ts';
 import { askMember, callOn } from '../peers.ts';
 import type { MemberReport, UpgradePlan, UpgradeRequest } from '../protocol.ts';
+import { checkColumnOptions } from './column-options.ts';
 import { type Facts, readFacts } from './facts.ts';
 import { checkMember, type Trial } from './member-check.ts';
 import { rehearse } from './rehearse.ts';
@@ -52,6 +53,7 @@ export async function survey(
   const trial: Trial = async (parts) => {
     const upgrade = { ...parts, settings: originSettings(originLimit(facts, from, to)) };
     warnings.push(...(await pgUpgradeCheck(upgrade)));
+    await checkColumnOptions(parts);
     if (request.rehearse !== true) return;
     progress({ phase: 'upgrading a copy of the schema' });
     const { pgUpgradeMs, skipped } = await rehearse(upgrade, facts);
