@@ -227,6 +227,8 @@ describe('bootstrap', () => {
 
 describe('a cluster without a leader', () => {
   const streaming = standby({ upstream: upstreamB, receiverRuns: true });
+  const members = [member('a'), member('b', { state: 'stopped', role: 'demoted' }), member('c')];
+  const afterRelease: typeof view = (more) => view({ members, ...more });
   ruleTable([
     {
       name: 'the WAL receiver is stopped first',
@@ -257,14 +259,18 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({ votes: [voteOf('a', 1000, { term: 9 })] }),
+        cluster: afterRelease({ votes: [voteOf('a', 1000, { term: 9 })] }),
       }),
       rule: 'V30',
       steps: ['putVote'],
     },
     {
       name: 'the lease deadline is awaited if its expiry was not observed',
-      obs: observation({ postgres: standby(), vacancy: vanished, cluster: view({ votes: [voteOf('a', 1000)] }) }),
+      obs: observation({
+        postgres: standby(),
+        vacancy: vanished,
+        cluster: afterRelease({ votes: [voteOf('a', 1000)] }),
+      }),
       rule: 'V50',
       steps: [],
     },
@@ -273,7 +279,7 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({
+        cluster: afterRelease({
           nonsense: [{ key: '/service/demo/sync', why: 'not JSON' }],
           term: { value: { name: 'b', timeline: 1 }, revision: 10 },
           votes: [voteOf('a', 1000), voteOf('c', 900)],
@@ -287,7 +293,7 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({
+        cluster: afterRelease({
           nonsense: [{ key: '/service/demo/sync', why: 'not JSON' }],
           votes: [voteOf('a', 1000), voteOf('c', 900)],
         }),
@@ -300,14 +306,18 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: { ...RELEASED, previous: { name: 'a', term: 9, leaseTtlMs: 6_000 } },
-        cluster: view({ votes: [voteOf('a', 1000), voteOf('c', 900)] }),
+        cluster: afterRelease({ votes: [voteOf('a', 1000), voteOf('c', 900)] }),
       }),
       rule: 'V50',
       steps: [],
     },
     {
       name: 'the votes of running members are awaited',
-      obs: observation({ postgres: standby(), vacancy: RELEASED, cluster: view({ votes: [voteOf('a', 1000)] }) }),
+      obs: observation({
+        postgres: standby(),
+        vacancy: RELEASED,
+        cluster: afterRelease({ votes: [voteOf('a', 1000)] }),
+      }),
       rule: 'V76',
       steps: [],
     },
@@ -316,7 +326,7 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({ votes: [voteOf('a', 1000), voteOf('c', 900)] }),
+        cluster: afterRelease({ votes: [voteOf('a', 1000), voteOf('c', 900)] }),
       }),
       rule: 'V80',
       steps: ['takeKey'],
@@ -326,7 +336,7 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({ votes: [voteOf('a', 1000), voteOf('c', 1100)] }),
+        cluster: afterRelease({ votes: [voteOf('a', 1000), voteOf('c', 1100)] }),
       }),
       rule: 'V78',
       steps: [],
@@ -336,7 +346,7 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({ votes: [voteOf('a', 1000), voteOf('c', 900, { timeline: 2 })] }),
+        cluster: afterRelease({ votes: [voteOf('a', 1000), voteOf('c', 900, { timeline: 2 })] }),
       }),
       rule: 'V78',
       steps: [],
@@ -346,7 +356,7 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: vanished,
-        cluster: view({ sync: { value: syncOf('b', ['c']), revision: 30 }, votes: [voteOf('a', 1000)] }),
+        cluster: afterRelease({ sync: { value: syncOf('b', ['c']), revision: 30 }, votes: [voteOf('a', 1000)] }),
       }),
       rule: 'V65',
       steps: [],
@@ -356,7 +366,7 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: vanished,
-        cluster: view({
+        cluster: afterRelease({
           members: [member('a')],
           sync: { value: syncOf('b', ['a']), revision: 30 },
           votes: [voteOf('a', 1000)],
@@ -370,7 +380,7 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({
+        cluster: afterRelease({
           failover: { value: { candidate: 'a' }, revision: 60 },
           votes: [voteOf('a', 1000), voteOf('c', 1000)],
         }),
@@ -383,7 +393,7 @@ describe('a cluster without a leader', () => {
       obs: observation({
         postgres: standby(),
         vacancy: RELEASED,
-        cluster: view({
+        cluster: afterRelease({
           failover: { value: { candidate: 'c' }, revision: 60 },
           votes: [voteOf('a', 1000), voteOf('c', 1000)],
         }),
@@ -394,7 +404,7 @@ describe('a cluster without a leader', () => {
   ]);
 
   test('the takeover is conditional on every key that it depends on, and reserves an unused timeline', () => {
-    const cluster = view({
+    const cluster = afterRelease({
       members: [member('a')],
       sync: { value: syncOf('b', ['a']), revision: 30 },
       votes: [voteOf('a', 1000, { revision: 77 })],

@@ -53,6 +53,33 @@ function released({ cluster, obs, mem }: Scene = {}) {
   );
 }
 
+describe('a standby leader that released the lock for the promotion of its cluster', () => {
+  const LAST = { value: { name: 'b', term: 10, timeline: 1, lsn: at(900), final: false }, revision: 90 };
+  const ASYNC = { config: configKey({}), sync: view().sync };
+  const ruleWith = (cluster: Partial<ClusterView>, waitedMs = 0) =>
+    released({
+      cluster: { members: [current('a'), current('b')], last: LAST, ...cluster },
+      mem: { candidateSinceMs: NOW_MS - waitedMs },
+      obs: { vacancy: { ...VACANCY, sinceMs: NOW_MS - waitedMs } },
+    }).rule;
+
+  test.each([
+    ['synchronous', {}],
+    ['asynchronous', ASYNC],
+  ])('is awaited in %s mode, because it may have more WAL', (_, mode) => {
+    const own = voteOf('a', 1000);
+    expect(ruleWith(mode)).toBe('V30');
+    expect(ruleWith({ ...mode, votes: [own] })).toBe('V76');
+    expect(ruleWith({ ...mode, votes: [own, voteOf('b', 2000)] })).toBe('V78');
+    expect(ruleWith({ ...mode, votes: [own] }, 5_000)).toBe('V80');
+  });
+
+  test('differs from a crashed primary that has restarted as a standby', () => {
+    const crashed = current('b', { kornak: { protocol: 1, can: ['pledge', 'guard', 'handover'], resigned: 10 } });
+    expect(ruleWith({ members: [current('a'), crashed] })).toBe('V28');
+  });
+});
+
 describe('the successor of a leader that released the lock', () => {
   test('acquires it with the transaction of an election, without voting or asking other members', () => {
     const vote = voteOf('a', 1000);

@@ -5,6 +5,23 @@ import { type Context, memberOf } from '../context.ts';
 import { formerLeader, positionOf, type Vacant } from './vacant.ts';
 
 /**
+ * The former leader, whose vote no election waits for. One that released the lock while it runs as a standby, as a standby leader
+ * does, is an ordinary candidate, and usually has the most WAL.
+ */
+export function departedLeader(ctx: Context, it: Vacant): string | undefined {
+  const name = formerLeader(ctx, it);
+  if (name === undefined || it.suspicion !== undefined || ctx.obs.vacancy?.manner !== 'released') return name;
+  const data = memberOf(ctx, name)?.data;
+  const isStandby = data?.state === 'running' && data.role === 'replica';
+  return isStandby && !hasResigned(ctx, it, name) ? undefined : name;
+}
+
+/** Its agent outlived its PostgreSQL and released the lock for a replica to take: an ordinary failover, not a total outage. */
+export function hasResigned(ctx: Context, { view }: Vacant, name: string): boolean {
+  return memberOf(ctx, name)?.data.kornak?.resigned === view.term.revision;
+}
+
+/**
  * A member that does not answer may have died with the leader, and must not delay that failover. After a clean shutdown of
  * the leader there is no such reason to doubt the member key: the member is more likely busy.
  */
@@ -20,7 +37,7 @@ export function liveRivals(ctx: Context, it: Vacant, field: readonly Contender[]
   const ownPriority = failoverPriority(ctx.obs.self.tags);
   const isRival = ({ name, priority }: Contender): boolean => {
     const data = memberOf(ctx, name)?.data;
-    if (name === ctx.me || name === formerLeader(ctx, it) || data?.state !== 'running') return false;
+    if (name === ctx.me || name === departedLeader(ctx, it) || data?.state !== 'running') return false;
     if (data.role === 'primary' || isNeverLeader(data.tags) || data.kornak?.unfit !== undefined) return false;
     return (!hasAll || priority > ownPriority) && isAlive(ctx, it, name);
   };

@@ -9,10 +9,10 @@ import type { PeerStatus } from '../../model/observation.ts';
 import type { Seen } from '../../model/seen.ts';
 import { sizeText } from '../../model/units.ts';
 import { failoverPriority, isNeverLeader } from '../../model/tags.ts';
-import { type Context, memberOf, type Rule, type Ruling } from '../context.ts';
+import { type Context, type Rule, type Ruling } from '../context.ts';
 import { failsafeListed } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
-import { liveRivals } from './rivals.ts';
+import { departedLeader, hasResigned, liveRivals } from './rivals.ts';
 import { takeOverOf } from './take-over.ts';
 import { formerLeader, positionOf, vacant, type Vacant } from './vacant.ts';
 import { shortLeaseMs } from '../../settings/leader-lease.ts';
@@ -63,11 +63,6 @@ function isAccountedFor({ obs }: Context, { view, standby }: Vacant, name: strin
   const vote = currentVotes(view).find((each) => each.name === name);
   if (vote === undefined) return false;
   return comparePositions(vote.position, positionOf(standby)) <= 0 || obs.peers.get(name)?.kind !== 'unknown';
-}
-
-/** Its agent outlived its PostgreSQL and released the lock for a replica to take: an ordinary failover, not a total outage. */
-function hasResigned(ctx: Context, { view }: Vacant, name: string): boolean {
-  return memberOf(ctx, name)?.data.kornak?.resigned === view.term.revision;
 }
 
 function isWorthAwaiting(ctx: Context, it: Vacant, last: string): boolean {
@@ -180,7 +175,7 @@ function notBackYet(ctx: Context, it: Vacant): readonly string[] {
 function resultOf(ctx: Context, it: Vacant): ElectionResult {
   const { view, waitedMs, sinceMs } = it;
   const answers = answersSince(ctx, sinceMs);
-  const former = formerLeader(ctx, it);
+  const former = departedLeader(ctx, it);
   const up = view.members.filter(
     ({ name, data }) =>
       data.state === 'running' &&
