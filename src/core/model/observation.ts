@@ -125,7 +125,7 @@ export interface Vacancy {
   /** The term that ended, and its leader; undefined if this member has never seen a leader. */
   readonly previous: { readonly name: string; readonly term: number; readonly leaseTtlMs: number } | undefined;
   /**
-   * released: PostgreSQL stopped first, and the member key confirms it. expired: the lease was seen to expire. vanished: neither
+   * released: PostgreSQL stopped first, or runs as a standby, and the member key confirms it. expired: the lease was seen to expire. vanished: neither
    * was seen, so the old leader's deadline may not have passed.
    */
   readonly manner: 'released' | 'expired' | 'vanished';

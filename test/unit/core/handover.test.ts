@@ -59,7 +59,7 @@ describe('a standby leader that released the lock for the promotion of its clust
   const ruleWith = (cluster: Partial<ClusterView>, waitedMs = 0) =>
     released({
       cluster: { members: [current('a'), current('b')], last: LAST, ...cluster },
-      mem: { candidateSinceMs: NOW_MS - waitedMs },
+      mem: { candidateSinceMs: NOW_MS - waitedMs, better: { name: 'b', sinceMs: NOW_MS - waitedMs } },
       obs: { vacancy: { ...VACANCY, sinceMs: NOW_MS - waitedMs } },
     }).rule;
 
@@ -69,12 +69,16 @@ describe('a standby leader that released the lock for the promotion of its clust
   ])('is awaited in %s mode, because it may have more WAL', (_, mode) => {
     const own = voteOf('a', 1000);
     expect(ruleWith(mode)).toBe('V30');
-    expect(ruleWith({ ...mode, votes: [own] })).toBe('V76');
+    expect(ruleWith({ ...mode, votes: [own] }, 3_000)).toBe('V76');
     expect(ruleWith({ ...mode, votes: [own, voteOf('b', 2000)] })).toBe('V78');
     expect(ruleWith({ ...mode, votes: [own] }, 5_000)).toBe('V80');
   });
 
-  test('differs from a crashed primary that has restarted as a standby', () => {
+  test('gets only one turn to acquire the lock again', () => {
+    expect(ruleWith({ ...ASYNC, votes: [voteOf('a', 1000), voteOf('b', 2000)] }, 2_500)).toBe('V80');
+  });
+
+  test('differs from a primary that has resigned and restarted as a standby', () => {
     const crashed = current('b', { kornak: { protocol: 1, can: ['pledge', 'guard', 'handover'], resigned: 10 } });
     expect(ruleWith({ members: [current('a'), crashed] })).toBe('V28');
   });

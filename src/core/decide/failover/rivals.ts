@@ -23,12 +23,16 @@ export function hasResigned(ctx: Context, { view }: Vacant, name: string): boole
 
 /**
  * A member that does not answer may have died with the leader, and must not delay that failover. After a clean shutdown of
- * the leader there is no such reason to doubt the member key: the member is more likely busy.
+ * the leader there is no such reason to doubt the member key: the member is more likely busy. So is one that has just released
+ * the lock itself.
  */
-function isAlive({ obs }: Context, { view }: Vacant, name: string): boolean {
+function isAlive(ctx: Context, it: Vacant, name: string): boolean {
+  const { obs } = ctx;
   const answer = obs.peers.get(name);
   if (answer?.kind === 'seen') return answer.value.state === 'running';
-  return obs.vacancy?.manner === 'released' && rememberedOf(view)?.final === true;
+  return (
+    obs.vacancy?.manner === 'released' && (rememberedOf(it.view)?.final === true || name === formerLeader(ctx, it))
+  );
 }
 
 /** Live replicas that would win the election against this member if they have more WAL, or as much and a higher priority. */

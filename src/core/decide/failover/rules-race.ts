@@ -206,7 +206,8 @@ function resultOf(ctx: Context, it: Vacant): ElectionResult {
       votesOver: waitedMs >= LIMITS.voteWaitMs,
       turnsOver: (best) => {
         const { better } = ctx.mem;
-        if (better?.name !== best || rivals.includes(best)) return 0;
+        // A former leader whose promotion failed stands aside, so its turn is not extended.
+        if (better?.name !== best || (rivals.includes(best) && best !== formerLeader(ctx, it))) return 0;
         return Math.floor((ctx.nowMs - better.sinceMs) / betterWaitMs(ctx, it));
       },
     },
