@@ -5,10 +5,11 @@ import { Refusal } from '../../../system/refusal.ts';
 import { type Hosts, runTool, withMemberLogin } from '../data/programs.ts';
 import { inEachDatabase } from './facts.ts';
 
-/** `pg_dump --table` leaves out the relations of an extension. */
+/** `pg_dump --table` leaves out the relations of an extension, and reads the name in the database's encoding. */
 const SAMPLE = `SELECT format('%s.%I', relnamespace::regnamespace, relname) AS name
 FROM pg_attribute JOIN pg_class c ON c.oid = attrelid, pg_options_to_table(attoptions)
 WHERE starts_with(option_name, 'pg_') AND attrelid >= 16384 AND NOT attisdropped AND relkind IN ('r', 'p', 'm', 'v') AND relpersistence <> 't'
+  AND concat(relnamespace::regnamespace, relname) ~ '^[ -~]+$'
   AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')
 ORDER BY attrelid LIMIT 1`;
 const DUMP = ['--schema-only', '--no-comments', '--no-password', '--lock-wait-timeout=60000'];
