@@ -290,6 +290,7 @@ describe('backups', () => {
     const problem = BACKUP_ERRORS.leaderChanged({ operation: 'backup', member: 'b' });
     const status = { last_attempt: { ...failed, problem }, problems: [BACKUP_ERRORS.noBackup()] };
     expect([alertsOf(status, 90_000), alertsOf(status, 1e6)]).toEqual([[], ['backup_too_old/']]);
+    expect(alertsOf({ ...status, running: { kind: 'backup', member: 'a', task: '1' } }, 1e6)).toEqual([]);
   });
 
   test.each<[string, Partial<BackupStatus>, string[]]>([

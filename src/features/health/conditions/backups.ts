@@ -258,6 +258,7 @@ function tooOld(status: BackupStatus, snapshot: Snapshot): Found | undefined {
 }
 
 function withoutBackup({ listing, last_attempt: attempt, running, problems }: BackupStatus): Found | undefined {
+  if (running?.kind === 'backup' && attempt?.problem?.code === BACKUP_ERRORS.leaderChanged.code) return undefined;
   const problem = attempt?.problem ?? (listing === null ? problems[0] : undefined);
   if (problem === undefined && (listing === null || running !== null)) return undefined;
   const summary = `no usable backup is known${problem === undefined ? '' : `: ${problem.message}`}`;
