@@ -43,7 +43,7 @@ async function calm(): Promise<void> {
 }
 
 test.each([
-  ['shared_buffers=4TB', /memory +refused +shared_buffers: 4096 GB is more than/],
+  ['shared_buffers=4TB', /memory +refused +shared_buffers: 4 TB is more than/],
   ['shared_preload_libraries=nothing', /scratch start +refused +could not access file "nothing"/],
   ['session_preload_libraries=nothing', /scratch start +refused +the test server refuses connections/],
   ['ssl=on', /files +refused +ssl_cert_file: there is no file .*server\.crt/],
