@@ -27,7 +27,10 @@ describe.skipIf(installedMissing())('check is critical, and a notification is se
   test("a wrong password in PgBouncer's file", async () => {
     const edit = (script: string) => () =>
       Promise.all(
-        probed.cluster.nodes.map((node) => node.run(`sed -i '${script}' /etc/kornak/secrets/pgbouncer-users.txt`)),
+        probed.cluster.nodes.map(async (node) => {
+          await node.run(`sed -i '${script}' /etc/kornak/secrets/pgbouncer-users.txt`);
+          await node.signal('kornak-pgbouncer', 'SIGHUP');
+        }),
       );
     await probed.expectOutage(/PgBouncer does not let clients in/, edit('s/" "/" "wrong/'), edit('s/" "wrong/" "/'));
   });

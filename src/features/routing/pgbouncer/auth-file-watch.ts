@@ -1,16 +1,17 @@
-// PgBouncer rereads its auth_file by itself, and keeps its connections. A wrong password in it would show only an hour later.
+// PgBouncer rereads its auth_file at a reload, and may keep its connections. A wrong password in it would show only an hour later.
 import { stat } from 'node:fs/promises';
 import { PROBE_NAME } from '../../../config/features/probe.ts';
 import type { AdminConsole } from './console.ts';
 
-const INTERVAL_MS = 3_000;
-/** PgBouncer looks at the file three times a second. */
-const REREAD_MS = 1_000;
+const INTERVAL_MS = 10_000;
+/** The console does not show a reload, so one is expected for this long after the file has changed. */
+const RELOAD_WAIT_MS = 600_000;
 
 export class AuthFileWatch {
   #file: { readonly admin: AdminConsole; readonly path: string } | undefined;
   #changedMs: number | undefined;
   #checkedMs = -Infinity;
+  #reconnectUntilMs = -Infinity;
 
   /** After a change, only the client probe's database reconnects, so the probe fails before the applications do. */
   async check(admin: AdminConsole, nowMs: number): Promise<void> {
@@ -22,11 +23,11 @@ export class AuthFileWatch {
     }
     // The file may be on another machine, or hidden from this account.
     const changedMs = (await stat(this.#file.path).catch(() => undefined))?.ctimeMs;
-    this.#changedMs ??= changedMs;
-    if (changedMs === undefined || changedMs === this.#changedMs || Math.abs(Date.now() - changedMs) < REREAD_MS)
-      return;
+    if (changedMs === undefined) return;
+    if (changedMs !== (this.#changedMs ?? changedMs)) this.#reconnectUntilMs = nowMs + RELOAD_WAIT_MS;
+    this.#changedMs = changedMs;
+    if (nowMs > this.#reconnectUntilMs) return;
     if ((await admin.query('SHOW DATABASES')).some(({ name }) => name === PROBE_NAME))
       await admin.query(`RECONNECT ${PROBE_NAME}`);
-    this.#changedMs = changedMs;
   }
 }
