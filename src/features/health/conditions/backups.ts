@@ -228,10 +228,13 @@ function cannotArchive(
   return [{ summary, problem: own ?? problem, causes: [`member_down/${name}`] }];
 }
 
+function willBeRepeated(attempt: RunRecord | null): boolean {
+  return attempt?.problem?.code === BACKUP_ERRORS.leaderChanged.code;
+}
+
 /** No backup has been tried, except for one that the next primary will repeat. */
 function isNew({ listing, last_attempt: attempt }: BackupStatus): boolean {
-  const isUntried = attempt === null || attempt.problem?.code === BACKUP_ERRORS.leaderChanged.code;
-  return isUntried && (listing === null || listing.backups.length === 0);
+  return (attempt === null || willBeRepeated(attempt)) && (listing === null || listing.backups.length === 0);
 }
 
 function isInGracePeriod(status: BackupStatus, { limits, backupsOnForMs = 0 }: Snapshot): boolean {
@@ -258,7 +261,7 @@ function tooOld(status: BackupStatus, snapshot: Snapshot): Found | undefined {
 }
 
 function withoutBackup({ listing, last_attempt: attempt, running, problems }: BackupStatus): Found | undefined {
-  if (running?.kind === 'backup' && attempt?.problem?.code === BACKUP_ERRORS.leaderChanged.code) return undefined;
+  if (running?.kind === 'backup' && willBeRepeated(attempt)) return undefined;
   const problem = attempt?.problem ?? (listing === null ? problems[0] : undefined);
   if (problem === undefined && (listing === null || running !== null)) return undefined;
   const summary = `no usable backup is known${problem === undefined ? '' : `: ${problem.message}`}`;
