@@ -1,184 +1,28 @@
-// How role changes and repairs scale with load, data, members and replication slots.
-import { KORNAK } from '../../src/local/cluster/product.ts';
-import { until } from '../../src/local/wait.ts';
-import { fill, keepLoaded } from '../../lab/writer/pgbench.ts';
-import { BenchCluster, type ClusterOrder } from '../cluster.ts';
-import { type Fault, FAULTS } from '../failover/faults.ts';
-import { runText } from '../failover/measure.ts';
-import { type FaultRun, once } from '../failover/once.ts';
-import type { Journal } from '../journal.ts';
-import { secondsText, summarise, summaryToText } from '../summary.ts';
+// How Kornak's work grows with the size of what it manages. Each topic has a file, and a line in `PARTS`.
+import { ROLE_CHANGE_PARTS } from './role-changes.ts';
+import type { GrowthParts, Trial } from './trial.ts';
 
-export const GROWTH_PARTS = ['load', 'data', 'members', 'slots'] as const;
-type Part = (typeof GROWTH_PARTS)[number];
-
-interface GrowthOrder {
-  /** Parts to run; empty: all. */
-  readonly only: readonly string[];
-  /** Gigabytes, members or slots, depending on the part. */
-  readonly sizes: readonly number[] | undefined;
-  readonly runs: number;
-  readonly journal: Journal;
-  readonly say: (line: string) => void;
-}
-
-/** One cluster of one size. */
-interface Trial extends GrowthOrder {
-  readonly part: Part;
-  readonly size: number;
-}
-
-const SCALE = 60;
-/** Load before each fault, so that there is something to checkpoint. */
-const DIRTY_MS = 10_000;
-const SLOW_MS = 1_800_000;
-const GIB = 2 ** 30;
-/** Four of these rows fill a page, and are not compressed. */
-const BALLAST = `insert into ballast select repeat('x', 1900) from generate_series(1, 131072)`;
-
-const PARTS: Readonly<Record<Part, { sizes: readonly number[]; measure: (trial: Trial) => Promise<void> }>> = {
-  load: { sizes: [SCALE], measure: measureLoad },
-  data: { sizes: [1, 10], measure: measureData },
-  members: { sizes: [3, 9], measure: measureMembers },
-  slots: { sizes: [20, 200], measure: measureSlots },
+const PARTS: GrowthParts = {
+  ...ROLE_CHANGE_PARTS,
 };
 
-export async function measureGrowth(order: GrowthOrder): Promise<void> {
-  for (const part of GROWTH_PARTS.filter((each) => order.only.length === 0 || order.only.includes(each)))
-    for (const size of order.sizes ?? PARTS[part].sizes) await PARTS[part].measure({ ...order, part, size });
+export const GROWTH_PARTS = Object.keys(PARTS);
+
+interface GrowthOrder extends Omit<Trial, 'part' | 'size'> {
+  /** Parts to run; empty: all. */
+  readonly only: readonly string[];
+  readonly sizes: readonly number[] | undefined;
 }
 
-function measureLoad(trial: Trial): Promise<void> {
-  return withCluster({}, async (cluster) => {
-    await startFilled(cluster, trial.size);
-    for (const member of cluster.members.slice(1)) member.start();
-    await cluster.streaming(cluster.members.length - 1, SLOW_MS);
-    await underLoad(cluster, () => repeat(trial, cluster, 'switchover', DIRTY_MS));
-  });
-}
-
-/** Two members, to halve the disk space. After its node dies under load, a former primary is rewound. */
-function measureData(trial: Trial): Promise<void> {
-  return withCluster({ members: 2 }, async (cluster) => {
-    await startFilled(cluster, SCALE);
-    await growTo(cluster, trial.size * GIB);
-    await timed(trial, 'clone', () => {
-      cluster.member('n2').start();
-      return cluster.streaming(1, SLOW_MS);
-    });
-    await underLoad(cluster, async () => {
-      await repeat(trial, cluster, 'switchover', DIRTY_MS);
-      const leader = await cluster.ready();
-      await leader.killNode();
-      await cluster.primary(SLOW_MS, leader);
-      await timed(trial, 'rewind', () => {
-        leader.start();
-        return cluster.streaming(1, SLOW_MS);
-      });
-      if (!(await leader.log()).includes('event=member.rewound')) trial.say('  the former primary needed no rewind');
-    });
-  });
-}
-
-function measureMembers(trial: Trial): Promise<void> {
-  return withCluster({ members: trial.size }, async (cluster) => {
-    await timed(trial, 'new cluster', () => {
-      cluster.startAll();
-      return cluster.streaming(trial.size - 1, SLOW_MS);
-    });
-    await repeat(trial, cluster, 'switchover');
-    await repeat(trial, cluster, 'node-dies');
-  });
-}
-
-function measureSlots(trial: Trial): Promise<void> {
-  const dcs = { postgresql: { use_pg_rewind: true, parameters: { max_replication_slots: trial.size + 10 } } };
-  return withCluster({ dcs }, async (cluster) => {
-    cluster.startAll();
-    const leader = await cluster.ready();
-    const names = Array.from({ length: trial.size }, (_, index) => `slot_${index}`);
-    const slots = Object.fromEntries(names.map((name) => [name, { type: 'physical' }]));
-    const areCreated = async (): Promise<boolean> => {
-      const found = cluster.members.map((it) =>
-        it.sql('select from pg_replication_slots where slot_name = any($1)', [names]),
-      );
-      return (await Promise.all(found)).every((rows) => rows.length === names.length);
-    };
-    await timed(trial, 'slots created on all members', async () => {
-      const { status, text } = await leader.api('/config', { method: 'PATCH', body: { slots } });
-      if (status !== 200) throw new Error(`PATCH /config: ${status} ${text}`);
-      await until('every member has every slot', areCreated, SLOW_MS);
-    });
-    await repeat(trial, cluster, 'switchover');
-  });
-}
-
-async function withCluster(more: Partial<ClusterOrder>, work: (cluster: BenchCluster) => Promise<void>): Promise<void> {
-  const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'on', ...more });
-  try {
-    await work(cluster);
-  } finally {
-    await cluster.stop();
+export async function measureGrowth({ only, sizes, ...order }: GrowthOrder): Promise<void> {
+  const chosen = Object.entries(PARTS).filter(([part]) => only.length === 0 || only.includes(part));
+  if (sizes !== undefined && new Set(chosen.map(([, { unit }]) => unit)).size > 1) {
+    const units = chosen.map(([part, { unit }]) => `${part} (${unit})`).join(', ');
+    throw new Error(`--sizes needs parts with the same unit. Choose with --fault from: ${units}`);
   }
-}
-
-/** Starts and fills only the first member, so that the others are cloned. */
-async function startFilled(cluster: BenchCluster, scale: number): Promise<void> {
-  for (const member of cluster.members) await member.edit({ postgresql: { parameters: { shared_buffers: '1GB' } } });
-  cluster.member('n1').start();
-  await cluster.primary();
-  await fill(cluster, scale);
-}
-
-async function growTo(cluster: BenchCluster, bytes: number): Promise<void> {
-  const client = (await cluster.primary()).client(SLOW_MS);
-  const size = async (): Promise<number> =>
-    Number((await client.query<{ size: string }>('select pg_database_size(current_database()) as size')).rows[0]?.size);
-  await client.connect();
-  try {
-    await client.query('create table ballast (filler text) with (autovacuum_enabled = off)');
-    while ((await size()) < bytes) await client.query(BALLAST);
-    await client.query('checkpoint');
-  } finally {
-    await client.end();
-  }
-}
-
-async function underLoad(cluster: BenchCluster, work: () => Promise<void>): Promise<void> {
-  const over = new AbortController();
-  const load = keepLoaded(cluster, over.signal);
-  try {
-    await work();
-  } finally {
-    over.abort();
-    await load;
-  }
-}
-
-async function timed({ part, size, journal, say }: Trial, step: string, work: () => Promise<unknown>): Promise<void> {
-  const startMs = performance.now();
-  await work();
-  const tookMs = performance.now() - startMs;
-  journal.add('growth', KORNAK, { part, size, step, tookMs });
-  say(`${part} ${size}: ${step}: ${secondsText(tookMs)}`);
-}
-
-function faultOf(id: string): Fault {
-  const fault = FAULTS.find((each) => each.id === id);
-  if (fault === undefined) throw new Error(`unknown fault: ${id}`);
-  return fault;
-}
-
-async function repeat(trial: Trial, cluster: BenchCluster, id: string, settleMs = 0): Promise<void> {
-  const { part, size, journal, say } = trial;
-  const fault = { ...faultOf(id), settleMs };
-  const results: FaultRun[] = [];
-  while (results.length < trial.runs) {
-    const result = await once(cluster, fault);
-    results.push(result);
-    journal.add('growth', KORNAK, { part, size, step: id, ...result });
-    say(runText('kornak', 'on', fault, result));
-  }
-  const outage = summaryToText(summarise(results.map(({ effectiveOutageMs }) => effectiveOutageMs)));
-  say(`${part} ${size}: ${fault.title}: outage ${outage}; lost ${results.map(({ lost }) => lost).join(' ')}`);
+  for (const [part, { unit, sizes: defaults, measure }] of chosen)
+    for (const size of sizes ?? defaults) {
+      order.say(`${part}: ${size} ${unit}`);
+      await measure({ ...order, part, size });
+    }
 }
