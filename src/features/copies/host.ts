@@ -28,6 +28,8 @@ export interface Host {
   readonly signal: AbortSignal;
   /** Set for a drill. Its copy stays inside `dir`, takes WAL only from the archive, and is not flushed to disk. */
   readonly drill?: { readonly dir: string; readonly lastSegment: string };
+  /** Set while a restore has the machine to itself: pgBackRest uses at least this many processes. */
+  readonly minProcesses?: number | undefined;
 }
 
 export async function hostOf(context: Host['context'], signal: AbortSignal): Promise<Host> {
