@@ -1,5 +1,6 @@
 import type { DynamicConfig } from '../settings/dynamic-config.ts';
 import type { UnfitKind } from './health.ts';
+import type { SlotReport } from './logical-slot.ts';
 import type { Lsn } from './lsn.ts';
 import type { WalPosition } from './lsn.ts';
 import type { Readiness, ReplayStall } from './readiness.ts';
@@ -49,6 +50,7 @@ export interface KornakCapabilities {
   readonly catalogXmins?: Readonly<Record<string, number>>;
   /** Positions of a primary's permanent slots that have `failover = true`. Not in /status, or Patroni would copy them. */
   readonly failoverSlots?: Readonly<Record<string, Lsn>>;
+  readonly slots?: SlotReport;
   /** On a primary: the server-wide value of `synchronous_commit`; absent if unknown. */
   readonly synchronousCommit?: string;
   /** The repair in progress on a member that is not replicating, and its reason. */

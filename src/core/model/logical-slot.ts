@@ -20,3 +20,18 @@ export interface LogicalSlotCopy extends LogicalSlot {
 export function isTableSyncSlot(name: string): boolean {
   return /^pg_\d+_sync_\d+_\d+$/.test(name);
 }
+
+/** The capability of an agent that publishes a `SlotReport`, and maintains `kornak/slots` as the leader. */
+export const REPORTS_SLOTS = 'slots';
+
+/** What a member publishes about its logical slots. Empty lists are left out. */
+export interface SlotReport {
+  /** On a primary: the slots that replicas should have a copy of, and the others. */
+  readonly carried?: readonly string[] | undefined;
+  readonly uncarried?: readonly string[] | undefined;
+  /** On a standby: the copies that are usable after a promotion, and those that may lack catalog rows. */
+  readonly ready?: readonly string[] | undefined;
+  readonly unproven?: readonly string[] | undefined;
+  /** On a standby: the slots that it is about to load, or is loading, with a restart. */
+  readonly loading?: readonly string[] | undefined;
+}

@@ -1,6 +1,6 @@
 import { isRecord } from '../model/json-record.ts';
 import type { Settings, ValuesOf } from './declaration.ts';
-import { duration } from './dynamic-kinds.ts';
+import { duration, flag } from './dynamic-kinds.ts';
 import { note, type SettingMap, type SettingReader, valueOf } from './read-settings.ts';
 import { mergePatch } from './merge-patch.ts';
 
@@ -43,6 +43,12 @@ export const SLOT_SETTINGS = {
     description: 'Replication slots that are never dropped, matched by name, type, database and plugin.',
     read: readIgnoreSlots,
   },
+  carryLogicalSlots: flag({
+    key: 'kornak.carry_logical_slots',
+    default: false,
+    description:
+      'Keep the logical slots that consumers create, and carry them through switchovers and failovers. Replicas restart to load a new slot, unless it is a failover slot. Setup turns this on in new clusters.',
+  }),
 } satisfies Settings;
 
 export type SlotSettings = ValuesOf<typeof SLOT_SETTINGS>;
