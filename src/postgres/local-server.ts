@@ -111,7 +111,7 @@ export class LocalServer implements Postgres {
     this.#installation = new Installation(options);
     this.#trouble = new TroubleReader(options, () => this.#installation.known);
     this.#stalls = new StallWatch(options);
-    this.#ahead = new AheadWatch(options, () => this.#notify('the primary is behind this standby'));
+    this.#ahead = new AheadWatch(options, this.#installation, (what) => this.#notify(what));
     this.#refused = new RefusedReceiver(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
     this.#checksums = new ChecksumWatch(options);

@@ -8,6 +8,7 @@ export interface ControlLayout {
   readonly version: number;
   /** Where the copy of the last checkpoint record ends. */
   readonly checkpointEnd: number;
+  readonly segmentBytes: number;
   readonly dataChecksums: number;
   readonly crc: number;
 }
@@ -30,7 +31,7 @@ const V12 = {
   pgBackRest: '2.41',
   locks: 64,
   decodesAt: 'logical',
-  control: { version: 1201, checkpointEnd: 128, dataChecksums: 252, crc: 288 },
+  control: { version: 1201, checkpointEnd: 128, segmentBytes: 228, dataChecksums: 252, crc: 288 },
 } as const;
 const V13 = { ...V12, major: 13, control: { ...V12.control, version: 1300 } };
 const V14 = { ...V13, major: 14 };
@@ -43,7 +44,7 @@ const V19: MajorVersion = {
   pgBackRest: '2.59',
   locks: 128,
   decodesAt: 'replica',
-  control: { version: 1905, checkpointEnd: 136, dataChecksums: 268, crc: 308 },
+  control: { version: 1905, checkpointEnd: 136, segmentBytes: 240, dataChecksums: 268, crc: 308 },
   changes: ['turns jit off by default', 'refuses clients that set standard_conforming_strings to off'],
 };
 

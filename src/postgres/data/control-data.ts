@@ -7,6 +7,7 @@ export interface ControlFile {
   readonly control: ControlData;
   /** Where crash recovery begins. */
   readonly redoLsn: Lsn;
+  readonly segmentBytes: bigint;
   /** Parameters that a standby must not start below, by their names in postgresql.conf. */
   readonly standbyMinimums: ReadonlyMap<string, number>;
 }
@@ -71,6 +72,7 @@ export function controlDataFromText(text: string): ControlFile | undefined {
       rewindable: fields.get('wal_log_hints setting') === 'on' || Number(fields.get('Data page checksum version')) > 0,
     },
     redoLsn: position("Latest checkpoint's REDO location"),
+    segmentBytes: BigInt(fields.get('Bytes per WAL segment') ?? 0),
     standbyMinimums: minimumsOf(fields),
   };
 }

@@ -2,7 +2,7 @@
 import { lsn } from '../../core/model/lsn.ts';
 import { MAJOR_VERSIONS } from '../../core/model/major-versions.ts';
 import { CONTROL_STATES, type ControlFile } from './control-data.ts';
-import { crc32c } from '../wal/crc32c.ts';
+import { crc32c } from './crc32c.ts';
 
 const BYTES_MIN = 296;
 
@@ -32,7 +32,7 @@ export function decodeControlFile(bytes: Buffer): ControlFile | undefined {
   const layout = MAJOR_VERSIONS.find(({ control }) => control.version === bytes.readUInt32LE(AT.version))?.control;
   const state = CONTROL_STATES[bytes.readUInt32LE(AT.state)];
   if (layout === undefined || bytes.length < layout.crc + 4 || state === undefined) return undefined;
-  if (crc32c(bytes, 0, layout.crc) !== bytes.readUInt32LE(layout.crc)) return undefined;
+  if (crc32c(bytes.subarray(0, layout.crc)) !== bytes.readUInt32LE(layout.crc)) return undefined;
   const later = bytes.subarray(layout.checkpointEnd);
   return {
     control: {
@@ -45,6 +45,7 @@ export function decodeControlFile(bytes: Buffer): ControlFile | undefined {
       rewindable: later.readUInt8(LATER_AT.walLogHints) !== 0 || bytes.readUInt32LE(layout.dataChecksums) > 0,
     },
     redoLsn: lsn(bytes.readBigUInt64LE(AT.redoLsn)),
+    segmentBytes: BigInt(bytes.readUInt32LE(layout.segmentBytes)),
     standbyMinimums: new Map(Object.entries(MINIMUMS_AT).map(([name, at]) => [name, later.readInt32LE(at)])),
   };
 }

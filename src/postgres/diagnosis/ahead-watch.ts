@@ -10,8 +10,11 @@ import { exists, removeFile, writeFileIfChanged } from '../../system/write-file.
 import { withConnection } from '../sql/sql-connection.ts';
 import { replicationPlace } from '../sql/sql-places.ts';
 import { leaderLineOf } from '../wal/upstream-line.ts';
-import { readableWal } from '../wal/readable-wal.ts';
-import { segmentSize } from '../wal/wal-segments.ts';
+import { isInsideRecord } from '../wal/readable-wal.ts';
+import { roundDown, segmentSize } from '../wal/wal-segments.ts';
+import { waldumpOf } from '../wal/waldump.ts';
+import type { Installation } from '../control/installation.ts';
+import type { Binaries } from '../control/binaries.ts';
 import { reasonOf } from '../job-failure.ts';
 
 /** In the data directory, so that it is set aside with the data that it describes. */
@@ -25,16 +28,18 @@ type Observed = Pick<LocalPostgres, 'data' | 'sql'>;
 export class AheadWatch {
   readonly #options: PostgresOptions;
   readonly #marker: string;
-  readonly #onFound: () => void;
+  readonly #installation: Installation;
+  readonly #onFound: (what: string) => void;
   #isAhead: boolean | undefined;
   #dueMs = 0;
   /** The status for which the local WAL was last examined. */
   #examined: StandbyStatus | undefined;
   #waiting: { readonly lsn: bigint; readonly sinceMs: number } | undefined;
 
-  constructor(options: PostgresOptions, onFound: () => void) {
+  constructor(options: PostgresOptions, installation: Installation, onFound: (what: string) => void) {
     this.#options = options;
     this.#marker = join(options.dataDir, MARKER);
+    this.#installation = installation;
     this.#onFound = onFound;
   }
 
@@ -85,27 +90,32 @@ export class AheadWatch {
   }
 
   async #run(work: () => Promise<void>): Promise<void> {
-    const { clock, note } = this.#options;
+    const { clock } = this.#options;
     if (clock.bootMs() < this.#dueMs) return;
     this.#dueMs = Infinity;
-    await work().catch((error: unknown) =>
-      note?.(`could not compare the WAL with the primary's: ${reasonOf(error)}`, 'WARNING'),
-    );
+    await work().catch((error: unknown) => this.#warn(error));
     this.#dueMs = clock.bootMs() + PAUSE_MS;
+  }
+
+  #warn(error: unknown): void {
+    this.#options.note?.(`could not compare the WAL with the primary's: ${reasonOf(error)}`, 'WARNING');
   }
 
   async #check(standby: StandbyStatus, systemId: string, readsWal: boolean): Promise<void> {
     const options = this.#options;
     const deadline = deadlineIn(options.clock, CHECK_MS);
     try {
-      this.#isAhead =
-        (readsWal && (await wasOverwritten(options, standby, deadline))) ||
-        (await isPrimaryBehind(options, standby, systemId, deadline));
+      const isOverwritten =
+        readsWal &&
+        (await wasOverwritten(options, this.#installation.known, standby, deadline).catch((error: unknown) =>
+          this.#warn(error),
+        ));
+      this.#isAhead = isOverwritten === true || (await isPrimaryBehind(options, standby, systemId, deadline));
     } finally {
       if (readsWal) this.#examined = standby;
     }
     if (!this.#isAhead) return;
-    this.#onFound();
+    this.#onFound('the primary is behind this standby');
     const text = `${FORMAT} ${standby.timeline} ${lsnToText(standby.replayedLsn)}\n`;
     await writeFileIfChanged({ path: this.#marker, mode: 0o600, owner: options.runAs }, text);
   }
@@ -143,21 +153,15 @@ async function isPrimaryBehind(
  * replay ended a record, the primary has written different WAL there. Damage cannot produce a valid record.
  */
 async function wasOverwritten(
-  { dataDir }: PostgresOptions,
+  options: PostgresOptions,
+  binaries: Binaries | undefined,
   { timeline, replayedLsn }: StandbyStatus,
   deadline: Deadline,
 ): Promise<boolean> {
+  const { dataDir } = options;
   const segmentBytes = await segmentSize(join(dataDir, 'pg_wal'));
-  if (segmentBytes === undefined) return false;
-  const from = lsn(replayedLsn - (replayedLsn % segmentBytes));
-  const first = await readableWal({ dataDir, timeline, from, until: lsn(from + 1n) }, deadline);
-  // The reader skips the rest of a record from the previous segment, which may be the last one that was replayed.
-  if (first.lsn > replayedLsn) return false;
-  const {
-    lsn: end,
-    nextEndLsn = end,
-    isNextEndCertain = false,
-  } = await readableWal({ dataDir, timeline, from, until: replayedLsn }, deadline);
-  // Replay stops the WAL receiver at the first error, so a long record may never arrive in full.
-  return end > replayedLsn || (from < end && end < replayedLsn && isNextEndCertain && nextEndLsn > replayedLsn);
+  if (segmentBytes === undefined || binaries === undefined) return false;
+  const from = roundDown(replayedLsn, segmentBytes);
+  const scan = { dataDir, segmentBytes, timeline, from, until: lsn(from + 2n * segmentBytes) };
+  return isInsideRecord(waldumpOf({ options, binaries, deadline }), scan, replayedLsn);
 }

@@ -1,31 +1,26 @@
-import { assertStopped, type JobContext } from './job-context.ts';
+import { assertNotCancelled, assertStopped, type JobContext } from './job-context.ts';
 import type { JobFacts } from '../../core/model/job.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { REPLICATION_ERRORS } from '../../errors/replication.ts';
-import { readableWal } from '../wal/readable-wal.ts';
-import { type Lsn, lsn, lsnFromText, lsnToText } from '../../core/model/lsn.ts';
+import { hasRecord, readableWal } from '../wal/readable-wal.ts';
+import { SegmentRun, type WalScan } from '../wal/segment-run.ts';
+import { waldumpOf } from '../wal/waldump.ts';
+import type { ControlFile } from '../data/control-data.ts';
+import type { ReadableWal } from '../../core/model/wal-report.ts';
+import { type Lsn, lsnFromText, lsnToText } from '../../core/model/lsn.ts';
 import { lacksRecord } from '../../core/election/wal-evidence.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { HeldWal } from '../status/standby-timeline.ts';
 
-/** Reads the WAL that crash recovery would replay. */
+/** Reads the WAL that crash recovery would replay. Fails if it cannot determine where that ends. */
 export async function checkWal(context: JobContext): Promise<JobFacts> {
-  const { options, directory, binaries, deadline } = context;
   assertStopped(context);
-  const file = await directory.control(binaries.dir, 0, deadline);
-  if (typeof file === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: file }));
-  const { systemId, checkpointLsn, checkpointTimeline, minRecoveryEndTimeline } = file.control;
+  const file = await controlFile(context);
+  const { checkpointTimeline, minRecoveryEndTimeline } = file.control;
   // Until the first checkpoint after a promotion, only the minimum recovery point names the new timeline.
-  const wal = { dataDir: options.dataDir, systemId, timeline: Math.max(checkpointTimeline, minRecoveryEndTimeline) };
-  if (await hasRecord(context, wal.timeline, checkpointLsn))
-    return { readable: await readableWal({ ...wal, from: file.redoLsn }, deadline) };
-  // Either PostgreSQL will refuse to start, or its WAL has another format, such as an encrypted one.
-  options.note?.(
-    `could not check the WAL: the checkpoint record at ${lsnToText(checkpointLsn)} is unreadable`,
-    'WARNING',
-  );
-  return {};
+  const range = { timeline: Math.max(checkpointTimeline, minRecoveryEndTimeline), from: file.redoLsn };
+  return { readable: await readRange(context, file, range) };
 }
 
 /** A promotion would end at a damaged record without an error. Replay continues during this check. */
@@ -42,24 +37,36 @@ export async function assertBacklogReadable(
   };
   const from = await replayed();
   if (from >= until) return;
-  const end = await readableWal({ dataDir: options.dataDir, timeline, from, until }, deadline).catch(
-    (error: unknown) => {
+  const end = await controlFile(context)
+    .then((file) => readRange(context, file, { timeline, from, until }))
+    .catch((error: unknown) => {
+      assertNotCancelled(context);
       options.note?.(`could not check the WAL before the promotion: ${reasonOf(error)}`, 'WARNING');
       return held;
-    },
-  );
+    });
   // Replay may have passed that record, and its segment may have been recycled.
   if (!lacksRecord(end, held) || (await replayed()) > end.lsn) return;
-  if (end.lsn === from && !(await isFormatKnown(context, timeline))) return;
   throw new JobFailure(REPLICATION_ERRORS.backlogUnreadable({ end: lsnToText(end.lsn), received: lsnToText(until) }));
 }
 
-async function hasRecord({ options, deadline }: JobContext, timeline: number, from: Lsn): Promise<boolean> {
-  return (await readableWal({ dataDir: options.dataDir, timeline, from, until: lsn(from + 1n) }, deadline)).lsn > from;
+async function controlFile({ directory, binaries, deadline }: JobContext): Promise<ControlFile> {
+  const file = await directory.control(binaries.dir, 0, deadline);
+  if (typeof file === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: file }));
+  return file;
 }
 
-/** Tries a record that PostgreSQL has read. */
-async function isFormatKnown(context: JobContext, timeline: number): Promise<boolean> {
-  const file = await context.directory.control(context.binaries.dir, 0, context.deadline);
-  return typeof file === 'string' || hasRecord(context, timeline, file.control.checkpointLsn);
+/** Throws if the files are there but no record is readable: the WAL may have another format, such as an encrypted one. */
+async function readRange(
+  context: JobContext,
+  { segmentBytes, control: { systemId, checkpointLsn } }: ControlFile,
+  range: Pick<WalScan, 'timeline' | 'from' | 'until'>,
+): Promise<ReadableWal> {
+  const waldump = waldumpOf(context);
+  const wal = { dataDir: context.options.dataDir, segmentBytes, systemId, timeline: range.timeline };
+  const scan = { ...wal, ...range };
+  const end = await readableWal(waldump, scan, (percent) => context.progress('checking the WAL', percent));
+  if (end.lsn > range.from || (await hasRecord(waldump, { ...wal, from: checkpointLsn }))) return end;
+  const run = await SegmentRun.find(scan, context.deadline);
+  if (run.endsAtGap && run.end <= range.from) return end;
+  throw new Error(`pg_waldump cannot read the checkpoint record at ${lsnToText(checkpointLsn)}`);
 }

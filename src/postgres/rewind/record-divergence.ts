@@ -17,9 +17,10 @@ import { withConnection } from '../sql/sql-connection.ts';
 import { replicationPlace } from '../sql/sql-places.ts';
 import { segmentSize, segmentsOf, type WalRange } from '../wal/wal-segments.ts';
 import { leaderLineOf, type UpstreamLine as Upstream } from '../wal/upstream-line.ts';
+import { waldumpOf } from '../wal/waldump.ts';
 import { summarize, WalSummary } from './wal-summary.ts';
 import { ensureDirectory, exists, syncAll, syncDirectory } from '../../system/write-file.ts';
-import { assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
+import { assertStopped, type JobContext } from '../jobs/job-context.ts';
 import { whyAhead } from './ahead-of-leader.ts';
 import { rewindLogin } from './rewind-login.ts';
 import { sharesEnd } from './shares-end.ts';
@@ -205,7 +206,7 @@ async function newRecord(context: JobContext, job: RecordDivergence, found: Foun
   const ranges = isDiverged ? rangesAfter(local, fork) : [];
   const id = await newId(options);
   await ensureDirectory(options.stateDir, options.runAs);
-  const summary = await summaryOf(context, walDir, ranges, job.from);
+  const summary = await summaryOf(context, ranges, job.from);
   // Copied just before the record is written, because a copy without a record would never be found.
   const copy = await keepWal(context, walDir, ranges, id);
   const record: DivergenceRecord = {
@@ -321,24 +322,14 @@ async function copyAtomically(
 type Summary = Pick<DivergenceRecord, 'transactions' | 'relations' | 'notes'>;
 
 /** A failed summary must not keep the member down, so it only adds a note to the record. */
-async function summaryOf(
-  context: JobContext,
-  walDir: string,
-  ranges: readonly WalRange[],
-  from: FollowTarget,
-): Promise<Summary> {
+async function summaryOf(context: JobContext, ranges: readonly WalRange[], from: FollowTarget): Promise<Summary> {
   if (ranges.length === 0) return { transactions: null, relations: [], notes: [] };
   const { options, deadline } = context;
   const summary = new WalSummary();
-  const place = {
-    program: tool(context, 'pg_waldump'),
-    walDir,
-    runAs: options.runAs,
-    deadline: atMost(deadline, SUMMARY_MS),
-  };
+  const waldump = waldumpOf({ ...context, deadline: atMost(deadline, SUMMARY_MS) });
   const notes: string[] = [];
   for (const range of ranges) {
-    const note = await summarize(summary, range, place);
+    const note = await summarize(summary, range, options.dataDir, waldump);
     if (note !== undefined) notes.push(note);
   }
   const all = summary.relations();

@@ -1,9 +1,8 @@
+import { join } from 'node:path';
 import type { TouchedRelation } from '../../core/model/divergence-record.ts';
-import type { Deadline } from '../../system/deadline.ts';
-import { lsnToText } from '../../core/model/lsn.ts';
-import type { SystemAccount } from '../../system/as-account.ts';
-import { runProgram } from '../../system/run-program.ts';
-import type { WalRange } from '../wal/wal-segments.ts';
+import { reasonOf } from '../job-failure.ts';
+import { segmentSize, type WalRange } from '../wal/wal-segments.ts';
+import { describeRecords, type Waldump } from '../wal/waldump.ts';
 
 /** A relation as WAL records identify it. */
 export interface FileNode {
@@ -48,37 +47,26 @@ export class WalSummary {
   }
 }
 
-export interface DumpPlace {
-  readonly program: string;
-  readonly walDir: string;
-  readonly runAs: SystemAccount | undefined;
-  readonly deadline: Deadline;
-}
-
 /**
  * Adds a WAL range to a summary. Returns a note if it may be incomplete. Reaching the end of the WAL is not a failure.
  */
 export async function summarize(
   summary: WalSummary,
   { timeline, begin, end }: WalRange,
-  { program, walDir, runAs, deadline }: DumpPlace,
+  dataDir: string,
+  waldump: Waldump,
 ): Promise<string | undefined> {
-  const args = [`--path=${walDir}`, `--timeline=${timeline}`, `--start=${lsnToText(begin)}`, `--end=${lsnToText(end)}`];
-  const result = await runProgram({
-    program,
-    args,
-    runAs,
-    deadline,
-    env: { LC_ALL: 'C' },
-    onStdout: (chunk) => summary.take(chunk),
-  });
-  summary.take('\n');
-  if (result.kind === 'timedOut') return `timeline ${timeline}: pg_waldump timed out, so the summary is incomplete`;
-  if (result.kind !== 'exited') return `timeline ${timeline}: pg_waldump did not run: ${result.stderr.trim()}`;
-  const isEnd = result.code === 0 || summary.records > 0;
-  return isEnd
-    ? undefined
-    : `timeline ${timeline}: pg_waldump could not read the WAL: ${result.stderr.trim().slice(0, 300)}`;
+  try {
+    const segmentBytes = await segmentSize(join(dataDir, 'pg_wal'));
+    if (segmentBytes === undefined) return `timeline ${timeline}: pg_wal has no segments`;
+    const scan = { dataDir, segmentBytes, timeline, from: begin, until: end };
+    await describeRecords(waldump, scan, (chunk) => summary.take(chunk));
+    return undefined;
+  } catch (error) {
+    return `timeline ${timeline}: the summary is incomplete: ${reasonOf(error).slice(0, 300)}`;
+  } finally {
+    summary.take('\n');
+  }
 }
 
 /** The record's entry for a relation whose name is unknown. */

@@ -1,6 +1,7 @@
-import { open, readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { open, readdir, readFile, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { lsn, type Lsn, type WalPosition } from '../../core/model/lsn.ts';
+import { decodeControlFile } from '../data/control-file.ts';
 
 /** Part of one timeline: from `begin` up to, not including, `end`. */
 export interface WalRange {
@@ -16,10 +17,29 @@ export function segmentName(timeline: number, at: bigint, segmentBytes: bigint):
   return hex(BigInt(timeline)) + hex(number / perFile) + hex(number % perFile);
 }
 
-/** The size of the WAL segments in a directory, or undefined if it has none. */
+/** The position at which the segment with this name begins. */
+export function segmentStart(name: string, segmentBytes: bigint): Lsn {
+  return lsn((BigInt(`0x${name.slice(8, 16)}`) << 32n) + BigInt(`0x${name.slice(16)}`) * segmentBytes);
+}
+
+/** The start of the page or segment that holds a position. */
+export function roundDown(at: bigint, unitBytes: bigint): Lsn {
+  return lsn(at - (at % unitBytes));
+}
+
+/**
+ * The segment size in the pg_control beside `walDir`. If that cannot be decoded, as for a future major version, it is
+ * the size of the largest segment, because any one file may be truncated.
+ */
 export async function segmentSize(walDir: string): Promise<bigint | undefined> {
-  const sample = (await readdir(walDir)).find((entry) => /^[0-9A-F]{24}$/.test(entry));
-  return sample === undefined ? undefined : BigInt((await stat(join(walDir, sample))).size);
+  const bytes = await readFile(join(dirname(walDir), 'global/pg_control')).catch(() => undefined);
+  const file = bytes && decodeControlFile(bytes);
+  if (file !== undefined) return file.segmentBytes;
+  const names = (await readdir(walDir)).filter((entry) => /^[0-9A-F]{24}$/.test(entry));
+  // A checkpoint may recycle a segment meanwhile.
+  const files = await Promise.all(names.map((name) => stat(join(walDir, name)).catch(() => undefined)));
+  const largest = files.reduce((most, each) => Math.max(most, each?.size ?? 0), 0);
+  return largest === 0 ? undefined : BigInt(largest);
 }
 
 /** The names of the segments that hold a WAL range, in order. */
@@ -30,7 +50,7 @@ export function segmentsOf({ timeline, begin, end }: WalRange, segmentBytes: big
   return names;
 }
 
-const PAGE_BYTES = 8_192n;
+export const PAGE_BYTES = 8_192n;
 /** The header sizes of a page and of a segment's first page, with 64-bit alignment. */
 const SHORT_HEADER_BYTES = 24n;
 const LONG_HEADER_BYTES = 40n;
@@ -73,7 +93,7 @@ export async function hasReceivedRecord(
 }
 
 /** Where the record after one that ends at `end` begins. */
-function nextRecordAt(end: Lsn, segmentBytes: bigint): Lsn {
+export function nextRecordAt(end: Lsn, segmentBytes: bigint): Lsn {
   if (end % PAGE_BYTES !== 0n) return end;
   return lsn(end + (end % segmentBytes === 0n ? LONG_HEADER_BYTES : SHORT_HEADER_BYTES));
 }

@@ -5,11 +5,14 @@ import { join } from 'node:path';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { segmentSize } from '../../../postgres/wal/wal-segments.ts';
+import { describeRecords, waldumpOf } from '../../../postgres/wal/waldump.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';
 import type { Parameters } from '../../copies/server-settings.ts';
-import { type Host, postgresProgram, runAsPostgres, within } from '../../copies/host.ts';
+import { type Host, within } from '../../copies/host.ts';
 import type { Checkpoint } from '../protocol.ts';
 import type { PgUpgrade } from './pg-upgrade.ts';
 import { stepFailure } from './programs.ts';
@@ -39,6 +42,7 @@ export const KEEPS_LOGICAL_SINCE = 17;
 const DRAIN_MS = 15_000;
 const POLL_MS = 20;
 const WALDUMP_MS = 60_000;
+const RECORDS_MAX = 50_000;
 
 export async function readReplication(query: Query): Promise<Replication> {
   const [row] = await query(`SELECT
@@ -95,16 +99,9 @@ export async function assertDrained(old: Host, replication: Replication, checkpo
   if (added !== undefined)
     throw stepFailure(old, `replication slot ${added} was created while the cluster was stopping`);
   for (const { slot_name: slot, confirmed_flush_lsn: start } of logicalSlots(replication)) {
-    let records = '';
-    const args = [
-      `--path=${old.dataDir}/pg_wal`,
-      `--timeline=${checkpoint.timeline}`,
-      `--start=${start}`,
-      '--limit=50000',
-    ];
-    const onStdout = (chunk: string): void => void (records += chunk);
-    // It always fails at the end of the WAL.
-    await runAsPostgres(old, { program: postgresProgram(old, 'pg_waldump'), args, onStdout }, WALDUMP_MS);
+    const records = await recordsFrom(old, checkpoint.timeline, start).catch((error: unknown) => {
+      throw new Refusal(UPGRADE_ERRORS.slot({ slot, reason: `its WAL could not be read: ${reasonOf(error)}` }));
+    });
     if (!hasNoChanges(records, checkpoint))
       throw new Refusal(
         UPGRADE_ERRORS.slot({
@@ -113,6 +110,20 @@ export async function assertDrained(old: Host, replication: Replication, checkpo
         }),
       );
   }
+}
+
+/** pg_waldump's description of the records that follow a slot's position. */
+async function recordsFrom(host: Host, timeline: number, start: string | null): Promise<string> {
+  const { dataDir, binaries, member } = host;
+  const from = lsnFromText(start ?? '');
+  const segmentBytes = await segmentSize(join(dataDir, 'pg_wal'));
+  if (from === undefined || segmentBytes === undefined) return '';
+  const options = { binNames: member.config().postgresql.binNames, runAs: member.runAs };
+  const waldump = waldumpOf({ binaries, options, deadline: within(host, WALDUMP_MS) });
+  const scan = { dataDir, segmentBytes, timeline, from, limit: RECORDS_MAX };
+  const chunks: string[] = [];
+  await describeRecords(waldump, scan, (chunk) => chunks.push(chunk));
+  return chunks.join('');
 }
 
 /** Whether pg_waldump's output reaches the checkpoint, and has nothing that a consumer would receive. */
