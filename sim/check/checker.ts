@@ -1,6 +1,6 @@
 import { holds } from '../database/disk.ts';
 import { contains, normalized, type WalEnd, walEndToText } from '../database/wal.ts';
-import type { PgHost, Witness } from '../database/world.ts';
+import type { PgHost, PgServer, Witness } from '../database/world.ts';
 import type { Agenda } from '../time/agenda.ts';
 import type { Ledger, Term } from './ledger.ts';
 import type { GuardState } from '../../src/ports/guard.ts';
@@ -252,6 +252,11 @@ export class Checker implements Witness {
 
   protectsWal(host: PgHost): void {
     this.damage.protects(host);
+  }
+
+  stops({ host, phase, hasLongRecovery }: PgServer): void {
+    if (phase === 'starting' && hasLongRecovery)
+      this.fail('I8', `${host.name} stops a recovery that is making progress`);
   }
 
   startedTorn(host: PgHost): void {

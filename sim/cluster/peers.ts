@@ -1,8 +1,8 @@
 import { lsn } from '../../src/core/model/lsn.ts';
 import { replicationStateOf } from '../../src/core/model/replication-state.ts';
 import { hasWatchdogFailed } from '../../src/core/model/watchdog.ts';
-import type { PeerStatus } from '../../src/core/model/observation.ts';
-import { seen, type Seen, unknown } from '../../src/core/model/seen.ts';
+import type { PeerAnswer, PeerStatus } from '../../src/core/model/observation.ts';
+import { seen, unknown } from '../../src/core/model/seen.ts';
 import type { Snapshot } from '../../src/core/model/snapshot.ts';
 import type { PostgresSign } from '../../src/core/model/leader-signs.ts';
 import type { Upstream } from '../../src/core/model/local-postgres.ts';
@@ -11,6 +11,7 @@ import type { Process } from '../time/process.ts';
 import type { ClusterContext } from './context.ts';
 import { HeartbeatLine } from './heartbeat-line.ts';
 import type { MemberAgent } from './member.ts';
+import { isWorkAdvancing } from '../../src/core/model/long-work.ts';
 
 /** Requests to the other members' REST APIs over the simulated network. */
 export class SimPeers implements Peers {
@@ -22,14 +23,13 @@ export class SimPeers implements Peers {
     this.process = process;
   }
 
-  async probe(apiUrl: string, budgetMs: number): Promise<Seen<PeerStatus>> {
+  async probe(apiUrl: string, budgetMs: number): Promise<PeerAnswer> {
     // An observation is dated by when its request was sent.
     const askedMs = this.process.machine.bootMs();
-    const status = await this.ask<PeerStatus | undefined>(apiUrl, budgetMs, (agent, reply) =>
-      reply(statusOf(agent.snapshot())),
+    const answer = await this.ask<PeerAnswer>(apiUrl, budgetMs, (agent, reply) =>
+      reply(answerOf(agent.snapshot(), askedMs)),
     );
-    if (status === 'no answer') return unknown('no answer in time');
-    return status === undefined ? unknown('503') : seen(status, askedMs);
+    return answer === 'no answer' ? unknown('no answer in time') : answer;
   }
 
   async askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer> {
@@ -120,8 +120,16 @@ function hostOf(apiUrl: string): string | undefined {
   return /^https?:\/\/([^:/]+)/.exec(apiUrl)?.[1];
 }
 
-function statusOf(snapshot: Snapshot | undefined): PeerStatus | undefined {
-  if (snapshot === undefined) return undefined;
+function answerOf(snapshot: Snapshot | undefined, askedMs: number): PeerAnswer {
+  if (snapshot === undefined) return unknown('503');
+  const { postgres, nowMs } = snapshot.observation;
+  const answer = seen(statusOf(snapshot), askedMs);
+  if (!isWorkAdvancing(postgres.work, nowMs)) return answer;
+  if (postgres.sql.kind === 'seen') return { ...answer, isAdvancing: true };
+  return { kind: 'unknown', why: 'no WAL position', hasAgentAnswered: true, isAdvancing: true };
+}
+
+function statusOf(snapshot: Snapshot): PeerStatus {
   const { postgres, self } = snapshot.observation;
   const nothing = {
     location: undefined,

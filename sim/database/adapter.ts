@@ -15,6 +15,7 @@ import { lookAt } from './look.ts';
 import { advance, isInUse, physicalSlot, tend } from './slots.ts';
 import { forksOf } from './wal.ts';
 import type { PgHost, PgServer, PgWorld } from './world.ts';
+import type { LongWork } from '../../src/core/model/long-work.ts';
 
 const DONE: JobOutcome = { kind: 'done', facts: {} };
 
@@ -25,6 +26,8 @@ export class SimPostgres implements Postgres {
   private readonly process: Process;
   private readonly place: JobPlace;
   private readonly listeners: ((what: string) => void)[] = [];
+  private isCheckingWal = false;
+  private work: LongWork | undefined;
 
   constructor(host: PgHost, world: PgWorld, process: Process, newSystemId: () => string) {
     this.host = host;
@@ -38,7 +41,8 @@ export class SimPostgres implements Postgres {
   observe(budgetMs: number): Promise<LocalPostgres> {
     const { host } = this;
     const usualMs = this.world.chance.between(0.5, 6);
-    if (this.isAnswering()) return this.later(usualMs, () => (this.isAnswering() ? lookAt(host) : hung(host)));
+    if (this.isAnswering())
+      return this.later(usualMs, () => (this.isAnswering() ? this.withWork(lookAt(host)) : hung(host)));
     return this.later(budgetMs / host.machine.clockRate, () => hung(host));
   }
 
@@ -48,7 +52,9 @@ export class SimPostgres implements Postgres {
 
   async run(job: Job, control: JobControl, deadlineMs: number): Promise<JobOutcome> {
     this.world.trace.note(this.host.name, () => `job ${job.kind} begins`);
+    this.isCheckingWal = job.kind === 'checkWal';
     const outcome = await runJob(job, new JobRun(this.process, control, deadlineMs), this.place);
+    this.isCheckingWal = false;
     this.world.trace.note(
       this.host.name,
       () => `job ${job.kind} ends: ${outcome.kind === 'done' ? 'done' : outcome.why}`,
@@ -177,6 +183,14 @@ export class SimPostgres implements Postgres {
         for (const listener of this.listeners) listener(what);
       });
     });
+  }
+
+  private withWork(observed: LocalPostgres): LocalPostgres {
+    const { server, machine } = this.host;
+    if (this.world.behavior.longRecoveryMs === undefined) return observed;
+    if (this.isCheckingWal || server?.replayedAll === false)
+      this.work = { activity: 'recovering', advancedMs: machine.bootMs() };
+    return { ...observed, work: this.work };
   }
 
   private isAnswering(): boolean {

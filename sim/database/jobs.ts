@@ -207,6 +207,7 @@ async function stop(job: JobOf<'stop'>, run: JobRun, place: JobPlace): Promise<J
   const { host, world } = place;
   const { server } = host;
   if (server === undefined) return DONE;
+  world.witness.stops(server);
   await hook(run, place);
   if (run.isOver() !== undefined) return run.end();
   if (job.mode === 'immediate') {
@@ -234,8 +235,8 @@ async function recoverCrash(_job: JobOf<'recoverCrash'>, run: JobRun, place: Job
   return DONE;
 }
 
-async function checkWal(_job: JobOf<'checkWal'>, run: JobRun, { host }: JobPlace): Promise<JobOutcome> {
-  if (!(await run.pass(CHECK_WAL_MS))) return run.end();
+async function checkWal(_job: JobOf<'checkWal'>, run: JobRun, { host, world }: JobPlace): Promise<JobOutcome> {
+  if (!(await run.pass(CHECK_WAL_MS + (world.behavior.longRecoveryMs ?? 0)))) return run.end();
   const log = host.disk.files?.log;
   if (log === undefined || host.server !== undefined) return failed('no stopped cluster');
   return {

@@ -38,6 +38,7 @@ export class Server implements PgServer {
   refusal: string | undefined;
   /** An operator started or promoted it with pg_ctl. */
   isByHand = false;
+  hasLongRecovery = false;
   private replayedBefore: WalEnd;
   private receivedAtMs = 0;
   private changed: (what: string) => void = () => undefined;
@@ -269,8 +270,10 @@ export class Server implements PgServer {
     const recoveryMs = isClean
       ? world.chance.between(40, 250)
       : world.chance.between(100, world.behavior.recoveryMsMax);
+    const longMs = files.control === 'in production' ? (world.behavior.longRecoveryMs ?? 0) : 0;
+    this.hasLongRecovery = longMs > 0;
     files.control = this.role === 'primary' ? 'in production' : 'in archive recovery';
-    this.process.after(recoveryMs, () => {
+    this.process.after(recoveryMs + longMs, () => {
       this.phase = 'up';
       if (this.role === 'primary') this.serve(isClean);
       else this.process.after(world.chance.between(0, world.behavior.replayMsMax), () => this.caughtUpWithDisk());

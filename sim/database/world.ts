@@ -42,6 +42,7 @@ export interface PgServer {
   readonly refusal: string | undefined;
   unresponsiveSinceMs: number | undefined;
   isByHand: boolean;
+  readonly hasLongRecovery: boolean;
   log(): WalEnd;
   replayed(): WalEnd;
   onChange(changed: (what: string) => void): void;
@@ -114,6 +115,8 @@ export interface Witness {
   discardsWal(host: PgHost, at: WalEnd): void;
   /** A server was started on a half-rewound data directory. */
   startedTorn(host: PgHost): void;
+  /** The agent shuts down a server. */
+  stops(server: PgServer): void;
   /** A data directory is rewound, or streams from a primary. */
   rejoins(host: PgHost): void;
   /** Diverged WAL is held for an operator, because the leader should have had it. */
@@ -125,6 +128,8 @@ export interface PgBehavior {
   commitMs: number;
   /** Longest crash recovery. */
   recoveryMsMax: number;
+  /** A large database: the WAL check and recovery of a crashed primary each take this much longer, and report progress. */
+  longRecoveryMs?: number;
   /** Longest replay after a standby restarts. */
   replayMsMax: number;
   replayLagMs: number;

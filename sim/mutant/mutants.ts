@@ -44,6 +44,7 @@ import {
   takenBlindly,
 } from './takeover-mutants.ts';
 import { DAMAGE_MUTANTS } from './damage-mutants.ts';
+import { PROGRESS_MUTANTS } from './progress-mutants.ts';
 
 /** Each mutant removes one safety mechanism. */
 export const MUTANTS: readonly Mutant[] = [
@@ -102,6 +103,7 @@ export const MUTANTS: readonly Mutant[] = [
   storageUnjudged,
   leftoversUnseen,
   ...GRAY_MUTANTS,
+  ...PROGRESS_MUTANTS,
   quorumLoweredFirst,
   countLoweredFirst,
   promotedForTooFew,

@@ -2,7 +2,7 @@ import { lsnFrom } from '../core/layout/fields.ts';
 import { request as requestPlain } from 'node:http';
 import { request as requestTls } from 'node:https';
 import type { PeerAnswer } from '../core/model/observation.ts';
-import { seen, unknown } from '../core/model/seen.ts';
+import { unknown } from '../core/model/seen.ts';
 import type { Clock } from '../ports/clock.ts';
 import { patienceOf } from '../api/http/after-reading.ts';
 import { apiClient, type ApiClientOptions, httpUrlFrom, trust, withPath } from '../api/client.ts';
@@ -11,7 +11,7 @@ import type { PostgresSign } from '../core/model/leader-signs.ts';
 import type { Upstream } from '../core/model/local-postgres.ts';
 import type { BeatSink, ForgetRequest, Peers, GrantAnswer, GrantRequest } from '../ports/peers.ts';
 import { forgetBody, grantBody } from '../api/peers/failsafe-body.ts';
-import { peerStatusFrom } from '../api/peers/peer-status.ts';
+import { peerAnswerFrom } from '../api/peers/peer-status.ts';
 import { probePostgres } from './probe-postgres.ts';
 
 const bodyBytesMax = 1_048_576;
@@ -69,10 +69,7 @@ export class HttpPeers implements Peers {
     const answer = await httpGet(apiUrl, budgetMs, this.access);
     if (answer.kind === 'silent') return { ...answer, kind: 'unknown' };
     // Ignore the status code, which is only the result of a health check.
-    const status = peerStatusFrom(answer.body);
-    return status === undefined
-      ? unknown(`the response from ${apiUrl} is not a status document`)
-      : seen(status, askedMs);
+    return peerAnswerFrom(answer.body, askedMs) ?? unknown(`the response from ${apiUrl} is not a status document`);
   }
 
   async askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer> {

@@ -22,7 +22,8 @@ import { discardRecord, readRecords } from './rewind/divergence-archive.ts';
 import { newestHistory } from './wal/history-file.ts';
 import { JobFailure, reasonOf } from './job-failure.ts';
 import { reload } from './jobs/reload.ts';
-import { runJob } from './jobs/run-job.ts';
+import { runWatched } from './progress/run-watched.ts';
+import { WorkWatch } from './progress/work-watch.ts';
 import { isLoginRefusal, loginRefusal } from './sql/login-refusal.ts';
 import { killServer, serverProcesses } from './control/kill-server.ts';
 import { endLeftOvers } from './control/left-overs.ts';
@@ -43,7 +44,8 @@ import { advancePhysicalSlots, createPhysicalSlot, dropSlot } from './slots/phys
 import { isPauseNoted, notePause } from './control/pause-note.ts';
 import { inspectRemote, remoteState } from './status/inspect-remote.ts';
 import { localPlace, replicationPlace } from './sql/sql-places.ts';
-import { cannotConnectNow, type Sql, SqlConnection } from './sql/sql-connection.ts';
+import { cannotConnectNow, type Sql } from './sql/sql-connection.ts';
+import { onOwnConnection, type SqlWork } from './sql/own-connection.ts';
 import { StatusReader } from './status/status-reader.ts';
 import { ChecksumWatch } from './health/checksum-watch.ts';
 import { ServerProbe } from './health/server-probe.ts';
@@ -98,6 +100,7 @@ export class LocalServer implements Postgres {
   readonly #ahead: AheadWatch;
   #jobKind: Job['kind'] | undefined;
   readonly #refused: RefusedReceiver;
+  readonly #work: WorkWatch;
 
   constructor(options: PostgresOptions) {
     this.#options = options;
@@ -113,6 +116,7 @@ export class LocalServer implements Postgres {
     this.#stalls = new StallWatch(options);
     this.#ahead = new AheadWatch(options, this.#installation, (what) => this.#notify(what));
     this.#refused = new RefusedReceiver(options.clock);
+    this.#work = new WorkWatch(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
     this.#checksums = new ChecksumWatch(options);
     const isWatched = options.diskProgram !== undefined;
@@ -144,6 +148,7 @@ export class LocalServer implements Postgres {
       postmaster,
       starting,
       recovers: this.#refusesConnections && isReady(this.#pidFile),
+      work: this.#work.consider({ postmaster, sql, starting: starting || this.#refusesConnections }),
       sql,
       exitedAfterCrash: hasCrashed && this.#postmaster.exitedByItself(),
       isAheadOfPrimary: this.#ahead.isAhead,
@@ -192,7 +197,7 @@ export class LocalServer implements Postgres {
         mayPromote: () => control.mayPromote(),
       };
       await endArchiving(context, job);
-      const facts = await runJob(context, job);
+      const facts = await runWatched(this.#work, context, job);
       if (jobHas(job, 'replacesData')) await this.#ahead.clear();
       return { kind: 'done', facts };
     });
@@ -316,6 +321,7 @@ export class LocalServer implements Postgres {
     this.#postmaster.close();
     this.#receivers.close();
     this.#catchUp.close();
+    this.#work.close();
     this.#logicalSlots.close();
     this.#reader.close();
     this.#probe?.close();
@@ -422,23 +428,12 @@ export class LocalServer implements Postgres {
     }
   }
 
-  /** Prefers a separate connection, so that slow work does not delay observations. */
-  #withSql(
-    purpose: string,
-    budgetMs: number,
-    work: (sql: Sql, deadline: Deadline) => Promise<void>,
-  ): Promise<JobOutcome> {
-    return this.#briefly(budgetMs, async (deadline) => {
-      let connection: SqlConnection;
-      try {
-        connection = await SqlConnection.open(localPlace(this.#options), purpose, atMost(deadline, budgetMs / 2));
-      } catch (error) {
-        const postmaster = this.#postmaster.find();
-        if (postmaster === undefined) throw error;
-        return work(this.#reader.sql(postmaster), deadline);
-      }
-      return work(connection, deadline).finally(() => connection.destroy());
-    });
+  #withSql(purpose: string, budgetMs: number, work: SqlWork): Promise<JobOutcome> {
+    const shared = (): Sql | undefined => {
+      const postmaster = this.#postmaster.find();
+      return postmaster && this.#reader.sql(postmaster);
+    };
+    return this.#briefly(budgetMs, (deadline) => onOwnConnection(this.#options, { purpose, deadline, shared }, work));
   }
 
   #briefly(budgetMs: number, work: (deadline: Deadline) => Promise<void>): Promise<JobOutcome> {

@@ -5,6 +5,8 @@ export interface Deadline {
   readonly clock: Clock;
   readonly atMs: number;
   readonly signal: AbortSignal;
+  /** Called for each program that runs under this deadline, so that its owner can follow the program's progress. */
+  readonly onProgram?: (pid: number) => void;
 }
 
 /** Most deadlines cannot be cancelled. They share this signal, because creating one and listening to it are slow. */

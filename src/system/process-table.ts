@@ -90,7 +90,16 @@ export function cpuTicks(pid: number): number | undefined {
 
 /** Bytes read and written, or undefined if the kernel does not report them. */
 export function bytesTransferred(pid: number): number | undefined {
-  const match = /^rchar: (\d+)\nwchar: (\d+)$/m.exec(readProc(`${pid}/io`) ?? '');
+  return transferredIn(`${pid}/io`);
+}
+
+/** The same for the main thread alone, without the children that have exited. */
+export function ownBytesTransferred(pid: number): number | undefined {
+  return transferredIn(`${pid}/task/${pid}/io`);
+}
+
+function transferredIn(path: string): number | undefined {
+  const match = /^rchar: (\d+)\nwchar: (\d+)$/m.exec(readProc(path) ?? '');
   return match === null ? undefined : Number(match[1]) + Number(match[2]);
 }
 
@@ -126,6 +135,14 @@ export function isRunning(found: ProcessStat): boolean {
 
 export function workingDirectory(pid: number): string | undefined {
   return readLink(`/proc/${pid}/cwd`);
+}
+
+export function openFiles(pid: number): readonly string[] {
+  try {
+    return readdirSync(`/proc/${pid}/fd`).flatMap((fd) => readLink(`/proc/${pid}/fd/${fd}`) ?? []);
+  } catch {
+    return []; // The process has exited.
+  }
 }
 
 /** Also works for a program that an upgrade has replaced. */

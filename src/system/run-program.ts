@@ -57,6 +57,7 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   // In its own process group, so that its children can be killed with it.
   const child = spawned(() => spawn(program, args, { cwd, env, detached: true, stdio: ['pipe', 'pipe', 'pipe'] }));
   if (typeof child === 'string') return { kind: 'notStarted', code: null, stdout: '', stderr: child };
+  if (child.pid !== undefined) run.deadline.onProgram?.(child.pid);
   return new Promise((resolve) => {
     let [stdout, stderr] = ['', ''];
     let end: 'exited' | 'timedOut' | 'cancelled' = 'exited';

@@ -8,6 +8,7 @@ import { known } from '../../core/model/seen.ts';
 import { recoveryDocument } from '../status/recovery-document.ts';
 import type { Situation } from '../status/situation.ts';
 import { leaderLeaseMs } from '../../core/settings/leader-lease.ts';
+import { workFields } from '../status/status-document.ts';
 
 export async function postBootstrap(_: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {
   const outcome = await runtimeApi.bootstrap();
@@ -28,6 +29,7 @@ export function getExplain(_: ApiRequest, { runtimeApi, situation, scope, name }
     ...(snapshot.problem && problemFields(snapshot.problem)),
     role: situation.role,
     state: situation.state,
+    work: workFields(situation.observation),
     healing: healingFields(situation, nowMs),
     health: healthFields(situation, nowMs),
     unready_slots: situation.unreadySlots,

@@ -1,13 +1,34 @@
-import { countFrom, fieldOf, lsnField, recordFromJson, textField } from '../../core/layout/fields.ts';
+import { countFrom, fieldOf, lsnField, recordField, recordFromJson, textField } from '../../core/layout/fields.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { Tags } from '../../core/model/cluster.ts';
-import type { PeerStatus } from '../../core/model/observation.ts';
+import type { PeerAnswer, PeerStatus } from '../../core/model/observation.ts';
+import { seen } from '../../core/model/seen.ts';
 
-/** Parses Patroni's status document. Undefined if it has no WAL position, which counts as no answer. */
+/** Parses Patroni's status document. Undefined if it has no WAL position. */
 export function peerStatusFrom(text: string): PeerStatus | undefined {
   const document = recordFromJson(text);
   return document && positionsIn(document) && peerFields(document);
+}
+
+/** Undefined if it is not a status document. Without a WAL position, the status counts as unknown. */
+export function peerAnswerFrom(text: string, askedMs: number): PeerAnswer | undefined {
+  const document = recordFromJson(text) ?? {};
+  const progress = workIn(document).isAdvancing ? { isAdvancing: true } : {};
+  if (positionsIn(document) !== undefined) return { ...seen(peerFields(document), askedMs), ...progress };
+  if (textField(document, 'state') === undefined) return undefined;
+  return { kind: 'unknown', why: 'its PostgreSQL reports no WAL position', hasAgentAnswered: true, ...progress };
+}
+
+export interface ReportedWork {
+  readonly text: string | undefined;
+  readonly isAdvancing: boolean;
+}
+
+/** Patroni, and Kornak before 0.5.0, report none. */
+export function workIn(document: JsonRecord): ReportedWork {
+  const work = recordField(recordField(document, 'kornak'), 'work');
+  return { text: textField(work, 'text'), isAdvancing: fieldOf(work, 'advancing') === true };
 }
 
 /** The field kept the name `xlog` from before PostgreSQL 10. A few Patroni versions wrote `wal`. */

@@ -4,6 +4,8 @@ import { hasWatchdogFailed } from '../../core/model/watchdog.ts';
 import type { Sender, SqlStatus } from '../../core/model/local-postgres.ts';
 import type { LogBacklog } from '../../ports/log.ts';
 import type { Situation } from './situation.ts';
+import { isWorkAdvancing, workText } from '../../core/model/long-work.ts';
+import type { Observation } from '../../core/model/observation.ts';
 
 /** The document of `GET /patroni` and of every health check. The order of its fields matches Patroni. */
 export function statusDocument(
@@ -68,9 +70,14 @@ function healingFields({ healing, observation }: Situation): unknown {
   const { progress } = observation.job ?? {};
   const job = progress === undefined ? undefined : { progress: progress.text, percent: progress.percent };
   const settings = settingsTrouble(observation.self.settings);
-  if (healing === undefined && job === undefined && settings === undefined) return undefined;
+  const work = workFields(observation);
+  if ([healing, job, work, settings].every((each) => each === undefined)) return undefined;
   const { rung, tries, why } = healing ?? {};
-  return { healing: healing === undefined ? undefined : { rung, try: tries, why }, job, settings };
+  return { healing: healing === undefined ? undefined : { rung, try: tries, why }, job, work, settings };
+}
+
+export function workFields({ postgres: { work }, nowMs }: Observation): unknown {
+  return work && { text: workText(work, nowMs), advancing: isWorkAdvancing(work, nowMs) };
 }
 
 function settingsTrouble(status: SettingsStatus | undefined): unknown {

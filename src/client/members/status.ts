@@ -1,5 +1,5 @@
 // Decodes the status document of `GET /patroni` and the health checks. Any version of Patroni or Kornak may have written it.
-import { peerFields } from '../../api/peers/peer-status.ts';
+import { peerFields, type ReportedWork, workIn } from '../../api/peers/peer-status.ts';
 import { countField, recordField, recordsField, textField } from '../../core/layout/fields.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { Lsn } from '../../core/model/lsn.ts';
@@ -27,6 +27,7 @@ export interface MemberStatus extends PeerStatus {
   /** When etcd last answered the member, by its own clock, or 0. */
   readonly etcdSeenAtMs: number;
   readonly job: { readonly progress: string | undefined; readonly percent: number | undefined };
+  readonly work: ReportedWork;
   readonly repair: { readonly why: string | undefined; readonly attempt: number | undefined };
 }
 
@@ -57,6 +58,7 @@ export function memberStatusFrom(document: JsonRecord): MemberStatus | undefined
     isFailsafe: document['failsafe_mode_is_active'] === true,
     etcdSeenAtMs: (countField(document, 'dcs_last_seen') ?? 0) * 1000,
     job: { progress: textField(job, 'progress'), percent: countField(job, 'percent') },
+    work: workIn(document),
     repair: { why: textField(repair, 'why'), attempt: countField(repair, 'try') },
   };
 }

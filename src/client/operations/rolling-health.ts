@@ -11,11 +11,13 @@ import type { MemberStatus } from '../members/status.ts';
 import { tryRead } from '../read-cluster.ts';
 import type { MemberState } from './rolling-order.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
+import { MemberProgress, WaitLimit } from '../members/progress.ts';
 
 export interface HealthCheck {
   readonly cluster: string;
   /** All expected members, including those that currently have no key. */
   readonly names: readonly string[];
+  /** The time in which an awaited member makes progress does not count. */
   readonly withinMs: number;
   /** The completed fraction of the rolling restart, for the progress bar. */
   readonly part: number;
@@ -40,15 +42,21 @@ export async function waitUntilHealthy(
   client: Client,
   observer: Observer,
 ): Promise<HealthyCluster> {
-  const endMs = observer.now().getTime() + withinMs;
+  const limit = new WaitLimit(observer.now().getTime(), withinMs);
+  const progress = new MemberProgress();
+  let advancing: string | undefined;
   let mark: bigint | undefined;
   const look = async (): Promise<HealthyCluster | string> => {
+    advancing = undefined;
     const reading = await tryRead(cluster, client);
     if ('why' in reading) return reading.why;
     const { view } = reading;
     assertRestartable(view);
     const all = await Promise.all(view.members.map((member) => asked(member, client)));
-    mark ??= all.find(({ name }) => name === view.leader?.name)?.status?.lsn;
+    const leaderLsn = all.find(({ name }) => name === view.leader?.name)?.status?.lsn;
+    mark ??= leaderLsn;
+    const awaited = all.filter((member) => memberTrouble(member, all, view, mark) !== undefined);
+    advancing = progress.note(awaited, leaderLsn, observer.now().getTime());
     const troubles = [clusterTrouble(view, names), ...all.map((member) => memberTrouble(member, all, view, mark))];
     return troubles.find(Boolean) ?? { view, states: all.map((member) => memberStateOf(member, view)) };
   };
@@ -57,9 +65,9 @@ export async function waitUntilHealthy(
     if (typeof found !== 'string' && isDeepStrictEqual(found.states, before)) return found;
     before = typeof found === 'string' ? undefined : found.states;
     const trouble = typeof found === 'string' ? found : 'the state of the members is still changing';
-    if (observer.now().getTime() > endMs)
+    if (limit.isOver(observer.now().getTime(), advancing !== undefined))
       throw new Refusal(CTL_ERRORS.rollingNotHealthy({ seconds: withinMs / 1000, detail: trouble }));
-    observer.progress(`waiting until the cluster is ready: ${trouble}`, part);
+    observer.progress(`waiting until the cluster is ready: ${advancing ?? trouble}`, part);
   }
 }
 

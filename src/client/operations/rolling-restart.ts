@@ -7,15 +7,16 @@ import { type Hold, holdFor } from '../../core/operations/holds.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import type { Warning } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { failureDetail, memberRefusal } from '../call-member.ts';
+import { errorOf, failureDetail, memberRefusal } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
 import { promotableStandbys } from '../members/roles.ts';
 import type { OperationRequest, RunningOperation } from '../record/operation.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
-import { restartMember } from './restart.ts';
-import { assertRestartable, publishedStates, waitUntilHealthy } from './rolling-health.ts';
+import { restartMember, type RestartOutcome } from './restart.ts';
+import { assertRestartable, type HealthyCluster, publishedStates, waitUntilHealthy } from './rolling-health.ts';
 import { awaitsReplay, type MemberState, nextStep, type Step } from './rolling-order.ts';
 import { planLeaderChange, runLeaderChange } from './switchover.ts';
+import { API_ERRORS } from '../../errors/api.ts';
 
 export interface RollingRequest {
   /** Restart only the members that have a pending restart. */
@@ -159,7 +160,7 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
     await operation.confirm({ data: { ...data, steps: [...steps] }, hold: holdOf(step, healthy.view, plan) });
     const finished =
       step.kind === 'restart'
-        ? await restart(step, healthy.view, client)
+        ? await restart(step, healthy, part, run)
         : await switchOver(step, healthy.view, part, run);
     steps.push(finished);
     run.onStep?.(finished);
@@ -176,7 +177,9 @@ function holdOf({ kind, name }: Step, view: ClusterView, { withinMs }: RollingPl
     : holdFor('member restart', { members: [name], estimateMs: withinMs });
 }
 
-async function restart(step: Step, view: ClusterView, client: Client): Promise<FinishedStep> {
+async function restart(step: Step, before: HealthyCluster, part: number, run: Run): Promise<FinishedStep> {
+  const { plan, client, observer } = run;
+  const { view } = before;
   const { name } = step;
   const member = view.members.find((each) => each.name === name);
   if (member === undefined) throw new Refusal(CTL_ERRORS.rollingMemberGone({ name }));
@@ -187,7 +190,21 @@ async function restart(step: Step, view: ClusterView, client: Client): Promise<F
     client,
   );
   if (kind === 'restarted') return step;
+  if (mayStillRestart(reply)) {
+    const after = await waitUntilHealthy({ ...plan, names: [name], part }, client, observer);
+    if (startTimeOf(name, after) !== startTimeOf(name, before)) return step;
+  }
   throw memberRefusal(CTL_ERRORS.rollingStepFailed({ action: 'restart', name, detail: failureDetail(reply) }), reply);
+}
+
+/** The request timed out during a long shutdown or recovery. The text is Patroni's, and has no code of its own. */
+function mayStillRestart(reply: RestartOutcome['reply']): boolean {
+  if (reply.kind !== 'answered') return reply.kind !== 'unreachable' || reply.isUnsent !== true;
+  return errorOf(reply).code === API_ERRORS.outcomeUnknown.code || reply.body.includes('postgres is still starting');
+}
+
+function startTimeOf(name: string, { states }: HealthyCluster): string | undefined {
+  return states.find((state) => state.name === name)?.startedAt;
 }
 
 async function switchOver(step: Step, view: ClusterView, part: number, run: Run): Promise<FinishedStep> {

@@ -1,3 +1,5 @@
+import { SLOW_WORK_MS } from '../model/long-work.ts';
+
 /** Timeouts, intervals and retry limits of the decision rules. Times are in milliseconds. */
 export const LIMITS = {
   /** How long a candidate waits for the votes of running members. */
@@ -6,11 +8,11 @@ export const LIMITS = {
   rivalWaitMs: 4_000,
   /** How long a member whose WAL is in doubt waits for the position of a member that does not answer. */
   absentWalMs: 5_000,
-  /** The same wait for a member whose agent answers, and whose PostgreSQL may still be replaying its WAL. */
+  /** The same wait for a member whose agent answers. One that makes progress gets `primary_start_timeout`. */
   startingWalMs: 30_000,
   /** Fetching WAL from another standby is given up after this long without progress. */
   fetchStalledMs: 10_000,
-  checkWalMs: 600_000,
+  checkWalMs: SLOW_WORK_MS,
   /** How long an inspection of the last leader's PostgreSQL is valid for a takeover. */
   inspectionFreshMs: 3_000,
   /** After this long without a primary, members log a warning. */
@@ -70,7 +72,7 @@ export const LIMITS = {
   slotWaitMs: 5_000,
   /** How long a member stays out of the election after a failed promotion. At least `betterWaitMs`. */
   othersFirstMs: 5_000,
-  /** How long a standby that was started without the current leader may take to come up before it is restarted. */
+  /** How long a standby that was started without the current leader may take to come up, unless it makes progress. */
   startAloneMs: 10_000,
   /** How long a restart waits for a configuration change to be tested. The test may wait a minute for another member's. */
   settingsTestMs: 90_000,
@@ -109,21 +111,21 @@ export const LIMITS = {
   /** A clone that has run for this long continues for as long again when the cluster has no leader. */
   copyGraceMs: 10_000,
   /** The deadline of jobs that are cancelled earlier if they make no progress. */
-  slowWorkMs: 24 * 3_600_000,
+  slowWorkMs: SLOW_WORK_MS,
   cloneMs: 7 * 24 * 3_600_000,
-  startStandbyMs: 3_600_000,
+  startStandbyMs: SLOW_WORK_MS,
   followMs: 30_000,
   /** Longer than the largest hook timeout, so that the hook's own timeout applies. */
   prePromoteMs: 65_000,
   cutOffMs: 10_000,
   stopMs: 60_000,
   plannedStopMs: 3_600_000,
-  crashRecoveryMs: 3_600_000,
-  rewindMs: 3_600_000,
+  crashRecoveryMs: SLOW_WORK_MS,
+  rewindMs: SLOW_WORK_MS,
   checkpointMs: 600_000,
   setAsideMs: 30_000,
   removeDataMs: 3_600_000,
-  recordMs: 600_000,
+  recordMs: SLOW_WORK_MS,
   /** The time allowed for releasing the leader lock cleanly before the lease is left to expire. */
   giveUpMs: 2_000,
 

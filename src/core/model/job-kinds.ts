@@ -18,6 +18,8 @@ export type JobTrait =
   | 'needsLease'
   /** The leader keeps renewing its lease meanwhile, because the job times out if it makes no progress. */
   | 'keepsLease'
+  /** Takes longer on a larger database, and fails before its deadline if it stops making progress. */
+  | 'needsProgress'
   /** Does not change the upstream in the configuration files. */
   | 'keepsUpstream'
   /** Replaces the contents of the data directory. */
@@ -42,7 +44,7 @@ export const JOB_KINDS: Readonly<Record<JobKind, JobProperties>> = {
   startStandby: {
     activity: 'starting PostgreSQL as standby',
     state: 'starting',
-    traits: ['serverDown', 'startsServer'],
+    traits: ['serverDown', 'startsServer', 'needsProgress'],
   },
   follow: { activity: 'changing the upstream', traits: ['keepsLease'] },
   cutOff: { activity: 'stopping the WAL receiver', traits: ['keepsLease'] },
@@ -58,10 +60,10 @@ export const JOB_KINDS: Readonly<Record<JobKind, JobProperties>> = {
     state: 'restarting',
     traits: ['serverDown', 'plannedStop', 'startsServer', 'keepsLease'],
   },
-  recoverCrash: { activity: 'running crash recovery', traits: ['serverDown', 'keepsUpstream'] },
-  checkWal: { activity: 'checking the WAL', traits: ['serverDown', 'keepsUpstream'] },
-  recordDivergence: { activity: 'saving diverged WAL', traits: ['serverDown', 'keepsUpstream'] },
-  rewind: { activity: 'running pg_rewind', traits: ['serverDown', 'replacesData'] },
+  recoverCrash: { activity: 'running crash recovery', traits: ['serverDown', 'needsProgress', 'keepsUpstream'] },
+  checkWal: { activity: 'checking the WAL', traits: ['serverDown', 'needsProgress', 'keepsUpstream'] },
+  recordDivergence: { activity: 'saving diverged WAL', traits: ['serverDown', 'needsProgress', 'keepsUpstream'] },
+  rewind: { activity: 'running pg_rewind', traits: ['serverDown', 'needsProgress', 'replacesData'] },
   checkpoint: { activity: 'running a checkpoint', traits: ['background', 'keepsUpstream'] },
   copySlots: { activity: 'copying logical slots', state: 'restarting', traits: ['serverDown'] },
   setAside: { activity: 'moving the data directory aside', traits: ['serverDown'] },

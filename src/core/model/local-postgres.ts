@@ -4,6 +4,7 @@ import type { ServerTrouble } from './healing.ts';
 import type { ReplayStall } from './readiness.ts';
 import type { StartupParameter } from './restart.ts';
 import type { Seen } from './seen.ts';
+import type { LongWork } from './long-work.ts';
 
 /** pg_control's view of how the server last stopped. */
 export type ControlState =
@@ -184,6 +185,8 @@ export interface LocalPostgres {
   readonly starting: boolean;
   /** It accepted connections before, and is now recovering from the crash of one of its processes. */
   readonly recovers?: boolean;
+  /** The progress of recovery, or of a job that runs while the server is down. */
+  readonly work?: LongWork | undefined;
   /** The postmaster exited by itself, as it does after the crash of one of its processes with `restart_after_crash` off. */
   readonly exitedAfterCrash?: boolean;
   /** This standby has replayed WAL that its primary lost on the same timeline. It lasts until the data is replaced. */

@@ -116,8 +116,14 @@ export interface PeerStatus {
   readonly watchdogFailed: boolean;
 }
 
-/** `wasConnected`: the request timed out after the member's host had accepted the connection. */
-export type PeerAnswer = Seen<PeerStatus> & { readonly wasConnected?: boolean };
+export type PeerAnswer = Seen<PeerStatus> & {
+  /** The request timed out after the member's host had accepted the connection. */
+  readonly wasConnected?: boolean;
+  /** The status is unknown only because it has no WAL position. */
+  readonly hasAgentAnswered?: boolean;
+  /** The member's WAL check, recovery or repair is making progress. */
+  readonly isAdvancing?: boolean;
+};
 
 /** How the leader key disappeared, as far as this member knows. */
 export interface Vacancy {

@@ -144,4 +144,9 @@ export const SERVER_ERRORS = {
       'cannot promote to timeline {timeline}, which the leader key claims: timeline {used} has already begun on this member',
     hint: 'check the history files in pg_wal for a promotion made by hand',
   }),
+  noProgress: defineError({
+    code: 'KN5140',
+    message: 'it made no progress for {duration}',
+    hint: 'check the disk, the connection to the leader and the PostgreSQL log',
+  }),
 } as const;

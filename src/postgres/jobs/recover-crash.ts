@@ -26,7 +26,7 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
   await assertRecoverable(options);
   await prepareFilledDirectory(options);
   await archiveReady(context);
-  context.progress('crash recovery in single-user mode');
+  context.progress('running crash recovery in single-user mode');
   const settings = {
     config_file: confPathOf(options),
     archive_mode: 'on',

@@ -20,6 +20,7 @@ import { failureOf, probeSql, surveyCluster } from './observe.ts';
 import type { TrialRequest } from './trial.ts';
 import { Watcher } from './watcher.ts';
 import { LOCAL_PSQL, whyNoLogin, type WriterPlace, writerUrl } from './writer.ts';
+import { WaitLimit } from '../../client/members/progress.ts';
 
 export interface DrillRequest {
   readonly file: string;
@@ -55,11 +56,13 @@ export async function planDrill(request: DrillRequest, context: UpdateContext): 
   return { ...request, survey, isolation, undoS, ...(await placeWriter(request.file, survey.primary, context)) };
 }
 
-/** Throws Refusal. */
-export async function healthySurvey(context: UpdateContext, waitMs = SETTLE_MS): Promise<Survey> {
-  const endMs = performance.now() + waitMs;
+/** Throws Refusal. With a watcher, the time in which a member makes progress does not count. */
+export async function healthySurvey(context: UpdateContext, waitMs = SETTLE_MS, watcher?: Watcher): Promise<Survey> {
+  const limit = new WaitLimit(performance.now(), waitMs);
   let survey = await surveyCluster(context);
-  while ('reason' in survey && performance.now() < endMs) {
+  while ('reason' in survey) {
+    const state = await watcher?.state();
+    if (limit.isOver(performance.now(), state?.advancing !== undefined)) break;
     await sleep(RETRY_MS);
     survey = await surveyCluster(context);
   }

@@ -18,6 +18,7 @@ import { type DrillPlan, healthySurvey } from './plan.ts';
 import { type DrillResult, rowSummary } from './report.ts';
 import { type Row, runTrial } from './trial.ts';
 import { DROP_TABLE_SQL } from './writer.ts';
+import { Watcher } from './watcher.ts';
 
 interface Run {
   readonly plan: DrillPlan;
@@ -84,7 +85,8 @@ async function tidyAfterFailure(run: Run): Promise<void> {
     const detail = await failureOf(before.primary, switchoverScript('switchback', before, run), context);
     if (detail !== undefined)
       throw new KornakError(DRILL_ERRORS.notCaused({ fault: 'switchback', host: before.primary.name, detail }));
-    return healthySurvey(context, REJOIN_MS);
+    const watcher = new Watcher(before.primary, context.shellFor);
+    return healthySurvey(context, REJOIN_MS, watcher).finally(() => watcher.close());
   });
 }
 

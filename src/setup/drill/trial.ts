@@ -12,6 +12,7 @@ import { probeSql, surveyCluster, virtualIpMoves } from './observe.ts';
 import { RunningScript } from './running-script.ts';
 import { type ClusterState, Watcher } from './watcher.ts';
 import { RESET_TABLE_SQL, ROWS_SQL, Writer, type WriterPlace } from './writer.ts';
+import { WaitLimit } from '../../client/members/progress.ts';
 
 export interface TrialRequest extends Target {
   readonly before: Survey;
@@ -39,7 +40,7 @@ export type TrialResult = { readonly row: Row } & (
 );
 
 const START_MS = 30_000;
-/** A former primary may need crash recovery and a rewind. */
+/** A former primary may need crash recovery and a rewind. The time in which those make progress does not count. */
 const RECOVERY_MS = 600_000;
 const WATCH_MS = 200;
 const SURVEY_MS = 1_000;
@@ -157,13 +158,13 @@ class Trial {
     const isHealthy = async (): Promise<string | undefined> => {
       const startMs = performance.now();
       const survey = await surveyCluster(this.#context);
+      const whyUnprotected = await this.#watch();
       if ('reason' in survey) return survey.reason;
       after = survey;
-      return (await this.#watch()) ?? whyNoCommit(startMs);
+      return whyUnprotected ?? whyNoCommit(startMs);
     };
-    const reason =
-      (await this.#until(RECOVERY_MS, WATCH_MS, isServing)) ??
-      (await this.#until(RECOVERY_MS - (performance.now() - sinceMs), SURVEY_MS, isHealthy));
+    const limit = new WaitLimit(sinceMs, RECOVERY_MS);
+    const reason = (await this.#until(limit, WATCH_MS, isServing)) ?? (await this.#until(limit, SURVEY_MS, isHealthy));
     if (reason === undefined && after !== undefined) return after;
     return DRILL_ERRORS.notRecovered({ ...this.#names, duration: durationText(RECOVERY_MS), reason: reason ?? '' });
   }
@@ -215,18 +216,20 @@ class Trial {
 
   /** Repeats `check` until it finds nothing to wait for. At the limit, returns what it found last. */
   async #until(
-    limitMs: number,
+    limit: WaitLimit | number,
     everyMs: number,
     check: () => Promise<string | undefined> | string | undefined,
   ): Promise<string | undefined> {
-    const endMs = performance.now() + limitMs;
+    const startMs = performance.now();
+    const isOver = (nowMs: number): boolean =>
+      typeof limit === 'number' ? nowMs - startMs >= limit : limit.isOver(nowMs, this.#latest?.advancing !== undefined);
     for (;;) {
       this.#request.signal.throwIfAborted();
       const why = await check();
       if (this.#scriptFailure !== undefined)
         throw new KornakError(DRILL_ERRORS.notCaused({ ...this.#names, detail: this.#scriptFailure }));
-      if (why === undefined || performance.now() >= endMs) return why;
-      this.#request.report(why);
+      if (why === undefined || isOver(performance.now())) return why;
+      this.#request.report([why, this.#latest?.advancing].filter(Boolean).join('; '));
       await sleep(everyMs);
     }
   }

@@ -16,6 +16,8 @@ import { kornakctl } from '../observe/live-cluster.ts';
 import type { ShellFor } from '../remote/connections.ts';
 import { whyUnprotected } from './protection.ts';
 import { RunningScript } from './running-script.ts';
+import { MemberProgress } from '../../client/members/progress.ts';
+import { lagsByDesign } from '../../client/members/roles.ts';
 
 const QUESTION = z.object({ without: z.string().optional(), events: z.boolean().optional() });
 const STATE = z.object({
@@ -24,6 +26,8 @@ const STATE = z.object({
   /** When the leader's PostgreSQL started. */
   startedAt: z.string().optional(),
   whyUnprotected: z.string().optional(),
+  /** Describes a member whose recovery or repair is making progress. */
+  advancing: z.string().optional(),
   events: z.array(z.unknown()).optional(),
 });
 
@@ -35,11 +39,16 @@ const ANSWER_MS = 60_000;
 
 /** The node's side. */
 export async function serveWatcher(client: Client, { input, output }: Pipes): Promise<void> {
+  const progress = new MemberProgress();
   for await (const line of createInterface({ input }))
-    output.write(`${JSON.stringify(await readState(client, QUESTION.parse(recordFromJson(line))))}\n`);
+    output.write(`${JSON.stringify(await readState(client, progress, QUESTION.parse(recordFromJson(line))))}\n`);
 }
 
-async function readState(client: Client, { without, events }: Question): Promise<ClusterState> {
+async function readState(
+  client: Client,
+  progress: MemberProgress,
+  { without, events }: Question,
+): Promise<ClusterState> {
   const reading = await tryRead(namedCluster(undefined, client), client);
   if ('why' in reading) return { version: 1, whyUnprotected: reading.why };
   if (events === true) return { version: 1, events: [...reading.events()] };
@@ -49,7 +58,11 @@ async function readState(client: Client, { without, events }: Question): Promise
   const statuses = new Map(probes.map(({ name, status }) => [name, status]));
   const leader = view.leader?.name;
   const startedAt = statuses.get(leader ?? '')?.startedAt;
-  return { version: 1, leader, startedAt, whyUnprotected: whyUnprotected(view, statuses) };
+  const awaited = asked
+    .filter(({ data }) => !lagsByDesign(data))
+    .map(({ name }) => ({ name, status: statuses.get(name) }));
+  const advancing = progress.note(awaited, statuses.get(leader ?? '')?.lsn, performance.now());
+  return { version: 1, leader, startedAt, advancing, whyUnprotected: whyUnprotected(view, statuses) };
 }
 
 /** The drill's side. Ask one question at a time. */

@@ -6,7 +6,11 @@ import type { StopPatience } from '../../../src/core/model/job.ts';
 import { signal } from '../../../src/postgres/control/kill-server.ts';
 import { bytesWritten } from '../../../src/system/process-table.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
-import { eventually } from '../../support/real-clock.ts';
+import { eventually, realClock } from '../../support/real-clock.ts';
+import { isWorkAdvancing } from '../../../src/core/model/long-work.ts';
+import { deadlineIn } from '../../../src/system/deadline.ts';
+import { runProgram } from '../../../src/system/run-program.ts';
+import { binDirCandidates } from '../../../src/postgres/control/binaries.ts';
 
 const bench = new PostgresBench();
 afterAll(() => bench.close());
@@ -88,4 +92,33 @@ test('a missing-WAL diagnosis is cleared when the WAL arrives or the member is c
   expect(await troubleAfter(removed)).toBe('walRemoved');
   await b.done({ kind: 'clone', from: a.asTarget(undefined), settings: SETTINGS });
   expect((await b.observe()).trouble).toBeUndefined();
+});
+
+test('a standby that only polls its archive is not advancing', async () => {
+  const a = await bench.primary('polls');
+  await stop(a, { idleMs: 60_000, totalMs: 60_000 });
+  appendFileSync(
+    join(a.options.dataDir, 'postgresql.auto.conf'),
+    "restore_command = 'false'\nwal_retrieve_retry_interval = 200\n",
+  );
+  // Without hot standby it never accepts connections, like one that lacks the WAL to become consistent.
+  appendFileSync(join(a.options.dataDir, 'standby.signal'), '');
+  const program = join(binDirCandidates()[0] ?? '', 'pg_ctl');
+  const args = ['start', '-D', a.options.dataDir, '-o', '-c hot_standby=off'];
+  await runProgram({ program, args, runAs: a.options.runAs, deadline: deadlineIn(realClock, 30_000) });
+  const isIdle = async (): Promise<boolean> => {
+    const { work } = await a.observe();
+    return work !== undefined && !isWorkAdvancing(work, realClock.bootMs());
+  };
+  await eventually('it counts as idle', isIdle, 30_000);
+  expect((await a.observe()).starting).toBe(true);
+});
+
+test('recovery in single-user mode reports its segment', async () => {
+  const a = await primaryWith('single', { max_wal_size: '4GB' });
+  await a.sql('CREATE TABLE t (n int)', 'INSERT INTO t SELECT generate_series(1, 4000000)');
+  await a.server.kill(5_000);
+  const recovery = a.done({ kind: 'recoverCrash' });
+  await eventually('it replays', async () => (await a.observe()).work?.segment !== undefined);
+  expect(await recovery).toEqual({});
 });

@@ -63,11 +63,12 @@ function noteServer(mem: Memory, obs: Observation): Memory {
   const busy = !answered && (postgres.starting || gone);
   return revised(mem, {
     role: roleNow(postgres, mem),
-    answeredMs: answered ? obs.nowMs : mem.answeredMs,
     wasLetIn: mem.wasLetIn || answered,
     loginRefused: loginRefusal(mem, postgres, answered),
     pause: notePause(mem, obs),
     startingSinceMs: busy ? (mem.startingSinceMs ?? obs.nowMs) : undefined,
+    // A long recovery can succeed after its job has ended.
+    ...(answered && { answeredMs: obs.nowMs, startTries: 0 }),
     rewindTries: follows(obs) ? 0 : mem.rewindTries,
     unprovenClones: follows(obs) ? 0 : mem.unprovenClones,
     received: noteReceived(mem, obs),

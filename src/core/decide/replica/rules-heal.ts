@@ -20,6 +20,7 @@ import { asDebug, withHint } from '../problem-ruling.ts';
 import { isMigrating } from '../../model/migration.ts';
 import { MIGRATE_ERRORS } from '../../../errors/features/migrate.ts';
 import { isDemotedForSwitch, refusalDuringSwitch } from '../../model/cluster-switch.ts';
+import { isAdvancing } from '../server/long-work.ts';
 
 const STALL_ERRORS: Readonly<Record<ReplayStall, () => Problem>> = {
   blocked: REPLICATION_ERRORS.replayStuck,
@@ -118,7 +119,7 @@ function divergedByControl(ctx: Context): string | undefined {
 
 /** Why a starting standby will never accept connections; undefined if it still may. */
 export function whyStartCannotFinish(ctx: Context, forMs: number): string | undefined {
-  if (forMs < LIMITS.walGoneMs || repairSource(ctx)?.serves !== true) return undefined;
+  if (forMs < LIMITS.walGoneMs || isAdvancing(ctx) || repairSource(ctx)?.serves !== true) return undefined;
   const { trouble } = ctx.obs.postgres;
   if (trouble?.kind === 'walRemoved' || trouble?.kind === 'diverged') return trouble.text;
   return divergedByControl(ctx);

@@ -5,10 +5,11 @@ import { leaderServes, memberOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { targetToFollow } from '../slots/slot-context.ts';
 import { remoteTarget } from '../standby-cluster/remote.ts';
-import { leaderToStartWith } from './rules-down.ts';
+import { leaderToStartWith, mayStream } from './rules-down.ts';
 import { whyStartCannotFinish } from '../replica/rules-heal.ts';
 import { JOB_KINDS, jobHas } from '../../model/job-kinds.ts';
 import { isStartOverdue } from './rules-start.ts';
+import { isAdvancing } from './long-work.ts';
 
 type Copy = Extract<Job, { kind: 'clone' | 'rewind' }>;
 
@@ -68,7 +69,9 @@ function startedWithout(ctx: Context, job: Extract<Job, { kind: 'startStandby' }
   if (forMs <= LIMITS.startAloneMs) return undefined;
   const leader = (leaderToStartWith(ctx) ?? upstreamAfterWithdrawal(ctx))?.member;
   if (leader === undefined || leader === job.follow?.member) return undefined;
-  return `PostgreSQL cannot finish starting without WAL from the new leader ${leader}`;
+  if (!isAdvancing(ctx)) return `PostgreSQL cannot finish starting without WAL from the new leader ${leader}`;
+  // A member that may have voted gives no failsafe grants. Cancelling the job leaves the server running.
+  return mayStream(ctx) ? undefined : 'this member must withdraw its vote; recovery continues';
 }
 
 /** A new agent may not stream until it has withdrawn any vote of its predecessor, and it does not do that while a job runs. */

@@ -25,6 +25,7 @@ import { isStandbyClusterTerm, leadsStandby, remoteText, remoteToFollow } from '
 import { isStartOverdue, startLimitText } from './rules-start.ts';
 import { targetToFollow } from '../slots/slot-context.ts';
 import { asError, asDebug } from '../problem-ruling.ts';
+import { isAdvancing } from './long-work.ts';
 
 /**
  * The `synchronous_standby_names` to start with: every voter in /sync, plus any standby that an in-flight write of
@@ -191,7 +192,7 @@ function restartStuckStandby(ctx: Context): Ruling | undefined {
   // In maintenance mode, an operator may have just started it.
   if (ctx.paused || postmaster === undefined || !starting || ctx.mayWrite || ctx.held !== undefined) return undefined;
   const leader = leaderToStartWith(ctx)?.member;
-  if (leader === undefined || leader === ctx.mem.startedFollowing) return undefined;
+  if (leader === undefined || leader === ctx.mem.startedFollowing || isAdvancing(ctx)) return undefined;
   if (ctx.nowMs - (ctx.mem.startingSinceMs ?? ctx.nowMs) <= LIMITS.startAloneMs) return undefined;
   const why = `PostgreSQL cannot finish starting without WAL from the new leader ${leader}; restarting it`;
   return { why, steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)] };

@@ -32,21 +32,31 @@ function isSilent({ obs }: Context, name: string): boolean {
   return obs.peers.get(name)?.kind === 'unknown';
 }
 
+/** How long an election may wait for the position of a member that has a key. */
+function waitLimitMs(ctx: Context, name: string): number {
+  const answer = ctx.obs.peers.get(name);
+  if (answer?.isAdvancing === true) return Math.max(LIMITS.startingWalMs, ctx.config.primaryStartTimeoutMs);
+  return isSilent(ctx, name) && answer?.hasAgentAnswered !== true ? 0 : LIMITS.startingWalMs;
+}
+
+function isComingBack({ obs }: Context, name: string): boolean {
+  const answer = obs.peers.get(name);
+  return answer?.kind === 'seen' || answer?.isAdvancing === true;
+}
+
 /** The members whose positions are still worth waiting for. */
 export function awaitedMembers(ctx: Context, it: Vacant): readonly string[] {
   const { view, waitedMs } = it;
-  if (waitedMs >= LIMITS.startingWalMs) return [];
   const unheard = view.members
     .filter((member) => member.name !== ctx.me && mayReport(member) && reportedEnd(ctx, view, member) === undefined)
     .map(({ name }) => name);
   const awaitsAbsent = waitedMs < LIMITS.absentWalMs && unionOf(view).length > 1;
   const awaited = awaitsAbsent
     ? [...unheard, ...absentMembers(ctx, view)]
-    : unheard.filter((name) => !isSilent(ctx, name));
-  // A leader that was seen to fail is not expected back, unless its agent answers.
+    : unheard.filter((name) => waitedMs < waitLimitMs(ctx, name));
+  // A leader that was seen to fail is not expected back, unless it answers or is recovering.
   const failed = ctx.mem.hasStreamed ? formerLeader(ctx, it) : undefined;
-  if (failed === undefined || (it.suspicion === undefined && ctx.obs.peers.get(failed)?.kind === 'seen'))
-    return awaited;
+  if (failed === undefined || (it.suspicion === undefined && isComingBack(ctx, failed))) return awaited;
   return awaited.filter((name) => slotNameOf(name) !== slotNameOf(failed));
 }
 

@@ -1,6 +1,6 @@
 // Why a member is not running. Its key in etcd has only the state; the cause is in its events and its latest decision.
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
-import { isList, recordFromJson, textField } from '../../../core/layout/fields.ts';
+import { isList, recordField, recordFromJson, textField } from '../../../core/layout/fields.ts';
 import { oneLine } from '../../../core/layout/one-line.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
@@ -15,15 +15,24 @@ const SUCCESSES: ReadonlySet<string> = new Set(['postgres.started', 'member.clon
 
 /** Empty for a healthy cluster, in which case no member is contacted. */
 export async function causeLines(reading: ClusterReading, session: Session): Promise<readonly string[]> {
-  const lines = reading.view.members.filter(isDown).map(async (member) => {
-    const reply = await callMember(member, { method: 'GET', path: '/kornak/explain', budgetMs: BUDGET_MS }, session);
-    const explanation = (reply.kind === 'answered' ? recordFromJson(reply.body) : undefined) ?? {};
-    const cause = causeOf(member.name, explanation, reading);
-    return cause === undefined
-      ? []
-      : [oneLine(`${member.name} (${member.data.state}): ${cause.text}`), ...codeLines(cause)];
-  });
+  const lines = reading.view.members
+    .filter((member) => isDown(member) || isStarting(member))
+    .map(async (member) => {
+      const reply = await callMember(member, { method: 'GET', path: '/kornak/explain', budgetMs: BUDGET_MS }, session);
+      const explanation = (reply.kind === 'answered' ? recordFromJson(reply.body) : undefined) ?? {};
+      const cause = isDown(member) ? causeOf(member.name, explanation, reading) : undefined;
+      const work = textField(recordField(explanation, 'work'), 'text');
+      const line = (text: string): string => oneLine(`${member.name} (${member.data.state}): ${text}`);
+      return [
+        ...(cause === undefined ? [] : [line(cause.text), ...codeLines(cause)]),
+        ...(work === undefined ? [] : [line(work)]),
+      ];
+    });
   return (await Promise.all(lines)).flat();
+}
+
+function isStarting({ data: { state, kornak } }: Member): boolean {
+  return kornak !== undefined && ['starting', 'restarting'].includes(state);
 }
 
 function isDown({ data: { state, kornak } }: Member): boolean {
@@ -48,5 +57,6 @@ function causeOf(
   if (latest !== undefined && FAILURES.has(latest.kind))
     return { ...latest, text: `last failure at ${latest.wallAt}: ${latest.text}` };
   const [text, code, hint] = ['why', 'code', 'hint'].map((field) => textField(explanation, field));
-  return text === undefined ? undefined : { text, code, hint };
+  const isOnlyBusy = explanation['work'] !== undefined && code === undefined;
+  return text === undefined || isOnlyBusy ? undefined : { text, code, hint };
 }
