@@ -164,6 +164,18 @@ function bindLine(address: HostPort): string {
   throw new Refusal(ROUTING_ERRORS.invalidHost({ value: address.host }));
 }
 
+/**
+ * HAProxy 3.0.11's `shutdown-sessions` closes only the server's side of a session that is still connecting, and clears its
+ * timeout. It closes the client's side too while a filter watches the client's data. See docs/adr/0049.
+ */
+const CLOSE_CONNECTING = [
+  '# Without a filter, HAProxy 3.0 leaves connecting clients waiting when their server goes down. No session reaches this limit.',
+  '.if version_atleast(3.0) && version_before(3.2)',
+  'filter bwlim-in close-connecting default-limit 1g default-period 10ms',
+  'tcp-request content set-bandwidth-limit close-connecting',
+  '.endif',
+];
+
 function backends({ members, maxLagBytes, site }: HaproxyOptions): readonly (readonly string[])[] {
   const servers = members.map((member) => `server ${serverName(member.name)} ${serverArguments(member)}`);
   const checks = (path: string): readonly string[] => [`option httpchk GET ${path}`, 'http-check expect status 200'];
@@ -179,6 +191,7 @@ function backends({ members, maxLagBytes, site }: HaproxyOptions): readonly (rea
       ...checks(`/replica?${query}`),
       '# A replica beyond kornak.max_read_lag keeps its sessions, and gets no new ones.',
       'http-check disable-on-404',
+      ...CLOSE_CONNECTING,
       ...servers,
     ];
   };
@@ -188,6 +201,7 @@ function backends({ members, maxLagBytes, site }: HaproxyOptions): readonly (rea
       ...checks('/primary'),
       '# Without this, HAProxy 2.6 does not end the sessions that are still connecting when a server goes down.',
       'option abortonclose',
+      ...CLOSE_CONNECTING,
       ...servers,
     ],
     readers(BACKENDS.read, {}),
