@@ -1,14 +1,17 @@
 import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { namespacesMissing } from '../lab/network/namespaces.ts';
 import { isSyncMode, type SyncMode } from '../lab/cluster/member-config.ts';
 import { type ProductName, PRODUCTS } from '../src/local/cluster/product.ts';
 import { BACKUP_PARTS, measureBackup } from './backup/measure.ts';
+import { CRASH_IDS, measureCrashes } from './crash/measure.ts';
+import { crashTables } from './crash/tables.ts';
 import { measureDrivers } from './drivers.ts';
 import { measureFailover, START } from './failover/measure.ts';
 import { FAULTS } from './failover/faults.ts';
 import { GROWTH_PARTS, measureGrowth } from './growth/measure.ts';
-import { Journal, JOURNAL } from './journal.ts';
+import { Journal, JOURNAL, readJournal } from './journal.ts';
 import { measureApi } from './cost/api.ts';
 import { measureClusters } from './cost/clusters.ts';
 import { measureDashboard } from './cost/dashboard.ts';
@@ -38,7 +41,10 @@ const DISTURBANCE_IDS = [...SETUPS.flatMap(({ disturbances }) => disturbances), 
 const LOSS_IDS = LOSSES.map(({ id }) => id);
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy] [--pooled]
        npm run bench -- drivers  [--runs N] [--pooled]
-       npm run bench -- power    [--peer patroni] [--runs N] [--fault ${LOSS_IDS.join('|')}]...
+       npm run bench -- power    [--peer patroni] [--runs N] [--fault ${LOSS_IDS.join('|')}]... [--wal MB]
+       npm run bench -- crash    [--peer patroni] [--runs N] [--fault ${CRASH_IDS.join('|')}]...
+                                 [--sizes 20,2000 (MB of WAL)] [--lag MB] [--rejoin-runs N]
+       npm run bench -- crash-report
        npm run bench -- stability [--runs N] [--mode on|quorum|off] [--fault ID]... [--no-peer]
        npm run bench -- growth   [--runs N] [--fault ${GROWTH_PARTS.join('|')}]... [--sizes N,N]
        npm run bench -- idle     [--peer patroni] [--seconds S] [--sizes 2,3,5,9]
@@ -65,6 +71,10 @@ report turns the journal into build/bench/report.md. --json FILE also writes the
 --peer-at-once runs Patroni's slow faults on parallel clusters. --peer-runs N repeats its faults less often.
 --busy adds pgbench, a spread checkpoint, a long report on each replica and a logical subscriber.
 --pooled connects the clients through PgBouncer and HAProxy.
+--wal uses the large cluster, with that much WAL since the checkpoint. --lag leaves WAL for the standby to replay.
+--rejoin-runs N waits for the old primary only in the first N runs of a row. 0 never waits.
+crash-report prints the tables for all crash runs in the journal. Each run's merged logs are in traces/ beside it.
+KORNAK_TEST_DEBIAN=13 gives the installed cluster Debian 13's etcd and proxies.
 KORNAK_TEST_PATRONI names another Patroni program, with patronictl in the same directory.
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
@@ -87,6 +97,9 @@ const { positionals, values } = parseArgs({
     mode: { type: 'string', multiple: true },
     fault: { type: 'string', multiple: true, default: [] },
     baseline: { type: 'string' },
+    wal: { type: 'string' },
+    lag: { type: 'string', default: '0' },
+    'rejoin-runs': { type: 'string' },
     sizes: { type: 'string' },
     journal: { type: 'string', default: JOURNAL },
     json: { type: 'string' },
@@ -102,9 +115,11 @@ function refuse(why: string): never {
   process.exit(2);
 }
 
-function count(text: string, what: string): number {
+function count(text: string, what: string, least = 1): number {
   const number = Number(text);
-  return Number.isInteger(number) && number >= 1 ? number : refuse(`${what} must be a whole number above 0: ${text}`);
+  return Number.isInteger(number) && number >= least
+    ? number
+    : refuse(`${what} must be a whole number of at least ${least}: ${text}`);
 }
 
 function modes(fallback: readonly SyncMode[] = ['on']): readonly SyncMode[] {
@@ -190,9 +205,24 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
       peerRuns,
       isPeerAtOnce: values['peer-at-once'],
       only: faults(LOSS_IDS),
+      walMB: values.wal === undefined ? undefined : count(values.wal, '--wal'),
       journal,
       say,
     }),
+  crash: () =>
+    measureCrashes({
+      products: products(),
+      runs,
+      peerRuns,
+      rejoinRuns: count(values['rejoin-runs'] ?? String(Math.max(runs, peerRuns)), '--rejoin-runs', 0),
+      only: faults(CRASH_IDS),
+      sizes: sizes([20, 2_000]),
+      lagMB: count(values.lag, '--lag', 0),
+      traceDir: join(dirname(values.journal), 'traces'),
+      journal,
+      say,
+    }),
+  'crash-report': () => Promise.resolve(say(crashTables(readJournal(values.journal)))),
   stability,
   growth: () => {
     const given = values.sizes === undefined ? undefined : sizes([]);

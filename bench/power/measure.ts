@@ -1,8 +1,9 @@
 // Measures and traces the loss of each machine of the installed cluster, with Kornak or with Patroni in its place.
 import { DriverLab } from '../../lab/drivers/driver-lab.ts';
-import { driversMissing, installedDrivers } from '../../lab/drivers/install.ts';
+import { installedDrivers } from '../../lab/drivers/install.ts';
 import { installedMissing } from '../../lab/installed/cluster.ts';
-import type { PatroniTimings } from '../../lab/installed/patroni.ts';
+import { DEFAULT_TIMINGS, type PatroniTimings } from '../../lab/installed/patroni.ts';
+import { LargeCluster } from '../../lab/large/large-cluster.ts';
 import { type ProductName, PRODUCTS } from '../../src/local/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { table } from '../report/markdown.ts';
@@ -19,6 +20,8 @@ interface PowerOrder {
   readonly isPeerAtOnce: boolean;
   /** Ids of the losses; empty: all. */
   readonly only: readonly string[];
+  /** Uses the large cluster, with this much WAL since the checkpoint. */
+  readonly walMB: number | undefined;
   readonly journal: Journal;
   readonly say: (line: string) => void;
 }
@@ -33,12 +36,14 @@ interface Result extends PowerRun {
 }
 
 const PEERS: readonly Subject[] = [
-  { title: 'Patroni, default timings', patroni: { ttl: 30, loop_wait: 10, retry_timeout: 10 } },
+  { title: 'Patroni, default timings', patroni: DEFAULT_TIMINGS },
   { title: 'Patroni, lowest timings', patroni: { ttl: 20, loop_wait: 1, retry_timeout: 3 } },
 ];
 
+const VERSIONS = `for line in 'haproxy -v' 'pgbouncer -V' 'etcd --version'; do $line | sed -n 1p | cut -d' ' -f1-3; done`;
+
 export async function measurePowerLoss(order: PowerOrder): Promise<void> {
-  const missing = installedMissing() ?? driversMissing();
+  const missing = installedMissing();
   if (missing !== undefined) throw new Error(`cannot run the drivers: ${missing}`);
   await installedDrivers();
   const results = order.products.includes('kornak') ? await measure(order, { title: 'Kornak' }) : [];
@@ -50,17 +55,21 @@ export async function measurePowerLoss(order: PowerOrder): Promise<void> {
 }
 
 async function measure(order: PowerOrder, { title, patroni }: Subject): Promise<Result[]> {
-  const { only, journal, say } = order;
+  const { only, walMB = 0, journal, say } = order;
   const [product, runs] = patroni ? [PRODUCTS.patroni, order.peerRuns] : [PRODUCTS.kornak, order.runs];
   const losses = LOSSES.filter(({ id }) => only.length === 0 || only.includes(id));
-  const lab = await DriverLab.create(patroni);
+  const large = walMB === 0 ? undefined : await LargeCluster.create(walMB, patroni);
+  const lab = large?.lab ?? (await DriverLab.create({ patroni }));
   const results: Result[] = [];
   try {
+    const programs = await lab.cluster.at('pg1').run(VERSIONS);
+    say(programs);
     for (const loss of Array.from({ length: runs }, () => losses).flat()) {
-      const run = await losePower(lab, loss, (patroni?.loop_wait ?? 1) * 1_000);
+      await large?.prepare(walMB);
+      const run = await losePower(lab, loss, (patroni?.loop_wait ?? 1) * 1_000, large);
       const row = `${title}: ${loss.title}`;
       results.push({ ...run, row });
-      journal.add('power', product, { ...run, ...patroni, loss: loss.id });
+      journal.add('power', product, { ...run, ...patroni, programs, loss: loss.id });
       say(`${row}: ${run.outagesMs.map(secondsText).join(', ')}`);
     }
     return results;

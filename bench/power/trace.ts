@@ -1,4 +1,4 @@
-// Finds the phases of an outage in the logs of the surviving machines.
+// Finds the phases of an outage in the logs of the machines.
 import type { InstalledNode } from '../../lab/installed/node.ts';
 
 const MESSAGES = {
@@ -14,16 +14,30 @@ export const PHASES = ['Address moved', 'Client reset', ...Object.keys(MESSAGES)
 /** Milliseconds after the fault, by phase. A phase that did not occur has no value. */
 export type Trace = Readonly<Record<string, number | undefined>>;
 
-const READ_LOGS = "find /var/log /var/lib/postgresql -maxdepth 3 -name '*.log' -exec tail -qn 1000 {} +";
+const READ_LOGS =
+  "find /var/log /var/lib/postgresql -ignore_readdir_race -maxdepth 3 -name '*.log' -exec tail -qn 10000 {} +";
 const STAMP = /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d)[.,](\d{3})/;
 
-export async function loggedPhases(survivors: readonly InstalledNode[], faultWallMs: number): Promise<Trace> {
-  const logs = await Promise.all(survivors.map((node) => node.run(READ_LOGS)));
-  const lines = logs
-    .flatMap((log) => log.split('\n'))
-    .map((text) => ({ text, ms: wallMsOf(text) - faultWallMs }))
+export interface LogLine {
+  readonly node: string;
+  readonly text: string;
+  /** After the fault. */
+  readonly ms: number;
+}
+
+/** The machines' logs since the fault, merged by time. */
+export async function logsSince(nodes: readonly InstalledNode[], faultWallMs: number): Promise<readonly LogLine[]> {
+  const read = async (node: InstalledNode): Promise<LogLine[]> =>
+    (await node.run(READ_LOGS))
+      .split('\n')
+      .map((text) => ({ node: node.name, text, ms: wallMsOf(text) - faultWallMs }));
+  return (await Promise.all(nodes.map(read)))
+    .flat()
     .filter(({ ms }) => ms >= 0)
     .toSorted((a, b) => a.ms - b.ms);
+}
+
+export function phasesIn(lines: readonly LogLine[]): Trace {
   const first = (message: RegExp, sinceMs = 0): number | undefined =>
     lines.find(({ text, ms }) => ms >= sinceMs && message.test(text))?.ms;
   return {

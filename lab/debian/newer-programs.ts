@@ -1,7 +1,8 @@
-// etcd, HAProxy, PgBouncer and pgBackRest from Debian 14, unpacked but not installed.
+// etcd, HAProxy, PgBouncer and pgBackRest from Debian 13 or 14, unpacked but not installed.
 import { cached, downloadScript } from './cache.ts';
 
-const CODENAME = 'forky';
+const CODENAMES = { 13: 'trixie', 14: 'forky' } as const;
+export type NewerDebian = keyof typeof CODENAMES;
 
 /** Each program is bound to its own release's loader and libraries. A wrapper script would change its name in the process table. */
 const UNPACK = `: > status
@@ -16,6 +17,7 @@ for file in result/bin/*; do
 done`;
 
 /** A directory with `bin` and `lib`, which work only at this path. Building it needs root, patchelf and a Debian mirror. */
-export function newerPrograms(): Promise<string> {
-  return cached(`${CODENAME}-programs`, UNPACK, { codename: CODENAME });
+export function newerPrograms(debian: NewerDebian = 14): Promise<string> {
+  const codename = CODENAMES[debian];
+  return cached(`${codename}-programs`, UNPACK, { codename });
 }

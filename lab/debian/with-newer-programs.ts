@@ -1,10 +1,11 @@
 // A program that runs its arguments with etcd, HAProxy, PgBouncer and pgBackRest from Debian 14 first on PATH.
-// KORNAK_TEST_PROGRAMS may name a directory with other builds instead.
+// KORNAK_TEST_DEBIAN=13 selects Debian 13's, and KORNAK_TEST_PROGRAMS may name a directory with other builds instead.
 import { spawnSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { findProgram } from '../../src/local/process/launch.ts';
 import { runChecked } from '../../src/local/process/run.ts';
 import { isExecutable } from '../../src/system/executable.ts';
+import { selectedDebian } from '../machines/images.ts';
 import { newerPrograms } from './newer-programs.ts';
 
 const VERSION_ARGUMENTS = { etcd: '--version', haproxy: '-v', pgbouncer: '--version', pgbackrest: 'version' };
@@ -14,7 +15,7 @@ async function programsDirectory(): Promise<string> {
   if (given !== undefined) return resolve(given);
   if (process.getuid?.() !== 0 || findProgram('patchelf') === undefined)
     throw new Error('unpacking the newer programs needs root and patchelf; or set KORNAK_TEST_PROGRAMS to a directory');
-  return join(await newerPrograms(), 'bin');
+  return join(await newerPrograms(selectedDebian() === 13 ? 13 : 14), 'bin');
 }
 
 const dir = await programsDirectory();

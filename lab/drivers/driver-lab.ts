@@ -1,9 +1,8 @@
 // Real drivers on the installed cluster, each with the settings that `kornakctl connect` prints on a node.
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { InstalledCluster } from '../installed/cluster.ts';
+import { InstalledCluster, type InstallOptions } from '../installed/cluster.ts';
 import type { InstalledNode } from '../installed/node.ts';
-import type { PatroniTimings } from '../installed/patroni.ts';
 import type { DriverName } from '../../src/client/connect/choices.ts';
 import { RETRIES_SYSCTL } from '../../src/client/connect/recipe.ts';
 import { runChecked } from '../../src/local/process/run.ts';
@@ -18,7 +17,7 @@ const STARTS_AT_ONCE = 3;
 const FIRST_ANSWER_MS = 60_000;
 export const VIRTUAL_IP = '10.0.0.100';
 /** The pools of all drivers together need more than the default of 100 connections. */
-const CLUSTER_FILE = `proxy: { virtual_ip: ${VIRTUAL_IP} }\npostgresql: { parameters: { max_connections: 200 } }`;
+const PARAMETERS = { max_connections: 200 };
 
 /** With `request`, every driver sends the same statement with one parameter, and prepares it if it normally would. */
 const SCHEMA = `CREATE TABLE writes (id uuid PRIMARY KEY);
@@ -37,8 +36,13 @@ export class DriverLab {
   readonly #built = new Map<string, ClientCommand>();
   readonly #running: { stop(): void }[] = [];
 
-  static async create(patroni?: PatroniTimings): Promise<DriverLab> {
-    const cluster = await InstalledCluster.create(CLUSTER_FILE, undefined, patroni);
+  static async create(
+    options: InstallOptions = {},
+    parameters: Readonly<Record<string, string>> = {},
+  ): Promise<DriverLab> {
+    const postgresql = JSON.stringify({ parameters: { ...PARAMETERS, ...parameters } });
+    const file = `proxy: { virtual_ip: ${VIRTUAL_IP} }\npostgresql: ${postgresql}`;
+    const cluster = await InstalledCluster.create(file, undefined, options);
     try {
       await runChecked([...cluster.otherApp.enter, 'sysctl', RETRIES_SYSCTL]);
       await until('the virtual IP answers', () => cluster.sql(cluster.url(VIRTUAL_IP, 5000), 'SELECT 1'));
@@ -97,16 +101,17 @@ export class DriverLab {
   write(
     client: DriverClient,
     lineFor = (id: string) => `INSERT INTO writes VALUES ('${id}') RETURNING 1`,
+    pauseMs?: number,
   ): DriverWriter {
-    const writer = new DriverWriter(client, lineFor);
+    const writer = new DriverWriter(client, lineFor, pauseMs);
     this.#running.push(writer);
     return writer;
   }
 
-  /** The acknowledged ids that the primary does not have. */
-  async lost(writers: readonly DriverWriter[], table = 'writes'): Promise<readonly string[]> {
+  /** The acknowledged ids that the primary, or the server `on`, does not have. */
+  async lost(writers: readonly DriverWriter[], table = 'writes', on?: InstalledNode): Promise<readonly string[]> {
     const ids = writers.flatMap(({ acknowledged }) => acknowledged.map(({ id }) => id));
-    const primary = await this.cluster.primary();
+    const primary = on ?? (await this.cluster.primary());
     const stored = new Set((await primary.sql(`SELECT id FROM ${table}`)).split('\n'));
     return ids.filter((id) => !stored.has(id));
   }

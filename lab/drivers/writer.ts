@@ -13,10 +13,10 @@ export class DriverWriter {
   firstErrorMs: number | undefined;
   #isStopped = false;
 
-  /** `lineFor` gives the request that stores an id. */
-  constructor(client: DriverClient, lineFor: (id: string) => string) {
+  /** `lineFor` gives the request that stores an id. `pauseMs` follows each request that succeeds. */
+  constructor(client: DriverClient, lineFor: (id: string) => string, pauseMs = INTERVAL_MS) {
     this.name = client.name;
-    void this.#write(client, lineFor);
+    void this.#write(client, lineFor, pauseMs);
   }
 
   /** Waits for a request that is sent from now on to succeed. */
@@ -41,14 +41,14 @@ export class DriverWriter {
     this.errors.push(String(error));
   }
 
-  async #write(client: DriverClient, lineFor: (id: string) => string): Promise<void> {
+  async #write(client: DriverClient, lineFor: (id: string) => string, pauseMs: number): Promise<void> {
     while (!this.#isStopped) {
       const [id, sentMs] = [randomUUID(), performance.now()];
       await client.request(lineFor(id)).then(
         () => this.#isStopped || this.acknowledged.push({ id, sentMs, atMs: performance.now() }),
         (error: unknown) => this.#isStopped || this.#noteError(error),
       );
-      await sleep(INTERVAL_MS);
+      await sleep(this.acknowledged.at(-1)?.id === id ? pauseMs : INTERVAL_MS);
     }
   }
 }

@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { Workspace } from '../cluster/workspace.ts';
+import { newerPrograms } from '../debian/newer-programs.ts';
+import { selectedDebian } from '../machines/images.ts';
 import { machineAddress } from '../machines/machines.ts';
 import { type NamespaceHost, namespacesMissing, Network } from '../network/namespaces.ts';
 import { PACKAGE_ROOT } from '../../src/local/paths.ts';
@@ -25,6 +27,13 @@ const CREATE_USER = `kornakctl database create shop --force
 kornakctl user create shop --database shop --access owner --password-file shop.secrets/users/shop.password --force`;
 const CREATE_AUTH = `export PGPASSWORD=$(cat shop.secrets/superuser.password) PGSSLMODE=verify-full PGSSLROOTCERT=/etc/kornak/tls/ca.crt
 kornakctl pgbouncer generate --create-auth --auth-file /etc/kornak/secrets/pgbouncer-users.txt`;
+
+export interface InstallOptions {
+  /** Patroni replaces the agents. */
+  readonly patroni?: PatroniTimings | undefined;
+  /** Puts each machine's PostgreSQL on a block device of this size. */
+  readonly volumeMB?: number;
+}
 
 interface ListedMember {
   readonly name: string;
@@ -50,8 +59,11 @@ export class InstalledCluster {
   readonly caFile: string;
   readonly #workspace: Workspace;
 
-  /** The guide's cluster, with the database and user `shop`. `more` is added to its cluster file. `checkout` has the programs. With `patroni`, Patroni replaces the agents. */
-  static async create(more = '', checkout = PACKAGE_ROOT, patroni?: PatroniTimings): Promise<InstalledCluster> {
+  /**
+   * The guide's cluster, with the database and user `shop`. `more` is added to its cluster file. `checkout` has Kornak.
+   * With KORNAK_TEST_DEBIAN=13, it runs Debian 13's etcd, proxies and pgBackRest.
+   */
+  static async create(more = '', checkout = PACKAGE_ROOT, options: InstallOptions = {}): Promise<InstalledCluster> {
     const workspace = await Workspace.create(true);
     let cluster: InstalledCluster | undefined;
     try {
@@ -60,7 +72,7 @@ export class InstalledCluster {
         ...['ops', ...NAMES].map(machineAddress),
       ]);
       cluster = new InstalledCluster(workspace, network);
-      await cluster.#install(more, resolve(checkout), patroni);
+      await cluster.#install(more, resolve(checkout), options);
       return cluster;
     } catch (error) {
       await (cluster ?? workspace).remove();
@@ -148,6 +160,12 @@ export class InstalledCluster {
     await this.healthy();
   }
 
+  /** Waits until the cluster is healthy, and returns a lookup by the roles that `GET /cluster` then shows. */
+  async roles(): Promise<(role: string) => InstalledNode> {
+    const members = await this.members(await this.healthy());
+    return (wanted) => this.at(members.find(({ role }) => role === wanted)?.name ?? wanted);
+  }
+
   /** The running nodes that have this address, such as the virtual IP. */
   async holdersOf(address: string): Promise<readonly InstalledNode[]> {
     const shown = await Promise.all(this.nodes.map((node) => node.try(`ip -brief address show to ${address}`)));
@@ -157,17 +175,20 @@ export class InstalledCluster {
   /** First saves all logs in build/results/installed/. */
   async remove(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.cut()));
+    await Promise.all(this.nodes.map((node) => node.releaseVolume()));
     const logs = await run(['find', this.dir, '-name', '*.log', '-exec', 'tail', '-v', '-n', '5000', '{}', '+']);
     await mkdir(LOG_DIR, { recursive: true });
     await writeFile(join(LOG_DIR, `${new Date().toISOString()}.log`), logs.stdout);
     await this.#workspace.remove();
   }
 
-  async #install(more: string, checkout: string, patroni: PatroniTimings | undefined): Promise<void> {
+  async #install(more: string, checkout: string, { patroni, volumeMB }: InstallOptions): Promise<void> {
     const file = join(this.dir, 'cluster.yml');
     await writeFile(file, `${CLUSTER_FILE}\n${more}\n`);
     await runChecked([join(checkout, 'bin/kornakctl'), 'setup', 'render', file, '--out', join(this.dir, 'out')]);
-    await Promise.all(this.nodes.map((node) => node.install(checkout)));
+    const binDir = selectedDebian() === 13 ? join(await newerPrograms(13), 'bin') : undefined;
+    await Promise.all(this.nodes.map((node) => node.install(checkout, binDir)));
+    if (volumeMB !== undefined) await Promise.all(this.nodes.map((node) => node.newVolume(volumeMB)));
     if (patroni !== undefined) await Promise.all(this.nodes.map((node) => installPatroni(node, patroni)));
     await Promise.all(this.nodes.map((node) => node.boot()));
     const primary = await until('the cluster has formed', () => this.#protectedPrimary(), HEALTHY_WITHIN_MS);

@@ -1,7 +1,7 @@
 // A machine made of namespaces, which runs the files and units that `kornakctl setup render` wrote for it.
 // It shares the kernel, the clock and the page cache with this computer, so a power cut loses no unsynced write.
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { parse } from 'yaml';
 import type { NamespaceHost, Network } from '../network/namespaces.ts';
@@ -16,7 +16,8 @@ import { readUnit, serviceScript } from './units.ts';
 export const OPERATOR_DIR = '/run/lab';
 
 const PATH = ['/run/checkout/bin', dirname(process.execPath), process.env['PATH'], '/usr/sbin'].join(':');
-const ENVIRONMENT = ['env', '-i', 'HOME=/root', 'LANG=C.UTF-8', `PATH=${PATH}`];
+const VOLUME_IMAGE = 'postgresql.img';
+const VOLUME = '/var/lib/postgresql';
 
 /** Process 1. The arguments are the machine's name, its disk, the workspace and the checkout. */
 const INIT = String.raw`umask 022; hostname "$1"; cd "$2"
@@ -30,6 +31,7 @@ for dir in etc var/lib; do
 done
 install -d -o postgres -g postgres postgresql /run/postgresql; mkdir -p log
 mount --bind postgresql /var/lib/postgresql; mount --bind log /var/log
+if [ -e ${VOLUME_IMAGE} ]; then mount -o loop,noinit_itable ${VOLUME_IMAGE} ${VOLUME}; chown postgres: ${VOLUME}; fi
 mount -t tmpfs shm /dev/shm
 rm -f /etc/resolv.conf; echo "127.0.0.1 localhost $1" > /etc/hosts
 # A new boot reuses no process ID that a lock file may name, because the boot ID cannot change here.
@@ -57,6 +59,9 @@ export class InstalledNode {
   #checkout = PACKAGE_ROOT;
   #running: { readonly program: Program; readonly initPid: number } | undefined;
   #boots = 0;
+  #path = PATH;
+  /** Keeps the volume mounted after a power cut, so that unmounting it takes no CPU time from the failover. */
+  #volume: FileHandle | undefined;
 
   constructor(name: string, host: NamespaceHost, network: Network, dir: string) {
     this.name = name;
@@ -71,8 +76,9 @@ export class InstalledNode {
     return this.#running !== undefined;
   }
 
-  /** Gives the rendered files their owners, and prepares the services. */
-  async install(checkout: string): Promise<void> {
+  /** Gives the rendered files their owners, and prepares the services. Programs in `binDir` replace this computer's. */
+  async install(checkout: string, binDir?: string): Promise<void> {
+    if (binDir !== undefined) this.#path = `${binDir}:${PATH}`;
     this.#checkout = checkout;
     const { files, services } = parse(readFileSync(`${this.disk}.yml`, 'utf8')) as HostIndex;
     await runChecked(['find', this.disk, '-type', 'd', '-exec', 'chmod', '755', '{}', '+']);
@@ -90,20 +96,42 @@ export class InstalledNode {
     }
   }
 
+  /** Gives PostgreSQL an empty block device from the next boot on. Each boot starts with none of it in the page cache. */
+  async newVolume(sizeMB: number): Promise<void> {
+    await this.releaseVolume();
+    const make = 'rm -f "$0"; truncate -s "$1" "$0"; mkfs.ext4 -q -m 0 "$0"';
+    await runChecked(['sh', '-ec', make, join(this.disk, VOLUME_IMAGE), `${sizeMB}M`]);
+  }
+
+  /** Limits the volume's speed until the next boot. 0 lifts the limit. */
+  async limitVolume(mbPerSecond: number): Promise<void> {
+    if (this.#volume === undefined) throw new Error(`${this.name} has no volume`);
+    await this.host.group.limitDisk(await this.run(`mountpoint -d ${VOLUME}`), mbPerSecond * 1e6);
+  }
+
+  /** Unmounts the volume of a machine that is off. */
+  async releaseVolume(): Promise<void> {
+    await this.#volume?.close();
+    this.#volume = undefined;
+  }
+
   /** Starts the services, and does not wait for them. */
   async boot(): Promise<void> {
     if (this.isOn) return;
+    await this.releaseVolume();
     if (this.#boots > 0) await this.#network.reset(this.host);
     this.#boots += 1;
     const logFile = join(this.disk, 'console.log');
     const unshare = ['unshare', '--mount', '--ipc', '--uts', '--pid', '--kill-child', '--mount-proc'];
     const init = ['bash', '--norc', '-euc', INIT, 'init', this.name, this.disk, this.#dir, this.#checkout];
-    const command = [...this.host.launchPrefix, ...ENVIRONMENT, ...unshare, ...init, `${this.#boots}`];
+    const command = [...this.host.launchPrefix, ...this.#environment(), ...unshare, ...init, `${this.#boots}`];
     const program = launch({ command, logFile, orphanSignal: 'KILL' });
     const marker = join(this.#dir, `${this.name}.boot${this.#boots}`);
     await until(`${this.name} has booted`, () => program.exitCode !== undefined || existsSync(marker));
     if (program.exitCode !== undefined) throw new Error(`${this.name} did not boot: ${readFileSync(logFile, 'utf8')}`);
     this.#running = { program, initPid: Number(await runChecked(['pgrep', '-P', `${program.id.pid}`])) };
+    if (existsSync(join(this.disk, VOLUME_IMAGE)))
+      this.#volume = await open(`/proc/${this.#running.initPid}/root${VOLUME}`);
   }
 
   /** Cuts the power: every process ends at once, and no peer gets a reset. */
@@ -123,7 +151,7 @@ export class InstalledNode {
   async try(script: string, input = ''): Promise<RunResult> {
     if (this.#running === undefined) return { code: 255, stdout: '', stderr: `${this.name} is off` };
     const enter = ['nsenter', '--mount', '--ipc', '--uts', '--pid', '--net', `--target=${this.#running.initPid}`];
-    return run([...enter, ...ENVIRONMENT, 'bash', '--norc', '-c', `cd ${OPERATOR_DIR}; ${script}`], { input });
+    return run([...enter, ...this.#environment(), 'bash', '--norc', '-c', `cd ${OPERATOR_DIR}; ${script}`], { input });
   }
 
   /** Like `try`, but a failure rejects. Returns the standard output. */
@@ -153,5 +181,9 @@ export class InstalledNode {
 
   async start(service: string): Promise<void> {
     await this.run(`rm -f /run/units/${service}.stopped`);
+  }
+
+  #environment(): readonly string[] {
+    return ['env', '-i', 'HOME=/root', 'LANG=C.UTF-8', `PATH=${this.#path}`];
   }
 }

@@ -9,6 +9,8 @@ import { serviceScript } from './units.ts';
 
 export type PatroniTimings = Readonly<Record<'ttl' | 'loop_wait' | 'retry_timeout', number>>;
 
+export const DEFAULT_TIMINGS: PatroniTimings = { ttl: 30, loop_wait: 10, retry_timeout: 10 };
+
 const CONFIG = '/etc/kornak/patroni.yml';
 const LOGINS = [
   ['restapi', 'authentication'],

@@ -22,6 +22,9 @@ export function cgroupRoot(): string | undefined {
   }
 }
 
+/** Where the I/O controller is on a system that still runs it under cgroup v1. */
+const BLKIO = '/sys/fs/cgroup/blkio';
+
 function removeCgroup(dir: string): void {
   for (const entry of readdirSync(dir, { withFileTypes: true }))
     if (entry.isDirectory()) removeCgroup(join(dir, entry.name));
@@ -69,12 +72,23 @@ export class ProcessGroup {
 
   /** Call this after `kill`. The kernel may need a moment to release the cgroup. */
   async remove(): Promise<void> {
-    const dir = this.#dir;
-    if (dir === undefined) return;
-    await until(`${dir} is removed`, () => {
-      if (existsSync(dir)) removeCgroup(dir);
+    await until(`the cgroups of ${this.#namespace} are removed`, () => {
+      for (const dir of [this.#dir, join(BLKIO, this.#namespace)])
+        if (dir !== undefined && existsSync(dir)) removeCgroup(dir);
       return true;
     });
+  }
+
+  /**
+   * Limits the group's reads, and its writes, on the block device MAJOR:MINOR until `reset`. 0 lifts the limit.
+   * Under cgroup v1, the kernel's background writeback is not limited.
+   */
+  async limitDisk(device: string, bytesPerSecond: number): Promise<void> {
+    if (existsSync(BLKIO)) return this.#limitWithBlkio(`${device} ${bytesPerSecond}`);
+    if (this.#dir === undefined || !existsSync(join(this.#dir, 'io.max')))
+      throw new Error('cannot limit a disk: write "+io" to /sys/fs/cgroup/cgroup.subtree_control');
+    const limit = bytesPerSecond === 0 ? 'max' : bytesPerSecond;
+    this.#control('io.max', `${device} rbps=${limit} wbps=${limit}`);
   }
 
   /** Kills the processes, and drops the cgroups and settings that they made. */
@@ -84,15 +98,32 @@ export class ProcessGroup {
     if (this.#dir !== undefined) mkdirSync(this.#dir);
   }
 
+  signalAll(signal: NodeJS.Signals): Promise<void> {
+    return this.#forEachProcess((pid) => signalPid(pid, signal));
+  }
+
+  async #limitWithBlkio(rule: string): Promise<void> {
+    const dir = join(BLKIO, this.#namespace);
+    mkdirSync(dir, { recursive: true });
+    for (const kind of ['read', 'write']) writeFileSync(join(dir, `blkio.throttle.${kind}_bps_device`), rule);
+    await this.#forEachProcess((pid) => {
+      try {
+        writeFileSync(join(dir, 'cgroup.procs'), String(pid));
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+      }
+    });
+  }
+
   /** Repeats the lookup to catch processes that were forked in the meantime. */
-  async signalAll(signal: NodeJS.Signals): Promise<void> {
-    const signalled = new Set<number>();
+  async #forEachProcess(act: (pid: number) => unknown): Promise<void> {
+    const seen = new Set<number>();
     for (let pass = 0; pass < 10; pass += 1) {
-      const fresh = (await this.#pids()).filter((pid) => !signalled.has(pid));
+      const fresh = (await this.#pids()).filter((pid) => !seen.has(pid));
       if (fresh.length === 0) return;
       for (const pid of fresh) {
-        signalled.add(pid);
-        signalPid(pid, signal);
+        seen.add(pid);
+        act(pid);
       }
     }
   }
