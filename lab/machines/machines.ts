@@ -4,6 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Workspace } from '../cluster/workspace.ts';
 import { newerPrograms } from '../debian/newer-programs.ts';
+import { NEXT_POSTGRES } from '../debian/postgresql.ts';
 import { namespacesMissing, Network } from '../network/namespaces.ts';
 import { cgroupRoot } from '../process/process-group.ts';
 import { PACKAGE_ROOT } from '../../src/local/paths.ts';
@@ -15,8 +16,6 @@ import { buildLabPackage, LAB_PACKAGE_BINDS, otherPgBackRest, packPostgres, repa
 
 /** A package of this checkout, as the machines see it. It is in no repository. */
 export const LAB_PACKAGE = `${SHARED}/kornak.deb`;
-/** A self-contained build of a major version that no release in `RELEASES` has. */
-export const NEXT_POSTGRES = { major: 18, prefix: '/opt/kornak-test/postgresql-18' };
 const LOG_DIR = join(PACKAGE_ROOT, 'build/results/machines');
 
 export interface RoomOptions {

@@ -42,18 +42,16 @@ export function repack(source: string, file: string, suffix: string, edit: strin
   return pack(file, stage, { source, suffix });
 }
 
-/** The build keeps some paths of the place where it was installed, so that place becomes a link. */
-const STAGE_POSTGRES = String.raw`home=usr/lib/postgresql/$major
-mkdir -p $home usr/share/postgresql ".$(dirname "$prefix")"
-tar -c -C "$prefix" --exclude={'*.a',doc,locale,man,terminfo} bin lib share | tar -x -C $home
-ln -s /$home ".$prefix"
-ln -s /$home/share usr/share/postgresql/$major
+/** The programs are bound to the libraries in `prefix`, so those keep their path. JIT is left out for its size. */
+const STAGE_POSTGRES = String.raw`mkdir usr
+tar -c -C "$prefix" --exclude={bitcode,'llvmjit*',man} {lib,share}/postgresql/$major | tar -x -C usr
+tar -c -C / --exclude={postgresql,perl,'libLLVM*','libz3*','libperl*'} ".$(realpath "$prefix")/lib" | tar -x
 dpkg-deb --control "$source" DEBIAN
 rm -f DEBIAN/{md5sums,shlibs,triggers}
 printf '%s\n' "Package: postgresql-$major" "Version: $major.0-1" "Architecture: $(dpkg --print-architecture)" \
   'Depends: postgresql-common' 'Maintainer: The lab' 'Description: PostgreSQL' > DEBIAN/control`;
 
-/** Packs the self-contained PostgreSQL in `prefix`, with the maintainer scripts of Debian's package `source`. */
+/** Packs the unpacked PostgreSQL in `prefix`, with the maintainer scripts of Debian's package `source`. */
 export function packPostgres(source: string, file: string, major: number, prefix: string): Promise<string> {
   return pack(file, STAGE_POSTGRES, { source, prefix, major: String(major) });
 }

@@ -27,10 +27,12 @@ const PROGRAMS = [
   ...['calm', 'config', 'heavy', 'memory'].map((name) => script(`soak/${name}`, `soak:${name}`)),
 ];
 
-/** The tests that boot machines, which run Debian 12 by default. */
-const ON_MACHINES = /^(disasters\/|guide\/|setup\/|packaging\/systemd)/;
+/** The tests that boot machines, which run Debian 12 by default. Debian 13 already has the major upgrade's target. */
+const ON_MACHINES = /^(disasters\/|guide\/|setup\/(?!major-upgrade)|packaging\/systemd)/;
 /** The tests that depend on the version of etcd, a proxy or pgBackRest. */
 const VERSION_DEPENDENT = /^(backup|drivers|restore|routing|failsafe)\/|etcd/;
+/** The tests that also run with Debian 13's etcd and proxies. */
+const ON_CURRENT_PROXIES = /^(routing\/haproxy|drivers\/power-loss)/;
 const FASTER_VERSION_DEPENDENT = [
   vitest('etcd/contract', '--project', 'contract', '--no-file-parallelism'),
   ...['backup', 'restore', 'routing'].map((area) => vitest(`${area}/integration`, `test/integration/${area}/`)),
@@ -55,6 +57,7 @@ export function longJobs() {
   const matching = (pattern) => files.filter(({ name }) => pattern.test(name));
   const repeated = [
     ...matching(ON_MACHINES).map(onDebian13),
+    ...matching(ON_CURRENT_PROXIES).map((job) => onDebian13({ ...withNewerPrograms(job), name: job.name })),
     ...[...matching(VERSION_DEPENDENT), ...FASTER_VERSION_DEPENDENT].map(withNewerPrograms),
   ];
   return [...files, ...repeated, ...PROGRAMS]

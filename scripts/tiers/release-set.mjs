@@ -31,6 +31,7 @@ export const RELEASE_SET = [
   'hardware/gray-network',
   'drivers/power-loss',
   'routing/etcd-leader',
+  'debian-13/routing/haproxy-sessions',
   'hardware/watchdog',
 
   // One small real test of each capability, and the simulation.

@@ -1,7 +1,8 @@
-// One upgrade from 15 to 18 of a cluster with Debian's layout, another install user, and an index that the new version reads differently.
-import { rmSync } from 'node:fs';
+// One upgrade from 15 to 17 of a cluster with Debian's layout, another install user, and an index that the new version may read differently.
+import { existsSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
+import { NEXT_POSTGRES } from '../../../lab/debian/postgresql.ts';
 import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
 import { PASSWORDS } from '../../support/kornak-cluster.ts';
@@ -20,6 +21,8 @@ import {
 } from '../../support/major-upgrade.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 
+const { major, prefix } = NEXT_POSTGRES;
+const IS_MISSING = lacksVersion(15) || !existsSync(prefix);
 const FOUNDER = 'select rolname, rolpassword from pg_authid where oid = 10';
 const CREATE = `"$0/initdb" -N -k -E UTF8 --locale=C -U 'the founder' -D "$1" && "$0/postgres" --single -F -D "$1" postgres <<END
 create role postgres superuser login password '${PASSWORDS.superuser}'
@@ -29,7 +32,7 @@ create database shop template template0 locale_provider icu icu_locale 'en'
 alter database shop set enable_seqscan = off
 END`;
 
-test.skipIf(lacksVersion(15, 18))('the data and the answers survive an upgrade and the usual clean-up', async () => {
+test.skipIf(IS_MISSING)('the data and the answers survive an upgrade and the usual clean-up', async () => {
   const cluster = await clusterOn(15, {
     members: ['a', 'b'],
     command: debianAgent(),
@@ -42,7 +45,7 @@ test.skipIf(lacksVersion(15, 18))('the data and the answers survive an upgrade a
   await cluster.primary();
   await valueAt(
     { ...primary.target, database: 'shop' },
-    `create table towns as select 'Αθήνα' as name; create index by_word on towns using gin (to_tsvector('simple', name))`,
+    `create table towns as select 'Αθήνα' as name; create index by_name on towns (normalize(name))`,
   );
   replica.start();
   await cluster.synchronous();
@@ -50,7 +53,7 @@ test.skipIf(lacksVersion(15, 18))('the data and the answers survive an upgrade a
   const founder = await primary.sql(FOUNDER);
   expect(await debianTool(primary, 'pg_lsclusters')).toContain(primary.dataDir);
 
-  const { problem, result } = await (await startUpgrade(primary, 18))();
+  const { problem, result } = await (await startUpgrade(primary, major, { bin_dir: `${prefix}/bin` }))();
   expect(problem).toBeUndefined();
   expect(result).toMatchObject({ members: [{ action: 'upgrade' }, { action: 'link' }], notes: ['Rebuilt 1 index.'] });
   expect((await upgrade(primary, '--finish')).notes).toEqual(['Removed the old files on a, b.']);
@@ -62,9 +65,8 @@ test.skipIf(lacksVersion(15, 18))('the data and the answers survive an upgrade a
   await replica.exited();
   replica.start();
 
-  expect(await versionOf(cluster)).toBe(18);
-  const search =
-    "select count(*) as value from towns where to_tsvector('simple', name) @@ to_tsquery('simple', 'Αθήνα')";
+  expect(await versionOf(cluster)).toBe(major);
+  const search = "select count(*) as value from towns where normalize(name) = 'Αθήνα'";
   for (const member of cluster.members) {
     expect(await valueAt({ ...member.target, database: 'shop' }, search)).toBe('1');
     expect(

@@ -2,7 +2,9 @@
 import { appendFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { machinesMissing, NEXT_POSTGRES } from '../../../lab/machines/machines.ts';
+import { NEXT_POSTGRES } from '../../../lab/debian/postgresql.ts';
+import { RELEASES, selectedDebian } from '../../../lab/machines/images.ts';
+import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { holdsWithin } from '../../../src/local/wait.ts';
 import { type GuideStep, guideSteps, missingLines, readGuide } from '../../support/guide.ts';
@@ -10,7 +12,11 @@ import { GuideLab, type Outcome } from './guide-lab.ts';
 
 const TRANSCRIPT = join(PACKAGE_ROOT, 'build/results/guide.txt');
 const REPEAT_MS = 45_000;
-const STEPS = guideSteps(readGuide('guide.md'));
+/** Debian 13 starts with the version that the guide upgrades to. */
+const CAN_UPGRADE = RELEASES[selectedDebian()].postgres < NEXT_POSTGRES.major;
+const STEPS = guideSteps(readGuide('guide.md')).filter(
+  ({ options }) => CAN_UPGRADE || options['next-version'] === undefined,
+);
 
 const prompted = ({ host, command }: GuideStep): string => `root@${host}# ${command}`;
 

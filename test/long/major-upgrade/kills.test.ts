@@ -44,20 +44,22 @@ function leftovers({ dir }: TestMember): readonly string[] {
   return readdirSync(dir).filter((name) => /before-|upgrade-|diverged/.test(name));
 }
 
-describe.skipIf(lacksVersion(13, 14, 15, 16, 17))('in each phase', { timeout: 900_000 }, () => {
+describe.skipIf(lacksVersion(13, 14, 16, 17, 18))('in each phase', { timeout: 900_000 }, () => {
   test.each(['primary', 'replica'] as const)('the agent of the %s is killed', async (role) => {
     let version = 13;
     const { cluster, settledVersion, ...members } = await started(version);
     const { primary } = members;
     for (const phase of PHASES) {
+      // Debian's 15 can be too recent for the builds of the later versions.
+      const next = version === 14 ? 16 : version + 1;
       const reached = await watchPhases(primary);
-      await startUpgrade(primary, version + 1);
+      await startUpgrade(primary, next);
       await reached(phase);
       await members[role].killAgent();
       members[role].start();
       await until('the agent is back', async () => (await partOf(members[role])) !== undefined);
       const now = await settledVersion();
-      if (phase === 'starting') expect(now).toBe(version + 1);
+      if (phase === 'starting') expect(now).toBe(next);
       if (phase === 'stopping') expect(now).toBe(version);
       if (now > version) {
         expect(await upgrade(primary, '--resume')).toMatchObject({ version: now, notes: [] });

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
 import { newerPrograms } from '../../../lab/debian/newer-programs.ts';
-import { installPostgresql19 } from '../../../lab/debian/postgresql-19.ts';
+import { installPostgresql19 } from '../../../lab/debian/postgresql.ts';
 import { backupJson, backupsReady, backupStatus, useSmallSegments } from '../../support/backups.ts';
 import { START_MS_MAX, startMembers, startWriter } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';

@@ -1,8 +1,10 @@
-// Three synchronous members with the realistic database go from 15 to 18 while clients write through PgBouncer.
+// Three synchronous members with the realistic database go from 15 to 17 while clients write through PgBouncer.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { NEXT_POSTGRES } from '../../../lab/debian/postgresql.ts';
 import { fill } from '../../../lab/writer/pgbench.ts';
 import { UPGRADE_ERRORS } from '../../../src/errors/features/upgrade.ts';
 import type { SqlTarget } from '../../../src/local/writer/session.ts';
@@ -12,7 +14,6 @@ import { until } from '../../support/kornak-cluster.ts';
 import {
   amcheck,
   expectSameRows,
-  flagsFor,
   lacksVersion,
   portableContents,
   slotCopied,
@@ -33,8 +34,14 @@ import {
 import { scratchDirectory } from '../../support/restores.ts';
 import { NEEDS_PROXIES, ownProxies, startClients } from '../../support/routing.ts';
 
+const { major, prefix } = NEXT_POSTGRES;
+const TARGET = ['--to', String(major), '--bin-dir', `${prefix}/bin`];
 const IS_AVAILABLE =
-  process.getuid?.() === 0 && !lacksVersion(15, 18) && !NEEDS_PROXIES[0] && hasPgBackRest(NEWEST_PGBACKREST, '2.55');
+  process.getuid?.() === 0 &&
+  !lacksVersion(15) &&
+  existsSync(prefix) &&
+  !NEEDS_PROXIES[0] &&
+  hasPgBackRest(NEWEST_PGBACKREST, '2.55');
 
 /** Returns a function that ends the run, and returns the number of its transactions. */
 function startPgbench({ host, port, user, password }: SqlTarget): () => Promise<number> {
@@ -73,7 +80,7 @@ test.skipIf(!IS_AVAILABLE)('no transaction fails, and nothing is lost', { timeou
   await addTablespace(primary, `${disks}/fast`);
   for (const database of [SHOP, 'postgres']) await inShop(primary, 'create extension amcheck', database);
 
-  const refused = (await primary.ctl('upgrade', '--force', ...flagsFor(18))).stderr;
+  const refused = (await primary.ctl('upgrade', '--force', ...TARGET)).stderr;
   expect(refused.match(/KN\d+/g), refused).toEqual([
     UPGRADE_ERRORS.refused.code,
     UPGRADE_ERRORS.subscriptions.code,
@@ -90,7 +97,7 @@ test.skipIf(!IS_AVAILABLE)('no transaction fails, and nothing is lost', { timeou
   await cluster.synchronous();
   const logged = (await primary.log()).length;
   const stopPgbench = startPgbench(pooler);
-  const { members = [], notes } = await upgrade(primary, ...flagsFor(18), '--disable-subscriptions');
+  const { members = [], notes } = await upgrade(primary, ...TARGET, '--disable-subscriptions');
   await clients.served();
   await clients.stop();
   const transactions = await stopPgbench();
@@ -107,9 +114,9 @@ test.skipIf(!IS_AVAILABLE)('no transaction fails, and nothing is lost', { timeou
     before_upgrade: [{ postgresql_version: 15 }],
   });
   await slotCopied(cluster);
-  expect(await versionOf(cluster)).toBe(18);
+  expect(await versionOf(cluster)).toBe(major);
   for (const member of cluster.members) expect(await portableContents(member)).toEqual(contents);
-  for (const database of [SHOP, 'postgres']) await amcheck(cluster, 18, database);
+  for (const database of [SHOP, 'postgres']) await amcheck(cluster, 15, database);
   expect(await inShop(primary, "select from pg_stats where tablename = 'visits'")).toHaveLength(1);
 
   await publisher.sql('insert into prices values (11)');

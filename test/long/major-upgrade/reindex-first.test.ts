@@ -20,12 +20,12 @@ const SCHEMA = `create function words(text) returns tsvector immutable language 
   create table notes as select 'added' as body; create index on notes using gin (words(body));
   alter database postgres set enable_seqscan = off`;
 
-test.skipIf(lacksVersion(15, 18))(
+test.skipIf(lacksVersion(17, 18))(
   'the cluster waits, and then rebuilds concurrently',
   { timeout: 400_000 },
   async () => {
-    const cluster = await clusterOn(15, { command: debianAgent() });
-    for (const member of cluster.members) await useDebianLayout(member, 15);
+    const cluster = await clusterOn(17, { command: debianAgent() });
+    for (const member of cluster.members) await useDebianLayout(member, 17);
     const [primary, cloned = primary] = await startMembers(cluster);
     await primary.sql(SCHEMA);
     await cloned.edit({ postgresql: { recovery_conf: { recovery_min_apply_delay: '1ms' } } });

@@ -48,7 +48,7 @@ async function createWords(primary: TestMember): Promise<void> {
   );
 }
 
-describe.skipIf(lacksVersion(13, 15, 17, 18) || !historyHasRelease('0.3.0'))('an upgrade', { timeout: 600_000 }, () => {
+describe.skipIf(lacksVersion(13, 17, 18) || !historyHasRelease('0.3.0'))('an upgrade', { timeout: 600_000 }, () => {
   test("is refused for a replica's access rules, a missing dictionary and a shared archive", async () => {
     const archive = scratchDirectory();
     const cluster = await clusterOn(13, { members, parameters: { restore_command: `cp ${archive}/%f %p` } });
@@ -166,12 +166,12 @@ describe.skipIf(lacksVersion(13, 15, 17, 18) || !historyHasRelease('0.3.0'))('an
 
   test('by release 0.3.0 is found by doctor, and can be resumed, undone and finished', async () => {
     let product = kornakAt(await buildRelease('0.3.0'));
-    const cluster = await clusterOn(15, {
+    const cluster = await clusterOn(17, {
       members,
       command: debianAgent(() => product),
       dcs: { kornak: { leader_ttl: 10 } },
     });
-    for (const member of cluster.members) await useDebianLayout(member, 15);
+    for (const member of cluster.members) await useDebianLayout(member, 17);
     const { leader, replica } = await startPair(cluster);
     expect((await (await startUpgrade(leader, 18, { keep: replica.name }))()).problem).toBeUndefined();
     product = KORNAK;
@@ -184,9 +184,9 @@ describe.skipIf(lacksVersion(13, 15, 17, 18) || !historyHasRelease('0.3.0'))('an
     const { stdout } = await leader.ctl('doctor', '--json');
     expect(stdout).toContain(`would delete the upgraded data of ${leader.name}`);
     expect(stdout).not.toContain(`would delete the upgraded data of ${replica.name}`);
-    expect((await leader.api('/kornak/upgrade/cleanup')).text).toContain(`cp -anT ${debianDir(leader, 15)}`);
+    expect((await leader.api('/kornak/upgrade/cleanup')).text).toContain(`cp -anT ${debianDir(leader, 17)}`);
     await upgrade(replica, '--undo');
-    expect(await versionOf(cluster)).toBe(15);
+    expect(await versionOf(cluster)).toBe(17);
     expect((await upgrade(replica, '--finish')).notes).toEqual([`Removed the old files on ${leader.name}.`]);
   });
 });

@@ -1,7 +1,8 @@
 // A change of postgresql.version, and the cluster's life afterwards. Each test builds on the previous one.
 import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { machinesMissing, NEXT_POSTGRES } from '../../../lab/machines/machines.ts';
+import { NEXT_POSTGRES } from '../../../lab/debian/postgresql.ts';
+import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { UPGRADE_ERRORS } from '../../../src/errors/features/upgrade.ts';
 import { type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
 

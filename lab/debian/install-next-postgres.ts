@@ -1,0 +1,4 @@
+// A program for .ci/install.
+import { installNextPostgres } from './postgresql.ts';
+
+await installNextPostgres();
