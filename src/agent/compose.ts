@@ -22,6 +22,7 @@ import { reasonOf } from '../postgres/job-failure.ts';
 import { LocalServer } from '../postgres/local-server.ts';
 import type { PostgresOptions } from '../postgres/options.ts';
 import { ServedAddress } from '../postgres/control/served-address.ts';
+import { CrashWatch } from '../postgres/crashes/crash-watch.ts';
 import { createRuntime, type Runtime } from '../runtime/runtime.ts';
 import { AuditTrail } from '../store/audit-trail.ts';
 import type { EtcdStore } from '../store/etcd-store.ts';
@@ -104,11 +105,13 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const tried = new TriedSettings(live, around, log.of('config'));
   const wake = (): void => runtime.wake('settings were tested');
   const gate = new SettingsGate({ live, tried, log: log.of('config'), wake });
+  const crashes: CrashWatch = new CrashWatch({ ...around, fencedMs: () => lastFenceMs(runtime.runtimeApi) });
   const postgres = viewOf(
     () => [live.now, gate.leadsStandby],
     () => ({
       ...withBackups(serverOptions(live.now, around, gate.leadsStandby), live.outcome),
       onConfigMove: (move: ConfigMove) => live.moveConfig(move),
+      onExit: (pid: number, signal: NodeJS.Signals | undefined) => void crashes.noteExit(pid, signal),
       holdClients: (isForced: boolean) => hold.begin(isForced),
     }),
   );
@@ -133,6 +136,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   return {
     runtime,
     async start(isOver) {
+      void crashes.run(isOver);
       const { found, isAwaited } = await checkBeforeStart(initial, ports, isOver);
       await gate.begin(found, isAwaited);
       if (isOver()) return;
@@ -154,6 +158,10 @@ export function compose(initial: InitialState, owner: Owner): Agent {
       for (const part of [ports.postgres, ports.guard, store]) part.close();
     },
   };
+}
+
+function lastFenceMs(runtimeApi: RuntimeApi): number | undefined {
+  return runtimeApi.snapshot()?.events.findLast(({ kind }) => kind === 'postgres.fenced')?.atMs;
 }
 
 function placeEtcdLeader({ live, store, clock, log }: InitialState, runtimeApi: RuntimeApi): void {

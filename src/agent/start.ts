@@ -3,7 +3,7 @@
 import { loadConfig } from './load-config.ts';
 import { AgentLog } from './log/agent-log.ts';
 import { openStore } from './open-store.ts';
-import { rememberNames } from './remembered-names.ts';
+import { rememberNames } from '../system/remembered-names.ts';
 import { renewFirst } from './renew-first.ts';
 import { SystemClock } from './system-clock.ts';
 

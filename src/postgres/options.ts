@@ -30,6 +30,8 @@ export interface PostgresOptions {
   readonly configDir?: string | undefined;
   /** Called before a stopped server is used, if a major upgrade has moved that directory. */
   readonly onConfigMove?: ((move: ConfigMove) => void) | undefined;
+  /** A postmaster may have crashed. The signal is unknown if another process started it. */
+  readonly onExit?: (pid: number, signal: NodeJS.Signals | undefined) => void;
   /** The name of postgresql.conf without its extension. */
   readonly configBaseName?: string | undefined;
   /** Included in place of the base file. */

@@ -14,6 +14,7 @@ import { etcdOptionsOf } from '../store/etcd-access.ts';
 import { EtcdStore } from '../store/etcd-store.ts';
 import { PROCESS_CLOCK } from '../system/process-clock.ts';
 import { Refusal, WrongUsage } from '../system/refusal.ts';
+import { rememberNames } from '../system/remembered-names.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
 import { loadRouterConfig, type RouterConfig } from './router-config.ts';
 import { FLUSH_MS, notify, runService } from './service.ts';
@@ -37,6 +38,7 @@ export function main(args: readonly string[]): Promise<number> {
 }
 
 async function run(path: string): Promise<void> {
+  rememberNames();
   let config = await loadRouterConfig(path, process.env);
   const { scope, name, stateDir, features } = config;
   const store = await prepare(config);

@@ -57,7 +57,7 @@ export const ALERTS_SETTINGS = plainSection({
     key: 'failover_window',
     default: 300,
     min: 10,
-    description: 'Time after a failover or a restore until its alert is resolved.',
+    description: 'Time after a failover, a restore or a crash until its alert is resolved.',
   }),
   replicaLagBytes: size({
     key: 'replica_lag',

@@ -14,7 +14,7 @@ import type { LedgerFile } from './ledger/ledger-file.ts';
 import { type Ledger, mergeLedgers, pruned } from './ledger/ledger.ts';
 import { withQueued } from './ledger/queue.ts';
 import { withRemembered, withView } from './ledger/roster.ts';
-import { type Change, isContradicted, isDue, pendingChanges, withChange } from './ledger/transitions.ts';
+import { type Change, isContradicted, isDue, isOutage, pendingChanges, withChange } from './ledger/transitions.ts';
 import { currentView, type Observation, Observer } from './observer.ts';
 import { Peers } from './peers.ts';
 import type { Report } from './report.ts';
@@ -188,7 +188,7 @@ export class Alerting {
     const due = this.#dueChanges(observedMs);
     const accepted = due.filter((change) => !isContradicted(change, this.peers.reports));
     // A contradicted change starts its delay again, except for "no primary", which must fire as soon as the others agree.
-    this.#pending = this.#pending.filter((change) => !due.includes(change) || change.subject.alert === 'no_primary');
+    this.#pending = this.#pending.filter((change) => !due.includes(change) || isOutage(change.subject));
     if (accepted.length === 0) return;
     let ledger = this.ledger;
     for (const change of accepted) {

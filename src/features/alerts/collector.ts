@@ -15,6 +15,8 @@ import { isBeingCreated } from '../health/topology.ts';
 import { currentProbeStatus } from '../probe/current-status.ts';
 import { routingStatus } from '../routing/records.ts';
 import { VirtualIpGrace } from './virtual-ip-grace.ts';
+import { startupFacts } from '../health/facts/startup.ts';
+import { StartupWatch } from './startup-watch.ts';
 
 type Readings = Partial<Snapshot>;
 
@@ -30,6 +32,7 @@ export function withEarlierWorkload(facts: MemberFacts, earlier: MemberFacts | u
 }
 
 export class Collector {
+  readonly startup = new StartupWatch();
   readonly #context: FeatureContext<'alerts'>;
   readonly #grace: VirtualIpGrace;
   #readings: Readings = {};
@@ -87,9 +90,9 @@ export class Collector {
   }
 
   async #members(member: LocalMember): Promise<Readings> {
-    const [facts, views] = await Promise.all([collectMemberFacts(member), this.#virtualIp()]);
+    const [facts, views] = await Promise.all([collectMemberFacts(member), this.#virtualIp(), this.startup.refresh(this.#context.clock.bootMs(), () => startupFacts(this.#context, member))]);
     const own = { name: this.#context.name, facts: withEarlierWorkload(facts, this.#readings.members?.[0]?.facts) };
-    return { members: [own, ...views] };
+    return { members: [{ ...own, startup: this.startup.facts }, ...views] };
   }
 
   /** The others are asked only if this member cannot connect, to distinguish its own network from a dead address. */

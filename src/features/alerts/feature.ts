@@ -90,7 +90,10 @@ async function status(_: unknown, alerting: Alerting): Promise<Reply<AlertsStatu
 }
 
 async function report(pull: string | undefined, isFresh: boolean, alerting: Alerting): Promise<Reply<Report>> {
-  if (isFresh) await Promise.all([alerting.firstRound(), alerting.collector.refresh(FRESH_MS)]);
+  if (isFresh) {
+    alerting.collector.startup.expire();
+    await Promise.all([alerting.firstRound(), alerting.collector.refresh(FRESH_MS)]);
+  }
   if (pull !== undefined) {
     await alerting.peers.pull(pull);
     alerting.flush();

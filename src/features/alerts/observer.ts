@@ -11,6 +11,8 @@ import type { KnownMember, Ledger } from './ledger/ledger.ts';
 import { addressesOf } from './ledger/roster.ts';
 import { isActive } from './ledger/transitions.ts';
 import { hasOtherClaim, withServerAnswer } from './probe.ts';
+import { lookupFailure } from '../../system/remembered-names.ts';
+import { hostOf } from '../health/topology.ts';
 
 export interface Observation {
   readonly parts: Pick<Snapshot, 'view' | 'roster' | 'members' | 'history'>;
@@ -59,6 +61,10 @@ export class Observer {
         members: [...probes, { name: self, etcdError: reachesEtcd ? null : 'no answer' }],
         history: {
           observer: self,
+          unresolved: addressesOf(ledger).flatMap(({ name, apiUrl }) => {
+            const failure = lookupFailure(hostOf(apiUrl));
+            return failure === undefined ? [] : [{ ...failure, member: name }];
+          }),
           isLeaderWritable: this.#absentLeader.wasWritableAfter(startMs - PROBE_INTERVAL_MS),
           leaderSilentMs: this.#leaderSilentMs(probes, view),
           pausedMs: nowMs - (this.#pausedSinceMs ?? nowMs),

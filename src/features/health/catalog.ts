@@ -5,9 +5,11 @@ import { BACKUP_CONDITIONS } from './conditions/backups.ts';
 import { CANDIDATE_CONDITIONS } from './conditions/candidates.ts';
 import { CLIENT_PROBE_CONDITIONS } from './conditions/client-probe.ts';
 import { CONSISTENCY_CONDITIONS } from './conditions/consistency.ts';
+import { CRASH_CONDITIONS } from './conditions/crashes.ts';
 import { ETCD_CONDITIONS } from './conditions/etcd.ts';
 import { EVENT_CONDITIONS } from './conditions/events.ts';
 import { INTEGRITY_CONDITIONS } from './conditions/integrity.ts';
+import { NAME_CONDITIONS } from './conditions/isolation.ts';
 import { MEMBER_CONDITIONS } from './conditions/members.ts';
 import { OPERATION_CONDITIONS } from './conditions/operations.ts';
 import { PRIMARY_CONDITIONS } from './conditions/primary.ts';
@@ -26,6 +28,8 @@ const DECLARED = {
   ...EVENT_CONDITIONS,
   ...OPERATION_CONDITIONS,
   ...MEMBER_CONDITIONS,
+  ...CRASH_CONDITIONS,
+  ...NAME_CONDITIONS,
   ...REPLICATION_CONDITIONS,
   ...CANDIDATE_CONDITIONS,
   ...SITE_CONDITIONS,

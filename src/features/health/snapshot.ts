@@ -16,6 +16,8 @@ import type { Inspection, Roster, UnmanagedPrimary, VirtualIpFacts } from './fac
 import type { MemberFacts } from './facts/member-facts.ts';
 import type { ServedCertificate } from './facts/served-certificate.ts';
 import type { Thresholds } from './thresholds.ts';
+import { type LookupFailure } from '../../system/remembered-names.ts';
+import { type StartupFacts } from './facts/startup.ts';
 
 export interface Snapshot {
   readonly cluster: string;
@@ -55,6 +57,8 @@ export interface Snapshot {
 export interface History {
   /** The member or router that observes. */
   readonly observer?: string;
+  /** The members whose host name the observer cannot resolve. */
+  readonly unresolved?: readonly (LookupFailure & { readonly member: string })[];
   /** The leader's agent is down or starting, but a login has just found its PostgreSQL running as a primary. */
   readonly isLeaderWritable?: boolean;
   /** How long the holder of the leader lock has not answered, while etcd was reachable. */
@@ -82,6 +86,8 @@ export interface MemberSnapshot extends Partial<MemberProbe> {
   /** Patroni has none. */
   readonly explanation?: Explanation | undefined;
   readonly inspection?: Inspection | undefined;
+  /** The part of an inspection that the alerts read. */
+  readonly startup?: StartupFacts | undefined;
   /** It answered that it has no inspection to offer, as Patroni and Kornak 0.1 do. */
   readonly isOlder?: boolean;
   /** The member's clock minus the observer's lies between these bounds. */
@@ -154,6 +160,10 @@ export function isPaused({ view, members }: Snapshot): boolean {
 
 export function inspected({ members }: Snapshot): readonly (Inspection & { readonly name: string })[] {
   return members.flatMap(({ name, inspection }) => (inspection === undefined ? [] : [{ ...inspection, name }]));
+}
+
+export function startupOf({ inspection, startup }: MemberSnapshot): StartupFacts | undefined {
+  return inspection ?? startup;
 }
 
 /** An older member does not report the newer thresholds. */

@@ -19,6 +19,7 @@ const NAMES = [
   'wraparoundAge',
   'poolWaitMs',
   'pauseAgeMs',
+  'failoverWindowMs',
 ] as const;
 
 export type Thresholds = Pick<FeatureSettings['alerts'], (typeof NAMES)[number]>;

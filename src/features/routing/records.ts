@@ -67,7 +67,7 @@ function withState(proxy: ProxyIdentity & ProxyReport, isOnline: boolean): Proxy
 }
 
 function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefined {
-  const { version, kind, readsFrom, reconnects } = value;
+  const { version, kind, readsFrom, reconnects, knownPrimary } = value;
   const [router, address] = [textField(value, 'router'), textField(value, 'address')];
   if (version !== VERSION || (kind !== 'haproxy' && kind !== 'pgbouncer')) return undefined;
   if (router === undefined || address === undefined) return undefined;
@@ -76,6 +76,7 @@ function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefin
     router,
     address,
     writesTo: textField(value, 'writesTo'),
+    knownPrimary: typeof knownPrimary === 'string' ? knownPrimary : undefined,
     readsFrom: Array.isArray(readsFrom) ? readsFrom.map(String) : undefined,
     isReady: value['isReady'] === true,
     upstream: textField(value, 'upstream'),

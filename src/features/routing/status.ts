@@ -9,6 +9,8 @@ export type ProxyKind = Shape<typeof PROXY_KIND>;
 const PROXY_REPORT = z.object({
   /** The member that receives writes. Absent if there is none, or if PgBouncer connects through HAProxy. */
   writesTo: z.string().optional(),
+  /** The running primary that the router knew of, or empty text. Absent in Kornak 0.4, and where it has no bearing on the report. */
+  knownPrimary: z.string().optional(),
   /** HAProxy: the cluster has a running primary, and it alone receives writes. */
   isReady: z.boolean().optional(),
   /** HAProxy: the process that accepts new connections. Each reload starts another. */

@@ -4,6 +4,7 @@ import { type Problem, problemFields } from '../../errors/problem.ts';
 import type { FeatureContext, HeldKey } from '../feature.ts';
 import { logFailure } from '../host/problem-of.ts';
 import { type DriverContext, problemOf, type ProxyDriver } from './driver.ts';
+import { runningPrimary } from './members.ts';
 import { proxyId, proxyName, VERSION } from './records.ts';
 import type { ProxyIdentity, ProxyReport } from './status.ts';
 
@@ -71,8 +72,11 @@ export class ProxyWorker {
   }
 
   async #sync(): Promise<void> {
+    const { view } = this.#context.cluster();
     const result = await this.#driver.sync().catch((error: unknown): ProxyReport => ({ problem: problemOf(error) }));
-    const report = { ...result, problem: result.problem ?? this.#clusterProblem() };
+    const hasRoute = this.identity.kind === 'haproxy' || result.writesTo !== undefined;
+    const knownPrimary = hasRoute ? ((view && runningPrimary(view)) ?? '') : undefined;
+    const report = { ...result, knownPrimary, problem: result.problem ?? this.#clusterProblem() };
     const before = this.#report;
     this.#report = report;
     if (report.isReady !== before?.isReady || report.writesTo !== before?.writesTo) this.#siblings.onRouteChange();

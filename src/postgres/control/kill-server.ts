@@ -1,9 +1,17 @@
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { type Deadline, isOver, pause } from '../../system/deadline.ts';
 import { worksIn } from './find-postmaster.ts';
-import { allProcesses, isAlive, isRunning, type ProcessStat } from '../../system/process-table.ts';
+import { allProcesses, isAlive, isRunning, isSameProcess, type ProcessStat } from '../../system/process-table.ts';
 
 const POLL_MS = 5;
+const REMEMBERED_MAX = 16;
+
+let killed: readonly PostmasterId[] = [];
+
+/** Whether `killServer` has recently ended this postmaster. */
+export function wasKilledOnPurpose(postmaster: PostmasterId): boolean {
+  return killed.some((each) => isSameProcess(each, postmaster));
+}
 
 /**
  * Kills the whole server. The postmaster is suspended first so that it cannot fork; then all processes get SIGKILL,
@@ -46,6 +54,7 @@ export function serverProcesses(dataDir: string, postmaster: PostmasterId | unde
 /** The pid may be reused between the check and the signal. In that case the other process is resumed at once. */
 function freeze(postmaster: PostmasterId): void {
   if (!isAlive(postmaster)) return;
+  killed = [...killed, postmaster].slice(-REMEMBERED_MAX);
   signal(postmaster.pid, 'SIGSTOP');
   if (!isAlive(postmaster)) signal(postmaster.pid, 'SIGCONT');
 }

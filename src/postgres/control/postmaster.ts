@@ -5,6 +5,7 @@ import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { serverEnvironment } from './server-environment.ts';
 import { asAccount } from '../../system/as-account.ts';
 import { livePostmaster, pidFrom, postmasterAtWork, stalePidVariables } from './find-postmaster.ts';
+import { wasKilledOnPurpose } from './kill-server.ts';
 import { mustResetOomScore, OOM_VARIABLES, resetOomScore } from './oom-score.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
@@ -28,6 +29,7 @@ export class Postmaster {
   readonly #watch: ProcessWatch;
   readonly #onGone: () => void;
   #current: PostmasterId | undefined;
+  #adopted: PostmasterId | undefined;
   #left: PostmasterId | undefined;
   #pidInFile: number | undefined;
   /** Until the pid file has been read, a missing pid does not mean that no server is running. */
@@ -39,6 +41,7 @@ export class Postmaster {
     this.#options = options;
     this.#onGone = onGone;
     this.#watch = new ProcessWatch(options.clock, WATCH_EVERY_MS, () => {
+      this.#reportAdoptedExit();
       if (this.#current !== undefined) this.#gone(this.#current);
     });
   }
@@ -52,6 +55,7 @@ export class Postmaster {
   /** The running postmaster, started by this agent or adopted. Does not access the disk. */
   find(): PostmasterId | undefined {
     const known = this.#current !== undefined && isAlive(this.#current) ? this.#current : undefined;
+    if (known === undefined) this.#reportAdoptedExit();
     const found = known ?? this.#search();
     if (found !== undefined && found !== this.#current) this.#adopt(found);
     return found;
@@ -99,7 +103,8 @@ export class Postmaster {
       const postmaster = { pid, startTicks: found.startTicks };
       this.#current = postmaster;
       this.#exitCode = undefined;
-      child.on('exit', (code) => {
+      child.on('exit', (code, signal) => {
+        if (signal !== null) this.#reportExit(postmaster, signal);
         if (isSameProcess(this.#current, postmaster)) this.#exitCode = code;
         this.#gone(postmaster);
       });
@@ -129,7 +134,20 @@ export class Postmaster {
   #adopt(postmaster: PostmasterId): void {
     this.#exitCode = undefined;
     this.#current = postmaster;
+    this.#adopted = postmaster;
     this.#watch.watch(postmaster);
+  }
+
+  #reportAdoptedExit(): void {
+    if (this.#adopted === undefined || isAlive(this.#adopted)) return;
+    this.#reportExit(this.#adopted, undefined);
+    this.#adopted = undefined;
+  }
+
+  #reportExit(postmaster: PostmasterId, signal: NodeJS.Signals | undefined): void {
+    // PostgreSQL handles the signals that stop it, except in the first moment after its start.
+    const isStop = signal === 'SIGINT' || signal === 'SIGTERM' || signal === 'SIGQUIT';
+    if (!isStop && !wasKilledOnPurpose(postmaster)) this.#options.onExit?.(postmaster.pid, signal);
   }
 
   #gone(postmaster: PostmasterId): void {

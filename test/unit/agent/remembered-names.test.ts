@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { httpGet } from '../../../src/agent/http-peers.ts';
-import { rememberNames } from '../../../src/agent/remembered-names.ts';
+import { rememberNames } from '../../../src/system/remembered-names.ts';
 
 const at = (address: string) => (): Promise<LookupAddress[]> => Promise.resolve([{ address, family: 4 }]);
 const failing = (code: string) => (): Promise<never> => Promise.reject(Object.assign(new Error(code), { code }));

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { hasSetupEtcd, otherServices } from '../../../src/features/monitor/doctor/other-services.ts';
+import { hasSetupEtcd, otherServices } from '../../../src/features/health/facts/other-services.ts';
 import { UNITS } from '../../../src/setup/render/layout.ts';
 
 const CLUSTER = { 'pg/15/main/postgresql.conf': "data_directory = '/srv/data'" };

@@ -8,6 +8,7 @@ import type { ChannelStatus, TestResult } from '../status.ts';
 import { type Attempt, NO_ATTEMPTS, withAttempt } from './attempt.ts';
 import type { Channel } from './channel.ts';
 import { type Notification, notificationOf, type Sender } from './notification.ts';
+import { isOutage } from '../ledger/transitions.ts';
 
 export interface OutboxParts {
   readonly clock: Clock;
@@ -72,7 +73,7 @@ export class Outbox {
 
   /** A backlog on a slow receiver must not hold up the most urgent alert. */
   #hasRoomFor({ incident }: QueuedNotification): boolean {
-    return this.#sending < (incident.alert === 'no_primary' ? 2 * SENDING_MAX : SENDING_MAX);
+    return this.#sending < (isOutage(incident) ? 2 * SENDING_MAX : SENDING_MAX);
   }
 
   #queue(): readonly QueuedNotification[] {

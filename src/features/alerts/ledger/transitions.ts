@@ -35,8 +35,10 @@ export interface Opinion {
 export function pendingChanges(ledger: Ledger, verdict: Verdict, earlier: readonly Change[], nowMs: number): Change[] {
   const latest = latestIncidents(ledger.incidents);
   const firing = new Set(verdict.findings.map(keyOf));
+  // The delay does not start again when the observer learns more about an outage.
+  const isSame = (a: Subject, b: Subject): boolean => keyOf(a) === keyOf(b) || (isOutage(a) && isOutage(b));
   const times = (kind: Change['kind'], subject: Subject): Pick<Change, 'sinceMs' | 'heldBy' | 'heldAtMs' | 'phase'> =>
-    earlier.find((change) => change.kind === kind && keyOf(change.subject) === keyOf(subject)) ?? { sinceMs: nowMs };
+    earlier.find((change) => change.kind === kind && isSame(change.subject, subject)) ?? { sinceMs: nowMs };
   const isNew = (finding: Finding): boolean =>
     finding.event === undefined
       ? !isActive(latest.get(keyOf(finding)))
@@ -54,12 +56,17 @@ export function isActive(incident: Incident | undefined): boolean {
   return incident !== undefined && incident.resolvedMs === undefined;
 }
 
+/** Both alerts mean that the observer reaches no primary. */
+export function isOutage({ alert }: Subject): boolean {
+  return alert === 'no_primary' || alert === 'member_isolated';
+}
+
 export function isDue(change: Change, delays: Delays, nowMs: number): boolean {
   const { kind, subject, sinceMs, heldBy, heldAtMs = sinceMs } = change;
   const { alert } = subject;
   const lastedMs = nowMs - heldAtMs;
   if (heldBy !== undefined) return false;
-  if (alert === 'no_primary') return kind === 'resolve' || lastedMs >= delays.noPrimaryDelayMs;
+  if (isOutage(subject)) return kind === 'resolve' || lastedMs >= delays.noPrimaryDelayMs;
   const { delay } = CONDITIONS[alert];
   if (delay !== undefined && kind === 'fire') return delay === 'none' || lastedMs >= delays.noPrimaryDelayMs;
   return lastedMs >= (alert === 'failover' || alert === 'restored' ? FAILOVER_DELAY_MS : delays.delayMs);
@@ -70,8 +77,9 @@ export function isDue(change: Change, delays: Delays, nowMs: number): boolean {
  * problem exists if any member sees it.
  */
 export function isContradicted({ kind, subject }: Change, peers: readonly Opinion[]): boolean {
-  if (subject.alert === 'no_primary') return kind === 'fire' && peers.some(({ seesPrimary }) => seesPrimary);
-  return kind === 'resolve' && peers.some(({ findings }) => findings.some((each) => keyOf(each) === keyOf(subject)));
+  if (kind === 'fire') return isOutage(subject) && peers.some(({ seesPrimary }) => seesPrimary);
+  if (subject.alert === 'no_primary') return false;
+  return peers.some(({ findings }) => findings.some((each) => keyOf(each) === keyOf(subject)));
 }
 
 /** `wallMs` is when the problem began or ended. */

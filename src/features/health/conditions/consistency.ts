@@ -15,23 +15,24 @@ import {
   wholeCluster,
 } from '../condition.ts';
 import { agentUnit, bySetup, ctl, restartEtcd } from '../fixes.ts';
-import type { MemberSnapshot, Snapshot } from '../snapshot.ts';
+import { type MemberSnapshot, type Snapshot, startupOf } from '../snapshot.ts';
 import { dropHazard, unregisterCommand, unregisterSteps } from '../../../postgres/conf/debian-clusters.ts';
 
 const SKEW_MS_MAX = 1_000;
+const SETUP_MS = 3_600_000;
 
 export const CONSISTENCY_CONDITIONS = {
   competing_service: {
     title: 'competing service',
     severity: 'critical',
     about: 'member',
-    quiet: 'advice',
+    heldBySetupMs: SETUP_MS,
     hint: 'turn it off, or a former primary could come back as a second primary. Do not stop it now, because that may stop PostgreSQL',
-    detect: eachMember(({ name: member, inspection }) =>
-      inspection?.other_services.map(({ kind, name, file }) => {
+    detect: eachMember((member) =>
+      startupOf(member)?.other_services?.map(({ kind, name, file }) => {
         const isDebian = kind === 'debian-cluster';
         return {
-          summary: `${isDebian ? `Debian's cluster ${name}` : name} would start the data directory of ${member} at the next boot`,
+          summary: `${isDebian ? `Debian's cluster ${name}` : name} would start the data directory of ${member.name} at the next boot`,
           evidence: [
             `${file} ${isDebian ? 'is not set to manual or disabled' : 'is enabled and uses the same data directory'}`,
           ],
@@ -44,11 +45,11 @@ export const CONSISTENCY_CONDITIONS = {
     title: 'registered under an old version',
     severity: 'critical',
     about: 'member',
-    quiet: 'advice',
+    heldWith: 'member_down',
     hint: 'unregister that cluster before you remove the old version',
-    detect: eachMember(({ name: member, inspection }) =>
-      inspection?.older_debian_clusters?.map((each) => ({
-        summary: dropHazard(each, member),
+    detect: eachMember((member) =>
+      startupOf(member)?.older_debian_clusters?.map((each) => ({
+        summary: dropHazard(each, member.name),
         evidence: [`${each.dir} belongs to an earlier version than ${each.data_dir}`],
         ...(each.is_in_use
           ? { fix: unregisterSteps(each, each.data_dir) }

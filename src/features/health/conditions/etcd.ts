@@ -142,6 +142,7 @@ function withoutEtcd(isBrief: boolean, snapshot: Snapshot): readonly Symptom[] {
       id: 'member-without-etcd',
       member: name,
       summary: `${name} cannot reach etcd`,
+      causes: [`member_isolated/${name}`],
       evidence: [error],
       fix: `Repair the network from ${name} to etcd, or ${file}.`,
       commands: [`${logsCommand(cluster, name)} --source agent`],

@@ -2,7 +2,7 @@
 import { isRunningPrimary } from '../../../client/members/roles.ts';
 import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
 import { isDemotedForSwitch } from '../../../core/model/cluster-switch.ts';
-import { type Conditions, listText, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
+import { assessed, type Conditions, listText, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
 import { agentUnit, ctl, sentence, startUnit } from '../fixes.ts';
 import {
   frozenLeader,
@@ -15,6 +15,7 @@ import {
   primariesOf,
   type Snapshot,
 } from '../snapshot.ts';
+import { areOthersStopped, isolation, missingAddress } from './isolation.ts';
 import { silentAgent } from './members.ts';
 
 export const PRIMARY_CONDITIONS = {
@@ -25,7 +26,19 @@ export const PRIMARY_CONDITIONS = {
     ids: ['no-primary', 'member-unreachable'],
     hint: 'run "kornakctl list" to see what prevents a failover',
     hurtsClients: true,
-    detect: wholeCluster((snapshot) => unusableLeader(snapshot) ?? noPrimary(snapshot)),
+    detect: wholeCluster((snapshot) => unusableLeader(snapshot) ?? availability(snapshot).outage),
+  },
+  member_isolated: {
+    title: 'cut off from the cluster',
+    severity: 'critical',
+    about: 'member',
+    hint: 'run "kornakctl list" on another host before you force a failover; if it shows a primary, check the network of this member',
+    delay: 'short',
+    heldWith: 'no_primary',
+    detect(snapshot) {
+      const observer = snapshot.history?.observer;
+      return observer === undefined ? [] : assessed(observer, availability(snapshot).isolated);
+    },
   },
   multiple_primaries: {
     title: 'more than one primary',
@@ -131,16 +144,32 @@ function unusableLeader(snapshot: Snapshot): Symptoms {
   return reason === undefined ? undefined : [outage(`no member accepts writes: ${reason}`, snapshot)];
 }
 
-function noPrimary(snapshot: Snapshot): Symptoms {
+/** At most one of the two has a symptom. */
+interface Availability {
+  readonly outage?: Symptoms;
+  readonly isolated?: Symptoms;
+}
+
+function availability(snapshot: Snapshot): Availability {
   const { members, view } = snapshot;
-  if (members.some((member) => isServing(member, view)) || runsWithoutAgent(snapshot)) return [];
-  if (isUndecided(snapshot)) return undefined;
+  const known = (...symptoms: readonly Symptom[]): Availability => ({ outage: symptoms, isolated: [] });
+  if (members.some((member) => isServing(member, view)) || runsWithoutAgent(snapshot)) return known();
+  if (isUndecided(snapshot)) return {};
   const reason = view && whyNoPrimary(view)?.reason;
   const summary = outageText(snapshot, reason);
-  if (reason !== undefined) return [outage(summary, snapshot)];
-  if (isRenewingLock(snapshot)) return [];
-  if (mayBeSlow(snapshot) || commitsWithoutAgent(snapshot)) return undefined;
-  return [isolation(snapshot) ?? silentLeader(summary, snapshot) ?? outage(summary, snapshot)];
+  if (reason !== undefined) return known(outage(summary, snapshot));
+  if (isRenewingLock(snapshot)) return known();
+  // If a leader without an address is dead, its lock expires.
+  if (mayBeSlow(snapshot) || commitsWithoutAgent(snapshot) || missingAddress(view?.leader?.name, snapshot)) return {};
+  return cutOff(snapshot) ?? known(silentLeader(summary, snapshot) ?? outage(summary, snapshot));
+}
+
+/** A member that is cut off sees the same as the last survivor, so both page after the same delay. */
+function cutOff(snapshot: Snapshot): Availability | undefined {
+  const symptom = isolation(snapshot);
+  const seenOnlyBy = snapshot.history?.observer;
+  if (symptom === undefined || seenOnlyBy === undefined) return undefined;
+  return areOthersStopped(snapshot.members) ? { outage: [{ ...symptom, seenOnlyBy }] } : { isolated: [symptom] };
 }
 
 /** Without its agent, the primary cannot replace a synchronous standby, so enough of them must still stream. */
@@ -153,21 +182,6 @@ function commitsWithoutAgent({ view, members, history }: Snapshot): boolean {
       status?.replicationState === 'streaming' && voters.some((voter) => voter.toLowerCase() === name.toLowerCase()),
   );
   return standbys.length >= Math.max(voters.length - quorum, config?.synchronousModeStrict === true ? 1 : 0);
-}
-
-/**
- * A member that is cut off sees the same as the last survivor, so the alert keeps its name and its delay. A view of etcd does not
- * rule out the former, because the agent may not have noticed the loss of etcd yet.
- */
-function isolation(snapshot: Snapshot): Symptom | undefined {
-  const self = snapshot.history?.observer;
-  const others = asked(snapshot).filter(({ name }) => name !== self);
-  if (self === undefined || others.length === 0 || !others.every(isSilent)) return undefined;
-  const etcd = snapshot.view === undefined ? ', and etcd is unreachable' : '';
-  return {
-    summary: `${self} cannot reach any other member (${statesText(others)})${etcd}; either ${self} is cut off, or the cluster has no primary`,
-    seenOnlyBy: self,
-  };
 }
 
 /** A cluster that is being created has no primary yet. */

@@ -15,7 +15,7 @@ export const PROXY_CONDITIONS = {
     hint: 'run "kornakctl routing status", and start or repair that proxy',
     hurtsClients: true,
     detect: wholeCluster((snapshot) => {
-      const symptoms = snapshot.routing?.proxies.filter(isKnown).flatMap((it) => failing(it, snapshot) ?? []);
+      const symptoms = snapshot.routing?.proxies.filter((it) => isKnown(it, snapshot)).flatMap((it) => failing(it, snapshot) ?? []);
       return symptoms?.length === 0 && snapshot.routing?.proxies.some(isSlow) ? undefined : symptoms;
     }),
   },
@@ -25,7 +25,7 @@ export const PROXY_CONDITIONS = {
     about: 'cluster',
     hint: 'run "kornakctl routing status", and check that host and its router',
     detect: wholeCluster((snapshot) =>
-      snapshot.routing?.proxies.filter((it) => !isKnown(it)).map((it) => (isSlow(it) ? slow : offline)(it, snapshot)),
+      snapshot.routing?.proxies.filter((it) => !isKnown(it, snapshot)).map((it) => (isSlow(it) ? slow : offline)(it, snapshot)),
     ),
   },
   pool_queue: {
@@ -37,7 +37,7 @@ export const PROXY_CONDITIONS = {
     // Without a leader, every client waits.
     detect: wholeCluster(
       (snapshot) =>
-        snapshot.view?.leader && snapshot.routing?.proxies.filter(isKnown).flatMap((it) => queue(it, snapshot) ?? []),
+        snapshot.view?.leader && snapshot.routing?.proxies.filter((it) => isKnown(it, snapshot)).flatMap((it) => queue(it, snapshot) ?? []),
     ),
   },
 } satisfies Conditions;
@@ -51,8 +51,16 @@ function isSlow({ problem }: ProxyStatus): boolean {
   return problem?.code === ROUTING_ERRORS.proxySlow.code;
 }
 
-function isKnown(proxy: ProxyStatus): boolean {
-  return proxy.state !== 'offline' && !isSlow(proxy);
+function isKnown(proxy: ProxyStatus, snapshot: Snapshot): boolean {
+  return proxy.state !== 'offline' && !isSlow(proxy) && !isOutdated(proxy, snapshot);
+}
+
+/** A router that has lost power counts as online until its lease ends, with a report from before the failover. */
+function isOutdated({ knownPrimary, writesTo, router }: ProxyStatus, snapshot: Snapshot): boolean {
+  const primary = snapshot.routing?.primary;
+  if (primary === undefined || writesTo === primary) return false;
+  if (knownPrimary !== undefined) return knownPrimary !== primary;
+  return writesTo !== undefined && lostMachine([router], snapshot).length > 0;
 }
 
 /** The units are known only on the hosts that setup made. */

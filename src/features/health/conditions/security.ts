@@ -12,7 +12,7 @@ import {
 } from '../condition.ts';
 import type { HbaRule } from '../facts/inspection.ts';
 import { bySetup, ctl, restartEtcd } from '../fixes.ts';
-import { inspected, limitsOf, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
+import { inspected, limitsOf, type MemberSnapshot, type Snapshot, startupOf } from '../snapshot.ts';
 
 const EXPIRY_CRITICAL_MS = 7 * 86_400_000;
 const CERTIFICATE = {
@@ -26,6 +26,7 @@ const OPEN_API = {
   quiet: 'advice',
   hint: 'set restapi.authentication with the same username and password in the file of every member, and reload them',
 } as const;
+const FIND_HBA_LINES = 'correct the lines that "kornakctl doctor" names, before PostgreSQL restarts';
 const RESTORE_FILES = "Let setup restore the members' files.";
 
 export const SECURITY_CONDITIONS = {
@@ -181,7 +182,8 @@ type Flaw = 'invalid' | 'trust' | 'local trust' | 'open' | 'plain';
 
 /** The worst one. */
 function flawOf(rule: HbaRule): Flaw | undefined {
-  if (rule.error !== null) return 'invalid';
+  // PostgreSQL starts with a hostssl line although TLS is off.
+  if (rule.error !== null) return rule.error.includes('record cannot match') ? undefined : 'invalid';
   if (rule.method === 'trust') return isLocal(rule) && !isWorldOpen(rule) ? 'local trust' : 'trust';
   if (rule.method === 'reject') return undefined;
   if (isWorldOpen(rule)) return 'open';
@@ -195,8 +197,12 @@ function ruleText({ line, type, databases, users, address, netmask, method, erro
 
 function hba(flaw: Flaw, severity: Severity, problem: string, action: string): Condition {
   const summary = `pg_hba.conf ${problem}`;
+  const notifies = flaw === 'invalid';
   const detect = wholeCluster((snapshot) => {
-    const affected = inspected(snapshot).flatMap(({ name, hba: facts, config_file: file }) => {
+    if (!snapshot.members.some((member) => startupOf(member)?.hba)) return undefined;
+    const affected = snapshot.members.flatMap((member) => {
+      const { name } = member;
+      const { hba: facts = null, config_file: file } = startupOf(member) ?? {};
       const rules = facts?.rules.filter((rule) => flawOf(rule) === flaw) ?? [];
       if (facts === null || rules.length === 0) return [];
       const places = {
@@ -212,7 +218,7 @@ function hba(flaw: Flaw, severity: Severity, problem: string, action: string): C
     return [
       {
         member: affected.length === 1 ? affected[0]?.name : undefined,
-        summary,
+        summary: notifies ? `${summary} on ${affected.map(({ name }) => name).join(', ')}` : summary,
         evidence: affected.flatMap(({ name, rules }) => rules.map((rule) => `${name}, ${ruleText(rule)}`)),
         fix: `${action} in ${[...new Set(affected.map(({ place }) => place))].join(', and in ')}.`,
         commands: [...new Set(affected.map(({ command }) => command))],
@@ -220,5 +226,6 @@ function hba(flaw: Flaw, severity: Severity, problem: string, action: string): C
       },
     ];
   });
+  if (notifies) return { title: 'pg_hba.conf invalid', severity, about: 'cluster', hint: FIND_HBA_LINES, detect };
   return { title: summary, severity, about: 'cluster', quiet: 'advice', hint: action, detect };
 }

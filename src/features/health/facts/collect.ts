@@ -1,3 +1,4 @@
+import { readCrashes } from '../../../postgres/crashes/crash-record.ts';
 import type { RecordPlace } from '../../../postgres/health/checksum-failures.ts';
 import { isTooManyConnections, SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import type { LocalMember, Query } from '../../feature.ts';
@@ -25,9 +26,10 @@ type ServerFacts = Pick<
 export async function collectMemberFacts(member: LocalMember): Promise<MemberFacts> {
   const config = member.config();
   const unreadable = { disks: [] as string[], certificates: [] as string[] };
-  const [disks, programs, server] = await Promise.all([
+  const [disks, programs, crashes, server] = await Promise.all([
     diskFacts(config, (path) => unreadable.disks.push(path)),
     fromDisk('outdated programs', () => outdatedPrograms(member.dataDir)),
+    fromDisk('crashes', () => readCrashes(member.stateDir)),
     askServer(member),
   ]);
   const certificates = await certificateFacts(config, server.postgres?.tls_files ?? {}, (path) =>
@@ -40,6 +42,7 @@ export async function collectMemberFacts(member: LocalMember): Promise<MemberFac
     certificates,
     unreadable,
     outdated_programs: programs,
+    crashes,
     ...server,
   };
 }

@@ -110,6 +110,15 @@ const POSTGRES_FACTS = z.object({
 });
 export type PostgresFacts = Shape<typeof POSTGRES_FACTS>;
 
+const CRASH = z.object({
+  at_ms: z.number(),
+  process: z.string(),
+  pid: z.number(),
+  signal: z.number().optional(),
+  exit_code: z.number().optional(),
+  is_out_of_memory: z.boolean().optional(),
+});
+
 export const MEMBER_FACTS = z
   .object({
     member: z.string(),
@@ -130,6 +139,8 @@ export const MEMBER_FACTS = z
     workload: WORKLOAD_FACTS.optional(),
     collations: COLLATION_FACTS.optional(),
     outdated_programs: z.array(OUTDATED_PROGRAM).optional(),
+    /** The last crashes of PostgreSQL's processes, oldest first. Kornak 0.4 lacks it. */
+    crashes: z.array(CRASH).optional(),
     /** Why `workload` or `collations` is absent although PostgreSQL answered. */
     query_errors: z.array(z.string()).optional(),
     /** The alerts have taken `workload` from the previous reading. */

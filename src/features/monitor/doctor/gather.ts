@@ -19,7 +19,7 @@ import { errorText } from '../../query.ts';
 import { ROUTING_API } from '../../routing/api.ts';
 import { MONITOR_API } from '../api.ts';
 import { explanationFrom } from './documents.ts';
-import { hasSetupEtcd, servicePlaces } from './other-services.ts';
+import { hasSetupEtcd, servicePlaces } from '../../health/facts/other-services.ts';
 
 export interface DoctorAccess extends Access {
   /** If undefined, etcd is judged only by whether the cluster can be read. A probe is closed after use. */

@@ -1,7 +1,6 @@
 // Answers an inspection request on the local member.
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { callMember, documentOf } from '../../../client/call-member.ts';
 import { memberAt } from '../../../client/members/find.ts';
 import { ownVersion } from '../../../client/own-version.ts';
@@ -16,7 +15,6 @@ import { collectMemberFacts } from '../../health/facts/collect.ts';
 import { fromDisk } from '../../health/facts/from-disk.ts';
 import {
   type ApiProtection,
-  type HbaFacts,
   type Inspection,
   type Roster,
   ROSTER,
@@ -24,13 +22,11 @@ import {
 import { unmanagedPrimaries } from '../../health/facts/unmanaged-primaries.ts';
 import { inspectVirtualIp } from '../../health/facts/virtual-ip.ts';
 import { thresholdsIn } from '../../health/thresholds.ts';
-import { jsonRows, selectRow } from '../../query.ts';
 import { INSPECT_LABEL, parked } from '../../copies/places.ts';
 import { unsafeLookups } from '../../routing/pgbouncer/unsafe-lookups.ts';
-import { ownUnit } from '../logs/journal.ts';
-import { hasSetupEtcd, otherServices, servicePlaces } from './other-services.ts';
-import { olderRegistrations } from '../../../postgres/conf/debian-clusters.ts';
-import { directoryVersion } from '../../../postgres/data/data-directory.ts';
+import { ownUnit } from '../../../system/own-unit.ts';
+import { hasSetupEtcd, servicePlaces } from '../../health/facts/other-services.ts';
+import { startupFacts } from '../../health/facts/startup.ts';
 
 type Context = FeatureContext<'monitor'>;
 
@@ -38,28 +34,21 @@ type Context = FeatureContext<'monitor'>;
 const SETUP_MANIFEST = 'setup.json';
 const ROSTER_MS = 1_500;
 const SQL_MS = 2_500;
-const HBA = `select current_setting('hba_file') as file, ${jsonRows(`
-  select line_number as line, type, database as databases, user_name as users, address, netmask, auth_method as method, error
-  from pg_hba_file_rules`)} as rules`;
 
 export async function inspectMember(context: Context, member: LocalMember): Promise<Inspection> {
   const config = member.config();
   const lookups = inspectLookups(member);
   const places = servicePlaces(process.env, ownUnit());
-  const [facts, hba, services, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, older, roster] =
+  const [facts, startup, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, roster] =
     await Promise.all([
       collectMemberFacts(member),
-      member
-        .sql({ timeoutMs: SQL_MS }, (query) => selectRow<Omit<HbaFacts, 'source'>>(query, HBA))
-        .catch(() => undefined),
-      fromDisk('other services', () => otherServices(member.dataDir, places)),
+      startupFacts(context, member),
       hasSetupEtcd(places),
       fromDisk('inspection copy', () => inspectionCopy(member)),
       fromDisk('firewall', isFirewallMissing),
       unmanagedPrimaries(context, member),
       inspectVirtualIp(),
       fromDisk('manifest', () => exists(join(dirname(member.configPaths[0] ?? '/'), SETUP_MANIFEST))),
-      fromDisk('older Debian clusters', () => olderClusters(member)),
       rosterOf(context, config),
     ]);
   const alerts = featureSettingsOf(context.sources(), 'alerts');
@@ -68,15 +57,10 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
     thresholds: 'settings' in alerts ? thresholdsIn(alerts.settings) : null,
     agent_version: ownVersion(),
     agent_unit: ownUnit(),
-    config_file: member.configPaths[0] ?? "the agent's environment",
     superuser: superuserOf(context, config),
     api: apiProtection(config),
-    hba:
-      hba === undefined
-        ? null
-        : { ...hba, source: hbaSource(context, config, facts.postgres?.is_in_recovery === true) },
-    other_services: services ?? [],
-    older_debian_clusters: older,
+    ...startup,
+    other_services: startup.other_services ?? [],
     has_setup_etcd: hasEtcd,
     is_from_setup: hasManifest,
     alert_channels: 'settings' in alerts && alerts.settings.isEnabled ? alerts.settings.channels.length : 0,
@@ -139,17 +123,3 @@ function apiProtection({ restapi, kornak }: LocalConfig): ApiProtection {
   };
 }
 
-function hbaSource(context: Context, { postgresql }: LocalConfig, isReplica: boolean): HbaFacts['source'] {
-  const lines = postgresql.byRole[isReplica ? 'replica' : 'primary'].pgHba ?? postgresql.pgHba ?? [];
-  if (lines.length === 0) return 'file';
-  return isDeepStrictEqual(lines, context.cluster().view?.config.value?.pgHba) ? 'cluster' : 'member';
-}
-
-async function olderClusters(member: LocalMember): Promise<Inspection['older_debian_clusters']> {
-  const { dataDir } = member;
-  const found = await olderRegistrations(
-    { ...member.config().postgresql, dataDir },
-    (await directoryVersion(dataDir)) ?? 0,
-  );
-  return found.map((each) => ({ ...each, data_dir: dataDir }));
-}

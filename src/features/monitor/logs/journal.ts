@@ -1,6 +1,6 @@
 // Reads the systemd journal with journalctl.
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { recordFromJson } from '../../../core/layout/fields.ts';
 import { isInWindow, type LogWindow, type SourceLogs } from './logs.ts';
 import { stampOf } from './parse-log.ts';
@@ -17,17 +17,6 @@ export interface ToolOutput {
 
 /** Runs one of systemd's programs. The output is empty on a host without systemd. */
 export type RunTool = (program: 'journalctl' | 'systemctl', args: readonly string[]) => Promise<ToolOutput>;
-
-/** The systemd service that this process belongs to. */
-export function ownUnit(): string | undefined {
-  try {
-    return /\/system\.slice\/(?:[^/\n]+\.slice\/)*([^/\n]+\.service)$/m.exec(
-      readFileSync('/proc/self/cgroup', 'utf8'),
-    )?.[1];
-  } catch {
-    return undefined;
-  }
-}
 
 /** Undefined without systemd, or if this account sees no entries of the unit. */
 export async function readJournal(unit: string, window: LogWindow): Promise<SourceLogs | undefined> {

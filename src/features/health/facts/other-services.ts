@@ -2,9 +2,9 @@
 import { readdir, readFile, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { debianRoot } from '../../../postgres/conf/debian-clusters.ts';
-import { fromDisk } from '../../health/facts/from-disk.ts';
-import type { OtherService } from '../../health/facts/inspection.ts';
-import { SETUP_ETCD_UNIT } from '../../health/fixes.ts';
+import { fromDisk } from './from-disk.ts';
+import type { OtherService } from './inspection.ts';
+import { SETUP_ETCD_UNIT } from '../fixes.ts';
 
 export interface ServicePlaces {
   /** Debian's clusters, in VERSION/NAME. */

@@ -1,0 +1,37 @@
+// A crash ends every session, but is often over before any other condition notices.
+import { durationText } from '../../../core/model/units.ts';
+import { type Crash, crashText } from '../../../postgres/crashes/crash-record.ts';
+import { type Conditions, eachServer, listText } from '../condition.ts';
+import { logsCommand } from '../fixes.ts';
+
+const FREE_MEMORY = 'Lower work_mem or the number of sessions, or add memory. The log names the statement that was running.';
+
+export const CRASH_CONDITIONS = {
+  postgres_crashed: {
+    title: 'PostgreSQL crashed',
+    severity: 'warning',
+    about: 'member',
+    hint: 'run "kornakctl logs" to see what the process was doing',
+    delay: 'none',
+    isNeverHeld: true,
+    detect: eachServer(({ member, crashes, clock_ms: nowMs }, { failoverWindowMs: windowMs }, { cluster }) => {
+      const recent = crashes?.filter(({ at_ms: atMs }) => Math.abs(nowMs - atMs) < windowMs).toReversed() ?? [];
+      const [last] = recent;
+      if (last === undefined) return crashes && [];
+      const count = recent.length === 1 ? '' : ` ${recent.length} times in ${durationText(windowMs)}`;
+      return [
+        {
+          summary: `PostgreSQL on ${member} crashed${count}: ${listText(recent.map(crashText))}`,
+          evidence: recent.map(datedText),
+          event: `crash/${member}/${last.at_ms}/${last.pid}`,
+          ...(recent.some((crash) => crash.is_out_of_memory) && { fix: FREE_MEMORY }),
+          commands: [logsCommand(cluster, member)],
+        },
+      ];
+    }),
+  },
+} satisfies Conditions;
+
+function datedText(crash: Crash): string {
+  return `${new Date(crash.at_ms).toISOString()}: ${crashText(crash)}`;
+}
