@@ -139,3 +139,9 @@ function withParameters(template: string, params: NonNullable<FeatureCall['param
   );
   return query.length === 0 ? path : `${path}?${query.join('&')}`;
 }
+
+/** The member runs Patroni, or a version without that route. */
+export function isUnsupported(error: unknown): boolean {
+  const codes = [HOST_ERRORS.unsupported.code, HOST_ERRORS.noRoute.code];
+  return error instanceof Refusal && codes.includes(error.problem.code);
+}

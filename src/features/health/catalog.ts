@@ -19,6 +19,7 @@ import { SECURITY_CONDITIONS } from './conditions/security.ts';
 import { SESSION_CONDITIONS } from './conditions/sessions.ts';
 import { SITE_CONDITIONS } from './conditions/sites.ts';
 import { STORAGE_CONDITIONS } from './conditions/storage.ts';
+import { UNLOGGED_CONDITIONS } from './conditions/unlogged.ts';
 import { VIRTUAL_IP_CONDITIONS } from './conditions/virtual-ip.ts';
 
 /** Findings of equal urgency keep this order. */
@@ -38,6 +39,7 @@ const DECLARED = {
   ...VIRTUAL_IP_CONDITIONS,
   ...CLIENT_PROBE_CONDITIONS,
   ...STORAGE_CONDITIONS,
+  ...UNLOGGED_CONDITIONS,
   ...INTEGRITY_CONDITIONS,
   ...BACKUP_CONDITIONS,
   ...CONSISTENCY_CONDITIONS,

@@ -109,6 +109,9 @@ export type Skipped = Shape<typeof SKIPPED>;
 /** The reason for skipping checks that a member does not offer. */
 export const OLDER = 'it runs Patroni or an older version of Kornak';
 
+/** The reason for leaving out databases. That is normal in a large cluster, so it is no warning. */
+export const PARTLY_READ = 'they could not be read in time; another run starts with them';
+
 /** Joins the members' keys and further parts by name. */
 export function membersFrom(
   view: ClusterView | undefined,

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { endpointsOf } from '../../client/endpoint.ts';
 import type { FeatureCall } from '../../client/feature-client.ts';
+import { READ_UNLOGGED } from '../../client/operations/survival.ts';
 import { INSPECT } from '../health/facts/inspection.ts';
 import { STATS_VIEWS } from './choices.ts';
 import { MEMBER_FACTS } from '../health/facts/member-facts.ts';
@@ -25,6 +26,7 @@ export const MONITOR_API = {
   doctor: endpoint('GET', '/doctor', DOCTOR_REPORT),
   sites: endpoint('GET', '/sites', DOCTOR_REPORT.pick({ sites: true, etcd: true })),
   inspection: INSPECT,
+  unlogged: READ_UNLOGGED,
   clock: endpoint('GET', '/clock', z.object({ clock_ms: z.number() })),
 };
 

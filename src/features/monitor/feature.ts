@@ -6,6 +6,7 @@ import { ok, refused, type Reply } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { askPoolClients } from '../routing/pgbouncer/clients.ts';
 import { MONITOR_API } from './api.ts';
+import { DatabaseScan } from './doctor/database-scan.ts';
 import { diagnoseFromMember, sitesFromMember } from './doctor/from-member.ts';
 import { inspectMember } from './doctor/inspect-member.ts';
 import { collectMemberFacts } from '../health/facts/collect.ts';
@@ -23,8 +24,11 @@ interface Monitor {
   readonly context: FeatureContext<'monitor'>;
   readonly member: LocalMember;
   readonly logs: LogSources;
+  readonly scan: DatabaseScan;
   readonly pool: PoolClients;
 }
+
+const UNLOGGED_MS = 5_000;
 
 const route = routesOf<Monitor | undefined>(({ field: name, message: expected }, { params, query }) => {
   const value = JSON.stringify((params[name] ?? query[name] ?? '').slice(0, 100));
@@ -48,6 +52,7 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
       context,
       member: context.member,
       logs: new LogSources(context, context.member),
+      scan: new DatabaseScan(context.member),
       pool: new PoolClients((pids) => askPoolClients(context, pids)),
     },
   routes: [
@@ -122,7 +127,12 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
     route({
       ...MONITOR_API.inspection,
       doc: 'What kornakctl doctor needs to know about this member.',
-      handle: onMember(({ context, member }) => inspectMember(context, member)),
+      handle: onMember(({ context, member, scan }) => inspectMember(context, member, scan)),
+    }),
+    route({
+      ...MONITOR_API.unlogged,
+      doc: 'The unlogged tables that a change of primary would empty. Send it to the primary.',
+      handle: onMember(async ({ scan }) => (await scan.read(UNLOGGED_MS)).unlogged),
     }),
     route({
       ...MONITOR_API.clock,

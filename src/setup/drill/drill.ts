@@ -11,6 +11,7 @@ import { selectFaults } from './faults.ts';
 import { planDrill, planLines } from './plan.ts';
 import { type DrillResult, resultDocument, resultLines } from './report.ts';
 import { runDrill } from './run.ts';
+import { switchoverWarnings } from '../observe/switchover-warnings.ts';
 
 export interface DrillOptions {
   readonly only?: string;
@@ -51,8 +52,10 @@ async function planAndRun(file: string, options: DrillOptions, terminal: Termina
     terminal.progress('checking the cluster');
     const context = { spec, shellFor, fixed: (await readHosts({ spec, shellFor })).fixed };
     const plan = await planDrill(request, context);
+    const mayMovePrimary = faults.some((fault) => fault !== 'agent' && fault !== 'standby-network');
+    const warnings = mayMovePrimary ? await switchoverWarnings(plan.survey.primary, context) : [];
     terminal.progress(undefined);
-    for (const line of planLines(plan)) terminal.out(line);
+    for (const line of [...planLines(plan), ...warnings]) terminal.out(line);
     if (options.dryRun === true) return { cluster, operation: undefined, rows: [], alerts: [], problem: undefined };
     if (options.force !== true && (await terminal.ask("Type the cluster's name to start")) !== cluster)
       throw new Refusal(DRILL_ERRORS.declined({ cluster }));

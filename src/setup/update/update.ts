@@ -26,6 +26,7 @@ import type { FixedSettings } from '../render/manifest.ts';
 import { type PackageFile, readHealth, readPackageFile, readSoftware, type UpdateContext } from './observe.ts';
 import { compareVersions, programsOn, selectPrograms } from './packages.ts';
 import { planUpdate, type UpdateHost, type UpdatePlan } from './plan.ts';
+import { switchoverWarnings } from '../observe/switchover-warnings.ts';
 
 export interface UpdateOptions extends PlanFlags {
   readonly reboot?: boolean;
@@ -107,7 +108,9 @@ async function preparePlan(
   const files = await packageFiles(hosts, request, context);
   const ownAddresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
   const health = await readHealth(context);
-  return planUpdate({ spec, hosts, programs, files, ownAddresses, reboot, allowDowntime, health });
+  const plan = planUpdate({ spec, hosts, programs, files, ownAddresses, reboot, allowDowntime, health });
+  const primary = plan.stages.flatMap(({ steps }) => steps).find(({ kind }) => kind === 'switchover')?.host;
+  return primary === undefined ? plan : { ...plan, notes: [...plan.notes, ...(await switchoverWarnings(primary, context))] };
 }
 
 /** A file that was only found is ignored if the hosts have, or can get, a newer version. */

@@ -28,6 +28,7 @@ import { runFromTerminal } from '../../run-operation.ts';
 import { scheduledTime } from '../../time-options.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
+import { survivalWarnings } from '../../../client/operations/survival.ts';
 
 export interface ManualFailoverOptions {
   readonly cluster: string | undefined;
@@ -55,7 +56,9 @@ export async function manualFailover(
   terminal.out('Current cluster topology');
   terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
   const plan = await askForPlan({ action, cluster, view }, options, terminal);
-  for (const warning of plan.warnings) terminal.talk(warningText(warning));
+  // A failover must not wait for the primary.
+  const losses = action === 'switchover' ? await survivalWarnings(view, session, plan.request.candidate) : [];
+  for (const warning of [...plan.warnings, ...losses]) terminal.talk(warningText(warning));
   if (options.isDryRun === true) return preview(plan, terminal);
   if (!options.isForced) await confirm(plan, terminal);
   const print = (text: string): void => terminal.out(`${localStamp(terminal.now())} ${text}`);

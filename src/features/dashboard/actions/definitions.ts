@@ -36,6 +36,7 @@ import type { BackupType } from '../../repository/status.ts';
 import { planSignal, runSignal } from '../../monitor/sessions/signal.ts';
 import { shownProblem } from '../failure.ts';
 import type { Action, ConfigDocument, Overview, Plan } from '../protocol.ts';
+import { rollingLosses, survivalWarnings } from '../../../client/operations/survival.ts';
 
 export interface ActionFacts {
   readonly cluster: string;
@@ -88,14 +89,14 @@ function switchover(
   const plan = planLeaderChange({ action: 'switchover', cluster, view }, { leader, candidate });
   if (!overview.candidates.includes(candidate)) throw new Refusal(DASHBOARD_ERRORS.unfitCandidate({ name: candidate }));
   return {
-    preview: () => ({
+    preview: async () => ({
       steps: [
         `Wait until ${candidate} has caught up. ${leader} still accepts writes meanwhile.`,
         `Stop PostgreSQL on ${leader}. Clients that connect to it directly are disconnected.`,
         `Promote ${candidate} once it has all WAL, so that no commit is lost. Writes are then possible again.`,
         `Start ${leader} as a replica of ${candidate}.`,
       ],
-      warnings: messagesOf(plan.warnings),
+      warnings: messagesOf([...plan.warnings, ...(await survivalWarnings(view, client, candidate))]),
     }),
     run: (options) => runLeaderChange(plan, client, options),
   };
@@ -109,7 +110,7 @@ function rollingRestart(isPending: boolean, { cluster, view, overview, client }:
     ({ name, level }) => level !== 'ok' && view.members.some((it) => it.name === name),
   );
   return {
-    preview: () => ({
+    preview: async () => ({
       steps: plan.steps.map(({ kind, name, why }) =>
         kind === 'switchover'
           ? `Switch over from ${name} to the best replica, which restarts ${name}. Writes pause briefly.`
@@ -117,7 +118,7 @@ function rollingRestart(isPending: boolean, { cluster, view, overview, client }:
       ),
       warnings: [
         ...unhealthy.map(({ name, state }) => `${name} is ${state}. The restart waits up to 5 minutes for it.`),
-        ...messagesOf(plan.warnings),
+        ...messagesOf([...plan.warnings, ...(await rollingLosses(plan, client))]),
       ],
     }),
     run: (options) => runRollingRestart(plan, client, options),

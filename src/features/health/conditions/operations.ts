@@ -3,7 +3,7 @@ import { durationText } from '../../../core/model/units.ts';
 import { isUnfinished, type OperationRecord, operationText, phaseText } from '../../../core/operations/record.ts';
 import { type Condition, type Conditions, eachServer, type Symptom, wholeCluster } from '../condition.ts';
 import { bySetup, ctl, sentence } from '../fixes.ts';
-import { inspected, isPaused, OLDER, type Snapshot } from '../snapshot.ts';
+import { inspected, isPaused, OLDER, PARTLY_READ, type Snapshot } from '../snapshot.ts';
 
 export const OPERATION_CONDITIONS = {
   operation_unfinished: {
@@ -60,7 +60,7 @@ export const OPERATION_CONDITIONS = {
     quiet: 'advice',
     hint: 'correct the cause, such as wrong REST API credentials, and run doctor again. If a request timed out, raise --timeout',
     detect: wholeCluster(({ skipped = [] }) => {
-      const evidence = [...new Set(skipped.map(({ reason }) => reason))].filter((reason) => reason !== OLDER);
+      const evidence = [...new Set(skipped.map(({ reason }) => reason))].filter((reason) => reason !== OLDER && reason !== PARTLY_READ);
       const summary = 'some checks could not run, so problems may have been missed';
       return evidence.length === 0 ? [] : [{ summary, evidence, commands: [] }];
     }),

@@ -1,6 +1,7 @@
 // The response of `GET /kornak/monitor/inspection`: what doctor needs from one member. It costs more than the facts alone.
 import { z } from 'zod';
 import { endpointsOf, type Shape } from '../../../client/endpoint.ts';
+import { UNLOGGED_TABLES } from '../../../client/operations/survival.ts';
 import { MEMBER_FACTS } from './member-facts.ts';
 
 export const ROSTER = z.array(z.object({ name: z.string(), apiUrl: z.string(), isForgotten: z.boolean() })).readonly();
@@ -97,6 +98,8 @@ const INSPECTION = z.object({
   is_firewall_missing: z.boolean().optional(),
   /** On the primary: the databases in which other roles can use or replace PgBouncer's lookup function. */
   unsafe_lookups: z.object({ databases: z.array(z.string()), is_complete: z.boolean() }).optional(),
+  /** On the primary. Kornak 0.4 lacks it. */
+  unlogged_tables: UNLOGGED_TABLES.optional(),
   virtual_ip: VIRTUAL_IP_FACTS.optional(),
   /** The directory that `restore --inspect` created, if it exists. */
   inspection_copy: z.string().nullable(),

@@ -1,19 +1,18 @@
 // Measures etcd, the members, the proxies and the backups in parallel, within a fixed time.
 import { callMember, documentOf } from '../../../client/call-member.ts';
 import type { EtcdSettings } from '../../../client/client.ts';
-import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
+import { callFeature, type FeatureCall, isUnsupported } from '../../../client/feature-client.ts';
 import { type Access, findMembers, type FoundMembers } from '../../../client/members/find.ts';
 import { probeMember } from '../../../client/members/probe.ts';
+import { databasesText } from '../../../client/operations/survival.ts';
 import { textField } from '../../../core/layout/fields.ts';
 import { keysFor } from '../../../core/layout/keys.ts';
 import type { Member } from '../../../core/model/cluster.ts';
-import { HOST_ERRORS } from '../../../errors/features/host.ts';
-import { KornakError } from '../../../errors/kornak-error.ts';
 import { BACKUP_API } from '../../backup/api.ts';
 import { EtcdProbe } from '../../health/etcd/etcd-probe.ts';
 import { type ServedCertificate, servedCertificates } from '../../health/facts/served-certificate.ts';
 import { sharedSettings } from '../../health/shared-settings.ts';
-import { type MemberSnapshot, OLDER, type Skipped, type Snapshot } from '../../health/snapshot.ts';
+import { type MemberSnapshot, OLDER, PARTLY_READ, type Skipped, type Snapshot } from '../../health/snapshot.ts';
 import { requestStatus } from '../../probe/request.ts';
 import { errorText } from '../../query.ts';
 import { ROUTING_API } from '../../routing/api.ts';
@@ -139,6 +138,7 @@ async function examineMember(member: Member, run: Run): Promise<MemberSnapshot> 
       subject: `disks, slots, archiving, clock and security of ${member.name}`,
       reason: inspected.why,
     });
+  run.skipped.push(...unreadDatabases(inspected.inspection));
   const document = documentOf(explained);
   const explanation = explanationFrom(document);
   return {
@@ -152,6 +152,13 @@ async function examineMember(member: Member, run: Run): Promise<MemberSnapshot> 
     isOlder: inspected.why === OLDER,
     clock: inspected.clock,
   };
+}
+
+function unreadDatabases(inspection: MemberSnapshot['inspection']): readonly Skipped[] {
+  if (inspection?.unsafe_lookups?.is_complete !== false) return [];
+  const names = inspection.unlogged_tables?.unchecked;
+  const where = names === undefined ? 'some databases' : databasesText(names);
+  return [{ subject: `unlogged tables and password lookups in ${where}`, reason: PARTLY_READ }];
 }
 
 /** The clock is read afterwards, because the first request may have to wait for the feature host to start. */
@@ -195,7 +202,3 @@ async function featureStatus<Status>(
   return undefined;
 }
 
-function isUnsupported(error: unknown): boolean {
-  const codes = [HOST_ERRORS.unsupported.code, HOST_ERRORS.noRoute.code];
-  return error instanceof KornakError && codes.includes(error.problem.code);
-}

@@ -23,7 +23,7 @@ import { unmanagedPrimaries } from '../../health/facts/unmanaged-primaries.ts';
 import { inspectVirtualIp } from '../../health/facts/virtual-ip.ts';
 import { thresholdsIn } from '../../health/thresholds.ts';
 import { INSPECT_LABEL, parked } from '../../copies/places.ts';
-import { unsafeLookups } from '../../routing/pgbouncer/unsafe-lookups.ts';
+import type { DatabaseScan } from './database-scan.ts';
 import { ownUnit } from '../../../system/own-unit.ts';
 import { hasSetupEtcd, servicePlaces } from '../../health/facts/other-services.ts';
 import { startupFacts } from '../../health/facts/startup.ts';
@@ -33,11 +33,11 @@ type Context = FeatureContext<'monitor'>;
 /** Setup keeps it beside the member's file. */
 const SETUP_MANIFEST = 'setup.json';
 const ROSTER_MS = 1_500;
-const SQL_MS = 2_500;
+const SCAN_MS = 3_000;
 
-export async function inspectMember(context: Context, member: LocalMember): Promise<Inspection> {
+export async function inspectMember(context: Context, member: LocalMember, scan: DatabaseScan): Promise<Inspection> {
   const config = member.config();
-  const lookups = inspectLookups(member);
+  const databases = member.status()?.isPrimary === true ? inspectDatabases(scan) : undefined;
   const places = servicePlaces(process.env, ownUnit());
   const [facts, startup, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, roster] =
     await Promise.all([
@@ -67,23 +67,19 @@ export async function inspectMember(context: Context, member: LocalMember): Prom
     roster,
     api_urls: member.status()?.apiUrls,
     is_firewall_missing: lacksFirewall === true,
-    unsafe_lookups: await lookups,
+    ...(await databases),
     virtual_ip: virtualIp,
     inspection_copy: copy ?? null,
     unmanaged_primaries: primaries,
   };
 }
 
-async function inspectLookups(member: LocalMember): Promise<Inspection['unsafe_lookups']> {
-  if (member.status()?.isPrimary !== true) return undefined;
-  const databases: string[] = [];
-  try {
-    const options = { timeoutMs: SQL_MS, signal: AbortSignal.timeout(SQL_MS) };
-    for await (const database of unsafeLookups(member, options)) databases.push(database);
-    return { databases, is_complete: true };
-  } catch {
-    return { databases, is_complete: false };
-  }
+async function inspectDatabases(scan: DatabaseScan): Promise<Pick<Inspection, 'unsafe_lookups' | 'unlogged_tables'>> {
+  const result = await scan.read(SCAN_MS).catch(() => undefined);
+  return {
+    unsafe_lookups: { databases: result?.unsafeLookups ?? [], is_complete: result?.unlogged.unchecked.length === 0 },
+    unlogged_tables: result?.unlogged,
+  };
 }
 
 /** The alerts remember a dead member for longer than etcd does. A request would start them if they are not configured. */

@@ -3,7 +3,7 @@ import type { LocalMember } from '../../feature.ts';
 import { AUTH_USER, DATABASES_SQL } from './auth-sql.ts';
 
 /** Whoever can replace the function decides which passwords PgBouncer accepts. Whoever can call an old one reads every verifier. */
-const UNSAFE_SQL = `SELECT FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace, pg_roles r
+export const UNSAFE_SQL = `SELECT FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace, pg_roles r
   WHERE nspname = '${AUTH_USER}' AND proname = 'lookup' AND NOT rolsuper AND rolname <> '${AUTH_USER}'
     AND (r.oid IN (proowner, nspowner) OR prosrc NOT LIKE '%session_user%'
       AND has_schema_privilege(r.oid, n.oid, 'USAGE') AND has_function_privilege(r.oid, p.oid, 'EXECUTE'))
