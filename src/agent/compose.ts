@@ -160,8 +160,10 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   };
 }
 
+/** If the guard was faster than the agent, only the loss of the lease is reported. */
 function lastFenceMs(runtimeApi: RuntimeApi): number | undefined {
-  return runtimeApi.snapshot()?.events.findLast(({ kind }) => kind === 'postgres.fenced')?.atMs;
+  return runtimeApi.snapshot()?.events.findLast(({ kind }) => kind === 'postgres.fenced' || kind === 'leader.lost')
+    ?.atMs;
 }
 
 function placeEtcdLeader({ live, store, clock, log }: InitialState, runtimeApi: RuntimeApi): void {

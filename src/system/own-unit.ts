@@ -10,4 +10,3 @@ export function ownUnit(): string | undefined {
     return undefined;
   }
 }
-

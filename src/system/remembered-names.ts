@@ -52,7 +52,9 @@ class RememberedNames {
   }
 
   failureOf(host: string): LookupFailure | undefined {
-    const [latest] = [...this.#names.values()].filter((it) => it.host === host).toSorted((a, b) => b.askedMs - a.askedMs);
+    const [latest] = [...this.#names.values()]
+      .filter((it) => it.host === host)
+      .toSorted((a, b) => b.askedMs - a.askedMs);
     if (latest?.failure === undefined || performance.now() - latest.askedMs > FAILURE_KEPT_MS) return undefined;
     return { host, why: latest.failure, isRemembered: latest.last !== undefined };
   }
@@ -80,13 +82,11 @@ function answerOf(name: Name, lookup: Promise<LookupAddress[]>): Promise<LookupA
       if (name.last === undefined) reject(error);
       else resolve(name.last);
     };
-    void lookup
-      .then(onFound, onFailure)
-      .finally(() => {
-        clearTimeout(timer);
-        clearTimeout(late);
-        name.answer = undefined;
-      });
+    void lookup.then(onFound, onFailure).finally(() => {
+      clearTimeout(timer);
+      clearTimeout(late);
+      name.answer = undefined;
+    });
   });
 }
 

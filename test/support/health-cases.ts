@@ -220,6 +220,7 @@ const SESSION = {
   state_seconds: 4000,
 };
 const BROKEN: MemberChange = { key: { replicationState: undefined }, status: { replication_state: undefined } };
+const SILENT: MemberChange = { more: { status: undefined, why: 'EHOSTUNREACH' } };
 const NO_ADDRESS: MemberChange = { virtualIp: { error: 'EHOSTUNREACH', is_held: false } };
 export const DEAD_MACHINE: MemberChange = {
   isGone: true,
@@ -290,6 +291,14 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   etcd_slow: { c: { endpoint: { latency_ms: 300 } } },
   etcd_compaction: { a: { endpoint: { revision: 10_000 } } },
   no_primary: { a: { isGone: true }, view: { leader: undefined } },
+  member_isolated: { a: SILENT, b: SILENT, history: { observer: 'c' } },
+  dns_failing: {
+    history: { observer: 'c', unresolved: [{ member: 'a', host: 'a', why: 'EAI_AGAIN', isRemembered: true }] },
+  },
+  postgres_crashed: facts({ crashes: [{ at_ms: NOW_MS, process: 'server process', pid: 7, signal: 11 }] }),
+  unlogged_tables: inspection({
+    unlogged_tables: { count: 1, largest: [{ database: 'shop', name: 'public.carts', bytes: 8192 }], unchecked: [] },
+  }),
   multiple_primaries: { c: { key: { role: 'primary' }, status: { role: 'primary' } } },
   failover: {
     view: { history: { value: [{ timeline: 1, lsn: at(5), reason: '', at: inDays(0), newLeader: 'a' }], revision: 1 } },

@@ -40,7 +40,10 @@ export async function survivalWarnings(
 }
 
 /** A primary that restarts in place keeps its unlogged tables and its slots. */
-export async function rollingLosses({ view, steps }: RollingPlan, client: Pick<Client, 'callApi'>): Promise<readonly Warning[]> {
+export async function rollingLosses(
+  { view, steps }: RollingPlan,
+  client: Pick<Client, 'callApi'>,
+): Promise<readonly Warning[]> {
   return steps.some(({ kind }) => kind === 'switchover') ? survivalWarnings(view, client) : [];
 }
 

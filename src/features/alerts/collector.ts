@@ -90,7 +90,11 @@ export class Collector {
   }
 
   async #members(member: LocalMember): Promise<Readings> {
-    const [facts, views] = await Promise.all([collectMemberFacts(member), this.#virtualIp(), this.startup.refresh(this.#context.clock.bootMs(), () => startupFacts(this.#context, member))]);
+    const [facts, views] = await Promise.all([
+      collectMemberFacts(member),
+      this.#virtualIp(),
+      this.startup.refresh(this.#context.clock.bootMs(), () => startupFacts(this.#context, member)),
+    ]);
     const own = { name: this.#context.name, facts: withEarlierWorkload(facts, this.#readings.members?.[0]?.facts) };
     return { members: [{ ...own, startup: this.startup.facts }, ...views] };
   }

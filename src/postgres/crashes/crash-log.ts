@@ -78,7 +78,7 @@ async function advance(log: LogFile & { offset: number }, mayBeRotated = true): 
 
 /** Decodes only the lines that name a process, so that a busy log costs little. */
 function* endsIn(lines: Buffer, format: LogFile['format']): Generator<ProcessEnd> {
-  for (let at = lines.indexOf('(PID'); at >= 0; ) {
+  for (let at = lines.indexOf('(PID'); at >= 0;) {
     const start = lines.lastIndexOf('\n', at) + 1;
     const end = lines.indexOf('\n', at);
     const line = lines.toString('utf8', start, format === 'jsonlog' ? end : Math.min(end, start + LINE_BYTES_MAX));
@@ -93,7 +93,11 @@ function endOf(line: string, format: LogFile['format']): ProcessEnd | undefined 
   const isOpen = format === 'csvlog' && line.split('"').length % 2 === 0;
   const [message] = messagesIn(isOpen ? `${line}"` : line, format);
   if (message === undefined || line.startsWith('\t') || NOT_THE_POSTMASTER.test(message.severity)) return undefined;
-  const [, process = '', pid, rest = ''] = CHILD.exec(message.text) ?? [];
+  return parseEnd(message.text);
+}
+
+function parseEnd(text: string): ProcessEnd | undefined {
+  const [, process = '', pid, rest = ''] = CHILD.exec(text) ?? [];
   const signal = SIGNAL.exec(rest)?.[1];
   if (signal !== undefined) return { process, pid: Number(pid), signal: Number(signal) };
   const code = EXIT.exec(rest)?.[1];

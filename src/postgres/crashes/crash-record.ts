@@ -37,9 +37,16 @@ export async function readCrashes(stateDir: string): Promise<readonly Crash[]> {
   }));
 }
 
-export async function addCrashes(stateDir: string, owner: FileOwner | undefined, added: readonly Crash[]): Promise<void> {
+export async function addCrashes(
+  stateDir: string,
+  owner: FileOwner | undefined,
+  added: readonly Crash[],
+): Promise<void> {
   const crashes = [...(await readCrashes(stateDir)), ...added].slice(-CRASHES_MAX);
-  await writeFileIfChanged({ path: join(stateDir, FILE), mode: 0o600, owner }, JSON.stringify({ version: VERSION, crashes }));
+  await writeFileIfChanged(
+    { path: join(stateDir, FILE), mode: 0o600, owner },
+    JSON.stringify({ version: VERSION, crashes }),
+  );
 }
 
 export function crashText(crash: Crash): string {

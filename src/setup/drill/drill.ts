@@ -7,7 +7,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { withConnections } from '../remote/connections.ts';
 import { readHosts } from '../update/update.ts';
-import { selectFaults } from './faults.ts';
+import { FAULTS, selectFaults } from './faults.ts';
 import { planDrill, planLines } from './plan.ts';
 import { type DrillResult, resultDocument, resultLines } from './report.ts';
 import { runDrill } from './run.ts';
@@ -52,10 +52,10 @@ async function planAndRun(file: string, options: DrillOptions, terminal: Termina
     terminal.progress('checking the cluster');
     const context = { spec, shellFor, fixed: (await readHosts({ spec, shellFor })).fixed };
     const plan = await planDrill(request, context);
-    const mayMovePrimary = faults.some((fault) => fault !== 'agent' && fault !== 'standby-network');
+    const mayMovePrimary = faults.some((fault) => FAULTS[fault].canMovePrimary);
     const warnings = mayMovePrimary ? await switchoverWarnings(plan.survey.primary, context) : [];
     terminal.progress(undefined);
-    for (const line of [...planLines(plan), ...warnings]) terminal.out(line);
+    for (const line of [...planLines(plan), ...warnings.map((text) => `Warning: ${text}`)]) terminal.out(line);
     if (options.dryRun === true) return { cluster, operation: undefined, rows: [], alerts: [], problem: undefined };
     if (options.force !== true && (await terminal.ask("Type the cluster's name to start")) !== cluster)
       throw new Refusal(DRILL_ERRORS.declined({ cluster }));

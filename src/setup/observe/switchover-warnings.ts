@@ -6,10 +6,16 @@ import { answerOf, type Observer } from './observe.ts';
 
 const PREFIX = 'Warning: ';
 
-/** The warnings of a switchover's dry run, each as a line. */
-export async function switchoverWarnings(node: Host, { shellFor }: Pick<Observer, 'shellFor'>): Promise<readonly string[]> {
+/** The warnings of a switchover's dry run, each with its hint. */
+export async function switchoverWarnings(
+  node: Host,
+  { shellFor }: Pick<Observer, 'shellFor'>,
+): Promise<readonly string[]> {
   const script = `output=$(${kornakctl('switchover', '--dry-run', '--force')} 2>&1) && printf '%s\\n' "$output"`;
   const output = await answerOf(shellFor(node), script);
-  if (output === '') return [`${PREFIX}could not ask ${node.name} for the unlogged tables and slots that a change of primary would lose`];
-  return linesOf(output.replaceAll(/\n +hint: /gi, '; ')).filter((line) => line.startsWith(PREFIX));
+  if (output === '')
+    return [`could not ask ${node.name} for the unlogged tables and slots that a change of primary would lose`];
+  return linesOf(output.replaceAll(/\n +hint: /gi, '; '))
+    .filter((line) => line.startsWith(PREFIX))
+    .map((line) => line.slice(PREFIX.length));
 }

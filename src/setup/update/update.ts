@@ -110,7 +110,9 @@ async function preparePlan(
   const health = await readHealth(context);
   const plan = planUpdate({ spec, hosts, programs, files, ownAddresses, reboot, allowDowntime, health });
   const primary = plan.stages.flatMap(({ steps }) => steps).find(({ kind }) => kind === 'switchover')?.host;
-  return primary === undefined ? plan : { ...plan, notes: [...plan.notes, ...(await switchoverWarnings(primary, context))] };
+  return primary === undefined
+    ? plan
+    : { ...plan, notes: [...plan.notes, ...(await switchoverWarnings(primary, context))] };
 }
 
 /** A file that was only found is ignored if the hosts have, or can get, a newer version. */

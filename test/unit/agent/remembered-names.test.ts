@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { httpGet } from '../../../src/agent/http-peers.ts';
-import { rememberNames } from '../../../src/system/remembered-names.ts';
+import { lookupFailure, rememberNames } from '../../../src/system/remembered-names.ts';
 
 const at = (address: string) => (): Promise<LookupAddress[]> => Promise.resolve([{ address, family: 4 }]);
 const failing = (code: string) => (): Promise<never> => Promise.reject(Object.assign(new Error(code), { code }));
@@ -48,4 +48,13 @@ test('localhost is looked up once a minute', async () => {
   expect([await ask('localhost'), await ask('localhost'), service.lookups]).toEqual(['ok', 'ok', 1]);
   vi.advanceTimersByTime(60_000);
   expect([await ask('localhost'), service.lookups]).toEqual(['ok', 2]);
+});
+
+test('a failure is known until a lookup succeeds', async () => {
+  const { ask } = await askingBy(at('127.0.0.1'), failing('EAI_AGAIN'), failing('ENOTFOUND'), at('127.0.0.1'));
+  const next = () => ask().then(() => lookupFailure('member.invalid'));
+  expect(await next()).toBeUndefined();
+  expect(await next()).toMatchObject({ why: 'EAI_AGAIN', isRemembered: true });
+  expect(await next()).toMatchObject({ why: 'ENOTFOUND', isRemembered: false });
+  expect(await next()).toBeUndefined();
 });

@@ -4,7 +4,13 @@ import { describe, expect, test, vi } from 'vitest';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import { type Notification, notificationOf, subjectOf } from '../../../src/features/alerts/channels/notification.ts';
 import { LEDGER, mergeLedgers } from '../../../src/features/alerts/ledger/ledger.ts';
-import { type Change, isDue, pendingChanges, withChange } from '../../../src/features/alerts/ledger/transitions.ts';
+import {
+  type Change,
+  isDue,
+  isOutage,
+  pendingChanges,
+  withChange,
+} from '../../../src/features/alerts/ledger/transitions.ts';
 import { Observer } from '../../../src/features/alerts/observer.ts';
 import { alertSettings, healthyView, incident, ledger, verdictFor } from '../../support/alert-builders.ts';
 import { configKey, leaderKey, member, syncOf } from '../../support/core-builders.ts';
@@ -20,13 +26,14 @@ const DOCUMENTS = {
 
 interface World extends Record<'a' | 'b' | 'c', keyof typeof DOCUMENTS | 'gone'> {
   readonly view: ClusterView | undefined;
+  readonly why?: string;
   /** What a login to the PostgreSQL of a finds. */
   readonly server: 'primary' | 'down' | 'hung';
 }
 
 const HEALTHY: World = { a: 'primary', b: 'streaming', c: 'streaming', view: healthyView(), server: 'primary' };
 
-/** The first `no_primary` notification within 30 s, and its second. */
+/** The first notification of an outage within 30 s, and its second. */
 async function firstPage(
   at: (second: number) => Partial<World>,
   onLogin: () => void = () => undefined,
@@ -40,7 +47,7 @@ async function firstPage(
     cluster: () => ({ view: world().view, isCurrent: world().view !== undefined, journals: () => [] }),
     callApi({ url }: { url: string }) {
       const state = world()[new URL(url).hostname as 'a'];
-      if (state === 'gone') return Promise.resolve({ kind: 'failed', why: 'refused' });
+      if (state === 'gone') return Promise.resolve({ kind: 'failed', why: world().why ?? 'connect EHOSTUNREACH' });
       const body = JSON.stringify(DOCUMENTS[state]);
       return Promise.resolve({ kind: 'answered', status: state === 'primary' ? 200 : 503, body });
     },
@@ -57,7 +64,7 @@ async function firstPage(
   for (; second <= 30; second += 1) {
     const nowMs = second * 1_000;
     pending = pendingChanges(known, verdictFor((await observer.observe(known)).parts), pending, nowMs);
-    const due = pending.find((change) => change.subject.alert === 'no_primary' && isDue(change, SETTINGS, nowMs));
+    const due = pending.find((change) => isOutage(change.subject) && isDue(change, SETTINGS, nowMs));
     const [fired] = due ? LEDGER.parse(withChange(known, due, 'main', 0)).incidents : [];
     const sender = { scope: 'main', name: 'b', runbookUrl: undefined };
     if (fired) return { ...notificationOf({ incident: fired, status: 'firing' }, sender), second };
@@ -76,8 +83,8 @@ describe('a member that reaches no other member', () => {
     ['if it loses etcd during the delay', (second) => ({ ...alone, ...(second > 3 && { view: undefined }) }), true],
   ])('pages on time, and says only what it knows, %s', async (_, at, namesEtcd) => {
     const sent = await firstPage(at);
-    expect(sent).toMatchObject(page);
-    expect(sent && subjectOf(sent)).toBe('[CRITICAL] main: no primary reachable from b');
+    expect(sent).toMatchObject({ ...page, alert: 'member_isolated', member: 'b' });
+    expect(sent && subjectOf(sent)).toBe('[CRITICAL] main: cut off from the cluster (b)');
     expect(sent?.summary).not.toContain('no member accepts writes');
     expect(sent?.summary.includes('etcd is unreachable')).toBe(namesEtcd);
     expect(sent?.hint).toContain('another host');
@@ -88,6 +95,16 @@ describe('a member that reaches no other member', () => {
     ['another replica answers', { view: undefined, c: 'waiting' }],
   ])('reports the outage as a fact if %s', async (_, more) => {
     expect(await firstPage(() => ({ ...alone, ...more }))).toMatchObject({ ...page, title: 'no primary' });
+  });
+
+  test('reports no primary if the other hosts refuse connections and replication has ended', async () => {
+    const sent = await firstPage(() => ({ ...alone, view: undefined, b: 'waiting', why: 'connect ECONNREFUSED' }));
+    expect(sent).toMatchObject({ ...page, title: 'no primary reachable from b' });
+  });
+
+  test('does not start the delay again when the lock expires', async () => {
+    const view = healthyView({ leader: undefined });
+    expect(await firstPage((second) => ({ ...alone, ...(second > 3 && { view }) }))).toMatchObject(page);
   });
 
   test('keeps its wording when an older member returns the incident without it', () => {

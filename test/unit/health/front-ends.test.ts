@@ -28,11 +28,11 @@ const RULES = (
 /** What the alerts of one member find. */
 function alertsOn(self: MemberSnapshot, full: Snapshot, change: Change): readonly Finding[] {
   const { cluster, nowMs, limits, view, roster, routing, clientProbe, etcd, certificates, backup } = full;
-  const members = full.members.map(({ name, key, status, facts, etcdError, virtualIp }) => ({
+  const members = full.members.map(({ name, key, status, facts, etcdError, virtualIp, inspection }) => ({
     name,
     key,
     ...(primariesOf(full).length !== 1 || name === 'a' ? { status } : {}),
-    ...(name === self.name && { facts, etcdError, virtualIp }),
+    ...(name === self.name && { facts, etcdError, virtualIp, startup: inspection }),
     ...(typeof self.virtualIp?.error === 'string' && { virtualIp }),
   }));
   const history = { ...NO_HISTORY, ...change.history };
@@ -94,47 +94,57 @@ test('a healthy cluster is healthy everywhere', () => {
   });
 });
 
-describe.each(CONDITION_NAMES)('all front ends agree on %s', (name) => {
-  const { severity, quiet } = CONDITIONS[name];
-  const level = severity === 'info' ? 'ok' : severity;
-  const { doctor, issues, dashboard, alerts, check } = frontEnds(CAUSES[name]);
-  const notifies = quiet === undefined;
+const ABOUT_THE_OBSERVER = CONDITION_NAMES.filter((name) => CAUSES[name].history?.observer !== undefined);
 
-  // Doctor sees one moment, and so no past event.
-  const isPast = CAUSES[name].history?.events !== undefined;
-
-  test('doctor', () => {
-    const found = [...doctor.findings, ...(doctor.notes ?? [])].filter(({ id }) => doctorIds(name).includes(id));
-    expect(new Set(found.map((each) => each.severity))).toEqual(
-      new Set(isPast ? [] : [severity === 'info' ? 'notice' : severity]),
-    );
-    expect(found.some(({ condition }) => condition === name)).toBe(!isPast && name !== 'paused_too_long');
-    expect(doctor.status).toBe(level);
-    expect(reportLines(doctor).join('\n')).not.toMatch(/undefined|NaN|\[object/);
-  });
-
-  test('the alerts, check and Prometheus', () => {
-    expect(notifies ? alerts.filter((alert) => alert === name) : alerts).toEqual(notifies ? [name] : []);
-    expect(check.state).toBe(notifies ? level.toUpperCase() : 'OK');
-    expect(check.problems.some(({ alert }) => alert === name)).toBe(notifies && level !== 'ok');
-    const rule = RULES.find(({ annotations }) => annotations.runbook.endsWith(` ${name}`));
-    expect(rule?.labels).toEqual(notifies ? { severity } : undefined);
-  });
-
-  test('the dashboard', () => {
-    expect(issues[0]?.level ?? 'info').toBe(severity);
-    expect(notifies || level === 'critical' ? [level] : [level, 'ok']).toContain(dashboard.verdict.level);
-  });
-
-  test('the runbook', async () => {
-    const entry = await runbookText(name);
-    expect(entry.split('\n')[2]?.toLowerCase()).toMatch(
-      new RegExp(`^${severity}${notifies ? '\\.' : ', without a notification'}`),
-    );
-    for (const id of [name.replaceAll('_', '-'), ...doctorIds(name)]) expect(await runbookText(id)).toContain(entry);
-    for (const id of isPast ? [] : doctorIds(name)) expect(entry).toContain(`"${id}"`);
-  });
+test.each(ABOUT_THE_OBSERVER)('a member reports %s about itself, and nothing about the cluster', (alert) => {
+  const history = { ...NO_HISTORY, ...CAUSES[alert].history };
+  expect(verdictOf({ ...snapshotAfter(CAUSES[alert]), history }).findings).toMatchObject([{ alert, member: 'c' }]);
 });
+
+describe.each(CONDITION_NAMES.filter((name) => !ABOUT_THE_OBSERVER.includes(name)))(
+  'all front ends agree on %s',
+  (name) => {
+    const { severity, quiet } = CONDITIONS[name];
+    const level = severity === 'info' ? 'ok' : severity;
+    const { doctor, issues, dashboard, alerts, check } = frontEnds(CAUSES[name]);
+    const notifies = quiet === undefined;
+
+    // Doctor sees one moment, and so no past event.
+    const isPast = CAUSES[name].history?.events !== undefined;
+
+    test('doctor', () => {
+      const found = [...doctor.findings, ...(doctor.notes ?? [])].filter(({ id }) => doctorIds(name).includes(id));
+      expect(new Set(found.map((each) => each.severity))).toEqual(
+        new Set(isPast ? [] : [severity === 'info' ? 'notice' : severity]),
+      );
+      expect(found.some(({ condition }) => condition === name)).toBe(!isPast && name !== 'paused_too_long');
+      expect(doctor.status).toBe(level);
+      expect(reportLines(doctor).join('\n')).not.toMatch(/undefined|NaN|\[object/);
+    });
+
+    test('the alerts, check and Prometheus', () => {
+      expect(notifies ? alerts.filter((alert) => alert === name) : alerts).toEqual(notifies ? [name] : []);
+      expect(check.state).toBe(notifies ? level.toUpperCase() : 'OK');
+      expect(check.problems.some(({ alert }) => alert === name)).toBe(notifies && level !== 'ok');
+      const rule = RULES.find(({ annotations }) => annotations.runbook.endsWith(` ${name}`));
+      expect(rule?.labels).toEqual(notifies ? { severity } : undefined);
+    });
+
+    test('the dashboard', () => {
+      expect(issues[0]?.level ?? 'info').toBe(severity);
+      expect(notifies || level === 'critical' ? [level] : [level, 'ok']).toContain(dashboard.verdict.level);
+    });
+
+    test('the runbook', async () => {
+      const entry = await runbookText(name);
+      expect(entry.split('\n')[2]?.toLowerCase()).toMatch(
+        new RegExp(`^${severity}${notifies ? '\\.' : ', without a notification'}`),
+      );
+      for (const id of [name.replaceAll('_', '-'), ...doctorIds(name)]) expect(await runbookText(id)).toContain(entry);
+      for (const id of isPast ? [] : doctorIds(name)) expect(entry).toContain(`"${id}"`);
+    });
+  },
+);
 
 describe('one dead machine', () => {
   const { doctor, issues, check, dashboard } = frontEnds({ c: DEAD_MACHINE });

@@ -33,7 +33,8 @@ export async function rollingRestart(options: RollingOptions, session: Session):
   const withinMs = timeoutMsOf(timeout, HEALTHY_WITHIN_MS);
   const { view, chosen } = await chosenMembers({ cluster, members: [], role: 'any' }, session);
   const plan = planRollingRestart(cluster, view, { isPending, resumes: !ignoresEarlierRun, withinMs });
-  for (const warning of [...plan.warnings, ...(await rollingLosses(plan, session))]) terminal.talk(warningText(warning));
+  for (const warning of [...plan.warnings, ...(await rollingLosses(plan, session))])
+    terminal.talk(warningText(warning));
   if (options.isDryRun === true)
     return endDryRun(
       terminal,

@@ -4,7 +4,8 @@ import { type Crash, crashText } from '../../../postgres/crashes/crash-record.ts
 import { type Conditions, eachServer, listText } from '../condition.ts';
 import { logsCommand } from '../fixes.ts';
 
-const FREE_MEMORY = 'Lower work_mem or the number of sessions, or add memory. The log names the statement that was running.';
+const FREE_MEMORY =
+  'Lower work_mem or the number of sessions, or add memory. The log names the statement that was running.';
 
 export const CRASH_CONDITIONS = {
   postgres_crashed: {

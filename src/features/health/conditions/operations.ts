@@ -60,7 +60,9 @@ export const OPERATION_CONDITIONS = {
     quiet: 'advice',
     hint: 'correct the cause, such as wrong REST API credentials, and run doctor again. If a request timed out, raise --timeout',
     detect: wholeCluster(({ skipped = [] }) => {
-      const evidence = [...new Set(skipped.map(({ reason }) => reason))].filter((reason) => reason !== OLDER && reason !== PARTLY_READ);
+      const evidence = [...new Set(skipped.map(({ reason }) => reason))].filter(
+        (reason) => reason !== OLDER && reason !== PARTLY_READ,
+      );
       const summary = 'some checks could not run, so problems may have been missed';
       return evidence.length === 0 ? [] : [{ summary, evidence, commands: [] }];
     }),

@@ -159,9 +159,14 @@ function availability(snapshot: Snapshot): Availability {
   const summary = outageText(snapshot, reason);
   if (reason !== undefined) return known(outage(summary, snapshot));
   if (isRenewingLock(snapshot)) return known();
-  // If a leader without an address is dead, its lock expires.
-  if (mayBeSlow(snapshot) || commitsWithoutAgent(snapshot) || missingAddress(view?.leader?.name, snapshot)) return {};
+  if (mayServeUnseen(snapshot)) return {};
   return cutOff(snapshot) ?? known(silentLeader(summary, snapshot) ?? outage(summary, snapshot));
+}
+
+/** If a leader whose name does not resolve is dead, its lock expires. */
+function mayServeUnseen(snapshot: Snapshot): boolean {
+  const lacksAddress = missingAddress(snapshot.view?.leader?.name, snapshot) !== undefined;
+  return lacksAddress || mayBeSlow(snapshot) || commitsWithoutAgent(snapshot);
 }
 
 /** A member that is cut off sees the same as the last survivor, so both page after the same delay. */

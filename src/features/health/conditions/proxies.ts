@@ -15,7 +15,9 @@ export const PROXY_CONDITIONS = {
     hint: 'run "kornakctl routing status", and start or repair that proxy',
     hurtsClients: true,
     detect: wholeCluster((snapshot) => {
-      const symptoms = snapshot.routing?.proxies.filter((it) => isKnown(it, snapshot)).flatMap((it) => failing(it, snapshot) ?? []);
+      const symptoms = snapshot.routing?.proxies
+        .filter((it) => isKnown(it, snapshot))
+        .flatMap((it) => failing(it, snapshot) ?? []);
       return symptoms?.length === 0 && snapshot.routing?.proxies.some(isSlow) ? undefined : symptoms;
     }),
   },
@@ -25,7 +27,9 @@ export const PROXY_CONDITIONS = {
     about: 'cluster',
     hint: 'run "kornakctl routing status", and check that host and its router',
     detect: wholeCluster((snapshot) =>
-      snapshot.routing?.proxies.filter((it) => !isKnown(it, snapshot)).map((it) => (isSlow(it) ? slow : offline)(it, snapshot)),
+      snapshot.routing?.proxies
+        .filter((it) => !isKnown(it, snapshot))
+        .map((it) => (isSlow(it) ? slow : offline)(it, snapshot)),
     ),
   },
   pool_queue: {
@@ -37,7 +41,8 @@ export const PROXY_CONDITIONS = {
     // Without a leader, every client waits.
     detect: wholeCluster(
       (snapshot) =>
-        snapshot.view?.leader && snapshot.routing?.proxies.filter((it) => isKnown(it, snapshot)).flatMap((it) => queue(it, snapshot) ?? []),
+        snapshot.view?.leader &&
+        snapshot.routing?.proxies.filter((it) => isKnown(it, snapshot)).flatMap((it) => queue(it, snapshot) ?? []),
     ),
   },
 } satisfies Conditions;

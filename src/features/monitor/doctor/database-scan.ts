@@ -87,7 +87,9 @@ export class DatabaseScan {
 
   #result(names: readonly string[]): ScanResult {
     const all = names.map((database) => ({ database, ...this.#contentsOf(database) }));
-    const tables = all.flatMap(({ database, unlogged = [] }) => unlogged.map(({ name, bytes }) => ({ database, name, bytes })));
+    const tables = all.flatMap(({ database, unlogged = [] }) =>
+      unlogged.map(({ name, bytes }) => ({ database, name, bytes })),
+    );
     return {
       unlogged: {
         count: all.reduce((sum, { unlogged }) => sum + (unlogged?.[0]?.total ?? 0), 0),

@@ -201,4 +201,3 @@ async function featureStatus<Status>(
     run.skipped.push({ subject: call.feature === 'routing' ? 'proxies' : 'backups', reason: errorText(errors[0]) });
   return undefined;
 }
-

@@ -13,12 +13,7 @@ import { exists } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { collectMemberFacts } from '../../health/facts/collect.ts';
 import { fromDisk } from '../../health/facts/from-disk.ts';
-import {
-  type ApiProtection,
-  type Inspection,
-  type Roster,
-  ROSTER,
-} from '../../health/facts/inspection.ts';
+import { type ApiProtection, type Inspection, type Roster, ROSTER } from '../../health/facts/inspection.ts';
 import { unmanagedPrimaries } from '../../health/facts/unmanaged-primaries.ts';
 import { inspectVirtualIp } from '../../health/facts/virtual-ip.ts';
 import { thresholdsIn } from '../../health/thresholds.ts';
@@ -39,18 +34,17 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
   const config = member.config();
   const databases = member.status()?.isPrimary === true ? inspectDatabases(scan) : undefined;
   const places = servicePlaces(process.env, ownUnit());
-  const [facts, startup, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, roster] =
-    await Promise.all([
-      collectMemberFacts(member),
-      startupFacts(context, member),
-      hasSetupEtcd(places),
-      fromDisk('inspection copy', () => inspectionCopy(member)),
-      fromDisk('firewall', isFirewallMissing),
-      unmanagedPrimaries(context, member),
-      inspectVirtualIp(),
-      fromDisk('manifest', () => exists(join(dirname(member.configPaths[0] ?? '/'), SETUP_MANIFEST))),
-      rosterOf(context, config),
-    ]);
+  const [facts, startup, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, roster] = await Promise.all([
+    collectMemberFacts(member),
+    startupFacts(context, member),
+    hasSetupEtcd(places),
+    fromDisk('inspection copy', () => inspectionCopy(member)),
+    fromDisk('firewall', isFirewallMissing),
+    unmanagedPrimaries(context, member),
+    inspectVirtualIp(),
+    fromDisk('manifest', () => exists(join(dirname(member.configPaths[0] ?? '/'), SETUP_MANIFEST))),
+    rosterOf(context, config),
+  ]);
   const alerts = featureSettingsOf(context.sources(), 'alerts');
   return {
     facts,
@@ -118,4 +112,3 @@ function apiProtection({ restapi, kornak }: LocalConfig): ApiProtection {
     verifies_peers: kornak.verifiesPeers,
   };
 }
-

@@ -1,0 +1,73 @@
+import { describe, expect, test, vi } from 'vitest';
+import { StartupWatch } from '../../../src/features/alerts/startup-watch.ts';
+import type { StartupFacts } from '../../../src/features/health/facts/startup.ts';
+import type { Snapshot } from '../../../src/features/health/snapshot.ts';
+import { keyOf, verdictOf } from '../../../src/features/health/verdict.ts';
+import { healthyView, NO_HISTORY, NOW_MS, probe, snapshotFor } from '../../support/alert-builders.ts';
+import { type Change, snapshotAfter } from '../../support/health-cases.ts';
+
+const alertsOf = (snapshot: Snapshot): readonly string[] => verdictOf(snapshot).findings.map(keyOf);
+const silent = (...names: string[]) => names.map((name) => probe(name, { isReachable: false }));
+
+describe('when no name resolves', () => {
+  const unresolved = ['a', 'b', 'c'].map((member) => ({ member, host: member, why: 'ENOTFOUND', isRemembered: false }));
+  const seen = (view: Snapshot['view']): Snapshot => ({
+    ...snapshotFor({ members: silent('a', 'b', 'c'), view }),
+    history: { ...NO_HISTORY, observer: 'b', unresolved },
+  });
+
+  test('a member only warns while etcd shows a leader', () => {
+    expect(alertsOf(seen(healthyView()))).toEqual(['dns_failing/b']);
+  });
+
+  test('it pages when the lock expires', () => {
+    expect(alertsOf(seen(healthyView({ leader: undefined })))).toContain('no_primary/');
+  });
+
+  test('without etcd, it reports its isolation with the cause', () => {
+    expect(alertsOf(seen(undefined))).toEqual(['member_isolated/b', 'dns_failing/b']);
+    expect(verdictOf(seen(undefined)).findings[0]?.summary).toContain('ENOTFOUND');
+  });
+});
+
+test('two of five members without etcd do not claim that there is no primary', () => {
+  const members = [...silent('a', 'd', 'e'), probe('b'), probe('c')];
+  const history = { ...NO_HISTORY, observer: 'b' };
+  expect(alertsOf({ ...snapshotFor({ members }), history })).toEqual(['member_isolated/b']);
+});
+
+test.each<[string, NonNullable<Change['c']>, string]>([
+  ['has not reported since the failover', { proxy: { writesTo: 'c', knownPrimary: 'c' } }, 'proxy_offline/'],
+  ['is older, and its member is gone', { isGone: true, proxy: { writesTo: 'c' } }, 'proxy_offline/'],
+  ['knows the primary', { isGone: true, proxy: { writesTo: 'c', knownPrimary: 'a' } }, 'proxy_failing/'],
+])('a wrong route from a router that %s', (_, c, alert) => {
+  expect(alertsOf(snapshotAfter({ c })).filter((key) => key.startsWith('proxy'))).toEqual([alert]);
+});
+
+test('each new crash is a new event, and an old one raises nothing', () => {
+  const after = (...agesS: number[]) => {
+    const crashes = agesS.map((ageS) => ({
+      at_ms: NOW_MS - 1000 * ageS,
+      process: 'server process',
+      pid: 7,
+      signal: 9,
+    }));
+    return verdictOf(snapshotAfter({ c: { facts: { crashes } } })).findings[0];
+  };
+  expect(after(301)).toBeUndefined();
+  expect(after(301, 9, 2)?.summary).toContain('2 times');
+  expect(after(9, 2)?.event).not.toBe(after(9)?.event);
+});
+
+test('startup hazards are read hourly, and at every reading until they are repaired', async () => {
+  const hba = { file: '/hba', source: 'file', rules: [] } as const;
+  const sound: StartupFacts = { config_file: '/f', hba, other_services: [], older_debian_clusters: [] };
+  const read = vi.fn(() => Promise.resolve(sound));
+  const watch = new StartupWatch();
+  for (const minute of [0, 1, 59]) await watch.refresh(minute * 60_000, read);
+  expect(read).toHaveBeenCalledTimes(1);
+  read.mockResolvedValueOnce({ ...sound, other_services: [{ kind: 'systemd-unit', name: 'x', file: '/x' }] });
+  for (const minute of [60, 61, 62]) await watch.refresh(minute * 60_000, read);
+  expect(read).toHaveBeenCalledTimes(3);
+  expect(watch.facts).toEqual(sound);
+});
