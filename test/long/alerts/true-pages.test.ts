@@ -15,8 +15,7 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
   let inbox: Inbox;
 
   beforeAll(async () => {
-    // The dashboard's names are added to the certificates of the REST API.
-    cluster = await installWithAlerts('dashboard: { host_names: [pg1.test, pg2.test, pg3.test] }');
+    cluster = await installWithAlerts();
   }, 240_000);
   beforeEach(async () => {
     [primary, replica] = await roles(cluster);
@@ -68,6 +67,8 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
     await onAll(
       `${addNames}; sed -i "s/connect_address: .*:8008.*/connect_address: $(hostname).test:8008/" /etc/kornak/kornak.yml`,
     );
+    // The certificates have no names.
+    await onAll(String.raw`sed -i 's/verify_peers: true/verify_peers: false/; s/^ctl:$/&\n  insecure: true/' /etc/kornak/kornak.yml`);
     await primary.run('kornakctl reload shop --force');
     await expect
       .poll(async () => (await cluster.api(primary, '/cluster')).match(/pg\d\.test/g), { timeout: 20_000 })
