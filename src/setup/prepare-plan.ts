@@ -11,7 +11,7 @@ import { completeSecrets, secretLine } from './credentials/complete-secrets.ts';
 import { appliedHistory, knownHosts, readSecrets, type Secrets, secretsDirOf } from './credentials/directory.ts';
 import { recoverSecrets } from './credentials/from-hosts.ts';
 import { type Applied, appliedBefore } from './installed/applied-file.ts';
-import type { HostProbe, Observation, ObservedHost } from './observe/facts.ts';
+import { type HostProbe, type Observation, type ObservedHost, ownFile } from './observe/facts.ts';
 import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from './observe/observe.ts';
 import { neededPorts, probeHost } from './observe/probe.ts';
 import { virtualIpProblems } from './observe/virtual-ip.ts';
@@ -30,6 +30,7 @@ import { specDuring, specOnHosts } from './rebuild/record.ts';
 import { fixedSettings } from './render/blueprint.ts';
 import { checkConfigs } from './render/check-configs.ts';
 import { finalBlueprint, KORNAK_PACKAGE } from './render/host-setup.ts';
+import { PATHS } from './render/layout.ts';
 import { smallestHardware } from '../features/admin/tune/propose.ts';
 
 export interface PlanOptions extends PackageOptions {
@@ -154,7 +155,15 @@ async function baseOf(
   const secrets = await completeSecrets({ spec, dir, stored: recovered, hosts, existingUsers, now: new Date() });
   const nodes = observation.hosts.filter(({ roles }) => roles.includes('database')).map(({ facts }) => facts.hardware);
   const versions = new Map(hosts.map((host) => [host.name, programVersions(host, probes.get(host.address))]));
-  const base = { spec, fixed, secrets, versions, hardware: nodes.length === 0 ? undefined : smallestHardware(nodes) };
+  const installedPool = seen.map(({ facts }) => ownFile(facts, PATHS.pgbouncer)).find((text) => text !== undefined);
+  const base = {
+    spec,
+    fixed,
+    secrets,
+    versions,
+    installedPool,
+    hardware: nodes.length === 0 ? undefined : smallestHardware(nodes),
+  };
   checkConfigs(finalBlueprint(base));
   return base;
 }

@@ -338,6 +338,8 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   prepared_transaction: load({ oldest_prepared: { gid: 'g', owner: 'app', database: 'shop', seconds: 601, total: 1 } }),
   proxy_failing: { c: { proxy: { writesTo: 'b' } } },
   proxy_offline: { c: { proxy: { state: 'offline' } } },
+  proxy_full: { c: { proxy: { clientLimit: 2000, clientsUsedPercent: 100 } } },
+  proxy_clients_high: { c: { proxy: { clientLimit: 2000, clientsUsedPercent: 90 } } },
   pool_queue: { c: { proxy: { kind: 'pgbouncer', waiting: 1, longestWaitSeconds: 5 } } },
   writes_failing: probed('failing', 'failing'),
   endpoint_failing: probed('ok', 'failing'),

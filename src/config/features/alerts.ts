@@ -99,7 +99,8 @@ export const ALERTS_SETTINGS = plainSection({
     default: 90,
     min: 1,
     max: 100,
-    description: 'Share of the connections for ordinary users at which `connections_high` fires.',
+    description:
+      'Share of the connections for ordinary users at which `connections_high` fires. `proxy_clients_high` uses it too.',
   }),
   lockQueueSessions: integer({
     key: 'lock_queue_sessions',

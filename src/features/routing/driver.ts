@@ -28,3 +28,15 @@ export interface DriverContext extends Pick<FeatureContext, 'name' | 'cluster' |
 export function problemOf(error: unknown): Problem {
   return featureProblemOf('routing', error);
 }
+
+/** Each change of a report is a write to etcd, so figures that follow the load are read only this often. */
+export const LOAD_INTERVAL_MS = 5_000;
+const PERCENT_STEP = 5;
+
+export type ClientUsage = Pick<ProxyReport, 'clientLimit' | 'clientsUsedPercent'>;
+
+/** Empty if the proxy has not given both numbers. */
+export function clientUsage(used: number, limit: number): ClientUsage {
+  if (!(used >= 0 && limit > 0)) return {};
+  return { clientLimit: limit, clientsUsedPercent: PERCENT_STEP * Math.floor((100 * used) / limit / PERCENT_STEP) };
+}

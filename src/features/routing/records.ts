@@ -80,6 +80,8 @@ function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefin
     readsFrom: Array.isArray(readsFrom) ? readsFrom.map(String) : undefined,
     isReady: value['isReady'] === true,
     upstream: textField(value, 'upstream'),
+    clientLimit: countField(value, 'clientLimit'),
+    clientsUsedPercent: countField(value, 'clientsUsedPercent'),
     waiting: countField(value, 'waiting'),
     waitTimeoutSeconds: countField(value, 'waitTimeoutSeconds'),
     longestWaitSeconds: countField(value, 'longestWaitSeconds'),

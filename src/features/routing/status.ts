@@ -29,6 +29,10 @@ const PROXY_REPORT = z.object({
   longestWaitSeconds: z.number().optional(),
   /** PgBouncer: its query_wait_timeout. 0 means no limit. */
   waitTimeoutSeconds: z.number().optional(),
+  /** HAProxy's maxconn, or PgBouncer's max_client_conn. */
+  clientLimit: z.number().optional(),
+  /** How much of it is used, rounded down to a multiple of 5. */
+  clientsUsedPercent: z.number().optional(),
   /** Why the proxy cannot be reached or updated. */
   problem: PROBLEM.optional(),
 });

@@ -60,6 +60,7 @@ export interface ProxySpec {
   readonly readPort: number;
   readonly poolPort: number;
   readonly statsPort: number;
+  readonly maxClients: number;
   readonly pgbouncer: Readonly<Record<string, string>>;
   readonly prefersLocalReads: boolean;
   readonly maxReadLagMs: number | undefined;
@@ -130,6 +131,9 @@ export interface ClusterSpec {
   readonly firewall: { readonly admins: readonly string[] } | undefined;
   readonly ssh: SshSettings;
 }
+
+/** The most that fits PgBouncer's open files, with room for its server connections. */
+export const CLIENTS_MAX = 50_000;
 
 export const PORTS = { api: 8008, etcdClient: 2379, etcdPeer: 2380 } as const;
 

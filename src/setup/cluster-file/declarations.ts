@@ -11,6 +11,7 @@ import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
 import { isHost } from '../../features/routing/members.ts';
 import { PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
 import { ADOPT_SECTION } from './adopt-section.ts';
+import { CLIENTS_MAX } from './cluster-spec.ts';
 import { DATABASES_SECTION, USERS_SECTION } from './database-sections.ts';
 import { nodeTags } from './node-tags.ts';
 import { DASHBOARD_SECTION, LOG_SECTION, PGBOUNCER_SECTION, WATCHDOG_SECTION } from './service-sections.ts';
@@ -143,6 +144,13 @@ const PROXY = plainSection({
   readPort: port('read_port', HAPROXY_DEFAULTS.readPort, "HAProxy's port for the replicas."),
   poolPort: port('pool_port', PGBOUNCER_DEFAULTS.port, 'The port of PgBouncer.'),
   statsPort: port('stats_port', HAPROXY_DEFAULTS.statsPort, "HAProxy's statistics page, on the loopback address."),
+  maxClients: integer({
+    key: 'max_clients',
+    default: 6_000,
+    min: PGBOUNCER_DEFAULTS.maxConnections,
+    max: CLIENTS_MAX,
+    description: 'The client connections that each proxy host accepts. It sizes both PgBouncer and HAProxy.',
+  }),
   pgbouncer: PGBOUNCER_SECTION,
   prefersLocalReads: flag({
     key: 'prefer_local_reads',

@@ -58,7 +58,8 @@ nodes:
 #  read_port: 5001
 #  max_read_lag: 10 # seconds; a replica that is further behind gets no new connections
 #  pool_port: 6432
-#  pgbouncer: { default_pool_size: 20, max_client_conn: 1000 }
+#  max_clients: 6000
+#  pgbouncer: { default_pool_size: 20 }
 
 # {secret: NAME} stands for the contents of the file my-cluster.secrets/NAME beside this file.
 #backup:

@@ -7,6 +7,7 @@ import type { Blueprint } from '../render/blueprint.ts';
 import { finalBlueprint, hostSetup, KORNAK_PACKAGE, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import { accessActions, applicationActions, cleanupActions, settingsActions } from './cluster-steps.ts';
+import { connectionNotes } from './connection-notes.ts';
 import { EtcdModel } from './etcd-model.ts';
 import { HostModel } from './host-model.ts';
 import { hostNotes } from './host-notes.ts';
@@ -19,7 +20,7 @@ import { checkOneHost, checkTransition, type Transition, transitionOf } from './
 
 export interface PlanInput {
   readonly observation: Observation;
-  readonly base: Pick<Blueprint, 'spec' | 'fixed' | 'secrets' | 'hardware' | 'versions'>;
+  readonly base: Pick<Blueprint, 'spec' | 'fixed' | 'secrets' | 'hardware' | 'versions' | 'installedPool'>;
   /** For hosts that lack Kornak. */
   readonly packageFile: string | undefined;
 }
@@ -410,6 +411,7 @@ class Planner {
       this.#notes.push(
         `The Kornak package on ${withoutGate.join(', ')} has no ${UNITS.gate}. Upgrade it, and apply the file again.`,
       );
+    this.#notes.push(...connectionNotes(this.#final, this.#input.observation.cluster));
     this.#notes.push(...siteNotes(this.#interim, this.#input.observation.cluster?.config));
     return {
       stages: this.#stages,

@@ -19,6 +19,8 @@ export interface Blueprint {
   readonly dynamicKeys: readonly (readonly string[])[];
   /** The programs' versions, by host name and package. They are unknown if no host is contacted. */
   readonly versions?: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  /** The pgbouncer.ini that the cluster has now, if any. */
+  readonly installedPool?: string | undefined;
   /** The names of the hosts whose Kornak package is too old to have the gate. */
   readonly withoutGate?: readonly string[];
 }

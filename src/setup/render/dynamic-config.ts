@@ -67,13 +67,18 @@ function statedConfig({ postgres, hosts, backup, proxy }: ClusterSpec): JsonReco
   return withValue(config, ['kornak', 'max_read_lag'], proxy.maxReadLagMs / 1000);
 }
 
+/** max_connections according to the cluster file. */
+export function plannedConnections({ postgres }: ClusterSpec): number {
+  return Number(postgres.parameters['max_connections']) || MAX_CONNECTIONS;
+}
+
 export function initialConfig({ spec, hardware }: Pick<Blueprint, 'spec' | 'hardware'>): JsonRecord {
   // Tuning or synchronous mode could slow the clients of an adopted server.
   if (spec.adopt !== undefined) {
     const postgresql = { use_pg_rewind: true, parameters: unsetIn(spec.postgres.parameters, ESSENTIAL_PARAMETERS) };
     return withExtensions(mergePatch({ failsafe_mode: true, postgresql }, statedConfig(spec)).value, {}, spec);
   }
-  const maxConnections = Number(spec.postgres.parameters['max_connections']) || MAX_CONNECTIONS;
+  const maxConnections = plannedConnections(spec);
   const tuning =
     hardware === undefined ? [] : proposeTuning({ hardware, workload: spec.postgres.workload, maxConnections });
   const parameters = unsetIn(spec.postgres.parameters, {

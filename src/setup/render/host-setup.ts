@@ -17,7 +17,7 @@ export const KORNAK_PACKAGE = 'kornak';
 
 /** The cluster as the file describes it, with no change in progress. */
 export function finalBlueprint(
-  base: Pick<Blueprint, 'spec' | 'fixed' | 'secrets' | 'hardware' | 'versions'>,
+  base: Pick<Blueprint, 'spec' | 'fixed' | 'secrets' | 'hardware' | 'versions' | 'installedPool'>,
 ): Blueprint {
   const { hosts } = base.spec;
   return { ...base, hosts, etcdHosts: hostsWith('etcd', hosts), dynamicKeys: statedKeys(base.spec) };

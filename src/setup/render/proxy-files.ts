@@ -5,6 +5,7 @@ import { authFileLine, pgbouncerConfig } from '../../features/routing/pgbouncer/
 import { type Host, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
 import { secretLine } from '../credentials/complete-secrets.ts';
 import { type Blueprint, clientNetworks, runsGate } from './blueprint.ts';
+import { haproxyConnections, userLimit } from './connection-budget.ts';
 import { PATHS, TLS_DIR, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, privateFile, publicFile } from './managed-file.ts';
 import { dropIn, KEEP_RUNNING, sandbox, unitFile } from './unit-file.ts';
@@ -25,6 +26,7 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
       api: { host: address, port: PORTS.api, isTls: spec.adopt?.hasRestTls !== false },
     })),
     bind: isIPv6(host.address) ? '::' : '*',
+    maxConnections: haproxyConnections(spec),
     socket: HAPROXY_SOCKET,
     socketGroup: 'postgres',
     statusSocket: runsGate(host, blueprint) ? STATUS_SOCKET : undefined,
@@ -60,16 +62,24 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
 
 export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const { spec, secrets } = blueprint;
+  const version = blueprint.versions?.get(host.name)?.get('pgbouncer');
+  const perUser = userLimit(blueprint, version);
   const config = pgbouncerConfig({
     scope: spec.name,
-    version: blueprint.versions?.get(host.name)?.get('pgbouncer'),
+    version,
+    maxConnections: spec.proxy.maxClients,
     upstream: { host: '127.0.0.1', port: spec.proxy.writePort },
     port: spec.proxy.poolPort,
     socketDir: PGBOUNCER_SOCKET_DIR,
     authFile: PATHS.pgbouncerUsers,
     clientTls: { certFile: `${TLS_DIR}/postgresql.crt`, keyFile: `${TLS_DIR}/postgresql.key` },
     serverCaFile: PATHS.authority,
-    settings: { auth_type: 'hba', auth_hba_file: PATHS.pgbouncerHba, ...spec.proxy.pgbouncer },
+    settings: {
+      auth_type: 'hba',
+      auth_hba_file: PATHS.pgbouncerHba,
+      ...(perUser !== undefined && { max_user_connections: perUser }),
+      ...spec.proxy.pgbouncer,
+    },
   });
   // The method md5 still uses SCRAM for a password that is stored that way.
   const method = spec.postgres.pgHba.some((line) => /\s(md5|password)(\s|$)/.test(line)) ? 'md5' : 'scram-sha-256';

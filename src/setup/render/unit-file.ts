@@ -19,7 +19,9 @@ export function unitFile(
 
 export const AFTER_NETWORK: readonly string[] = ['Wants=network-online.target', 'After=network-online.target'];
 
-export const KEEP_RUNNING = ['Restart=on-failure', 'RestartSec=3s', 'LimitNOFILE=65536'] as const;
+export const OPEN_FILES = 65_536;
+
+export const KEEP_RUNNING = ['Restart=on-failure', 'RestartSec=3s', `LimitNOFILE=${OPEN_FILES}`] as const;
 
 /** Unlike a change of the unit itself, a drop-in restarts nothing. */
 export function dropIn(unit: string, name: string, lines: readonly string[]): ManagedFile {

@@ -68,7 +68,9 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
       `${addNames}; sed -i "s/connect_address: .*:8008.*/connect_address: $(hostname).test:8008/" /etc/kornak/kornak.yml`,
     );
     // The certificates have no names.
-    await onAll(String.raw`sed -i 's/verify_peers: true/verify_peers: false/; s/^ctl:$/&\n  insecure: true/' /etc/kornak/kornak.yml`);
+    await onAll(
+      String.raw`sed -i 's/verify_peers: true/verify_peers: false/; s/^ctl:$/&\n  insecure: true/' /etc/kornak/kornak.yml`,
+    );
     await primary.run('kornakctl reload shop --force');
     await expect
       .poll(async () => (await cluster.api(primary, '/cluster')).match(/pg\d\.test/g), { timeout: 20_000 })
@@ -76,13 +78,15 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
     await onAll('kornakctl check || :; kornakctl alerts list');
     // The machines have no name server.
     await onAll('sed -i /test$/d /etc/hosts');
-    await inbox.receives('dns_failing').finally(() => onAll(addNames));
+    await inbox.receives('dns_failing');
+    await onAll(addNames);
     expect(inbox.all().filter(({ severity }) => severity === 'critical')).toEqual([]);
   });
 
   test('a standby that is cut off reports its own isolation', async () => {
     await replica.setCable(false);
-    const page = await inbox.receives('member_isolated').finally(() => replica.setCable(true));
+    const page = await inbox.receives('member_isolated');
+    await replica.setCable(true);
     expect(page.member).toBe(replica.name);
     await inbox.receives('member_isolated', { status: 'resolved' });
     expect(inbox.names()).not.toContain('no_primary');

@@ -25,6 +25,8 @@ export interface CheckResult {
   readonly problems: readonly (Finding & { readonly caused_by?: string })[];
   /** The problems that planned work causes. They do not affect the state. */
   readonly held?: readonly HeldFinding[];
+  /** What could not be checked. */
+  readonly skipped?: readonly string[];
   readonly performance: Readonly<Record<string, number>>;
 }
 
@@ -73,10 +75,12 @@ export function checkResult(located: Located, answers: readonly MemberAnswer[]):
     summary: `${cluster}: ${listText([...parts, ...notes])}`,
     problems,
     held,
+    ...(gaps.length > 0 && { skipped: gaps }),
     performance: performanceOf(snapshot),
   });
-  if (problems.some(({ alert }) => CONDITIONS[alert].severity === 'critical')) return result('CRITICAL', texts);
-  if (problems.length > 0) return result('WARNING', texts);
+  if (problems.some(({ alert }) => CONDITIONS[alert].severity === 'critical'))
+    return result('CRITICAL', [...texts, ...gaps]);
+  if (problems.length > 0) return result('WARNING', [...texts, ...gaps]);
   return gaps.length > 0 ? result('UNKNOWN', gaps) : result('OK', held.length > 0 ? [] : [healthyText(snapshot)]);
 }
 

@@ -3,9 +3,11 @@ import { durationText } from '../../../core/model/units.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { proxyName } from '../../routing/records.ts';
 import type { ProxyStatus } from '../../routing/status.ts';
-import { type Conditions, lostMachine, type Symptom, wholeCluster } from '../condition.ts';
-import { ctl, sentence, startUnit } from '../fixes.ts';
+import { type Conditions, lostMachine, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
+import { bySetup, ctl, sentence, startUnit } from '../fixes.ts';
 import type { Snapshot } from '../snapshot.ts';
+
+const FIND_CLIENTS = 'look for an application that leaks connections, or raise the limit of that proxy';
 
 export const PROXY_CONDITIONS = {
   proxy_failing: {
@@ -31,6 +33,21 @@ export const PROXY_CONDITIONS = {
         .filter((it) => !isKnown(it, snapshot))
         .map((it) => (isSlow(it) ? slow : offline)(it, snapshot)),
     ),
+  },
+  proxy_full: {
+    title: 'proxy full',
+    severity: 'critical',
+    about: 'cluster',
+    hint: FIND_CLIENTS,
+    hurtsClients: true,
+    detect: wholeCluster((snapshot) => crowded(100, snapshot)),
+  },
+  proxy_clients_high: {
+    title: 'proxy nearly full',
+    severity: 'warning',
+    about: 'cluster',
+    hint: FIND_CLIENTS,
+    detect: wholeCluster((snapshot) => crowded(snapshot.limits.connectionsUsedPercent, snapshot)),
   },
   pool_queue: {
     title: 'clients queuing in PgBouncer',
@@ -133,7 +150,27 @@ function queue(proxy: ProxyStatus, { cluster, limits: { poolWaitMs }, isFromSetu
     summary: `${waiting} ${waiting === 1 ? 'client waits' : 'clients wait'} in ${proxyName(proxy)}, for up to ${durationText(1000 * seconds)}`,
     causes: ['no_primary/', 'commits_blocked/'],
     evidence: [`kornak.alerts.pool_wait is ${durationText(poolWaitMs)}`],
-    fix: `End the slow or idle transactions that occupy the pool. If there are none, check that PgBouncer is not paused and can log in, or raise default_pool_size${isFromSetup === true ? ' under proxy.pgbouncer in the cluster file' : ''}.`,
+    fix: `End the slow or idle transactions that occupy the pool. If there are none, check that PgBouncer is not paused and can log in, or raise default_pool_size or max_user_connections${isFromSetup === true ? ' under proxy.pgbouncer in the cluster file' : ''}.`,
     commands: [ctl('sessions', cluster)],
   };
+}
+
+function crowded(percentMin: number, snapshot: Snapshot): Symptoms {
+  return snapshot.routing?.proxies.flatMap((proxy) => {
+    const { clientsUsedPercent: percent = 0, clientLimit, kind } = proxy;
+    if (percent < percentMin || !isKnown(proxy, snapshot)) return [];
+    const name = proxyName(proxy);
+    const limit = `${kind === 'haproxy' ? 'maxconn' : 'max_client_conn'} (${clientLimit})`;
+    return {
+      topic: `clients of ${name}`,
+      summary:
+        percent < 100
+          ? `${name} uses at least ${percent}% of ${limit}`
+          : `${name} has reached ${limit}, and serves no new clients`,
+      ...bySetup(
+        snapshot,
+        'Unless an application leaks connections, raise proxy.max_clients, and any max_client_conn, in the cluster file.',
+      ),
+    };
+  });
 }

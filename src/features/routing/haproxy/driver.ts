@@ -3,7 +3,7 @@ import type { ClusterView } from '../../../core/model/cluster.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { type DriverContext, problemOf, type ProxyDriver } from '../driver.ts';
+import { type ClientUsage, type DriverContext, LOAD_INTERVAL_MS, problemOf, type ProxyDriver } from '../driver.ts';
 import { routedMembers, runningPrimary } from '../members.ts';
 import type { ProxyIdentity, ProxyReport } from '../status.ts';
 import { BACKENDS, CHECK_OPTIONS, LOCAL_BACKEND } from './config.ts';
@@ -38,6 +38,7 @@ export class HaproxyDriver implements ProxyDriver {
   readonly #names = new NameCache();
   readonly #silentAgents: SilentAgents;
   #pid: number | undefined;
+  #load: { readonly usage: ClientUsage; readonly atMs: number } = { usage: {}, atMs: -Infinity };
   #roles = { text: '', sinceMs: 0 };
   #primary: { readonly text: string; readonly sinceMs: number } | undefined;
   /** Since when each server has had no member and has been down. */
@@ -64,12 +65,14 @@ export class HaproxyDriver implements ProxyDriver {
       situation = { ...situation, servers: await this.#read() };
     }
     const problem = await this.#updateMembers(situation).then(() => this.#problemIn(situation), problemOf);
-    return { ...reportOf(situation), pid: this.#pid, problem };
+    return { ...reportOf(situation), ...this.#load.usage, pid: this.#pid, problem };
   }
 
   async #read(): Promise<readonly Server[]> {
-    const { pid, servers: all } = await readWorker(this.#settings.socket);
+    const { pid, usage, servers: all } = await readWorker(this.#settings.socket);
     this.#pid = pid;
+    const atMs = this.#context.clock.bootMs();
+    if (atMs - this.#load.atMs >= LOAD_INTERVAL_MS) this.#load = { usage, atMs };
     const servers = all.filter(({ backend }) => [BACKENDS.write, BACKENDS.read, LOCAL_BACKEND].includes(backend));
     if (servers.some(({ backend }) => backend === BACKENDS.write)) return servers;
     throw new KornakError(ROUTING_ERRORS.backendMissing({ backend: BACKENDS.write }));

@@ -3,6 +3,7 @@ import { connect } from 'node:net';
 import type { HostPort } from '../../../config/values/address.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { type ClientUsage, clientUsage } from '../driver.ts';
 import { OPTIONS_VARIABLE } from './config.ts';
 
 export interface Server {
@@ -51,6 +52,7 @@ export function takesConnections({ isUp, isDisabled, isDraining }: Server): bool
 
 export interface Worker {
   readonly pid: number | undefined;
+  readonly usage: ClientUsage;
   readonly servers: readonly Server[];
 }
 
@@ -59,8 +61,12 @@ export async function readWorker(socket: string): Promise<Worker> {
   // Checked on every read, so that the mistake shows before a failover depends on it.
   if (level !== 'admin')
     throw new KornakError(ROUTING_ERRORS.socketDenied({ socket, detail: `its level is "${level.slice(0, 80)}"` }));
-  const pid = lines.find((line) => line.startsWith('Pid: '))?.slice('Pid: '.length);
-  return { pid: pid === undefined ? undefined : Number(pid), servers: serversIn(lines) };
+  const info = (name: string): number => Number(lines.find((line) => line.startsWith(`${name}: `))?.split(' ')[1]);
+  return {
+    pid: info('Pid') || undefined,
+    usage: clientUsage(info('CurrConns'), info('Maxconn')),
+    servers: serversIn(lines),
+  };
 }
 
 /** The servers, through a socket of any level. */

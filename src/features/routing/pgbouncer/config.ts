@@ -46,10 +46,22 @@ export const PGBOUNCER_DEFAULTS = {
 } as const;
 
 const PREPARED_STATEMENTS_SINCE = '1.21';
+const USER_LIMIT_SINCE = '1.24';
+/** Every login needs the lookup user in its database. A limit of 0 would inherit the general one. */
+const LOOKUP_EXEMPTION = ['[users]', `${AUTH_USER} = max_user_connections=100000`, ''];
+
+function isAtLeast(version: string | undefined, since: string): boolean {
+  return version !== undefined && version.localeCompare(since, 'en', { numeric: true }) >= 0;
+}
+
+/** Older versions apply max_user_connections to each database by itself if the user comes from auth_query. */
+export function limitsUsersAcrossDatabases(version: string | undefined): boolean {
+  return isAtLeast(version, USER_LIMIT_SINCE);
+}
 
 /** Named prepared statements, in transaction mode. */
 export function supportsPreparedStatements(version: string | undefined): boolean {
-  return version !== undefined && version.localeCompare(PREPARED_STATEMENTS_SINCE, 'en', { numeric: true }) >= 0;
+  return isAtLeast(version, PREPARED_STATEMENTS_SINCE);
 }
 
 /** Throws Refusal if an option is invalid. */
@@ -71,6 +83,7 @@ export function pgbouncerConfig(options: PgbouncerOptions): string {
     databasesFile === undefined
       ? databasesSection(upstream)
       : `%include ${plainWord('databases file', databasesFile)}\n`,
+    ...('max_user_connections' in settings ? LOOKUP_EXEMPTION : []),
     '[pgbouncer]',
     ...settingLines(settings),
     ...(prepares ? [] : advice),
@@ -123,6 +136,8 @@ function poolSettings({ poolSize, maxConnections, version }: PgbouncerOptions): 
     default_pool_size: poolSize ?? PGBOUNCER_DEFAULTS.poolSize,
     max_client_conn: maxConnections ?? PGBOUNCER_DEFAULTS.maxConnections,
     ...(supportsPreparedStatements(version) && { max_prepared_statements: 200 }),
+    // The pools have no common limit. With the default of 10 minutes, idle ones use up max_connections.
+    server_idle_timeout: 5,
     ignore_startup_parameters: 'extra_float_digits',
     // After one failed connection, PgBouncer makes no other for this long. The default is 15 s.
     server_login_retry: 0.1,

@@ -4,7 +4,14 @@ import { join } from 'node:path';
 import { type HostPort, hostPortText } from '../../../config/values/address.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { type DriverContext, problemOf, type ProxyDriver } from '../driver.ts';
+import {
+  type ClientUsage,
+  clientUsage,
+  type DriverContext,
+  LOAD_INTERVAL_MS,
+  problemOf,
+  type ProxyDriver,
+} from '../driver.ts';
 import { routedMembers, runningPrimary } from '../members.ts';
 import { currentHold, reconnectRequests, registeredProxies } from '../records.ts';
 import type { ProxyIdentity, ProxyReport } from '../status.ts';
@@ -24,10 +31,8 @@ const CHECKS_MS = { newLeader: 7_000, sameLeader: 1_000 };
 const RETRY_MS = 100;
 /** Not zero, because it stays in effect until a reload if the router dies between two commands. */
 const SHORT_RETRY_S = 0.005;
-/** Each change of the queue is a write to etcd. */
-const QUEUE_INTERVAL_MS = 5_000;
 
-type Queue = Pick<ProxyReport, 'waiting' | 'longestWaitSeconds' | 'waitTimeoutSeconds'>;
+type Queue = ClientUsage & Pick<ProxyReport, 'waiting' | 'longestWaitSeconds' | 'waitTimeoutSeconds'>;
 
 export class PgbouncerDriver implements ProxyDriver {
   readonly identity: ProxyIdentity;
@@ -128,7 +133,7 @@ export class PgbouncerDriver implements ProxyDriver {
   /** Clients that a planned stop holds are not a queue, and neither are they just after it. */
   async #readQueue(admin: AdminConsole, isHolding: boolean): Promise<void> {
     const nowMs = this.#context.clock.bootMs();
-    if (!isHolding && nowMs - this.#queueReadMs < QUEUE_INTERVAL_MS) return;
+    if (!isHolding && nowMs - this.#queueReadMs < LOAD_INTERVAL_MS) return;
     this.#queue = isHolding ? {} : await readQueue(admin);
     this.#queueReadMs = nowMs;
   }
@@ -246,7 +251,9 @@ async function readDatabases(admin: AdminConsole): Promise<ReadonlyMap<string, s
 async function readQueue(admin: AdminConsole): Promise<Queue> {
   const pools = await admin.query('SHOW POOLS');
   const timeout = await admin.setting('query_wait_timeout');
+  const clients = (await admin.query('SHOW LISTS')).find(({ list }) => list === 'used_clients')?.['items'];
   return {
+    ...clientUsage(Number(clients), Number(await admin.setting('max_client_conn'))),
     waitTimeoutSeconds: timeout === undefined ? undefined : Math.ceil(timeout),
     waiting: pools.reduce((sum, pool) => sum + Number(pool['cl_waiting']), 0),
     longestWaitSeconds: pools.reduce((longest, pool) => Math.max(longest, Number(pool['maxwait'])), 0),

@@ -1,0 +1,39 @@
+// The connection limits of PgBouncer and HAProxy. Each proxy host can carry all clients, as it must with a virtual IP.
+import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
+import { limitsUsersAcrossDatabases, PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
+import { CLIENTS_MAX, type ClusterSpec } from '../cluster-file/cluster-spec.ts';
+import type { Blueprint } from './blueprint.ts';
+import { plannedConnections } from './dynamic-config.ts';
+
+/** For PgBouncer's own connections through HAProxy, and for monitoring. */
+const SPARE_MIN = 1_000;
+/** The rest of max_connections stays free for other users and for the write port. */
+const USER_SHARE = 0.8;
+
+export function poolSize({ proxy }: ClusterSpec): number {
+  return Number(proxy.pgbouncer['default_pool_size']) || PGBOUNCER_DEFAULTS.poolSize;
+}
+
+export function pooledClients({ proxy }: ClusterSpec): number {
+  return Number(proxy.pgbouncer['max_client_conn']) || proxy.maxClients;
+}
+
+/** What a proxy needs beyond its clients. */
+export function spareConnections(spec: ClusterSpec): number {
+  return Math.max(SPARE_MIN, plannedConnections(spec));
+}
+
+/** HAProxy raises its own limit of open files to match. */
+export function haproxyConnections(spec: ClusterSpec): number {
+  const clients = Math.max(spec.proxy.maxClients, Math.min(pooledClients(spec), CLIENTS_MAX));
+  return Math.max(HAPROXY_DEFAULTS.maxConnections, clients + spareConnections(spec));
+}
+
+/** The default of max_user_connections. An installed or adopted cluster gets no new or lower limit. */
+export function userLimit({ spec, installedPool }: Blueprint, version: string | undefined): number | undefined {
+  if (!limitsUsersAcrossDatabases(version) || spec.adopt !== undefined) return undefined;
+  const wanted = Math.max(poolSize(spec), Math.floor(USER_SHARE * plannedConnections(spec)));
+  if (installedPool === undefined) return wanted;
+  const installed = Number(/^max_user_connections = (\d+)$/m.exec(installedPool)?.[1]);
+  return installed > 0 ? Math.max(installed, wanted) : undefined;
+}
