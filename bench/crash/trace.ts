@@ -4,6 +4,8 @@ import { type LogLine, phasesIn, type Trace } from '../power/trace.ts';
 /** What a server logs for each client that tries too early. */
 const REFUSALS =
   /the database system is (starting up|in recovery mode|not yet accepting)|Consistent recovery state has not/;
+/** etcd's start and its peer connections, and the sessions of the probe. */
+const CHATTER = / \| (pkg\/flags|etcdmain|embed|rafthttp):|kornak_probe/;
 
 export function crashPhases(lines: readonly LogLine[]): Trace {
   const phases = phasesIn(lines);
@@ -25,6 +27,6 @@ export function crashPhases(lines: readonly LogLine[]): Trace {
 }
 
 export function traceText(lines: readonly LogLine[]): string {
-  const kept = lines.filter(({ text }) => !REFUSALS.test(text));
+  const kept = lines.filter(({ text }) => !REFUSALS.test(text) && !CHATTER.test(text));
   return kept.map(({ ms, node, text }) => `${ms.toFixed(0).padStart(6)} ${node} ${text}\n`).join('');
 }
