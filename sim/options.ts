@@ -18,7 +18,7 @@ export type GrayFault =
   | 'primary-loses-wal'
   | 'all-lose-wal';
 
-export type DamageKind = 'backend' | 'postmaster' | 'outage' | 'standby' | 'promotion';
+export type DamageKind = 'backend' | 'postmaster' | 'outage' | 'standby' | 'promotion' | 'unchecked';
 
 export interface SiteOptions {
   /** The site of each member. */

@@ -29,6 +29,8 @@ export interface ClusterFiles {
   walFrom: number;
   /** The postmaster removed its pid file after the crash of a backend. */
   exitedAfterCrash?: boolean;
+  /** The check of the WAL cannot run. */
+  failsWalCheck?: boolean;
   /** Replay meets a damaged record during the next promotion. */
   damageAtPromotion?: (() => void) | undefined;
   readonly slots: Map<string, SimSlot>;

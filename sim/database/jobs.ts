@@ -239,6 +239,7 @@ async function checkWal(_job: JobOf<'checkWal'>, run: JobRun, { host, world }: J
   if (!(await run.pass(CHECK_WAL_MS + (world.behavior.longRecoveryMs ?? 0)))) return run.end();
   const log = host.disk.files?.log;
   if (log === undefined || host.server !== undefined) return failed('no stopped cluster');
+  if (host.disk.files?.failsWalCheck === true) return failed('pg_waldump could not be started');
   return {
     kind: 'done',
     facts: { readable: { timeline: log.branch.timeline, lsn: lsn(log.lsn), nextEndLsn: lsn(log.lsn) } },

@@ -12,9 +12,11 @@ import type { DamageKind, Options } from '../options.ts';
 import { isRecordEnd } from '../../src/core/election/wal-evidence.ts';
 import { lsn } from '../../src/core/model/lsn.ts';
 
-const DAMAGE_KINDS: readonly DamageKind[] = ['backend', 'postmaster', 'outage', 'standby', 'promotion'];
+const DAMAGE_KINDS: readonly DamageKind[] = ['backend', 'postmaster', 'outage', 'standby', 'promotion', 'unchecked'];
 
 const LOST_BYTES_MAX = 20_000;
+/** Without a check, the records that crash recovery writes can hide a smaller loss. */
+const RECOVERY_BYTES_MAX = 1_000;
 const POLL_MS = 2_000;
 /** Within the wait for absent members, and far beyond it. */
 const SOON_MS = 2_000;
@@ -58,6 +60,7 @@ function damage({ cluster, chance, leader }: Scene, { host }: SimMember, isUnnot
   );
   // A position at a page boundary can lie inside a record, and then proves nothing.
   if (end >= shared || ![flushed.lsn, ...others].every((each) => isRecordEnd(lsn(each)))) return Infinity;
+  if (files.failsWalCheck === true && shared - end < RECOVERY_BYTES_MAX) return Infinity;
   files.log = { branch: flushed.branch, lsn: end };
   files.minRecoveryEnd = files.log;
   cluster.trace.note('FAULT', () => `the WAL of ${host.name} ends ${flushed.lsn - end} bytes early`);
@@ -82,6 +85,8 @@ function crashPrimary(scene: Scene, exitedAfterCrash: boolean): void {
 const STRIKES: Readonly<Record<DamageKind, (scene: Scene) => void>> = {
   backend: (scene) => crashPrimary(scene, true),
   postmaster: (scene) => crashPrimary(scene, false),
+  /** A backend crashes, and pg_waldump cannot run. */
+  unchecked: (scene) => crashPrimary(scene, true),
   /** All machines lose power, and the damaged member returns first. */
   outage: (scene) => {
     const { cluster, chance, leader, voter } = scene;
@@ -133,6 +138,8 @@ export function damagedWal(cluster: Cluster, chance: Chance): Recurring {
       return;
     }
     cluster.trace.note('FAULT', () => `damaged-wal: ${kind}`);
+    for (const { files } of cluster.members.map(({ host }) => host.disk))
+      if (files !== undefined) files.failsWalCheck = kind === 'unchecked';
     STRIKES[kind]({ cluster, chance, leader, voter });
     next();
   };

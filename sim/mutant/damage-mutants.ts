@@ -25,6 +25,30 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
     decide: (decide) => (observation, memory) => decide(observation, { ...memory, isWalChecked: true }),
   },
   {
+    name: 'failed-check-passes',
+    without: 'the handover of a crashed primary whose WAL cannot be checked',
+    options: (options) => withDamagedWal(options, ['unchecked']),
+    decide: (decide) => (observation, memory) => {
+      const { ended } = observation;
+      const hasFailed =
+        ended?.job.kind === 'checkWal' && ended.outcome.kind === 'failed' && ended.wasCancelled !== true;
+      return decide(
+        hasFailed ? { ...observation, ended: { ...ended, outcome: { kind: 'done', facts: {} } } } : observation,
+        memory,
+      );
+    },
+  },
+  {
+    name: 'unchecked-primary-rewound',
+    without: 'comparing the end of crash recovery with the known positions after a failed check',
+    options: (options) => withDamagedWal(options, ['unchecked']),
+    decide: (decide) => (observation, memory) =>
+      decide(
+        observation,
+        observation.ended?.job.kind === 'recoverCrash' ? { ...memory, walCheckFailedMs: undefined } : memory,
+      ),
+  },
+  {
     name: 'damaged-primary-rewound',
     without: 'the new clone of a primary that went backwards',
     options: (options) => withDamagedWal(options, ['postmaster']),

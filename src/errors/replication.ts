@@ -279,6 +279,11 @@ export const REPLICATION_ERRORS = {
     message: '{reason}; keeping the data, because the leader was promoted without WAL that it should have had',
     hint: 'it may hold the only copy of acknowledged commits: copy the data directory, then run "kornakctl divergence discard" for member {member}, record {id}',
   }),
+  walUnchecked: defineError({
+    code: 'KN8326',
+    message: 'could not check the WAL after a crash: {detail}',
+    hint: 'make sure that pg_waldump runs on this member, and check the storage of pg_wal; unless a synchronous standby takes over, recovery runs without the check, and drops any commits after a damaged record',
+  }),
 
   // Repair and slots
   divergenceHeld: defineError({

@@ -360,6 +360,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   },
   inspection_copy: inspection({ inspection_copy: '/copy' }),
   wal_at_risk: { c: publishes({ wal: { state: 'ahead' } }) },
+  wal_unchecked: { c: publishes({ walUnchecked: true }) },
   wraparound_imminent: load({ multixact_members_percent: 86 }),
   wraparound: load({ multixact_members_percent: 71 }),
   checksum_failure: load({ checksum_failures: [{ database: null, count: 1, seconds_ago: 9 }] }),

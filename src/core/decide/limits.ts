@@ -173,6 +173,8 @@ export const LIMITS = {
   connectingMaxMs: 300_000,
   /** The polling interval while waiting for something that sends no event. */
   paceMs: 100,
+  /** How long a member reports that its WAL could not be checked. */
+  uncheckedWalAlertMs: 86_400_000,
 } as const;
 
 export function holdOffMs(tries: number): number {

@@ -15,7 +15,7 @@ import { catalogXmins, failoverSlots } from './slots/slots-ready.ts';
 import { guardKills, unfencedCount } from './lease/unfenced.ts';
 import { unfitOf, walFreeMiB } from './server/unfit.ts';
 import { SWITCH_CAPABILITY } from '../model/cluster-switch.ts';
-import { walReportOf } from './wal/wal-state.ts';
+import { uncheckedReportOf, walReportOf } from './wal/wal-state.ts';
 import type { WalReport } from '../model/wal-report.ts';
 
 /** The protocol version and features that this member announces to the others. */
@@ -110,6 +110,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...synchronousCommitOf(ctx),
     ...healingOf(ctx),
     ...walReportOf(ctx),
+    ...uncheckedReportOf(ctx),
     ...catalogXmins(ctx),
     ...failoverSlots(ctx),
     ...(ctx.obs.self.settings && { settings: ctx.obs.self.settings }),
@@ -176,7 +177,7 @@ function healingOf({ mem }: Context): Pick<KornakCapabilities, 'healing'> {
   return { healing: { rung, tries, why } };
 }
 
-const HEALTH = ['unfit', 'unfenced', 'bound', 'resigned', 'synchronousCommit', 'healing'] as const;
+const HEALTH = ['unfit', 'unfenced', 'bound', 'resigned', 'walUnchecked', 'synchronousCommit', 'healing'] as const;
 
 function sameHealth({ kornak: a }: MemberData, { kornak: b }: MemberData): boolean {
   return HEALTH.every((field) => sameJson(a?.[field], b?.[field])) && sameWal(a?.wal, b?.wal);

@@ -22,7 +22,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   // A restore is replacing the cluster's data.
   'Q10', 'Q20', 'Q25', 'Q30', 'Q35', 'Q40', 'Q50',
   // Damaged WAL. These come before every rule that starts PostgreSQL.
-  'K10', 'K20', 'K30', 'K40', 'K50', 'K60',
+  'K10', 'K20', 'K30', 'K40', 'K50', 'K55', 'K60',
   // Conditions that block all other work: a refused login, maintenance mode, no etcd, another cluster's data.
   'G05', 'Y55', 'Y60', 'Y65', 'Y70', 'Y75', 'Y80', 'U10', 'U15', 'U20', 'U25', 'U30', 'Y95', 'G10', 'G20', 'G30',
   'G40', 'M10',

@@ -6,7 +6,7 @@ import type { Decoded } from './decoded.ts';
 import { countField, countFrom, fieldOf, lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
 import type { JsonRecord } from '../model/json-record.ts';
 import { isRecord } from '../model/json-record.ts';
-import { walReportFields, walReportIn } from './wal-fields.ts';
+import { walReportFields, walReportIn, walUncheckedIn } from './wal-fields.ts';
 
 /** The data of a member whose key is absent or invalid. */
 export const NO_MEMBER_DATA: MemberData = {
@@ -129,6 +129,7 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
     healing,
     catalog_xmin: catalogXmins,
     failover_slots: capabilities.failoverSlots,
+    wal_unchecked: capabilities.walUnchecked,
     wal: walReportFields(capabilities.wal),
     settings: capabilities.settings && settingsFields(capabilities.settings),
   };
@@ -185,6 +186,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
     ...boundFrom(fieldOf(value, 'bound')),
     ...resignedFrom(value),
     ...walReportIn(value),
+    ...walUncheckedIn(value),
     ...replayStallFrom(value),
     ...settingsFrom(fieldOf(value, 'settings')),
   };

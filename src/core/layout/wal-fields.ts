@@ -27,6 +27,10 @@ export function walReportIn(record: JsonRecord): { readonly wal?: WalReport } {
   return state === undefined ? {} : { wal: { state, end: positionField(value, 'end') } };
 }
 
+export function walUncheckedIn(record: JsonRecord): { readonly walUnchecked?: true } {
+  return fieldOf(record, 'wal_unchecked') === true ? { walUnchecked: true } : {};
+}
+
 export function walEvidenceFields(evidence: WalEvidence | undefined): JsonRecord | undefined {
   if (evidence === undefined) return undefined;
   const { confirmed, expected, missed } = evidence;

@@ -46,6 +46,8 @@ export interface KornakCapabilities {
   readonly bound?: true;
   /** The term that this member gave up because its PostgreSQL could not serve. Replicas need not wait for it to return. */
   readonly resigned?: number;
+  /** Its WAL could not be checked after a recent crash. */
+  readonly walUnchecked?: true;
   /** On a leader with logical slots: `catalog_xmin` by slot name. */
   readonly catalogXmins?: Readonly<Record<string, number>>;
   /** Positions of a primary's permanent slots that have `failover = true`. Not in /status, or Patroni would copy them. */

@@ -221,7 +221,7 @@ export interface JobFacts {
     readonly isHeld: boolean;
     readonly isProtected?: true;
   };
-  /** checkWal: the result; undefined if not even the last checkpoint could be read. */
+  /** checkWal: where recovery would end. */
   readonly readable?: ReadableWal | undefined;
 }
 

@@ -143,6 +143,81 @@ describe('a primary after the crash of a backend', () => {
   });
 });
 
+describe('a crashed primary whose WAL cannot be checked', () => {
+  const outcome = { kind: 'failed', why: 'pg_waldump could not be started' } as const;
+  const ended = { job: { kind: 'checkWal' }, outcome, startedMs: NOW_MS, endedMs: NOW_MS } as const;
+  const answer = (atMs: number) => new Map([['b', seen(peerStatus(), atMs)]]);
+  const clusterWith = (more: Partial<ClusterView>) =>
+    view({ config, leader: leaderKey('a'), sync: sync('a', 'b'), ...more });
+  const failed = (more: Partial<Observation> = {}, mem: Partial<Memory> = {}): Decision =>
+    decide(
+      observation({
+        cluster: clusterWith({}),
+        lease: held(),
+        postgres: { ...down(), exitedAfterCrash: true },
+        peers: answer(NOW_MS),
+        ended,
+        ...more,
+      }),
+      memory({ role: 'primary', servingTerm: 10, synchronousCommit: 'on', syncNamesSeen: 'b', ...mem }),
+    );
+
+  test('hands over to a synchronous standby, and reports the failure', () => {
+    expect(failed()).toMatchObject({
+      rule: 'K55',
+      plan: { steps: [{ kind: 'releaseKey' }], publish: { kornak: { walUnchecked: true } } },
+    });
+    expect(failed().events).toMatchObject([{ code: 'KN8326' }, { kind: 'leader.released' }]);
+  });
+
+  test('waits a second for an answer from after the crash', () => {
+    const peers = answer(NOW_MS - 5_000);
+    expect(failed({ peers })).toMatchObject({ rule: 'K60', plan: { probe: [{ name: 'b' }] } });
+    expect(failed({ peers, ended: { ...ended, endedMs: NOW_MS - 1_000 } }, { goneMs: NOW_MS - 1_000 }).rule).toBe(
+      'D20',
+    );
+  });
+
+  test.each([
+    ['without a synchronous standby', { cluster: clusterWith({ sync: sync('a') }) }, {}],
+    ['without etcd', { cluster: unknown('down') }, {}],
+    ['if commits did not wait for the standby', {}, { synchronousCommit: 'local' }],
+  ])('recovers in place %s', (_, more, mem) => {
+    expect(jobOf(failed(more, mem))).toMatchObject({ kind: 'startPrimary' });
+  });
+
+  test('repeats a check that was cancelled', () => {
+    expect(failed({ ended: { ...ended, wasCancelled: true } }).rule).toBe('K50');
+  });
+
+  test('reports the failure for a day, and is checked after the next crash', () => {
+    const running = (agoMs: number): Decision =>
+      failed({ ended: undefined, postgres: primary() }, { walCheckFailedMs: NOW_MS - agoMs });
+    expect([1_000, 86_400_000].map((agoMs) => running(agoMs).plan.publish?.kornak?.walUnchecked)).toEqual([
+      true,
+      undefined,
+    ]);
+    expect(failed({ ended: undefined }, running(1_000).memory).rule).toBe('K50');
+  });
+
+  test('stays down for a limited time after the handover', () => {
+    const vacant = observation({ cluster: clusterWith({ leader: undefined }), postgres: down() });
+    const after = failed().memory;
+    expect(decide(vacant, after).rule).toBe('K55');
+    expect(jobOf(decide(vacant, { ...after, standAsideUntilMs: NOW_MS }))).toBeDefined();
+  });
+
+  test('finds a loss from the end of its crash recovery', () => {
+    const recovered = observation({
+      cluster: clusterWith({ leader: leaderKey('b') }),
+      postgres: down({ state: 'shut down', checkpointLsn: at(1_200) }),
+      ended: { ...ended, job: { kind: 'recoverCrash' }, outcome: { kind: 'done', facts: {} } },
+    });
+    const lossWith = (lsn: number) => decide(recovered, { ...failed().memory, flushed: on1(lsn) }).memory.walLoss;
+    expect([lossWith(1_000), lossWith(2_000)]).toEqual([undefined, { end: on1(1_200), flushed: on1(2_000) }]);
+  });
+});
+
 describe('a last leader that went backwards', () => {
   const booted = (more: Partial<ClusterView>, mem: Partial<Memory> = {}): Decision =>
     decide(

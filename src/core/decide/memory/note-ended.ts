@@ -1,5 +1,6 @@
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { EventKind } from '../../model/event.ts';
 import type { FinishedJob } from '../../model/job.ts';
 import { JOB_KINDS } from '../../model/job-kinds.ts';
@@ -247,14 +248,17 @@ function noteCrashRecovery(mem: Memory, ended: FinishedJob): Noted {
   };
 }
 
-/** A check that failed proves nothing, and must not keep an intact primary down. */
+/** A check that failed is not repeated, because it must not keep an intact primary down. K55 prefers a standby then. */
 function noteWalCheck(mem: Memory, ended: FinishedJob): Noted {
-  const { outcome, wasCancelled } = ended;
-  if (outcome.kind === 'failed')
-    return { memory: { ...mem, isWalChecked: wasCancelled !== true }, events: [failed(ended)] };
+  const { outcome, wasCancelled, endedMs } = ended;
+  const checked = { ...mem, isWalChecked: true, walCheckedMs: endedMs };
+  if (outcome.kind !== 'failed')
+    return { memory: { ...checked, crashedWal: outcome.facts.readable, walCheckFailedMs: undefined }, events: [] };
+  if (wasCancelled === true) return { memory: { ...mem, isWalChecked: false }, events: [failed(ended)] };
+  const problem = REPLICATION_ERRORS.walUnchecked({ detail: outcome.why });
   return {
-    memory: { ...mem, isWalChecked: true, walCheckedMs: ended.endedMs, crashedWal: outcome.facts.readable },
-    events: [],
+    memory: { ...checked, walCheckFailedMs: endedMs },
+    events: [{ ...failed(ended), text: problem.message, problem }],
   };
 }
 

@@ -4,7 +4,7 @@ import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import { revised } from '../../model/changed.ts';
 import { jobHas } from '../../model/job-kinds.ts';
-import { INITIAL_WAL_MEMORY, type WalLoss } from '../../model/memory/wal.ts';
+import { hasWalCheckFailed, INITIAL_WAL_MEMORY, type WalLoss } from '../../model/memory/wal.ts';
 import type { WalPosition } from '../../model/lsn.ts';
 import type { ReadableWal } from '../../model/wal-report.ts';
 import type { ClusterView } from '../../model/cluster.ts';
@@ -58,7 +58,7 @@ function noteStopped(mem: Memory, obs: Observation): Memory {
   const isPaused = mem.lastConfig?.paused === true;
   return revised(mem, {
     isWalChecked: mem.isWalChecked && !hasRun && !isPaused,
-    crashedWal: isPaused ? undefined : crashedWalNow(mem, obs, hasRun),
+    crashedWal: isPaused ? undefined : (crashedWalNow(mem, obs, hasRun) ?? endAfterRecovery(mem, obs)),
     isBackendCrash: (mem.isBackendCrash || exitedAfterCrash) && sql.kind !== 'seen' && mem.startTries === 0,
   });
 }
@@ -76,12 +76,20 @@ function crashedWalNow(
   return hasRun && (!isStandby || crashedWal.isRecovered === true) ? undefined : crashedWal;
 }
 
+/** Stands in for a check that failed: crash recovery writes its checkpoints where the readable WAL ends. */
+function endAfterRecovery(mem: Memory, { postgres: { data }, ended }: Observation): Memory['crashedWal'] {
+  if (ended?.job.kind !== 'recoverCrash' || !hasWalCheckFailed(mem) || data.kind !== 'cluster') return undefined;
+  const { state, checkpointTimeline, checkpointLsn } = data.control;
+  return state === 'shut down' ? { timeline: checkpointTimeline, lsn: checkpointLsn, isRecovered: true } : undefined;
+}
+
 function noteRunning(mem: Memory, sql: SqlStatus, obs: Observation): Memory {
   if (sql.kind === 'primary') {
     const lastStandbys = sql.senders.filter(({ state }) => state === 'streaming').map(({ name }) => name);
     return revised(mem, {
       ...INITIAL_WAL_MEMORY,
       walSystemId: mem.walSystemId,
+      walCheckFailedMs: mem.walCheckFailedMs,
       flushed: { timeline: sql.timeline, lsn: sql.flushLsn },
       lastStandbys,
     });

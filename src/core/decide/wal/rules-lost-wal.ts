@@ -3,7 +3,7 @@ import { type Context, controlOf, type Rule, type Ruling, settingsWith, startJob
 import { LIMITS } from '../limits.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 import { isCrashedPrimary } from '../../recovery/divergence.ts';
-import type { WalLoss } from '../../model/memory/wal.ts';
+import { hasWalCheckFailed, type WalLoss } from '../../model/memory/wal.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { lsnToText, positionToText } from '../../model/lsn.ts';
@@ -16,6 +16,7 @@ import type { Job } from '../../model/job.ts';
 import { withdraw } from '../replica/rules-replica.ts';
 import type { PeerAnswer } from '../../model/observation.ts';
 import { probedPosition } from '../../election/contenders.ts';
+import { handOverUnchecked, synchronousVoters } from './unchecked-wal.ts';
 
 type LaterRules = () => readonly Rule[];
 
@@ -57,14 +58,19 @@ function hasFinalPosition(answer: PeerAnswer | undefined, goneMs: number): boole
   return answer.value.replicationState !== 'streaming' && probedPosition(answer.value) !== undefined;
 }
 
-/** The standbys may have WAL that was flushed after this agent last queried the primary. */
+/** Standbys may have WAL that was flushed after this agent last queried the primary. Without a check, K55 needs them. */
+function standbysToCompare(ctx: Context): readonly string[] {
+  if (hasWalCheckFailed(ctx.mem)) return synchronousVoters(ctx);
+  return ctx.mem.crashedWal === undefined ? [] : ctx.mem.lastStandbys;
+}
+
 function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | undefined {
-  const { goneMs = -Infinity, lastStandbys, crashedWal } = ctx.mem;
+  const { goneMs = -Infinity } = ctx.mem;
   // Answers from before a long check have expired.
   const sinceMs = Math.max(goneMs, ctx.mem.walCheckedMs);
-  if (crashedWal === undefined || ctx.nowMs - sinceMs >= LIMITS.crashAnswerMs) return undefined;
+  if (ctx.nowMs - sinceMs >= LIMITS.crashAnswerMs) return undefined;
   const members = ctx.view?.members ?? ctx.mem.voters.members;
-  const awaited = lastStandbys.filter(
+  const awaited = standbysToCompare(ctx).filter(
     (name) => !hasFinalPosition(ctx.obs.peers.get(name), goneMs) && members.some((member) => member.name === name),
   );
   if (awaited.length === 0 || !jobHas(nextJob(ctx, laterRules), 'opensForWrites')) return undefined;
@@ -153,6 +159,7 @@ export function lostWalRules(rulesAfter: (id: Rule['id']) => readonly Rule[]): r
     { id: 'K30', title: 'reinitialize a former primary that lost WAL', match: replaceData },
     { id: 'K40', title: 'do not start a former primary that lost WAL', match: (ctx) => stayDown(ctx, later) },
     { id: 'K50', title: "check a crashed primary's WAL before recovery", match: (ctx) => checkWal(ctx, later) },
+    { id: 'K55', title: 'hand over to a synchronous standby if the WAL cannot be checked', match: handOverUnchecked },
     {
       id: 'K60',
       title: 'compare the WAL with the standbys before restarting as primary',

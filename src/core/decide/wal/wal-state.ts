@@ -1,6 +1,6 @@
 // Whether this member's WAL can be trusted in an election, and what it publishes about that.
 import type { Context } from '../context.ts';
-import type { ClusterView } from '../../model/cluster.ts';
+import type { ClusterView, KornakCapabilities } from '../../model/cluster.ts';
 import type { WalPosition } from '../../model/lsn.ts';
 import type { WalReport } from '../../model/wal-report.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
@@ -70,6 +70,11 @@ export function isKeptAhead({ obs, mem, config, view }: Context): boolean {
   if (isAheadOfPrimary !== true || data.kind !== 'cluster' || config.standbyCluster !== undefined) return false;
   const timeline = Math.max(data.control.checkpointTimeline, data.control.minRecoveryEndTimeline);
   return mem.reclone?.cause !== 'reinitialize' && (view === undefined || !predatesRestore(view, timeline));
+}
+
+/** For the member key, from which the alert is raised. */
+export function uncheckedReportOf({ mem, nowMs }: Context): Pick<KornakCapabilities, 'walUnchecked'> {
+  return nowMs - (mem.walCheckFailedMs ?? -Infinity) < LIMITS.uncheckedWalAlertMs ? { walUnchecked: true } : {};
 }
 
 export function walReportOf(ctx: Context): { readonly wal?: WalReport } {

@@ -32,11 +32,18 @@ export interface WalMemory {
   readonly walCheckedMs: number;
   /** The result of that check. `isRecovered`: crash recovery has since appended to the WAL. */
   readonly crashedWal: (ReadableWal & { readonly isRecovered?: true }) | undefined;
+  /** When the last check failed. Unlike a result, this is kept after the recovery. */
+  readonly walCheckFailedMs: number | undefined;
   readonly walLoss: WalLoss | undefined;
   readonly walFetch: WalFetch | undefined;
   readonly unreadableSinceMs: number | undefined;
   /** The postmaster exited because one of its processes crashed, and no start has ended since. */
   readonly isBackendCrash: boolean;
+}
+
+/** The check was tried since the server last ran, and gave no result. */
+export function hasWalCheckFailed({ isWalChecked, walCheckFailedMs }: WalMemory): boolean {
+  return isWalChecked && walCheckFailedMs !== undefined;
 }
 
 export const INITIAL_WAL_MEMORY: WalMemory = {
@@ -46,6 +53,7 @@ export const INITIAL_WAL_MEMORY: WalMemory = {
   isWalChecked: false,
   walCheckedMs: 0,
   crashedWal: undefined,
+  walCheckFailedMs: undefined,
   walLoss: undefined,
   walFetch: undefined,
   unreadableSinceMs: undefined,

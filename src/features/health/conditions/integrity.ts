@@ -44,6 +44,19 @@ export const INTEGRITY_CONDITIONS = {
       return [{ summary: `commits may be at risk on ${name}: ${WAL_PROBLEMS[state]} (WAL state "${state}")` }];
     }),
   },
+  wal_unchecked: {
+    title: 'WAL not checked after a crash',
+    severity: 'warning',
+    about: 'member',
+    hint: 'run "kornakctl events" for the cause (KN8326), and make sure that pg_waldump runs on that member',
+    isNeverHeld: true,
+    delay: 'none',
+    detect: eachMember(({ name, key }, { view }) => {
+      if (view === undefined || key === undefined) return undefined;
+      const summary = `${name} could not check its WAL after a crash, so damage may have gone unnoticed`;
+      return key.kornak?.walUnchecked === true ? [{ summary }] : [];
+    }),
+  },
   wraparound_imminent: {
     title: 'wraparound imminent',
     severity: 'critical',
