@@ -164,6 +164,11 @@ export const BACKUP_ERRORS = {
     message: 'the {name} repository may have the latest WAL, but cannot be read: {detail}',
     hint: 'repair it, or add "--repo {other}" to restore as far as that repository goes',
   }),
+  repositorySlow: defineError({
+    code: 'KN0136',
+    message: 'the backup repository {repository} did not answer in time: {detail}',
+    hint: 'it is slow or hangs; check the load of the storage and of the network, and try again',
+  }),
 
   // Operations.
   busy: defineError({

@@ -94,7 +94,7 @@ const OPERATOR_ROUTES = [
       const { location: repository } = await setup.repository();
       const inspection = await within(watcher.inspect(), setup.deadline(LIST_MS));
       if (inspection !== undefined) return ok(inspection.listing);
-      throw new KornakError(BACKUP_ERRORS.repositoryUnreachable({ repository, detail: 'it did not respond in time' }));
+      throw new KornakError(BACKUP_ERRORS.repositorySlow({ repository, detail: 'it is still being read' }));
     },
   }),
   route({

@@ -7,7 +7,7 @@ import { isDefined } from '../../system/is-defined.ts';
 import type { FeatureMetric } from '../feature.ts';
 import { metric, type MetricName } from '../metrics.ts';
 import { nextRun } from '../schedule.ts';
-import { gapToText } from '../repository/coverage.ts';
+import { gapsToText } from '../repository/coverage.ts';
 import { isSuspended } from './archive/suspension.ts';
 import { possibleLeaders } from './member/announcer.ts';
 import type { BackupContext } from './member/setup.ts';
@@ -62,17 +62,18 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
   const { setup, watcher } = service;
   const { last_attempt: attempt, last_verify: verify, last_drill: drill } = setup.state;
   const { backups = [], gaps = [] } = watcher.inspection?.coverage ?? {};
-  const uncovered = gaps.filter((gap) => !gap.is_covered).map(gapToText);
+  const uncovered = gaps.filter((gap) => !gap.is_covered);
   const isWithoutBackup = watcher.inspection !== undefined && !backups.some(({ state }) => state === 'ok');
   return [
     watcher.problem,
     watcher.archiveProblem,
     ...(watcher.inspection?.awaited?.problems ?? []),
-    uncovered.length > 0 ? BACKUP_ERRORS.walMissing({ detail: uncovered.join('; ') }) : undefined,
+    uncovered.length > 0 ? BACKUP_ERRORS.walMissing({ detail: gapsToText(uncovered) }) : undefined,
     isWithoutBackup ? BACKUP_ERRORS.noBackup() : undefined,
     ...Object.entries({ backup: attempt, verification: verify, drill }).map(
       ([kind, run]) => run?.problem && { ...run.problem, message: `the last ${kind} failed: ${run.problem.message}` },
     ),
+    watcher.scanProblem,
     retentionProblem(service, Date.now()),
     ...memberProblems(setup.context, members),
   ].filter(isDefined);

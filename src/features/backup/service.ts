@@ -1,5 +1,5 @@
 // Starts the background work of the backup feature on a member.
-import { rm } from 'node:fs/promises';
+import { removeTree } from '../../system/file-tree.ts';
 import { exists } from '../../system/write-file.ts';
 import { answerWanted } from './archive/fill.ts';
 import { shareSuspension } from './archive/suspension.ts';
@@ -39,7 +39,7 @@ async function removeIfUnused(second: Setup): Promise<void> {
   const { context } = second;
   if (second.isConfigured || !context.cluster().isCurrent || !(await exists(context.dir))) return;
   await second.stopArchiver();
-  await rm(context.dir, { recursive: true, force: true });
+  await removeTree(context.dir);
 }
 
 async function startService(setup: Setup): Promise<Service> {

@@ -3,14 +3,17 @@ import type { HistoryEntry } from '../../core/model/cluster.ts';
 import { type Lsn, lsn, lsnToText } from '../../core/model/lsn.ts';
 import { historyFileName } from '../../postgres/wal/history-file.ts';
 import { segmentName } from '../../postgres/wal/wal-segments.ts';
+import { type ArchiveIndex, DIRECTORY_BYTES, directoryOf, isMissing, storedMsOf, timelineOf } from './archive-index.ts';
 import type { Backup, StanzaInfo } from './pgbackrest/info.ts';
 import type { ArchiveGap, BackupEntry, RestorableRange } from './status.ts';
 
-export interface Catalog extends StanzaInfo {
-  /** WAL segments and history files by name, with the time at which each was stored. */
-  readonly archived: ReadonlyMap<string, number>;
+export interface Contents extends StanzaInfo {
   /** Labels of backups that `info` lists, although their directory is gone. */
   readonly deleted?: readonly string[];
+}
+
+export interface Catalog extends Contents {
+  readonly archived: ArchiveIndex;
   /** The timeline that a restore follows, and its ancestors, oldest first. */
   readonly timeline: number;
   readonly history: readonly HistoryEntry[];
@@ -22,6 +25,8 @@ export interface Coverage {
   readonly gaps: readonly ArchiveGap[];
   /** The newest segment that the archive has, or should have, for this timeline. */
   readonly lastSegment: string | undefined;
+  /** The segments since the oldest backup whose directory has not been listed yet. */
+  readonly uncheckedSegments: number;
 }
 
 export interface CoverageOptions {
@@ -29,6 +34,12 @@ export interface CoverageOptions {
   readonly damaged?: readonly string[] | undefined;
   /** The primary considers every segment before this position archived, so one that is absent is a gap even at the end. */
   readonly archivedLsn?: Lsn | undefined;
+}
+
+/** Consecutive segments, by their numbers. */
+interface Span {
+  readonly first: number;
+  readonly last: number;
 }
 
 /** The segments along one timeline's history, by their number from the beginning of WAL. */
@@ -63,6 +74,29 @@ export class WalPath {
     return segmentName(owner?.timeline ?? 1, this.startOf(number), this.segmentBytes);
   }
 
+  /** The segments that recovery reads from a directory of the archive, if any. The directory begins with `base`. */
+  spanIn(directory: string): (Span & { readonly base: number }) | undefined {
+    const wanted = timelineOf(directory);
+    const index = this.#timelines.findIndex(({ timeline }) => timeline === wanted);
+    const own = this.#timelines[index];
+    if (own === undefined) return undefined;
+    const base = this.numberOf(`${directory}00000000`);
+    const later = this.#timelines.slice(index + 1).map(({ begin }) => this.numberAt(begin));
+    const first = Math.max(base, this.numberAt(own.begin));
+    const last = Math.min(base + DIRECTORY_BYTES / Number(this.segmentBytes), ...later) - 1;
+    return first <= last ? { base, first, last } : undefined;
+  }
+
+  /** Splits a range of segments by the directories that they belong in. */
+  *directoriesOf(range: Span): Generator<Span & { readonly base: number; readonly directory: string }> {
+    for (let { first } = range; first <= range.last; ) {
+      const directory = directoryOf(this.nameOf(first));
+      const last = Math.min(range.last, Math.max(first, this.spanIn(directory)?.last ?? first));
+      yield { directory, base: this.numberOf(`${directory}00000000`), first, last };
+      first = last + 1;
+    }
+  }
+
   includes(backup: Backup): boolean {
     return this.#timelines.some(
       ({ timeline, end }) => timeline === backup.timeline && backup.stopLsn <= (end ?? backup.stopLsn),
@@ -86,39 +120,80 @@ interface Run {
   readonly isPresent: boolean;
 }
 
-/** Splits the segments from `first` to `last` into runs that are all present or all missing. */
-function runsOf(first: number, last: number, has: (number: number) => boolean): readonly Run[] {
+/** Splits a range into runs that are all present or all missing. Its cost follows the number of directories. */
+export function runsOf(
+  { directories }: ArchiveIndex,
+  path: WalPath,
+  range: Span,
+  damaged: readonly string[] = [],
+): readonly Run[] {
   const runs: Run[] = [];
-  for (let number = first; number <= last; number += 1) {
-    const [isPresent, run] = [has(number), runs.at(-1)];
-    if (run?.isPresent === isPresent) run.last = number;
-    else runs.push({ first: number, last: number, isPresent });
+  const extendTo = (last: number, isPresent: boolean): void => {
+    const run = runs.at(-1);
+    const first = run === undefined ? range.first : run.last + 1;
+    if (last < first) return;
+    if (run?.isPresent === isPresent) run.last = last;
+    else runs.push({ first, last, isPresent });
+  };
+  for (const { directory, base, last } of path.directoriesOf(range)) {
+    const stretches = directories.get(directory) ?? [];
+    const bad = damaged.filter((name) => name.startsWith(directory)).toSorted();
+    for (const [from, to] of stretches === 'unlisted' ? [[0, Infinity] as const] : stretches) {
+      const end = Math.min(base + to, last);
+      extendTo(Math.min(base + from - 1, last), false);
+      for (const number of bad.map((name) => path.numberOf(name)).filter((each) => each <= end)) {
+        extendTo(number - 1, true);
+        extendTo(number, false);
+      }
+      extendTo(end, true);
+    }
+    extendTo(last, false);
   }
   return runs;
 }
 
-function lastNumber(catalog: Catalog, path: WalPath, archivedLsn: Lsn | undefined): number {
-  let last = archivedLsn === undefined ? -1 : path.numberAt(archivedLsn) - 1;
-  for (const name of catalog.archived.keys()) {
-    const number = name.endsWith('.history') ? -1 : path.numberOf(name);
-    if (number > last && path.nameOf(number) === name) last = number;
+/** The newest segment on the path that has been seen in the archive, or -1. */
+function lastNumber({ directories }: ArchiveIndex, path: WalPath): number {
+  for (const directory of [...directories.keys()].toSorted().toReversed()) {
+    const span = path.spanIn(directory);
+    const stretches = directories.get(directory) ?? [];
+    if (span === undefined || stretches === 'unlisted') continue;
+    const stretch = stretches.findLast(([from, to]) => span.base + from <= span.last && span.base + to >= span.first);
+    if (stretch !== undefined) return Math.min(span.base + stretch[1], span.last);
   }
-  return last;
+  return -1;
+}
+
+/** The WAL that a backup needs to become consistent. */
+function ownWalOf({ timeline, startSegment, stopSegment }: Backup, segmentBytes: bigint): readonly [WalPath, Span] {
+  const path = new WalPath({ timeline, history: [] }, segmentBytes);
+  return [path, { first: path.numberOf(startSegment), last: path.numberOf(stopSegment) }];
+}
+
+/** The directories with the WAL that these backups need to become consistent. */
+export function ownDirectoriesOf(backups: readonly Backup[]): readonly string[] {
+  const segmentBytes = segmentBytesOf(backups);
+  return backups.flatMap((backup) => {
+    const [path, range] = ownWalOf(backup, segmentBytes);
+    return [...path.directoriesOf(range)].map(({ directory }) => directory);
+  });
 }
 
 export function coverageOf(catalog: Catalog, { damaged = [], archivedLsn }: CoverageOptions = {}): Coverage {
+  const { archived } = catalog;
   const path = new WalPath(catalog, segmentBytesOf(catalog.backups));
-  const bad = new Set([...damaged, ...(catalog.deleted ?? [])]);
-  const hasFile = (name: string): boolean => catalog.archived.has(name) && !bad.has(name);
-  const states = new Map(catalog.backups.map((backup) => [backup, stateOf(backup, path, hasFile, bad)]));
-  const usable = catalog.backups.filter((backup) => states.get(backup) === 'ok');
+  const backups = backupEntries(catalog, damaged, (backup) =>
+    runsOf(archived, ...ownWalOf(backup, path.segmentBytes), damaged).some(({ isPresent }) => !isPresent),
+  );
+  const usable = catalog.backups.filter((_, index) => backups[index]?.state === 'ok');
   const onPath = catalog.backups.filter((backup) => path.includes(backup));
   const last = Math.max(
-    lastNumber(catalog, path, archivedLsn),
+    lastNumber(archived, path),
+    path.numberAt(archivedLsn ?? 0n) - 1,
     ...onPath.map((each) => path.numberOf(each.stopSegment)),
   );
   const first = Math.min(...onPath.map(({ startLsn }) => path.numberAt(startLsn)));
-  const runs = runsOf(first, last, (number) => hasFile(path.nameOf(number)));
+  const runs = runsOf(archived, path, { first, last }, damaged);
   const gaps = runs
     .filter(({ isPresent }) => !isPresent)
     .map((run) => ({
@@ -128,27 +203,30 @@ export function coverageOf(catalog: Catalog, { damaged = [], archivedLsn }: Cove
       is_covered: usable.some(({ startLsn }) => path.numberAt(startLsn) > run.last),
     }));
   return {
-    backups: [...states].map(([backup, state]) => ({ ...entryOf(backup), state })),
+    backups,
     restorable: runs.filter(({ isPresent }) => isPresent).flatMap((run) => rangeOf(run, usable, catalog, path)),
     gaps: [...historyGap(catalog, usable), ...gaps],
     lastSegment: last < 0 ? undefined : path.nameOf(last),
+    uncheckedSegments: [...path.directoriesOf({ first, last })]
+.filter(({ directory }) => archived.directories.get(directory) === 'unlisted').reduce((sum, span) => sum + span.last - span.first + 1, 0),
   };
 }
 
-function stateOf(
-  backup: Backup,
-  path: WalPath,
-  hasFile: (name: string) => boolean,
-  damaged: ReadonlySet<string>,
-): BackupEntry['state'] {
-  const own = new WalPath({ timeline: backup.timeline, history: [] }, path.segmentBytes);
-  const runs = runsOf(own.numberOf(backup.startSegment), own.numberOf(backup.stopSegment), (number) =>
-    hasFile(own.nameOf(number)),
-  );
-  if ([backup.label, ...backup.references].some((label) => damaged.has(label))) return 'damaged';
-  if (runs.some(({ isPresent }) => !isPresent)) return 'missing_wal';
-  if (backup.hasPageErrors) return 'page_errors';
-  return path.includes(backup) ? 'ok' : 'other_timeline';
+/** The backups with their states. */
+export function backupEntries(
+  catalog: Omit<Catalog, 'archived'>,
+  damaged: readonly string[],
+  lacksWal: (backup: Backup) => boolean,
+): readonly BackupEntry[] {
+  const path = new WalPath(catalog, segmentBytesOf(catalog.backups));
+  const bad = new Set([...damaged, ...(catalog.deleted ?? [])]);
+  const stateOf = (backup: Backup): BackupEntry['state'] => {
+    if ([backup.label, ...backup.references].some((label) => bad.has(label))) return 'damaged';
+    if (lacksWal(backup)) return 'missing_wal';
+    if (backup.hasPageErrors) return 'page_errors';
+    return path.includes(backup) ? 'ok' : 'other_timeline';
+  };
+  return catalog.backups.map((backup) => ({ ...entryOf(backup), state: stateOf(backup) }));
 }
 
 function rangeOf(run: Run, usable: readonly Backup[], catalog: Catalog, path: WalPath): readonly RestorableRange[] {
@@ -159,7 +237,7 @@ function rangeOf(run: Run, usable: readonly Backup[], catalog: Catalog, path: Wa
   if (oldest === undefined) return [];
   // The backup ended at some point during its last second.
   const fromMs = oldest.finishedAtMs + 1000;
-  const toMs = Math.max(fromMs, catalog.archived.get(path.nameOf(run.last)) ?? 0);
+  const toMs = Math.max(fromMs, storedMsOf(catalog.archived, path.nameOf(run.last)) ?? 0);
   return [
     {
       from: new Date(fromMs).toISOString(),
@@ -174,7 +252,7 @@ function rangeOf(run: Run, usable: readonly Backup[], catalog: Catalog, path: Wa
 /** Without the history file of a timeline, recovery cannot reach it from an older one. */
 function historyGap({ timeline, archived, backups }: Catalog, usable: readonly Backup[]): readonly ArchiveGap[] {
   const name = historyFileName(timeline);
-  if (archived.has(name) || backups.every((backup) => backup.timeline >= timeline)) return [];
+  if (!isMissing(archived, name) || backups.every((backup) => backup.timeline >= timeline)) return [];
   return [{ first: name, last: name, files: 1, is_covered: usable.some((backup) => backup.timeline === timeline) }];
 }
 
@@ -194,4 +272,12 @@ export function entryOf(backup: Backup): Omit<BackupEntry, 'state'> {
 
 export function gapToText({ first, last, files }: ArchiveGap): string {
   return files === 1 ? first : `${files} segments from ${first} to ${last}`;
+}
+
+const GAPS_NAMED = 5;
+
+/** For a message, which may be stored in etcd. */
+export function gapsToText(gaps: readonly ArchiveGap[]): string {
+  const more = gaps.length > GAPS_NAMED ? [`and ${gaps.length - GAPS_NAMED} more gaps`] : [];
+  return [...gaps.slice(0, GAPS_NAMED).map(gapToText), ...more].join('; ');
 }

@@ -64,6 +64,8 @@ export const BACKUP_LISTING = z
     /** Oldest first. Each gap ends a range. */
     restorable: z.array(RESTORABLE_RANGE),
     gaps: z.array(ARCHIVE_GAP),
+    /** WAL segments that have not been checked for gaps yet, if any. The states and ranges assume that they exist. */
+    unchecked_segments: z.number().optional(),
   })
   .meta({ id: 'BackupListing' });
 export type BackupListing = Shape<typeof BACKUP_LISTING>;

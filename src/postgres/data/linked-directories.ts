@@ -1,6 +1,7 @@
 import { lstat, readdir, readlink, rename, rm, symlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isEmptyDirectory } from './data-directory.ts';
+import { removeTree } from '../../system/file-tree.ts';
 
 const ASIDE = /\.[a-z]+-[0-9]{4}-[0-9T-]+$/;
 
@@ -47,7 +48,7 @@ export async function removeAside(aside: string): Promise<void> {
   const suffix = /\.[a-z]+-[0-9T-]+$/.exec(basename(aside))?.[0];
   for (const link of await linksOf(aside)) {
     const target = await targetOf(link);
-    if (suffix !== undefined && target.endsWith(suffix)) await rm(target, { recursive: true, force: true });
+    if (suffix !== undefined && target.endsWith(suffix)) await removeTree(target);
   }
-  await rm(aside, { recursive: true, force: true });
+  await removeTree(aside);
 }

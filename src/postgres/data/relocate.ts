@@ -1,5 +1,5 @@
 // Empties a directory while keeping its contents, wherever the layout of the disks allows.
-import { access, constants, lstat, readdir, rename, rm, rmdir, statfs } from 'node:fs/promises';
+import { access, constants, lstat, readdir, rename, rmdir, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Deadline } from '../../system/deadline.ts';
@@ -9,6 +9,7 @@ import { ensureDirectory, exists, syncAll, syncDirectory } from '../../system/wr
 import { realPath } from '../control/find-postmaster.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
+import { removeTree } from '../../system/file-tree.ts';
 
 /** A copy must finish within the job's deadline, and must not fill the disk of the state directory. */
 const COPY_BYTES_MAX = 512 * 1024 ** 2;
@@ -77,7 +78,7 @@ export async function beginRelocation(
     for (const path of entries) await renameUndoably(path, to + path.slice(from.length), undo);
     return;
   }
-  undo.push(() => rm(to, { recursive: true, force: true }));
+  undo.push(() => removeTree(to));
   const args = ['--archive', `--target-directory=${to}`, '--', ...entries];
   const result = await runProgram({ program: 'cp', args, runAs: undefined, deadline });
   if (result.kind !== 'exited' || result.code !== 0)
@@ -89,7 +90,7 @@ export async function beginRelocation(
 /** The step that cannot be undone: deletes what is still in the directory. */
 export async function finishRelocation({ from, how }: Relocation): Promise<void> {
   if (how === 'rename') return;
-  for (const path of await entriesOf(from)) await rm(path, { recursive: true, force: true });
+  for (const path of await entriesOf(from)) await removeTree(path);
   await syncDirectory(from);
 }
 

@@ -11,20 +11,21 @@ import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
-import type { Catalog } from '../../features/repository/coverage.ts';
 import { reportingFailure } from '../../ctl/output/json-failure.ts';
-import { readCatalog } from '../../features/repository/pgbackrest/catalog.ts';
+import { archiveOf } from '../../features/repository/pgbackrest/archive.ts';
+import { readInfo } from '../../features/repository/pgbackrest/catalog.ts';
 import { stanzaOf } from '../../features/repository/pgbackrest/config.ts';
-import { writeRepository } from '../../features/repository/pgbackrest/repository.ts';
+import { type Repository, writeRepository } from '../../features/repository/pgbackrest/repository.ts';
 import { assertSupports, checkProgram, runPgBackRest } from '../../features/repository/pgbackrest/run.ts';
 import { decodeSettings } from '../../features/backup/saved-settings.ts';
 import { newestTimeline } from '../../features/restore/plan/catalog.ts';
 import { routesTo } from '../../features/restore/plan/route.ts';
 import type { Target } from '../../features/restore/request.ts';
 import { settingsFor } from '../../features/repository/settings.ts';
+import { NeededWal, type WalReading } from '../../features/restore/source/needed-wal.ts';
 import { catalogFrom, databaseFor } from '../../features/restore/source/repository.ts';
 import { mergeCatalogs } from '../../features/restore/source/two-repositories.ts';
-import { deadlineIn } from '../../system/deadline.ts';
+import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { linesOf } from '../observe/host-facts.ts';
@@ -37,7 +38,7 @@ const OR_REMOVE = 'if one of the two repositories is lost, take it out of the fi
 interface Reading {
   readonly location: string;
   readonly isSecond: boolean;
-  readonly catalog: Catalog;
+  readonly catalog: WalReading;
 }
 
 export function answer(terminal: Terminal, work: (request: unknown) => Promise<object>): Promise<number> {
@@ -84,7 +85,15 @@ export async function describeSource(request: unknown): Promise<Source> {
 
 /** A repository that had been failing has older settings. */
 function lastStoredMs({ catalog }: Reading): number {
-  return [...catalog.archived.values()].reduce((a, b) => Math.max(a, b), 0);
+  return [...catalog.files.values()].reduce((a, b) => Math.max(a, b), 0);
+}
+
+async function readWal(repository: Repository, target: Target, deadline: Deadline): Promise<WalReading> {
+  const info = databaseFor(await readInfo(repository, deadline), { target });
+  const archive = archiveOf(repository, info);
+  const wal = new NeededWal(archive, info, await archive.list('', deadline), { target });
+  const { timeline } = await wal.read(undefined, deadline);
+  return wal.read(timeline, deadline);
 }
 
 /** Returns a problem if the repository has nothing of this cluster. */
@@ -98,7 +107,7 @@ async function read(settings: BackupSettings, cluster: string, target: Target): 
     );
     const { location, stanza } = repository;
     assertSupports(await checkProgram(repository, undefined, deadline), settings.repository);
-    const catalog = await readCatalog(repository, deadline, undefined, (info) => databaseFor(info, { target })).catch(
+    const catalog = await readWal(repository, target, deadline).catch(
       (error: unknown) => {
         if (!(error instanceof KornakError) || error.problem.code !== BACKUP_ERRORS.noStanza.code) throw error;
       },

@@ -18,7 +18,8 @@ import type { Setup } from '../member/setup.ts';
 import { IMPATIENT } from '../../repository/pgbackrest/catalog.ts';
 import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { putRecord, RECORD_VERSION, recordAt } from '../records.ts';
-import { type Catalog, WalPath } from '../../repository/coverage.ts';
+import { isMissing } from '../../repository/archive-index.ts';
+import { type Catalog, runsOf, WalPath } from '../../repository/coverage.ts';
 
 const PUSH_MS = 120_000;
 const ANSWER_MS = 55_000;
@@ -35,14 +36,16 @@ export function missingFiles(catalog: Catalog, segmentBytes: bigint, archivedLsn
   const backups = catalog.backups.filter((backup) => path.includes(backup));
   const missing: string[] = [];
   const first = Math.min(...backups.map(({ startLsn }) => path.numberAt(startLsn)));
-  for (let number = path.numberAt(archivedLsn) - 1; number >= first && missing.length < MISSING_MAX; number -= 1)
-    if (!catalog.archived.has(path.nameOf(number))) missing.push(path.nameOf(number));
+  const runs = runsOf(catalog.archived, path, { first, last: path.numberAt(archivedLsn) - 1 });
+  for (const gap of runs.filter(({ isPresent }) => !isPresent).toReversed())
+    for (let number = gap.last; number >= gap.first && missing.length < MISSING_MAX; number -= 1)
+      missing.push(path.nameOf(number));
   // pgBackRest expires the history files that no backup needs.
   const oldest = Math.min(catalog.timeline, ...backups.map(({ timeline }) => timeline));
   const histories = Array.from({ length: catalog.timeline - oldest + 1 }, (_, index) => oldest + index)
     .filter((timeline) => timeline > 1)
     .map(historyFileName);
-  return [...histories.filter((name) => !catalog.archived.has(name)), ...missing.toReversed()];
+  return [...histories.filter((name) => isMissing(catalog.archived, name)), ...missing.toReversed()];
 }
 
 export interface Filling {

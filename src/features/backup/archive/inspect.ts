@@ -9,13 +9,15 @@ import { historyFromText, readHistory } from '../../../postgres/wal/history-file
 import { pause } from '../../../system/deadline.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
-import { IMPATIENT, readCatalog, readInfo } from '../../repository/pgbackrest/catalog.ts';
+import { IMPATIENT, readContents, readInfo, READING_MS } from '../../repository/pgbackrest/catalog.ts';
 import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState } from '../records.ts';
-import type { BackupListing } from '../../repository/status.ts';
-import { type Catalog, type Coverage, coverageOf, WalPath } from '../../repository/coverage.ts';
+import type { BackupEntry, BackupListing } from '../../repository/status.ts';
+import { directoryOf, isMissing } from '../../repository/archive-index.ts';
+import { backupEntries, type Catalog, type Contents, type Coverage, coverageOf, WalPath } from '../../repository/coverage.ts';
 import { fill, type Lacking, missingFiles } from './fill.ts';
 import { listingOf } from './listing.ts';
+import type { SavedScan } from './saved-scan.ts';
 
 interface Reading {
   readonly catalog: Catalog;
@@ -39,6 +41,9 @@ export interface InspectOptions {
   /** Create the stanza even if the repository is known to have had backups. */
   readonly startsOver: boolean;
   readonly lacking: Lacking;
+  readonly scan: SavedScan;
+  /** Nobody waits for the result, so it may list more of the archive. */
+  readonly catchesUp: boolean;
 }
 
 const READ_MS = 120_000;
@@ -49,25 +54,54 @@ export async function inspect(setup: Setup, options: InspectOptions): Promise<In
   const { facts, archivedLsn } = options;
   const reading =
     facts === undefined || archivedLsn === undefined
-      ? { catalog: await read(setup, facts) }
+      ? { catalog: await read(setup, options) }
       : await readAndRepair(setup, { ...options, facts, archivedLsn });
   const { catalog } = reading;
-  const { damaged = [], unrestorable = [] } = setup.state;
-  const coverage = coverageOf(catalog, { damaged: [...damaged, ...unrestorable], archivedLsn });
+  const coverage = coverageOf(catalog, { damaged: damagedIn(setup), archivedLsn });
   return { ...reading, coverage, archivedLsn, listing: listingOf(await setup.repository(), catalog, coverage) };
 }
 
-async function read(setup: Setup, facts: ServerFacts | undefined): Promise<Catalog> {
+function damagedIn({ state: { damaged = [], unrestorable = [] } }: Setup): readonly string[] {
+  return [...damaged, ...unrestorable];
+}
+
+/** Reads the backups without listing the archive. A backup lacks WAL if `last` has found that. */
+export async function readBackups(setup: Setup, facts: ServerFacts, last: Inspection | undefined): Promise<readonly BackupEntry[]> {
+  const contents = await readOwnContents(setup, facts);
+  const history = (await localHistory(setup, facts)) ?? [];
+  const states = new Map(last?.coverage.backups.map(({ label, state }) => [label, state]));
+  const catalog = { ...contents, timeline: facts.timeline ?? 1, history };
+  return backupEntries(catalog, damagedIn(setup), ({ label }) => states.get(label) === 'missing_wal');
+}
+
+/** Reads the backups before the archive, so that the index has the WAL of every backup. */
+async function read(setup: Setup, { facts, scan, catchesUp }: InspectOptions): Promise<Catalog> {
+  return scan.scan(await readOwnContents(setup, facts), {
+    deadline: setup.deadline(READING_MS),
+    timeline: facts?.timeline,
+    history: await localHistory(setup, facts),
+    // The members release this WAL once the primary has found no gap in it.
+    recentBytes: heldWalBytes(setup.context.settings()),
+    damaged: setup.state.damaged,
+    catchesUp,
+  });
+}
+
+async function readOwnContents(setup: Setup, facts: ServerFacts | undefined): Promise<Contents> {
   const repository = await setup.repository();
-  const catalog = await readCatalog(repository, setup.deadline(READ_MS), facts?.timeline);
-  if (facts !== undefined && catalog.systemId !== facts.systemId) {
-    const detail = `its system identifier is ${catalog.systemId}, and this cluster's is ${facts.systemId}`;
+  const contents = await readContents(repository, setup.deadline(READING_MS));
+  if (facts !== undefined && contents.systemId !== facts.systemId) {
+    const detail = `its system identifier is ${contents.systemId}, and this cluster's is ${facts.systemId}`;
     throw new KornakError(
       BACKUP_ERRORS.otherCluster({ repository: repository.location, stanza: repository.stanza, detail }),
     );
   }
+  return contents;
+}
+
+async function localHistory(setup: Setup, facts: ServerFacts | undefined): Promise<Catalog['history'] | undefined> {
   const history = facts?.timeline === undefined ? undefined : await readHistory(setup.member.dataDir, facts.timeline);
-  return history === undefined ? catalog : { ...catalog, history: historyFromText(history) };
+  return history === undefined ? undefined : historyFromText(history);
 }
 
 type PrimaryOptions = InspectOptions & { readonly facts: ServerFacts; readonly archivedLsn: Lsn };
@@ -75,13 +109,13 @@ type PrimaryOptions = InspectOptions & { readonly facts: ServerFacts; readonly a
 async function readAndRepair(setup: Setup, options: PrimaryOptions): Promise<Reading> {
   const { facts, archivedLsn, promotedAtMs, startsOver } = options;
   const { context, state } = setup;
-  let catalog = await read(setup, facts).catch(async (error: unknown) => {
-    if (await upgradeRestoredStanza(setup, error)) return read(setup, facts);
+  let catalog = await read(setup, options).catch(async (error: unknown) => {
+    if (await upgradeRestoredStanza(setup, error)) return read(setup, options);
     const isAbsent = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code;
     // A repository that has lost its backups is most likely not mounted.
     if (!isAbsent || (state.has_backups === true && !startsOver) || !context.cluster().isCurrent) throw error;
     await createStanza(setup);
-    return read(setup, facts);
+    return read(setup, options);
   });
   const hasBackups = [catalog, ...(catalog.earlier ?? [])].some(({ backups }) => backups.length > 0);
   if ((state.has_backups ?? false) !== hasBackups && context.cluster().isCurrent)
@@ -89,7 +123,7 @@ async function readAndRepair(setup: Setup, options: PrimaryOptions): Promise<Rea
   const waitMs = promotedAtMs + OLD_PRIMARY_MS - context.clock.bootMs();
   if (waitMs > 0 && missingFiles(catalog, facts.segmentBytes, archivedLsn).length > 0) {
     await pause(waitMs, setup.deadline(waitMs));
-    catalog = await read(setup, facts);
+    catalog = await read(setup, options);
   }
   return fillGaps(setup, catalog, options);
 }
@@ -97,22 +131,25 @@ async function readAndRepair(setup: Setup, options: PrimaryOptions): Promise<Rea
 async function fillGaps(
   setup: Setup,
   before: Catalog,
-  { facts, archivedLsn, lacking }: PrimaryOptions,
+  options: PrimaryOptions,
 ): Promise<Reading> {
+  const { facts, archivedLsn, lacking, scan } = options;
   const missing = missingFiles(before, facts.segmentBytes, archivedLsn);
   if (missing.length === 0) return { catalog: before };
   const { filled, unanswered } = await fill(setup, facts, missing, lacking);
   const text = `archived ${filled.length} missing WAL files, from ${filled[0]} to ${filled.at(-1)}`;
   if (filled.length > 0) setup.context.publish({ kind: 'archive.filled', text, evidence: { files: filled.length } });
-  const catalog = filled.length === 0 ? before : await read(setup, facts);
+  const changed = filled.filter((name) => !name.endsWith('.history')).map(directoryOf);
+  if (filled.length > 0) await scan.recheck(before, changed, setup.deadline(READING_MS));
+  const catalog = filled.length === 0 ? before : await read(setup, options);
   const path = new WalPath(catalog, facts.segmentBytes);
   // No member holds older WAL, so waiting for it would only take disk space.
   const oldest = path.numberAt(facts.position - BigInt(heldWalBytes(setup.context.settings())));
   const first = missing.find(
-    (name) => !name.endsWith('.history') && !catalog.archived.has(name) && path.numberOf(name) >= oldest,
+    (name) => !name.endsWith('.history') && isMissing(catalog.archived, name) && path.numberOf(name) >= oldest,
   );
   // A replica whose repository is not the primary's reports files that did not arrive.
-  const lost = filled.filter((name) => !catalog.archived.has(name)).slice(0, 1);
+  const lost = filled.filter((name) => isMissing(catalog.archived, name)).slice(0, 1);
   const problems = [
     ...unanswered,
     ...lost.map((name) => BACKUP_ERRORS.walMissing({ detail: `${name}, which a replica has archived elsewhere` })),

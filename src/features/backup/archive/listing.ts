@@ -5,14 +5,13 @@ import { type Catalog, type Coverage, entryOf } from '../../repository/coverage.
 export function listingOf(
   repository: Repository,
   catalog: Catalog,
-  { backups, restorable, gaps }: Coverage,
+  { backups, restorable, gaps, uncheckedSegments }: Coverage,
 ): BackupListing {
   const { location, stanza } = repository;
   const earlier = (catalog.earlier ?? []).flatMap((database) =>
     database.backups.map((backup) => ({ ...entryOf(backup), postgresql_version: database.majorVersion })),
   );
-  const listing = { repository: location, stanza, encrypted: catalog.isEncrypted, backups, restorable, gaps };
-  return earlier.length === 0 ? listing : { ...listing, before_upgrade: earlier };
+  return { repository: location, stanza, encrypted: catalog.isEncrypted, backups, restorable, gaps, ...(earlier.length > 0 && { before_upgrade: earlier }), ...(uncheckedSegments > 0 && { unchecked_segments: uncheckedSegments }) };
 }
 
 /** The newest backup from which recovery reaches the end of the archive. */

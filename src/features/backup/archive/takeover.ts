@@ -7,7 +7,9 @@ import { pause, poll } from '../../../system/deadline.ts';
 import { isDefined } from '../../../system/is-defined.ts';
 import type { Setup } from '../member/setup.ts';
 import type { Service, Services } from '../operations/start.ts';
-import { readCatalog } from '../../repository/pgbackrest/catalog.ts';
+import { timelineOf } from '../../repository/archive-index.ts';
+import { archiveOf } from '../../repository/pgbackrest/archive.ts';
+import { readInfo } from '../../repository/pgbackrest/catalog.ts';
 import { putRecord, recordAt } from '../records.ts';
 import { inheritedTimeline } from '../../../core/model/cluster-switch.ts';
 import type { Takeover } from '../../repository/status.ts';
@@ -60,9 +62,10 @@ async function reviewPromoted({ setup, watcher }: Service): Promise<void> {
 /** 0 if there is no stanza. Throws KornakError if one has disappeared, because its repository is probably not mounted. */
 async function newestTimeline(setup: Setup): Promise<number> {
   try {
-    const { timeline, archived } = await readCatalog(await setup.repository(), setup.deadline(READ_MS));
-    const histories = [...archived.keys()].filter((name) => name.endsWith('.history'));
-    return Math.max(timeline, ...histories.map((name) => Number.parseInt(name, 16)));
+    const repository = await setup.repository();
+    const deadline = setup.deadline(READ_MS);
+    const { directories, files } = await archiveOf(repository, await readInfo(repository, deadline)).list('', deadline);
+    return Math.max(1, ...[...directories.slice(-1), ...files.keys()].map(timelineOf));
   } catch (error) {
     const isAbsent = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code;
     if (isAbsent && recordAt(setup.context.keys, 'standby')?.seen !== setup.id) return 0;

@@ -17,13 +17,17 @@ import {
 import type { Setup } from '../member/setup.ts';
 import { stanzaOf } from '../../repository/pgbackrest/config.ts';
 import { problemFromOutput } from '../../repository/pgbackrest/failure.ts';
+import { ListingFailure } from '../../repository/pgbackrest/archive.ts';
+import type { Catalog } from '../../repository/coverage.ts';
+import type { BackupEntry } from '../../repository/status.ts';
 import { type Lacking, pushHeldFiles } from './fill.ts';
-import { inspect, type Inspection } from './inspect.ts';
+import { inspect, type Inspection, readBackups } from './inspect.ts';
+import { SavedScan } from './saved-scan.ts';
 import { assertWritable, isSuspended, resumeArchiving, suspensionProblem } from './suspension.ts';
 
 const INSPECT_EVERY_MS = { primary: 60_000, replica: 300_000, failing: 5_000 };
-/** Listing a large archive may take no more than this share of the time. */
-const INSPECT_SHARE = 1 / 50;
+/** Reading a slow repository may take no more than this share of the time. */
+const INSPECT_SHARE = 1 / 10;
 /** For this long after a promotion, a replica that has not answered is asked again soon. */
 const URGENT_MS = 600_000;
 const ARCHIVE_MS = 30_000;
@@ -56,15 +60,22 @@ export class Watcher {
   #inspected: { readonly situation: string; readonly nextAtMs: number } | undefined;
   #inspecting: Promise<unknown> = Promise.resolve();
   readonly #lacking: Lacking = new Map();
+  readonly #scan: SavedScan;
   #isSupplying = false;
 
   constructor(setup: Setup) {
     this.#setup = setup;
+    this.#scan = new SavedScan(setup);
   }
 
   /** Why this member cannot archive and back up. */
   get problem(): Problem | undefined {
     return this.#setup.problem ?? this.#serverProblem ?? this.#repositoryProblem;
+  }
+
+  /** Why an old part of the archive cannot be checked for gaps. That prevents no backup. */
+  get scanProblem(): Problem | undefined {
+    return this.#scan.problem;
   }
 
   /** PostgreSQL runs, and archives into the repository when it is the primary. */
@@ -131,8 +142,25 @@ export class Watcher {
   }
 
   /** Reads the repository now, after any inspection that is running. Rejects with KornakError. */
-  inspect(startsOver = false): Promise<Inspection> {
-    return this.betweenInspections(() => this.#inspect(startsOver));
+  inspect({ startsOver = false, catchesUp = false } = {}): Promise<Inspection> {
+    return this.betweenInspections(() => this.#inspect(startsOver, catchesUp));
+  }
+
+  /** Like `inspect`, but first lists the chosen directories of the archive again. Other inspections go on meanwhile. */
+  async recheck(choose: (catalog: Catalog) => readonly string[], deadline: Deadline): Promise<Inspection> {
+    const { catalog } = this.inspection ?? (await this.inspect());
+    await this.#scan.recheck(catalog, choose(catalog), deadline);
+    return this.inspect();
+  }
+
+  /** Reads the backups, also if the archive cannot be listed. Inspects only a repository that may need a repair. */
+  async backups(startsOver = false): Promise<readonly BackupEntry[]> {
+    const isWorking = this.isInspected && this.problem === undefined && !isSuspended(this.#setup);
+    if (startsOver || !isWorking || this.#setup.state.has_backups !== true)
+      await this.inspect({ startsOver }).catch((error: unknown) => {
+        if (!(error instanceof ListingFailure)) throw error;
+      });
+    return this.betweenInspections(() => readBackups(this.#setup, this.assertReady(), this.inspection));
   }
 
   betweenInspections<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -145,7 +173,7 @@ export class Watcher {
   async inspectIfDue(): Promise<void> {
     if (this.facts === undefined) return;
     const isDue = this.#setup.context.clock.bootMs() >= (this.#inspected?.nextAtMs ?? 0);
-    if (isDue || this.#inspected?.situation !== this.#situation()) await this.inspect().catch(() => undefined);
+    if (isDue || this.#inspected?.situation !== this.#situation()) await this.inspect({ catchesUp: isDue && this.isInspected }).catch(() => undefined);
   }
 
   #target(): string {
@@ -158,7 +186,7 @@ export class Watcher {
     return `${this.#target()} ${shared} ${isSuspended(this.#setup)} ${this.#setup.revision} ${this.#setup.problem?.code}`;
   }
 
-  async #inspect(startsOver: boolean): Promise<Inspection> {
+  async #inspect(startsOver: boolean, catchesUp: boolean): Promise<Inspection> {
     const { clock } = this.#setup.context;
     await this.readServer();
     const [situation, target, startedAtMs] = [this.#situation(), this.#target(), clock.bootMs()];
@@ -175,6 +203,7 @@ export class Watcher {
         promotedAtMs,
         startsOver,
         lacking: this.#lacking,
+ scan: this.#scan, catchesUp,
       });
       const hadFailed = this.#repositoryProblem !== undefined || this.#described !== target;
       [this.inspection, this.#repositoryProblem, this.#described] = [inspection, undefined, target];
@@ -184,12 +213,18 @@ export class Watcher {
       if (hadFailed && progress !== undefined) await this.#wakeArchiver();
       return inspection;
     } catch (error) {
-      this.#repositoryProblem = problemOf('backup', error);
-      if (target !== this.#described) this.inspection = undefined;
+      this.#noteFailure(error, target);
       throw error;
     } finally {
       this.#inspected = { situation, nextAtMs: clock.bootMs() + pauseMs };
     }
+  }
+
+  #noteFailure(error: unknown, target: string): void {
+    this.#repositoryProblem = problemOf('backup', error);
+    if (target !== this.#described) this.inspection = undefined;
+    // The repository has answered, so a running backup must not be stopped.
+    if (error instanceof ListingFailure) this.unreadSinceMs = undefined;
   }
 
   #isResumable(): boolean {

@@ -120,13 +120,14 @@ async function readers(flags: ListFlags, options: GlobalOptions, { open, termina
   }
 }
 
-export function rangeLines({ restorable, gaps }: BackupListing): readonly string[] {
+export function rangeLines({ restorable, gaps, unchecked_segments: unchecked }: BackupListing): readonly string[] {
   return [
     ...restorable.map(({ from, to }) => `Restorable from ${timeToText(from)} to ${timeToText(to)}`),
     ...(restorable.length === 0 ? ['Nothing can be restored'] : []),
     ...gaps.map(
       (gap) => `Missing from the archive: ${gapToText(gap)}${gap.is_covered ? '' : '; no backup follows this gap'}`,
     ),
+    ...(unchecked === undefined ? [] : [`Not checked for gaps yet: ${unchecked} older WAL segments`]),
   ];
 }
 

@@ -23,7 +23,8 @@ import { Refusal } from '../../../system/refusal.ts';
 import { coverageOf } from '../../repository/coverage.ts';
 import { listingOf } from '../archive/listing.ts';
 import { SECOND } from '../member/scripts.ts';
-import { readCatalog } from '../../repository/pgbackrest/catalog.ts';
+import { readCatalog } from '../../repository/archive-scanner.ts';
+import { READING_MS } from '../../repository/pgbackrest/catalog.ts';
 import { stanzaOf } from '../../repository/pgbackrest/config.ts';
 import { type Repository, writeRepository, writtenRepository } from '../../repository/pgbackrest/repository.ts';
 import { assertSupports, checkProgram, isAtLeast } from '../../repository/pgbackrest/run.ts';
@@ -141,6 +142,6 @@ async function listingFrom(found: Repository): Promise<BackupListing> {
   // Root is refused because it could leave files that nobody else can read. Listing writes none.
   const refusesRoot = isAtLeast(await checkProgram(found, undefined, deadline), '2.59');
   const repository = { ...found, options: refusesRoot ? ['--allow-root'] : [] };
-  const catalog = await readCatalog(repository, deadline);
+  const catalog = await readCatalog(repository, deadlineIn(PROCESS_CLOCK, READING_MS));
   return listingOf(repository, catalog, coverageOf(catalog));
 }

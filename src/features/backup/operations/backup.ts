@@ -5,9 +5,10 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import { isOver } from '../../../system/deadline.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';
+import { ListingFailure } from '../../repository/pgbackrest/archive.ts';
 import { fractionFromLine, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState } from '../records.ts';
-import type { BackupResult, BackupType } from '../../repository/status.ts';
+import type { BackupEntry, BackupResult, BackupType } from '../../repository/status.ts';
 import { saveSettings } from '../saved-settings.ts';
 import { effectiveType, expiryRefusal } from './choices.ts';
 import type { Operation } from './start.ts';
@@ -38,11 +39,11 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
     await setup.repository();
     await watcher.readServer();
     watcher.assertReady();
-    const before = await watcher.inspect(request.startsOver);
+    const before = await watcher.backups(request.startsOver);
     // If archiving fails, pgBackRest gives up only after a minute, and without the cause.
     await watcher.archiveCurrentWal(operation.deadline);
     const { suspension } = setup.state;
-    const type = suspension === undefined ? effectiveType(request.type, before.coverage.backups) : 'full';
+    const type = suspension === undefined ? effectiveType(request.type, before) : 'full';
     const reason =
       suspension === undefined
         ? `there is no sound backup to base a ${request.type} backup on`
@@ -51,7 +52,7 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
     const label = await copyOrStartOver(operation, { ...request, type }, findings, notes);
     findings.label = label;
     task.progress({ phase: 'checking the backup' });
-    const { backups } = (await watcher.inspect()).coverage;
+    const backups = await backupsAfterwards(operation, notes);
     const backup = backups.find((each) => each.label === label);
     if (backup?.state === 'page_errors') throw new KornakError(BACKUP_ERRORS.pageErrors({ label }));
     if (backup?.state !== 'ok')
@@ -63,6 +64,17 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
     const expired = expiryRefusal(backups, undefined) === undefined ? await expireAfterBackup(operation, notes) : [];
     return [{ backup, expired, notes }, `${backup.type} backup ${label} finished on ${findings.member}`];
   });
+}
+
+/** pgBackRest has waited for the new backup's own WAL, so an archive that cannot be listed does not fail it. */
+async function backupsAfterwards({ watcher }: Operation, notes: string[]): Promise<readonly BackupEntry[]> {
+  try {
+    return (await watcher.inspect()).coverage.backups;
+  } catch (error) {
+    if (!(error instanceof ListingFailure)) throw error;
+    notes.push(`the archive was not checked for gaps: ${error.problem.message}`);
+    return watcher.backups();
+  }
 }
 
 /** Once the newest full backup has been expired, pgBackRest 2.45 refuses to add to an older one. */

@@ -3,7 +3,7 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { problemOf } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';
-import { gapToText } from '../../repository/coverage.ts';
+import { gapsToText } from '../../repository/coverage.ts';
 import type { Inspection } from '../archive/inspect.ts';
 import type { DrillFacts, DrillResult } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
@@ -30,7 +30,7 @@ export function planDrill(
   const gaps = coverage.gaps.filter(({ last }) =>
     last.endsWith('.history') ? backup.timeline < catalog.timeline : last.slice(8) >= startSegment.slice(8),
   );
-  if (gaps.length > 0) throw new KornakError(BACKUP_ERRORS.walMissing({ detail: gaps.map(gapToText).join('; ') }));
+  if (gaps.length > 0) throw new KornakError(BACKUP_ERRORS.walMissing({ detail: gapsToText(gaps) }));
   return { label: backup.label, timeline: catalog.timeline, last_segment: coverage.lastSegment };
 }
 

@@ -1,5 +1,4 @@
 // Restores a backup to a scratch directory on this member, with the code of `kornakctl restore`, and checks the result.
-import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { DrillCheck } from '../../../config/features/backup.ts';
 import { lsnFromText } from '../../../core/model/lsn.ts';
@@ -14,6 +13,7 @@ import { reasonOf } from '../../../postgres/job-failure.ts';
 import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { type SqlPlace, withConnection } from '../../../postgres/sql/sql-connection.ts';
 import { type Deadline, isOver, remainingMs } from '../../../system/deadline.ts';
+import { removeTree } from '../../../system/file-tree.ts';
 import { lastLines } from '../../../system/run-program.ts';
 import { ensureDirectory, exists } from '../../../system/write-file.ts';
 import { CopyServer } from '../../copies/copy-server.ts';
@@ -52,7 +52,7 @@ function scratchDirOf({ context }: Setup): string {
 export async function removeScratch(setup: Setup): Promise<void> {
   const dir = scratchDirOf(setup);
   await unlockTablespaces(parked(join(dir, 'data'), LABEL));
-  await rm(dir, { recursive: true, force: true, maxRetries: 5 });
+  await removeTree(dir);
 }
 
 export async function runDrill(operation: Operation, plan: DrillPlan): Promise<DrillFacts> {

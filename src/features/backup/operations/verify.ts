@@ -1,7 +1,7 @@
 // Checks every file in the repository against its checksum, and the archive for gaps.
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { coverageOf, gapToText } from '../../repository/coverage.ts';
+import { coverageOf, gapsToText } from '../../repository/coverage.ts';
 import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import type { VerifyResult } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
@@ -42,8 +42,9 @@ export function verify(operation: Operation): Promise<VerifyResult> {
       deadline,
       onLine: (line) => report.read(line),
     });
+    task.progress({ phase: 'checking the archive for gaps' });
     // Files also count as invalid if the repository went away meanwhile. Then this throws, and nothing is marked.
-    const after = await watcher.inspect();
+    const after = await watcher.recheck(({ archived }) => [...archived.directories.keys()], deadline);
     const labels = catalog.backups.map(({ label }) => label).filter((label) => !report.validBackups.has(label));
     const damaged = [...labels, ...report.damagedSegments];
     findings.state = { damaged };
@@ -51,7 +52,7 @@ export function verify(operation: Operation): Promise<VerifyResult> {
       throw new KornakError(BACKUP_ERRORS.corrupt({ detail: damageToText(damaged) }));
     const coverage = coverageOf(after.catalog, { archivedLsn: after.archivedLsn });
     if (coverage.gaps.length > 0)
-      throw new KornakError(BACKUP_ERRORS.walMissing({ detail: coverage.gaps.map(gapToText).join('; ') }));
+      throw new KornakError(BACKUP_ERRORS.walMissing({ detail: gapsToText(coverage.gaps) }));
     const result = { backups: catalog.backups.length, wal_segments: report.segments };
     return [result, `verified ${result.backups} backups and ${result.wal_segments} WAL segments`];
   });

@@ -1,28 +1,47 @@
-// Reads what a repository contains.
-import type { HistoryEntry } from '../../../core/model/cluster.ts';
+// Reads which backups a repository contains.
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { historyFileName, historyFromText } from '../../../postgres/wal/history-file.ts';
-import type { Deadline } from '../../../system/deadline.ts';
-import type { Catalog } from '../coverage.ts';
-import { archivedFromJson, type Backup, infoFromJson, type StanzaInfo } from './info.ts';
+import { atMost, type Deadline, isOver } from '../../../system/deadline.ts';
+import type { Contents } from '../coverage.ts';
+import { type Backup, infoFromJson, type StanzaInfo } from './info.ts';
 import type { Repository } from './repository.ts';
-import { runPgBackRest } from './run.ts';
+import { type PgBackRestRun, runPgBackRest } from './run.ts';
+import { SILENCE } from './failure.ts';
 
 /** pgBackRest would retry an unreachable service for minutes. */
 export const IMPATIENT = '--io-timeout=5';
 
+/** For a service that has accepted the connection, but was silent for longer. */
+const PATIENT = '--io-timeout=30';
+/** The limit for one command that reads a few small files or one directory. A hung mount has no other timeout. */
+const QUERY_MS = 120_000;
+/** Only a backstop for a series of queries, which goes on for as long as each is answered. */
+export const READING_MS = 3_600_000;
+
+/** Runs a command that only reads. If the repository is slow, runs it once more with more patience. */
+export async function query(repository: Repository, run: PgBackRestRun): Promise<string> {
+  const deadline = atMost(run.deadline, QUERY_MS);
+  const attempt = (timeout: string): Promise<string> =>
+    runPgBackRest(repository, { ...run, args: [timeout, ...(run.args ?? [])], deadline });
+  try {
+    // `info` repeats each attempt several times, and reports a failure in its output.
+    const output = await attempt(run.command === 'info' ? '--io-timeout=3' : IMPATIENT);
+    if (!SILENCE.test(output)) return output;
+  } catch (error) {
+    const isSlow = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.repositorySlow.code;
+    if (!isSlow || isOver(deadline)) throw error;
+  }
+  return attempt(PATIENT);
+}
+
 /** Throws KornakError if the stanza is missing or unreadable. */
 export async function readInfo(repository: Repository, deadline: Deadline): Promise<StanzaInfo> {
-  // It reads two small files, and repeats each attempt several times.
-  const args = ['--output=json', '--io-timeout=3'];
-  return infoFromJson(await runPgBackRest(repository, { command: 'info', args, deadline }), repository);
+  return infoFromJson(await query(repository, { command: 'info', args: ['--output=json'], deadline }), repository);
 }
 
 /** One backup with its tablespaces. */
 export async function readBackup(repository: Repository, label: string, deadline: Deadline): Promise<Backup> {
-  const args = ['--output=json', IMPATIENT, `--set=${label}`];
-  const text = await runPgBackRest(repository, { command: 'info', args, deadline });
+  const text = await query(repository, { command: 'info', args: ['--output=json', `--set=${label}`], deadline });
   // pgBackRest reports a lost manifest like a missing stanza, so the stanza is read again to tell them apart.
   if (text.includes('"db":[]')) {
     await readInfo(repository, deadline);
@@ -34,35 +53,10 @@ export async function readBackup(repository: Repository, label: string, deadline
   return backup;
 }
 
-/** Reads the backups, lists the archive, and reads the history of `timeline`, by default the newest in the archive. */
-export async function readCatalog(
-  repository: Repository,
-  deadline: Deadline,
-  timeline?: number,
-  chooseDatabase = (newest: StanzaInfo): StanzaInfo => newest,
-): Promise<Catalog> {
-  // In this order, so that the list has the WAL of every backup.
-  const info = chooseDatabase(await readInfo(repository, deadline));
-  const path = `archive/${repository.stanza}/${info.archiveId}`;
-  const args = ['--recurse', '--output=json', IMPATIENT, path];
-  const [files, dirs] = await Promise.all([
-    runPgBackRest(repository, { command: 'repo-ls', args, deadline }),
-    runPgBackRest(repository, { command: 'repo-ls', args: [`backup/${repository.stanza}`], deadline }),
-  ]);
-  const archived = archivedFromJson(files);
-  const target = timeline ?? newestTimeline(archived);
-  const name = historyFileName(target);
-  const history: readonly HistoryEntry[] = archived.has(name)
-    ? historyFromText(await runPgBackRest(repository, { command: 'repo-get', args: [`${path}/${name}`], deadline }))
-    : [];
-  const deleted = info.backups.map(({ label }) => label).filter((label) => !dirs.split('\n').includes(label));
-  return { ...info, archived, deleted, timeline: target, history };
-}
-
-/** A history file without segments may be a placeholder, or the trace of a promotion that never took writes. */
-function newestTimeline(archived: Catalog['archived']): number {
-  let newest = 1;
-  for (const name of archived.keys())
-    if (!name.endsWith('.history')) newest = Math.max(newest, Number.parseInt(name.slice(0, 8), 16));
-  return newest;
+/** Like `readInfo`, and also finds the backups whose directory is gone. */
+export async function readContents(repository: Repository, deadline: Deadline): Promise<Contents> {
+  const info = await readInfo(repository, deadline);
+  const text = await query(repository, { command: 'repo-ls', args: [`backup/${repository.stanza}`], deadline });
+  const present = new Set(text.split('\n'));
+  return { ...info, deleted: info.backups.map(({ label }) => label).filter((label) => !present.has(label)) };
 }

@@ -8,6 +8,8 @@ const NO_SPACE = /No space left on device|Disk quota exceeded|QuotaExceeded|Stor
 const UNREADABLE_INFO = /unable to load info file[^]*(CryptoError|FormatError|ChecksumError)/;
 const NO_ACCESS =
   /unable to (load info file|list file info|create path|get address|verify certificate|find hostname)|HostConnectError|unable to connect to '[^' ]+:\d+|timeout (connecting|after)|HTTP request failed|TLS error|libssh2/;
+/** The service has accepted the connection, and has not answered within `--io-timeout`. */
+export const SILENCE = /timeout after \d+ms waiting for read from '[^' ]+:\d+'/;
 const DENIED = /HTTP request failed with 40[0134]|public key authentication failed|known hosts failure/;
 const DAMAGED =
   /ChecksumError|CryptoError|FormatError|FileMissingError|checksum|zst error|zlib|lz4 error|unable to (flush|open missing file)|unexpected eof/;
@@ -39,6 +41,7 @@ export function problemFromOutput(
   if (/unable to acquire lock/.test(output)) return BACKUP_ERRORS.busy({ detail });
   if (/is not later than latest backup label/.test(output)) return BACKUP_ERRORS.labelTooEarly({ detail });
   if (DENIED.test(output)) return BACKUP_ERRORS.accessDenied({ repository, detail });
+  if (SILENCE.test(output)) return BACKUP_ERRORS.repositorySlow({ repository, detail });
   if (NO_ACCESS.test(output) || command === 'info') return BACKUP_ERRORS.repositoryUnreachable({ repository, detail });
   if (['restore', 'verify'].includes(command) && DAMAGED.test(output)) return BACKUP_ERRORS.corrupt({ detail });
   return BACKUP_ERRORS.failed({ command, detail });

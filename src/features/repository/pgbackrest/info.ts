@@ -37,6 +37,8 @@ export interface StanzaInfo {
   readonly majorVersion: number;
   /** Its directory in the archive, such as `15-1`. */
   readonly archiveId: string;
+  /** The oldest and the newest segment there. */
+  readonly archiveEnds?: readonly string[] | undefined;
   readonly isEncrypted: boolean;
   /** Oldest first. */
   readonly backups: readonly Backup[];
@@ -69,6 +71,8 @@ interface StanzaJson {
   readonly cipher: string;
   readonly db: readonly { readonly id: number; readonly 'system-id': string; readonly version: string }[];
   readonly backup: readonly BackupJson[];
+  readonly archive?: readonly {
+ readonly database: { readonly id: number }; readonly min: string | null; readonly max: string | null }[];
   readonly repo?: readonly { readonly status: { readonly code: number; readonly message: string } }[];
 }
 
@@ -90,10 +94,12 @@ export function infoFromJson(text: string, repository: Pick<Repository, 'locatio
 }
 
 function databaseOf(stanza: StanzaJson, database: StanzaJson['db'][number]): StanzaInfo {
+  const archive = stanza.archive?.find((each) => each.database.id === database.id);
   return {
     systemId: database['system-id'],
     majorVersion: Number(database.version),
     archiveId: `${database.version}-${database.id}`,
+    archiveEnds: archive && [archive.min ?? '', archive.max ?? ''],
     isEncrypted: stanza.cipher !== 'none',
     backups: stanza.backup.filter((each) => each.database.id === database.id).flatMap(backupFromJson),
   };
@@ -125,14 +131,23 @@ function backupFromJson(json: BackupJson): readonly Backup[] {
   ];
 }
 
-/** The WAL segments and history files in the output of `repo-ls`, with the time at which each was stored. */
-export function archivedFromJson(text: string): ReadonlyMap<string, number> {
+/** The contents of one directory of the archive. */
+export interface ArchiveEntries {
+  /** Sorted. */
+  readonly directories: readonly string[];
+  /** WAL segments or history files by name, with the time at which each was stored. */
+  readonly files: ReadonlyMap<string, number>;
+}
+
+/** Parses the output of `repo-ls`. */
+export function entriesFromJson(text: string): ArchiveEntries {
   const files = new Map<string, number>();
   const entries = JSON.parse(text) as Readonly<Record<string, { readonly size?: number; readonly time?: number }>>;
   for (const [path, { size = 0, time = 0 }] of Object.entries(entries)) {
-    const match = /^(?:[0-9A-F]{16}\/([0-9A-F]{24})-[0-9a-f]{40}(?:\.\w+)?|([0-9A-F]{8}\.history))$/.exec(path);
+    const match = /^(?:([0-9A-F]{24})-[0-9a-f]{40}(?:\.\w+)?|([0-9A-F]{8}\.history))$/.exec(path);
     const name = match?.[1] ?? match?.[2];
     if (name !== undefined && size > 0) files.set(name, time * 1000);
   }
-  return files;
+  const directories = Object.keys(entries).filter((name) => /^[0-9A-F]{16}$/.test(name));
+  return { directories: directories.toSorted(), files };
 }

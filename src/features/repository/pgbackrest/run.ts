@@ -62,7 +62,7 @@ function problemOf(repository: Repository, command: string, { kind, code, stderr
   if (kind === 'cancelled') return BACKUP_ERRORS.cancelled({ operation });
   if (kind === 'timedOut')
     return ['info', 'repo-ls', 'repo-get', 'stanza-create'].includes(command)
-      ? BACKUP_ERRORS.repositoryUnreachable({ repository: repository.location, detail: 'it did not respond in time' })
+      ? BACKUP_ERRORS.repositorySlow({ repository: repository.location, detail: `${operation} was stopped` })
       : BACKUP_ERRORS.timedOut({ operation });
   if (kind === 'notStarted' || stderr.startsWith('setpriv:')) return notRunnable(repository.program, stderr);
   if (code === null) return BACKUP_ERRORS.failed({ command, detail: 'it was killed by a signal' });

@@ -1,6 +1,7 @@
 // What a restore needs to know about a set of backups and their WAL, whichever tool wrote them.
 import type { HistoryEntry } from '../../../core/model/cluster.ts';
 import type { Lsn } from '../../../core/model/lsn.ts';
+import { timelineOf } from '../../repository/archive-index.ts';
 
 export interface Tablespace {
   readonly oid: string;
@@ -34,6 +35,8 @@ export interface Catalog {
   readonly backups: readonly CatalogBackup[];
   /** WAL segments by name, with the time at which each was stored. */
   readonly segments: ReadonlyMap<string, number>;
+  /** Directories of a pgBackRest archive that exist, but whose segments are not in `segments`. They count as complete. */
+  readonly unlisted?: ReadonlySet<string> | undefined;
   /** The highest number that the archive has a file for. */
   readonly highestTimeline: number;
   /** The ancestors of timelines. It has at least those of the timeline that was asked for, if they are known. */
@@ -42,11 +45,7 @@ export interface Catalog {
   readonly historyTimes: readonly (readonly [timeline: number, storedMs: number])[];
 }
 
-export function timelineOfSegment(name: string): number {
-  return Number.parseInt(name.slice(0, 8), 16);
-}
-
 /** The newest timeline that has WAL. */
 export function newestTimeline({ segments }: Catalog): number {
-  return Math.max(1, ...new Set([...segments.keys()].map(timelineOfSegment)));
+  return Math.max(1, ...new Set([...segments.keys()].map(timelineOf)));
 }

@@ -15,6 +15,7 @@ import { replacementNotes, separationNotes } from '../side-effects.ts';
 import { registrationWarning } from '../source/registration.ts';
 import type { RestorePlan } from '../status.ts';
 import { isOfUpgradedCluster } from '../versions.ts';
+import { firstUnchecked } from './route.ts';
 import { runningPrimary, type Survey, survey } from './survey.ts';
 import type { Discarded } from './timelines.ts';
 
@@ -66,6 +67,7 @@ function discardedBytes({ catalog, timeline, route, view }: Survey, { kind, valu
   const path = new WalPath({ timeline, history: catalog.histories.get(timeline) ?? [] }, catalog.segmentBytes);
   let number = path.numberAt(route.backup.startLsn);
   while ((catalog.segments.get(path.nameOf(number)) ?? Infinity) < Date.parse(value)) number += 1;
+  if (kind === 'time' && firstUnchecked({ catalog, timeline, route }, { kind, value }) !== undefined) return null;
   const end = (view.status.optime ?? 0n) > route.endLsn ? (view.status.optime ?? 0n) : route.endLsn;
   return Math.max(0, Number(end - (lsnFromText(value) ?? path.startOf(number))));
 }
@@ -83,10 +85,16 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
     registrationWarning(host, request, found.origin),
     hasFallback && 'If the target precedes this backup, older backups are tried.',
     discarded && timelineNote(discarded, request),
+    uncheckedNote(found, request),
     upgradeNote(found, request),
     ...(request.inspect === true ? [] : await sideEffectNotes(host, found)),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',
   ].filter((note) => typeof note === 'string');
+}
+
+function uncheckedNote(found: Survey, { target }: RestoreRequest): string | undefined {
+  const segment = firstUnchecked(found, target);
+  return segment && `The check for gaps in the WAL stopped at ${segment}. If later WAL is missing, recovery fails.`;
 }
 
 function timelineNote({ problem, ifBeyond }: Discarded, { timeline }: RestoreRequest): string {

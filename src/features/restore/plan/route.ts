@@ -1,12 +1,13 @@
 // Chooses the backup for a target, and checks that the WAL from there to the target exists.
 import type { HistoryEntry } from '../../../core/model/cluster.ts';
-import { lsn, type Lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
+import { type Lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { historyFileName } from '../../../postgres/wal/history-file.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { directoryOf, timelineOf } from '../../repository/archive-index.ts';
 import { WalPath } from '../../repository/coverage.ts';
 import { type Target, targetText, utcText } from '../request.ts';
-import { type Catalog, type CatalogBackup, timelineOfSegment } from './catalog.ts';
+import type { Catalog, CatalogBackup } from './catalog.ts';
 
 export interface RouteWish {
   readonly target: Target;
@@ -57,7 +58,7 @@ function newestFirst(catalog: Catalog, wish: RouteWish): readonly [Route, ...Rou
   const history = timeline === 1 ? [] : catalog.histories.get(timeline);
   const usable = usableBackups(catalog, wish, history ?? []);
   const before = usable.filter((backup) => isBefore(backup, target));
-  const [newest, ...older] = before.toReversed().map((backup) => routeFrom(backup, catalog, timeline, history ?? []));
+  const [newest, ...older] = routesFrom(before.toReversed(), catalog, timeline);
   if (newest === undefined) throw tooEarly(target, usable[0]);
   if (newest.endLsn < newest.backup.stopLsn) throw missing(newest, target);
   const isOpaque = target.kind === 'name' || target.kind === 'xid';
@@ -92,30 +93,65 @@ function usableBackups(
   throw new Refusal(RESTORE_ERRORS.walMissing(values));
 }
 
-function isBefore({ finishedMs, stopLsn }: CatalogBackup, { kind, value }: Target): boolean {
+export function isBefore({ finishedMs, stopLsn }: Pick<CatalogBackup, 'finishedMs' | 'stopLsn'>, { kind, value }: Target): boolean {
   if (kind === 'time') return finishedMs <= Date.parse(value);
   return kind !== 'lsn' || stopLsn <= (lsnFromText(value) ?? 0n);
 }
 
-function routeFrom(backup: CatalogBackup, catalog: Catalog, timeline: number, history: readonly HistoryEntry[]): Route {
-  const { segments, segmentBytes } = catalog;
-  const path = new WalPath({ timeline, history }, segmentBytes);
-  const nameAt = (at: bigint): string => path.nameOf(path.numberAt(at));
-  const start = backup.startLsn - (backup.startLsn % segmentBytes);
-  let end = start;
-  while (segments.has(nameAt(end))) end += segmentBytes;
-  const next = nameAt(end);
-  const isLater = (name: string): boolean => timelineOfSegment(name) === timeline && name.slice(8) > next.slice(8);
-  const hasLater = timelineOfSegment(next) !== timeline || end < backup.stopLsn || [...segments.keys()].some(isLater);
-  const lastSegment = nameAt(end === start ? start : end - segmentBytes);
-  return {
-    backup,
-    firstSegment: nameAt(start),
-    lastSegment,
-    lastStoredMs: segments.get(lastSegment) ?? 0,
-    endLsn: lsn(end),
-    gap: hasLater ? next : undefined,
-  };
+function pathOf({ histories, segmentBytes }: Catalog, timeline: number): WalPath {
+  return new WalPath({ timeline, history: histories.get(timeline) ?? [] }, segmentBytes);
+}
+
+/** The number of the first missing segment from `start` on. It looks no further than `limit`. */
+function endOfWal({ segments, unlisted }: Catalog, path: WalPath, start: number, limit: number): number {
+  for (const { directory, first, last } of path.directoriesOf({ first: start, last: limit - 1 })) {
+    if (unlisted?.has(directory) === true) continue;
+    for (let number = first; number <= last; number += 1) if (!segments.has(path.nameOf(number))) return number;
+  }
+  return limit;
+}
+
+/** WAL that reaches the next newer backup ends where that one's does, so each segment is looked up once. */
+function routesFrom(backups: readonly CatalogBackup[], catalog: Catalog, timeline: number): readonly Route[] {
+  const { segments } = catalog;
+  const path = pathOf(catalog, timeline);
+  let newest = '';
+  for (const name of segments.keys()) if (name > newest && timelineOf(name) === timeline) newest = name;
+  let newer = { start: Infinity, end: Infinity };
+  return backups.map((backup) => {
+    const start = path.numberAt(backup.startLsn);
+    const reached = endOfWal(catalog, path, start, start <= newer.start ? newer.start : Infinity);
+    const end = reached === newer.start ? newer.end : reached;
+    newer = { start, end };
+    const next = path.nameOf(end);
+    const hasLater = timelineOf(next) !== timeline || path.startOf(end) < backup.stopLsn || newest > next;
+    const lastSegment = path.nameOf(Math.max(start, end - 1));
+    return {
+      backup,
+      firstSegment: path.nameOf(start),
+      lastSegment,
+      lastStoredMs: segments.get(lastSegment) ?? 0,
+      endLsn: path.startOf(end),
+      gap: hasLater ? next : undefined,
+    };
+  });
+}
+
+/** The first segment that recovery may need, and that was not looked for in the archive. */
+export function firstUnchecked(
+  { catalog, timeline, route }: { readonly catalog: Catalog; readonly timeline: number; readonly route: Route },
+  { kind, value }: Target,
+): string | undefined {
+  const path = pathOf(catalog, timeline);
+  const targetMs = kind === 'time' ? Date.parse(value) : Infinity;
+  const last = path.numberAt(kind === 'lsn' ? (lsnFromText(value) ?? 0n) : route.endLsn);
+  for (let number = path.numberAt(route.backup.startLsn); number <= last; number += 1) {
+    const name = path.nameOf(number);
+    const storedMs = catalog.segments.get(name);
+    if (storedMs === undefined) return catalog.unlisted?.has(directoryOf(name)) === true ? name : undefined;
+    if (storedMs > targetMs) break;
+  }
+  return undefined;
 }
 
 function assertReaches(route: Route, { target, liveLsn }: RouteWish): void {

@@ -148,15 +148,21 @@ async function readWal(host: Host, source: BackupSource, origin: ClusterView, wa
   const all = await withLocal(newest);
   const leader = origin.initialize.value === newest.systemId ? runningPrimary(origin) : undefined;
   const timeline = wanted ?? leader?.data.timeline ?? newestTimeline(all);
-  const catalog = timeline === 1 || all.histories.has(timeline) ? all : await withLocal(await source.catalog(timeline));
+  const stored = isCompleteFor(all, timeline) ? newest : await source.catalog(timeline);
+  const catalog = stored === newest ? all : await withLocal(stored);
   const primary = leader?.data.timeline === timeline ? leader : undefined;
-  return { catalog, archived: newest.segments, localWalDir, timeline, primary };
+  return { catalog, archived: stored.segments, localWalDir, timeline, primary };
+}
+
+function isCompleteFor({ unlisted, histories }: Catalog, timeline: number): boolean {
+  return (unlisted?.size ?? 0) === 0 && (timeline === 1 || histories.has(timeline));
 }
 
 /** Segments are archived in parallel, so the newest ones may have gaps that are about to be filled. */
 function upTo(catalog: Catalog, lastSegment: string | undefined): Catalog {
   if (lastSegment === undefined) return catalog;
-  return { ...catalog, segments: new Map([...catalog.segments].filter(([name]) => name <= lastSegment)) };
+  return { ...catalog, segments: new Map([...catalog.segments].filter(([name]) => name <= lastSegment)),
+ unlisted: new Set([...(catalog.unlisted ?? [])].filter((directory) => directory <= lastSegment)) };
 }
 
 export function runningPrimary(view: ClusterView): Member | undefined {

@@ -3,9 +3,10 @@ import type { HistoryEntry } from '../../../core/model/cluster.ts';
 import { type Lsn, lsnToText } from '../../../core/model/lsn.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import type { Problem } from '../../../errors/problem.ts';
+import { timelineOf } from '../../repository/archive-index.ts';
 import { WalPath } from '../../repository/coverage.ts';
 import { utcText } from '../request.ts';
-import { type Catalog, timelineOfSegment } from './catalog.ts';
+import type { Catalog } from './catalog.ts';
 
 /** A time that lies in a part of the history that a restore discarded. */
 export interface Discarded {
@@ -67,7 +68,7 @@ function timelineStarts(
   const starts = new Map<number, number>();
   const note = (timeline: number, ms: number): void =>
     void starts.set(timeline, Math.min(ms, starts.get(timeline) ?? ms));
-  for (const [name, storedMs] of segments) note(timelineOfSegment(name), storedMs);
+  for (const [name, storedMs] of segments) note(timelineOf(name), storedMs);
   for (const { timeline, finishedMs } of backups) note(timeline, finishedMs);
   for (const [timeline, storedMs] of historyTimes)
     if (starts.has(timeline) || timeline === followed) note(timeline, storedMs);

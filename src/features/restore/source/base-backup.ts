@@ -3,15 +3,16 @@ import { rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
-import { segmentsOf } from '../../../postgres/wal/wal-segments.ts';
+import { segmentName, segmentsOf } from '../../../postgres/wal/wal-segments.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure } from '../../../system/run-program.ts';
 import { exists } from '../../../system/write-file.ts';
 import { configuredParameter, hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../copies/host.ts';
-import { type Catalog, type CatalogBackup, timelineOfSegment } from '../plan/catalog.ts';
+import { timelineOf } from '../../repository/archive-index.ts';
+import type { Catalog, CatalogBackup } from '../plan/catalog.ts';
 import { baseBackupTablespaces, describeBaseBackup, tarArguments, tarFilesIn } from './base-backup-files.ts';
 import type { BackupSource, Destination } from './source.ts';
-import { copyCommand, readWalDirectory, segmentHeader, segmentNamesIn } from './wal-directory.ts';
+import { copyCommand, newestSegmentIn, readWalDirectory, segmentHeader } from './wal-directory.ts';
 
 export function baseBackupSource(host: Host, dir: string, archive: string): BackupSource {
   const member = host.context.name;
@@ -33,19 +34,20 @@ export function baseBackupSource(host: Host, dir: string, archive: string): Back
 }
 
 async function catalogOf(host: Host, backup: CatalogBackup, archive: string): Promise<Catalog> {
-  const newest = (await segmentNamesIn(archive)).at(-1);
+  const newest = await newestSegmentIn(archive);
   if (newest === undefined) throw new Error('it has no uncompressed WAL segments');
   const path = join(archive, newest);
   const header = await segmentHeader(path);
   const isReadable = hasSucceeded(await runAsPostgres(host, { program: 'test', args: ['-r', path] }, 10_000));
   if (header === undefined || !isReadable) throw new Error(`${newest} cannot be read as a WAL segment`);
   const { systemId, segmentBytes } = header;
-  const { segments, histories, historyTimes } = await readWalDirectory(archive, segmentBytes);
+  const first = segmentName(backup.timeline, backup.startLsn, segmentBytes);
+  const { segments, histories, historyTimes } = await readWalDirectory(archive, segmentBytes, first);
   // By default the backup includes the WAL that was written while it ran.
   const hasOwnWal = (await tarFilesIn(backup.label)).has('pg_wal') || (await exists(join(backup.label, 'pg_wal')));
   const range = { timeline: backup.timeline, begin: backup.startLsn, end: backup.stopLsn };
   const own = hasOwnWal ? segmentsOf(range, segmentBytes).map((name) => [name, backup.finishedMs] as const) : [];
-  const highestTimeline = Math.max(timelineOfSegment(newest), ...histories.keys());
+  const highestTimeline = Math.max(timelineOf(newest), ...histories.keys());
   return {
     systemId,
     segmentBytes,

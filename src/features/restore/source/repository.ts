@@ -11,8 +11,10 @@ import type { Problem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { commandQuote } from '../../../system/shell-quote.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
-import { type Catalog as RepositoryCatalog, segmentBytesOf } from '../../repository/coverage.ts';
-import { readBackup, readCatalog, readInfo } from '../../repository/pgbackrest/catalog.ts';
+import { timelineOf } from '../../repository/archive-index.ts';
+import { segmentBytesOf } from '../../repository/coverage.ts';
+import { archiveOf } from '../../repository/pgbackrest/archive.ts';
+import { readBackup, readInfo, READING_MS } from '../../repository/pgbackrest/catalog.ts';
 import { stanzaOf } from '../../repository/pgbackrest/config.ts';
 import type { Backup, StanzaInfo } from '../../repository/pgbackrest/info.ts';
 import { type Repository, writeRepository } from '../../repository/pgbackrest/repository.ts';
@@ -20,8 +22,9 @@ import { assertSupports, checkProgram } from '../../repository/pgbackrest/run.ts
 import { type ArchiveGap, type BackupStatus, STATUS_ENDPOINT } from '../../repository/status.ts';
 import { spoolIn } from '../../copies/places.ts';
 import { BULK_MS, type Host, within } from '../../copies/host.ts';
-import { type Catalog, timelineOfSegment } from '../plan/catalog.ts';
+import type { Catalog } from '../plan/catalog.ts';
 import type { RestoreRequest } from '../request.ts';
+import { NeededWal, type WalReading } from './needed-wal.ts';
 import { restoreCommandFor, restoreFiles } from './pgbackrest.ts';
 import { settingsFor } from '../../repository/settings.ts';
 import type { BackupSource } from './source.ts';
@@ -159,24 +162,20 @@ async function singleSource(
   wanted: Wanted,
   request: Partial<RestoreRequest>,
 ): Promise<BackupSource & { readonly repository: Repository }> {
-  const { context, binaries } = host;
-  const { cluster, name, isPaired } = wanted;
+  const { binaries } = host;
+  const { name, isPaired } = wanted;
   const repository = await openRepository(host, wanted);
   const version = await checkProgram(repository, binaries.majorVersion, within(host, READ_MS));
   assertSupports(version, wanted.settings.repository);
   const spoolOf = (dataDir: string): string => join(spoolIn(dataDir), name === 'first' ? '' : name);
+  let opened: OpenArchive | undefined;
   return {
     repository,
     description: `${descriptionOf(wanted)}${isPaired ? ` (${name} repository)` : ''}`,
     isOwnArchive: isOwn(host, wanted),
     async catalog(timeline) {
-      const reading = readCatalog(repository, within(host, READ_MS), timeline, (info) => databaseFor(info, request));
-      const [catalog, status] = await Promise.all([
-        reading,
-        cluster === context.scope ? backupStatus(host) : undefined,
-      ]);
-      const known = name === 'first' ? status : status?.second;
-      return catalogFrom(catalog, catalog.successorId === undefined ? known : undefined);
+      opened ??= await openArchive(host, wanted, repository, request);
+      return catalogFrom(await opened.wal.read(timeline, within(host, READING_MS)), opened.status);
     },
     async tablespaces({ label }) {
       const { tablespaceOids, tablespacePaths } = await readBackup(repository, label, within(host, READ_MS));
@@ -187,6 +186,25 @@ async function singleSource(
     restoreCommand: (dataDir, until) =>
       restoreCommandFor(repository, dataDir, until === undefined ? undefined : { until, spoolDir: spoolOf(dataDir) }),
   };
+}
+
+interface OpenArchive {
+  readonly wal: NeededWal;
+  readonly status: BackupStatus | undefined;
+}
+
+async function openArchive(host: Host, { cluster, name }: Wanted, repository: Repository, request: Partial<RestoreRequest>): Promise<OpenArchive> {
+  const [stanza, both] = await Promise.all([
+    readInfo(repository, within(host, READ_MS)),
+    cluster === host.context.scope ? backupStatus(host) : undefined,
+  ]);
+  const info = databaseFor(stanza, request);
+  const own = name === 'first' ? both : both?.second;
+  const status = info.successorId === undefined ? own : undefined;
+  const archive = archiveOf(repository, info);
+  const root = await archive.list('', within(host, READING_MS));
+  const need = { ...request, known: status?.listing, lastSegment: host.drill?.lastSegment };
+  return { wal: new NeededWal(archive, info, root, need), status };
 }
 
 /** Each `stanza-upgrade` begins another database in the stanza. Only a label or a time can lead to an earlier one. */
@@ -233,13 +251,15 @@ function isKnownDamaged(name: string, storedMs: number, { listing, last_verify: 
   return listing?.gaps.some(isIn) === true && verified !== null && storedMs <= Date.parse(verified.finished_at);
 }
 
-export function catalogFrom(catalog: RepositoryCatalog, status: BackupStatus | undefined): Catalog {
-  const { systemId, successorId, majorVersion, backups, archived, timeline, history } = catalog;
+export function catalogFrom(reading: WalReading, status: BackupStatus | undefined): Catalog {
+  const { systemId, successorId, majorVersion, backups, files, unlisted, timeline, history } = reading;
   const damaged = (status?.listing?.backups ?? []).filter(({ state }) => state === 'damaged').map(({ label }) => label);
-  const segments = [...archived]
-    .filter(([name, storedMs]) => status === undefined || !isKnownDamaged(name, storedMs, status))
+  const segments = new Map<string, number>();
+  const historyTimes: [number, number][] = [];
+  for (const [name, storedMs] of files)
+    if (name.endsWith('.history')) historyTimes.push([timelineOf(name), storedMs]);
     // Times are in whole seconds, rounded down.
-    .map(([name, storedMs]) => [name, storedMs + 1000] as const);
+    else if (status === undefined || !isKnownDamaged(name, storedMs, status)) segments.set(name, storedMs + 1000);
   return {
     systemId,
     successorId,
@@ -251,11 +271,10 @@ export function catalogFrom(catalog: RepositoryCatalog, status: BackupStatus | u
       bytes: backup.databaseBytes,
       isDamaged: damaged.includes(backup.label),
     })),
-    segments: new Map(segments.filter(([name]) => !name.endsWith('.history'))),
-    highestTimeline: Math.max(1, ...new Set([...archived.keys()].map(timelineOfSegment))),
-    historyTimes: [...archived]
-      .filter(([name]) => name.endsWith('.history'))
-      .map(([name, storedMs]) => [timelineOfSegment(name), storedMs]),
+    segments,
+    unlisted,
+    highestTimeline: Math.max(1, ...new Set([...files.keys(), ...(unlisted ?? [])].map(timelineOf))),
+    historyTimes,
     histories: new Map(history.length === 0 ? [] : [[timeline, history]]),
   };
 }

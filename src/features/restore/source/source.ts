@@ -16,7 +16,7 @@ export interface BackupSource {
   readonly isOwnArchive: boolean;
   /** Why a repository is left out. */
   readonly notes?: readonly string[];
-  /** `timeline` defaults to the newest one. */
+  /** Without `timeline`, it may list only enough WAL to show which timeline is the newest. */
   catalog(timeline?: number): Promise<Catalog>;
   tablespaces(backup: CatalogBackup): Promise<readonly Tablespace[]>;
   extract(backup: CatalogBackup, to: Destination): Promise<void>;

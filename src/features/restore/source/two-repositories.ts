@@ -33,6 +33,7 @@ export function mergeCatalogs(one: Catalog, other: Catalog): Catalog {
     segmentBytes: (one.backups.length > 0 ? one : other).segmentBytes,
     backups: [...other.backups, ...one.backups].toSorted((a, b) => a.finishedMs - b.finishedMs),
     segments,
+    unlisted: new Set([...(one.unlisted ?? []), ...(other.unlisted ?? [])]),
     highestTimeline: Math.max(one.highestTimeline, other.highestTimeline),
     histories: new Map([...other.histories, ...one.histories]),
     historyTimes: [...one.historyTimes, ...other.historyTimes],

@@ -1,16 +1,19 @@
 // Reads a directory of plain WAL files: an archive that `cp` fills, or a member's pg_wal.
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { opendir, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HistoryEntry } from '../../../core/model/cluster.ts';
 import { historyFromText } from '../../../postgres/wal/history-file.ts';
 import { segmentName } from '../../../postgres/wal/wal-segments.ts';
 import { readStart } from '../../../system/read-start.ts';
 import { commandQuote } from '../../../system/shell-quote.ts';
-import { type Catalog, timelineOfSegment } from '../plan/catalog.ts';
+import { timelineOf } from '../../repository/archive-index.ts';
+import type { Catalog } from '../plan/catalog.ts';
 
 const SEGMENT = /^[0-9A-F]{24}$/;
 const HISTORY = /^[0-9A-F]{8}\.history$/;
 const LONG_HEADER_BYTES = 40;
+/** An archive can have millions of names. */
+const STREAMED = { bufferSize: 1_024 };
 
 export interface SegmentHeader {
   readonly systemId: string;
@@ -27,27 +30,34 @@ export async function segmentHeader(path: string): Promise<SegmentHeader | undef
   return { address: buffer.readBigUInt64LE(8), systemId: String(buffer.readBigUInt64LE(24)), segmentBytes };
 }
 
-/** Leaves out truncated files, which an interrupted `cp` leaves behind. */
+/** Leaves out truncated files, which an interrupted `cp` leaves behind, and the segments before `first`. */
 export async function readWalDirectory(
   dir: string,
   segmentBytes: bigint,
+  first = '',
 ): Promise<Pick<Catalog, 'segments' | 'histories' | 'historyTimes'>> {
   const segments = new Map<string, number>();
   const histories = new Map<number, readonly HistoryEntry[]>();
   const historyTimes: [number, number][] = [];
-  for (const name of await readdir(dir)) {
-    const found = SEGMENT.test(name) ? await stat(join(dir, name)).catch(() => undefined) : undefined;
+  for await (const { name } of await opendir(dir, STREAMED)) {
+    const found = name >= first && SEGMENT.test(name) ? await stat(join(dir, name)).catch(() => undefined) : undefined;
     if (found?.size === Number(segmentBytes)) segments.set(name, found.mtimeMs);
     const history = HISTORY.test(name) ? historyFromText(await readFile(join(dir, name), 'utf8')) : [];
     if (history.length === 0) continue;
-    histories.set(timelineOfSegment(name), history);
-    historyTimes.push([timelineOfSegment(name), (await stat(join(dir, name))).mtimeMs]);
+    histories.set(timelineOf(name), history);
+    historyTimes.push([timelineOf(name), (await stat(join(dir, name))).mtimeMs]);
   }
   return { segments, histories, historyTimes };
 }
 
 export async function segmentNamesIn(dir: string): Promise<readonly string[]> {
   return (await readdir(dir)).filter((name) => SEGMENT.test(name)).toSorted();
+}
+
+export async function newestSegmentIn(dir: string): Promise<string | undefined> {
+  let newest: string | undefined;
+  for await (const { name } of await opendir(dir, STREAMED)) if (name > (newest ?? '') && SEGMENT.test(name)) newest = name;
+  return newest;
 }
 
 export function copyCommand(dir: string): string {
@@ -67,7 +77,7 @@ export async function withLocalWal(catalog: Catalog, walDir: string): Promise<Ca
   for (const [name, storedMs] of local.segments) {
     const header = segments.has(name) ? undefined : await segmentHeader(join(walDir, name));
     if (header?.systemId !== catalog.systemId) continue;
-    if (segmentName(timelineOfSegment(name), header.address, catalog.segmentBytes) === name)
+    if (segmentName(timelineOf(name), header.address, catalog.segmentBytes) === name)
       segments.set(name, storedMs);
   }
   const historyTimes = [...catalog.historyTimes, ...local.historyTimes];
