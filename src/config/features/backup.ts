@@ -47,8 +47,15 @@ const SCHEDULE = plainSection({
   timeZone: timeZone({ key: 'time_zone', default: 'UTC', description: 'Time zone of the schedules.' }),
 });
 
+export const DEFAULT_FULL_BACKUPS = 2;
+
 const RETENTION = plainSection({
-  full: integer({ key: 'full', default: 2, min: 1, max: 9_999, description: 'Number of full backups to keep.' }),
+  full: integer({
+    key: 'full',
+    min: 1,
+    max: 9_999,
+    description: 'Number of full backups to keep. By default, two scheduled ones and any extra ones after the first.',
+  }),
   days: integer({
     key: 'days',
     min: 1,
@@ -60,6 +67,13 @@ const RETENTION = plainSection({
     min: 1,
     max: 9_999,
     description: 'Number of differential backups to keep. By default, they expire with their full backup.',
+  }),
+  daysAfterRestore: integer({
+    key: 'days_after_restore',
+    default: 7,
+    min: 0,
+    max: 9_999,
+    description: 'Days for which the backups from before a restore or a rebuild are kept, whatever the other settings.',
   }),
 });
 

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { endpointsOf } from '../../client/endpoint.ts';
 import {
   BACKUP_LISTING,
+  BACKUP_PLAN,
   BACKUP_RESULT,
   DRILL_FACTS,
   DRILL_RESULT,
@@ -17,6 +18,7 @@ const { endpoint, task } = endpointsOf('backup');
 export const BACKUP_API = {
   status: STATUS_ENDPOINT,
   list: endpoint('GET', '/backups', BACKUP_LISTING),
+  plan: endpoint('GET', '/plan', BACKUP_PLAN),
   create: task('/backups', BACKUP_RESULT),
   verify: task('/verify', VERIFY_RESULT),
   expire: task('/expire', EXPIRE_RESULT),

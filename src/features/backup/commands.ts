@@ -36,6 +36,7 @@ const backupCommand: CommandDefinition = (program, parts) => {
   const create = subcommand('create', 'Take a backup')
     .addOption(new Option('--type <type>', 'type of backup').choices(['full', 'diff', 'incr']).default('full'))
     .option('--member <name>', 'member to back up; the default is a healthy replica, or else the primary')
+    .option('--dry-run', 'only show which backups would expire after it')
     .option('--start-over', 'create the stanza again if the repository has lost it; check first that it is mounted');
   addTableFormats(
     subcommand('list', 'List the backups and the time ranges that can be restored; needs no running cluster'),

@@ -12,7 +12,7 @@ import { BACKUP_API } from './api.ts';
 import { takeOverArchive, takeOverArchives } from './archive/takeover.ts';
 import { runBackup, takeBackup } from './operations/backup.ts';
 import { drill } from './operations/drill.ts';
-import { expireOnRequest } from './operations/expire.ts';
+import { expireOnRequest, planBackup } from './operations/expire.ts';
 import { runDrill } from './operations/run-drill.ts';
 import { newIdentity, standbyOptions } from './operations/standby-link.ts';
 import {
@@ -96,6 +96,12 @@ const OPERATOR_ROUTES = [
       if (inspection !== undefined) return ok(inspection.listing);
       throw new KornakError(BACKUP_ERRORS.repositorySlow({ repository, detail: 'it is still being read' }));
     },
+  }),
+  route({
+    ...BACKUP_API.plan,
+    doc: 'Which backups would expire after a new one. Optional parameters: `repo` and `type`.',
+    query: z.object({ repo: REPO, type: BACKUP_TYPE.default('full') }),
+    handle: async ({ query: { repo, type } }, state) => ok(await planBackup(serviceOf(state, repo), type)),
   }),
   route({
     ...BACKUP_API.create,

@@ -89,7 +89,7 @@ export class WalPath {
 
   /** Splits a range of segments by the directories that they belong in. */
   *directoriesOf(range: Span): Generator<Span & { readonly base: number; readonly directory: string }> {
-    for (let { first } = range; first <= range.last; ) {
+    for (let { first } = range; first <= range.last;) {
       const directory = directoryOf(this.nameOf(first));
       const last = Math.min(range.last, Math.max(first, this.spanIn(directory)?.last ?? first));
       yield { directory, base: this.numberOf(`${directory}00000000`), first, last };
@@ -208,7 +208,8 @@ export function coverageOf(catalog: Catalog, { damaged = [], archivedLsn }: Cove
     gaps: [...historyGap(catalog, usable), ...gaps],
     lastSegment: last < 0 ? undefined : path.nameOf(last),
     uncheckedSegments: [...path.directoriesOf({ first, last })]
-.filter(({ directory }) => archived.directories.get(directory) === 'unlisted').reduce((sum, span) => sum + span.last - span.first + 1, 0),
+      .filter(({ directory }) => archived.directories.get(directory) === 'unlisted')
+      .reduce((sum, span) => sum + span.last - span.first + 1, 0),
   };
 }
 

@@ -167,7 +167,25 @@ export type BackupResult = Shape<typeof BACKUP_RESULT>;
 export const VERIFY_RESULT = RUN_RECORD.extend({ backups: z.number(), wal_segments: z.number() });
 export type VerifyResult = Shape<typeof VERIFY_RESULT>;
 
-export const EXPIRE_RESULT = z.object({ expired: z.array(z.string()), dry_run: z.boolean() });
+/** Set while the backups from before a restore are kept. */
+const HISTORY_KEPT_UNTIL = z.string().optional();
+
+export const BACKUP_PLAN = z.object({
+  /** It differs from the requested one if there is no sound backup to build on. */
+  type: BACKUP_TYPE,
+  /** The backups that would expire if it finished now. */
+  expires: z.array(z.string()),
+  /** Those that would expire too, if they were not from before a recent restore. */
+  spared: z.array(z.string()),
+  history_kept_until: HISTORY_KEPT_UNTIL,
+});
+export type BackupPlan = Shape<typeof BACKUP_PLAN>;
+
+export const EXPIRE_RESULT = z.object({
+  expired: z.array(z.string()),
+  dry_run: z.boolean(),
+  history_kept_until: HISTORY_KEPT_UNTIL,
+});
 export type ExpireResult = Shape<typeof EXPIRE_RESULT>;
 
 export const DRILL_FACTS = z.object({

@@ -107,11 +107,9 @@ async function read(settings: BackupSettings, cluster: string, target: Target): 
     );
     const { location, stanza } = repository;
     assertSupports(await checkProgram(repository, undefined, deadline), settings.repository);
-    const catalog = await readWal(repository, target, deadline).catch(
-      (error: unknown) => {
-        if (!(error instanceof KornakError) || error.problem.code !== BACKUP_ERRORS.noStanza.code) throw error;
-      },
-    );
+    const catalog = await readWal(repository, target, deadline).catch((error: unknown) => {
+      if (!(error instanceof KornakError) || error.problem.code !== BACKUP_ERRORS.noStanza.code) throw error;
+    });
     if (catalog) return { location, isSecond: settings.isFromSecond === true, catalog };
     const stanzas = linesOf(await runPgBackRest(repository, { command: 'repo-ls', args: ['backup'], deadline }));
     const found = stanzas.filter((name) => name !== stanza).join(', ');

@@ -1,4 +1,5 @@
 // Carries the lost cluster's settings over to the new machines. What the operator's file states always wins. Pure.
+import { DEFAULT_FULL_BACKUPS } from '../../config/features/backup.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { siteNames } from '../../core/model/sites.ts';
 import { HIDDEN } from '../../core/settings/mask.ts';
@@ -33,7 +34,6 @@ interface RestoredConfig {
 type Repository = Source['repositories'][number];
 type Candidate = readonly [Path, unknown];
 
-const DEFAULT_FULL_BACKUPS = 2;
 /** These are completed key by key, in this order because a later one may depend on an earlier one. */
 const MERGED = ['postgresql', 'databases', 'users', 'proxy', 'backup'];
 const PER_REPOSITORY = ['schedule', 'retention', 'drill'];

@@ -9,7 +9,7 @@ test.skipIf(!HAS_PGBACKREST)('expiry waits for a clone and for a restore, and th
   const gate = gatedPgBackRest(scratchDirectory(), 'restore', 'waits');
   const cluster = await shopCluster({
     pgBackRest: gate.program,
-    backup: { retention: { full: 1 }, clone_replicas: true },
+    backup: { retention: { full: 1, days_after_restore: 0 }, clone_replicas: true },
   });
   const { leader, replica } = await startPair(cluster);
   await createShop(leader);

@@ -23,7 +23,11 @@ async function timeBetweenOrders(primary: TestMember): Promise<string> {
 async function backedUp(members: readonly string[], more: object = {}) {
   const cluster = await clusterOn(18, { members, dcs: { synchronous_mode: true, kornak: { leader_ttl: 10 } } });
   const program = `${await newerPrograms()}/bin/pgbackrest`;
-  await bootstrapWithBackups(cluster, { prefer_replica: false, retention: { full: 1 }, ...more });
+  await bootstrapWithBackups(cluster, {
+    prefer_replica: false,
+    retention: { full: 1, days_after_restore: 0 },
+    ...more,
+  });
   for (const member of cluster.members) await member.edit({ kornak: { backup: { program } } });
   await useSmallSegments(cluster);
   const [primary, replica = primary] = await startMembers(cluster);

@@ -6,7 +6,7 @@ import { listingOf } from '../../../src/features/backup/archive/listing.ts';
 import { planDrill } from '../../../src/features/backup/operations/drill.ts';
 import { runDrill } from '../../../src/features/backup/operations/run-drill.ts';
 import type { Operation } from '../../../src/features/backup/operations/start.ts';
-import { readCatalog } from '../../../src/features/repository/pgbackrest/catalog.ts';
+import { readCatalog } from '../../../src/features/repository/archive-scanner.ts';
 import { writeRepository } from '../../../src/features/repository/pgbackrest/repository.ts';
 import { type Host, within } from '../../../src/features/copies/host.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';

@@ -73,6 +73,8 @@ export class ScriptedMember {
         return inspection();
       },
       inspect: () => Promise.resolve(inspection()),
+      recheck: () => Promise.resolve(inspection()),
+      backups: () => Promise.resolve(inspection().coverage.backups),
       readServer: () => Promise.resolve(),
       archiveCurrentWal: () => Promise.resolve(),
       assertReady: () => undefined,

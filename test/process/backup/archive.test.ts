@@ -119,7 +119,7 @@ describe('a promoted standby cluster', () => {
     const stanza = { cipher: 'none', db: [{ id: 1, 'system-id': 1, version: '15' }], backup: [] };
     const name = segment(archived ?? 1, 1);
     pg1.on('info', `echo '${JSON.stringify(archived === undefined ? [] : [stanza])}'`);
-    pg1.on('repo-ls', `echo '{"${name.slice(0, 16)}/${name}-${'0'.repeat(40)}":{"size":1}}'`);
+    pg1.on('repo-ls', `echo '{"${name.slice(0, 16)}":{"type":"path"}}'`);
     await changeState(setup.context.keys, setup.id, { has_backups: own !== undefined });
     await putRecord(setup.context.keys, 'archive', { timeline: own ?? 9, archived_lsn: '0/0', clone_from: null });
     Object.assign(pg1.watcher, { facts: FACTS, isInspected: wasSeen });

@@ -1,4 +1,5 @@
 import { lsn } from '../../../src/core/model/lsn.ts';
+import { directoryOf, stretchesOf } from '../../../src/features/repository/archive-index.ts';
 import type { Catalog } from '../../../src/features/repository/coverage.ts';
 import type { Backup } from '../../../src/features/repository/pgbackrest/info.ts';
 import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
@@ -21,9 +22,19 @@ export function aBackup(label: string, number: number, more: Partial<Backup> = {
   return { label, type: 'full', startedAtMs: 0, finishedAtMs: number * 1000, ...wal, ...rest, ...more };
 }
 
-/** `forks` has the segment in which each timeline ended. Segment N was archived at minute N. */
+/** Segment N was archived at minute N. */
+export function storedTimes(files: readonly string[]): ReadonlyMap<string, number> {
+  return new Map(files.map((name) => [name, Number.parseInt(name.slice(16), 16) * 60_000]));
+}
+
+/** `forks` has the segment in which each timeline ended. */
 export function aCatalog(backups: readonly Backup[], files: readonly string[], forks: readonly number[] = []): Catalog {
-  const archived = new Map(files.map((name) => [name, Number.parseInt(name.slice(16), 16) * 60_000]));
+  const timesOf = (isWanted: (name: string) => boolean) => storedTimes(files.filter(isWanted));
+  const names = new Set(files.filter((name) => !name.endsWith('.history')).map(directoryOf));
+  const archived = {
+    histories: timesOf((name) => name.endsWith('.history')),
+    directories: new Map([...names].map((each) => [each, stretchesOf(timesOf((name) => name.startsWith(each)))])),
+  };
   const history = forks.map((number, index) => ({ timeline: index + 1, lsn: at(number, 4096), reason: '' }));
   const stanza = { systemId: '1', majorVersion: 15, archiveId: '15-1', isEncrypted: false };
   return { ...stanza, backups, archived, timeline: forks.length + 1, history };

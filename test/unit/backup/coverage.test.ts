@@ -7,13 +7,10 @@ import {
   bestReplica,
   effectiveType,
   expiryRefusal,
-  fullBackupsToKeep,
   reasonForBackup,
-  retentionArguments,
-  runsKeepingEarlier,
 } from '../../../src/features/backup/operations/choices.ts';
 import { planDrill } from '../../../src/features/backup/operations/drill.ts';
-import type { BackupEntry } from '../../../src/features/repository/status.ts';
+import { fullBackupsToKeep } from '../../../src/features/backup/operations/retention.ts';
 import { aBackup, aCatalog, at, segment, SEGMENT_BYTES, segments } from './a-catalog.ts';
 
 const HISTORY = '00000002.history';
@@ -124,16 +121,6 @@ test('a damaged full backup does not count for the retention', () => {
   expect([kept(), kept('F2'), kept('F4'), kept('F3', 'F4')]).toEqual([2, 2, 3, 4]);
 });
 
-test('expiring one backup does not apply a retention by time', () => {
-  const { backups } = coverageOf(aCatalog([OLD, NEW], WITH_HOLE, [7]), { damaged: [NEW.label] });
-  expect(retentionArguments(backups, NEW.label, { days: 7, full: 2 })).toEqual([
-    '--repo1-retention-full-type=count',
-    '--repo1-retention-full=9999999',
-  ]);
-  expect(retentionArguments(backups, undefined, { days: 7, full: 2 })).toEqual([]);
-  expect(retentionArguments(backups, NEW.label, { full: 2 })).toEqual(['--repo1-retention-full=2']);
-});
-
 test('a backup prefers an asynchronous replica that does not lag', () => {
   const [sync, lagging] = [
     { name: 'a', lagBytes: 0, isSynchronous: true },
@@ -141,21 +128,4 @@ test('a backup prefers an asynchronous replica that does not lag', () => {
   ];
   expect(bestReplica([sync, lagging, { ...lagging, name: 'c', lagBytes: 1 }])).toBe('c');
   expect([bestReplica([sync, lagging]), bestReplica([lagging])]).toEqual(['a', undefined]);
-});
-
-test.each([
-  ['a count', { full: 2 }, undefined, ['day 1']],
-  ['an age', { full: 1, days: 5 }, undefined, ['day 1']],
-  ['an age that no backup has', { full: 1, days: 30 }, undefined, []],
-  ['a label', { full: 1 }, 'day 2', ['day 2']],
-])('until an upgrade is finished, %s expires only backups of the new version', (_, retention, label, expired) => {
-  const backups = [1, 2, 3, 9].map((day) => ({
-    label: `day ${day}`,
-    type: 'full',
-    state: day === 3 ? 'damaged' : 'ok',
-    finished_at: `2026-01-0${day}`,
-  })) as BackupEntry[];
-  const runs = runsKeepingEarlier(backups, label, retention, { earlierFulls: 2, nowMs: Date.parse('2026-01-10') });
-  expect(runs.flatMap(({ set }) => set ?? [])).toEqual(expired);
-  expect(runs.at(-1)?.args).toContain(`--repo1-retention-archive=${6 - expired.length}`);
 });

@@ -4,7 +4,7 @@ import { featureRefusals, featureSettingsOf } from '../../../src/config/features
 import { withoutSecrets } from '../../../src/core/settings/hidden-secrets.ts';
 import { configText, stanzaOf } from '../../../src/features/repository/pgbackrest/config.ts';
 import { problemFromOutput } from '../../../src/features/repository/pgbackrest/failure.ts';
-import { archivedFromJson, infoFromJson } from '../../../src/features/repository/pgbackrest/info.ts';
+import { entriesFromJson, infoFromJson } from '../../../src/features/repository/pgbackrest/info.ts';
 import { fractionFromLine } from '../../../src/features/repository/pgbackrest/run.ts';
 import { storageConfig, versionNeededBy } from '../../../src/features/repository/pgbackrest/storage.ts';
 
@@ -147,7 +147,7 @@ test('the system identifier keeps all its digits', () => {
 });
 
 test('unfinished, partial and empty files do not count as archived', () => {
-  const name = (number: number, rest: string): string => `0000000100000000/00000001000000000000000${number}${rest}`;
+  const name = (number: number, rest: string): string => `00000001000000000000000${number}${rest}`;
   const sum = `-${'a'.repeat(40)}.zst`;
   const paths = [
     name(1, sum),
@@ -159,7 +159,7 @@ test('unfinished, partial and empty files do not count as archived', () => {
     ...Object.fromEntries(paths.map((path) => [path, { size: 9, time: 1 }])),
     [name(5, sum)]: { size: 0 },
   };
-  expect([...archivedFromJson(JSON.stringify(files))]).toEqual([['000000010000000000000001', 1000]]);
+  expect([...entriesFromJson(JSON.stringify(files)).files]).toEqual([['000000010000000000000001', 1000]]);
 });
 
 test('the bytes that a wrong passphrase produces are not shown', () => {

@@ -6,8 +6,8 @@ import { aBackup, aCatalog, segment } from '../backup/a-catalog.ts';
 
 const [FIRST, DAMAGED, LAST] = [segment(1, 3), segment(1, 4), segment(1, 5)];
 const STORED_MS = Date.UTC(2024, 0, 1);
-const archived = new Map([FIRST, DAMAGED, LAST].map((name) => [name, STORED_MS]));
-const CATALOG = { ...aCatalog([aBackup('A', 3, { hasPageErrors: true })], []), archived };
+const files = new Map([FIRST, DAMAGED, LAST].map((name) => [name, STORED_MS]));
+const CATALOG = { ...aCatalog([aBackup('A', 3, { hasPageErrors: true })], [...files.keys()]), files };
 
 function segmentsAfterVerifying(atMs: number): readonly string[] {
   const listing = coverageOf(CATALOG, { damaged: [DAMAGED] });

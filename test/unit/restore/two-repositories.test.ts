@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { routesTo } from '../../../src/features/restore/plan/route.ts';
 import { catalogFrom } from '../../../src/features/restore/source/repository.ts';
 import { chainScript, chooseSystem, mergeCatalogs } from '../../../src/features/restore/source/two-repositories.ts';
-import { aBackup, aCatalog, segment, segments } from '../backup/a-catalog.ts';
+import { aBackup, aCatalog, segment, segments, storedTimes } from '../backup/a-catalog.ts';
 
 const LATEST = {
   target: { kind: 'latest', value: '' },
@@ -14,8 +14,11 @@ const LATEST = {
 } as const;
 
 test("one repository's WAL fills the gaps of the other, and continues where it ends", () => {
-  const withGap = catalogFrom(aCatalog([aBackup('A', 2)], [...segments(1, 2, 3), segment(1, 6)]), undefined);
-  const onlyWal = catalogFrom(aCatalog([], segments(1, 4, 9)), undefined);
+  const withGap = catalogFrom(
+    { ...aCatalog([aBackup('A', 2)], []), files: storedTimes([...segments(1, 2, 3), segment(1, 6)]) },
+    undefined,
+  );
+  const onlyWal = catalogFrom({ ...aCatalog([], []), files: storedTimes(segments(1, 4, 9)) }, undefined);
   for (const merged of [mergeCatalogs(withGap, onlyWal), mergeCatalogs(onlyWal, withGap)])
     expect(routesTo(merged, LATEST)).toMatchObject([
       { backup: { label: 'A' }, lastSegment: segment(1, 9), gap: undefined },

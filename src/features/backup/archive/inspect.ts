@@ -14,7 +14,14 @@ import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState } from '../records.ts';
 import type { BackupEntry, BackupListing } from '../../repository/status.ts';
 import { directoryOf, isMissing } from '../../repository/archive-index.ts';
-import { backupEntries, type Catalog, type Contents, type Coverage, coverageOf, WalPath } from '../../repository/coverage.ts';
+import {
+  backupEntries,
+  type Catalog,
+  type Contents,
+  type Coverage,
+  coverageOf,
+  WalPath,
+} from '../../repository/coverage.ts';
 import { fill, type Lacking, missingFiles } from './fill.ts';
 import { listingOf } from './listing.ts';
 import type { SavedScan } from './saved-scan.ts';
@@ -66,7 +73,11 @@ function damagedIn({ state: { damaged = [], unrestorable = [] } }: Setup): reado
 }
 
 /** Reads the backups without listing the archive. A backup lacks WAL if `last` has found that. */
-export async function readBackups(setup: Setup, facts: ServerFacts, last: Inspection | undefined): Promise<readonly BackupEntry[]> {
+export async function readBackups(
+  setup: Setup,
+  facts: ServerFacts,
+  last: Inspection | undefined,
+): Promise<readonly BackupEntry[]> {
   const contents = await readOwnContents(setup, facts);
   const history = (await localHistory(setup, facts)) ?? [];
   const states = new Map(last?.coverage.backups.map(({ label, state }) => [label, state]));
@@ -128,11 +139,7 @@ async function readAndRepair(setup: Setup, options: PrimaryOptions): Promise<Rea
   return fillGaps(setup, catalog, options);
 }
 
-async function fillGaps(
-  setup: Setup,
-  before: Catalog,
-  options: PrimaryOptions,
-): Promise<Reading> {
+async function fillGaps(setup: Setup, before: Catalog, options: PrimaryOptions): Promise<Reading> {
   const { facts, archivedLsn, lacking, scan } = options;
   const missing = missingFiles(before, facts.segmentBytes, archivedLsn);
   if (missing.length === 0) return { catalog: before };

@@ -11,7 +11,16 @@ export function listingOf(
   const earlier = (catalog.earlier ?? []).flatMap((database) =>
     database.backups.map((backup) => ({ ...entryOf(backup), postgresql_version: database.majorVersion })),
   );
-  return { repository: location, stanza, encrypted: catalog.isEncrypted, backups, restorable, gaps, ...(earlier.length > 0 && { before_upgrade: earlier }), ...(uncheckedSegments > 0 && { unchecked_segments: uncheckedSegments }) };
+  return {
+    repository: location,
+    stanza,
+    encrypted: catalog.isEncrypted,
+    backups,
+    restorable,
+    gaps,
+    ...(earlier.length > 0 && { before_upgrade: earlier }),
+    ...(uncheckedSegments > 0 && { unchecked_segments: uncheckedSegments }),
+  };
 }
 
 /** The newest backup from which recovery reaches the end of the archive. */

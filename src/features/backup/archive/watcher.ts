@@ -146,9 +146,15 @@ export class Watcher {
     return this.betweenInspections(() => this.#inspect(startsOver, catchesUp));
   }
 
+  /** The last inspection, or a new one if that has failed or describes another repository or timeline. */
+  async latest(): Promise<Inspection> {
+    const isValid = this.isInspected && this.#repositoryProblem === undefined;
+    return (isValid ? this.inspection : undefined) ?? (await this.inspect());
+  }
+
   /** Like `inspect`, but first lists the chosen directories of the archive again. Other inspections go on meanwhile. */
   async recheck(choose: (catalog: Catalog) => readonly string[], deadline: Deadline): Promise<Inspection> {
-    const { catalog } = this.inspection ?? (await this.inspect());
+    const { catalog } = await this.latest();
     await this.#scan.recheck(catalog, choose(catalog), deadline);
     return this.inspect();
   }
@@ -173,7 +179,8 @@ export class Watcher {
   async inspectIfDue(): Promise<void> {
     if (this.facts === undefined) return;
     const isDue = this.#setup.context.clock.bootMs() >= (this.#inspected?.nextAtMs ?? 0);
-    if (isDue || this.#inspected?.situation !== this.#situation()) await this.inspect({ catchesUp: isDue && this.isInspected }).catch(() => undefined);
+    if (isDue || this.#inspected?.situation !== this.#situation())
+      await this.inspect({ catchesUp: isDue && this.isInspected }).catch(() => undefined);
   }
 
   #target(): string {
@@ -203,7 +210,8 @@ export class Watcher {
         promotedAtMs,
         startsOver,
         lacking: this.#lacking,
- scan: this.#scan, catchesUp,
+        scan: this.#scan,
+        catchesUp,
       });
       const hadFailed = this.#repositoryProblem !== undefined || this.#described !== target;
       [this.inspection, this.#repositoryProblem, this.#described] = [inspection, undefined, target];

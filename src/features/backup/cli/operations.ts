@@ -12,6 +12,7 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../api.ts';
 import type { BackupResult, DrillResult, ExpireResult, VerifyResult } from '../../repository/status.ts';
+import { announceExpiry, holdLines, showBackupPlan } from './plan.ts';
 import { leaderOf } from './shared.ts';
 import { reportingFailure } from '../../../ctl/output/json-failure.ts';
 import { timeToText } from '../../../ctl/typed-time.ts';
@@ -40,9 +41,10 @@ function backupLines({ backup, member, duration_ms: ms, expired, notes }: Backup
   ];
 }
 
-function expireLines({ expired, dry_run: isDryRun }: ExpireResult): readonly string[] {
+function expireLines({ expired, dry_run: isDryRun, history_kept_until: keptUntil }: ExpireResult): readonly string[] {
   return [
     expired.length === 0 ? 'No backup to expire' : `${isDryRun ? 'Would expire' : 'Expired'} ${expired.join(', ')}`,
+    ...holdLines(keptUntil),
   ];
 }
 
@@ -95,8 +97,9 @@ export function runOperation<Name extends OperationName>(
     const leader = await leaderOf(flags.cluster, session);
     // Older members refuse the field.
     const repo = flags.repo === 'second' ? flags.repo : undefined;
-    if (name === 'expire' && label !== undefined && !dryRun && !flags.force)
-      await confirmExpiry(session, leader, { repo, label });
+    if (name === 'create' && dryRun) return showBackupPlan(session, leader, flags);
+    if (name === 'create') await announceExpiry(session, leader, flags);
+    if (needsConsent(name, flags)) await confirmExpiry(session, leader, { repo, label });
     const body = { repo, type, member, label, dry_run: dryRun, start_over: flags.startOver };
     const task = await callFeature(session, leader, { ...endpoint, body });
     if (!flags.wait) {
@@ -108,6 +111,10 @@ export function runOperation<Name extends OperationName>(
     terminal.out(isJson ? JSON.stringify({ ...result, ok: true }) : lines(result).join('\n'));
     return 0;
   });
+}
+
+function needsConsent(name: OperationName, { label, dryRun, force }: OperationFlags): boolean {
+  return name === 'expire' && label !== undefined && !dryRun && !force;
 }
 
 async function confirmExpiry(session: Session, leader: Member, backup: object): Promise<void> {

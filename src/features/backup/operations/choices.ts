@@ -12,20 +12,6 @@ export interface Standby {
   readonly isSynchronous: boolean;
 }
 
-interface Retention {
-  readonly days?: number | undefined;
-  readonly full: number;
-}
-
-export interface ExpireRun {
-  /** A backup to delete whatever the retention says. */
-  readonly set?: string | undefined;
-  readonly args: readonly string[];
-}
-
-const DAY_MS = 86_400_000;
-/** pgBackRest's maximum count. */
-const NO_RETENTION = ['--repo1-retention-full-type=count', '--repo1-retention-full=9999999'];
 /** pgBackRest gives a standby one minute to replay up to the start of the backup. */
 const LAG_BYTES_MAX = 64 * 2 ** 20;
 
@@ -48,46 +34,6 @@ export function reasonForBackup(coverage: Coverage): 'first' | 'gap' | undefined
   // Another backup of a damaged database would be no better.
   if (currentBackup(coverage) !== undefined || coverage.backups.at(-1)?.state === 'page_errors') return undefined;
   return coverage.backups.length === 0 ? 'first' : 'gap';
-}
-
-/** The count to give pgBackRest so that `wanted` good full backups remain. It would count damaged ones too. */
-export function fullBackupsToKeep(backups: readonly BackupEntry[], wanted: number): number {
-  const fulls = backups.filter(({ type }) => type === 'full');
-  const oldestKept = fulls.filter(({ state }) => state === 'ok').slice(-wanted)[0];
-  return Math.max(wanted, fulls.length - (oldestKept === undefined ? 0 : fulls.indexOf(oldestKept)));
-}
-
-/** Overrides the configured retention, so that pgBackRest does not delete good backups in favor of damaged ones. */
-export function retentionArguments(
-  backups: readonly BackupEntry[],
-  label: string | undefined,
-  { days, full }: Retention,
-): readonly string[] {
-  const remaining = backups.filter((backup) => backup.label !== label);
-  if (days === undefined) return [`--repo1-retention-full=${fullBackupsToKeep(remaining, full)}`];
-  // A retention by time cannot skip damaged backups.
-  return label === undefined ? [] : NO_RETENTION;
-}
-
-/**
- * The runs of `expire` that leave the backups of earlier databases alone, of which `earlierFulls` are full. pgBackRest's retention
- * deletes the oldest first, so this names each surplus backup instead. The last run deletes the WAL that no backup needs.
- */
-export function runsKeepingEarlier(
-  backups: readonly BackupEntry[],
-  label: string | undefined,
-  { days, full }: Retention,
-  { earlierFulls, nowMs }: { readonly earlierFulls: number; readonly nowMs: number },
-): readonly ExpireRun[] {
-  const fulls = backups.filter(({ type }) => type === 'full');
-  const firstKept =
-    days === undefined
-      ? fulls.length - fullBackupsToKeep(fulls, full)
-      : fulls.findLastIndex(({ state, finished_at: at }) => state === 'ok' && Date.parse(at) < nowMs - days * DAY_MS);
-  const surplus = label === undefined ? fulls.slice(0, Math.max(0, firstKept)).map((each) => each.label) : [label];
-  const remaining = earlierFulls + fulls.filter((each) => !surplus.includes(each.label)).length;
-  const args = [...NO_RETENTION, '--reset-repo1-retention-diff'];
-  return [...surplus.map((set) => ({ set, args })), { args: [...args, `--repo1-retention-archive=${remaining}`] }];
 }
 
 /** Why pgBackRest must not expire `label`, or apply the retention if it is undefined. */

@@ -1,15 +1,18 @@
-// Deletes backups and their WAL. pgBackRest decides which ones the retention allows.
+// Deletes backups and their WAL.
 import { OperationConflict } from '../../../client/record/operation.ts';
+import { lastRestore } from '../../../core/model/restore.ts';
 import { isUnfinished, operationText } from '../../../core/operations/record.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { logFailure, problemOf } from '../../host/problem-of.ts';
 import type { BackupContext } from '../member/setup.ts';
+import { ownDirectoriesOf } from '../../repository/coverage.ts';
 import { checkProgram, isAtLeast, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState, type RepositoryState } from '../records.ts';
-import type { ExpireResult } from '../../repository/status.ts';
-import { type ExpireRun, expiryRefusal, retentionArguments, runsKeepingEarlier } from './choices.ts';
+import type { BackupListing, BackupPlan, BackupType, ExpireResult } from '../../repository/status.ts';
+import { effectiveType, expiryRefusal } from './choices.ts';
+import { expiringAfter, type ExpireRun, expiryRuns, historyKeptUntilMs, type RetentionFacts } from './retention.ts';
 import type { Operation, Service } from './start.ts';
 
 export interface ExpireRequest {
@@ -24,13 +27,29 @@ const LABEL = /\d{8}-\d{6}F(?:_\d{8}-\d{6}[DI])?/g;
 export async function expireOnRequest(operation: Operation, request: ExpireRequest): Promise<ExpireResult> {
   const { setup, watcher } = operation;
   await setup.repository();
-  const { coverage } = await watcher.inspect();
+  const { coverage, listing } = await watcher.inspect();
   watcher.assertReady();
   const refusal = expiryRefusal(coverage.backups, request.label);
   if (refusal !== undefined) throw new KornakError(refusal);
+  const hold = holdOf(await retentionFacts(operation, listing));
   const isRetention = request.label === undefined && request.isDryRun !== true;
   const expired = await (isRetention ? applyRetention(operation) : expire(operation, request));
-  return { expired, dry_run: request.isDryRun === true };
+  return { expired, dry_run: request.isDryRun === true, ...hold };
+}
+
+/** What a backup would expire, as of the last inspection. */
+export async function planBackup(service: Service, wanted: BackupType): Promise<BackupPlan> {
+  const { listing } = await service.watcher.latest();
+  const facts = await retentionFacts(service, listing);
+  const type = service.setup.state.suspension === undefined ? effectiveType(wanted, listing.backups) : 'full';
+  const expires = expiringAfter(facts, type);
+  const spared = expiringAfter({ ...facts, restored: undefined }, type).filter((label) => !expires.includes(label));
+  return { type, expires, spared, ...holdOf(facts) };
+}
+
+function holdOf(facts: RetentionFacts): Pick<BackupPlan, 'history_kept_until'> {
+  const untilMs = historyKeptUntilMs(facts);
+  return untilMs === undefined ? {} : { history_kept_until: new Date(untilMs).toISOString() };
 }
 
 /** Never fails the backup. If it cannot run now, it adds a note, and the expiry stays due. */
@@ -103,17 +122,20 @@ async function applyRetention(operation: Operation): Promise<readonly string[]> 
   }
 }
 
-/** Until a major upgrade is finished, the backups from before it are a way back. */
-async function runsFor(
-  { setup: { context }, watcher }: Service,
-  label: string | undefined,
-): Promise<readonly ExpireRun[]> {
-  const { backups, before_upgrade: earlier = [] } = (watcher.inspection ?? (await watcher.inspect())).listing;
-  const { retention } = context.settings();
-  const earlierFulls = earlier.filter(({ type }) => type === 'full').length;
-  return earlierFulls > 0 && (await context.keys.read('upgrade')) !== undefined
-    ? runsKeepingEarlier(backups, label, retention, { earlierFulls, nowMs: Date.now() })
-    : [{ set: label, args: retentionArguments(backups, label, retention) }];
+async function retentionFacts({ setup: { context } }: Service, listing: BackupListing): Promise<RetentionFacts> {
+  const { backups, before_upgrade: earlier = [] } = listing;
+  const isUpgrading = earlier.length > 0 && (await context.keys.read('upgrade')) !== undefined;
+  const { view } = context.cluster();
+  const restored = view && lastRestore(view);
+  return { settings: context.settings(), backups, earlier, isUpgrading, restored, nowMs: Date.now() };
+}
+
+/** Lists each backup's own WAL first. Throws KornakError if that fails, or if no good backup would remain. */
+async function runsFor(operation: Operation, label: string | undefined): Promise<readonly ExpireRun[]> {
+  const { listing } = await operation.watcher.recheck(({ backups }) => ownDirectoriesOf(backups), operation.deadline);
+  const refusal = expiryRefusal(listing.backups, label);
+  if (refusal !== undefined) throw new KornakError(refusal);
+  return expiryRuns(await retentionFacts(operation, listing), label);
 }
 
 /** Returns the labels of the expired backups. */

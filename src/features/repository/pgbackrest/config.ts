@@ -1,5 +1,5 @@
 // Renders the pgBackRest configuration. Pure.
-import type { BackupSettings } from '../../../config/features/backup.ts';
+import { type BackupSettings, DEFAULT_FULL_BACKUPS } from '../../../config/features/backup.ts';
 import type { Options } from './storage.ts';
 
 export interface ConfigInput {
@@ -39,7 +39,7 @@ export function configText({ settings, stanza, dir, server }: ConfigInput, stora
     ...ofRepository(storage),
     'repo1-bundle': 'y',
     'repo1-retention-full-type': retention.days === undefined ? 'count' : 'time',
-    'repo1-retention-full': retention.days ?? retention.full,
+    'repo1-retention-full': retention.days ?? retention.full ?? DEFAULT_FULL_BACKUPS,
     'repo1-retention-diff': retention.diff,
     // Only Kornak knows whether a restore is reading the repository.
     'expire-auto': 'n',

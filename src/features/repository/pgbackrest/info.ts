@@ -72,7 +72,10 @@ interface StanzaJson {
   readonly db: readonly { readonly id: number; readonly 'system-id': string; readonly version: string }[];
   readonly backup: readonly BackupJson[];
   readonly archive?: readonly {
- readonly database: { readonly id: number }; readonly min: string | null; readonly max: string | null }[];
+    readonly database: { readonly id: number };
+    readonly min: string | null;
+    readonly max: string | null;
+  }[];
   readonly repo?: readonly { readonly status: { readonly code: number; readonly message: string } }[];
 }
 

@@ -93,7 +93,10 @@ function usableBackups(
   throw new Refusal(RESTORE_ERRORS.walMissing(values));
 }
 
-export function isBefore({ finishedMs, stopLsn }: Pick<CatalogBackup, 'finishedMs' | 'stopLsn'>, { kind, value }: Target): boolean {
+export function isBefore(
+  { finishedMs, stopLsn }: Pick<CatalogBackup, 'finishedMs' | 'stopLsn'>,
+  { kind, value }: Target,
+): boolean {
   if (kind === 'time') return finishedMs <= Date.parse(value);
   return kind !== 'lsn' || stopLsn <= (lsnFromText(value) ?? 0n);
 }

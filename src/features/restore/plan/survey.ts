@@ -161,8 +161,11 @@ function isCompleteFor({ unlisted, histories }: Catalog, timeline: number): bool
 /** Segments are archived in parallel, so the newest ones may have gaps that are about to be filled. */
 function upTo(catalog: Catalog, lastSegment: string | undefined): Catalog {
   if (lastSegment === undefined) return catalog;
-  return { ...catalog, segments: new Map([...catalog.segments].filter(([name]) => name <= lastSegment)),
- unlisted: new Set([...(catalog.unlisted ?? [])].filter((directory) => directory <= lastSegment)) };
+  return {
+    ...catalog,
+    segments: new Map([...catalog.segments].filter(([name]) => name <= lastSegment)),
+    unlisted: new Set([...(catalog.unlisted ?? [])].filter((directory) => directory <= lastSegment)),
+  };
 }
 
 export function runningPrimary(view: ClusterView): Member | undefined {

@@ -193,7 +193,12 @@ interface OpenArchive {
   readonly status: BackupStatus | undefined;
 }
 
-async function openArchive(host: Host, { cluster, name }: Wanted, repository: Repository, request: Partial<RestoreRequest>): Promise<OpenArchive> {
+async function openArchive(
+  host: Host,
+  { cluster, name }: Wanted,
+  repository: Repository,
+  request: Partial<RestoreRequest>,
+): Promise<OpenArchive> {
   const [stanza, both] = await Promise.all([
     readInfo(repository, within(host, READ_MS)),
     cluster === host.context.scope ? backupStatus(host) : undefined,
@@ -229,7 +234,12 @@ export async function ownStanzaOf(host: Host, systemId: string): Promise<string 
 function openRepository(host: Host, { settings, cluster, name }: Wanted): Promise<Repository> {
   const stanza = stanzaOf(settings, cluster);
   const dir = join(host.context.dir, `pgbackrest-${stanza}${name === 'first' ? '' : `.${name}`}`);
-  return writeRepository({ settings, stanza, dir }, host.member.runAs, within(host, READ_MS));
+  const processes = Math.max(settings.processes, host.minProcesses ?? 0);
+  return writeRepository(
+    { settings: { ...settings, processes }, stanza, dir },
+    host.member.runAs,
+    within(host, READ_MS),
+  );
 }
 
 function descriptionOf({ settings, cluster }: Wanted): string {

@@ -56,7 +56,8 @@ export async function segmentNamesIn(dir: string): Promise<readonly string[]> {
 
 export async function newestSegmentIn(dir: string): Promise<string | undefined> {
   let newest: string | undefined;
-  for await (const { name } of await opendir(dir, STREAMED)) if (name > (newest ?? '') && SEGMENT.test(name)) newest = name;
+  for await (const { name } of await opendir(dir, STREAMED))
+    if (name > (newest ?? '') && SEGMENT.test(name)) newest = name;
   return newest;
 }
 
@@ -77,8 +78,7 @@ export async function withLocalWal(catalog: Catalog, walDir: string): Promise<Ca
   for (const [name, storedMs] of local.segments) {
     const header = segments.has(name) ? undefined : await segmentHeader(join(walDir, name));
     if (header?.systemId !== catalog.systemId) continue;
-    if (segmentName(timelineOf(name), header.address, catalog.segmentBytes) === name)
-      segments.set(name, storedMs);
+    if (segmentName(timelineOf(name), header.address, catalog.segmentBytes) === name) segments.set(name, storedMs);
   }
   const historyTimes = [...catalog.historyTimes, ...local.historyTimes];
   return { ...catalog, segments, historyTimes, histories: new Map([...local.histories, ...catalog.histories]) };
