@@ -118,7 +118,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const ports = portsOf(initial, postgres);
   const features = composeFeatures({ ...initial, postgres, log: log.of('features') }, () => runtime.runtimeApi);
   const hold: ClientHold = clientHoldOf(initial, features);
-  const self = selfOf(live, gate, { initialConfig: initial.initialConfig, ...place.takeover });
+  const self = selfOf(live, gate, { initialConfig: initial.initialConfig, ...place.takeover }, features);
   const runtime: Runtime = createRuntime(ports, {
     self,
     keys: keysBelow(live.now.storePrefix),

@@ -385,6 +385,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   },
   backup_unusable: { backup: { problems: [BACKUP_ERRORS.noBackup()], last_backup: null, last_attempt: FAILED } },
   backup_too_old: { backup: { last_backup: backupAt(-2) } },
+  feature_host_failing: { a: publishes({ featureHostFailure: 'signal SIGKILL' }) },
   expiry_failing: { backup: problems(BACKUP_ERRORS.retentionOverdue) },
   drill_failed: { backup: { last_drill: FAILED } },
   verify_failed: { backup: { last_verify: FAILED } },

@@ -21,6 +21,7 @@ import { logProblem } from '../log/log-problem.ts';
 import { steadyMs } from '../supervise/restart-delay.ts';
 import { failure, type HostLimits, HostProcess } from './host-process.ts';
 import { endLeftoverHost, recordHost } from './leftover-host.ts';
+import { RestartLoop } from './restart-loop.ts';
 
 export interface FeatureHostOptions {
   /** The host's main module. */
@@ -77,6 +78,7 @@ interface Run {
 export class FeatureHost implements FeatureApi {
   readonly #options: FeatureHostOptions;
   readonly #logLines = new Allowance(200, 50);
+  readonly #loop = new RestartLoop();
   #run: Run | undefined;
   #starting: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -94,6 +96,11 @@ export class FeatureHost implements FeatureApi {
   wake(): void {
     this.#options.onCycle?.();
     if (this.#run !== undefined || this.#isWanted()) this.#checkIn(0);
+  }
+
+  /** Why the host last exited, while it keeps restarting. */
+  get failure(): string | undefined {
+    return this.#loop.reasonAt(this.#options.clock.bootMs());
   }
 
   has(feature: string): boolean {
@@ -179,6 +186,7 @@ export class FeatureHost implements FeatureApi {
     const isSteady = this.#run !== undefined && clock.bootMs() - this.#run.startedMs >= steadyMs;
     this.#failures = isSteady ? 1 : this.#failures + 1;
     this.#exits += 1;
+    this.#loop.noteExit(why, clock.bootMs());
     this.#run = undefined;
     const delayMs = Math.min(RESTART_FIRST_MS * 2 ** (this.#failures - 1), RESTART_MAX_MS);
     this.#restart = { atMs: clock.bootMs() + delayMs, why };

@@ -9,10 +9,11 @@ export function selfOf(
   live: LiveConfig,
   gate: SettingsGate,
   found: Pick<Self, 'initialConfig' | 'unmanagedPid' | 'isFromPatroni'>,
+  features: { readonly failure: string | undefined },
 ): Self {
   return viewOf(
-    () => [live.outcome, gate.published],
-    () => ({ ...configured(live.outcome), ...gate.published, ...found }),
+    () => [live.outcome, gate.published, features.failure],
+    () => ({ ...configured(live.outcome), ...gate.published, ...found, featureHostFailure: features.failure }),
   );
 }
 

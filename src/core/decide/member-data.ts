@@ -109,12 +109,18 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...resignationOf(ctx),
     ...synchronousCommitOf(ctx),
     ...healingOf(ctx),
+    ...featureHostOf(ctx),
     ...walReportOf(ctx),
     ...uncheckedReportOf(ctx),
     ...catalogXmins(ctx),
     ...failoverSlots(ctx),
     ...(ctx.obs.self.settings && { settings: ctx.obs.self.settings }),
   };
+}
+
+function featureHostOf({ obs }: Context): Pick<KornakCapabilities, 'featureHostFailure'> {
+  const { featureHostFailure } = obs.self;
+  return featureHostFailure === undefined ? {} : { featureHostFailure };
 }
 
 /** Published until the next term begins. */

@@ -127,6 +127,7 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
     replay_stall: capabilities.replayStall,
     synchronous_commit: synchronousCommit,
     healing,
+    feature_host_failure: capabilities.featureHostFailure,
     catalog_xmin: catalogXmins,
     failover_slots: capabilities.failoverSlots,
     wal_unchecked: capabilities.walUnchecked,
@@ -150,6 +151,11 @@ function settingsFrom(value: unknown): Pick<KornakCapabilities, 'settings'> {
 
 function boundFrom(value: unknown): Pick<KornakCapabilities, 'bound'> {
   return value === true ? { bound: true } : {};
+}
+
+function featureHostFrom(record: JsonRecord): Pick<KornakCapabilities, 'featureHostFailure'> {
+  const featureHostFailure = textField(record, 'feature_host_failure');
+  return featureHostFailure === undefined ? {} : { featureHostFailure };
 }
 
 function resignedFrom(record: JsonRecord): Pick<KornakCapabilities, 'resigned'> {
@@ -184,6 +190,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
     ...(catalogXmins === undefined ? {} : { catalogXmins }),
     ...failoverSlotsFrom(fieldOf(value, 'failover_slots')),
     ...boundFrom(fieldOf(value, 'bound')),
+    ...featureHostFrom(value),
     ...resignedFrom(value),
     ...walReportIn(value),
     ...walUncheckedIn(value),

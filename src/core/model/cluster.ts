@@ -57,6 +57,8 @@ export interface KornakCapabilities {
   readonly synchronousCommit?: string;
   /** The repair in progress on a member that is not replicating, and its reason. */
   readonly healing?: { readonly rung: string; readonly tries: number; readonly why: string };
+  /** Why the feature host last exited, while it keeps restarting. */
+  readonly featureHostFailure?: string;
   readonly settings?: SettingsStatus;
   readonly wal?: WalReport;
 }

@@ -27,6 +27,8 @@ export interface Self {
   readonly localRevision: number;
   /** If undefined, the PostgreSQL settings in /config are applied without being tested. */
   readonly settings?: SettingsStatus | undefined;
+  /** Why the feature host last exited, while it keeps restarting. */
+  readonly featureHostFailure?: string | undefined;
   /** The local file is being reloaded, and its PostgreSQL settings have not been tested yet. */
   readonly isTestingLocal?: boolean;
   /** The pid of a postmaster that was running when this agent started, with a configuration that no agent had written. */

@@ -8,6 +8,7 @@ import { CONSISTENCY_CONDITIONS } from './conditions/consistency.ts';
 import { CRASH_CONDITIONS } from './conditions/crashes.ts';
 import { ETCD_CONDITIONS } from './conditions/etcd.ts';
 import { EVENT_CONDITIONS } from './conditions/events.ts';
+import { FEATURE_HOST_CONDITIONS } from './conditions/feature-host.ts';
 import { INTEGRITY_CONDITIONS } from './conditions/integrity.ts';
 import { NAME_CONDITIONS } from './conditions/isolation.ts';
 import { MEMBER_CONDITIONS } from './conditions/members.ts';
@@ -41,6 +42,7 @@ const DECLARED = {
   ...STORAGE_CONDITIONS,
   ...UNLOGGED_CONDITIONS,
   ...INTEGRITY_CONDITIONS,
+  ...FEATURE_HOST_CONDITIONS,
   ...BACKUP_CONDITIONS,
   ...CONSISTENCY_CONDITIONS,
   ...SECURITY_CONDITIONS,
