@@ -21,7 +21,11 @@ const STREAMING = `SELECT application_name AS name, sync_state <> 'async' AS is_
   WHERE state = 'streaming' AND replay_lsn IS NOT NULL`;
 
 /** The replica to use, or undefined for the primary. Throws KornakError if `wanted` is neither the primary nor a usable replica. */
-export async function chooseReplica({ setup }: Operation, wanted: string | undefined): Promise<Member | undefined> {
+export async function chooseReplica(
+  { setup }: Operation,
+  wanted: string | undefined,
+  except: readonly string[] = [],
+): Promise<Member | undefined> {
   const { context } = setup;
   if (wanted === context.name || (wanted === undefined && !context.settings().prefersReplica)) return undefined;
   const members = context.cluster().view?.members ?? [];
@@ -33,7 +37,7 @@ export async function chooseReplica({ setup }: Operation, wanted: string | undef
       isSynchronous: row['is_synchronous'] === true,
     }))
     .filter(({ name }) => readiness(name) === null && (wanted === undefined || name === wanted));
-  const best = bestReplica(streaming);
+  const best = bestReplica(streaming.filter(({ name }) => !except.includes(name)));
   const replica = members.find(({ name }) => name === best);
   if (replica !== undefined || wanted === undefined) return replica;
   const isMember = members.some(({ name }) => name === wanted);

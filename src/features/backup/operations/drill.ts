@@ -60,20 +60,24 @@ export function drill(operation: Operation, request: DrillRequest): Promise<Dril
   });
 }
 
+/** Unless a member is named, tries each replica until one is usable and has room, and then the primary. */
 async function runSomewhere(
   operation: Operation,
   plan: DrillPlan,
   member: string | undefined,
   findings: Findings,
 ): Promise<DrillFacts> {
-  const replica = await chooseReplica(operation, member);
-  if (replica === undefined) return runDrill(operation, plan);
-  findings.member = replica.name;
-  try {
-    return await runOnReplica(operation, replica, 'drill', { ...BACKUP_API.replicaDrill, body: plan });
-  } catch (error) {
-    if (member !== undefined || problemOf('backup', error).code !== BACKUP_ERRORS.replicaUnusable.code) throw error;
-    findings.member = operation.setup.context.name;
-    return runDrill(operation, plan);
+  const codes = [BACKUP_ERRORS.replicaUnusable.code, BACKUP_ERRORS.noSpace.code];
+  const tried: string[] = [];
+  for (;;) {
+    const replica = await chooseReplica(operation, member, tried);
+    findings.member = replica?.name ?? operation.setup.context.name;
+    if (replica === undefined) return runDrill(operation, plan);
+    try {
+      return await runOnReplica(operation, replica, 'drill', { ...BACKUP_API.replicaDrill, body: plan });
+    } catch (error) {
+      if (member !== undefined || !codes.includes(problemOf('backup', error).code)) throw error;
+      tried.push(replica.name);
+    }
   }
 }
