@@ -1,11 +1,13 @@
 // How Kornak's work grows with the size of what it manages. Each topic has a file, and a line in `PARTS`.
 import { MONITORING_PARTS } from './monitoring.ts';
+import { BACKUP_GROWTH_PARTS } from './backups.ts';
 import { ROLE_CHANGE_PARTS } from './role-changes.ts';
 import type { GrowthParts, Trial } from './trial.ts';
 
 const PARTS: GrowthParts = {
   ...ROLE_CHANGE_PARTS,
   ...MONITORING_PARTS,
+  ...BACKUP_GROWTH_PARTS,
 };
 
 export const GROWTH_PARTS = Object.keys(PARTS);

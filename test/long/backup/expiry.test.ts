@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { backupJson, backupsReady, backupStatus, gatedPgBackRest, HAS_PGBACKREST } from '../../support/backups.ts';
-import { startPair } from '../../support/cluster-fixtures.ts';
+import { startMembers, startPair } from '../../support/cluster-fixtures.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { contentsOf, createShop, shopCluster } from '../../support/realistic-database.ts';
 import { ctl, scratchDirectory } from '../../support/restores.ts';
@@ -43,4 +43,22 @@ test.skipIf(!HAS_PGBACKREST)('expiry waits for a clone and for a restore, and th
     expect(await contentsOf(leader)).toEqual(contents);
     await backupsReady(leader);
   }
+});
+
+test.skipIf(!HAS_PGBACKREST)('while the archive cannot be listed, backups succeed and nothing expires', async () => {
+  const gate = gatedPgBackRest(scratchDirectory(), 'repo-ls --io-timeout=5 --output=json', 'fails');
+  const cluster = await shopCluster({ members: ['a'], pgBackRest: gate.program, backup: { retention: { full: 1 } } });
+  const [primary] = await startMembers(cluster);
+  await backupsReady(primary);
+  const { label } = await backupJson(primary, 'create');
+
+  gate.close();
+  for (const type of ['full', 'diff'])
+    expect(await backupJson(primary, 'create', '--type', type)).toMatchObject({ backup: { type }, expired: [] });
+  expect(await backupJson(primary, 'expire')).toMatchObject({ ok: false });
+
+  gate.open();
+  await backupJson(primary, 'expire');
+  const { backups = [] } = await backupJson(primary, 'list');
+  expect(backups.map((backup) => backup.label === label)).toEqual([false, false]);
 });

@@ -41,8 +41,12 @@ export function problemFromOutput(
   if (/unable to acquire lock/.test(output)) return BACKUP_ERRORS.busy({ detail });
   if (/is not later than latest backup label/.test(output)) return BACKUP_ERRORS.labelTooEarly({ detail });
   if (DENIED.test(output)) return BACKUP_ERRORS.accessDenied({ repository, detail });
-  if (SILENCE.test(output)) return BACKUP_ERRORS.repositorySlow({ repository, detail });
-  if (NO_ACCESS.test(output) || command === 'info') return BACKUP_ERRORS.repositoryUnreachable({ repository, detail });
+  if (NO_ACCESS.test(output) || command === 'info') return accessProblem(repository, output);
   if (['restore', 'verify'].includes(command) && DAMAGED.test(output)) return BACKUP_ERRORS.corrupt({ detail });
   return BACKUP_ERRORS.failed({ command, detail });
+}
+
+function accessProblem(repository: string, output: string): Problem {
+  const problem = SILENCE.test(output) ? BACKUP_ERRORS.repositorySlow : BACKUP_ERRORS.repositoryUnreachable;
+  return problem({ repository, detail: detailOf(output) });
 }

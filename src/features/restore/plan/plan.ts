@@ -43,7 +43,8 @@ export async function planRestore(host: Host, request: RestoreRequest): Promise<
     backup: { label, finished_at: new Date(finishedMs).toISOString(), bytes },
     wal: { first: route.firstSegment, last: route.lastSegment, gap: route.gap ?? null },
     replaces: hasData ? view.members.filter((member) => !isKeptForUndo(member)).map((member) => member.name) : [],
-    discarded_wal_bytes: mode === 'in_place' ? discardedBytes(found, request.target) : null,
+    discarded_wal_bytes:
+      mode === 'in_place' && isLocated(found, request.target) ? discardedBytes(found, request.target) : null,
     data_dir: host.dataDir,
     notes: await notesOf(host, found, request),
   };
@@ -61,13 +62,17 @@ function upgradeNote(found: Survey, { inspect }: RestoreRequest): string | false
   return `The cluster returns to ${version}, which every member must have installed. This discards every commit since the version changed, and all replicas are rebuilt, including a kept member whose agent is down.`;
 }
 
+/** The position of a time is unknown if the WAL before it was not listed. */
+function isLocated(found: Survey, target: Target): boolean {
+  return target.kind !== 'time' || firstUnchecked(found, target) === undefined;
+}
+
 /** For a time, counts from the first segment that was stored after it. */
 function discardedBytes({ catalog, timeline, route, view }: Survey, { kind, value }: Target): number | null {
   if ((kind !== 'time' && kind !== 'lsn') || catalog.systemId !== view.initialize.value) return null;
   const path = new WalPath({ timeline, history: catalog.histories.get(timeline) ?? [] }, catalog.segmentBytes);
   let number = path.numberAt(route.backup.startLsn);
   while ((catalog.segments.get(path.nameOf(number)) ?? Infinity) < Date.parse(value)) number += 1;
-  if (kind === 'time' && firstUnchecked({ catalog, timeline, route }, { kind, value }) !== undefined) return null;
   const end = (view.status.optime ?? 0n) > route.endLsn ? (view.status.optime ?? 0n) : route.endLsn;
   return Math.max(0, Number(end - (lsnFromText(value) ?? path.startOf(number))));
 }
