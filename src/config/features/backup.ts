@@ -47,6 +47,7 @@ const SCHEDULE = plainSection({
   timeZone: timeZone({ key: 'time_zone', default: 'UTC', description: 'Time zone of the schedules.' }),
 });
 
+export const TIMEOUT_MS_MAX = 20 * 86_400_000;
 export const DEFAULT_FULL_BACKUPS = 2;
 
 const RETENTION = plainSection({
@@ -185,10 +186,10 @@ const BACKUP = {
   }),
   timeoutMs: duration({
     key: 'timeout',
-    default: 86_400,
     min: 1,
-    max: 20 * 86_400,
-    description: 'Time that a backup, a verification or a drill may take.',
+    max: TIMEOUT_MS_MAX / 1000,
+    description:
+      'Time that a backup, a verification or a drill may take. By default, it fails after a day without progress.',
   }),
   program: text({ key: 'program', default: 'pgbackrest', fromEtcd: 'never', description: 'The pgBackRest program.' }),
   second: SECOND({ key: 'second', default: {}, description: 'A second repository, which also receives all WAL.' }),

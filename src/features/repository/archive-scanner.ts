@@ -4,7 +4,7 @@ import type { HistoryEntry } from '../../core/model/cluster.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { historyFileName } from '../../postgres/wal/history-file.ts';
 import { atMost, type Deadline, isOver } from '../../system/deadline.ts';
-import { DIRECTORY_BYTES, directoryOf, neighborOf, type Stretch, stretchesOf } from './archive-index.ts';
+import { DIRECTORY_BYTES, directoryOf, neighborOf, type Stretch, stretchesOf, timelineOf } from './archive-index.ts';
 import { type Catalog, type Contents, segmentBytesOf, WalPath } from './coverage.ts';
 import { type Archive, archiveOf, listEach, ListingFailure, newestTimelineIn } from './pgbackrest/archive.ts';
 import { readContents } from './pgbackrest/catalog.ts';
@@ -21,7 +21,7 @@ export interface ScanOptions {
   readonly recentBytes?: number;
   /** The segments that are known to be damaged. */
   readonly damaged?: readonly string[] | undefined;
-  /** List many of the directories that have never been listed. */
+  /** List many of the directories that have never been listed, and one that has failed. */
   readonly catchesUp?: boolean | undefined;
 }
 
@@ -39,7 +39,7 @@ const ROOT_REUSE_MS = 300_000;
 export class ArchiveScanner {
   /** In the order in which they were listed. */
   readonly #listed: Map<string, readonly Stretch[]>;
-  /** Old directories whose last listing failed. They come last, so that they cannot hold up the others. */
+  /** Old directories whose last listing failed. A scan retries at most one, so that they cannot hold up the others. */
   readonly #failed = new Map<string, Problem>();
   #root: { readonly entries: ArchiveEntries; readonly extent: string; readonly atMs: number } | undefined;
   #damaged: readonly string[] = [];
@@ -96,9 +96,10 @@ export class ArchiveScanner {
 
   async #readRoot(archive: Archive, contents: Contents, { deadline, timeline }: ScanOptions): Promise<ArchiveEntries> {
     const atMs = deadline.clock.bootMs();
-    const extent = [timeline, ...(contents.archiveEnds ?? []).map(directoryOf)].join();
-    const known = this.#root;
-    // Archiving and expiry add and remove directories at the ends, which changes the extent.
+    const [oldest = '', newest = ''] = contents.archiveEnds ?? [];
+    const extent = [oldest, newest].map(directoryOf).join();
+    // A new directory changes the extent only if it is on the archive's newest timeline.
+    const known = timeline === timelineOf(newest) ? this.#root : undefined;
     if (known?.extent === extent && known.entries.directories.length > PAGE_NAMES && atMs - known.atMs < ROOT_REUSE_MS)
       return known.entries;
     const entries = await archive.list('', deadline);
@@ -141,7 +142,8 @@ export class ArchiveScanner {
     const unlisted = [...new Set([...newestFirst.filter(isBeforeGap), ...newestFirst])];
     const stale = [...this.#listed.keys()].filter((name) => readable.has(name));
     const count = Math.max(PER_SCAN.old, catchesUp === true ? Math.min(unlisted.length, PER_SCAN.catchingUp) : 0);
-    const due = [...[...unlisted, ...stale].slice(0, count), ...[...this.#failed.keys()].slice(0, PER_SCAN.old)];
+    const retried = catchesUp === true ? [...this.#failed.keys()].slice(0, 1) : [];
+    const due = [...retried, ...[...unlisted, ...stale].slice(0, count)];
     const enough = atMost(deadline, OLD_MS);
     const list = (directory: string): Promise<void> =>
       this.#list(archive, directory, deadline).catch((error: unknown) => {

@@ -1,4 +1,5 @@
 // How a backup and an expiry fail, wait and stop.
+import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { OWNER_TTL_MS } from '../../../src/client/record/record-store.ts';
 import { Automatic } from '../../../src/features/backup/operations/automatic.ts';
@@ -8,7 +9,7 @@ import { runAutomatically, startOnReplica, startOnRequest } from '../../../src/f
 import { verify } from '../../../src/features/backup/operations/verify.ts';
 import { putRecord } from '../../../src/features/backup/records.ts';
 import { leaderKey, member } from '../../support/core-builders.ts';
-import { eventually } from '../../support/real-clock.ts';
+import { eventually, realClock } from '../../support/real-clock.ts';
 import { aBackup, aCatalog, segments } from '../../unit/backup/a-catalog.ts';
 import { NEW, OLD, ScriptedMember } from './a-member.ts';
 
@@ -64,6 +65,22 @@ describe('a backup', () => {
     await expect(backUp(pg1, { member: 'pg2' })).rejects.toMatchObject(failure('KN0110'));
     await expect(backUp(pg1, { member: 'pg9' })).rejects.toMatchObject(failure('KN0146'));
     expect([pg1.events[0], pg1.calls('backup').length]).toEqual(['backup.replica_failed', 1]);
+  });
+
+  test('goes on for days while it makes progress, and fails after a day without any', async () => {
+    const pg1 = new ScriptedMember();
+    const { context } = pg1.setup;
+    let hours = 0;
+    const clock = { bootMs: () => hours * 3_600_000, after: (_: number, run: () => void) => realClock.after(0, run) };
+    Object.assign(context, { clock });
+    // Each look at the progress takes an hour.
+    Object.assign(context.operations, { task: () => ({ progress: { fraction: Math.min((hours += 1), 72) / 100 } }) });
+    const { result } = await startOnRequest(pg1, 'backup', 'alice', async ({ deadline: { signal } }) => {
+      await once(signal, 'abort');
+      signal.throwIfAborted();
+    });
+    await expect(result).rejects.toMatchObject(failure('KN0142'));
+    expect(Math.floor(hours / 24)).toBe(4);
   });
 
   test('stops when the member is no longer the primary', async () => {

@@ -2,6 +2,7 @@
 import { join, normalize } from 'node:path';
 import type { RunningOperation } from '../../../client/record/operation.ts';
 import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
+import { TIMEOUT_MS_MAX } from '../../../config/features/backup.ts';
 import { lastRestore } from '../../../core/model/restore.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -61,7 +62,7 @@ async function cloningProcess({ dir }: BackupContext): Promise<number | undefine
 
 async function follow(setup: Setup, operation: RunningOperation, pid: number): Promise<void> {
   const { context, member } = setup;
-  const deadline = setup.deadline(context.settings().timeoutMs, operation.signal);
+  const deadline = setup.deadline(context.settings().timeoutMs ?? TIMEOUT_MS_MAX, operation.signal);
   const until = async (phase: string, hasEnded: () => Promise<boolean>): Promise<void> => {
     operation.progress({ phase });
     if ((await poll(async () => (await hasEnded()) || undefined, POLL_MS, deadline)) === undefined)

@@ -7,6 +7,7 @@ import {
   type StartedOperation,
 } from '../../../client/record/operation.ts';
 import { locationOf } from '../../../config/features/backup-repository.ts';
+import { TIMEOUT_MS_MAX } from '../../../config/features/backup.ts';
 import { durationText } from '../../../core/model/units.ts';
 import { type OperationRecord, operationText } from '../../../core/operations/record.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
@@ -42,6 +43,8 @@ export const AUTOMATIC = 'the backup scheduler';
 const CHECK_MS = 250;
 const EXIT_MS = 60_000;
 const SILENCE_MS = 600_000;
+/** It is long, because pgBackRest reports nothing while it verifies, or waits for a checkpoint. */
+const STALL_MS = 86_400_000;
 /** How long a replica's watch may take to show what the primary has written. */
 const WATCH_DELAY_MS = 10_000;
 
@@ -66,7 +69,8 @@ export function startOnRequest(
   const { context } = service.setup;
   const waitsFor = (other: OperationRecord): boolean =>
     isJob(other) && (other.requested_by === AUTOMATIC || other.member !== context.name);
-  return startOnPrimary(service, { kind, requestedBy, waitMs: context.settings().timeoutMs, waitsFor }, work);
+  const waitMs = context.settings().timeoutMs ?? STALL_MS;
+  return startOnPrimary(service, { kind, requestedBy, waitMs, waitsFor }, work);
 }
 
 /** Returns false if the run should be repeated. */
@@ -133,6 +137,16 @@ async function abandonment(setup: Setup, stop: AbortSignal): Promise<never> {
   throw reason;
 }
 
+/** Returns a check to repeat. It fails once the task's progress has not changed for `STALL_MS`. */
+function stallCheck({ operations, clock }: BackupContext, id: string, operation: string): () => Problem | undefined {
+  let last = { progress: '', atMs: clock.bootMs() };
+  return () => {
+    const progress = JSON.stringify(operations.task(id)?.progress ?? null);
+    if (progress !== last.progress) last = { progress, atMs: clock.bootMs() };
+    return clock.bootMs() - last.atMs < STALL_MS ? undefined : BACKUP_ERRORS.timedOut({ operation });
+  };
+}
+
 async function start(
   { setup, watcher }: Service,
   request: OperationRequest,
@@ -141,9 +155,11 @@ async function start(
 ): Promise<StartedOperation> {
   const run = async (task: RunningOperation): Promise<unknown> => {
     const stop = new AbortController();
-    const deadline = setup.deadline(setup.context.settings().timeoutMs, AbortSignal.any([task.signal, stop.signal]));
+    const { timeoutMs } = setup.context.settings();
+    const whyStalled = timeoutMs === undefined ? stallCheck(setup.context, task.id, request.kind) : undefined;
+    const deadline = setup.deadline(timeoutMs ?? TIMEOUT_MS_MAX, AbortSignal.any([task.signal, stop.signal]));
     const check = (): undefined => {
-      const problem = whyStop();
+      const problem = whyStop() ?? whyStalled?.();
       if (problem !== undefined) stop.abort(new KornakError(problem));
     };
     void poll(check, CHECK_MS, deadline);

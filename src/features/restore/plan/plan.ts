@@ -44,7 +44,7 @@ export async function planRestore(host: Host, request: RestoreRequest): Promise<
     wal: { first: route.firstSegment, last: route.lastSegment, gap: route.gap ?? null },
     replaces: hasData ? view.members.filter((member) => !isKeptForUndo(member)).map((member) => member.name) : [],
     discarded_wal_bytes:
-      mode === 'in_place' && isLocated(found, request.target) ? discardedBytes(found, request.target) : null,
+      mode === 'in_place' ? discardedBytes(found, request.target) : null,
     data_dir: host.dataDir,
     notes: await notesOf(host, found, request),
   };
@@ -64,12 +64,14 @@ function upgradeNote(found: Survey, { inspect }: RestoreRequest): string | false
 
 /** The position of a time is unknown if the WAL before it was not listed. */
 function isLocated(found: Survey, target: Target): boolean {
-  return target.kind !== 'time' || firstUnchecked(found, target) === undefined;
+  return target.kind === 'lsn' || (target.kind === 'time' && firstUnchecked(found, target) === undefined);
 }
 
 /** For a time, counts from the first segment that was stored after it. */
-function discardedBytes({ catalog, timeline, route, view }: Survey, { kind, value }: Target): number | null {
-  if ((kind !== 'time' && kind !== 'lsn') || catalog.systemId !== view.initialize.value) return null;
+function discardedBytes(found: Survey, target: Target): number | null {
+  const { catalog, timeline, route, view } = found;
+  const { value } = target;
+  if (!isLocated(found, target) || catalog.systemId !== view.initialize.value) return null;
   const path = new WalPath({ timeline, history: catalog.histories.get(timeline) ?? [] }, catalog.segmentBytes);
   let number = path.numberAt(route.backup.startLsn);
   while ((catalog.segments.get(path.nameOf(number)) ?? Infinity) < Date.parse(value)) number += 1;
