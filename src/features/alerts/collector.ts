@@ -96,7 +96,10 @@ export class Collector {
       this.startup.refresh(this.#context.clock.bootMs(), () => startupFacts(this.#context, member)),
     ]);
     const own = { name: this.#context.name, facts: withEarlierWorkload(facts, this.#readings.members?.[0]?.facts) };
-    return { members: [{ ...own, startup: this.startup.facts }, ...views] };
+    return {
+      members: [{ ...own, startup: this.startup.facts }, ...views],
+      operations: this.#context.operations.list(),
+    };
   }
 
   /** The others are asked only if this member cannot connect, to distinguish its own network from a dead address. */

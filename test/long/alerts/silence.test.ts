@@ -32,12 +32,12 @@ test('a blocked server, a silent agent, and a host that is silent together with 
   expect([code, stdout]).toEqual([1, expect.stringContaining('did not answer in')]);
   expect(http.notifications().filter(({ severity }) => severity === 'critical')).toEqual([]);
 
-  const outage = nextFiring(http, 'no_primary');
+  const outage = nextFiring(http, 'member_isolated', replica);
   for (const member of cluster.etcd.members) member.freeze();
   await leader.killPostgres('SIGSTOP');
   try {
     expect((await outage).summary).toContain('nor did its PostgreSQL');
-    expect((await outage).title).toBe(`no primary reachable from ${replica.name}`);
+    expect((await outage).severity).toBe('critical');
   } finally {
     await Promise.all([leader.killNode(), cluster.etcd.heal()]);
   }
@@ -58,7 +58,7 @@ test('a leader without an agent is an outage only when its PostgreSQL stops too'
   leader.signal('SIGKILL');
   // Commits for three times the alert's delay.
   for (let count = 0; count < 15; count += 1) await leader.sql('select txid_current(), pg_sleep(1)');
-  expect(http.notifications().filter(({ alert }) => alert === 'no_primary')).toEqual([]);
+  expect(http.notifications().filter(({ alert }) => alert === 'no_primary' || alert === 'member_isolated')).toEqual([]);
 
   const outage = nextFiring(http, 'no_primary');
   await leader.killNode();

@@ -68,14 +68,12 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
       `${addNames}; sed -i "s/connect_address: .*:8008.*/connect_address: $(hostname).test:8008/" /etc/kornak/kornak.yml`,
     );
     // The certificates have no names.
-    await onAll(
-      String.raw`sed -i 's/verify_peers: true/verify_peers: false/; s/^ctl:$/&\n  insecure: true/' /etc/kornak/kornak.yml`,
-    );
+    await onAll("sed -i 's/verify_peers: true/verify_peers: false/' /etc/kornak/kornak.yml");
     await primary.run('kornakctl reload shop --force');
     await expect
       .poll(async () => (await cluster.api(primary, '/cluster')).match(/pg\d\.test/g), { timeout: 20_000 })
       .toHaveLength(3);
-    await onAll('kornakctl check || :; kornakctl alerts list');
+    await onAll('kornakctl -k check || :; kornakctl -k alerts list');
     // The machines have no name server.
     await onAll('sed -i /test$/d /etc/hosts');
     await inbox.receives('dns_failing');

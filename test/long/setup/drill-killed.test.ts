@@ -16,6 +16,8 @@ describe.skipIf(machinesMissing())('an interrupted fire drill', { timeout: 600_0
 
   beforeAll(async () => {
     ({ lab, client } = await installCluster(FILE));
+    // Doctor warns of the killed PostgreSQL for this long.
+    await lab.node(1).run('kornakctl edit-config --force -s kornak.alerts.failover_window=10');
     await client.startWriting();
   });
   afterAll(() => lab.remove());

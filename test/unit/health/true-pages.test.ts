@@ -59,6 +59,18 @@ test('each new crash is a new event, and an old one raises nothing', () => {
   expect(after(9, 2)?.event).not.toBe(after(9)?.event);
 });
 
+test.each([
+  ['postmaster', 'succeeded', 20, []],
+  ['postmaster', 'running', 20, ['postgres_crashed/c']],
+  ['postmaster', 'succeeded', 5, ['postgres_crashed/c']],
+  ['server process', 'succeeded', 20, ['postgres_crashed/c']],
+])('a killed %s and a fire drill (%s), %i s ago', (process, state, ageS, alerts) => {
+  const ago = (seconds: number): string => new Date(NOW_MS - 1000 * seconds).toISOString();
+  const operations = [{ kind: 'fire drill', state, started_at: ago(60), ended_at: ago(10) } as never];
+  const crashes = [{ at_ms: NOW_MS - 1000 * ageS, process, pid: 7, signal: 9 }];
+  expect(alertsOf(snapshotAfter({ c: { facts: { crashes } }, more: { operations } }))).toEqual(alerts);
+});
+
 test('startup hazards are read hourly, and at every reading until they are repaired', async () => {
   const hba = { file: '/hba', source: 'file', rules: [] } as const;
   const sound: StartupFacts = { config_file: '/f', hba, other_services: [], older_debian_clusters: [] };
