@@ -18,7 +18,7 @@ import {
   getStatus,
 } from './status/read-handlers.ts';
 import { deleteRestart, postReload, postRestart } from './operations/restart-handlers.ts';
-import { deleteSwitchover, postFailover, postSwitchover } from './switchover/switchover-handlers.ts';
+import { deleteSwitchover, getLogins, postFailover, postSwitchover } from './switchover/switchover-handlers.ts';
 
 const OPEN = { isUnsafe: false, body: 'none' } as const;
 /** Load balancers check every second or two. */
@@ -122,6 +122,14 @@ const ENDPOINTS = [
     body: 'none',
     doc: "Connects to each host of a standby cluster's source, and reports whether it is a primary.",
     handle: getSource,
+  },
+  {
+    method: 'GET',
+    path: '/kornak/logins',
+    isUnsafe: true,
+    body: 'none',
+    doc: "Tries this member's replication and rewind logins on the members that may lead, and lists those that are refused.",
+    handle: getLogins,
   },
   {
     method: 'GET',

@@ -141,6 +141,26 @@ export const REPLICATION_ERRORS = {
     message: 'cannot start PostgreSQL: {detail}',
     hint: 'repair or remount the volume; the agent starts PostgreSQL when it accepts writes',
   }),
+  volumeMissing: defineError({
+    code: 'KN8230',
+    message: 'PostgreSQL must not run on this member: {detail}',
+    hint: 'mount the volume, and the agent continues by itself; if it is lost or was removed on purpose, see "kornakctl alerts runbook volume_missing"',
+  }),
+  sharedMemoryLost: defineError({
+    code: 'KN8231',
+    message: 'restarting PostgreSQL because {detail}',
+    hint: 'find what removes files from /dev/shm; with systemd, set RemoveIPC=no in logind.conf, or run PostgreSQL as a system user',
+  }),
+  couldNotRejoin: defineError({
+    code: 'KN8232',
+    message: 'a member may be unable to rejoin after this change: {detail}',
+    hint: 'repair the login first; {repair}',
+  }),
+  lastResort: defineError({
+    code: 'KN8233',
+    message: 'queries may fail or give wrong results if {member} becomes the primary: {detail}',
+    hint: 'choose another member, or install the same extensions, locales, C library and ICU versions there',
+  }),
   leftoverProcesses: defineError({
     code: 'KN8209',
     message: 'the postmaster has exited, but PostgreSQL processes still use the data directory ({count}); killing them',

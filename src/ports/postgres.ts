@@ -5,6 +5,7 @@ import type { LocalPostgres, PostmasterId, Upstream } from '../core/model/local-
 import type { HistoryEntry } from '../core/model/cluster.ts';
 import type { LogicalSlotWork } from '../core/model/logical-slot.ts';
 import type { Lsn } from '../core/model/lsn.ts';
+import type { LoginTarget, RefusedLogin } from '../core/model/fitness.ts';
 
 /** Connects a job to its runner. */
 export interface JobControl {
@@ -16,8 +17,17 @@ export interface JobControl {
   onCancel(listener: () => void): void;
 }
 
+/** Tries this member's logins on other members. Refusals that repeat appear in later observations. */
+interface LoginChecks {
+  /** Starts the periodic try if it is due. */
+  consider(targets: () => readonly LoginTarget[]): void;
+  /** Returns the logins that are refused now, within a few seconds. Never rejects. */
+  tryNow(targets: readonly LoginTarget[]): Promise<readonly RefusedLogin[]>;
+}
+
 /** Observes and controls the local PostgreSQL. It makes no decisions. */
 export interface Postgres {
+  readonly logins?: LoginChecks;
   /** Returns a complete, fresh observation within `budgetMs`. Parts that timed out are `unknown`. Never throws. */
   observe(budgetMs: number): Promise<LocalPostgres>;
   /** The listener is called when the postmaster exits, the connection or the WAL receiver is lost, or a standby catches up. */

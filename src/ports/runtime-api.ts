@@ -9,6 +9,7 @@ import type { Snapshot } from '../core/model/snapshot.ts';
 
 import type { ForgetRequest, GrantRequest } from './peers.ts';
 import type { GrantGiven } from './grants.ts';
+import type { RefusedLogin } from '../core/model/fitness.ts';
 
 /** conflict: not applied, because of a concurrent change. notDone: not applied for another reason. unknown: it may have been applied. */
 export type RequestOutcome<T> =
@@ -46,6 +47,8 @@ export interface RuntimeApi {
   bootstrap(): Promise<RequestOutcome<string>>;
   /** Clones this member again. Returns done once that has begun, or notDone with the reason. Progress is in the snapshots. */
   reinitialize(how: { readonly force: boolean; readonly fromLeader: boolean }): Promise<RequestOutcome<string>>;
+  /** Tries this member's replication and rewind logins on the members that may lead, or on those of them in `servers`. */
+  tryLogins(servers?: readonly string[]): Promise<readonly RefusedLogin[]>;
   /** Asks a server of a standby cluster's source whether it is a primary. */
   remoteState(address: Upstream): Promise<RemoteState>;
   /** This member's divergence records, oldest first. */

@@ -11,14 +11,14 @@ import { type Seen, seen, unknown } from '../core/model/seen.ts';
 import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
 import { Installation } from './control/installation.ts';
-import { failureText, outcomeOf, problemOf, withHint } from './problems.ts';
+import { failureText, outcomeOf, withHint } from './problems.ts';
 import { CatchUpWatch } from './status/catch-up-watch.ts';
 import { ConfigurationFiles } from './conf/configuration-files.ts';
 import { DataDirectoryReader } from './data/data-directory.ts';
 import { atMost, type Deadline, deadlineIn, isOver } from '../system/deadline.ts';
 import { Disks, type DisksState } from './disk/disks.ts';
 import type { DirectoryFacts } from './disk/protocol.ts';
-import { discardRecord, readRecords } from './rewind/divergence-archive.ts';
+import { SavedData } from './rewind/saved-data.ts';
 import { newestHistory } from './wal/history-file.ts';
 import { JobFailure, reasonOf } from './job-failure.ts';
 import { reload } from './jobs/reload.ts';
@@ -33,7 +33,6 @@ import { ReceiverWatch } from './status/receiver-process.ts';
 import { RefusedReceiver } from './diagnosis/refused-receiver.ts';
 import { TroubleReader } from './diagnosis/server-trouble.ts';
 import { StallWatch } from './diagnosis/stall-watch.ts';
-import { assertCanSetAside } from './clone/set-aside.ts';
 import { isReady, isStarting } from './control/server-phase.ts';
 import { OneAtATime } from '../system/one-at-a-time.ts';
 import { isDeadOrDying, isSameProcess } from '../system/process-table.ts';
@@ -53,13 +52,11 @@ import { exists } from '../system/write-file.ts';
 import { jobHas } from '../core/model/job-kinds.ts';
 import { AheadWatch } from './diagnosis/ahead-watch.ts';
 import { isCrashedPrimary } from '../core/recovery/divergence.ts';
+import { FitnessChecks } from './fitness/fitness-checks.ts';
 
 /** While the server is running, pg_control is reread only this often. */
 const CONTROL_FRESH_MS = 5_000;
 const LOOK_MS = 1_000;
-/** Shorter than the timeout of the REST listener. */
-const RECORDS_MS = 5_000;
-const DISCARD_MS = 600_000;
 const SIGNAL_MS = 500;
 const UNRESPONSIVE = POSTGRES_ERRORS.fileSystemUnresponsive();
 const DONE: JobOutcome = { kind: 'done', facts: {} };
@@ -76,6 +73,7 @@ export class LocalServer implements Postgres {
   readonly #logicalSlots: LogicalSlotTender;
   readonly #listeners: ((what: string) => void)[] = [];
   readonly #disks: Disks;
+  readonly #fitness: FitnessChecks;
   readonly #checksums: ChecksumWatch;
   readonly #probe: ServerProbe | undefined;
   /** Separate queues for operations that touch the disks, because each kind can hang on its own. */
@@ -83,8 +81,7 @@ export class LocalServer implements Postgres {
   readonly #reads = new OneAtATime();
   readonly #asks = new OneAtATime();
   readonly #writes = new OneAtATime();
-  readonly #records = new OneAtATime();
-  readonly #discards = new OneAtATime();
+  readonly #saved: SavedData;
   /** The last state that was read. */
   #lastData: LocalPostgres['data'] | undefined;
   #pidFile: string | undefined;
@@ -118,12 +115,18 @@ export class LocalServer implements Postgres {
     this.#refused = new RefusedReceiver(options.clock);
     this.#work = new WorkWatch(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
+    this.#saved = new SavedData(options);
     this.#checksums = new ChecksumWatch(options);
     const isWatched = options.diskProgram !== undefined;
     const postmasterNow = (): PostmasterId | undefined => this.#postmaster.find();
     this.#probe = isWatched ? new ServerProbe(options.clock, localPlace(options), postmasterNow) : undefined;
     const state = (): DisksState => this.#disksState(postmasterNow());
     this.#disks = new Disks(options, state, (what) => this.#notify(what));
+    this.#fitness = new FitnessChecks(options, this.#disks, this.#installation, (what) => this.#notify(what));
+  }
+
+  get logins(): FitnessChecks['logins'] {
+    return this.#fitness.logins;
   }
 
   async observe(budgetMs: number): Promise<LocalPostgres> {
@@ -156,6 +159,7 @@ export class LocalServer implements Postgres {
       loginRefused: this.#loginRefused,
       trouble,
       health: this.#health(postmaster),
+      fitness: this.#fitness.consider({ data, postmaster, sql }, this.#jobKind),
       brokenSlots,
       slotsWithoutWal: this.#logicalSlots.withoutWal(sql),
       pauseNoted: isPauseNoted(this.#options),
@@ -197,6 +201,7 @@ export class LocalServer implements Postgres {
         mayPromote: () => control.mayPromote(),
       };
       await endArchiving(context, job);
+      await this.#fitness.volumes.assertReadyFor(job, deadline);
       const facts = await runWatched(this.#work, context, job);
       if (jobHas(job, 'replacesData')) await this.#ahead.clear();
       return { kind: 'done', facts };
@@ -284,30 +289,16 @@ export class LocalServer implements Postgres {
     return rows?.value ?? [];
   }
 
-  /** Rejects on timeout. Any API client can call this, so it must not use up the thread pool. */
-  async divergences(budgetMs = RECORDS_MS): Promise<readonly DivergenceRecord[]> {
-    const deadline = deadlineIn(this.#options.clock, budgetMs);
-    const read = await this.#records.run(() => readRecords(this.#options), deadline);
-    if (read === undefined) throw new JobFailure(UNRESPONSIVE);
-    return read.value;
+  divergences(budgetMs?: number): Promise<readonly DivergenceRecord[]> {
+    return this.#saved.records(budgetMs);
   }
 
-  async reinitializeObstacle(): Promise<string | undefined> {
-    const check = () =>
-      assertCanSetAside(this.#options).then(
-        () => undefined,
-        (error: unknown) => withHint(problemOf(error)),
-      );
-    return (await this.#records.run(check, deadlineIn(this.#options.clock, LOOK_MS)))?.value;
+  reinitializeObstacle(): Promise<string | undefined> {
+    return this.#saved.obstacle(this.#fitness.volumes);
   }
 
-  /** Deleting an old data directory can be slow. Rejects if it has not finished in time. */
-  async discardDivergence(id: string): Promise<DivergenceRecord | undefined> {
-    const deadline = deadlineIn(this.#options.clock, DISCARD_MS);
-    const discarded = await this.#discards.run(() => discardRecord(this.#options, id), deadline);
-    if (discarded === undefined)
-      throw new JobFailure(POSTGRES_ERRORS.discardTimedOut({ minutes: DISCARD_MS / 60_000 }));
-    return discarded.value;
+  discardDivergence(id: string): Promise<DivergenceRecord | undefined> {
+    return this.#saved.discard(id);
   }
 
   /** Waits up to two minutes for the archiver of a stopped server, then kills it. Rejects if it survives. */
@@ -326,6 +317,7 @@ export class LocalServer implements Postgres {
     this.#reader.close();
     this.#probe?.close();
     this.#disks.close();
+    this.#fitness.volumes.close();
   }
 
   /** Earlier log messages do not count against a primary or a streaming standby. */
@@ -391,6 +383,7 @@ export class LocalServer implements Postgres {
       this.#lastData = binaries;
       return binaries;
     }
+    if (this.#fitness.volumes.missing.length > 0) this.#directory.forget();
     const freshWithinMs = postmaster === undefined ? 0 : CONTROL_FRESH_MS;
     try {
       const facts = await this.#look(deadline);

@@ -24,6 +24,7 @@ import { observe } from './observe.ts';
 import { type ReviewConfig, ErrorReporter } from './cluster/error-reporter.ts';
 import { type Parts, type RuntimePorts, wire } from './wiring.ts';
 import { decisionLines, type LastLogged } from './decision-log.ts';
+import { loginTargets } from '../core/decide/replica/login-targets.ts';
 
 const EXIT_BROKEN = 70;
 /** Bounds the repeats of one observation. A restore has fewer phases than this. */
@@ -259,6 +260,8 @@ class Agent implements Runtime {
       storeSeenAtS: answeredMs === undefined ? 0 : Math.floor((wallMs - (nowMs - answeredMs)) / 1_000),
     };
     this.runtimeApi.show(snapshot, decision.memory.bootstrapRequest);
+    if (cluster.kind === 'seen' && cluster.value.leader !== undefined && observation.job === undefined)
+      this.parts.postgres.logins?.consider(() => loginTargets(observation));
   }
 
   /** The core must decide again well before its verdict becomes too old for renewals. */

@@ -326,6 +326,18 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   sync_degraded: { config: { synchronous_node_count: 2 } },
   replica_lagging: { c: { key: { xlogLocation: at(1) }, status: { xlog: { replayed_location: 1 } } } },
   replay_paused: { c: { status: { xlog: { replayed_location: 1e9, paused: true } } } },
+  volume_missing: { c: publishes({ unfit: 'failing', concerns: [{ kind: 'volume', detail: '/big is missing' }] }) },
+  tablespace_unhealthy: { a: publishes({ concerns: [{ kind: 'tablespace', detail: '/big is slow' }] }) },
+  primary_incompatible: { a: publishes({ concerns: [{ kind: 'collation', detail: 'version 2, not 1' }] }) },
+  replica_incompatible: { c: publishes({ concerns: [{ kind: 'library', detail: 'postgis-3 is not installed' }] }) },
+  shared_memory_lost: { a: publishes({ concerns: [{ kind: 'restarted', detail: 'its shared memory was removed' }] }) },
+  login_refused: {
+    c: publishes({
+      refusedLogins: [
+        { purpose: 'rewind', server: 'a', user: 'rw', database: 'postgres', cause: 'hba', detail: 'no entry' },
+      ],
+    }),
+  },
   no_candidate: { b: { key: { tags: { nofailover: true } }, status: { tags: { nofailover: true } } } },
   sync_not_remote: { ...sites('east', 'east', 'west'), config: { synchronous_cross_site: 'prefer_remote' } },
   site_unknown: sites('east', 'east'),

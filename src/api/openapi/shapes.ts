@@ -115,6 +115,9 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
       200: z.array(map('`host`, `port` and `state`: primary, standby, stopped, or unknown with a `reason`.')),
     },
   },
+  'GET /kornak/logins': {
+    answers: { 200: map('A list in `refused_logins`: `purpose`, `server`, `user`, `database`, `cause` and `detail`.') },
+  },
   'GET /kornak/cluster-switch': { answers: { 200: map('The input of `kornakctl switchover --to-cluster`.') } },
   'GET /kornak/recent-log': { answers: { 200: z.array(map('`id`, `at_ms` and `text`.')) } },
   'POST /kornak/trial': {

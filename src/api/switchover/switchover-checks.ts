@@ -10,6 +10,9 @@ import type { Problem } from '../../errors/problem.ts';
 import type { RuntimeApi } from '../../ports/runtime-api.ts';
 import { type Answer, errorText } from '../http/answer.ts';
 import { failoverRequest, type Wanted } from './switchover-request.ts';
+import { streamRefusal } from '../../core/model/fitness.ts';
+import { loginProblem } from './login-repair.ts';
+import { causeHeader } from '../http/cause-header.ts';
 
 /** Undefined if the request may be written to etcd. */
 export async function clusterRefusal(
@@ -26,8 +29,24 @@ export async function clusterRefusal(
   const eligible = eligibleMembers(wanted, view, isSynchronous);
   if (eligible.length === 0) return errorText(412, noEligibleMember(wanted, isSynchronous));
   const answers = await Promise.all(eligible.map((member) => canLead(member, runtimeApi)));
-  if (answers.includes(true)) return undefined;
+  const able = eligible.filter((_, index) => answers[index]).map(({ name }) => name);
+  if (able.length > 0) return loginRefusal(wanted, able, runtimeApi);
   return errorText(412, API_ERRORS.noGoodCandidate({ action: wanted.action }));
+}
+
+/** Refuses a switchover after which the leader could follow none of the candidates. Only the leader can try that. */
+async function loginRefusal(
+  { leader, scheduledAt }: Wanted,
+  candidates: readonly string[],
+  runtimeApi: RuntimeApi,
+): Promise<Answer | undefined> {
+  if (leader === undefined || scheduledAt !== undefined || leader !== runtimeApi.snapshot()?.observation.self.name)
+    return undefined;
+  const refused = await runtimeApi.tryLogins(candidates);
+  const [first, ...others] = candidates.map((name) => streamRefusal(refused, name));
+  if (first === undefined || others.includes(undefined)) return undefined;
+  const problem = loginProblem(leader, first);
+  return { ...errorText(412, problem), headers: causeHeader(problem) };
 }
 
 function namesRefusal(wanted: Wanted, view: ClusterView, isSynchronous: boolean): Problem | undefined {

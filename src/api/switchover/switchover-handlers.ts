@@ -1,6 +1,6 @@
 import { REPLAY_WAIT_MS } from '../../core/model/readiness.ts';
 import { API_ERRORS } from '../../errors/api.ts';
-import { type Answer, errorText, page, text } from '../http/answer.ts';
+import { type Answer, errorText, json, page, text } from '../http/answer.ts';
 import { awaitLeader } from './await-leader.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { etcdUnreachable } from '../status/read-handlers.ts';
@@ -36,6 +36,13 @@ async function ask(path: Action, { body }: ApiRequest, { runtimeApi, situation }
   }
   const budgetMs = 2 * Math.max(WAIT_MIN_MS, config.loopWaitMs) + (wanted.action === 'switchover' ? REPLAY_WAIT_MS : 0);
   return awaitLeader(runtimeApi, { wanted, leader: view.leader?.name, revision, budgetMs });
+}
+
+/** Connects only to members of this cluster. The request cannot name a host. */
+export async function getLogins(_: ApiRequest, { runtimeApi, situation }: HandlerContext): Promise<Answer> {
+  return situation?.view === undefined
+    ? etcdUnreachable()
+    : json(200, { refused_logins: await runtimeApi.tryLogins() });
 }
 
 export async function deleteSwitchover(_: ApiRequest, { runtimeApi, situation }: HandlerContext): Promise<Answer> {

@@ -12,6 +12,8 @@ import { tryRead } from '../read-cluster.ts';
 import type { MemberState } from './rolling-order.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { MemberProgress, WaitLimit } from '../members/progress.ts';
+import { isWorseThan } from '../../core/model/fitness.ts';
+import { leaderMember } from '../../core/layout/decode-cluster.ts';
 
 export interface HealthCheck {
   readonly cluster: string;
@@ -145,7 +147,9 @@ function memberStateOf({ name, data, status }: MemberWithStatus, view: ClusterVi
   return {
     name,
     leads,
-    mayLead: canTakeOver({ ...data, watchdogFailed: status?.watchdogFailed }, view.config.value, leaderSite),
+    mayLead:
+      canTakeOver({ ...data, watchdogFailed: status?.watchdogFailed }, view.config.value, leaderSite) &&
+      !isWorseThan(data, leaderMember(view)?.data),
     isVoter: view.sync.value.voters.includes(name),
     isDelayed: isDelayed(data),
     startedAt: status?.startedAt ?? '',

@@ -17,6 +17,7 @@ import { assertRestartable, type HealthyCluster, publishedStates, waitUntilHealt
 import { awaitsReplay, type MemberState, nextStep, type Step } from './rolling-order.ts';
 import { planLeaderChange, runLeaderChange } from './switchover.ts';
 import { API_ERRORS } from '../../errors/api.ts';
+import { assertCanReconnect } from './fitness.ts';
 
 export interface RollingRequest {
   /** Restart only the members that have a pending restart. */
@@ -87,7 +88,8 @@ export function planRollingRestart(cluster: string, view: ClusterView, request: 
 function rollingWarnings(view: ClusterView): readonly string[] {
   const promotable = promotableStandbys(view).length;
   const { synchronousModeStrict, synchronousNodeCount = 1 } = view.config.value ?? {};
-  if (promotable === 0) return ['no replica can be promoted, so writes will fail while the leader restarts'];
+  if (!publishedStates(view).some(({ leads, mayLead }) => mayLead && !leads))
+    return ['no replica can be promoted, so writes will fail while the leader restarts'];
   const isTight = synchronousModeStrict === true && promotable <= synchronousNodeCount;
   return isTight ? ['strict synchronous mode has no spare standby, so commits may block while a standby restarts'] : [];
 }
@@ -107,6 +109,7 @@ export function runRollingRestart(
   return runRecorded(client.dcs.operations(plan.cluster), request, options, async (operation, observer) => {
     const run = { ...options, plan, client, operation, observer, clock: options.observer };
     const { members, config } = plan.view;
+    await assertCanReconnect(plan.view, client);
     // Patroni rereads the configuration once per cycle and does not report which revision it has.
     if (members.some(({ data }) => data.kornak === undefined)) {
       observer.progress('waiting for the Patroni members to read the configuration');

@@ -31,6 +31,7 @@ import type { OperationRequest } from '../record/operation.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
 import { isMigrating } from '../../core/model/migration.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
+import { fitnessWarnings } from './fitness.ts';
 
 export interface LeaderChange {
   /** A switchover needs a healthy leader, and a failover does not. */
@@ -108,7 +109,7 @@ export function planLeaderChange(
   const isSynchronous = (view.config.value?.synchronousMode ?? 'off') !== 'off';
   // Today's lag says nothing about a scheduled switchover.
   const warnings = scheduledAt === undefined ? successors.flatMap((member) => replayWarning(action, member)) : [];
-  warnings.push(...standbyWarnings(view, request, successors));
+  warnings.push(...standbyWarnings(view, request, successors), ...fitnessWarnings(view, successors));
   return { ...change, request, isAsynchronous: isSynchronous && candidate !== undefined && !isVoter, warnings };
 }
 

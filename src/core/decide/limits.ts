@@ -95,6 +95,10 @@ export const LIMITS = {
   handOverAgainMs: 60_000,
   /** How long a leader that stepped down as unfit stays out of the election. */
   unfitAsideMs: 10_000,
+  /** The least time for which every new session must have failed before the agent acts. */
+  failingSessionsMs: 10_000,
+  /** If they fail again within this time of a restart, the leader hands over instead. */
+  restartAgainMs: 120_000,
 
   /** How long a new leader waits for the running synchronous standbys of the previous term to connect. */
   reconnectMs: 3_000,

@@ -17,11 +17,24 @@ import { unfitOf, walFreeMiB } from './server/unfit.ts';
 import { SWITCH_CAPABILITY } from '../model/cluster-switch.ts';
 import { uncheckedReportOf, walReportOf } from './wal/wal-state.ts';
 import type { WalReport } from '../model/wal-report.ts';
+import { FITNESS_CAPABILITY } from '../model/fitness.ts';
+import { fitnessReport } from './server/own-fitness.ts';
 
 /** The protocol version and features that this member announces to the others. */
 const CAPABILITIES = {
   protocol: 1,
-  can: ['pledge', 'guard', 'promise', 'revoke', 'restore', 'stop', 'upgrade', 'handover', SWITCH_CAPABILITY],
+  can: [
+    'pledge',
+    'guard',
+    'promise',
+    'revoke',
+    'restore',
+    'stop',
+    'upgrade',
+    'handover',
+    SWITCH_CAPABILITY,
+    FITNESS_CAPABILITY,
+  ],
 } as const;
 
 function stateOf(ctx: Context): MemberState {
@@ -106,6 +119,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...(unfenced === 0 ? {} : { unfenced }),
     ...(boundByStartMs(ctx) === undefined ? {} : { bound: true }),
     ...(ctx.standby?.replayStall && { replayStall: ctx.standby.replayStall }),
+    ...fitnessReport(ctx),
     ...resignationOf(ctx),
     ...synchronousCommitOf(ctx),
     ...healingOf(ctx),
@@ -183,7 +197,17 @@ function healingOf({ mem }: Context): Pick<KornakCapabilities, 'healing'> {
   return { healing: { rung, tries, why } };
 }
 
-const HEALTH = ['unfit', 'unfenced', 'bound', 'resigned', 'walUnchecked', 'synchronousCommit', 'healing'] as const;
+const HEALTH = [
+  'unfit',
+  'concerns',
+  'refusedLogins',
+  'unfenced',
+  'bound',
+  'resigned',
+  'walUnchecked',
+  'synchronousCommit',
+  'healing',
+] as const;
 
 function sameHealth({ kornak: a }: MemberData, { kornak: b }: MemberData): boolean {
   return HEALTH.every((field) => sameJson(a?.[field], b?.[field])) && sameWal(a?.wal, b?.wal);

@@ -21,6 +21,8 @@ export const RULE_ORDER: readonly RuleId[] = [
   'D15', 'D17', 'K05', 'J10', 'J20',
   // A restore is replacing the cluster's data.
   'Q10', 'Q20', 'Q25', 'Q30', 'Q35', 'Q40', 'Q50',
+  // A missing volume must not be mistaken for damage.
+  'H45', 'H47',
   // Damaged WAL. These come before every rule that starts PostgreSQL.
   'K10', 'K20', 'K30', 'K40', 'K50', 'K55', 'K60',
   // Conditions that block all other work: a refused login, maintenance mode, no etcd, another cluster's data.
@@ -35,7 +37,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   // Switchover.
   'S08', 'S10', 'S15', 'S18', 'S20', 'S30', 'S35', 'S37', 'S38', 'S40',
   // Preconditions for leading, then restarts.
-  'W20', 'W30', 'P05', 'T50', 'T60', 'T70',
+  'W20', 'W30', 'P05', 'T50', 'T60', 'T65', 'T70',
   // This member holds the leader lock and is not the primary yet.
   'L10', 'L15', 'L20', 'L30', 'L32', 'L35', 'L40', 'L50',
   // PostgreSQL is down, or must be stopped for a repair.

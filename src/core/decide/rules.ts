@@ -36,6 +36,7 @@ import { DEMOTE_RULES, STANDBY_LEADER_RULES, STANDBY_UPKEEP_RULES } from './stan
 import { CLUSTER_SWITCH_RULES } from './standby-cluster/rules-cluster-switch.ts';
 import { lostWalRules } from './wal/rules-lost-wal.ts';
 import { DOUBT_RULES } from './wal/rules-doubt.ts';
+import { volumeRules } from './server/rules-volumes.ts';
 
 /** In practice no rule applies only while PostgreSQL runs and cannot be queried. */
 function waitingFor({ obs: { postgres } }: Context): string {
@@ -98,6 +99,7 @@ const DEFINED: readonly Rule[] = [
   HEALTH_RULES,
   UNFIT_RULES,
   STORAGE_RULES,
+  volumeRules(rulesAfter),
   RESTART_REQUEST_RULES,
   RESTART_RULES,
   SHUTDOWN_RULES,

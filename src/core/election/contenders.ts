@@ -11,6 +11,7 @@ import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
 import { containsName, currentVotes, unionOf } from './union.ts';
 import { unlistedBar } from './unlisted.ts';
 import { WAL_PROBLEMS } from '../model/wal-report.ts';
+import { lastResortRank, whyUnfit } from '../model/fitness.ts';
 
 /** The input for ranking the members. */
 export interface RaceInput {
@@ -33,6 +34,8 @@ export interface Contender {
    */
   readonly source: 'itself' | 'pledge' | 'probe' | 'told' | 'nothing';
   readonly priority: number;
+  /** From its member key, also for the calling member, so that all members compute one order. */
+  readonly isLastResort?: boolean | undefined;
   /** From its vote. */
   readonly readiness?: Readiness | undefined;
   /** Its member key shows the last leader's site. */
@@ -94,6 +97,7 @@ function unranked(name: string, input: RaceInput): Contender {
     name,
     ...at,
     priority: failoverPriority(facts.tags),
+    isLastResort: lastResortRank(member?.data),
     isLocal: isSameSite(member?.data.site, view.status.currentSite),
     isVoter: containsName(unionOf(view), name),
     behindBytes,
@@ -177,7 +181,7 @@ function watchdogBar({ peer }: Facts): string | undefined {
 
 /** The member reports this itself, so that others do not wait for it as a better candidate. */
 function unfitBar({ member, isSelf }: Facts): string | undefined {
-  const unfit = isSelf ? undefined : member?.data.kornak?.unfit;
+  const unfit = isSelf ? undefined : whyUnfit(member?.data);
   return unfit === undefined ? undefined : `reports that it is unfit to lead: ${unfit}`;
 }
 

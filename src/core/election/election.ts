@@ -96,10 +96,10 @@ function missingOf({ view, me, votes, polled }: Race, { votesOver }: ElectionTim
   return union.length === 0 ? missing : missing.filter((name) => containsName(union, name));
 }
 
-/** The readiness and the site come from etcd, which is what the other members see. */
+/** The readiness, the fitness and the site come from etcd, which is what the other members see. */
 function ownRank({ me: { name, position, priority, field }, mine }: Race): Ranked {
-  const isLocal = field.find((each) => each.name === name)?.isLocal;
-  return { name, position, priority, readiness: mine.readiness, isLocal };
+  const { isLocal, isLastResort } = field.find((each) => each.name === name) ?? {};
+  return { name, position, priority, readiness: mine.readiness, isLocal, isLastResort };
 }
 
 /** The eligible members that rank above this one, best first. */

@@ -10,6 +10,8 @@ export interface Ranked {
   readonly position: WalPosition;
   /** `failover_priority`. */
   readonly priority: number;
+  /** Its host does not match the data. Undefined if its agent does not rank by that. */
+  readonly isLastResort?: boolean | undefined;
   /** From the member's vote. */
   readonly readiness?: Readiness | undefined;
   /** It is in the last leader's site. */
@@ -24,16 +26,27 @@ export function compareRanked(a: Ranked, b: Ranked): number {
 /**
  * The total order of an election among `field`: as `compareRanked`, but readiness comes before the site. A tie that includes a
  * member without readiness is broken without it. That member sorts by name itself, and skipping readiness only for its own
- * comparisons would allow cycles.
+ * comparisons would allow cycles. In the same way, a last resort loses a tie of WAL positions only if every tied member ranks by that.
  */
 export function electionOrder(field: readonly Ranked[]): (a: Ranked, b: Ranked) => number {
   const usesReadiness = (one: Ranked): boolean =>
     field.every((each) => each.readiness !== undefined || compareMerit(each, one) !== 0);
-  return (a, b) => compareMerit(a, b) || (usesReadiness(a) ? compareReadiness(a, b) : 0) || compareRanked(a, b);
+  const usesFitness = (one: Ranked): boolean =>
+    field.every((each) => each.isLastResort !== undefined || comparePositions(each.position, one.position) !== 0);
+  return (a, b) =>
+    comparePositions(b.position, a.position) ||
+    (usesFitness(a) ? compareFitness(a, b) : 0) ||
+    compareMerit(a, b) ||
+    (usesReadiness(a) ? compareReadiness(a, b) : 0) ||
+    compareRanked(a, b);
 }
 
 function compareMerit(a: Ranked, b: Ranked): number {
   return comparePositions(b.position, a.position) || b.priority - a.priority;
+}
+
+export function compareFitness(a: Pick<Ranked, 'isLastResort'>, b: Pick<Ranked, 'isLastResort'>): number {
+  return Number(a.isLastResort === true) - Number(b.isLastResort === true);
 }
 
 function compareSites(a: Ranked, b: Ranked): number {
@@ -50,6 +63,8 @@ function compareReadiness({ readiness: a }: Ranked, { readiness: b }: Ranked): n
 export function precedence(first: Ranked, second: Ranked): string {
   if (comparePositions(first.position, second.position) > 0)
     return `Wal position of ${first.name} is ahead of my wal position`;
+  if (compareFitness(first, second) < 0)
+    return `${first.name} has the same WAL position, and this member lacks a library or has another collation version`;
   if (compareMerit(first, second) === 0 && compareReadiness(first, second) < 0)
     return `${first.name} has the same WAL position and priority, and can be promoted sooner`;
   if (compareMerit(first, second) === 0 && compareSites(first, second) < 0)

@@ -7,6 +7,7 @@ import { countField, countFrom, fieldOf, lsnField, recordFromJson, textField, ti
 import type { JsonRecord } from '../model/json-record.ts';
 import { isRecord } from '../model/json-record.ts';
 import { walReportFields, walReportIn, walUncheckedIn } from './wal-fields.ts';
+import { fitnessIn } from './fitness-fields.ts';
 
 /** The data of a member whose key is absent or invalid. */
 export const NO_MEMBER_DATA: MemberData = {
@@ -120,6 +121,8 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
     protocol,
     can,
     unfit,
+    concerns: capabilities.concerns,
+    refused_logins: capabilities.refusedLogins,
     wal_free_mib: walFreeMiB,
     unfenced,
     bound: capabilities.bound,
@@ -192,6 +195,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
     ...boundFrom(fieldOf(value, 'bound')),
     ...featureHostFrom(value),
     ...resignedFrom(value),
+    ...fitnessIn(value),
     ...walReportIn(value),
     ...walUncheckedIn(value),
     ...replayStallFrom(value),

@@ -8,6 +8,7 @@ import type { RestoreRecord } from './restore.ts';
 import type { Migration } from './migration.ts';
 import type { ClusterSwitch } from './cluster-switch.ts';
 import type { WalReport } from './wal-report.ts';
+import type { Concern, RefusedLogin } from './fitness.ts';
 
 /** The values of `state` in member keys and REST responses, as in Patroni. */
 export type MemberState =
@@ -36,6 +37,9 @@ export interface KornakCapabilities {
   readonly can: readonly string[];
   /** Why this member is unfit to be primary; absent if no problem is known. */
   readonly unfit?: UnfitKind;
+  /** Read these through the functions in fitness.ts. */
+  readonly concerns?: readonly Concern[];
+  readonly refusedLogins?: readonly RefusedLogin[];
   /** On a standby: why replay is not running. Like the positions, it is refreshed once per `loop_wait`. */
   readonly replayStall?: ReplayStall;
   /** Free space for WAL, in MiB, rounded down. */

@@ -22,6 +22,15 @@ export interface VolumeHealth {
   readonly why: string | undefined;
 }
 
+/** A server error that fails the sessions of every role and database. */
+export interface SessionFault {
+  readonly kind: 'sharedMemory' | 'sharedCatalog';
+  readonly why: string;
+  /** The first and the last of the consecutive connections that it has failed. */
+  readonly sinceMs: number;
+  readonly lastMs: number;
+}
+
 /** How the server responds to new connections. All times are boot-clock times. */
 export interface ServerHealth {
   /** When a new connection last got an answer to a statement. */
@@ -30,6 +39,7 @@ export interface ServerHealth {
   readonly silentSinceMs: number | undefined;
   /** Why new connections are refused, such as too many clients. A server that refuses them is not hung. */
   readonly refusal: string | undefined;
+  readonly fault?: SessionFault | undefined;
   /** Since when commits have been waiting for a WAL flush that makes no progress; undefined if none are stuck. */
   readonly stuckSinceMs: number | undefined;
 }

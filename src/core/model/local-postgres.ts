@@ -5,6 +5,7 @@ import type { ReplayStall } from './readiness.ts';
 import type { StartupParameter } from './restart.ts';
 import type { Seen } from './seen.ts';
 import type { LongWork } from './long-work.ts';
+import type { LocalFitness } from './fitness.ts';
 
 /** pg_control's view of how the server last stopped. */
 export type ControlState =
@@ -200,6 +201,7 @@ export interface LocalPostgres {
   /** Why the running server refuses the agent's superuser login, and how to fix it. */
   readonly loginRefused: string | undefined;
   readonly health: LocalHealth;
+  readonly fitness?: LocalFitness;
   /** Logical slots that were unusable at the last attempt to advance them, with the reason. They must be copied again. */
   readonly brokenSlots?: Readonly<Record<string, string>>;
   /** A standby's logical slots whose oldest WAL segment is not in pg_wal, or has not been looked for yet. */

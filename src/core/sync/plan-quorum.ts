@@ -7,9 +7,11 @@ import type { SyncMove, SyncContext } from './sync-move.ts';
 import { formatAnyOf } from './sync-names.ts';
 import type { SyncState } from '../model/cluster.ts';
 
-/** All standbys that acknowledge commits. Those tagged `nofailover` are included only if there are too few others. */
-export function electorate({ input, active, nofailover }: SyncContext): readonly string[] {
+/** All standbys that acknowledge commits. A last resort and those tagged `nofailover` are included only if there are too few others. */
+export function electorate({ input, active, nofailover, lastResorts }: SyncContext): readonly string[] {
   const able = active.filter((name) => !nofailover.has(name));
+  const preferred = able.filter((name) => !lastResorts.has(name));
+  if (preferred.length >= Math.max(1, input.count)) return preferred;
   const unable = active.filter((name) => nofailover.has(name));
   return [...able, ...unable.slice(0, Math.max(0, input.count - able.length))];
 }

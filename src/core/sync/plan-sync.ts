@@ -78,6 +78,7 @@ function contextOf(input: SyncInput, leader: string): SyncContext {
     input,
     snapshot,
     active: chooseBySite([...there, ...expected], input),
+    lastResorts: new Set(input.members.filter(({ isLastResort }) => isLastResort).map(({ name }) => name)),
     nofailover: new Set(input.members.filter(({ nofailover }) => nofailover).map(({ name }) => name)),
   };
 }

@@ -2,6 +2,7 @@ import type { PrimaryStatus, Sender } from '../model/local-postgres.ts';
 import type { Lsn } from '../model/lsn.ts';
 import type { LagWatch } from '../model/memory/sync.ts';
 import { isSameName } from './sync-names.ts';
+import { compareFitness } from '../election/order.ts';
 
 /** A member that is eligible as a synchronous standby: running, not the leader, and not tagged `nosync`. */
 export interface SyncMember {
@@ -11,6 +12,8 @@ export interface SyncMember {
   readonly priority: number;
   /** Chosen last, since it cannot take over. */
   readonly nofailover: boolean;
+  /** Chosen after the others that can take over, since its host does not match the data. */
+  readonly isLastResort?: boolean;
   /** Its `replicatefrom` tag; undefined if it streams from the leader. */
   readonly replicatefrom: string | undefined;
 }
@@ -88,7 +91,7 @@ export function withinLag(
 }
 
 /**
- * All standbys that acknowledge commits, regardless of lag, best first: those that can be promoted, then by priority,
+ * All standbys that acknowledge commits, regardless of lag, best first: those that can be promoted, then by fitness and priority,
  * then those that keep up, then current voters (to avoid needless changes), then the most advanced.
  */
 export function acknowledgingStandbys(of: Acknowledging): readonly Standby[] {
@@ -101,6 +104,7 @@ export function acknowledgingStandbys(of: Acknowledging): readonly Standby[] {
   return all.toSorted(
     (a, b) =>
       Number(a.nofailover) - Number(b.nofailover) ||
+      compareFitness(a, b) ||
       b.priority - a.priority ||
       isLaggard(a) - isLaggard(b) ||
       isVoter(a) - isVoter(b) ||

@@ -64,4 +64,5 @@ export interface SyncContext {
   /** Standbys that acknowledge commits, best first, followed by voters that are expected to reconnect. */
   readonly active: readonly string[];
   readonly nofailover: ReadonlySet<string>;
+  readonly lastResorts: ReadonlySet<string>;
 }

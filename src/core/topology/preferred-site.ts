@@ -6,6 +6,8 @@ import { siteOf } from '../model/sites.ts';
 import { failoverPriority, isNeverLeader } from '../model/tags.ts';
 import type { DynamicConfig } from '../settings/dynamic-config.ts';
 import { lacksStandby, runningMembers } from './possible-standby.ts';
+import { isWorseThan } from '../model/fitness.ts';
+import { leaderMember } from '../layout/decode-cluster.ts';
 
 const BACKOFF_MAX_MS = 3_600_000;
 
@@ -68,6 +70,7 @@ function readyMembers({ postgres }: Observation, view: ClusterView, config: Dyna
     ({ name, data }) =>
       data.site === config.preferredSite &&
       !isNeverLeader(data.tags) &&
+      !isWorseThan(data, leaderMember(view)?.data) &&
       senders.some((sender) => sender.name === name && sender.state === 'streaming') &&
       // Otherwise the move would block commits, or make them asynchronous.
       !lacksStandby({ name, data }, healthy, config),

@@ -1,6 +1,7 @@
 // The members of a cluster as table rows, independent of the output format.
 import { type LagShown, type ShownMember, shownMembers } from '../../api/status/cluster-document.ts';
 import type { ClusterView, MemberData, SettingsStatus, Tags, TagValue } from '../../core/model/cluster.ts';
+import { fitnessLabels } from '../../client/members/trouble.ts';
 
 /** An empty cell is ''. */
 export interface MemberRow {
@@ -58,18 +59,11 @@ function healingText({ kornak }: MemberData): string {
   return `${rung}${tries === undefined || tries < 2 ? '' : ` (try ${tries})`}: ${why}`;
 }
 
-const UNFIT_TEXT = {
-  hung: 'hung',
-  stalled: 'disk stalled',
-  readOnly: 'disk read-only',
-  full: 'disk full',
-  failing: 'disk failing',
-} as const;
-
-function trouble({ kornak }: MemberData): string {
+function trouble(data: MemberData): string {
+  const { kornak } = data;
   const left = kornak?.unfenced;
   return [
-    ...(kornak?.unfit === undefined ? [] : [UNFIT_TEXT[kornak.unfit]]),
+    ...fitnessLabels(data),
     ...(left === undefined ? [] : [`not fenced: ${left} processes survived SIGKILL`]),
     ...settingsTrouble(kornak?.settings),
   ].join('; ');

@@ -22,6 +22,7 @@ import { SITE_CONDITIONS } from './conditions/sites.ts';
 import { STORAGE_CONDITIONS } from './conditions/storage.ts';
 import { UNLOGGED_CONDITIONS } from './conditions/unlogged.ts';
 import { VIRTUAL_IP_CONDITIONS } from './conditions/virtual-ip.ts';
+import { FITNESS_CONDITIONS } from './conditions/fitness.ts';
 
 /** Findings of equal urgency keep this order. */
 const DECLARED = {
@@ -34,6 +35,7 @@ const DECLARED = {
   ...NAME_CONDITIONS,
   ...REPLICATION_CONDITIONS,
   ...CANDIDATE_CONDITIONS,
+  ...FITNESS_CONDITIONS,
   ...SITE_CONDITIONS,
   ...SESSION_CONDITIONS,
   ...PROXY_CONDITIONS,

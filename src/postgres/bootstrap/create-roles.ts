@@ -8,14 +8,7 @@ import { assertServedBy } from '../control/served-by.ts';
 import { literal, withConnection } from '../sql/sql-connection.ts';
 import { localPlace } from '../sql/sql-places.ts';
 import { type JobContext, tool } from '../jobs/job-context.ts';
-
-/** The functions that pg_rewind calls on its source. With these grants it needs no superuser. */
-const REWIND_FUNCTIONS = [
-  'pg_ls_dir(text, boolean, boolean)',
-  'pg_stat_file(text, boolean)',
-  'pg_read_binary_file(text)',
-  'pg_read_binary_file(text, bigint, bigint, boolean)',
-];
+import { REWIND_FUNCTIONS } from '../../core/model/fitness.ts';
 
 const ROLES_MS = 60_000;
 

@@ -41,6 +41,11 @@ export class DataDirectoryReader {
     return { kind: 'cluster', control: file.control, standbySignal: hasSignal, backupLabel: hasBackupLabel };
   }
 
+  /** The cached result includes what was read from pg_wal, which may have been missing then. */
+  forget(): void {
+    this.#last = undefined;
+  }
+
   async control(binDir: string, freshWithinMs: number, deadline: Deadline): Promise<ControlFile | string> {
     const { mtimeMs } = await stat(join(this.#options.dataDir, 'global/pg_control'));
     return this.#controlOf(mtimeMs, binDir, freshWithinMs, deadline);

@@ -6,7 +6,7 @@ import { StorageWatch, type Watched } from '../health/storage-watch.ts';
 import type { PostgresOptions } from '../options.ts';
 import { DiskHelper } from './disk-helper.ts';
 import { look } from './look.ts';
-import type { DirectoryFacts } from './protocol.ts';
+import type { DirectoryFacts, WriteProbe } from './protocol.ts';
 import { ReserveKeeper } from './reserve-keeper.ts';
 
 /** Determines which directories are monitored. */
@@ -42,6 +42,11 @@ export class Disks {
   look(): Promise<DirectoryFacts | undefined> {
     const { dataDir, stateDir } = this.#options;
     return this.#helper?.look(dataDir, stateDir) ?? look(dataDir, stateDir);
+  }
+
+  /** Makes one small write. Returns undefined if the helper is not running. */
+  write(dir: string): Promise<WriteProbe | undefined> {
+    return this.#helper?.write(dir) ?? Promise.resolve(undefined);
   }
 
   /** Call it with each observation, so that a new directory is probed at once. */

@@ -1,4 +1,4 @@
-import { NO_SERVER_HEALTH, type ServerHealth } from '../../core/model/health.ts';
+import { NO_SERVER_HEALTH, type ServerHealth, type SessionFault } from '../../core/model/health.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { CancelTimer, Clock } from '../../ports/clock.ts';
 import { type Deadline, deadlineIn } from '../../system/deadline.ts';
@@ -12,6 +12,7 @@ import {
   type SqlPlace,
   withConnection,
 } from '../sql/sql-connection.ts';
+import { sessionFaultOf } from '../fitness/session-fault.ts';
 
 const EVERY_MS = 2_000;
 /** Timeout for one connection and its statement. The decision rules judge whether a timeout is a fault. */
@@ -33,6 +34,10 @@ const PROBE_QUERY = `SELECT
   current_setting('log_directory') AS logs`;
 /** Does not wait for a standby, and changes no data. */
 const COMMIT = `SET synchronous_commit = 'local'; SELECT pg_logical_emit_message(true, 'kornak', '')`;
+
+function keyOf(postmaster: PostmasterId | undefined): string | undefined {
+  return postmaster && `${postmaster.pid} ${postmaster.startTicks}`;
+}
 
 /**
  * Probes the server with a new connection, as a client would. An existing connection cannot reveal a frozen postmaster.
@@ -64,6 +69,8 @@ export class ServerProbe {
   }
 
   health(): ServerHealth {
+    // The fault of a server that has been restarted must not count against the new one.
+    if (this.#health.fault !== undefined && keyOf(this.#postmaster()) !== this.#server) return NO_SERVER_HEALTH;
     const sentMs = this.#sentMs;
     const isLate = sentMs !== undefined && this.#clock.bootMs() - sentMs > SLOW_MS;
     if (!isLate || this.#health.silentSinceMs !== undefined) return this.#health;
@@ -86,7 +93,7 @@ export class ServerProbe {
 
   async #round(): Promise<void> {
     const postmaster = this.#postmaster();
-    const server = postmaster === undefined ? undefined : `${postmaster.pid} ${postmaster.startTicks}`;
+    const server = keyOf(postmaster);
     const isNew = server !== this.#server;
     if (isNew) {
       this.#server = server;
@@ -133,7 +140,13 @@ export class ServerProbe {
       answeredMs: isAnswer ? sentMs : answeredMs,
       silentSinceMs: isSilence ? (silentSinceMs ?? sentMs) : undefined,
       refusal: isSilence || isReportedElsewhere ? undefined : why,
+      fault: this.#faultAfter(error, why, sentMs),
     };
+  }
+
+  #faultAfter(error: unknown, why: string, sentMs: number): SessionFault | undefined {
+    const kind = sessionFaultOf(error);
+    return kind && { why, sinceMs: sentMs, ...this.#health.fault, kind, lastMs: sentMs };
   }
 
   /** Tries a commit only if sessions are waiting for WAL and the flush position has not advanced. */

@@ -26,6 +26,8 @@ import type { FailsafeGrants } from '../lease/failsafe-grants.ts';
 import type { HeartbeatSender } from '../peers/heartbeat-sender.ts';
 import type { Requests } from './requests.ts';
 import type { Transactor } from '../cluster/transactor.ts';
+import type { RefusedLogin } from '../../core/model/fitness.ts';
+import { loginTargets } from '../../core/decide/replica/login-targets.ts';
 
 /** Timeout for etcd writes made for an operator's request. */
 const OPERATOR_WRITE_MS = 5_000;
@@ -46,7 +48,7 @@ export interface OperatorRequestsParts {
   readonly peers: Peers;
   readonly postgres: Pick<
     Postgres,
-    'divergences' | 'discardDivergence' | 'reinitializeObstacle' | 'hasExited' | 'remoteState'
+    'divergences' | 'discardDivergence' | 'reinitializeObstacle' | 'hasExited' | 'remoteState' | 'logins'
   >;
   readonly requests: Requests;
   readonly refuseConfig?: RefuseConfig | undefined;
@@ -168,6 +170,14 @@ export class OperatorRequests implements RuntimeApi {
     const request = (): Promise<RequestOutcome<string>> => this.operate({ kind: 'reinitialize', ...how });
     const obstacle = this.parts.postgres.reinitializeObstacle?.();
     return obstacle?.then((why) => (why === undefined ? request() : { kind: 'notDone', why })) ?? request();
+  }
+
+  async tryLogins(servers?: readonly string[]): Promise<readonly RefusedLogin[]> {
+    const snapshot = this.snapshot();
+    const all = snapshot === undefined ? [] : loginTargets(snapshot.observation);
+    return (
+      (await this.parts.postgres.logins?.tryNow(all.filter(({ server }) => servers?.includes(server) ?? true))) ?? []
+    );
   }
 
   async remoteState(address: Upstream): Promise<RemoteState> {

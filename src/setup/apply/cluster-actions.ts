@@ -13,6 +13,7 @@ import { printText } from '../remote/shell.ts';
 import { binDir, UNITS } from '../render/layout.ts';
 import { stopScript } from './host-actions.ts';
 import type { StepRunner } from './step-runner.ts';
+import { isListedAsLastResort } from '../../client/members/trouble.ts';
 
 const STALLED_MS = 300_000;
 const HANDOVER_MS = 120_000;
@@ -60,7 +61,9 @@ export function switchover(runner: StepRunner, candidates: readonly string[]): P
     const members = await readMembers(runner);
     const leader = leaderOf(members);
     if (leader?.name !== name) return leader === undefined ? 'the cluster has no primary' : undefined;
-    const streaming = members.filter((member) => candidates.includes(member.name) && isServing(member));
+    const serving = members.filter((member) => candidates.includes(member.name) && isServing(member));
+    const matching = serving.filter((member) => !isListedAsLastResort(member));
+    const streaming = matching.length > 0 ? matching : serving;
     const synchronous = streaming.filter(({ role }) => role.endsWith(' Standby'));
     const choices = synchronous.length > 0 ? synchronous : streaming;
     const candidate = choices.find((member) => !tried.has(keyOf(member)));

@@ -115,6 +115,8 @@ export interface MemberState {
   readonly hasPendingRestart: boolean;
   readonly pendingParameters?: readonly string[] | undefined;
   readonly tags?: JsonRecord | undefined;
+  /** The entries of the `Trouble` column. */
+  readonly trouble?: readonly string[] | undefined;
   /** It stays stopped as the way back from a major upgrade. */
   readonly isKept?: boolean;
 }

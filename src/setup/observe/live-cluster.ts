@@ -18,6 +18,7 @@ const MEMBERS = z.array(
     State: z.string(),
     'Pending restart': z.string().optional(),
     'Pending restart reason': z.string().optional(),
+    Trouble: z.string().optional(),
     Tags: z.record(z.string(), z.unknown()).optional(),
   }),
 );
@@ -124,6 +125,7 @@ export function parseMemberStates(output: string): readonly MemberState[] | unde
     pendingParameters: row['Pending restart reason']?.match(/^[\w.]+(?=:)/gm) ?? undefined,
     isKept: row.Tags?.[KEPT_TAG] === true,
     tags: row.Tags,
+    trouble: row.Trouble?.split('; '),
   }));
 }
 

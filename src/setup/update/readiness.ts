@@ -7,6 +7,7 @@ import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { type ClusterSpec, type Host, hostsWith, type Role } from '../cluster-file/cluster-spec.ts';
 import { type EtcdMember, isReady, leaderOf, type MemberState } from '../observe/facts.ts';
 import { quorumRisk } from '../plan/etcd-quorum.ts';
+import { isListedAsLastResort, isListedAsRefused } from '../../client/members/trouble.ts';
 
 export interface Health {
   /** Undefined unless setup's own etcd has a quorum. */
@@ -27,8 +28,17 @@ export function troubleWithout(host: Host, spec: ClusterSpec, health: Health): s
   return (
     etcdTrouble(host, spec, health) ??
     databaseTrouble(host, spec, health) ??
+    loginTrouble(health) ??
     (isUnrouted ? 'no other proxy host is ready to take its clients' : undefined)
   );
+}
+
+function loginTrouble({ members }: Health): string | undefined {
+  const leader = leaderOf(members)?.name ?? '';
+  const refused = members.find(
+    (it) => isListedAsRefused(it, leader) && (it.tags?.['replicatefrom'] ?? leader) === leader,
+  );
+  return refused && `${leader} refuses the replication login of ${refused.name} ("kornakctl doctor" prints the repair)`;
 }
 
 function etcdTrouble({ address }: Host, { existingEtcd }: ClusterSpec, { etcd }: Health): string | undefined {
@@ -102,11 +112,15 @@ function standbysOf(primary: Pick<Host, 'name'>, spec: ClusterSpec, health: Heal
   return othersWith('database', primary, spec).filter(({ site }) => allowsSite(policy, site));
 }
 
-/** The nodes that a switchover can promote. */
+/** The nodes that a switchover can promote, without one that matches the data less well than `leader`. */
 export function successorsOf(leader: Pick<Host, 'name'>, spec: ClusterSpec, health: Health): readonly Host[] {
   const { config } = decodeDynamicConfig(health.config);
   const site = spec.hosts.find(({ name }) => name === leader.name)?.site;
-  return othersWith('database', leader, spec).filter((host) => canTakeOver(host, config, site));
+  const isLastResort = ({ name }: Pick<Host, 'name'>): boolean =>
+    isListedAsLastResort(health.members.find((member) => member.name === name));
+  return othersWith('database', leader, spec).filter(
+    (host) => canTakeOver(host, config, site) && (isLastResort(leader) || !isLastResort(host)),
+  );
 }
 
 export function isSynchronousStandby({ role }: MemberState): boolean {

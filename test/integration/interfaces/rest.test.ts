@@ -72,6 +72,7 @@ const LINES: readonly (readonly [string, string, number, string | undefined, Reg
   ['GET /kornak/recovery', '', 200, JSON_TYPE, /"scope": "demo"/],
   ['GET /kornak/explain', '', 200, JSON_TYPE, /"lease_left_ms": \d/],
   ['GET /kornak/cluster-switch', '', 200, JSON_TYPE, /"revision": 0/],
+  ['GET /kornak/logins', '', 200, JSON_TYPE, /^{"refused_logins": \[]}$/],
   ['GET /kornak/source', '', 200, JSON_TYPE, /^\[]$/],
   ['GET /kornak/recent-log', '', 200, JSON_TYPE, /"at_ms": ?\d/],
 ];

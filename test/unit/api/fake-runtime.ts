@@ -11,6 +11,7 @@ import type { RuntimeApi, RequestOutcome, JsonObject } from '../../../src/ports/
 import type { ForgetRequest, GrantRequest } from '../../../src/ports/peers.ts';
 import type { GrantGiven } from '../../../src/ports/grants.ts';
 import { NOW_MS } from './snapshots.ts';
+import type { RefusedLogin } from '../../../src/core/model/fitness.ts';
 
 export const PEER: PeerStatus = {
   role: 'replica',
@@ -94,6 +95,10 @@ export class FakeDesk implements RuntimeApi {
 
   divergences(): Promise<readonly DivergenceRecord[]> {
     return Promise.resolve(this.records);
+  }
+
+  tryLogins(): Promise<readonly RefusedLogin[]> {
+    return Promise.resolve([]);
   }
 
   remoteState(): Promise<RemoteState> {

@@ -61,6 +61,17 @@ describe('the plan of an update', () => {
     expect(planOf({ newer: ['haproxy'], states: onAll({ available: ['0.9', '1'] }) }).stages).toEqual([]);
   });
 
+  it('avoids a successor that does not match the data, and refuses while a replica could not reconnect', () => {
+    const scene = (...trouble: readonly string[]): Scene => {
+      const members = healthOf(running(SPEC)).members.map((row) => (row.name === 'n3' ? { ...row, trouble } : row));
+      return { newer: ['postgresql-15'], health: { members } };
+    };
+    const steps = planOf(scene('library missing')).stages.at(-1)?.steps;
+    expect(steps?.find(({ kind }) => kind === 'switchover')).toMatchObject({ candidates: ['n2'] });
+    expect(() => planOf(scene('replication login refused by n1'))).toThrow(/login of n3/);
+    expect(codeOf(scene('rewind login refused by n1'))).toBeUndefined();
+  });
+
   it('takes the primary last, and checks the cluster again just before it goes down', () => {
     const { stages } = planOf({ newer: ['postgresql-15'], reboot: true });
     expect(stages.map(({ title }) => title)).toEqual(['Download', 'Prepare', 'Update n3', 'Update n2', 'Update n1']);

@@ -22,6 +22,7 @@ import { LIMITS } from '../limits.ts';
 import { noteUnread, unreadEvents } from '../memory/unread-settings.ts';
 import { scheduledMs } from '../operator/due.ts';
 import { needsItsVoters } from '../server/broken-link.ts';
+import { isLastResort } from '../../model/fitness.ts';
 
 /** If two member names map to the same slot name, their acknowledgements cannot be distinguished. */
 function hasOwnSlot(ctx: Context, name: string): boolean {
@@ -36,6 +37,7 @@ function syncMember({ name, data }: Member): SyncMember {
     site: data.site,
     priority: syncPriority(data.tags),
     nofailover: isNeverLeader(data.tags),
+    isLastResort: isLastResort(data),
     replicatefrom: typeof upstream === 'string' ? upstream : undefined,
   };
 }

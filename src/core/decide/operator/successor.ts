@@ -1,4 +1,4 @@
-import { compareRanked } from '../../election/order.ts';
+import { compareFitness, compareRanked } from '../../election/order.ts';
 import { containsName } from '../../election/union.ts';
 import type { FailoverRequest } from '../../model/cluster.ts';
 import type { Sender } from '../../model/local-postgres.ts';
@@ -10,6 +10,7 @@ import { blocksCommits, runningMembers } from '../../topology/possible-standby.t
 import { type Context, memberOf, tagsOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { replayShortfall } from './replay-target.ts';
+import { isLastResort, isWorseThan, refusedLoginText, streamRefusal, whyUnfit } from '../../model/fitness.ts';
 
 export type Successor =
   | { readonly kind: 'found'; readonly name: string }
@@ -34,9 +35,14 @@ export function chooseSuccessor(ctx: Context, request: FailoverRequest): Success
       why: `only ${names.join(', ')} could take over, and ${quorum + 1} are needed to elect one`,
     };
   const lacks = names.map((name) => lagOf(ctx, name) ?? (isThere(ctx, name) ? undefined : `${name} did not answer`));
-  const available = names.filter((_, index) => lacks[index] === undefined);
+  // A planned change waits for a better member, or is refused, instead of falling back on a last resort.
+  const isWorse = (name: string): boolean =>
+    isWorseThan(memberOf(ctx, name)?.data, memberOf(ctx, names[0] ?? name)?.data);
+  const available = names.filter((name, index) => lacks[index] === undefined && !isWorse(name));
   const [best] = available;
-  return best === undefined ? { kind: 'ask', names, why: lacks.join('; ') } : firstReplayed(ctx, best, available);
+  return best === undefined
+    ? { kind: 'ask', names, why: lacks.filter(Boolean).join('; ') }
+    : firstReplayed(ctx, best, available);
 }
 
 function noCandidateText({ site }: FailoverRequest): string {
@@ -58,27 +64,40 @@ function firstReplayed(ctx: Context, best: string, available: readonly string[])
   return name === undefined ? { kind: 'replaying', why: shortfalls.join('; ') } : { kind: 'found', name };
 }
 
-/** Best first. */
+/** Best first. Fitness comes before the position here, because the successor receives all WAL before it takes over. */
 function candidatesOf(ctx: Context, request: FailoverRequest): readonly string[] {
   const fit = sendersOf(ctx).filter(({ name }) => barOf(ctx, request, name) === undefined);
   const ranked = fit.map(({ name, flushLsn }) => ({
     name,
     position: { timeline: (ctx.primary ?? ctx.standby)?.timeline ?? 0, lsn: flushLsn ?? LSN_ZERO },
     priority: failoverPriority(tagsOf(ctx, name)),
+    isLastResort: isLastResort(memberOf(ctx, name)?.data),
     isLocal: isSameSite(memberOf(ctx, name)?.data.site, ctx.obs.self.site),
   }));
-  return ranked.toSorted(compareRanked).map(({ name }) => name);
+  return ranked.toSorted((a, b) => compareFitness(a, b) || compareRanked(a, b)).map(({ name }) => name);
 }
 
 /** Why a member cannot take over. Undefined if this leader sees no obstacle. */
 function barOf(ctx: Context, request: FailoverRequest, name: string): string | undefined {
-  return ownBar(ctx, name) ?? siteBar(ctx, request, name) ?? syncBar(ctx, request, name) ?? streamBar(ctx, name);
+  return (
+    ownBar(ctx, name) ??
+    siteBar(ctx, request, name) ??
+    syncBar(ctx, request, name) ??
+    streamBar(ctx, name) ??
+    loginBar(ctx, request, name)
+  );
+}
+
+/** This member could not follow its successor. A manual failover accepts that. */
+function loginBar({ obs, me }: Context, request: FailoverRequest, name: string): string | undefined {
+  const refused = request.leader === undefined ? undefined : streamRefusal(obs.postgres.fitness?.refusedLogins, name);
+  return refused && `could not be followed: ${refusedLoginText(me, refused)}`;
 }
 
 function ownBar(ctx: Context, name: string): string | undefined {
   const member = memberOf(ctx, name);
   if (member === undefined) return 'is not a member';
-  const unfit = member.data.kornak?.unfit;
+  const unfit = whyUnfit(member.data);
   if (unfit !== undefined) return `reports that it is unfit to lead: ${unfit}`;
   const never = neverLeaderBecause(tagsOf(ctx, name));
   if (never !== undefined) return `cannot become the leader: ${never}`;

@@ -10,6 +10,7 @@ import { releaseStep } from '../lease/release.ts';
 import { betterOff, storageBarsStart, unfitOf, walFreeMiB } from './unfit.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 import { asError, asWarning } from '../problem-ruling.ts';
+import { missingVolumeProblem, needsRestart } from './own-fitness.ts';
 
 interface UnfitLeader {
   readonly held: HeldLease;
@@ -74,7 +75,7 @@ function unfitEvent(ctx: Context, { unfit, other, held }: UnfitLeader): EventDra
  */
 function killUnfit(ctx: Context): Ruling | undefined {
   const it = unfitLeader(ctx);
-  if (it === undefined || it.unfit.kind === 'full' || ctx.obs.postgres.postmaster === undefined) return undefined;
+  if (it === undefined || it.unfit.canShutDown === true || ctx.obs.postgres.postmaster === undefined) return undefined;
   const { unfit, other, held } = it;
   if (isReachable(unfit) && ctx.primary !== undefined && !hasAll(ctx, ctx.primary)) return undefined;
   const isNew = ctx.mem.yielding?.term !== held.term;
@@ -155,16 +156,15 @@ function unfitLeaderWhileDown(ctx: Context, held: HeldLease): UnfitLeader | unde
   return { held, unfit: blocker, other };
 }
 
-/** There is still room for a shutdown checkpoint, so the leader hands over as in a switchover and loses nothing. */
+/** A shutdown checkpoint is still possible, so the leader hands over as in a switchover and loses nothing. */
 function handOver(ctx: Context): Ruling | undefined {
   const it = unfitLeader(ctx);
-  if (it === undefined || it.unfit.kind !== 'full' || ctx.primary === undefined || ctx.obs.job !== undefined)
-    return undefined;
-  if (ctx.nowMs < ctx.mem.handOverAgainMs) return undefined;
-  const withSpace = new Set(betterOff(ctx, it.unfit).map(({ name }) => name));
-  const candidate = ctx.primary.senders.find(({ name, state }) => state === 'streaming' && withSpace.has(name))?.name;
+  if (it?.unfit.canShutDown !== true || ctx.primary === undefined || ctx.obs.job !== undefined) return undefined;
+  if (ctx.nowMs < ctx.mem.handOverAgainMs || needsRestart(ctx)) return undefined;
+  const streaming = new Set(ctx.primary.senders.filter(({ state }) => state === 'streaming').map(({ name }) => name));
+  const candidate = betterOff(ctx, it.unfit).find(({ name }) => streaming.has(name))?.name;
   if (candidate === undefined) return undefined;
-  const why = `${it.unfit.why}; ${candidate} has more free space`;
+  const why = `${it.unfit.why}; ${candidate} ${it.unfit.kind === 'full' ? 'has more free space' : 'is healthier'}`;
   const switchover: Memory['switchover'] = {
     term: it.held.term,
     revision: 0,
@@ -188,7 +188,7 @@ function awaitStorage(ctx: Context): Ruling | undefined {
   const blocker = storageBarsStart(ctx);
   if (blocker === undefined) return undefined;
   return {
-    ...asError(REPLICATION_ERRORS.storageBlocksStart({ detail: blocker.why })),
+    ...asError(missingVolumeProblem(ctx) ?? REPLICATION_ERRORS.storageBlocksStart({ detail: blocker.why })),
     wakeInMs: LIMITS.primaryQuietMs,
   };
 }
@@ -204,9 +204,9 @@ export const UNFIT_RULES: readonly Rule[] = [
     match: (ctx) => killUnfit(ctx) ?? killBehindBrokenLink(ctx),
   },
   { id: 'H30', title: 'release the leader lock of a stopped, unfit primary', match: yieldKey },
-  { id: 'H40', title: 'switch over to a member with more free space', match: handOver },
+  { id: 'H40', title: 'switch over from a primary whose disk is full or whose new sessions fail', match: handOver },
 ];
 
 export const STORAGE_RULES: readonly Rule[] = [
-  { id: 'H50', title: 'do not start PostgreSQL on storage that accepts no writes', match: awaitStorage },
+  { id: 'H50', title: 'do not start PostgreSQL on storage that is missing or accepts no writes', match: awaitStorage },
 ];

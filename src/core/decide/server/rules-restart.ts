@@ -16,6 +16,7 @@ import { leaderToStartWith, syncNamesOfTerm } from './rules-down.ts';
 import { betterOff } from './unfit.ts';
 import { JOB_KINDS, jobHas } from '../../model/job-kinds.ts';
 import { asError, asDebug } from '../problem-ruling.ts';
+import { failingSessions, missingVolume, needsRestart } from './own-fitness.ts';
 
 type RestartRequest = Extract<OperatorRequest, { kind: 'restart' }>;
 
@@ -106,7 +107,7 @@ function refuse(ctx: Context): Ruling | undefined {
   for (const request of ctx.obs.requests) {
     // The request that started the running restart is answered when it ends.
     if (request.kind !== 'restart' || request.id === ctx.mem.restart?.requestId) continue;
-    const why = objection(ctx, request);
+    const why = missingVolume(ctx) ?? objection(ctx, request);
     if (why !== undefined) return answer(request.id, false, why);
   }
   return undefined;
@@ -192,6 +193,20 @@ function restartWhenDue(ctx: Context): Ruling | undefined {
   return why === undefined ? begin(ctx, planned.wish, undefined) : dropped(planned, why);
 }
 
+/** A standby waits until there is a leader, because an election may need its vote. */
+function restartFailing(ctx: Context): Ruling | undefined {
+  if (!needsRestart(ctx) || ctx.mem.restart !== undefined || ctx.leader === undefined) return undefined;
+  const ruling = ctx.mem.suspicion === undefined ? begin(ctx, {}, undefined) : undefined;
+  if (ruling?.memory?.restart === undefined) return ruling;
+  const problem = REPLICATION_ERRORS.sharedMemoryLost({ detail: failingSessions(ctx) ?? '' });
+  return {
+    ...ruling,
+    ...asDebug(problem),
+    memory: { ...ruling.memory, restartAgainMs: ctx.nowMs + LIMITS.restartAgainMs },
+    events: [{ kind: 'restart.started', text: problem.message, level: 'ERROR', problem }],
+  };
+}
+
 /** The leader's restart timed out. A member that can serve now is preferred to one that may recover later. */
 function giveUp(ctx: Context): Ruling | undefined {
   const { held, mem, obs } = ctx;
@@ -238,5 +253,6 @@ export const RESTART_REQUEST_RULES: readonly Rule[] = [
 export const RESTART_RULES: readonly Rule[] = [
   { id: 'T50', title: 'restart PostgreSQL on request', match: restartNow },
   { id: 'T60', title: 'restart PostgreSQL as scheduled', match: restartWhenDue },
+  { id: 'T65', title: 'restart a server that has lost its shared memory', match: restartFailing },
   { id: 'T70', title: 'release the leader lock after a failed restart', match: giveUp },
 ];

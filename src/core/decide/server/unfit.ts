@@ -10,6 +10,8 @@ import { isNeverLeader } from '../../model/tags.ts';
 import type { Context } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { jobHas } from '../../model/job-kinds.ts';
+import { failingSessions, mayRefillVolumes, missingVolume } from './own-fitness.ts';
+import { isLastResort } from '../../model/fitness.ts';
 
 const MIB = 1024 * 1024;
 const WORST_FIRST = ['stalled', 'failing', 'readOnly', 'full'] as const;
@@ -46,7 +48,7 @@ function storageTrouble(ctx: Context, forMs: number): Unfit | undefined {
   const lasting = essentialVolumes(ctx).filter((volume) => ctx.nowMs - troubledSinceMs(ctx, volume) > forMs);
   for (const kind of WORST_FIRST) {
     const volume = lasting.find(({ state }) => state === kind);
-    if (volume !== undefined) return { kind, why: volumeText(volume) };
+    if (volume !== undefined) return { kind, why: volumeText(volume), canShutDown: kind === 'full' };
   }
   return undefined;
 }
@@ -71,9 +73,22 @@ function serverTrouble(ctx: Context): Unfit | undefined {
   return lasts(stuckSinceMs) ? { kind: 'hung', why: 'commits are not reaching the WAL' } : undefined;
 }
 
+/** This and `sessionTrouble` are published as `failing`, because released agents ignore a kind that they do not know. */
+function volumeTrouble(ctx: Context): Unfit | undefined {
+  const why = missingVolume(ctx);
+  return why === undefined ? undefined : { kind: 'failing', why };
+}
+
+function sessionTrouble(ctx: Context): Unfit | undefined {
+  const why = failingSessions(ctx);
+  return why === undefined ? undefined : { kind: 'failing', why, canShutDown: ctx.primary !== undefined };
+}
+
 /** The worst storage or server problem that has lasted longer than `health_timeout`. */
 export function unfitOf(ctx: Context): Unfit | undefined {
-  return storageTrouble(ctx, ctx.config.healthTimeoutMs) ?? serverTrouble(ctx);
+  return (
+    storageTrouble(ctx, ctx.config.healthTimeoutMs) ?? serverTrouble(ctx) ?? volumeTrouble(ctx) ?? sessionTrouble(ctx)
+  );
 }
 
 /**
@@ -82,7 +97,8 @@ export function unfitOf(ctx: Context): Unfit | undefined {
  */
 export function storageBarsStart(ctx: Context): Unfit | undefined {
   const trouble = storageTrouble(ctx, LIMITS.primaryQuietMs);
-  return trouble === undefined || trouble.kind === 'full' ? undefined : trouble;
+  if (trouble !== undefined && trouble.kind !== 'full') return trouble;
+  return mayRefillVolumes(ctx) ? undefined : volumeTrouble(ctx);
 }
 
 /** Free space for WAL in MiB, rounded down; undefined if unknown. */
@@ -92,11 +108,13 @@ export function walFreeMiB(ctx: Context): number | undefined {
   return free === undefined ? undefined : Math.floor(free / MIB);
 }
 
-/** Members that could be promoted and have published no health problem. */
+/** Members that could be promoted and have published no health problem. A last resort comes last. */
 export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
   const { view } = ctx;
   if (view === undefined) return [];
-  const fit = view.members.filter((member) => couldLead(ctx, view, member) && hasRoom(ctx, unfit, member));
+  const fit = view.members
+    .filter((member) => couldLead(ctx, view, member) && hasRoom(ctx, unfit, member))
+    .toSorted((a, b) => Number(isLastResort(a.data)) - Number(isLastResort(b.data)));
   const union = unionOf(view);
   if (union.length === 0) return fit;
   const isVoter = ({ name }: Member): boolean => union.some((voter) => voter.toLowerCase() === name.toLowerCase());

@@ -9,6 +9,8 @@ export type RoleSeen = 'primary' | 'replica' | 'none';
 export interface Unfit {
   readonly kind: UnfitKind;
   readonly why: string;
+  /** The server can still shut down cleanly, so it hands over as in a switchover. */
+  readonly canShutDown?: boolean;
 }
 
 /** The network loses the WAL for every standby. */
@@ -58,6 +60,8 @@ export interface ServerMemory {
   readonly guardKillsSinceMs: number | undefined;
   /** Since when child processes have outlived the postmaster. */
   readonly leftoversSinceMs: number | undefined;
+  /** The earliest time for another restart of a server that fails every new session. */
+  readonly restartAgainMs: number;
   readonly link: LinkWatch;
 }
 
@@ -76,6 +80,7 @@ export function initialServerMemory(nowMs: number): ServerMemory {
     fencingSinceMs: undefined,
     guardKillsSinceMs: undefined,
     leftoversSinceMs: undefined,
+    restartAgainMs: 0,
     link: { predecessor: undefined, view: undefined, doubt: undefined },
   };
 }

@@ -11,6 +11,7 @@ import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
 import { prettyTable } from '../../output/pretty-table.ts';
 import { type Session, readOrWarn } from '../../session.ts';
+import { whyLastResort } from '../../../core/model/fitness.ts';
 
 const BUDGET_MS = 2_000;
 
@@ -50,7 +51,7 @@ function tableOf(cluster: string, view: ClusterView, all: readonly Contender[]):
     each.behindBytes === undefined ? '' : sizeText(each.behindBytes),
     String(each.priority),
     tagText(tagsOf(view, each.name)),
-    reason(each),
+    reason(each, view),
   ]);
   const head = view.leader === undefined ? 'no leader' : `leader: ${view.leader.name}`;
   const request = view.failover.value?.candidate;
@@ -58,12 +59,14 @@ function tableOf(cluster: string, view: ClusterView, all: readonly Contender[]):
   return [prettyTable(columns, rows, ` Cluster: ${cluster} (${head}) `), ...asked, ...voteLines(view)].join('\n');
 }
 
-function reason({ bars, isVoter, canVote }: Contender): string {
+function reason({ name, bars, isVoter, canVote }: Contender, view: ClusterView): string {
+  const drawback = whyLastResort(view.members.find((member) => member.name === name)?.data);
   if (bars.length > 0) return bars.join('; ');
   const parts = [
     'eligible',
     ...(isVoter ? ['synchronous'] : []),
     ...(canVote ? [] : ['cannot vote (not a Kornak member)']),
+    ...(drawback === undefined ? [] : [`chosen last: ${drawback}`]),
   ];
   return parts.join(', ');
 }

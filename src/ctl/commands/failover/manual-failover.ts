@@ -29,6 +29,7 @@ import { scheduledTime } from '../../time-options.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 import { survivalWarnings } from '../../../client/operations/survival.ts';
+import { withLoginsTried } from '../../../client/operations/fitness.ts';
 
 export interface ManualFailoverOptions {
   readonly cluster: string | undefined;
@@ -52,7 +53,8 @@ export async function manualFailover(
 ): Promise<number> {
   const { terminal } = session;
   const cluster = namedCluster(options.cluster, session);
-  const { view } = await readExisting(cluster, session);
+  const { view: stored } = await readExisting(cluster, session);
+  const view = action === 'switchover' ? await withLoginsTried(stored, session) : stored;
   terminal.out('Current cluster topology');
   terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
   const plan = await askForPlan({ action, cluster, view }, options, terminal);

@@ -9,6 +9,7 @@ import { masked } from '../../../core/settings/mask.ts';
 import { leaderOf, memberIn, type MemberSnapshot, type Snapshot } from '../../health/snapshot.ts';
 import { bytesBetween } from '../../health/topology.ts';
 import type { Level, MemberRow } from '../protocol.ts';
+import { whyLastResort, whyUnfit } from '../../../core/model/fitness.ts';
 
 const LEADER_ROLES: ReadonlyMap<string, MemberRow['role']> = new Map([
   ['primary', 'primary'],
@@ -52,9 +53,16 @@ function conditionOf(
           level: 'critical',
           detail: `Its REST API does not answer: ${why ?? 'it has no address'}`,
         };
-  const activity = answer.job.progress ?? answer.repair.why;
+  const activity = answer.job.progress ?? answer.repair.why ?? fitnessText(data, isLeader);
   const state = answer.state === 'running' ? runningState(answer, isLeader) : answer.state;
   return { state, level: levelOf(state, isLeader, data), detail: activity && masked(activity) };
+}
+
+function fitnessText(data: MemberData | undefined, isLeader: boolean): string | undefined {
+  const unfit = whyUnfit(data);
+  if (unfit !== undefined) return `Cannot serve as the primary: ${unfit}`;
+  const drawback = whyLastResort(data);
+  return drawback && `${isLeader ? 'Does not match its data' : 'Chosen last in a failover'}: ${drawback}`;
 }
 
 function runningState({ role, replicationState }: MemberStatus, isLeader: boolean): string {

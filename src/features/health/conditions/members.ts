@@ -1,7 +1,6 @@
 // Every member's agent and PostgreSQL are up.
 import { lateText } from '../../../client/time-limits.ts';
 import { slotNameOf } from '../../../core/layout/slot-name.ts';
-import type { UnfitKind } from '../../../core/model/health.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import {
   assessed,
@@ -17,6 +16,7 @@ import {
 import { agentUnit, ctl, logsCommand, sentence, slowFix, startUnit } from '../fixes.ts';
 import { frozenLeader, isSilent, isUp, leaderOf, memberIn, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
 import { isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
+import { whyUnfit } from '../../../core/model/fitness.ts';
 
 export const MEMBER_CONDITIONS = {
   primary_unhealthy: {
@@ -142,8 +142,8 @@ export function silentAgent({ name, key, why = '', isLate }: MemberSnapshot, sna
 }
 
 /** What the member's own health check has confirmed. */
-function faultOf(member: string, snapshot: Snapshot): UnfitKind | undefined {
-  return memberIn(snapshot, member)?.key?.kornak?.unfit;
+function faultOf(member: string, snapshot: Snapshot): string | undefined {
+  return whyUnfit(memberIn(snapshot, member)?.key);
 }
 
 function stateOf(member: string, snapshot: Snapshot): string | undefined {
@@ -165,7 +165,7 @@ function serverSymptom(name: string, problem: string, snapshot: Snapshot): Sympt
   return {
     id: 'postgres-down',
     topic: `server ${name}`,
-    causes: [`wal_at_risk/${name}`],
+    causes: [`wal_at_risk/${name}`, `volume_missing/${name}`],
     summary: `PostgreSQL on ${name} ${problem}`,
     evidence: [explanation?.repair?.why ?? explanation?.why, facts?.postgres_error].filter(
       (it) => typeof it === 'string',

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
 import type { Query } from '../../feature.ts';
 import { jsonRows, selectRow } from '../../query.ts';
+import { defaultCollationsSql } from '../../../postgres/fitness/compatibility-queries.ts';
 
 export const COLLATION_FACTS = z.object({
   /** Null if the cluster has no collation that depends on the library. */
@@ -13,22 +14,12 @@ export const COLLATION_FACTS = z.object({
 });
 export type CollationFacts = Shape<typeof COLLATION_FACTS>;
 
-const DATABASES = `
-  select datname as database, datcollversion as recorded, pg_database_collation_actual_version(oid) as actual
-  from pg_database where datallowconn and datconnlimit <> -2 and datcollversion is not null`;
-
-/** Before PostgreSQL 15, only the collation that initdb created for the same locale has a version. It may spell UTF-8 as utf8. */
-const DATABASES_BEFORE_15 = `
-  select datname as database, collversion as recorded, pg_collation_actual_version(c.oid) as actual
-  from pg_database join pg_collation c on lower(replace(collname, '-', '')) = lower(replace(datcollate, '-', ''))
-  where datallowconn and datconnlimit <> -2 and collprovider = 'c' and collversion is not null`;
-
 function libraryVersion(condition: string): string {
   return `pg_collation_actual_version((select oid from pg_collation where ${condition} limit 1))`;
 }
 
 export function collationFacts(query: Query, serverVersion: number): Promise<CollationFacts> {
-  const databases = serverVersion >= 150_000 ? DATABASES : DATABASES_BEFORE_15;
+  const databases = defaultCollationsSql(Math.floor(serverVersion / 10_000));
   return selectRow<CollationFacts>(
     query,
     `select ${libraryVersion(`collprovider = 'c' and collversion is not null`)} as libc,

@@ -1,0 +1,46 @@
+// A member's fitness in the `Trouble` column of `kornakctl list`. Setup reads the column, so these labels must not change.
+import type { MemberData } from '../../core/model/cluster.ts';
+import type { Concern, RefusedLogin } from '../../core/model/fitness.ts';
+
+const UNFIT = {
+  hung: 'hung',
+  stalled: 'disk stalled',
+  readOnly: 'disk read-only',
+  full: 'disk full',
+  failing: 'disk failing',
+} as const;
+
+const CONCERNS: Readonly<Record<Concern['kind'], string>> = {
+  volume: 'volume missing',
+  sessions: 'new sessions fail',
+  collation: 'collation differs',
+  library: 'library missing',
+  restarted: 'shared memory was lost',
+  tablespace: 'tablespace unhealthy',
+};
+
+interface Listed {
+  readonly trouble?: readonly string[] | undefined;
+}
+
+export function fitnessLabels({ kornak }: MemberData): readonly string[] {
+  const { unfit, concerns = [], refusedLogins = [] } = kornak ?? {};
+  const isExplained = unfit === 'failing' && concerns.some(({ kind }) => kind === 'volume' || kind === 'sessions');
+  return [
+    ...(unfit === undefined || isExplained ? [] : [UNFIT[unfit]]),
+    ...concerns.map(({ kind }) => CONCERNS[kind]),
+    ...refusedLogins.map((login) => loginLabel(login)),
+  ];
+}
+
+export function isListedAsLastResort({ trouble = [] }: Listed = {}): boolean {
+  return trouble.includes(CONCERNS.collation) || trouble.includes(CONCERNS.library);
+}
+
+export function isListedAsRefused({ trouble = [] }: Listed, server: string): boolean {
+  return trouble.includes(loginLabel({ purpose: 'replication', server }));
+}
+
+function loginLabel({ purpose, server }: Pick<RefusedLogin, 'purpose' | 'server'>): string {
+  return `${purpose} login refused by ${server}`;
+}

@@ -1,0 +1,50 @@
+// What a planned change must know about the members' fitness and logins.
+import { loginProblem } from '../../api/switchover/login-repair.ts';
+import { fitnessIn } from '../../core/layout/fitness-fields.ts';
+import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import { isLastResort, reportsFitness, streamRefusal, whyLastResort } from '../../core/model/fitness.ts';
+import type { Warning } from '../../errors/problem.ts';
+import { REPLICATION_ERRORS } from '../../errors/replication.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { callMember, documentOf, statusOf } from '../call-member.ts';
+import type { Client } from '../client.ts';
+
+const LOGINS_MS = 3_000;
+
+/** Has each member try its logins now. For one that does not answer, the result of its last periodic try stays. */
+export async function withLoginsTried(view: ClusterView, client: Pick<Client, 'callApi'>): Promise<ClusterView> {
+  const tried = async (member: Member): Promise<Member> => {
+    const { data } = member;
+    if (data.kornak === undefined || !reportsFitness(data)) return member;
+    const reply = await callMember(member, { method: 'GET', path: '/kornak/logins', budgetMs: LOGINS_MS }, client);
+    if (statusOf(reply) !== 200) return member;
+    const { refusedLogins = [] } = fitnessIn(documentOf(reply));
+    return { ...member, data: { ...data, kornak: { ...data.kornak, refusedLogins } } };
+  };
+  return { ...view, members: await Promise.all(view.members.map(tried)) };
+}
+
+/** Throws Refusal if a replica that streams from the leader could not do so again after a restart. */
+export async function assertCanReconnect(view: ClusterView, client: Pick<Client, 'callApi'>): Promise<void> {
+  const leader = view.leader?.name ?? '';
+  for (const { name, data } of (await withLoginsTried(view, client)).members) {
+    const refused = streamRefusal(data.kornak?.refusedLogins, leader);
+    const isDirect = (data.tags?.['replicatefrom'] ?? leader) === leader;
+    if (refused !== undefined && isDirect) throw new Refusal(loginProblem(name, refused));
+  }
+}
+
+/** The warnings for a move of the primary to one of `successors`. */
+export function fitnessWarnings({ members }: ClusterView, successors: readonly Member[]): readonly Warning[] {
+  const lastResorts = successors.every(({ data }) => isLastResort(data)) ? successors : [];
+  const logins = members.flatMap(({ name, data }) => {
+    const refused = data.kornak?.refusedLogins?.find(({ server }) => successors.some((each) => each.name === server));
+    return refused === undefined ? [] : [loginProblem(name, refused)];
+  });
+  return [
+    ...lastResorts.map(({ name, data }) =>
+      REPLICATION_ERRORS.lastResort({ member: name, detail: whyLastResort(data) ?? '' }),
+    ),
+    ...logins,
+  ];
+}

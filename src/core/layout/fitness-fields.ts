@@ -1,0 +1,32 @@
+// `concerns` and `refused_logins` in a member's key. An entry of an unknown kind comes from a later version, and is ignored.
+import type { KornakCapabilities } from '../model/cluster.ts';
+import { type Concern, CONCERN_KINDS, LOGIN_CAUSES, LOGIN_PURPOSES, type RefusedLogin } from '../model/fitness.ts';
+import type { JsonRecord } from '../model/json-record.ts';
+import { recordsField, textField } from './fields.ts';
+import { oneLine } from './one-line.ts';
+
+export function fitnessIn(record: JsonRecord): Pick<KornakCapabilities, 'concerns' | 'refusedLogins'> {
+  const concerns = recordsField(record, 'concerns').flatMap((each) => concernFrom(each) ?? []);
+  const refusedLogins = recordsField(record, 'refused_logins').flatMap((each) => refusedLoginFrom(each) ?? []);
+  return { ...(concerns.length > 0 && { concerns }), ...(refusedLogins.length > 0 && { refusedLogins }) };
+}
+
+function concernFrom(record: JsonRecord): Concern | undefined {
+  const kind = CONCERN_KINDS.find((each) => each === textField(record, 'kind'));
+  return kind && { kind, detail: oneLine(textField(record, 'detail') ?? kind) };
+}
+
+function refusedLoginFrom(record: JsonRecord): RefusedLogin | undefined {
+  const text = (name: string): string => oneLine(textField(record, name) ?? '');
+  const purpose = LOGIN_PURPOSES.find((each) => each === text('purpose'));
+  const cause = LOGIN_CAUSES.find((each) => each === text('cause'));
+  if (purpose === undefined || cause === undefined) return undefined;
+  return {
+    purpose,
+    server: text('server'),
+    user: text('user'),
+    database: text('database'),
+    cause,
+    detail: text('detail'),
+  };
+}

@@ -1,0 +1,113 @@
+// Whether a member could serve as the primary, apart from its WAL position and its tags (docs/adr/0054-fitness-to-lead.md).
+import type { UnfitKind } from './health.ts';
+import type { Upstream } from './local-postgres.ts';
+
+/** The member publishes its concerns, and ranks candidates by theirs. */
+export const FITNESS_CAPABILITY = 'fitness';
+
+/**
+ * volume: a tablespace or the WAL directory is missing. sessions: the server fails every new session. Both make it unfit.
+ * collation, library: the host does not match the data, so the member is chosen last.
+ * tablespace: one is slow or accepts no writes. restarted: the agent has just repaired failing sessions. Both only raise an alert.
+ */
+export const CONCERN_KINDS = ['volume', 'sessions', 'collation', 'library', 'tablespace', 'restarted'] as const;
+
+export interface Concern {
+  readonly kind: (typeof CONCERN_KINDS)[number];
+  readonly detail: string;
+}
+
+export const LOGIN_PURPOSES = ['replication', 'rewind'] as const;
+export const LOGIN_CAUSES = ['password', 'hba', 'role', 'connect', 'functions'] as const;
+
+/** A login that this member would need in order to follow `server`, and that `server` refuses. */
+export interface RefusedLogin {
+  readonly purpose: (typeof LOGIN_PURPOSES)[number];
+  readonly server: string;
+  readonly user: string;
+  readonly database: string;
+  readonly cause: (typeof LOGIN_CAUSES)[number];
+  readonly detail: string;
+}
+
+export interface LoginTarget extends Pick<RefusedLogin, 'purpose' | 'server'> {
+  readonly address: Upstream;
+}
+
+/** The functions that pg_rewind calls on its source. With these grants it needs no superuser. */
+export const REWIND_FUNCTIONS = [
+  'pg_ls_dir(text, boolean, boolean)',
+  'pg_stat_file(text, boolean)',
+  'pg_read_binary_file(text)',
+  'pg_read_binary_file(text, bigint, bigint, boolean)',
+];
+
+export interface MissingVolume {
+  readonly detail: string;
+  /** Its path now leads to the file system below the mount point. */
+  readonly isUnmounted: boolean;
+}
+
+/** The results of the adapter's background checks. */
+export interface LocalFitness {
+  readonly missingVolumes: readonly MissingVolume[];
+  /** PostgreSQL is down, and its volumes have not been checked since. */
+  readonly isCheckingVolumes: boolean;
+  /** Those that do not make the member unfit. */
+  readonly concerns: readonly Concern[];
+  readonly refusedLogins: readonly RefusedLogin[];
+}
+
+/** The part of a member's key that the answer is based on. */
+export interface FitnessReport {
+  readonly kornak?:
+    | { readonly can?: readonly string[]; readonly unfit?: UnfitKind; readonly concerns?: readonly Concern[] }
+    | undefined;
+}
+
+/** Undefined if the member reports no concern of these kinds. */
+export function concernText(
+  member: FitnessReport | undefined,
+  ...kinds: readonly Concern['kind'][]
+): string | undefined {
+  const found = member?.kornak?.concerns?.filter(({ kind }) => kinds.includes(kind)) ?? [];
+  return found.length === 0 ? undefined : found.map(({ detail }) => detail).join('; ');
+}
+
+/** Why the member cannot serve as the primary. */
+export function whyUnfit(member: FitnessReport | undefined): string | undefined {
+  const unfit = member?.kornak?.unfit;
+  return unfit && (concernText(member, 'volume', 'sessions') ?? unfit);
+}
+
+/** Why the member should become the primary only if no other can. */
+export function whyLastResort(member: FitnessReport | undefined): string | undefined {
+  return concernText(member, 'collation', 'library');
+}
+
+export function isLastResort(member: FitnessReport | undefined): boolean {
+  return whyLastResort(member) !== undefined;
+}
+
+/** Moving the primary from `leader` to `member` would cause a problem that the cluster does not have now. */
+export function isWorseThan(member: FitnessReport | undefined, leader: FitnessReport | undefined): boolean {
+  return isLastResort(member) && !isLastResort(leader);
+}
+
+export function reportsFitness(member: FitnessReport | undefined): boolean {
+  return member?.kornak?.can?.includes(FITNESS_CAPABILITY) === true;
+}
+
+/** The member's place in an election's tie. Undefined for an agent that does not rank by it. */
+export function lastResortRank(member: FitnessReport | undefined): boolean | undefined {
+  return reportsFitness(member) ? isLastResort(member) : undefined;
+}
+
+export function refusedLoginText(member: string, { server, purpose, detail }: RefusedLogin): string {
+  return `${server} refuses the ${purpose} login of ${member}: ${detail}`;
+}
+
+/** The refusal that would keep a member from streaming from `server`. */
+export function streamRefusal(refused: readonly RefusedLogin[] | undefined, server: string): RefusedLogin | undefined {
+  return refused?.find((login) => login.purpose === 'replication' && login.server === server);
+}

@@ -1,0 +1,93 @@
+// What the members report about their own fitness to serve as the primary.
+import { loginRepair } from '../../../api/switchover/login-repair.ts';
+import type { MemberData } from '../../../core/model/cluster.ts';
+import { concernText, refusedLoginText, whyLastResort } from '../../../core/model/fitness.ts';
+import { type Condition, type Conditions, eachMember, type Symptom } from '../condition.ts';
+import { bySetup, sentence } from '../fixes.ts';
+import { leaderOf, type Snapshot } from '../snapshot.ts';
+
+export const FITNESS_CONDITIONS = {
+  volume_missing: {
+    title: 'volume missing',
+    severity: 'warning',
+    about: 'member',
+    hint: 'mount the volume; PostgreSQL then starts by itself',
+    isNeverHeld: true,
+    detect: eachKey((name, key) => described(`${name} cannot run PostgreSQL`, concernText(key, 'volume'))),
+  },
+  tablespace_unhealthy: {
+    title: 'tablespace slow or failing',
+    severity: 'warning',
+    about: 'member',
+    hint: 'check that disk, and switch over if it belongs to the primary',
+    detect: eachKey((name, key) => described(`a disk of ${name} is unhealthy`, concernText(key, 'tablespace'))),
+  },
+  primary_incompatible: {
+    title: 'primary does not match its data',
+    severity: 'critical',
+    about: 'member',
+    hint: 'switch over to a member that matches, or install the library; after a change of collation, rebuild the indexes on text',
+    heldWith: 'no_primary',
+    detect: eachKey((name, key, isPrimary) =>
+      isPrimary ? described(`queries on the primary ${name} may fail or give wrong results`, whyLastResort(key)) : [],
+    ),
+  },
+  replica_incompatible: {
+    title: 'replica does not match its data',
+    severity: 'warning',
+    about: 'member',
+    hint: 'install the same extensions, locales, C library and ICU versions as on the primary',
+    heldWith: 'member_down',
+    detect: eachKey((name, key, isPrimary) => {
+      const causes = concernText(key, 'library') === undefined ? [`collation_mismatch/${name}`] : [];
+      return isPrimary ? [] : described(`${name} is chosen last in a failover`, whyLastResort(key), causes);
+    }),
+  },
+  shared_memory_lost: {
+    title: 'shared memory lost',
+    severity: 'warning',
+    about: 'member',
+    hint: 'find what removes files from /dev/shm, such as RemoveIPC in logind.conf',
+    delay: 'none',
+    detect: eachKey((name, key) =>
+      described(`the agent restarted PostgreSQL on ${name}`, concernText(key, 'restarted')),
+    ),
+  },
+  login_refused: {
+    title: 'replication or rewind login refused',
+    severity: 'warning',
+    about: 'member',
+    hint: 'run "kornakctl doctor" for the command that repairs it, before any restart or switchover',
+    detect: eachMember(({ name, key }, snapshot) => snapshot.view && key && refusedLogins(name, key, snapshot)),
+  },
+} satisfies Conditions;
+
+function eachKey(find: (name: string, key: MemberData, isPrimary: boolean) => readonly Symptom[]): Condition['detect'] {
+  return eachMember(
+    ({ name, key }, snapshot) =>
+      snapshot.view && key && find(name, key, name === leaderOf(snapshot) && key.role === 'primary'),
+  );
+}
+
+function described(effect: string, detail: string | undefined, causes: readonly string[] = []): readonly Symptom[] {
+  return detail === undefined ? [] : [{ summary: `${effect}: ${detail}`, causes }];
+}
+
+/** Roles are replicated, so one repair serves all members. Each server has its own pg_hba.conf. */
+function refusedLogins(name: string, { kornak }: MemberData, snapshot: Snapshot): readonly Symptom[] {
+  return (kornak?.refusedLogins ?? []).map((login) => {
+    const { fix, command } = loginRepair(name, login);
+    return {
+      summary: refusedLoginText(name, login),
+      topic: `login ${login.purpose} ${login.cause === 'hba' ? `${name} ${login.server}` : login.cause}`,
+      evidence: [`open connections keep working, but ${name} may not rejoin after a restart or a change of primary`],
+      fix: sentence(fix),
+      commands: [command],
+      ...(login.cause === 'hba' &&
+        bySetup(
+          snapshot,
+          'Remove any rule in the cluster file that rejects this login, and restore the access rules.',
+        )),
+    };
+  });
+}

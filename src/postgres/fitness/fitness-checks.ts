@@ -1,0 +1,47 @@
+import type { LocalFitness } from '../../core/model/fitness.ts';
+import type { JobKind } from '../../core/model/job.ts';
+import type { LocalPostgres } from '../../core/model/local-postgres.ts';
+import { known } from '../../core/model/seen.ts';
+import type { Disks } from '../disk/disks.ts';
+import type { PostgresOptions } from '../options.ts';
+import { CompatibilityWatch } from './compatibility-watch.ts';
+import { LoginWatch } from './login-watch.ts';
+import { TablespaceProbe } from './tablespace-probe.ts';
+import { VolumeWatch } from './volume-watch.ts';
+import type { Installation } from '../control/installation.ts';
+
+/** The background checks of whether this member could serve as the primary. */
+export class FitnessChecks {
+  readonly volumes: VolumeWatch;
+  readonly logins: LoginWatch;
+  readonly #compatibility: CompatibilityWatch;
+  readonly #tablespaces: TablespaceProbe;
+  readonly #isMonitored: boolean;
+
+  constructor(options: PostgresOptions, disks: Disks, installation: Installation, notify: (what: string) => void) {
+    const onChange = (): void => notify('a fitness check has a result');
+    this.volumes = new VolumeWatch(options, () => installation.known?.dir, onChange);
+    this.logins = new LoginWatch(options, onChange);
+    this.#compatibility = new CompatibilityWatch(options, onChange);
+    this.#tablespaces = new TablespaceProbe(options.clock, (path) => disks.write(path));
+    this.#isMonitored = options.diskProgram !== undefined;
+  }
+
+  /** Starts the checks that are due, and returns the latest results without waiting. */
+  consider(observed: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>, job: JobKind | undefined): LocalFitness {
+    if (this.#isMonitored && job === undefined) this.#start(observed);
+    return {
+      missingVolumes: this.volumes.missing,
+      isCheckingVolumes: this.volumes.isChecking,
+      concerns: [...this.#compatibility.concerns, ...this.#tablespaces.concerns],
+      refusedLogins: this.logins.refused,
+    };
+  }
+
+  #start({ data, postmaster, sql }: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>): void {
+    if (postmaster === undefined) return this.volumes.consider(data.kind === 'cluster' ? 'stopped' : 'noCluster');
+    this.volumes.consider('running');
+    this.#tablespaces.consider(this.volumes.tablespaces);
+    if (known(sql) !== undefined) this.#compatibility.consider(postmaster);
+  }
+}

@@ -1,0 +1,15 @@
+import type { SessionFault } from '../../core/model/health.ts';
+import { SqlFailure } from '../sql/sql-connection.ts';
+
+/** undefined_file, io_error, insufficient_privilege and data_corrupted. */
+const FILE_ERRORS = new Set(['58P01', '58030', '42501', 'XX001']);
+
+/**
+ * Recognizes the server errors that fail a session of any role in any database. Messages may be translated, so only the SQLSTATE
+ * and the file's name count. Errors that load can cause, such as a lack of memory or connections, are not listed.
+ */
+export function sessionFaultOf(error: unknown): SessionFault['kind'] | undefined {
+  if (!(error instanceof SqlFailure) || !FILE_ERRORS.has(error.code ?? '')) return undefined;
+  if (/\/PostgreSQL\.\d+|pg_dynshmem\/mmap\.\d+/.test(error.message)) return 'sharedMemory';
+  return /(?<![\w/])global\/(?:\d+|pg_filenode\.map)/.test(error.message) ? 'sharedCatalog' : undefined;
+}

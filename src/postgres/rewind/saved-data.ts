@@ -1,0 +1,56 @@
+import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+import { deadlineIn } from '../../system/deadline.ts';
+import { OneAtATime } from '../../system/one-at-a-time.ts';
+import { assertCanSetAside } from '../clone/set-aside.ts';
+import type { VolumeWatch } from '../fitness/volume-watch.ts';
+import { JobFailure } from '../job-failure.ts';
+import type { PostgresOptions } from '../options.ts';
+import { problemOf, withHint } from '../problems.ts';
+import { discardRecord, readRecords } from './divergence-archive.ts';
+
+const OBSTACLE_MS = 1_000;
+/** Shorter than the timeout of the REST listener. */
+const RECORDS_MS = 5_000;
+const DISCARD_MS = 600_000;
+
+/** Answers operators' requests about data that is, or would be, set aside. They are queued, so that they cannot use up the thread pool. */
+export class SavedData {
+  readonly #options: PostgresOptions;
+  readonly #records = new OneAtATime();
+  readonly #discards = new OneAtATime();
+
+  constructor(options: PostgresOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects on timeout. */
+  async records(budgetMs = RECORDS_MS): Promise<readonly DivergenceRecord[]> {
+    const read = await this.#records.run(() => readRecords(this.#options), deadlineIn(this.#options.clock, budgetMs));
+    if (read === undefined) throw new JobFailure(POSTGRES_ERRORS.fileSystemUnresponsive());
+    return read.value;
+  }
+
+  /** Why the data directory could not be replaced. */
+  async obstacle(volumes: VolumeWatch): Promise<string | undefined> {
+    const check = async (): Promise<string | undefined> => {
+      try {
+        await volumes.assertMounted(deadlineIn(this.#options.clock, RECORDS_MS));
+        await assertCanSetAside(this.#options);
+        return undefined;
+      } catch (error) {
+        return withHint(problemOf(error));
+      }
+    };
+    return (await this.#records.run(check, deadlineIn(this.#options.clock, OBSTACLE_MS)))?.value;
+  }
+
+  /** Deleting an old data directory can be slow. Rejects if it has not finished in time. */
+  async discard(id: string): Promise<DivergenceRecord | undefined> {
+    const deadline = deadlineIn(this.#options.clock, DISCARD_MS);
+    const discarded = await this.#discards.run(() => discardRecord(this.#options, id), deadline);
+    if (discarded === undefined)
+      throw new JobFailure(POSTGRES_ERRORS.discardTimedOut({ minutes: DISCARD_MS / 60_000 }));
+    return discarded.value;
+  }
+}
