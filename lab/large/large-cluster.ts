@@ -80,8 +80,11 @@ export class LargeCluster {
     await replayed(primary, standbys);
     await Promise.all(standbys.map((node) => node.sql('CHECKPOINT')));
     await Promise.all(nodes.map((node) => node.run('fstrim /var/lib/postgresql')));
+    // Filling each new segment with zeros first would double the writes.
+    await alterSystem(nodes, 'SET wal_init_zero = off');
     await writeWal(primary, walMB);
     await replayed(primary, standbys);
+    await alterSystem(nodes, 'RESET wal_init_zero');
     // In production this WAL takes minutes to write, and the kernel writes its dirty pages meanwhile.
     await Promise.all(nodes.map((node) => node.run('sync -f /var/lib/postgresql')));
     await Promise.all(nodes.map((node) => node.limitVolume(DISK_MB_PER_SECOND)));
@@ -119,6 +122,10 @@ export class LargeCluster {
     const names = new Set((await primary.sql(query)).split('\n'));
     return this.lab.cluster.nodes.filter(({ name }) => names.has(name));
   }
+}
+
+async function alterSystem(nodes: readonly InstalledNode[], change: string): Promise<void> {
+  await Promise.all(nodes.map((node) => node.sql(`ALTER SYSTEM ${change}; SELECT pg_reload_conf()`)));
 }
 
 function startupPid(standby: InstalledNode): Promise<string> {
