@@ -17,17 +17,7 @@ import { withdraw } from '../replica/rules-replica.ts';
 import type { PeerAnswer } from '../../model/observation.ts';
 import { probedPosition } from '../../election/contenders.ts';
 import { handOverUnchecked, synchronousVoters } from './unchecked-wal.ts';
-
-type LaterRules = () => readonly Rule[];
-
-/** The job that would start now without the calling rule. */
-function nextJob(ctx: Context, laterRules: LaterRules): Job | undefined {
-  for (const rule of laterRules()) {
-    const ruling = rule.match(ctx);
-    if (ruling !== undefined) return ruling.steps?.find((step) => step.kind === 'startJob')?.job;
-  }
-  return undefined;
-}
+import { type LaterRules, nextJob } from '../next-job.ts';
 
 function recovers(job: Job | undefined): boolean {
   return job?.kind === 'recoverCrash' || jobHas(job, 'startsServer');
