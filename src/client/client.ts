@@ -6,6 +6,7 @@ import type { EtcdOptions } from '../store/etcd-options.ts';
 import type { OperationRecord } from '../core/operations/record.ts';
 import type { Operations } from './record/operations.ts';
 import type { SwitchWrite } from '../core/cluster-switch/steps.ts';
+import type { SlotRecord } from '../core/model/slot-record.ts';
 
 export interface ClusterReading {
   readonly view: ClusterView;
@@ -37,6 +38,8 @@ export interface Dcs {
   writeConfig(cluster: string, config: JsonRecord, revision: number): Promise<void>;
   /** Conditional like writeConfig. An undefined request cancels the current one. */
   writeFailover(cluster: string, request: FailoverRequest | undefined, revision: number): Promise<void>;
+  /** Conditional like writeConfig. */
+  writeSlotRecord(cluster: string, record: SlotRecord, revision: number): Promise<void>;
   /** Conditional like writeConfig. */
   deleteRolling(cluster: string, revision: number): Promise<void>;
   /** Advances a switchover between clusters. Throws like writeConfig. */

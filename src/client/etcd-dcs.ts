@@ -17,6 +17,8 @@ import { Operations } from './record/operations.ts';
 import type { Origin } from './record/owner.ts';
 import type { SwitchWrite } from '../core/cluster-switch/steps.ts';
 import { encodeClusterSwitch } from '../core/layout/cluster-switch-key.ts';
+import { encodeSlotRecord } from '../core/layout/slots-key.ts';
+import { REPLICATION_ERRORS } from '../errors/replication.ts';
 
 const BUDGET_MS = 5_000;
 const RECORD_MAX = 400;
@@ -49,6 +51,11 @@ export function etcdDcs(store: Pick<EtcdStore, keyof Store>, namespace: string, 
     async writeFailover(cluster, request, revision) {
       const outcome = await write(keysFor(namespace, cluster).failover, encodeFailover(request), revision);
       if (outcome.kind !== 'done') throw writeRefusal(outcome, 'write the failover key', CTL_ERRORS.failoverConflict());
+    },
+    async writeSlotRecord(cluster, record, revision) {
+      const outcome = await write(keysFor(namespace, cluster).slots, encodeSlotRecord(record), revision);
+      if (outcome.kind !== 'done')
+        throw writeRefusal(outcome, 'accept the gap', REPLICATION_ERRORS.slotRecordConflict());
     },
     async deleteRolling(cluster, revision) {
       const outcome = await write(keysFor(namespace, cluster).rolling, undefined, revision);

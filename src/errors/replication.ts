@@ -327,4 +327,24 @@ export const REPLICATION_ERRORS = {
       'keeping replication slots that existed before the takeover: {slots}; a slot without a consumer retains WAL indefinitely',
     hint: 'use "kornakctl edit-config" to remove unused slots from ignore_slots, including those of standbys that have become members',
   }),
+  slotGap: defineError({
+    code: 'KN8405',
+    message: 'the consumer of logical slot {slot} cannot continue without a gap: {reason}',
+    hint: 'stop the consumer, run "kornakctl accept-gap --slot {slot}", and resynchronize the consumer',
+  }),
+  slotGapPossible: defineError({
+    code: 'KN8406',
+    message: 'the consumer of logical slot {slot} may have a gap: {reason}',
+    hint: 'compare its data with the primary, then run "kornakctl accept-gap --slot {slot}"',
+  }),
+  noSlotGap: defineError({
+    code: 'KN8407',
+    message: 'no gap is recorded for slot {slot}',
+    hint: 'check the name; slots with a gap: {slots}',
+  }),
+  slotRecordConflict: defineError({
+    code: 'KN8408',
+    message: 'the gap was not accepted, because the logical slots changed at the same time',
+    hint: 'run the command again',
+  }),
 } as const;

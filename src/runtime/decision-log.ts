@@ -45,6 +45,7 @@ const EVENT_LEVELS: Readonly<Record<EventKind, LogLevel>> = {
   'slots.clash': 'WARNING',
   'slots.copied': 'INFO',
   'slots.dropped': 'INFO',
+  'slots.gap': 'WARNING',
   'slots.unready': 'WARNING',
   'switchover.cancelled': 'WARNING',
   'switchover.refused': 'WARNING',

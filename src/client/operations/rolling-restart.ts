@@ -11,6 +11,7 @@ import { errorOf, failureDetail, memberRefusal } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
 import { promotableStandbys } from '../members/roles.ts';
 import type { OperationRequest, RunningOperation } from '../record/operation.ts';
+import { awaitCarriedSlots } from './await-slots.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
 import { restartMember, type RestartOutcome } from './restart.ts';
 import { assertRestartable, type HealthyCluster, publishedStates, waitUntilHealthy } from './rolling-health.ts';
@@ -164,7 +165,7 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
     const finished =
       step.kind === 'restart'
         ? await restart(step, healthy, part, run)
-        : await switchOver(step, healthy.view, part, run);
+        : await switchOver(step, await awaitCarriedSlots(plan.cluster, healthy.view, client, observer), part, run);
     steps.push(finished);
     run.onStep?.(finished);
     await operation.confirm({ data: { ...data, steps: [...steps] } });

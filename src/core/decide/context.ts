@@ -19,6 +19,7 @@ import { upstreamOf } from './replica/upstream.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
 import { isMigrating } from '../model/migration.ts';
 import { isDemotedForSwitch } from '../model/cluster-switch.ts';
+import { carriesSlots, followedRecord, withCarriedSlots } from '../slots/carried-slots.ts';
 
 export type HeldLease = Extract<LeaseState, { kind: 'held' }>;
 
@@ -144,7 +145,8 @@ export function makeContext(obs: Observation, mem: Memory): Context {
   const sql = known(obs.postgres.sql);
   const topology = topologyOf(obs, mem, view);
   const config = effectiveConfig(shared, obs.self.overrides);
-  const scene = { me: obs.self.name, topology, settings: config, isStandbyCluster: isStandbyCluster(config.raw) };
+  const settings = withCarriedSlots(config, followedRecord(view));
+  const scene = { me: obs.self.name, topology, settings, isStandbyCluster: isStandbyCluster(config.raw) };
   const held = obs.lease.kind === 'held' && obs.nowMs < obs.lease.deadlineMs ? obs.lease : undefined;
   return {
     obs,
@@ -198,6 +200,7 @@ export function settingsWith(ctx: Context, syncNames: string | undefined): Serve
     syncNames,
     managesSync,
     ...feedback,
+    ...(carriesSlots(ctx.config) && { managesStandbySlots: true }),
     ...(recovery && { recovery }),
     ...(ctx.held && leaderSettings(ctx)),
   };

@@ -15,7 +15,7 @@ import { withReplayTarget } from './server/rules-before-stop.ts';
 import { untilRestartMs } from './server/rules-restart.ts';
 import { noteLink } from './server/broken-link.ts';
 import { situationOf } from './situation-of.ts';
-import { withReadiness } from './slots/slots-ready.ts';
+import { noteSlots } from './slots/note-slots.ts';
 import { releaseReportedOnce } from './memory/report-once.ts';
 import { heartbeatOf } from './lease/heartbeat-of.ts';
 import { leaderToWatch } from './failover/revocable.ts';
@@ -99,7 +99,7 @@ export function decide(obs: Observation, before: Memory): Decision {
       gaveSettings: ruling.memory?.appliedConfig !== undefined,
       releaseReported: reported.releaseReported,
       failsafeReportedMs: ctx.held?.failsafeSinceMs,
-      slots: withReadiness(after),
+      slots: noteSlots(after),
       jobRule: startsJob ? rule.id : mem.jobRule,
       probedMs: probe.length > 0 ? ctx.nowMs : mem.probedMs,
     }),

@@ -158,6 +158,10 @@ export const LIMITS = {
   /** Replicas restart this far apart to copy logical slots, in up to `copyTurns` groups. */
   copyTurnMs: 1_000,
   copyTurns: 3,
+  /** How long a replica announces its restart for carried slots. A slot that is dropped by then causes none. */
+  copySettleMs: 3_000,
+  /** How long a synchronous standby then waits for a replacement, before it asks to leave /sync without one. */
+  copyReplaceMs: 30_000,
   /** The first delay between copies of logical slots. It doubles up to the maximum, and resets after a quiet period. */
   copyPauseMs: 2_000,
   copyPauseMaxMs: 600_000,

@@ -19,6 +19,8 @@ import { uncheckedReportOf, walReportOf } from './wal/wal-state.ts';
 import type { WalReport } from '../model/wal-report.ts';
 import { FITNESS_CAPABILITY } from '../model/fitness.ts';
 import { fitnessReport } from './server/own-fitness.ts';
+import { REPORTS_SLOTS } from '../model/logical-slot.ts';
+import { slotReportOf } from './slots/note-slots.ts';
 
 /** The protocol version and features that this member announces to the others. */
 const CAPABILITIES = {
@@ -34,6 +36,7 @@ const CAPABILITIES = {
     'handover',
     SWITCH_CAPABILITY,
     FITNESS_CAPABILITY,
+    REPORTS_SLOTS,
   ],
 } as const;
 
@@ -128,6 +131,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...uncheckedReportOf(ctx),
     ...catalogXmins(ctx),
     ...failoverSlots(ctx),
+    ...slotReportOf(ctx),
     ...(ctx.obs.self.settings && { settings: ctx.obs.self.settings }),
   };
 }
@@ -207,6 +211,7 @@ const HEALTH = [
   'walUnchecked',
   'synchronousCommit',
   'healing',
+  'slots',
 ] as const;
 
 function sameHealth({ kornak: a }: MemberData, { kornak: b }: MemberData): boolean {

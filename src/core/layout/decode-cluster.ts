@@ -28,6 +28,7 @@ import { isMigrating } from '../model/migration.ts';
 import { decodeMigration } from './migration-key.ts';
 import { standbySectionOf, unfinishedSwitch, withStandbySection } from '../model/cluster-switch.ts';
 import { decodeClusterSwitch } from './cluster-switch-key.ts';
+import { decodeSlotRecord } from './slots-key.ts';
 
 /** A key as stored in etcd. */
 export interface StoredKey {
@@ -66,6 +67,9 @@ export function decodeCluster(keyValues: readonly StoredKey[], revision: number,
     }),
     ...(reading.stored.has(keys.clusterSwitch) && {
       clusterSwitch: valueAt(reading, keys.clusterSwitch, { absent: undefined, decode: decodeClusterSwitch }),
+    }),
+    ...(reading.stored.has(keys.slots) && {
+      slots: valueAt(reading, keys.slots, { absent: undefined, decode: decodeSlotRecord }),
     }),
     nonsense: reading.nonsense,
   };

@@ -23,6 +23,7 @@ export interface Keys {
   readonly restore: string;
   readonly migration: string;
   readonly clusterSwitch: string;
+  readonly slots: string;
   /** The roots of two journals, see `journal.ts`. */
   readonly events: string;
   readonly audit: string;
@@ -67,6 +68,7 @@ export function keysBelow(prefix: string): Keys {
     restore: `${prefix}kornak/restore`,
     migration: `${prefix}kornak/migration`,
     clusterSwitch: `${prefix}kornak/cluster-switch`,
+    slots: `${prefix}kornak/slots`,
     events: `${prefix}kornak/events`,
     audit: `${prefix}kornak/audit`,
     rolling: `${prefix}kornak/rolling`,

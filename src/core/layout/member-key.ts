@@ -8,6 +8,7 @@ import type { JsonRecord } from '../model/json-record.ts';
 import { isRecord } from '../model/json-record.ts';
 import { walReportFields, walReportIn, walUncheckedIn } from './wal-fields.ts';
 import { fitnessIn } from './fitness-fields.ts';
+import { slotReportIn } from './slots-key.ts';
 
 /** The data of a member whose key is absent or invalid. */
 export const NO_MEMBER_DATA: MemberData = {
@@ -132,6 +133,7 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
     healing,
     feature_host_failure: capabilities.featureHostFailure,
     catalog_xmin: catalogXmins,
+    slots: capabilities.slots,
     failover_slots: capabilities.failoverSlots,
     wal_unchecked: capabilities.walUnchecked,
     wal: walReportFields(capabilities.wal),
@@ -191,6 +193,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
     ...(synchronousCommit === undefined ? {} : { synchronousCommit }),
     ...(healing === undefined ? {} : { healing }),
     ...(catalogXmins === undefined ? {} : { catalogXmins }),
+    ...slotReportIn(value),
     ...failoverSlotsFrom(fieldOf(value, 'failover_slots')),
     ...boundFrom(fieldOf(value, 'bound')),
     ...featureHostFrom(value),

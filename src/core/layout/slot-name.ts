@@ -18,3 +18,7 @@ function slotNameFrom(memberName: string): string {
     .join('')
     .slice(0, MAX_LENGTH);
 }
+
+export function isSlotName(value: unknown): value is string {
+  return typeof value === 'string' && /^[a-z0-9_]{1,63}$/.test(value);
+}

@@ -9,6 +9,7 @@ import type { Migration } from './migration.ts';
 import type { ClusterSwitch } from './cluster-switch.ts';
 import type { WalReport } from './wal-report.ts';
 import type { Concern, RefusedLogin } from './fitness.ts';
+import type { SlotRecord } from './slot-record.ts';
 
 /** The values of `state` in member keys and REST responses, as in Patroni. */
 export type MemberState =
@@ -259,6 +260,8 @@ export interface ClusterView {
   readonly migration?: Keyed<Migration | undefined>;
   /** Absent unless the cluster has taken part in a switchover between clusters. */
   readonly clusterSwitch?: Keyed<ClusterSwitch | undefined>;
+  /** Absent unless a logical slot has been carried or lost. */
+  readonly slots?: Keyed<SlotRecord | undefined>;
   /** Keys with an invalid value, and the reason. They are treated as absent. */
   readonly nonsense: readonly { readonly key: string; readonly why: string }[];
 }

@@ -26,6 +26,7 @@ export type EventKind =
   | 'slots.dropped'
   | 'slots.copied'
   | 'slots.clash'
+  | 'slots.gap'
   | 'slots.unready'
   | 'member.healing'
   | 'switchover.started'

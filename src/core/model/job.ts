@@ -29,6 +29,8 @@ export interface ServerSettings {
   readonly managesSync: boolean;
   /** Turns `hot_standby_feedback` on, regardless of the user's setting. */
   readonly hotStandbyFeedback?: boolean;
+  /** Makes the slots of `syncNames` the default of `synchronized_standby_slots`, from PostgreSQL 17. */
+  readonly managesStandbySlots?: boolean;
   /** Makes `off` the default of `restart_after_crash`, so that the agent can check the WAL before crash recovery. */
   readonly exitsAfterCrash?: boolean;
   /** Recovery settings for a standby. They take precedence over those in the local file. */

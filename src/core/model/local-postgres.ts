@@ -90,6 +90,7 @@ export interface Slot {
   readonly hasXmin?: boolean;
   /** The oldest transaction whose catalog changes the slot retains; undefined if it retains none. */
   readonly catalogXmin?: number;
+  readonly catalogXminAge?: number;
   /** The slot is unusable: its WAL was removed, or it was invalidated for another reason. */
   readonly isLost?: boolean;
   /** PostgreSQL 17 and later synchronize this slot to standbys. */
@@ -119,6 +120,8 @@ export interface PrimaryStatus {
   readonly flushLsn: Lsn;
   readonly senders: readonly Sender[];
   readonly slots: readonly Slot[];
+  /** `synchronized_standby_slots`; undefined before PostgreSQL 17. */
+  readonly standbySlots?: readonly string[] | undefined;
   readonly sync: SyncInEffect;
   readonly serverVersion: number;
   readonly startedAt: string;

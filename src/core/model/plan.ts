@@ -18,6 +18,7 @@ import type { Memory } from './memory.ts';
 import type { RuleId } from './rule.ts';
 import type { Situation } from './situation.ts';
 import type { Problem } from '../../errors/problem.ts';
+import type { SlotRecord } from './slot-record.ts';
 
 /**
  * Acquires the leader key, which must be absent or belong to the term that is being revoked. One transaction compares everything
@@ -174,6 +175,7 @@ export type Step =
   | { readonly kind: 'refreshHistory'; readonly term: number }
   /** `callback` runs after the server has been signaled to reload. */
   | { readonly kind: 'applySettings'; readonly settings: ServerSettings; readonly callback?: CallbackCall }
+  | { readonly kind: 'writeSlotRecord'; readonly term: number; readonly value: SlotRecord; readonly revision: number }
   /** A physical slot that keeps WAL from now on. */
   | { readonly kind: 'createSlot'; readonly name: string }
   | { readonly kind: 'dropSlot'; readonly name: string }

@@ -1,3 +1,4 @@
+import { isSlotName } from '../layout/slot-name.ts';
 import { isRecord } from '../model/json-record.ts';
 import type { Settings, ValuesOf } from './declaration.ts';
 import { duration, flag } from './dynamic-kinds.ts';
@@ -21,7 +22,6 @@ type PermanentSlots = Readonly<Record<string, PermanentSlot>>;
 
 /** Older names of `slots`. They take precedence, in this order, unless they are empty. */
 const SLOTS_ALIASES = ['permanent_replication_slots', 'permanent_slots'];
-const SLOT_NAME = /^[a-z0-9_]{1,63}$/;
 
 export const SLOT_SETTINGS = {
   memberSlotsTtlMs: duration({
@@ -86,7 +86,7 @@ function isNothing(value: unknown): boolean {
 
 function permanentSlot(reader: SettingReader, name: string, value: unknown): PermanentSlot | undefined {
   const map = isNothing(value) ? {} : value;
-  const read = SLOT_NAME.test(name)
+  const read = isSlotName(name)
     ? isRecord(map)
       ? slotFrom(map)
       : 'must be a map with type, database and plugin, or empty'

@@ -23,6 +23,8 @@ export interface SlotInput {
   readonly reachedLsn: Lsn;
   /** Logical slots that only a new copy can fix. */
   readonly broken: Readonly<Record<string, string>>;
+  /** On a primary, for carried and invalidated slots: why to drop one, or undefined to keep it. */
+  readonly fates?: ReadonlyMap<string, string | undefined> | undefined;
 }
 
 export interface SlotPlan {
@@ -63,6 +65,10 @@ function wording(
 /** Why a slot must be dropped; undefined if it may stay or is in use. */
 export function reasonToDrop(input: SlotInput, slot: Slot): string | undefined {
   if (slot.active) return undefined;
+  return input.fates?.has(slot.name) === true ? input.fates.get(slot.name) : usualReasonToDrop(input, slot);
+}
+
+function usualReasonToDrop(input: SlotInput, slot: Slot): string | undefined {
   if (slot.isFailover === true) {
     // After a switchover, PostgreSQL refuses to synchronize a slot that its own slot sync did not create.
     const isStale = !input.isPrimary && slot.kind === 'logical' && slot.isSynced === false;
@@ -103,15 +109,15 @@ function isSyncedByServer({ syncsSlots }: SlotInput, wanted: WantedSlot): boolea
 
 function reasonToRedefine(
   input: SlotInput,
-  { plugin, database, isLost }: Slot,
+  { plugin, database }: Slot,
   wanted: WantedSlot & LogicalSlot,
 ): string | undefined {
   if (isSyncedByServer(input, wanted)) return 'PostgreSQL synchronizes this failover slot itself';
   const isOther = plugin !== wanted.plugin || database !== wanted.database;
   if (isOther)
     return `its plugin (${plugin ?? 'none'}) or database (${database ?? 'none'}) differs from the configuration`;
-  // On a standby, a new copy replaces it.
-  return isLost === true && input.isPrimary ? 'its WAL has been removed' : undefined;
+  // An invalidated slot stays, because a new one would hide the gap. On a standby, a new copy replaces it.
+  return undefined;
 }
 
 function reasonToRemake(slot: Slot, wanted: WantedSlot): string | undefined {

@@ -1,5 +1,7 @@
 import type { MemberSlotsSeen } from './member-slots-seen.ts';
 import type { SlotReadiness } from './slot-readiness.ts';
+import type { Slot } from '../model/local-postgres.ts';
+import type { SlotStalls } from './idle-slots.ts';
 
 /** Slot state that is kept between cycles. Times are on the boot clock. */
 export interface SlotMemory {
@@ -11,6 +13,8 @@ export interface SlotMemory {
   readonly tendedMs: number;
   /** Since when logical slots have been waiting to be copied from the leader; undefined if none is waiting. */
   readonly copyWantedMs: number | undefined;
+  /** Since when the copy has waited only for this member to leave /sync. */
+  readonly copyTurnMs?: number | undefined;
   /** The number of recent copy attempts. Each one increases the delay before the next. */
   readonly copies: number;
   readonly copyHoldOffMs: number;
@@ -25,6 +29,13 @@ export interface SlotMemory {
   readonly clashesReported: string;
   /** The readiness of a standby's copied slots; undefined if it has none. */
   readonly readiness: SlotReadiness | undefined;
+  /** The carried slots while slots were last managed. A standby drops its copies if `use_slots` is turned off. */
+  readonly carriedCopies?: readonly string[];
+  /** On a primary: the logical slots that make no progress. */
+  readonly stalls?: SlotStalls | undefined;
+  /** As last seen on this member as a standby: all its slots, and its copies of slots that were dropped on the primary. */
+  readonly promotedWith?: readonly string[];
+  readonly staleCopies?: readonly Slot[];
 }
 
 export const NO_SLOT_MEMORY: SlotMemory = {

@@ -43,7 +43,8 @@ export function slotReadiness(before: SlotReadiness | undefined, input: Readines
   const found = copies.map(({ name, catalogXmin, isLost }) => {
     const floor = kept === undefined ? undefined : (floors[name] ?? published[name]);
     const isKept = kept !== undefined && floor !== undefined && catalogXmin !== undefined;
-    const isNew = isKept && isUpTo(floor, kept) && isUpTo(kept, catalogXmin);
+    // The feedback is that of the oldest copy, so it says nothing about the floor of the others.
+    const isNew = isKept && isUpTo(floor, catalogXmin) && isUpTo(kept, catalogXmin);
     const isUsable = isLost !== true && !unusable.includes(name);
     return { name, floor, isReady: isUsable && (isNew || (isSame && before.ready.includes(name))) };
   });

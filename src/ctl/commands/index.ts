@@ -1,4 +1,5 @@
 import type { CommandDefinition } from '../command-definition.ts';
+import { acceptGapCommand } from './accept-gap/command.ts';
 import { bootstrapCommand } from './bootstrap/command.ts';
 import { connectCommand } from './connect/command.ts';
 import { divergenceCommand } from './divergence/command.ts';
@@ -39,6 +40,7 @@ export const CLUSTER_COMMANDS: readonly CommandDefinition[] = [
   failoverCommand,
   reinitCommand,
   divergenceCommand,
+  acceptGapCommand,
   recoverCommand,
   restartCommand,
   reloadCommand,

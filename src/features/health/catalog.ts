@@ -9,6 +9,7 @@ import { CRASH_CONDITIONS } from './conditions/crashes.ts';
 import { ETCD_CONDITIONS } from './conditions/etcd.ts';
 import { EVENT_CONDITIONS } from './conditions/events.ts';
 import { FEATURE_HOST_CONDITIONS } from './conditions/feature-host.ts';
+import { FEED_CONDITIONS } from './conditions/feeds.ts';
 import { INTEGRITY_CONDITIONS } from './conditions/integrity.ts';
 import { NAME_CONDITIONS } from './conditions/isolation.ts';
 import { MEMBER_CONDITIONS } from './conditions/members.ts';
@@ -43,6 +44,7 @@ const DECLARED = {
   ...CLIENT_PROBE_CONDITIONS,
   ...STORAGE_CONDITIONS,
   ...UNLOGGED_CONDITIONS,
+  ...FEED_CONDITIONS,
   ...INTEGRITY_CONDITIONS,
   ...FEATURE_HOST_CONDITIONS,
   ...BACKUP_CONDITIONS,

@@ -28,6 +28,7 @@ import {
   type UpstreamTexts,
 } from './recovery-settings.ts';
 import { type FileTarget, readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
+import { standbySlotsDefault } from '../slots/standby-slots.ts';
 
 /** `keep` leaves the upstream as it is in the files. */
 export type WantedRole =
@@ -171,11 +172,12 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
       : recoveryLines(options, recovery, followed, await remoteRecovery(options, wanted));
   const managed = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
   const named = await withArchiving(options, managed, recovery);
+  const defaults = [...defaultsOf(settings), ...(await standbySlotsDefault(options.dataDir, settings, majorVersion))];
   // In parallel, because a promotion waits for these writes.
   const [wasOverridden] = await allEnded([
     stripAutoConf(target(options.dataDir, 'postgresql.auto.conf'), isSyncOurs),
     writeConf(options, target(configDirOf(options), confNamesOf(options).conf), {
-      defaults: defaultsOf(settings),
+      defaults,
       parameters: named,
       recoveryLines: lines,
     }),

@@ -23,7 +23,9 @@ const ARCHIVER_EVERY_MS = 250;
 /** Time reserved before the deadline for killing a server that does not stop. */
 const KILL_MS = 1_000;
 /** How long consumers of logical slots get to confirm the last changes, while writes are blocked. */
-const CONSUMERS_MS = 10_000;
+const CONSUMERS_MS = 1_000;
+/** The same where the slots may not outlive the stop, as when the cluster is demoted or upgraded. */
+const LAST_CONSUMERS_MS = 10_000;
 
 /** Stops the server by the deadline, with SIGKILL if necessary. */
 export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
@@ -52,7 +54,9 @@ async function shutDown(context: JobContext, postmaster: PostmasterId, job: Stop
     job.patience?.idleMs ?? Infinity,
     job.patience?.totalMs ?? Infinity,
   );
-  const cancel = endLogicalSenders(context, senders, Math.min(CONSUMERS_MS, untilKillMs / 3));
+  const areClientsWaiting = job.leavesArchiver === true || job.holdsClients === true;
+  const consumersMs = areClientsWaiting ? CONSUMERS_MS : LAST_CONSUMERS_MS;
+  const cancel = endLogicalSenders(context, senders, Math.min(consumersMs, untilKillMs / 3));
   await waitOrKill(context, postmaster, job).finally(cancel);
 }
 

@@ -5,8 +5,8 @@ import type { JobContext } from '../jobs/job-context.ts';
 import { signal } from '../control/kill-server.ts';
 import { isAlive, readProcess } from '../../system/process-table.ts';
 
-const ASK_MS = 250;
-const AGAIN_MS = 250;
+const ASK_MS = 500;
+const AGAIN_MS = 100;
 const QUERY = `SELECT slot_name::text AS slot, active_pid AS pid FROM pg_replication_slots
   WHERE slot_type = 'logical' AND active_pid IS NOT NULL`;
 

@@ -65,6 +65,7 @@ const slot = z
     confirmed_flush_lsn: optionalLsn,
     xmin: z.unknown(),
     catalog_xmin: optionalXid,
+    catalog_xmin_age: z.number().nullish(),
     wal_status: z.string().nullish(),
     conflicting: flag,
     invalidation_reason: z.string().nullish(),
@@ -84,6 +85,7 @@ const slot = z
       hasXmin: isSet(row.xmin) || row.catalog_xmin !== undefined,
       isLost: isGone,
       ...(row.catalog_xmin === undefined ? {} : { catalogXmin: row.catalog_xmin }),
+      ...(typeof row.catalog_xmin_age === 'number' && { catalogXminAge: row.catalog_xmin_age }),
       ...(row.failover === undefined ? {} : { isFailover: row.failover }),
       ...(row.synced === undefined ? {} : { isSynced: row.synced }),
     };
@@ -130,6 +132,10 @@ const statusAnswer = z.object({
     .transform((text) => text ?? ''),
   restoreCommand: optionalText,
   syncsSlots: flag,
+  standbySlots: z
+    .string()
+    .nullish()
+    .transform((text) => text?.split(/[\s,"]+/).filter((name) => name !== '')),
   walFile: optionalText,
   flushLsn: optionalLsn,
   receivedLsn: optionalLsn,

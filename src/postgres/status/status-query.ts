@@ -1,6 +1,6 @@
 /** Whole rows, because each version has more columns than the one before. */
 const SLOTS = `(SELECT coalesce(json_agg(row_to_json(r) ORDER BY slot_name), '[]')
-  FROM pg_replication_slots r WHERE NOT temporary)`;
+  FROM (SELECT *, age(catalog_xmin) AS catalog_xmin_age FROM pg_replication_slots) r WHERE NOT temporary)`;
 
 /** A connection's slot is matched by pid, because a name does not identify a standby. */
 const SENDERS = `(SELECT coalesce(json_agg(json_build_object(
@@ -40,6 +40,7 @@ SELECT json_build_object(
   'conninfo', current_setting('primary_conninfo', true),
   'restoreCommand', current_setting('restore_command', true),
   'syncsSlots', current_setting('sync_replication_slots', true)::boolean,
+  'standbySlots', current_setting('synchronized_standby_slots', true),
   'walFile', CASE WHEN NOT standby THEN pg_walfile_name(pg_current_wal_insert_lsn()) END,
   'activity', ${ACTIVITY},
   'receiver', ${RECEIVER},

@@ -168,6 +168,7 @@ export class StatusReader {
         retransmissions: this.#retransmissions.of(pid),
       })),
       slots: answer.slots,
+      standbySlots: answer.standbySlots,
       sync: {
         names: answer.syncNames,
         synchronousCommit: answer.syncCommit,

@@ -11,6 +11,7 @@ import { lastPosition } from './last-position.ts';
 import { type StepContext, notDone, type Perform, type StepOutcome } from './step-context.ts';
 import { mergeHistory } from './merge-history.ts';
 import { fromTxn, leaderIsOurs } from './store-outcome.ts';
+import { encodeSlotRecord } from '../../core/layout/slots-key.ts';
 
 async function commit(
   { transactor }: StepContext,
@@ -22,7 +23,8 @@ async function commit(
 
 export const raceInitialize: Perform<'raceInitialize'> = ({ replaces }, context) => {
   const { keys, self } = context;
-  const outdated = replaces === undefined ? [] : [keys.term, keys.last, keys.status, keys.optime, keys.history];
+  const outdated =
+    replaces === undefined ? [] : [keys.term, keys.last, keys.status, keys.optime, keys.history, keys.slots];
   const compares = [
     { target: 'mod', key: keys.initialize, revision: replaces ?? 0 },
     { target: 'create', key: keys.leader, revision: 0 },
@@ -85,6 +87,12 @@ export const writeHistory: Perform<'writeHistory'> = ({ term, entries, revision 
   const key = context.keys.history;
   const compares = [...leaderIsOurs(context, term), { target: 'mod', key, revision } as const];
   return commit(context, compares, [{ kind: 'put', key, value: encodeHistory(entries) }]);
+};
+
+export const writeSlotRecord: Perform<'writeSlotRecord'> = ({ term, value, revision }, context) => {
+  const key = context.keys.slots;
+  const compares = [...leaderIsOurs(context, term), { target: 'mod', key, revision } as const];
+  return commit(context, compares, [{ kind: 'put', key, value: encodeSlotRecord(value) }]);
 };
 
 export const refreshHistory: Perform<'refreshHistory'> = async ({ term }, context) => {

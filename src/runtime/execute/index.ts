@@ -9,6 +9,7 @@ import {
   writeConfig,
   writeFailover,
   writeHistory,
+  writeSlotRecord,
   writeStatus,
 } from './cluster-keys.ts';
 import type { StepContext, Perform, StepOf, StepOutcome } from './step-context.ts';
@@ -57,6 +58,7 @@ const PERFORM: { readonly [K in StepKind]: Perform<K> } = {
   writeHistory,
   refreshHistory,
   applySettings,
+  writeSlotRecord,
   createSlot,
   dropSlot,
   advanceSlots,

@@ -12,6 +12,7 @@ import type { Blueprint } from './blueprint.ts';
 
 const MAX_CONNECTIONS = 200;
 const MAX_READ_LAG_S = 10;
+const SLOT_SYNC_SINCE = 17;
 
 /** For every cluster. Without them, a transaction that came through a dead proxy keeps its locks for two hours. */
 const ESSENTIAL_PARAMETERS = {
@@ -25,6 +26,7 @@ const NEW_CLUSTER_PARAMETERS = {
   max_connections: MAX_CONNECTIONS,
   password_encryption: 'scram-sha-256',
   hot_standby_feedback: 'on',
+  wal_level: 'logical',
   shared_preload_libraries: 'pg_stat_statements',
   // It would keep the text of statements such as ALTER ROLE ... PASSWORD.
   'pg_stat_statements.track_utility': 'off',
@@ -72,7 +74,20 @@ export function plannedConnections({ postgres }: ClusterSpec): number {
   return Number(postgres.parameters['max_connections']) || MAX_CONNECTIONS;
 }
 
-export function initialConfig({ spec, hardware }: Pick<Blueprint, 'spec' | 'hardware'>): JsonRecord {
+type ConfigSource = Pick<Blueprint, 'spec' | 'hardware'> & Partial<Pick<Blueprint, 'fixed'>>;
+
+/** A standby cannot synchronize slots if the cluster file lowers wal_level or turns the feedback off. */
+function slotSyncParameters({ spec: { postgres }, fixed }: ConfigSource): JsonRecord {
+  const version = fixed?.['postgresql.version'] ?? postgres.version ?? 0;
+  const isPrevented = Object.entries(postgres.parameters).some(
+    ([name, value]) =>
+      /^(wal_level|hot_standby_feedback)$/i.test(name) && !/^(logical|on|true|yes|1)$/i.test(String(value)),
+  );
+  return version < SLOT_SYNC_SINCE || isPrevented ? {} : { sync_replication_slots: 'on' };
+}
+
+export function initialConfig(source: ConfigSource): JsonRecord {
+  const { spec, hardware } = source;
   // Tuning or synchronous mode could slow the clients of an adopted server.
   if (spec.adopt !== undefined) {
     const postgresql = { use_pg_rewind: true, parameters: unsetIn(spec.postgres.parameters, ESSENTIAL_PARAMETERS) };
@@ -84,13 +99,14 @@ export function initialConfig({ spec, hardware }: Pick<Blueprint, 'spec' | 'hard
   const parameters = unsetIn(spec.postgres.parameters, {
     ...ESSENTIAL_PARAMETERS,
     ...NEW_CLUSTER_PARAMETERS,
+    ...slotSyncParameters(source),
     ...Object.fromEntries(tuning.map(({ name, value }) => [name, value])),
   });
   const defaults = {
     synchronous_mode: true,
     ...(siteNames(hostsWith('database', spec.hosts)).length > 1 && { synchronous_cross_site: 'prefer_remote' }),
     failsafe_mode: true,
-    kornak: { max_read_lag: MAX_READ_LAG_S },
+    kornak: { max_read_lag: MAX_READ_LAG_S, carry_logical_slots: true },
     postgresql: { use_pg_rewind: true, parameters },
   };
   return withExtensions(mergePatch(defaults, statedConfig(spec)).value, {}, spec);

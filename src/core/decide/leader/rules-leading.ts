@@ -12,6 +12,8 @@ import { slotTask, statusTask } from '../slots/slot-tasks.ts';
 import { isLeaseOutdated } from '../lease/lease-length.ts';
 import { levelOfTasks } from './leading.ts';
 import { isMigrating } from '../../model/migration.ts';
+import { recordTask } from '../slots/record-task.ts';
+import { standbySlotsTask } from '../slots/standby-slots-task.ts';
 
 /** When /history is cleared, the event records this many of its newest entries. */
 const ENDS_RECORDED = 20;
@@ -80,9 +82,10 @@ function syncUnlessDemoted(leadership: Leading): Task | undefined {
 const TASKS: readonly ((lead: Leading) => Task | undefined)[] = [
   syncUnlessDemoted,
   checkpointTask,
+  recordTask,
   ({ ctx }) => statusTask(ctx),
   failsafeTask,
-  settingsTask,
+  (leadership) => settingsTask(leadership) ?? standbySlotsTask(leadership),
   // Near the end, so that an unreadable history file blocks only the slot work.
   historyTask,
   // Last, so that a slot that cannot be dropped blocks nothing else.

@@ -23,6 +23,7 @@ import { noteUnread, unreadEvents } from '../memory/unread-settings.ts';
 import { scheduledMs } from '../operator/due.ts';
 import { needsItsVoters } from '../server/broken-link.ts';
 import { isLastResort } from '../../model/fitness.ts';
+import { withLoadersLast } from '../slots/copy-turn.ts';
 
 /** If two member names map to the same slot name, their acknowledgements cannot be distinguished. */
 function hasOwnSlot(ctx: Context, name: string): boolean {
@@ -223,7 +224,7 @@ function standbysToProbe({ obs, nowMs }: Context, stalls: Stalls): readonly stri
 export function syncTask(leadership: Leading): Task | undefined {
   const { ctx } = leadership;
   const syncStalls = stallsNow(leadership);
-  const input = inputOf(leadership, syncStalls);
+  const input = withLoadersLast(ctx, inputOf(leadership, syncStalls));
   const lagWatch = lagNow(leadership, input);
   const move = planSync({ ...input, laggards: lagWatch.laggards });
   if (move === undefined && isQuiet(ctx.mem, syncStalls, lagWatch)) return undefined;

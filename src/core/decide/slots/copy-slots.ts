@@ -14,6 +14,8 @@ import {
 import { scheduledMs } from '../operator/due.ts';
 import { LIMITS } from '../limits.ts';
 import { slotInputOf, targetToFollow } from './slot-context.ts';
+import { carriesSlots } from '../../slots/carried-slots.ts';
+import { awaitReplacement, whyNotMyTurn } from './copy-turn.ts';
 
 /**
  * A standby cannot create logical slots before PostgreSQL 16, and never at the leader's position, so the slot files are
@@ -23,17 +25,19 @@ export function copyLogicalSlots(ctx: Context, standby: StandbyStatus): Ruling |
   const wanted = slotsWanted(ctx, standby);
   const names = wanted.map(({ name }) => name).join(', ');
   const from = ctx.leader === undefined ? undefined : followTarget(ctx, ctx.leader.name);
-  if (names === '' || from === undefined) return undefined;
+  if (names === '' || from === undefined) return forgetWait(ctx);
   const wantedMs = ctx.mem.slots.copyWantedMs ?? ctx.nowMs;
   const why = reasonToWait(ctx, wantedMs);
   if (why !== undefined) {
     return {
       why: `waiting to copy logical slots ${names}: ${why}`,
       level: 'DEBUG',
-      memory: { slots: { ...ctx.mem.slots, copyWantedMs: wantedMs } },
+      memory: { slots: { ...ctx.mem.slots, copyWantedMs: wantedMs, copyTurnMs: undefined } },
       wakeInMs: LIMITS.nudgeMs,
     };
   }
+  const waiting = carriesSlots(ctx.config) ? awaitReplacement(ctx, `copying logical slots ${names}`) : undefined;
+  if (waiting !== undefined) return waiting;
   const follow = targetToFollow(ctx);
   const job = { kind: 'copySlots', from, slots: wanted, follow, settings: settingsWith(ctx, undefined) } as const;
   return {
@@ -44,8 +48,15 @@ export function copyLogicalSlots(ctx: Context, standby: StandbyStatus): Ruling |
   };
 }
 
+/** The next slot must wait for its own turn. */
+function forgetWait({ mem: { slots } }: Context): Ruling | undefined {
+  if (slots.copyWantedMs === undefined) return undefined;
+  const memory = { slots: { ...slots, copyWantedMs: undefined } };
+  return { why: 'no logical slot is waiting to be copied', level: 'DEBUG', memory, wakeInMs: LIMITS.paceMs };
+}
+
 /** Only slots that the leader publishes, and whose catalog rows it retains for this member. */
-function slotsWanted(ctx: Context, standby: StandbyStatus): readonly LogicalSlotCopy[] {
+export function slotsWanted(ctx: Context, standby: StandbyStatus): readonly LogicalSlotCopy[] {
   const isFed = standby.receiver?.status === 'streaming' && standby.replayedAll && ctx.mem.appliedFeedback;
   if (!isFed || !leaderServes(ctx) || ctx.config.paused) return [];
   const input = slotInputOf(ctx, true);
@@ -74,6 +85,11 @@ function reasonToWait(ctx: Context, wantedMs: number): string | undefined {
   const turnMs = wantedMs + turnOf(ctx) * LIMITS.copyTurnMs - ctx.nowMs;
   if (turnMs > 0) return 'other members go first';
   if (ctx.nowMs < ctx.mem.slots.copyHoldOffMs) return 'the last copy was too recent';
+  const dueMs = Math.max(wantedMs, ctx.mem.slots.copyHoldOffMs);
+  return votersDown(ctx) ?? (carriesSlots(ctx.config) ? whyNotMyTurn(ctx, dueMs) : undefined);
+}
+
+function votersDown(ctx: Context): string | undefined {
   const voters = ctx.view?.sync.value.voters ?? [];
   if (!voters.includes(ctx.me)) return undefined;
   // Commits wait for the synchronous standbys, so the others must be running while this one restarts.

@@ -10,6 +10,7 @@ import type { Context, Rule, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { asWarning } from '../problem-ruling.ts';
 import { hasUnlistedSlots } from './slot-context.ts';
+import { carriesSlots } from '../../slots/carried-slots.ts';
 
 function unmanagedSlots(
   { config, me }: Context,
@@ -23,7 +24,9 @@ function unmanagedSlots(
   ]);
   // No member keeps a slot for itself.
   managed.delete(slotNameOf(me));
-  return slots.filter(({ name }) => !managed.has(name) && !isTableSyncSlot(name));
+  return slots
+    .filter(({ kind }) => kind === 'physical' || !carriesSlots(config))
+    .filter(({ name }) => !managed.has(name) && !isTableSyncSlot(name));
 }
 
 /**

@@ -10,6 +10,10 @@ import type { Context } from '../context.ts';
 import { followTarget } from '../context.ts';
 import { leadsStandby, remoteToFollow } from '../standby-cluster/remote.ts';
 import { isDemotedForSwitch } from '../../model/cluster-switch.ts';
+import type { DynamicConfig } from '../../settings/dynamic-config.ts';
+import { followedRecord, withCarriedSlots } from '../../slots/carried-slots.ts';
+import { nextRecord, slotFates } from '../../slots/next-record.ts';
+import { recordInputOf } from './record-task.ts';
 
 /** The upstream and slot that this member should stream from; undefined if there is none or its address is unknown. */
 export function targetToFollow(ctx: Context): FollowTarget | undefined {
@@ -18,12 +22,23 @@ export function targetToFollow(ctx: Context): FollowTarget | undefined {
   return name === undefined ? undefined : followTarget(ctx, name);
 }
 
+/** The settings with the carried slots. A primary does not wait for its own record, or it would re-create a slot that is gone. */
+export function slotSettingsOf(ctx: Context): DynamicConfig {
+  const input = recordInputOf(ctx);
+  return withCarriedSlots(ctx.config, input === undefined ? followedRecord(ctx.view) : nextRecord(input));
+}
+
+function fatesOf(ctx: Context): SlotInput['fates'] {
+  const input = recordInputOf(ctx);
+  return input && slotFates(input, nextRecord(input));
+}
+
 export function slotContextOf(ctx: Context): SlotContext {
   const { config } = ctx;
   return {
     me: ctx.me,
     topology: ctx.topology,
-    settings: config,
+    settings: slotSettingsOf(ctx),
     isStandbyCluster: isStandbyCluster(config.raw),
     status: statusFor(ctx),
     recentlyGone: recentlyGone(ctx),
@@ -50,7 +65,8 @@ function recentlyGone(ctx: Context): ReadonlySet<string> {
  * WAL forever.
  */
 function leftBehind({ config, standby, mem }: Context, { members, status }: ClusterView): ReadonlySet<string> {
-  const copies = standby !== undefined && mem.slots.hasCopies ? Object.keys(config.permanentSlots) : [];
+  const kept = [...Object.keys(config.permanentSlots), ...(mem.slots.carriedCopies ?? [])];
+  const copies = standby !== undefined && mem.slots.hasCopies ? kept : [];
   return new Set([...members.map(({ name }) => slotNameOf(name)), ...status.retainSlots, ...copies]);
 }
 
@@ -73,6 +89,7 @@ export function slotInputOf(ctx: Context, keepsAll: boolean): SlotInput | undefi
     keepsAll: keepsAll || ctx.paused || hasUnlistedSlots(ctx) || isDemotedForSwitch(ctx.view),
     droppable: ctx.config.useSlots ? undefined : leftBehind(ctx, ctx.view),
     reachedLsn: server.kind === 'primary' ? server.flushLsn : server.replayedLsn,
+    fates: fatesOf(ctx),
     broken: ctx.obs.postgres.brokenSlots ?? {},
   };
 }

@@ -144,14 +144,17 @@ function leaderPosition(ctx: Context): Pick<PrimaryStatus, 'flushLsn' | 'timelin
 export function statusTask(ctx: Context): StatusTask | undefined {
   const leader = leaderPosition(ctx);
   if (leader === undefined || ctx.view === undefined || ctx.held === undefined) return undefined;
-  const now = statusOfLeader(slotContextOf(ctx), leader, ctx.mem.slots.membersSeen);
+  const context = slotContextOf(ctx);
+  const now = statusOfLeader(context, leader, ctx.mem.slots.membersSeen);
   const published = ctx.view.status;
   const isSame =
     published.currentSite === ctx.obs.self.site &&
     sameNames(Object.keys(now.slots), Object.keys(published.slots)) &&
     sameNames(now.retainSlots, published.retainSlots);
   // A consumer can advance its slot while no WAL is written.
-  const isSlotMoved = Object.keys(ctx.config.permanentSlots).some((name) => published.slots[name] !== now.slots[name]);
+  const isSlotMoved = Object.keys(context.settings.permanentSlots).some(
+    (name) => published.slots[name] !== now.slots[name],
+  );
   const moved =
     (published.optime !== now.optime || isSlotMoved) && ctx.nowMs - ctx.mem.statusAtMs >= ctx.config.loopWaitMs;
   if (isSame && !moved) return undefined;

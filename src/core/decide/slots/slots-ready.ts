@@ -6,16 +6,21 @@ import type { SlotMemory } from '../../slots/slot-memory.ts';
 import { slotReadiness } from '../../slots/slot-readiness.ts';
 import { upstreamsOf } from '../../topology/whom-to-follow.ts';
 import { type Context, type EventDraft, memberOf } from '../context.ts';
+import { slotSettingsOf } from './slot-context.ts';
 
-function isPermanentLogical({ config }: Context, name: string): boolean {
-  return config.permanentSlots[name]?.kind === 'logical';
+/** The names of the permanent and carried logical slots. */
+function copiedSlots(ctx: Context): readonly string[] {
+  return Object.entries(slotSettingsOf(ctx).permanentSlots).flatMap(([name, { kind }]) =>
+    kind === 'logical' ? [name] : [],
+  );
 }
 
-/** The `catalog_xmin` of the leader's slots, published for its standbys if there are permanent logical slots. */
+/** The `catalog_xmin` of the leader's slots, published for its standbys if they keep copies of logical slots. */
 export function catalogXmins(ctx: Context): Pick<KornakCapabilities, 'catalogXmins'> {
-  const { primary, config } = ctx;
-  if (primary === undefined || !Object.values(config.permanentSlots).some(({ kind }) => kind === 'logical')) return {};
-  const kept = primary.slots.filter(({ kind, name }) => kind === 'physical' || isPermanentLogical(ctx, name));
+  const { primary } = ctx;
+  const copied = copiedSlots(ctx);
+  if (primary === undefined || copied.length === 0) return {};
+  const kept = primary.slots.filter(({ kind, name }) => kind === 'physical' || copied.includes(name));
   const xmins = kept.flatMap(({ name, catalogXmin }) =>
     catalogXmin === undefined ? [] : [[name, catalogXmin] as const],
   );
@@ -23,8 +28,9 @@ export function catalogXmins(ctx: Context): Pick<KornakCapabilities, 'catalogXmi
 }
 
 export function failoverSlots(ctx: Context): Pick<KornakCapabilities, 'failoverSlots'> {
+  const copied = copiedSlots(ctx);
   const positions = (ctx.primary?.slots ?? []).flatMap(({ name, isFailover, confirmedFlushLsn }) =>
-    isFailover === true && isPermanentLogical(ctx, name) && confirmedFlushLsn !== undefined
+    isFailover === true && copied.includes(name) && confirmedFlushLsn !== undefined
       ? [[name, confirmedFlushLsn] as const]
       : [],
   );
@@ -38,7 +44,8 @@ export function failoverSlots(ctx: Context): Pick<KornakCapabilities, 'failoverS
 export function withReadiness(ctx: Context): SlotMemory {
   const { mem, standby, leader, me } = ctx;
   if (standby === undefined || leader === undefined || leader.name === me) return mem.slots;
-  const copies = standby.slots.filter((slot) => isPermanentLogical(ctx, slot.name) && slot.isFailover !== true);
+  const copied = copiedSlots(ctx);
+  const copies = standby.slots.filter((slot) => copied.includes(slot.name) && slot.isFailover !== true);
   if (copies.length === 0 && mem.slots.readiness === undefined) return mem.slots;
   // With cascading replication, feedback reaches the leader through the member that streams directly from it.
   const feeding = upstreamsOf(ctx.topology, me).at(-2) ?? me;
@@ -53,7 +60,7 @@ export function withReadiness(ctx: Context): SlotMemory {
   return { ...mem.slots, readiness };
 }
 
-function unusableSlots({ obs: { postgres } }: Context): readonly string[] {
+export function unusableSlots({ obs: { postgres } }: Context): readonly string[] {
   return [...Object.keys(postgres.brokenSlots ?? {}), ...(postgres.slotsWithoutWal ?? [])];
 }
 

@@ -18,6 +18,8 @@ export interface SettingsMemory {
   readonly appliedConfig: number | undefined;
   /** Revision of the local file that was applied with it. */
   readonly appliedLocal: number | undefined;
+  /** Identifies the last correction of `synchronized_standby_slots`. */
+  readonly standbySlotsTried: string;
   /** Whether `hot_standby_feedback` was forced on at that time. */
   readonly appliedFeedback: boolean;
   /** The last plan included a step that applies settings. */
@@ -33,6 +35,7 @@ export const INITIAL_SETTINGS_MEMORY: SettingsMemory = {
   appliedConfig: undefined,
   appliedLocal: undefined,
   appliedFeedback: false,
+  standbySlotsTried: '',
   gaveSettings: false,
   pendingRestart: undefined,
   settingsTest: undefined,

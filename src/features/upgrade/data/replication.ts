@@ -60,9 +60,11 @@ export function logicalSlots({ slots }: Replication): readonly Slot[] {
  * The logical slots that replicas keep a copy of. Without one, a replica that is promoted soon after the upgrade would create the slot
  * at a later position. PostgreSQL synchronizes a failover slot itself, and a copy would be in its way.
  */
-export function copiedSlots(replication: Replication, { config }: ClusterView): readonly string[] {
+export function copiedSlots(replication: Replication, { config, slots }: ClusterView): readonly string[] {
+  const carried = slots?.value?.slots.map(({ name }) => name) ?? [];
+  const kept = new Set([...Object.keys(config.value?.permanentSlots ?? {}), ...carried]);
   return logicalSlots(replication)
-    .filter(({ slot_name: name, failover }) => failover !== true && config.value?.permanentSlots[name] !== undefined)
+    .filter(({ slot_name: name, failover }) => failover !== true && kept.has(name))
     .map(({ slot_name: name }) => name);
 }
 

@@ -1,0 +1,58 @@
+// The key `kornak/slots`: which logical slots the primary has, and which consumers may have missed changes. It outlives the
+// leader, so that a successor can tell a slot that was lost from one that was dropped.
+import type { LogicalSlot } from './logical-slot.ts';
+import type { Lsn } from './lsn.ts';
+
+export const DROP_CAUSES = ['disk', 'wraparound'] as const;
+export const GAP_CAUSES = [...DROP_CAUSES, 'invalidated', 'missing', 'ahead'] as const;
+
+export type DropCause = (typeof DROP_CAUSES)[number];
+export type GapCause = (typeof GAP_CAUSES)[number];
+
+export interface RecordedSlot extends LogicalSlot {
+  /** For a failover slot: the members' slots that get all WAL before its consumer does. */
+  readonly waitsFor?: readonly string[] | undefined;
+  /** Its consumer is away, and has confirmed nothing beyond this position. */
+  readonly idleAt?: Lsn | undefined;
+  /** Recorded before the leader drops the slot, so that a crash cannot hide the gap. */
+  readonly dropping?: DropCause | undefined;
+}
+
+export interface SlotGap {
+  readonly name: string;
+  readonly cause: GapCause;
+  /** When it was found, as ISO 8601. */
+  readonly at: string;
+  /** Set by an operator. The leader then drops what is left of the slot, and removes the gap. */
+  readonly isAccepted: boolean;
+}
+
+export interface SlotRecord {
+  /** The primary that `slots` describes. */
+  readonly leader: string;
+  readonly timeline: number;
+  /** Only usable slots. */
+  readonly slots: readonly RecordedSlot[];
+  readonly gaps: readonly SlotGap[];
+  /** The slots that were dropped most recently. A replica that was down may still have a copy. */
+  readonly dropped: readonly string[];
+}
+
+export const NO_SLOT_RECORD: SlotRecord = { leader: '', timeline: 0, slots: [], gaps: [], dropped: [] };
+
+export const GAP_TEXT: Readonly<Record<GapCause, string>> = {
+  disk: 'the inactive slot was dropped before its WAL filled the disk',
+  wraparound: 'the inactive slot was dropped to prevent transaction ID wraparound',
+  invalidated: 'PostgreSQL invalidated the slot',
+  missing: 'the new primary did not have the slot',
+  ahead: 'it may have read further than the new primary at an unplanned failover',
+};
+
+/** The slot itself was lost. Otherwise it works, and the gap is only possible. */
+export function isCertain({ cause }: SlotGap): boolean {
+  return cause !== 'ahead';
+}
+
+export function named<T extends { readonly name: string }>(items: readonly T[], name: string): T | undefined {
+  return items.find((item) => item.name === name);
+}

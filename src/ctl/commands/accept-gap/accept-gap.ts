@@ -1,0 +1,41 @@
+import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { GAP_TEXT, isCertain, named, NO_SLOT_RECORD } from '../../../core/model/slot-record.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { endDryRun, type PlanFlags } from '../../plan-options.ts';
+import type { Session } from '../../session.ts';
+
+export interface AcceptGapFlags extends PlanFlags {
+  readonly slot: string;
+}
+
+/** Marks a slot's gap as accepted in etcd. The leader does the rest. */
+export async function acceptGap(
+  given: string | undefined,
+  { slot, dryRun, force }: AcceptGapFlags,
+  session: Session,
+): Promise<number> {
+  const { terminal, dcs } = session;
+  const cluster = namedCluster(given, session);
+  const { view } = await readExisting(cluster, session);
+  const { value: record = NO_SLOT_RECORD, revision = 0 } = view.slots ?? {};
+  const gap = named(record.gaps, slot);
+  if (gap === undefined)
+    throw new Refusal(
+      REPLICATION_ERRORS.noSlotGap({ slot, slots: record.gaps.map(({ name }) => name).join(', ') || 'none' }),
+    );
+  terminal.out(`The consumer of slot ${slot} may have missed changes: ${GAP_TEXT[gap.cause]} (${gap.at}).`);
+  if (isCertain(gap))
+    terminal.out(
+      'The leader will drop the slot if it is invalid, and create it again if it is permanent. A new slot does not deliver the missed changes.',
+    );
+  if (dryRun === true) return endDryRun(terminal, `accept the gap of slot ${slot}`);
+  if (force !== true && !(await terminal.confirm(`Accept the gap of slot ${slot}?`)))
+    throw new Refusal(CTL_ERRORS.declined({ action: 'accept-gap' }));
+  const gaps = record.gaps.map((each) => (each === gap ? { ...gap, isAccepted: true } : each));
+  await dcs.writeSlotRecord(cluster, { ...record, gaps }, revision);
+  await dcs.record(cluster, `accept-gap: slot ${slot} (${gap.cause}, found at ${gap.at})`);
+  terminal.out(`Accepted the gap of slot ${slot}.`);
+  return 0;
+}
