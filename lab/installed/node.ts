@@ -10,6 +10,7 @@ import { launch, type Program } from '../../src/local/process/launch.ts';
 import { run, runChecked, type RunResult } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
 import { shellQuote } from '../../src/system/shell-quote.ts';
+import { useAvailablePostgres } from './other-postgres.ts';
 import { readUnit, serviceScript } from './units.ts';
 
 /** Where a machine sees the directory with cluster.yml and its secrets. */
@@ -86,6 +87,7 @@ export class InstalledNode {
       const paths = files.filter(({ owner }) => owner === user).map(({ path }) => join(this.disk, path));
       await runChecked(['chown', `${user}:`, ...paths]);
     }
+    await useAvailablePostgres(files.map(({ path }) => join(this.disk, path)));
     await mkdir(join(this.disk, 'services'));
     for (const unit of services) {
       const name = unit.replace(/\.service$/, '');

@@ -18,6 +18,7 @@ import type { EndpointStatus } from '../../src/features/probe/status.ts';
 import type { ProxyStatus } from '../../src/features/routing/status.ts';
 import { alertSettings, healthyView, NOW_MS } from './alert-builders.ts';
 import { at, configKey, member, syncOf } from './core-builders.ts';
+import { NO_SLOT_RECORD, type SlotRecord } from '../../src/core/model/slot-record.ts';
 
 const GB = 2 ** 30;
 const NAMES = ['a', 'b', 'c'] as const;
@@ -55,6 +56,10 @@ function probed(...states: readonly EndpointStatus['state'][]): Change {
     return { kind: 'pool', host, address: `${host}:6432`, state, ...(state !== 'ok' && { failure }) };
   });
   return { more: { clientProbe: { prober: 'b', endpoints } } };
+}
+
+function recordedSlots(record: Partial<SlotRecord>): Change {
+  return { view: { slots: { value: { ...NO_SLOT_RECORD, ...record }, revision: 1 } } };
 }
 
 export const CALM: WorkloadFacts = {
@@ -367,6 +372,11 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   slot_retention: slot(3),
   slot_abandoned: slot(0, 'lost'),
   slot_inactive: slot(1),
+  slot_gap: recordedSlots({ gaps: [{ name: 'feed', cause: 'invalidated', at: '', isAccepted: false }] }),
+  slot_gap_possible: recordedSlots({ gaps: [{ name: 'feed', cause: 'ahead', at: '', isAccepted: false }] }),
+  slot_consumer_away: recordedSlots({ slots: [{ name: 'feed', database: 'app', plugin: 'pgoutput', idleAt: at(1) }] }),
+  slot_not_carried: { a: publishes({ slots: { uncarried: ['feed'] } }) },
+  slot_not_ready: { a: publishes({ slots: { carried: ['feed'] } }) },
   archiving_failing: {
     a: { postgres: { archiver: { is_failing: true, waiting_files: 1, last_failed_at: '' } as never } },
   },

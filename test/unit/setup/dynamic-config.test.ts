@@ -19,6 +19,17 @@ test("a cluster's own keepalives stay, whether they are in /config or in the fil
   );
 });
 
+test.each([
+  [16, '', 'logical', undefined],
+  [17, '', 'logical', 'on'],
+  [17, 'wal_level: replica', 'replica', undefined],
+])('a new cluster of version %i with {%s} carries logical slots', (version, stated, walLevel, slotSync) => {
+  const file = fileWith(`postgresql: {parameters: {${stated}}}`);
+  const config = initialConfig({ ...file, fixed: { ...file.fixed, 'postgresql.version': version } });
+  expect(config).toMatchObject({ kornak: { carry_logical_slots: true }, ...configWith({ wal_level: walLevel }) });
+  expect(parametersIn(config)['sync_replication_slots']).toBe(slotSync);
+});
+
 test('the file replaces a default in any letter case', () => {
   const parameters = parametersIn(initialConfig(fileWith('postgresql: {parameters: {Log_Temp_Files: 1GB}}')));
   const names = Object.keys(parameters).filter((name) => name.toLowerCase() === 'log_temp_files');

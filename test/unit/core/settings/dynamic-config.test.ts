@@ -41,6 +41,7 @@ describe('an empty document gives the defaults', () => {
       memberSlotsTtlMs: 1_800_000,
       permanentSlots: {},
       ignoreSlots: [],
+      carryLogicalSlots: false,
       raw: {},
     });
     expect(decodeDynamicConfig({})).toMatchObject({ warnings: [], rejected: false });

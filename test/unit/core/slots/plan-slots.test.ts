@@ -195,9 +195,9 @@ describe('permanent logical slots', () => {
       ['dropSlot l'],
     ],
     [
-      'are dropped and re-created if they are lost on the primary',
+      'stay broken if they are lost on the primary',
       { wanted: [logical('l')], actual: [decoding('l', { isLost: true })] },
-      ['dropSlot l'],
+      [],
     ],
   ])('%s', (_name, given, expected) => {
     expect(told(given)).toEqual(expected);
