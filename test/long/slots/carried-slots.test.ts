@@ -78,7 +78,7 @@ describe('a synchronous cluster under load', () => {
     const changes = (await primary.log()).slice(logged).match(/(?<=synchronous standbys: )[^(]+/g) ?? [];
     expect(changes.map((names) => names.split(',').length)).toEqual([2, 1]);
     for (const replica of cluster.others(primary))
-      expect((await replica.log()).match(/this restarts PostgreSQL/g)).toHaveLength(1);
+      await expect.poll(async () => (await replica.log()).match(/copied logical slots/g), SOON).toHaveLength(1);
     expect((await recordOf(cluster)).slots.map(({ name }) => name)).toEqual(['feed', 'other']);
     await primary.sql("select pg_drop_replication_slot('pg_1_sync_2_3')");
   });
@@ -109,14 +109,6 @@ describe('a synchronous cluster under load', () => {
     (await consume(primary, 'feed')).kill('SIGSTOP');
     await switchOver();
     expect(await primary.log()).toContain('disconnecting the consumer of logical slot feed');
-    console.log(
-      'TIMING',
-      (await primary.log())
-        .split('\n')
-        .slice(-40)
-        .map((l) => l.slice(0, 130))
-        .join('\n'),
-    );
     expect([await holders('feed'), await holders('other'), await gaps()]).toEqual([3, 0, []]);
   });
 

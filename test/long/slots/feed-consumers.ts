@@ -102,7 +102,7 @@ export class FeedConsumers {
   }
 
   #program(name: string): readonly string[] {
-    return [...AS_POSTGRES, join(this.#binDir, name)];
+    return [...AS_POSTGRES, 'env', `HOME=${this.#dir}`, join(this.#binDir, name)];
   }
 
   #start(slot: string, program: string, args: readonly string[]): void {

@@ -74,7 +74,7 @@ function leading({ slots = [feed()], record, config = CARRY, cluster, server, me
     observation({
       postgres: { ...primary({ slots, ...server }), health: { ...NO_HEALTH, storage } },
       lease: held(),
-      cluster: view({ leader: leaderKey('a'), config: configKey(config), slots: recorded(record), ...cluster }),
+      cluster: view({ leader: leaderKey('a'), members: ['a', 'b', 'c'].map((name) => reporting(name)), config: configKey(config), slots: recorded(record), ...cluster }),
     }),
     memory({ role: 'primary', servingTerm: 10, historyTerm: 10, checkpointTerm: 10, appliedFeedback: true, ...mem }),
   );

@@ -37,7 +37,8 @@ export function copyLogicalSlots(ctx: Context, standby: StandbyStatus): Ruling |
     };
   }
   const waiting = carriesSlots(ctx.config) ? awaitReplacement(ctx, `copying logical slots ${names}`) : undefined;
-  if (waiting !== undefined) return waiting;
+  // The log has one line for each rule and level, which must be that of the restart.
+  if (waiting !== undefined) return { ...waiting, level: 'DEBUG' };
   const follow = targetToFollow(ctx);
   const job = { kind: 'copySlots', from, slots: wanted, follow, settings: settingsWith(ctx, undefined) } as const;
   return {

@@ -65,7 +65,7 @@ describe('a copied slot is ready', () => {
       685,
       false,
     ],
-['also if another slot keeps the retained xmin older', { a: 680, cdc: 690 }, 710, true],
+    ['also if another slot keeps the retained xmin older', { a: 680, cdc: 690 }, 710, true],
     ['not if the leader does not publish its own slot', { a: 700 }, 710, false],
     ['not if the copy has no catalog_xmin', { a: 700, cdc: 690 }, undefined, false],
     ['also after transaction ID wraparound', { a: 5, cdc: 4_294_967_290 }, 9, true],
