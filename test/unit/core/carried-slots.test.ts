@@ -73,8 +73,14 @@ function leading({ slots = [feed()], record, config = CARRY, cluster, server, me
   return decide(
     observation({
       postgres: { ...primary({ slots, ...server }), health: { ...NO_HEALTH, storage } },
-      lease: held(),
-      cluster: view({ leader: leaderKey('a'), members: ['a', 'b', 'c'].map((name) => reporting(name)), config: configKey(config), slots: recorded(record), ...cluster }),
+      lease: held(10, { takenMs: NOW_MS - 60_000 }),
+      cluster: view({
+        leader: leaderKey('a'),
+        members: ['a', 'b', 'c'].map((name) => reporting(name)),
+        config: configKey(config),
+        slots: recorded(record),
+        ...cluster,
+      }),
     }),
     memory({ role: 'primary', servingTerm: 10, historyTerm: 10, checkpointTerm: 10, appliedFeedback: true, ...mem }),
   );

@@ -62,7 +62,7 @@ export function whyNotMyTurn(ctx: Context, dueMs: number): string | undefined {
 export function awaitReplacement(ctx: Context, what: string): Ruling | undefined {
   if (!isVoter(ctx, ctx.me) || substitutes(ctx).length < ctx.config.synchronousNodeCount) return undefined;
   const copyTurnMs = ctx.mem.slots.copyTurnMs ?? ctx.nowMs;
-  // The leader does not replace a member of a quorum by itself, nor one that a site policy prefers.
+  // A quorum already includes the spare. Otherwise the leader may keep this member, for example because of its site.
   if (ctx.config.synchronousMode === 'quorum' || ctx.nowMs - copyTurnMs > LIMITS.copyReplaceMs)
     return leaveSyncFirst(ctx, what);
   return {
@@ -86,6 +86,8 @@ export function withLoadersLast(ctx: Context, input: SyncInput): SyncInput {
     .filter((member) => loadingOf(member).some(isLoaded))
     .map(({ name }) => name);
   if (names.length === 0) return input;
-  const members = input.members.map((member) => (names.includes(member.name) ? { ...member, isLastResort: true } : member));
+  const members = input.members.map((member) =>
+    names.includes(member.name) ? { ...member, isLastResort: true } : member,
+  );
   return { ...input, members };
 }
