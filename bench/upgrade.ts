@@ -30,7 +30,7 @@ const TABLES = 100;
 const PAGES_PER_GB = 131_072;
 const BULK = { timeoutMs: 3_600_000 };
 
-function binDir(version: number): string {
+export function binDir(version: number): string {
   const dir = [`/usr/lib/postgresql/${version}/bin`, `/opt/kornak-test/postgresql-${version}/bin`].find((each) =>
     existsSync(`${each}/postgres`),
   );

@@ -3,11 +3,13 @@ import { MONITORING_PARTS } from './monitoring.ts';
 import { BACKUP_GROWTH_PARTS } from './backups.ts';
 import { ROLE_CHANGE_PARTS } from './role-changes.ts';
 import type { GrowthParts, Trial } from './trial.ts';
+import { UPGRADE_PARTS } from './upgrade.ts';
 
 const PARTS: GrowthParts = {
   ...ROLE_CHANGE_PARTS,
   ...MONITORING_PARTS,
   ...BACKUP_GROWTH_PARTS,
+  ...UPGRADE_PARTS,
 };
 
 export const GROWTH_PARTS = Object.keys(PARTS);

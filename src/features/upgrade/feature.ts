@@ -7,7 +7,7 @@ import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { UPGRADE_API } from './api.ts';
 import { cleanupNotes } from './data/debian.ts';
-import { MEMBER_STEP, STEP_OF, UPGRADE_REQUEST } from './protocol.ts';
+import { MEMBER_STEP, PART_NAME, STEP_OF, UPGRADE_REQUEST } from './protocol.ts';
 import { FOLLOW_SOURCE, SOURCE_STEP } from './standby/api.ts';
 import { followSource } from './standby/follow-source.ts';
 import { Upgrader } from './upgrader.ts';
@@ -63,7 +63,7 @@ export const upgradeFeature: Feature<'upgrade', Upgrader> = {
     route({
       ...UPGRADE_API.part,
       doc: 'For a replica: an encrypted part of the upgraded files.',
-      query: z.object({ name: z.string().regex(/^(probe|manifest|0|[1-9]\d*)$/) }),
+      query: z.object({ name: z.string().regex(PART_NAME) }),
       handle: async ({ query: { name } }, upgrader) => ok({ data: await upgrader.part(name) }),
     }),
     route({

@@ -27,6 +27,9 @@ import { ANSWER_MS, callOn } from './peers.ts';
 import type { MemberStep, StepOf, StepResults } from './protocol.ts';
 import { readKey, transferFailure, unseal } from './transfer/channel.ts';
 import { receive } from './transfer/receiver.ts';
+import { type EarlyLinks, KEEPS_NUMBERS_SINCE, linkEarly } from './transfer/links.ts';
+import { warmUp } from './data/relation-files.ts';
+import { logFailure } from '../host/problem-of.ts';
 
 type Result = StepResults[keyof StepResults];
 
@@ -45,6 +48,7 @@ export class Participant {
   #queue: Promise<unknown> = Promise.resolve();
   #step: { readonly name: string; readonly result: Promise<Result>; isRunning: boolean } | undefined;
   #key: Buffer | undefined;
+  #early: EarlyLinks | undefined;
 
   constructor(site: Site) {
     this.#site = site;
@@ -114,6 +118,7 @@ export class Participant {
   async #apply(action: FileAction, journal: Journal, view: ClusterView): Promise<void> {
     const site = this.#site;
     const { from, to } = journal;
+    this.#early = undefined;
     if (action === 'switch') {
       await writeJournal(site, { ...journal, stage: 'switching' });
       await switchToNew(site, journal);
@@ -152,6 +157,7 @@ export class Participant {
     if (step.key_oid === undefined) return true;
     this.#key = await readKey(hosts.old, step.key_oid);
     await this.#fetch('probe');
+    if (!step.is_kept) await warmUp(hosts.old);
     await hosts.old.member.sql({ timeoutMs: CHECKPOINT_MS }, (query) => query('CHECKPOINT'));
     return true;
   }
@@ -171,15 +177,29 @@ export class Participant {
     await stopOf(host, id).awaitLocalStop();
     if (!isAtCheckpoint(await controlOf(host, host.dataDir), journal.from.system_id, checkpoint)) return false;
     await holdData(host, journal);
+    if (journal.role === 'replica' && journal.to.major >= KEEPS_NUMBERS_SINCE)
+      this.exclusively(() => this.#linkEarly(id)).catch((error: unknown) =>
+        logFailure(host.context.log, 'upgrade', error),
+      );
     return true;
   }
 
-  async #link({ id, origin_limit: limit }: StepOf<'link'>): Promise<true> {
+  /** Runs between `hold` and `link`. If it fails, `link` starts from an empty directory. */
+  async #linkEarly(id: string): Promise<void> {
+    this.#early = undefined;
+    const journal = await this.#journalAt(id, 'held');
+    await removeNew(this.#site, journal.to.major, journal);
+    this.#early = await linkEarly(this.#site, journal.to.major);
+  }
+
+  async #link({ id, origin_limit: limit, manifest_version: manifestVersion }: StepOf<'link'>): Promise<true> {
     const journal = await this.#journalAt(id, 'held');
     const { major, bin_dir: dir } = journal.to;
     const next = { ...this.#site, binaries: { dir, majorVersion: major } };
-    await removeNew(next, major, journal);
-    await receive(next, major, (name) => this.#fetch(name));
+    const early = this.#early;
+    this.#early = undefined;
+    if (early === undefined) await removeNew(next, major, journal);
+    await receive(next, major, (name) => this.#fetch(name), { manifestVersion, early });
     await completeNew(next, journal, next.dataDir, originSettings(limit));
     await writeJournal(next, { ...journal, stage: 'linked' });
     return true;

@@ -30,6 +30,8 @@ const TEMPLATE = z.object({
   has_checksums: z.boolean(),
   has_group_access: z.boolean(),
   segment_mb: z.int(),
+  /** How many relations pg_upgrade's dumps may lock at once. */
+  locked_relations: z.int().min(0).optional(),
 });
 export type Template = z.infer<typeof TEMPLATE>;
 
@@ -66,6 +68,7 @@ export const MEMBER_STEP = z.discriminatedUnion('step', [
     template: TEMPLATE,
     extensions: z.array(z.string()),
     libraries: z.array(z.string()),
+    plugins: z.array(z.string()).optional(),
     bytes: z.number(),
     text: TEXT_NEEDS.optional(),
   }),
@@ -77,11 +80,14 @@ export const MEMBER_STEP = z.discriminatedUnion('step', [
   }),
   STEP.extend({ step: z.literal('replay'), lsn: z.string() }),
   STEP.extend({ step: z.literal('hold'), checkpoint: CHECKPOINT }),
-  STEP.extend({ step: z.literal('link'), origin_limit: z.int().optional() }),
+  STEP.extend({ step: z.literal('link'), origin_limit: z.int().optional(), manifest_version: z.int().optional() }),
   STEP.extend({ step: z.literal('finish') }),
 ]);
 export type MemberStep = z.infer<typeof MEMBER_STEP>;
 export type StepOf<Name extends MemberStep['step']> = Extract<MemberStep, { step: Name }>;
+
+/** What a replica can fetch from the primary. */
+export const PART_NAME = /^(probe|manifest|manifest-2|0|[1-9]\d*)$/;
 
 export const MEMBER_REPORT = z.object({
   problems: z.array(PROBLEM),

@@ -8,7 +8,7 @@ import { AUTH_FUNCTION_SQL, authRoleSql } from '../../../src/features/routing/pg
 import { checkColumnOptions } from '../../../src/features/upgrade/check/column-options.ts';
 import { readFacts } from '../../../src/features/upgrade/check/facts.ts';
 import { checkMember, type Trial } from '../../../src/features/upgrade/check/member-check.ts';
-import { rehearse } from '../../../src/features/upgrade/check/rehearse.ts';
+import { rehearse, whyNoRehearsal } from '../../../src/features/upgrade/check/rehearse.ts';
 import {
   completeNew,
   outsideDirectories,
@@ -33,6 +33,7 @@ import { portableContents } from '../../support/major-upgrade.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { addTablespace, startLoneShop } from '../../support/realistic-database.ts';
 import { scratchDirectory } from '../../support/restores.ts';
+import { linkEarly } from '../../../src/features/upgrade/transfer/links.ts';
 
 const TARGET = { to: 18, bin_dir: binDirOf(18) };
 const settings = originSettings(130);
@@ -91,6 +92,31 @@ describe.skipIf([14, 18].some((version) => binDirOf(version) === undefined))(
       ]);
     });
 
+    test('the check refuses a plugin that the new version does not allow', async () => {
+      const server = await LoneServer.start(14, undefined, { wal_level: 'logical' });
+      expect(await check(server, pgUpgradeTrial, { plugins: ['pgoutput', 'hstore', 'test_decoding'] })).toMatchObject([
+        { code: UPGRADE_ERRORS.notReady.code, message: expect.stringContaining('plugin hstore') },
+      ]);
+    });
+
+    test('a schema that overflows the lock table can be dumped, without settings that replicas would need too', async () => {
+      const server = await LoneServer.start(14, undefined, { max_connections: '20', max_locks_per_transaction: '10' });
+      await server.sql(`do $$ begin perform set_config('synchronous_commit', 'off', false);
+        for n in 1..6000 loop execute format('create table t%s ()', n); commit; end loop; end $$`);
+      const lockAll = `do $$ begin for n in 1..6000 loop execute format('lock public.t%s in access share mode', n); end loop; end $$`;
+      await expect(server.sql(lockAll)).rejects.toThrow('out of shared memory');
+      const old = server.restoreHost();
+      const facts = await readFacts(old);
+      expect(whyNoRehearsal(facts)).toContain('6000 locks');
+      await server.pgCtl('stop');
+      const workshop = await Workshop.open(old, facts.template);
+      await workshop.withServer(old, old.dataDir, await workshop.options(old, old.dataDir), () =>
+        workshop.sql(old, 'postgres', (query) => query(lockAll)),
+      );
+      const { stdout } = await runTool(old, 'pg_controldata', { args: [old.dataDir] });
+      expect(stdout).toMatch(/max_connections setting: +20\n[^]*max_locks_per_xact setting: +10\n/);
+    });
+
     test('the rehearsal copies the entire schema', async () => {
       const server = await startLoneShop(14);
       const problems = await check(server, async (parts) => {
@@ -131,7 +157,8 @@ describe.skipIf([14, 18].some((version) => binDirOf(version) === undefined))(
       const [sender, copy] = [new Sender(key), { ...next, dataDir: `${dir}/copy` }];
       const copyJournal = await journalOf(copy);
       await sender.offer({ dir: upgrade.oldDir, major: 14 }, { dir: upgrade.newDir, major: 18 });
-      await receive(copy, 18, async (name) => unseal(key, name, await sender.part(name)));
+      const options = { manifestVersion: 2, early: await linkEarly(copy, 18) };
+      await receive(copy, 18, async (name) => unseal(key, name, await sender.part(name)), options);
       await completeNew(copy, copyJournal, copy.dataDir, settings);
       await switchToNew(copy, copyJournal);
       expect(existsSync(`${dir}/copy.before-18/global/pg_control`)).toBe(false);

@@ -14,6 +14,7 @@ const facts = (more: object = {}) =>
     earlyTables: [],
     subscriptions: [],
     standbys: ['b'],
+    catalogBytes: 80_000_000,
     template: { has_checksums: true },
     ...more,
   }) as unknown as Facts;

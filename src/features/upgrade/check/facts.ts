@@ -5,6 +5,7 @@ import type { Site } from '../journal.ts';
 import { readReplication, type Replication } from '../data/replication.ts';
 import type { Template } from '../protocol.ts';
 import { type TextFacts, textFactsSql } from './text-support.ts';
+import { JOBS } from '../data/pg-upgrade.ts';
 
 export interface Subscription {
   readonly name: string;
@@ -24,6 +25,9 @@ export interface Facts extends Replication {
   readonly largeObjects: readonly { readonly database: string; readonly count: number }[];
   /** The size of the catalogs, which the new directory cannot share with the old one. */
   readonly catalogBytes: number;
+  /** The most relations that a dump of one database locks, and how many locks the running server has room for. */
+  readonly locksNeeded: number;
+  readonly lockCapacity: number;
   /** Some sessions ignore the privileges of large objects. */
   readonly hasOpenLargeObjects: boolean;
   readonly activeOrigins: number;
@@ -51,6 +55,7 @@ const SERVER = `SELECT
   current_setting('lo_compat_privileges')::bool OR EXISTS (SELECT FROM pg_db_role_setting, pg_options_to_table(setconfig)
     WHERE setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
       AND CASE WHEN option_name = 'lo_compat_privileges' THEN option_value::bool END) AS "hasOpenLargeObjects",
+  current_setting('max_locks_per_transaction')::float8 * current_setting('max_connections')::int AS "lockCapacity",
   current_setting('max_replication_slots')::int AS "maxSlots",
   current_setting('archive_mode') <> 'off' AS "isArchiving",
   (SELECT coalesce(last_failed_time > coalesce(last_archived_time, '-infinity'), false) FROM pg_stat_archiver) AS "isArchiverFailing",
@@ -61,11 +66,13 @@ const DATABASE = `SELECT ARRAY(SELECT extname::text FROM pg_extension) AS extens
   ARRAY(SELECT DISTINCT probin FROM pg_proc WHERE probin IS NOT NULL AND oid >= 16384) AS libraries,
   ARRAY(SELECT format('%I.%s', current_database(), oid::regclass) FROM pg_class WHERE oid < 16384 AND relkind IN ('r', 'm')
     AND relnamespace::regnamespace::text NOT IN ('pg_catalog', 'information_schema') LIMIT 20) AS "earlyTables",
+  (SELECT count(*)::int FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'S', 'v', 'm', 'f')) AS relations,
   (SELECT count(*)::float8 FROM pg_largeobject_metadata) AS count,
   (SELECT sum(pg_total_relation_size(oid))::float8 FROM pg_class WHERE relkind = 'r' AND oid < 16384 AND relname <> 'pg_largeobject') AS bytes`;
 
 interface DatabaseRow extends Pick<Facts, 'extensions' | 'libraries' | 'earlyTables'> {
   readonly count: number;
+  readonly relations: number;
   readonly bytes: number;
 }
 
@@ -76,8 +83,14 @@ export async function readFacts(site: Host): Promise<Facts> {
   }));
   const rows = await inEachDatabase<DatabaseRow>(site, DATABASE);
   const plugins = server.slots.flatMap(({ plugin }) => plugin ?? []);
+  const largest = rows
+    .map(({ relations }) => relations)
+    .toSorted((a, b) => b - a)
+    .slice(0, JOBS);
   return {
     ...server,
+    template: { ...server.template, locked_relations: largest.reduce((sum, count) => sum + count, 0) },
+    locksNeeded: largest[0] ?? 0,
     text: await inEachDatabase<TextFacts>(site, textFactsSql(site.binaries.majorVersion)),
     extensions: [...new Set(rows.flatMap(({ extensions }) => extensions))],
     libraries: [

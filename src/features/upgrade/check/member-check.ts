@@ -1,8 +1,7 @@
 // What each member checks about itself while the cluster runs. It tries the new version on an empty directory.
-import { link, lstat, rm, statfs } from 'node:fs/promises';
+import { link, lstat, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasRepository } from '../../../config/features/backup.ts';
-import { sizeText } from '../../../core/model/units.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { serverFiles } from '../../../postgres/conf/debian-clusters.ts';
@@ -26,6 +25,7 @@ import { readJournal } from '../journal.ts';
 import type { MemberReport, StepOf } from '../protocol.ts';
 import { accessErrors, archiveProblems, identErrors, type TrialParts } from './own-files.ts';
 import { tryTextNeeds } from './text-support.ts';
+import { checkSpace, type SpaceVerdict } from '../../../system/disk-space.ts';
 
 type Check = StepOf<'check'>;
 type Obstacle = readonly [reason: string, remedy: string];
@@ -34,8 +34,9 @@ export type Trial = (parts: TrialParts) => Promise<void>;
 
 const NOT_TRIED: MemberReport = { problems: [], warnings: [] };
 const ASK_MS = 30_000;
-/** For an empty cluster, and the WAL that restoring the schema writes. */
-const SPARE_BYTES = 256 << 20;
+const EMPTY_CLUSTER_BYTES = 64 << 20;
+/** Checkpoints recycle the WAL that restoring the schema writes. */
+const SCHEMA_WAL_BYTES_MAX = 2 ** 30;
 const LOCAL = `SELECT current_setting('recovery_min_apply_delay') <> '0' AS is_delayed, current_setting('data_checksums') = 'on' AS has_checksums,
   concat_ws(',', current_setting('session_preload_libraries'), current_setting('archive_library', true)) AS libraries,
   ARRAY(SELECT slot_name::text FROM pg_replication_slots s JOIN pg_stat_replication r ON r.pid = s.active_pid
@@ -52,7 +53,8 @@ export async function checkMember(old: Host, check: Check, trial?: Trial): Promi
   }
   const [row] = await old.member.sql({ timeoutMs: ASK_MS }, (query) => query(LOCAL));
   const local = row as { is_delayed: boolean; has_checksums: boolean; libraries: string; slots: string[] };
-  const obstacles = [...(await layoutObstacles(old, check)), ...(await spaceObstacles(old, check))];
+  const space = await spaceFor(old, check);
+  const obstacles = [...(await layoutObstacles(old, check)), ...spaceObstacles(space)];
   const problems = [
     ...obstacles.map(([reason, remedy]) => UPGRADE_ERRORS.layout({ member, reason, remedy })),
     ...local.slots.map((slot) => UPGRADE_ERRORS.slot({ slot, reason: `it reads from the replica ${member}` })),
@@ -65,6 +67,7 @@ export async function checkMember(old: Host, check: Check, trial?: Trial): Promi
       (path) =>
         `${path} on ${member} is too large to be configuration. It stays in the old directory, which --finish deletes.`,
     );
+  if (space.kind === 'unknown') warnings.push(`${member}: ${space.warning}`);
   const report = { problems, warnings, is_delayed: local.is_delayed, has_checksums: local.has_checksums };
   try {
     const hosts = await hostsFor(old, check);
@@ -107,21 +110,24 @@ async function layoutObstacles({ dataDir, context }: Host, { to }: Check): Promi
   return [...found, ...leftovers.map((path) => [`${path} exists already`, 'move it away'] as const)];
 }
 
-async function spaceObstacles({ dataDir }: Host, { bytes }: Check): Promise<readonly Obstacle[]> {
+async function spaceFor({ dataDir }: Host, { bytes, template }: Check): Promise<SpaceVerdict> {
   const copied = await sizeUpTo(
     ['pg_xact', 'pg_multixact'].map((name) => join(dataDir, name)),
     Infinity,
   );
-  const found: Obstacle[] = [];
-  for (const [dir, needed] of [
-    [dataDir, 2 * bytes + copied + SPARE_BYTES],
-    [join(dataDir, 'pg_wal'), SPARE_BYTES],
-  ] as const) {
-    const { bavail, bsize } = await statfs(dir);
-    if (bavail * bsize < needed)
-      found.push([`${dir} has ${sizeText(bavail * bsize)} free, and needs ${sizeText(needed)}`, 'free some space']);
-  }
-  return found;
+  return checkSpace([
+    { dir: dataDir, bytes: 2 * bytes + copied + EMPTY_CLUSTER_BYTES },
+    {
+      dir: join(dataDir, 'pg_wal'),
+      bytes: Math.min(2 * bytes, SCHEMA_WAL_BYTES_MAX) + 2 * template.segment_mb * 2 ** 20,
+    },
+  ]);
+}
+
+function spaceObstacles(space: SpaceVerdict): readonly Obstacle[] {
+  if (space.kind !== 'short') return [];
+  const { dir, free, needed } = space.shortage;
+  return [[`${dir} has ${free} free, and needs ${needed}`, 'free some space']];
 }
 
 async function backupProblems(host: Host, to: number): Promise<readonly Problem[]> {
@@ -153,10 +159,11 @@ async function tryNewVersion(hosts: Hosts, check: Check, trial: Trial | undefine
   const ask = async () => ({
     text: await tryTextNeeds(next, workshop, check.text ?? { locales: [], files: [] }),
     absent: await missingParts(next, workshop, check),
+    plugins: await pluginProblems(next, workshop, check),
     ident: await workshop.sql(next, 'template1', (query) => identErrors(next, query, files)),
   });
   const detail = (await refusedSettings(next)) ?? (await workshop.start(next, newDir, await options()));
-  const { text, absent, ident } =
+  const { text, absent, plugins, ident } =
     detail === undefined
       ? await ask()
       : await workshop.withServer(next, newDir, await options({ include: 'empty.conf' }), ask);
@@ -166,6 +173,7 @@ async function tryNewVersion(hosts: Hosts, check: Check, trial: Trial | undefine
   const problems = [
     ...(detail === undefined ? [] : [UPGRADE_ERRORS.settings({ ...about, detail })]),
     ...(missing.length === 0 ? [] : [UPGRADE_ERRORS.extensions({ ...about, missing: missing.join(', ') })]),
+    ...(absent.length === 0 ? plugins : []),
     ...refused.map((each) => UPGRADE_ERRORS.access({ ...about, detail: each })),
     ...(await archiveProblems(parts, files)),
   ];
@@ -186,5 +194,25 @@ function missingParts(next: Host, workshop: Workshop, { extensions, libraries }:
         missing.push(`library ${library} (${reasonOf(error)})`),
       );
     return missing;
+  });
+}
+
+/** Creates a slot with each plugin, as the upgrade will. A library that loads may still be refused as an output plugin. */
+function pluginProblems(next: Host, workshop: Workshop, { plugins = [], to }: Check): Promise<readonly Problem[]> {
+  const trial = `SELECT pg_drop_replication_slot((pg_create_logical_replication_slot('kornak_trial', $1)).slot_name)
+    WHERE current_setting('wal_level') = 'logical'`;
+  return workshop.sql(next, 'template1', async (query) => {
+    const problems: Problem[] = [];
+    for (const plugin of plugins)
+      await query(trial, [plugin]).catch((error: unknown) =>
+        problems.push(
+          UPGRADE_ERRORS.notReady({
+            reason: `PostgreSQL ${to} on ${next.context.name} cannot create a slot with the plugin ${plugin}: ${reasonOf(error)}`,
+            remedy:
+              'add it to output_plugin_libraries, for which the old version needs a minor release with that setting, or drop its slots',
+          }),
+        ),
+      );
+    return problems;
   });
 }

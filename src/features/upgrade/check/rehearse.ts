@@ -5,9 +5,12 @@ import { type PgUpgrade, pgUpgrade } from '../data/pg-upgrade.ts';
 import { runTool, withMemberLogin } from '../data/programs.ts';
 import { NO_ARCHIVE, PORT } from '../data/workshop.ts';
 import type { Facts } from './facts.ts';
+import { estimateLinkingMs } from '../data/relation-files.ts';
 
 export interface Rehearsal {
   readonly pgUpgradeMs: number;
+  /** For the member's files, most of which a copy of the schema lacks. */
+  readonly linkingMs: number;
   /** Statements of the schema that the copy refused. */
   readonly skipped: number;
 }
@@ -23,6 +26,15 @@ const DUMP = [
 ];
 /** Each one takes a lock until the commit. */
 const LARGE_OBJECTS_AT_ONCE = 1_000;
+
+/** The schema is dumped from the running server, where a full lock table would make clients' queries fail too. */
+export function whyNoRehearsal({ locksNeeded, lockCapacity }: Facts): string | undefined {
+  if (locksNeeded <= lockCapacity) return undefined;
+  return (
+    `The rehearsal was skipped: dumping the schema takes ${locksNeeded} locks, and the server has room for about ${lockCapacity}. ` +
+    'Raise max_locks_per_transaction to rehearse. The upgrade itself does not need that.'
+  );
+}
 
 export async function rehearse(upgrade: Omit<PgUpgrade, 'oldDir'>, { largeObjects }: Facts): Promise<Rehearsal> {
   const { old, workshop } = upgrade;
@@ -49,5 +61,6 @@ export async function rehearse(upgrade: Omit<PgUpgrade, 'oldDir'>, { largeObject
     // 42710: the superuser exists already.
     return stderr.match(/ERROR: {2}(?!42710)/g)?.length ?? 0;
   });
-  return { pgUpgradeMs: await pgUpgrade({ ...upgrade, oldDir }), skipped };
+  const pgUpgradeMs = await pgUpgrade({ ...upgrade, oldDir });
+  return { pgUpgradeMs, linkingMs: await estimateLinkingMs(old, join(workshop.dir, 'links')), skipped };
 }

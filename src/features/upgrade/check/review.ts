@@ -28,13 +28,16 @@ export interface Findings extends Situation {
   readonly running: readonly string[];
   /** The shortest time that a PgBouncer lets a client wait. Undefined if none is registered. */
   readonly clientTimeoutMs: number | undefined;
+  /** pg_upgrade on a copy of the schema, and linking the real number of files. */
   readonly rehearsedMs: number | undefined;
 }
 
 /** A weekly backup that is a day late. */
 const BACKUP_AGE_MAX_MS = 8 * 86_400_000;
-/** Stopping the cluster, linking the replicas and starting again. */
-const OVERHEAD_MS = 5_000;
+/** Stopping the cluster and starting it again. */
+const OVERHEAD_MS = 3_000;
+/** The assumed speed at which a replica fetches the catalogs. */
+const TRANSFER_BYTES_PER_MS = 40_000;
 const NEEDS_SERVER = new Set(['backup', 'dump', 'dump restore', 'clone', 'reinitialize']);
 
 function notReady(reason: string, remedy: string): Problem {
@@ -73,7 +76,7 @@ export function clusterObstacle(view: ClusterView, primary: string): Problem | u
 export function planOf(findings: Findings): UpgradePlan {
   const { view, from, request, reports, rehearsedMs, clientTimeoutMs } = findings;
   const members = view.members.map((member) => memberPlan(member, findings));
-  const waitMs = rehearsedMs === undefined ? null : rehearsedMs + OVERHEAD_MS;
+  const waitMs = rehearsedMs === undefined ? null : rehearsedMs + transferMs(findings.facts) + OVERHEAD_MS;
   return {
     from,
     to: request.to,
@@ -94,6 +97,10 @@ export function planOf(findings: Findings): UpgradePlan {
       ...backupProblems(findings),
     ],
   };
+}
+
+export function transferMs({ catalogBytes }: Facts): number {
+  return Math.round(catalogBytes / TRANSFER_BYTES_PER_MS);
 }
 
 function memberPlan({ name, data }: Member, { primary, request, reports, facts }: Findings): MemberPlan {

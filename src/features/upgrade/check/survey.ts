@@ -11,7 +11,7 @@ import { type Host, readView } from '../../copies/host.ts';
 import { settingsFor } from '../../repository/settings.ts';
 import { ROUTING_API } from '../../routing/api.ts';
 import { checkRepositories } from '../backups.ts';
-import { pgUpgradeCheck } from '../data/pg-upgrade.ts';
+import { type PgUpgrade, pgUpgradeCheck } from '../data/pg-upgrade.ts';
 import { originSettings } from '../data/replication.ts';
 import type { TextChanges } from '../indexes/affected.ts';
 import { planIndexes } from '../indexes/plan.ts';
@@ -21,7 +21,7 @@ import type { MemberReport, UpgradePlan, UpgradeRequest } from '../protocol.ts';
 import { checkColumnOptions } from './column-options.ts';
 import { type Facts, readFacts } from './facts.ts';
 import { checkMember, type Trial } from './member-check.ts';
-import { rehearse } from './rehearse.ts';
+import { rehearse, whyNoRehearsal } from './rehearse.ts';
 import { firstObstacle, originLimit, planOf } from './review.ts';
 import { textNeeds } from './text-support.ts';
 
@@ -54,12 +54,7 @@ export async function survey(
     const upgrade = { ...parts, settings: originSettings(originLimit(facts, from, to)) };
     warnings.push(...(await pgUpgradeCheck(upgrade)));
     await checkColumnOptions(parts);
-    if (request.rehearse !== true) return;
-    progress({ phase: 'upgrading a copy of the schema' });
-    const { pgUpgradeMs, skipped } = await rehearse(upgrade, facts);
-    if (skipped > 0)
-      warnings.push(`The rehearsal is incomplete: ${skipped} statements of the schema failed in its copy.`);
-    await context.keys.update('rehearsal', () => ({ version: 1, from, to, pg_upgrade_ms: pgUpgradeMs }));
+    if (request.rehearse === true) warnings.push(...(await recordRehearsal(upgrade, facts, progress)));
   };
   const reports = await checkMembers(
     host,
@@ -67,7 +62,6 @@ export async function survey(
     { request, facts, trial },
   );
   host.signal.throwIfAborted();
-  const rehearsal = (await context.keys.read('rehearsal'))?.value ?? {};
   const plan = planOf({
     ...situation,
     facts,
@@ -78,8 +72,7 @@ export async function survey(
       .filter(({ state }) => state === 'running')
       .map(({ kind }) => kind),
     clientTimeoutMs: await clientTimeoutMs(host),
-    rehearsedMs:
-      rehearsal['from'] === from && rehearsal['to'] === to ? countField(rehearsal, 'pg_upgrade_ms') : undefined,
+    rehearsedMs: await rehearsedMs(host, to),
   });
   const { affected, changes, ...indexes } = await planIndexes(host, request, facts, reports.get(context.name));
   const problems = [...plan.problems, ...indexes.problems, ...repositories.problems];
@@ -88,6 +81,35 @@ export async function survey(
     facts,
     changes,
   };
+}
+
+/** Returns warnings. */
+async function recordRehearsal(
+  upgrade: Omit<PgUpgrade, 'oldDir'>,
+  facts: Facts,
+  progress: (now: TaskProgress) => void,
+): Promise<readonly string[]> {
+  const { old, next } = upgrade;
+  const obstacle = whyNoRehearsal(facts);
+  if (obstacle !== undefined) return [obstacle];
+  progress({ phase: 'upgrading a copy of the schema' });
+  const { pgUpgradeMs, linkingMs, skipped } = await rehearse(upgrade, facts);
+  await old.context.keys.update('rehearsal', () => ({
+    version: 1,
+    from: old.binaries.majorVersion,
+    to: next.binaries.majorVersion,
+    pg_upgrade_ms: pgUpgradeMs,
+    linking_ms: linkingMs,
+  }));
+  return skipped > 0 ? [`The rehearsal is incomplete: ${skipped} statements of the schema failed in its copy.`] : [];
+}
+
+async function rehearsedMs({ context, binaries }: Host, to: number): Promise<number | undefined> {
+  const rehearsal = (await context.keys.read('rehearsal'))?.value ?? {};
+  const pgUpgradeMs = countField(rehearsal, 'pg_upgrade_ms');
+  if (rehearsal['from'] !== binaries.majorVersion || rehearsal['to'] !== to || pgUpgradeMs === undefined)
+    return undefined;
+  return pgUpgradeMs + (countField(rehearsal, 'linking_ms') ?? 0);
 }
 
 export function assertPrimary({ member, context }: Site): void {
@@ -113,6 +135,7 @@ async function checkMembers(
     template: facts.template,
     extensions: [...facts.extensions],
     libraries: [...facts.libraries],
+    plugins: [...new Set(facts.slots.flatMap(({ plugin }) => plugin ?? []))],
     bytes: facts.catalogBytes,
     text: textNeeds(facts.text),
   };

@@ -1,6 +1,5 @@
 // Moves a member between its old and its new data directory. They share their relation files, so only one of them may ever be
 // started. Each function can be repeated after a crash at any point. In a tablespace, each version has a subdirectory of its own.
-import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { confLine } from '../../../postgres/conf/postgresql-conf.ts';
 import { directoryVersion } from '../../../postgres/data/data-directory.ts';
@@ -15,6 +14,7 @@ import { hasSucceeded, type Host, readAsPostgres, runAsPostgres } from '../../co
 import type { Journal, Site } from '../journal.ts';
 import { stepFailure } from './programs.ts';
 import { closeWorkshop } from './workshop.ts';
+import { removeTree } from '../../../system/file-tree.ts';
 
 const CONTROL = 'global/pg_control';
 /** As pg_upgrade names it. */
@@ -43,7 +43,7 @@ export async function parkOld({ dataDir, member }: Site, { to }: Journal): Promi
 export async function completeNew(host: Host, journal: Journal, oldDir: string, added: Parameters): Promise<void> {
   const { newDir } = placesOf(host.dataDir, journal.to.major);
   const { member } = host;
-  for (const name of ['postgresql.conf', 'pg_hba.conf', 'pg_ident.conf']) await remove(join(newDir, name));
+  for (const name of ['postgresql.conf', 'pg_hba.conf', 'pg_ident.conf']) await removeTree(join(newDir, name));
   await adoptConfiguration({ ...host, dataDir: oldDir }, newDir, false);
   const base = join(newDir, confNamesOf(member.config().postgresql).base);
   const isIncluded = member.config().postgresql.customConf === undefined && (await exists(base));
@@ -53,7 +53,11 @@ export async function completeNew(host: Host, journal: Journal, oldDir: string, 
       { path, mode: 0o600, owner: member.runAs },
       `${(await readAsPostgres(host, path)) ?? ''}\n${confLine(name, value)}\n`,
     );
-  const args = ['--file-system', '--', newDir, join(newDir, 'pg_wal'), ...journal.tablespaces];
+  await flushFileSystems(host, [newDir, join(newDir, 'pg_wal'), ...journal.tablespaces]);
+}
+
+export async function flushFileSystems(host: Host, dirs: readonly string[]): Promise<void> {
+  const args = ['--file-system', '--', ...dirs];
   const result = await runAsPostgres(host, { program: 'sync', args });
   if (!hasSucceeded(result)) throw stepFailure(host, programFailure('sync', result));
 }
@@ -104,17 +108,17 @@ export async function removeNew(
   major: number,
   { walHome, tablespaces }: Pick<Journal, 'tablespaces' | 'walHome'>,
 ): Promise<void> {
-  await remove(placesOf(dataDir, major).newDir);
-  if (walHome !== undefined) await remove(placesOf(walHome, major).newDir);
+  await removeTree(placesOf(dataDir, major).newDir);
+  if (walHome !== undefined) await removeTree(placesOf(walHome, major).newDir);
   await removeVersion(tablespaces, major);
 }
 
 /** After an undo or a restore, the old version's subdirectory of a tablespace belongs to the member's data again. */
 export async function removeOld({ dataDir }: Site, { from, to, walHome, tablespaces }: Journal): Promise<void> {
   if ((await directoryVersion(dataDir)) === to.major) await removeVersion(tablespaces, from.major);
-  for (const each of tablespaces) await remove(parkedTablespace(each, beforeUpgradeLabel(to.major)));
-  if (walHome !== undefined) await remove(placesOf(walHome, to.major).oldDir);
-  await remove(placesOf(dataDir, to.major).oldDir);
+  for (const each of tablespaces) await removeTree(parkedTablespace(each, beforeUpgradeLabel(to.major)));
+  if (walHome !== undefined) await removeTree(placesOf(walHome, to.major).oldDir);
+  await removeTree(placesOf(dataDir, to.major).oldDir);
 }
 
 /** A clone brings the primary's files, and the kept member's own may exist nowhere else. */
@@ -129,7 +133,7 @@ export async function saveConfiguration(host: Host): Promise<void> {
 export async function discardKept({ dataDir, member }: Site, { from, walHome, tablespaces }: Journal): Promise<void> {
   await removeVersion(tablespaces, from.major);
   for (const dir of walHome === undefined ? [dataDir] : [dataDir, walHome]) {
-    await remove(dir);
+    await removeTree(dir);
     await ensureDirectory(dir, member.runAs);
   }
 }
@@ -137,10 +141,6 @@ export async function discardKept({ dataDir, member }: Site, { from, walHome, ta
 async function removeVersion(tablespaces: readonly string[], major: number): Promise<void> {
   for (const tablespace of tablespaces) {
     const name = await versionDirectoryIn(tablespace, major);
-    if (name !== undefined) await remove(join(tablespace, name));
+    if (name !== undefined) await removeTree(join(tablespace, name));
   }
-}
-
-function remove(path: string): Promise<void> {
-  return rm(path, { recursive: true, force: true, maxRetries: 3 });
 }

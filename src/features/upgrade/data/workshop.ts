@@ -24,6 +24,7 @@ import { hasSucceeded, type Host, postgresProgram, readAsPostgres, runAsPostgres
 import type { Site } from '../journal.ts';
 import type { Template } from '../protocol.ts';
 import { runTool, stepFailure } from './programs.ts';
+import { removeTree } from '../../../system/file-tree.ts';
 
 /** It only names a socket in a private directory. */
 export const PORT = 1;
@@ -31,6 +32,9 @@ const POLL_MS = 10;
 const STOP_MS = 60_000;
 const KILL_MS = 5_000;
 const SQL_MS = 3_600_000;
+/** With the default max_locks_per_transaction, less a margin. */
+const LOCKS_PER_SLOT = 50;
+const SPARE_SLOTS = 16;
 const ROUTINE_LINES = /^.*LOG: {2}(starting PostgreSQL|listening on|database system is shut down).*\n/gm;
 /** These keep the member's values. The old server must retain its WAL, in case the upgrade is rolled back. */
 const NOT_ISOLATED = new Set([
@@ -104,6 +108,7 @@ export class Workshop {
       // A background worker could change a table after the replicas have stopped.
       max_worker_processes: '0',
       max_locks_per_transaction: String(Math.ceil(this.#locks * versionFacts(host.binaries.majorVersion).locks)),
+      ...this.#lockTableSettings(host),
       max_slot_wal_keep_size: '-1',
       default_tablespace: '',
       temp_tablespaces: '',
@@ -121,6 +126,15 @@ export class Workshop {
     const altered = inEffect(await readSettings(join(dir, 'postgresql.auto.conf')));
     const overrides = Object.entries(settings).filter(([name]) => altered.has(name));
     return [['config_file', path], ...overrides].map((pair) => `-c ${shellQuote(pair.join('='))}`).join(' ');
+  }
+
+  /**
+   * pg_dump locks every table of a database. The lock table also grows with the slots for autovacuum workers, none of which runs here.
+   * A higher max_locks_per_transaction would be written to the WAL, and stop the replicas' replay after a rollback.
+   */
+  #lockTableSettings({ binaries }: Host): Parameters {
+    const slots = SPARE_SLOTS + Math.ceil((this.template.locked_relations ?? 0) / (this.#locks * LOCKS_PER_SLOT));
+    return { [binaries.majorVersion >= 18 ? 'autovacuum_worker_slots' : 'autovacuum_max_workers']: String(slots) };
   }
 
   /** Returns the reason if the server does not start. */
@@ -186,5 +200,5 @@ export async function closeWorkshop(site: Site, others: readonly string[] = []):
     throw stepFailure(site, 'pg_upgrade survived SIGKILL');
   for (const each of servers) await stopServer(site, each);
   await removeSocketDirectory(site, dir);
-  await rm(dir, { recursive: true, force: true, maxRetries: 3 });
+  await removeTree(dir);
 }

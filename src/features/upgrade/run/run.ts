@@ -17,7 +17,7 @@ import { logFailure, problemOf } from '../../host/problem-of.ts';
 import { type Host, readView } from '../../copies/host.ts';
 import { ROUTING_API } from '../../routing/api.ts';
 import { keepOldBackups, tryKeepingOldBackups } from '../backups.ts';
-import { needsLinkedReplica, originLimit } from '../check/review.ts';
+import { needsLinkedReplica, originLimit, transferMs } from '../check/review.ts';
 import { assertPrimary, hasBackups, type Survey } from '../check/survey.ts';
 import { completeNew, parkOld, placesOf, removeNew } from '../data/directories.ts';
 import { type PgUpgrade, pgUpgrade } from '../data/pg-upgrade.ts';
@@ -41,6 +41,7 @@ import { withNewKey } from '../transfer/channel.ts';
 import { Sender } from '../transfer/sender.ts';
 import { afterStart, awaitPrimary } from './afterwards.ts';
 import { reindexFirst } from './reindex-first.ts';
+import { warmUp } from '../data/relation-files.ts';
 
 export interface RunParts extends Hosts, Survey {
   readonly request: UpgradeRequest;
@@ -136,6 +137,7 @@ export class Run {
     const { systemId } = await controlOf(next, places.newDir);
     const journal = { ...opened, to: { ...opened.to, system_id: systemId } };
     if (this.#parts.changes !== undefined) await recordChanges(old, systemId, this.#parts.changes);
+    await warmUp(old);
     await setLookupHidden(old, false);
     await this.#checkpoint();
     await withNewKey(old, async (key, oid) => {
@@ -257,10 +259,9 @@ export class Run {
 
   /** A failure on every replica is better rolled back than repaired by cloning them all. */
   async #linkReplicas(): Promise<void> {
-    const step = { step: 'link', id: this.#id, origin_limit: this.#originLimit } as const;
-    await this.#onReplicas(this.#named('link'), (name) =>
-      askMember(this.#old, name, step, REPLICA_MS + 2 * this.#pgUpgradeMs),
-    );
+    const step = { step: 'link', id: this.#id, origin_limit: this.#originLimit, manifest_version: 2 } as const;
+    const limitMs = REPLICA_MS + 2 * this.#pgUpgradeMs + 5 * transferMs(this.#parts.facts);
+    await this.#onReplicas(this.#named('link'), (name) => askMember(this.#old, name, step, limitMs));
     if (this.#named('link').length > 0) return;
     if (this.#replicaFailure !== undefined || needsLinkedReplica(await readView(this.#old)))
       throw stepFailure(this.#old, `no replica could be upgraded: ${this.#replicaFailure ?? 'they were behind'}`);

@@ -4,23 +4,42 @@ import { z } from 'zod';
 
 /** Relative to the data directory. No part starts with a dot, so it cannot lead outside. */
 const PATH = z.string().regex(/^\w[\w.-]*(\/\w[\w.-]*)*$/);
-const RELATION = /^((?:base|pg_tblspc\/\d+\/PG_\w+)\/\d+\/\d+)((?:_fsm|_vm|_init)?(?:\.\d+)?)$/;
+export const DATABASE_DIRECTORY = /^(base|pg_tblspc\/\d+\/PG_\w+)\/\d+$/;
+const RELATION = /^(base|pg_tblspc\/\d+\/PG_\w+)\/\d+\/\d+$/;
+const RELATION_FILE = /^([1-9]\d*)((?:_fsm|_vm|_init)?(?:\.\d+)?)$/;
+const NUMBERS = z.array(z.uint32());
 
-export const MANIFEST = z.object({
-  version: z.literal(1),
+/** Relation `old[i]` in the directory `from` becomes `new[i]` in `to`. */
+const RELATION_GROUP = z
+  .object({
+    from: z.string().regex(DATABASE_DIRECTORY),
+    to: z.string().regex(DATABASE_DIRECTORY),
+    old: NUMBERS,
+    new: NUMBERS,
+  })
+  .refine((group) => group.old.length === group.new.length);
+export type RelationGroup = z.infer<typeof RELATION_GROUP>;
+
+const COMPACT = z.object({
+  version: z.literal(2),
   /** Parents come first. */
   directories: z.array(PATH),
-  /** The first file of a relation in the old directory, and in the new one. */
-  relations: z.array(z.tuple([z.string().regex(RELATION), z.string().regex(RELATION)])),
+  /** It names relations, not their files, because a replica's maps and empty trailing segments differ from the primary's. */
+  relations: z.array(RELATION_GROUP),
   files: z.array(z.tuple([PATH, z.int().min(0)])),
 });
-export type Manifest = z.infer<typeof MANIFEST>;
+export type Manifest = z.infer<typeof COMPACT>;
 
-export interface Listing {
-  readonly directories: readonly string[];
-  /** `identity` is the same for hard links to one file. */
-  readonly files: readonly { readonly path: string; readonly bytes: number; readonly identity: string }[];
-}
+/** Kornak 0.3 and 0.4 name the first file of each relation in the old directory, and in the new one. */
+const VERSION_1 = COMPACT.extend({
+  version: z.literal(1),
+  relations: z.array(z.tuple([z.string().regex(RELATION), z.string().regex(RELATION)])),
+});
+
+/** Accepts both versions. */
+export const MANIFEST = z
+  .discriminatedUnion('version', [COMPACT, VERSION_1])
+  .transform((manifest) => (manifest.version === 1 ? fromVersion1(manifest) : manifest));
 
 /** A part of a file. */
 export interface Piece {
@@ -36,35 +55,36 @@ const CHUNK_PIECES = 256;
 const NOT_SENT =
   /^(pg_(replslot|stat|stat_tmp|wal\/archive_status|wal\/summaries)\/|pg_upgrade_output\.d)|\/pg_internal\.init$/;
 
-/** The relation that a file belongs to, and the suffix of its fork and segment. */
-export function relationOf(path: string): { readonly relation: string; readonly suffix: string } | undefined {
-  const [, relation, suffix = ''] = RELATION.exec(path) ?? [];
-  return relation === undefined ? undefined : { relation, suffix };
+/** The relation that a file in a database's directory belongs to, and the suffix of its fork and segment. */
+export function relationFileOf(name: string): { readonly number: number; readonly suffix: string } | undefined {
+  const match = RELATION_FILE.exec(name);
+  return match === null ? undefined : { number: Number(match[1]), suffix: match[2] ?? '' };
 }
 
-/** It names relations, not their files, because a replica's maps and empty trailing segments differ from the primary's. */
-export function manifestOf(old: Listing, next: Listing, slots: readonly string[] = []): Manifest {
-  const isShared = (path: string): boolean =>
-    !NOT_SENT.test(path) || slots.some((name) => `${path}/`.startsWith(`pg_replslot/${name}/`));
-  const oldPaths = new Map(old.files.map(({ identity, path }) => [identity, path]));
-  const paths = new Set(next.files.map(({ path }) => path));
-  const linked = new Map<string, string>();
-  for (const { path, identity } of next.files) {
-    const from = oldPaths.get(identity);
-    if (from !== undefined && relationOf(path)?.suffix === '') linked.set(path, from);
+/** For paths outside the databases' directories. */
+export function isSent(path: string, isDirectory: boolean, slots: readonly string[]): boolean {
+  if (!isDirectory && !path.includes('/')) return path === 'PG_VERSION';
+  return !NOT_SENT.test(path) || slots.some((name) => `${path}/`.startsWith(`pg_replslot/${name}/`));
+}
+
+export function toVersion1(manifest: Manifest): z.infer<typeof VERSION_1> {
+  const relations = manifest.relations.flatMap((group) =>
+    group.old.map((number, index): [string, string] => [`${group.from}/${number}`, `${group.to}/${group.new[index]}`]),
+  );
+  return { ...manifest, version: 1, relations };
+}
+
+function fromVersion1(manifest: z.infer<typeof VERSION_1>): Manifest {
+  const groups = new Map<string, RelationGroup>();
+  for (const [oldPath, newPath] of manifest.relations) {
+    const from = posix.dirname(oldPath);
+    const to = posix.dirname(newPath);
+    const group = groups.get(`${from} ${to}`) ?? { from, to, old: [], new: [] };
+    group.old.push(Number(posix.basename(oldPath)));
+    group.new.push(Number(posix.basename(newPath)));
+    groups.set(`${from} ${to}`, group);
   }
-  const isSent = (path: string): boolean => {
-    const { relation = '', suffix } = relationOf(path) ?? {};
-    if (linked.has(relation)) return suffix === '_init';
-    return posix.dirname(path) === '.' ? path === 'PG_VERSION' : isShared(path);
-  };
-  return {
-    version: 1,
-    directories: next.directories.filter(isShared),
-    // Of an unlogged relation, a replica has only the init fork.
-    relations: [...linked].filter(([to]) => !paths.has(`${to}_init`)).map(([to, from]) => [from, to]),
-    files: next.files.filter(({ path }) => isSent(path)).map(({ path, bytes }) => [path, bytes]),
-  };
+  return { ...manifest, version: 2, relations: [...groups.values()] };
 }
 
 /** Both sides cut the files in the same way, so a request names a number and never a path. */
