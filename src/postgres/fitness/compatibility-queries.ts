@@ -70,6 +70,8 @@ export async function defaultMismatch(sql: Sql, majorVersion: number, deadline: 
 }
 
 export async function databaseNeeds(sql: Sql, database: string, deadline: Deadline): Promise<DatabaseNeeds> {
+  // If many columns share a collation, the planner could otherwise scan pg_depend once for each unused one.
+  await sql.query('set enable_seqscan = off', deadline);
   const search = (await sql.value('show dynamic_library_path', 'dynamic_library_path', deadline)) ?? '';
   const libraries = await sql.query(LIBRARIES, deadline);
   const [row] = await sql.query(firstMismatch(USED_COLLATIONS), deadline);

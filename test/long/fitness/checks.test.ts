@@ -103,6 +103,9 @@ for (const version of [13, 15, 18])
       // Not every build has ICU.
       if ((await a.sql(`SELECT FROM pg_collation WHERE collname = 'de-x-icu'`)).length === 0) return;
       await a.sql('DROP EXTENSION citext', 'CREATE TABLE names (name text COLLATE "de-x-icu")');
+      // 50,000 dependencies on another collation must not make the check time out.
+      const columns = Array.from({ length: 1000 }, (_, n) => `c${n} text COLLATE "fr-x-icu"`).join();
+      await a.sql(...Array.from({ length: 50 }, (_, n) => `CREATE TABLE wide${n} (${columns})`), 'ANALYZE pg_depend');
       expect(await found()).toEqual(['collation']);
     });
 
