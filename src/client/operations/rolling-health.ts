@@ -14,6 +14,7 @@ import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { MemberProgress, WaitLimit } from '../members/progress.ts';
 import { isWorseThan } from '../../core/model/fitness.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
+import { isNeverSync } from '../../core/model/sync-tags.ts';
 
 export interface HealthCheck {
   readonly cluster: string;
@@ -111,7 +112,7 @@ function memberTrouble(
   if (status.state !== 'running') return `${name} is ${status.state}`;
   if ((data.kornak?.settings?.revision ?? Infinity) < view.config.revision)
     return `${name} has not validated the new configuration yet`;
-  if (name !== view.leader?.name) return standbyTrouble(member, all, mark);
+  if (name !== view.leader?.name) return standbyTrouble(member, all, mark) ?? syncTrouble(member);
   return status.role === 'replica' ? `${name} has not been promoted yet` : undefined;
 }
 
@@ -127,6 +128,14 @@ function standbyTrouble(
   if (!followsLeader({ ...data, state: 'running', replicationState: sender?.state })) return `${name} is not streaming`;
   const mayLag = lagsByDesign(data) || isNeverLeader(data.tags);
   return mayLag || (status?.lsn ?? 0n) >= mark ? undefined : `${name} has not caught up`;
+}
+
+/** A restarted standby's key keeps `nosync` for a few seconds, during which it would not count as a successor. */
+function syncTrouble({ name, data, status }: MemberWithStatus): string | undefined {
+  // A cascading replica publishes it for as long as it bypasses its upstream.
+  if (status?.tags['replicatefrom'] !== undefined) return undefined;
+  const isTemporary = data.kornak !== undefined && isNeverSync(data.tags) && !isNeverSync(status?.tags);
+  return isTemporary ? `${name} cannot become synchronous yet` : undefined;
 }
 
 function isSynchronous({ config: { value } }: ClusterView): boolean {
