@@ -20,7 +20,12 @@ export async function checkWal(context: JobContext): Promise<JobFacts> {
   const { checkpointTimeline, minRecoveryEndTimeline } = file.control;
   // Until the first checkpoint after a promotion, only the minimum recovery point names the new timeline.
   const range = { timeline: Math.max(checkpointTimeline, minRecoveryEndTimeline), from: file.redoLsn };
-  return { readable: await readRange(context, file, range) };
+  try {
+    return { readable: await readRange(context, file, range) };
+  } catch (error) {
+    assertNotCancelled(context);
+    throw new JobFailure(REPLICATION_ERRORS.walUnchecked({ detail: reasonOf(error) }));
+  }
 }
 
 /** A promotion would end at a damaged record without an error. Replay continues during this check. */

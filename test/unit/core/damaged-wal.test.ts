@@ -207,6 +207,17 @@ describe('a crashed primary whose WAL cannot be checked', () => {
     expect(jobOf(decide(vacant, { ...after, standAsideUntilMs: NOW_MS }))).toBeDefined();
   });
 
+  test('finds a loss from its replay if it starts as a standby during a slow election', () => {
+    const endingAt = (lsn: number) => ({ receivedLsn: at(lsn), replayedLsn: at(lsn) });
+    const cluster = clusterWith({ leader: undefined, last: lastOf('a', 500) });
+    const postgres = standby({ ...endingAt(1_000), replayedAll: true, mayLackWal: true });
+    const lossWith = (lsn: number) => {
+      const peers = new Map([['b', seen(peerStatus(endingAt(lsn)), NOW_MS)]]);
+      return decide(observation({ cluster, postgres, peers }), failed().memory).memory.walLoss;
+    };
+    expect([lossWith(1_000), lossWith(2_000)]).toEqual([undefined, { end: on1(1_000), flushed: on1(2_000) }]);
+  });
+
   test('finds a loss from the end of its crash recovery', () => {
     const recovered = observation({
       cluster: clusterWith({ leader: leaderKey('b') }),

@@ -255,7 +255,8 @@ function noteWalCheck(mem: Memory, ended: FinishedJob): Noted {
   if (outcome.kind !== 'failed')
     return { memory: { ...checked, crashedWal: outcome.facts.readable, walCheckFailedMs: undefined }, events: [] };
   if (wasCancelled === true) return { memory: { ...mem, isWalChecked: false }, events: [failed(ended)] };
-  const problem = REPLICATION_ERRORS.walUnchecked({ detail: outcome.why });
+  const { walUnchecked } = REPLICATION_ERRORS;
+  const problem = outcome.problem?.code === walUnchecked.code ? outcome.problem : walUnchecked({ detail: outcome.why });
   return {
     memory: { ...checked, walCheckFailedMs: endedMs },
     events: [{ ...failed(ended), text: problem.message, problem }],

@@ -107,7 +107,7 @@ function noteRunning(mem: Memory, sql: SqlStatus, obs: Observation): Memory {
 function lossOf(mem: Memory, obs: Observation): WalLoss | undefined {
   const { crashedWal, walLoss } = mem;
   const view = known(obs.cluster);
-  if (crashedWal === undefined) return walLoss ?? (view && lossOfRestartedLeader(obs, view));
+  if (crashedWal === undefined) return walLoss ?? (view && lossOfRestartedLeader(mem, obs, view));
   const recorded = view === undefined ? [] : recordedPositions(view, obs.self.name);
   return provenLoss(crashedWal, [mem.flushed, walLoss?.flushed, ...recorded, ...standbyPositions(mem, obs)]);
 }
@@ -120,11 +120,23 @@ function provenLoss(end: ReadableWal, positions: readonly (WalPosition | undefin
 }
 
 /** The last leader runs as a standby, and this agent did not check its WAL before the start. */
-function lossOfRestartedLeader({ postgres, self }: Observation, view: ClusterView): WalLoss | undefined {
+function lossOfRestartedLeader(mem: Memory, obs: Observation, view: ClusterView): WalLoss | undefined {
+  const { postgres, self } = obs;
   const sql = known(postgres.sql);
   if (sql?.kind !== 'standby' || !sql.replayedAll || sql.mayLackWal !== true) return undefined;
   if (!ledLast(self.name, view) || view.config.value?.standbyCluster !== undefined) return undefined;
-  return provenLoss({ timeline: sql.timeline, lsn: sql.receivedLsn }, [view.last.value]);
+  return provenLoss({ timeline: sql.timeline, lsn: sql.receivedLsn }, [
+    view.last.value,
+    ...uncheckedPositions(mem, obs, view),
+  ]);
+}
+
+/** What a check that failed would have been compared with, on the timeline that this member wrote. */
+function uncheckedPositions(mem: Memory, obs: Observation, view: ClusterView): readonly (WalPosition | undefined)[] {
+  const last = view.last.value;
+  if (mem.walCheckFailedMs === undefined || last?.name !== obs.self.name) return [];
+  const positions = [mem.flushed, ...recordedPositions(view, last.name), ...standbyPositions(mem, obs)];
+  return positions.filter((each) => each?.timeline === last.timeline);
 }
 
 function recordedPositions(
