@@ -3,7 +3,12 @@ import { text } from './http/answer.ts';
 import { getEffectiveConfig, patchConfig, postTrial, putConfig } from './operations/config-handlers.ts';
 import type { Endpoint } from './endpoint.ts';
 import { deleteFailsafe, getFailsafe, postFailsafe } from './peers/failsafe-handlers.ts';
-import { deleteDivergence, getDivergence, postReinitialize } from './operations/healing-handlers.ts';
+import {
+  deleteDivergence,
+  getDivergence,
+  postReinitialize,
+  postReinitializeCheck,
+} from './operations/healing-handlers.ts';
 import { getHeartbeat } from './peers/heartbeat-handler.ts';
 import { getExplain, getRecentLog, getRecovery, postBootstrap } from './operations/own-handlers.ts';
 import { getSource, getSwitchReport } from './operations/source-handler.ts';
@@ -224,8 +229,17 @@ const ENDPOINTS = [
     isUnsafe: true,
     body: 'optional',
     isPatient: true,
-    doc: 'Moves the data directory aside and clones this member again. `force` cancels the running operation, and `from_leader` copies from the leader.',
+    doc: 'Moves the data directory aside and clones this member again. `force` cancels the running operation, `from_leader` copies from the leader, and `remove_data` deletes the old data instead.',
     handle: postReinitialize,
+  },
+  {
+    method: 'POST',
+    path: '/kornak/reinitialize-check',
+    isUnsafe: true,
+    body: 'optional',
+    isPatient: true,
+    doc: 'Checks whether the data directory could be replaced, and whether a new copy fits. Changes nothing.',
+    handle: postReinitializeCheck,
   },
   {
     method: 'GET',

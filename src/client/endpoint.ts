@@ -39,7 +39,12 @@ export const TASK: SchemaOf<TaskRecord> = z
     started_at: z.string(),
     ended_at: z.string().exactOptional(),
     progress: z
-      .object({ phase: z.string(), fraction: z.number().optional(), waiting_for: z.string().optional() })
+      .object({
+        phase: z.string(),
+        fraction: z.number().optional(),
+        detail: z.string().optional(),
+        waiting_for: z.string().optional(),
+      })
       .exactOptional(),
     result: z.unknown().optional(),
     problem: PROBLEM.exactOptional(),

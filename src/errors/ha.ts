@@ -121,6 +121,11 @@ export const HA_ERRORS = {
     message: 'the cluster is stopped for the {kind} that {member} is running',
     hint: 'run "kornakctl operations" to see its progress, or how to resume or undo it',
   }),
+  stoppedForOverwrite: defineError({
+    code: 'KN7420',
+    message: 'PostgreSQL stays stopped while a restore overwrites the data of this member',
+    hint: '"kornakctl restore --resume" follows or continues the restore; after "kornakctl restore --undo", this member is cloned again',
+  }),
   heldForUpgrade: defineError({
     code: 'KN7406',
     message: 'PostgreSQL stays stopped until this member has completed or rolled back its part of a major upgrade',

@@ -68,7 +68,7 @@ export interface Postgres {
   /** The divergence records, oldest first. Rejects if they cannot be read. */
   divergences(): Promise<readonly DivergenceRecord[]>;
   /** Why the data directory could not be replaced. Checked before a healthy server is stopped for a reinitialization. */
-  reinitializeObstacle?(): Promise<string | undefined>;
+  reinitializeObstacle?(removesData: boolean): Promise<string | undefined>;
   /** Deletes the saved data of a divergence, but keeps its record. Undefined if there is no such record; rejects if deletion fails. */
   discardDivergence(id: string): Promise<DivergenceRecord | undefined>;
   /** Rows of the newest history file, oldest first; empty on timeline 1. */

@@ -23,6 +23,12 @@ export type RequestOutcome<T> =
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
+export interface ReinitializeWish {
+  readonly force: boolean;
+  readonly fromLeader: boolean;
+  readonly removesData?: true;
+}
+
 /** The REST API's interface to the HA loop. Every request that changes something passes through it. */
 export interface RuntimeApi {
   /** undefined until the first cycle has ended. */
@@ -46,9 +52,11 @@ export interface RuntimeApi {
   /** Starts `bootstrap CLUSTER` on this member; done once accepted, refused with the reason otherwise. Progress is in the snapshots. */
   bootstrap(): Promise<RequestOutcome<string>>;
   /** Clones this member again. Returns done once that has begun, or notDone with the reason. Progress is in the snapshots. */
-  reinitialize(how: { readonly force: boolean; readonly fromLeader: boolean }): Promise<RequestOutcome<string>>;
+  reinitialize(how: ReinitializeWish): Promise<RequestOutcome<string>>;
   /** Tries this member's replication and rewind logins on the members that may lead, or on those of them in `servers`. */
   tryLogins(servers?: readonly string[]): Promise<readonly RefusedLogin[]>;
+  /** Why this member's data could not be replaced. Changes nothing. */
+  reinitializeObstacle(removesData: boolean): Promise<string | undefined>;
   /** Asks a server of a standby cluster's source whether it is a primary. */
   remoteState(address: Upstream): Promise<RemoteState>;
   /** This member's divergence records, oldest first. */

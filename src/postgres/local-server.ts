@@ -293,8 +293,8 @@ export class LocalServer implements Postgres {
     return this.#saved.records(budgetMs);
   }
 
-  reinitializeObstacle(): Promise<string | undefined> {
-    return this.#saved.obstacle(this.#fitness.volumes);
+  reinitializeObstacle(removesData = false): Promise<string | undefined> {
+    return this.#saved.obstacle(this.#fitness.volumes, removesData);
   }
 
   discardDivergence(id: string): Promise<DivergenceRecord | undefined> {

@@ -11,6 +11,8 @@ export interface SpaceNeed {
   readonly dir: string;
   /** Negative for files that are deleted first. Undefined if the size is unknown. */
   readonly bytes: number | undefined;
+  /** Raises the reserve of a small disk. */
+  readonly minReserveBytes?: number;
 }
 
 export interface Volume {
@@ -48,29 +50,30 @@ export async function volumeOf(dir: string): Promise<Volume> {
 
 /** Adds up the needs of each file system. Callers refuse if it is `short`, and only warn if it is `unknown`. */
 export async function checkSpace(needs: readonly SpaceNeed[], readVolume = volumeOf): Promise<SpaceVerdict> {
-  const groups = new Map<number, { dir: string; volume: Volume; sizes: SpaceNeed['bytes'][] }>();
+  const groups = new Map<number, { dir: string; volume: Volume; shared: SpaceNeed[] }>();
   const verdicts: SpaceVerdict[] = [];
-  for (const { dir, bytes } of needs)
+  for (const need of needs)
     try {
-      const volume = await readVolume(dir);
-      const group = groups.get(volume.device) ?? { dir, volume, sizes: [] };
-      group.sizes.push(bytes);
+      const volume = await readVolume(need.dir);
+      const group = groups.get(volume.device) ?? { dir: need.dir, volume, shared: [] };
+      group.shared.push(need);
       groups.set(volume.device, group);
     } catch (error) {
-      verdicts.push(unknown(dir, String(error)));
+      verdicts.push(unknown(need.dir, String(error)));
     }
-  for (const { dir, volume, sizes } of groups.values()) verdicts.push(judge(dir, volume, sizes));
+  for (const { dir, volume, shared } of groups.values()) verdicts.push(judge(dir, volume, shared));
   const first = (wanted: SpaceVerdict['kind']) => verdicts.find(({ kind }) => kind === wanted);
   return first('short') ?? first('unknown') ?? { kind: 'fits' };
 }
 
-function judge(dir: string, volume: Volume, sizes: readonly SpaceNeed['bytes'][]): SpaceVerdict {
+function judge(dir: string, volume: Volume, needs: readonly SpaceNeed[]): SpaceVerdict {
   if (volume.totalBytes === 0) return unknown(dir, 'the file system does not report its size');
-  const known = sizes.filter((bytes) => bytes !== undefined);
-  const neededBytes = known.reduce((sum, bytes) => sum + Math.max(0, bytes), reserveOf(volume));
+  const known = needs.flatMap(({ bytes }) => bytes ?? []);
+  const reserve = Math.max(reserveOf(volume), ...needs.map(({ minReserveBytes = 0 }) => minReserveBytes));
+  const neededBytes = known.reduce((sum, bytes) => sum + Math.max(0, bytes), reserve);
   const freeBytes = known.reduce((sum, bytes) => sum + Math.max(0, -bytes), volume.freeBytes);
   const free = sizeText(freeBytes);
-  if (known.length < sizes.length) return unknown(dir, `its size is unknown, and ${free} is free`);
+  if (known.length < needs.length) return unknown(dir, `its size is unknown, and ${free} is free`);
   if (neededBytes <= freeBytes) return { kind: 'fits' };
   const needed = sizeText(neededBytes);
   if (volume.mayCompress) return unknown(dir, `it needs ${needed} unless it is compressed, and ${free} is free`);

@@ -101,9 +101,17 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   'POST /reload': { answers: { 202: '`reload scheduled`' } },
   'POST /reinitialize': {
     takes: z
-      .object({ force: boolean('Cancel the running operation.'), from_leader: boolean('Copy from the leader.') })
+      .object({
+        force: boolean('Cancel the running operation.'),
+        from_leader: boolean('Copy from the leader.'),
+        remove_data: boolean('Delete the old data instead of moving it aside.'),
+      })
       .partial(),
     answers: { 200: 'Started.' },
+  },
+  'POST /kornak/reinitialize-check': {
+    takes: z.object({ remove_data: boolean('Delete the old data instead of moving it aside.') }).partial(),
+    answers: { 200: map('`obstacle` is the reason for a refusal, or null.') },
   },
   'POST /sigterm': { answers: { 202: '`shutdown scheduled`' } },
   'POST /citus': CITUS,

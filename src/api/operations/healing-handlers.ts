@@ -3,6 +3,10 @@ import { API_ERRORS } from '../../errors/api.ts';
 import { type Answer, errorText, json, text } from '../http/answer.ts';
 import { problemOf } from './outcome-problem.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
+import { lacksSpace } from '../../core/model/healing.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+
+const INVALID_REMOVAL = errorText(400, API_ERRORS.invalidField({ field: 'remove_data', expected: 'true or false' }));
 
 export async function postReinitialize({ body }: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {
   const [force, fromLeader] = [body['force'] ?? false, body['from_leader'] ?? body['from-leader'] ?? false];
@@ -10,9 +14,19 @@ export async function postReinitialize({ body }: ApiRequest, { runtimeApi }: Han
     return errorText(400, API_ERRORS.invalidField({ field: 'force', expected: 'true or false' }));
   if (typeof fromLeader !== 'boolean')
     return errorText(400, API_ERRORS.invalidField({ field: 'from_leader', expected: 'true or false' }));
-  const outcome = await runtimeApi.reinitialize({ force, fromLeader });
+  const removesData = body['remove_data'] ?? false;
+  if (typeof removesData !== 'boolean') return INVALID_REMOVAL;
+  const outcome = await runtimeApi.reinitialize({ force, fromLeader, ...(removesData && { removesData }) });
   if (outcome.kind === 'done') return text(200, outcome.value);
-  return errorText(503, problemOf(outcome, API_ERRORS.reinitializeRefused));
+  const isFull = outcome.kind === 'notDone' && lacksSpace(outcome.why);
+  const problem = problemOf(outcome, API_ERRORS.reinitializeRefused);
+  return errorText(503, isFull ? { ...problem, code: POSTGRES_ERRORS.noSpaceBeside.code } : problem);
+}
+
+export async function postReinitializeCheck({ body }: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {
+  const removesData = body['remove_data'] ?? false;
+  if (typeof removesData !== 'boolean') return INVALID_REMOVAL;
+  return json(200, { obstacle: (await runtimeApi.reinitializeObstacle(removesData)) ?? null });
 }
 
 export async function getDivergence({ path }: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {

@@ -10,12 +10,15 @@ import type { Client, Observer } from '../client.ts';
 import { probeMember } from '../members/probe.ts';
 import type { MemberStatus } from '../members/status.ts';
 import { memberNames } from '../read-cluster.ts';
+import { lacksSpace } from '../../core/model/healing.ts';
 
 export interface ReinitRequest {
   readonly names: readonly string[];
   /** Cancel whatever the member is busy with. */
   readonly isForced: boolean;
   readonly fromLeader: boolean;
+  /** Delete the old data instead of moving it aside. */
+  readonly removesData?: boolean | undefined;
 }
 
 export interface ReinitPlan extends ReinitRequest {
@@ -52,13 +55,27 @@ export function planReinit(view: ClusterView, request: ReinitRequest): ReinitPla
   return { ...request, members, hasLeader: view.leader !== undefined };
 }
 
+/** Throws Refusal if a member reports that it would refuse. Patroni and earlier releases cannot be asked. */
+export async function checkReinit({ members, removesData = false }: ReinitPlan, client: Client): Promise<void> {
+  const body = { remove_data: removesData };
+  const call = { method: 'POST', path: '/kornak/reinitialize-check', body, budgetMs: ASK_MS } as const;
+  for (const member of members.filter(({ data }) => data.kornak !== undefined)) {
+    const detail = textField(documentOf(await callMember(member, call, client)), 'obstacle');
+    if (detail !== undefined)
+      throw new Refusal({
+        ...CTL_ERRORS.memberRefused({ name: member.name, detail }),
+        hint: 'correct that, and check again',
+      });
+  }
+}
+
 /** The member then makes the copy by itself. A member that is `busy` can be asked again with `isForced`. */
 export async function startReinit(
   member: Member,
-  { isForced, fromLeader, hasLeader }: ReinitPlan,
+  { isForced, fromLeader, removesData, hasLeader }: ReinitPlan,
   client: Client,
 ): Promise<MemberOutcome<'started' | 'busy'>> {
-  const body = { force: isForced, from_leader: fromLeader };
+  const body = { force: isForced, from_leader: fromLeader, ...(removesData === true && { remove_data: true }) };
   const reply = await callMember(member, { method: 'POST', path: '/reinitialize', body, budgetMs: ASK_MS }, client);
   if (statusOf(reply) === 200) return { kind: 'started', reply };
   // A replica refuses if there is no leader or if it has other work. Patroni sends no code.
@@ -116,7 +133,7 @@ function followCopy(awaited: PendingCopy, { job, repair }: MemberStatus, observe
   observer.progress(`${name}: ${progress ?? why ?? 'creating replica'}`, percent && percent / 100);
   if (progress !== undefined || why === undefined) awaited.workedMs = awaited.answeredMs;
   noteTry(awaited, attempt);
-  if (awaited.answeredMs - awaited.workedMs > IDLE_MS || awaited.retries >= TRIES_MAX)
+  if (lacksSpace(why) || awaited.answeredMs - awaited.workedMs > IDLE_MS || awaited.retries >= TRIES_MAX)
     throw new Refusal(CTL_ERRORS.reinitStuck({ name, detail: why ?? 'no reason was reported' }));
 }
 

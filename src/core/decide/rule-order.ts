@@ -17,6 +17,8 @@ export const RULE_ORDER: readonly RuleId[] = [
   'H20', 'H30', 'H40',
   // Operator requests that must be answered while a job runs.
   'N10', 'N20', 'S05', 'T10', 'T20', 'T30', 'T40',
+  // A restore needs this replica's disk.
+  'Q02',
   // The running job is cancelled or awaited. The rules below run only when there is none, or a background one.
   'D15', 'D17', 'K05', 'J10', 'J20',
   // A restore is replacing the cluster's data.
@@ -30,6 +32,8 @@ export const RULE_ORDER: readonly RuleId[] = [
   'G40', 'M10',
   // Before a clone, which may take hours: a member that may have voted cannot give a failsafe grant.
   'R10',
+  // A restore is overwriting this replica, which may also take hours.
+  'Q04', 'Q06', 'Q08',
   // Bootstrap and clone.
   'B05', 'B10', 'B20', 'B30', 'B40', 'C72', 'C75', 'C77', 'C80', 'C85', 'B50', 'B55', 'B60', 'B65', 'B70', 'B75', 'B80',
   // Conversion to and from a standby cluster.

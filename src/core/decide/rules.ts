@@ -17,6 +17,7 @@ import { OWN_KEY_RULES } from './lease/rules-own-key.ts';
 import { MAKE_WAY, RESIZE_LEASE } from './lease/rules-upgrade.ts';
 import { WATCHDOG_REST_RULES, WATCHDOG_RULES } from './lease/rules-watchdog.ts';
 import { PAUSED_PRIMARY_RULES, PAUSED_REST_RULES } from './operator/rules-paused.ts';
+import { OVERWRITE_RULES } from './operator/rules-overwrite.ts';
 import { RESTORE_RULES } from './operator/rules-restore.ts';
 import { RESUME_RULES, FORGET_PAUSE_RULES } from './operator/rules-resume.ts';
 import { CANCEL_SWITCHOVER_RULES, SWITCHOVER_RULES } from './operator/rules-switchover.ts';
@@ -85,6 +86,7 @@ const DEFINED: readonly Rule[] = [
   PAUSED_PRIMARY_RULES,
   PAUSED_REST_RULES,
   RESTORE_RULES,
+  OVERWRITE_RULES,
   RESUME_RULES,
   FORGET_PAUSE_RULES,
   CANCEL_SWITCHOVER_RULES,

@@ -33,7 +33,8 @@ function runFrom(value: unknown): RestoreRun | undefined {
   const phase = RESTORE_PHASES.find((known) => known === fieldOf(value, 'phase'));
   if (id === undefined || member === undefined || phase === undefined) return undefined;
   const kind = textField(value, 'kind');
-  return { id, member, phase, ...(kind !== undefined && { kind }) };
+  const overwrites = fieldOf(value, 'overwrites') === true;
+  return { id, member, phase, ...(kind !== undefined && { kind }), ...(overwrites && { overwrites }) };
 }
 
 function restoredFrom(value: unknown): Restored | undefined {

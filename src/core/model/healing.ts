@@ -1,3 +1,5 @@
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+
 /** The methods of repairing a replica, from the cheapest to the most expensive. */
 export type RepairStage = 'stream' | 'archive' | 'rewind' | 'clone';
 
@@ -9,6 +11,13 @@ export interface Healing {
   /** One sentence for the operator, including the fix if it needs manual action. */
   readonly why: string;
   readonly sinceMs: number;
+}
+
+const NO_SPACE = ['noSpaceBeside', 'noSpaceBesideDiverged', 'noSpaceToClone', 'cloneFillsDisk'] as const;
+
+/** Whether a repair waits for disk space. Members publish only a text, which then contains the error code. */
+export function lacksSpace(why: string | undefined): boolean {
+  return why !== undefined && NO_SPACE.some((name) => why.includes(POSTGRES_ERRORS[name].code));
 }
 
 /** Why the server does not replicate or start, according to its own log. */
@@ -45,6 +54,8 @@ export interface Reclone {
   readonly why: string;
   /** Clone from the leader, even if another member offers itself as a source. */
   readonly fromLeader: boolean;
+  /** The operator has asked to delete the old data. */
+  readonly removesData?: true;
 }
 
 /** A cascading replica temporarily streams from the leader, because its upstream has removed WAL that it needs. */

@@ -179,6 +179,10 @@ export type Job =
       readonly record?: string | undefined;
       /** Delete the directory instead, provided that its diverged WAL has been saved. */
       readonly remove?: true;
+      /** An operator has asked for `remove`, so it also applies to data without a divergence record. */
+      readonly isConfirmed?: true;
+      /** Like `remove`, but only if a new copy does not fit beside the directory. */
+      readonly removeIfFull?: true;
     };
 
 export type JobKind = Job['kind'];

@@ -151,6 +151,7 @@ export type OperatorRequest =
       /** Cancels the running job. */
       readonly force: boolean;
       readonly fromLeader: boolean;
+      readonly removesData?: true;
     }
   | { readonly kind: 'restart'; readonly id: number; readonly wish: RestartWish }
   | {

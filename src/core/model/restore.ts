@@ -31,6 +31,8 @@ export interface RestoreRun {
   readonly id: string;
   readonly member: string;
   readonly phase: RestorePhase;
+  /** While preparing: the member leaves /sync and stops, so that the restore can delete its data. */
+  readonly overwrites?: true;
 }
 
 export function isUpgradeRun(run: RestoreRun | undefined): boolean {
@@ -78,6 +80,12 @@ export function stoppingFor({ view, me }: { view: ClusterView | undefined; me: s
   const run = view && unfinishedRestore(view);
   if (run === undefined || run.phase === 'preparing') return undefined;
   return run.phase === 'starting' && run.member === me ? undefined : run;
+}
+
+/** Whether a restore is replacing this member's data while the other members keep running. */
+export function isOverwritten({ view, me }: { view: ClusterView | undefined; me: string }): boolean {
+  const run = view?.restore?.value?.run;
+  return run?.overwrites === true && run.phase === 'preparing' && run.member === me;
 }
 
 export function stoppedProblem({ kind, member }: RestoreRun): Problem {

@@ -5,6 +5,8 @@ export interface TaskProgress {
   readonly phase: string;
   /** The completed part of the phase, from 0 to 1, if it is known. */
   readonly fraction?: number | undefined;
+  /** Such as `3 GB of 12 GB`. */
+  readonly detail?: string | undefined;
   /** Such as `pg2 to catch up`. */
   readonly waiting_for?: string | undefined;
 }

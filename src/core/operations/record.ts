@@ -138,8 +138,9 @@ export function operationText({ kind, id, member, requested_by: user }: Operatio
   return oneLine(`${kind} ${id} (on ${member}, requested by ${user})`);
 }
 
-export function progressText({ phase, waiting_for: awaited }: TaskProgress): string {
-  return awaited === undefined ? phase : `${phase}: waiting for ${awaited}`;
+export function progressText({ phase, detail, waiting_for: awaited }: TaskProgress): string {
+  if (awaited !== undefined) return `${phase}: waiting for ${awaited}`;
+  return detail === undefined ? phase : `${phase}: ${detail}`;
 }
 
 /** Such as `copying files, 40 %`. Empty if the operation reports no progress. */

@@ -236,7 +236,7 @@ export const BACKUP_ERRORS = {
   noSpace: defineError({
     code: 'KN0160',
     message: 'not enough disk space in {dir}: {needed} is needed and {free} is free',
-    hint: 'free some space, or use a larger disk; for drills, set kornak.backup.drill.directory',
+    hint: 'free some space, or use a larger disk; for restores, see --overwrite; for drills and inspections, set kornak.backup.drill.directory',
   }),
   recoveryFailed: defineError({
     code: 'KN0161',

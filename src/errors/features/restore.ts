@@ -65,7 +65,7 @@ export const RESTORE_ERRORS = {
   diskFilling: defineError({
     code: 'KN0217',
     message: 'stopped the restore before it filled the disk: only {free} is free in {dir}',
-    hint: 'free some space, or restore on another member with --member; the current data is kept beside the copy',
+    hint: 'free some space, choose another member with --member, or give up the data of a replica with --overwrite',
   }),
   cannotRename: defineError({
     code: 'KN0218',
@@ -196,6 +196,12 @@ export const RESTORE_ERRORS = {
     code: 'KN0242',
     message: 'the {kind} task was cancelled by another command',
     hint: 'run "kornakctl events" to see what happened',
+  }),
+
+  cannotOverwrite: defineError({
+    code: 'KN0260',
+    message: 'cannot overwrite the data of {member}: {reason}',
+    hint: 'name another replica; if there is none, add a member with an empty disk, and restore there with --member',
   }),
 
   inspectionRunning: defineError({

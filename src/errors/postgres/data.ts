@@ -99,6 +99,28 @@ export const DATA_ERRORS = {
       'cannot set aside {path}: it is a mount point or its parent is not writable, and its contents are too large to copy to {stateDir}; they may be the only copy of divergence {id}, so nothing was deleted',
     hint: 'move the contents elsewhere, or allow deleting them with "kornakctl divergence discard" (id {id})',
   }),
+  noSpaceBeside: defineError({
+    code: 'KN5240',
+    message:
+      'not enough disk space to keep the old data in {dir} beside a new copy: {needed} is needed and {free} is free',
+    hint: 'free some space, or delete the old data with "kornakctl reinit {cluster} {member} --remove-data"',
+  }),
+  noSpaceBesideDiverged: defineError({
+    code: 'KN5241',
+    message:
+      'not enough disk space to keep the old data in {dir} beside a new copy: {needed} is needed and {free} is free; it may have commits that are saved nowhere else',
+    hint: 'free some space, or give up those commits with "kornakctl divergence discard {cluster} {member} {id}"',
+  }),
+  noSpaceToClone: defineError({
+    code: 'KN5242',
+    message: 'not enough disk space for a clone in {dir}: {needed} is needed and {free} is free (old copies: {copies})',
+    hint: 'free some space, enlarge the disk, or delete an old copy with "kornakctl divergence discard"; the clone then starts by itself',
+  }),
+  cloneFillsDisk: defineError({
+    code: 'KN5243',
+    message: 'stopped the clone before it filled the disk: only {free} was free in {dir}',
+    hint: 'free some space, enlarge the disk, or delete an old copy with "kornakctl divergence discard"; the clone is retried',
+  }),
   tooManySetAside: defineError({
     code: 'KN5219',
     message: '{count} data directories have already been set aside: {paths}',

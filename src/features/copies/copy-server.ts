@@ -169,6 +169,14 @@ export class CopyServer {
     });
   }
 
+  /** Writes the dirty buffers, if the WAL has had a checkpoint since the last restartpoint. */
+  async flush(): Promise<void> {
+    const deadline = within(this.host, STOP_MS);
+    await withConnection(this.place, 'restore', deadline, async (connection) => {
+      for (const statement of ['SET statement_timeout = 0', 'CHECKPOINT']) await connection.query(statement, deadline);
+    });
+  }
+
   /** The end of the log of the last start. */
   async log(): Promise<string> {
     const file = await open(this.logPath, 'r');

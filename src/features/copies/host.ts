@@ -28,8 +28,15 @@ export interface Host {
   readonly signal: AbortSignal;
   /** Set for a drill. Its copy stays inside `dir`, takes WAL only from the archive, and is not flushed to disk. */
   readonly drill?: { readonly dir: string; readonly lastSegment: string };
+  /** Set for an inspection on another volume. Its copy stays inside this directory. */
+  readonly scratchDir?: string;
   /** Set while a restore has the machine to itself: pgBackRest uses at least this many processes. */
   readonly minProcesses?: number | undefined;
+}
+
+/** The directory that holds all parts of the copy, unless they are beside those of the member's data. */
+export function scratchDirOf({ drill, scratchDir }: Host): string | undefined {
+  return drill?.dir ?? scratchDir;
 }
 
 export async function hostOf(context: Host['context'], signal: AbortSignal): Promise<Host> {

@@ -1,10 +1,11 @@
 // Where a copy of the data lives while it is not the member's data. Each part stays on its own file system, so that a rename
 // puts it in place: DATA_DIR.LABEL, WAL_DIR.LABEL, and TABLESPACE/kornak.LABEL.
-import { readdir, rm } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { linksOf, targetOf } from '../../postgres/data/linked-directories.ts';
 import { isWritable } from '../../postgres/data/relocate.ts';
 import { mountInTheWay, mountPoints } from '../../system/mount-points.ts';
+import { removeTree } from '../../system/file-tree.ts';
 
 export interface Link {
   /** Relative to the data directory: `pg_wal` or `pg_tblspc/OID`. */
@@ -79,5 +80,5 @@ export async function removeParked(dataDir: string, label: string, tablespaces: 
     ...(walHome === undefined ? [] : [parked(walHome, label)]),
     dir,
   ];
-  for (const path of paths) await rm(path, { recursive: true, force: true, maxRetries: 3 });
+  for (const path of paths) await removeTree(path);
 }

@@ -1,7 +1,6 @@
 // Takes a dump. It gets its final name only when every file is complete, and only then do older dumps expire.
 import { readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { sizeText } from '../../core/model/units.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
@@ -9,7 +8,8 @@ import { Refusal } from '../../system/refusal.ts';
 import { PROBE_NAME } from '../../config/features/probe.ts';
 import { runProgram } from '../../system/run-program.ts';
 import { exists, syncDirectory, writeFileIfChanged } from '../../system/write-file.ts';
-import { freeBytes, RESERVE_BYTES } from '../copies/disk-watch.ts';
+import { checkSpace } from '../../system/disk-space.ts';
+import { RESERVE_BYTES } from '../copies/disk-watch.ts';
 import { directoryOf, listDumps, MANIFEST, PARTIAL, ROLES, unusable } from './directory.ts';
 import { compactTime, dumpFileName } from './names.ts';
 import { expiredDumps } from './retention.ts';
@@ -99,9 +99,10 @@ async function assertRoom(context: Context, chosen: readonly Database[]): Promis
   const lastBytes = new Map(
     dumps.flatMap(({ databases }) => databases.map(({ name, bytes }) => [name, bytes] as const)),
   );
-  const needed = chosen.reduce((sum, { name }) => sum + (lastBytes.get(name) ?? 0), RESERVE_BYTES);
-  const free = await freeBytes(dir);
-  if (free < needed) throw new Refusal(DUMP_ERRORS.noSpace({ dir, needed: sizeText(needed), free: sizeText(free) }));
+  const bytes = chosen.reduce((sum, { name }) => sum + (lastBytes.get(name) ?? 0), 0);
+  const verdict = await checkSpace([{ dir, bytes, minReserveBytes: RESERVE_BYTES }]);
+  if (verdict.kind === 'short') throw new Refusal(DUMP_ERRORS.noSpace(verdict.shortage));
+  if (verdict.kind === 'unknown') context.log.log('WARNING', verdict.warning);
 }
 
 async function dumpFiles(

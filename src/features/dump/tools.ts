@@ -16,7 +16,8 @@ import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { programFailure, type ProgramResult, type ProgramRun } from '../../system/run-program.ts';
 import { ensureDirectory, writeFileIfChanged } from '../../system/write-file.ts';
-import { type DiskWatch, withDiskWatch } from '../copies/disk-watch.ts';
+import { type DiskWatch, withDiskWatch } from '../../system/disk-watch.ts';
+import { RESERVE_BYTES } from '../copies/disk-watch.ts';
 import { runAttached } from '../repository/pgbackrest/run.ts';
 import type { FeatureContext, LocalMember, Query } from '../feature.ts';
 
@@ -105,7 +106,7 @@ export async function withTools<T>(
 /** Only the program is stopped, so that the caller can still clean up. */
 function runWatched({ deadline, ...run }: ProgramRun, name: string, dirs: readonly string[]): Promise<ProgramResult> {
   const watch: DiskWatch = { dirs: () => dirs, problem: (disk) => DUMP_ERRORS.diskFilling({ program: name, ...disk }) };
-  return withDiskWatch(watch, async (filling) => {
+  return withDiskWatch({ ...watch, floorBytes: RESERVE_BYTES }, async (filling) => {
     const signal = AbortSignal.any([deadline.signal, filling]);
     const result = await runAttached({ ...run, deadline: { ...deadline, signal } });
     if (result.kind === 'cancelled') filling.throwIfAborted();

@@ -3,6 +3,7 @@ import { type CallApi, withPath } from '../../api/client.ts';
 import type { Keys } from '../../core/layout/keys.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { awaitedForStop, silentLeader, type Vacancy, vacancyAt } from '../../core/stop/obstacles.ts';
+import { requestOverwrite } from '../../core/stop/overwrite.ts';
 import { adoptSource, type Source } from '../../core/stop/source-writes.ts';
 import { commitVersion, type OtherVersion, renewStart, restartUnchanged } from '../../core/stop/upgrade-writes.ts';
 import * as writes from '../../core/stop/writes.ts';
@@ -86,6 +87,11 @@ export class ClusterStop {
     throw new Refusal(
       RESTORE_ERRORS.clusterDidNotStop({ kind: this.#kind, reason: `timed out waiting for ${awaited}` }),
     );
+  }
+
+  /** Asks only this member to leave /sync and stop, until `release`. Does not wait for that. */
+  async stopForOverwrite(): Promise<void> {
+    await this.#transact(requestOverwrite);
   }
 
   /** Call it before changing the data directory: the agent may have been restarted since the cluster stopped. */

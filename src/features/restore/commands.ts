@@ -22,6 +22,10 @@ const restoreCommand: CommandDefinition = (program, parts) => {
       '--member <name>',
       'member that restores the data and becomes the leader; for an inspection, the member with the copy',
     )
+    .option(
+      '--overwrite <member>',
+      'restore on this replica and delete its data first, if no disk has room for a second copy',
+    )
     .option('--inspect', 'open the restored copy read-only on another port, and leave the cluster alone')
     .option('--port <port>', 'port for --inspect; the default is any free one')
     .option('--end-inspection', 'stop and delete the copy that --inspect opened')

@@ -11,13 +11,14 @@ import { writeFileIfChanged } from '../../system/write-file.ts';
 import { memberAccessRules } from '../copies/access-rules.ts';
 import type { CopyServer } from '../copies/copy-server.ts';
 import { INSPECT_LABEL } from '../copies/places.ts';
-import { discardCopy, prepareCopy } from './copy/prepare.ts';
+import { discardCopy, type Preparation, prepareCopy } from './copy/prepare.ts';
 import { awaitOpen, openWithLibraries, promote } from './copy/promote.ts';
 import { librariesFor } from '../copies/server-settings.ts';
 import type { Host } from '../copies/host.ts';
 import { type CopyState, readRecord, writeRecord } from './records.ts';
 import { type RestoreRequest, targetText } from './request.ts';
 import type { Inspection } from './status.ts';
+import { hostIn, removeScratch, whereItFits } from './inspection-place.ts';
 
 const LOOPBACK = '127.0.0.1';
 
@@ -44,30 +45,38 @@ export async function inspect(
   request: RestoreRequest,
   progress: (now: TaskProgress) => void,
 ): Promise<Inspection> {
-  const { context, member } = host;
   const port = await assertCanInspect(host, request);
   await endInspection(host);
+  return whereItFits(host, (placed) =>
+    openCopy(placed, request, { port, progress }).catch(async (error: unknown) => {
+      await endInspection(host);
+      throw error;
+    }),
+  );
+}
+
+async function openCopy(
+  host: Host,
+  request: RestoreRequest,
+  { port, progress }: Required<Pick<Preparation, 'port' | 'progress'>>,
+): Promise<Inspection> {
+  const { context, member, scratchDir } = host;
   let state: CopyState = { label: INSPECT_LABEL, request, tablespaces: [], missed: [] };
   const update = (change: Partial<CopyState>): Promise<void> => {
     state = { ...state, ...change };
-    return writeRecord(host, 'inspection', state);
+    return writeRecord(host, 'inspection', { ...state, scratchDir });
   };
-  try {
-    const { server, stopped } = await prepareCopy(host, { state: () => state, update, progress, port });
-    progress({ phase: 'opening the copy' });
-    await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0);
-    const user = member.config().postgresql.superuser.username;
-    const places = { port, socket_dir: server.socketDir, data_dir: server.dir };
-    const account = member.runAs?.user ?? ownAccountName();
-    const open = { member: context.name, target: request.target, stopped, user, account, ...places };
-    await writeRecord(host, 'inspection', { ...state, open });
-    const text = `a copy of the cluster at ${targetText(request.target)} is open on port ${port} of ${context.name}`;
-    context.publish({ kind: 'restore.inspecting', text });
-    return open;
-  } catch (error) {
-    await endInspection(host);
-    throw error;
-  }
+  const { server, stopped } = await prepareCopy(host, { state: () => state, update, progress, port });
+  progress({ phase: 'opening the copy' });
+  await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0);
+  const user = member.config().postgresql.superuser.username;
+  const places = { port, socket_dir: server.socketDir, data_dir: server.dir };
+  const account = member.runAs?.user ?? ownAccountName();
+  const open = { member: context.name, target: request.target, stopped, user, account, ...places };
+  await writeRecord(host, 'inspection', { ...state, scratchDir, open });
+  const text = `a copy of the cluster at ${targetText(request.target)} is open on port ${port} of ${context.name}`;
+  context.publish({ kind: 'restore.inspecting', text });
+  return open;
 }
 
 /** As sudo accepts it. In a container, the user ID may have no name. */
@@ -105,7 +114,8 @@ async function reopenReadOnly(server: CopyServer, aboveTimeline: number): Promis
 export async function endInspection(host: Host): Promise<boolean> {
   const state = await readRecord(host, 'inspection');
   if (state === undefined) return false;
-  await discardCopy(host, state);
+  await discardCopy(hostIn(host, state.scratchDir), state);
+  if (state.scratchDir !== undefined) await removeScratch(state.scratchDir);
   await writeRecord(host, 'inspection', undefined);
   return true;
 }

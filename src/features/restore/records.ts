@@ -13,6 +13,8 @@ import type { Inspection, LastSwitch } from './status.ts';
 /** A copy that has been extracted, and how to recover it. */
 export interface Extracted {
   readonly backup: string;
+  /** The size of the backup. Absent in journals before version 0.5.0. */
+  readonly bytes?: number;
   readonly systemId: string;
   readonly timeline: number;
   /** The highest timeline number in the archive. */
@@ -49,6 +51,8 @@ export interface CopyState {
 export interface Journal extends CopyState {
   readonly id: string;
   readonly hadPrimary: boolean;
+  /** How far the member's own data has been given up to make room. */
+  readonly overwritten?: 'begun' | 'done';
   readonly stopped?: string;
   readonly notes?: readonly string[] | undefined;
   /** Set once the cluster has stopped: the copy's new timeline must be higher. */
@@ -63,7 +67,7 @@ interface Records {
   readonly last: LastSwitch;
   /** The /config in a backup that was restored into an empty cluster. Setup reads it. */
   readonly original: { readonly config: JsonRecord };
-  readonly inspection: CopyState & { readonly open?: Inspection };
+  readonly inspection: CopyState & { readonly open?: Inspection; readonly scratchDir?: string | undefined };
 }
 
 type Place = Pick<Host, 'context' | 'member'>;

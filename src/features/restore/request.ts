@@ -29,6 +29,8 @@ export interface RestoreRequest {
   readonly take_over_archive?: boolean | undefined;
   readonly from_basebackup?: string | undefined;
   readonly wal_archive?: string | undefined;
+  /** Delete the data of the restoring member first, to make room. */
+  readonly overwrite?: boolean | undefined;
   readonly inspect?: boolean | undefined;
   readonly port?: number | undefined;
 }
@@ -67,6 +69,7 @@ export const RESTORE_REQUEST: z.ZodType<RestoreRequest> = z
     take_over_archive: z.boolean().optional(),
     from_basebackup: PATH.optional(),
     wal_archive: PATH.optional(),
+    overwrite: z.boolean().optional(),
     inspect: z.boolean().optional(),
     port: z.int('must be a number from 1 to 65535').min(1).max(65_535).optional(),
   })
@@ -91,6 +94,7 @@ function conflictIn(request: RestoreRequest): string | undefined {
   const choice = (['backup', 'repo'] as const).find((field) => request[field] !== undefined);
   if (isBaseBackup && choice !== undefined) return `--${choice} does not apply to --from-basebackup`;
   if (request.port !== undefined && request.inspect !== true) return '--port needs --inspect';
+  if (request.overwrite === true && request.inspect === true) return '--overwrite does not apply to --inspect';
   const hasSides = !['name', 'latest'].includes(request.target.kind);
   return request.exclusive === true && !hasSides ? '--exclusive needs --to-time, --to-lsn or --to-xid' : undefined;
 }

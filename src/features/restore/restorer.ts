@@ -17,6 +17,7 @@ import { type RestoreRequest, targetText } from './request.ts';
 import { awaitCluster } from './run/await-cluster.ts';
 import { aborted, resumeRestore, startRestore, unblockOthers, undoKind, undoRestore } from './run/operations.ts';
 import type { RestorePlan, RestoreStatus } from './status.ts';
+import { whereItFits } from './inspection-place.ts';
 
 type Kind = 'restore' | 'undo' | 'inspect';
 type Work = (host: Host, operation: RunningOperation) => Promise<unknown>;
@@ -57,12 +58,14 @@ export class Restorer {
 
   async plan(request: RestoreRequest): Promise<RestorePlan> {
     const host = await this.host();
-    if (request.inspect === true) await assertCanInspect(host, request);
+    if (request.inspect === true) {
+      await assertCanInspect(host, request);
+      return whereItFits(host, (placed) => planRestore(placed, request));
+    }
     const plan = await planRestore(host, request);
-    if (request.inspect !== true)
-      await this.#context.operations.check({ kind: 'restore', resumes: true }).catch((error: unknown) => {
-        if (!(error instanceof OperationConflict) || !this.#endsByItself(error.blocker)) throw error;
-      });
+    await this.#context.operations.check({ kind: 'restore', resumes: true }).catch((error: unknown) => {
+      if (!(error instanceof OperationConflict) || !this.#endsByItself(error.blocker)) throw error;
+    });
     return plan;
   }
 

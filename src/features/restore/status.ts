@@ -33,6 +33,8 @@ export const RESTORE_PLAN = z.object({
   /** At most this much of the current WAL follows the target. Null if that cannot be known in advance. */
   discarded_wal_bytes: z.number().nullable(),
   data_dir: z.string(),
+  /** The member's data is deleted first, instead of being kept. */
+  overwrites: z.boolean().optional(),
   notes: z.array(z.string()),
 });
 export type RestorePlan = Shape<typeof RESTORE_PLAN>;

@@ -1,4 +1,4 @@
-import { readdir, rm } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FollowTarget } from '../../core/model/job.ts';
 import { isEmptyDirectory } from '../data/data-directory.ts';
@@ -10,6 +10,7 @@ import type { JobContext } from '../jobs/job-context.ts';
 import { clearStaleDirectories } from './stale-directories.ts';
 import { withConnection } from '../sql/sql-connection.ts';
 import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
+import { removeTree } from '../../system/file-tree.ts';
 
 const ASK_MS = 5_000;
 
@@ -50,7 +51,7 @@ export async function forgetTablespaces(options: Pick<PostgresOptions, 'stateDir
 export async function emptyDirectory(path: string, isSpared = isForeignEntry): Promise<void> {
   if (!(await exists(path))) return;
   const names = (await readdir(path)).filter((name) => !isSpared(name));
-  for (const name of names) await rm(join(path, name), { recursive: true, force: true });
+  for (const name of names) await removeTree(join(path, name));
 }
 
 async function tablespacesAt(
@@ -75,7 +76,7 @@ export function walDirectory(args: readonly string[]): readonly string[] {
 }
 
 /** Applies `--tablespace-mapping=OLD=NEW`. */
-function mapped(args: readonly string[], path: string): string {
+export function mapped(args: readonly string[], path: string): string {
   const all = [...valuesOf(args, '--tablespace-mapping'), ...valuesOf(args, '-T')];
   return all.find((value) => value.startsWith(`${path}=`))?.slice(path.length + 1) ?? path;
 }

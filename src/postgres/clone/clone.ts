@@ -44,6 +44,7 @@ import { releaseKeptData } from './set-aside.ts';
 import { accessProblem } from '../sql/access-problem.ts';
 import { assertNotCancelled, assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
 import { type ToolLogin, withToolLogin } from '../sql/tool-login.ts';
+import { assertCloneFits, withCloneWatch } from './clone-space.ts';
 
 type Clone = Extract<Job, { kind: 'clone' }>;
 
@@ -86,13 +87,8 @@ async function copy(context: JobContext, job: Clone): Promise<void> {
   const { from } = job;
   const failures: Problem[] = [];
   for (const method of methodsFor(options, job)) {
-    await prepareFor(context, method, from);
-    const failure =
-      method !== 'basebackup'
-        ? await copyByMethod(context, job, method)
-        : from === undefined
-          ? POSTGRES_ERRORS.noMethodWithoutLeader()
-          : await copyByBasebackup(context, from);
+    const dirs = await prepareFor(context, method, from);
+    const failure = await withCloneWatch(context, dirs, (watched) => copyWith(watched, job, method));
     if (failure === undefined) return;
     failures.push(failure);
     if (isOver(context.deadline)) break;
@@ -104,21 +100,30 @@ async function copy(context: JobContext, job: Clone): Promise<void> {
   throw new JobFailure(failures[0] ?? POSTGRES_ERRORS.noMethodWithoutLeader());
 }
 
+function copyWith(context: JobContext, job: Clone, method: 'basebackup' | ReplicaMethod): Promise<Problem | undefined> {
+  if (method !== 'basebackup') return copyByMethod(context, job, method);
+  if (job.from === undefined) return Promise.resolve(POSTGRES_ERRORS.noMethodWithoutLeader());
+  return copyByBasebackup(context, job.from);
+}
+
+/** Returns the directories to watch. A method that overwrites old files may start on a full disk, and free space. */
 async function prepareFor(
   context: JobContext,
   method: 'basebackup' | ReplicaMethod,
   from: FollowTarget | undefined,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { options } = context;
-  if (method !== 'basebackup' && method.keepsData === true) {
-    if (await isMarkOutdated(options)) await releaseKeptData(context);
+  const keepsData = method !== 'basebackup' && method.keepsData === true;
+  if (!keepsData || (await isMarkOutdated(options))) await releaseKeptData(context);
+  const dirs = (await isEmptyDirectory(options.dataDir)) ? await assertCloneFits(context, from) : [];
+  if (keepsData) {
     if ((await keptData(options)) === undefined) await markKept(options, { work: 'clone' });
   } else {
-    await releaseKeptData(context);
     if (from !== undefined) await noteTablespaces(context, from);
     await markUnfinished(options, 'clone');
   }
   await (method === 'basebackup' ? createDataDirectory(options) : leaveDataDirectoryToProgram(options));
+  return dirs;
 }
 
 function methodsFor(options: PostgresOptions, { from, byBasebackup, methods, skips = 0 }: Clone) {

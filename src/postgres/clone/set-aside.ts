@@ -1,5 +1,3 @@
-import { readdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { HA_ERRORS } from '../../errors/ha.ts';
@@ -7,7 +5,7 @@ import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { emptyTablespaces, forgetTablespaces } from './clone-tablespaces.ts';
 import { killDataWriters } from './copy-programs.ts';
 import { isEmptyDirectory } from '../data/data-directory.ts';
-import { isOurs, readRecords, writeRecord } from '../rewind/divergence-archive.ts';
+import { readRecords, writeRecord } from '../rewind/divergence-archive.ts';
 import { isExpendable } from '../rewind/expendable.ts';
 import { fileTime } from '../../system/file-time.ts';
 import { realPath } from '../control/find-postmaster.ts';
@@ -21,7 +19,6 @@ import {
   beginRelocation,
   canResume,
   finishRelocation,
-  nameInStateDir,
   planRelocation,
   type Relocation,
   type UndoLog,
@@ -35,15 +32,17 @@ import {
   keptData,
   markKept,
   markUnfinished,
+  unfinishedWork,
 } from '../data/unfinished-mark.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import { ensureDirectory, exists } from '../../system/write-file.ts';
 import { assertStopped, type JobContext } from '../jobs/job-context.ts';
+import type { Deadline } from '../../system/deadline.ts';
+import type { Shortage } from '../../system/disk-space.ts';
+import { shortageBeside } from './clone-space.ts';
+import { assertBelowLimit, earlierCopies, namesOf } from './earlier-copies.ts';
 
 type SetAside = Extract<Job, { kind: 'setAside' }>;
-
-/** How many old data directories are kept before an operator has to discard some. */
-const SET_ASIDE_MAX = 3;
 
 interface Plan {
   readonly suffix: string;
@@ -59,9 +58,10 @@ export async function setAside(context: JobContext, job: SetAside): Promise<JobF
   await killDataWriters(context);
   if (job.work !== 'bootstrap' && (await isMarkOutdated(options))) await keepUnknownData(context);
   else if ((await interruptedMove(options)) !== undefined) await clearDataDirectory(context, job);
-  else if (await staysForMethod(options, job)) await markKept(options, job);
+  else if (job.isConfirmed !== true && (await staysForMethod(options, job))) await markKept(options, job);
   else {
     if (job.remove === true) await removeIfSaved(context, job);
+    await makeRoom(context, job, job.removeIfFull === true);
     await clearDataDirectory(context, job);
   }
   return {};
@@ -81,40 +81,75 @@ async function staysForMethod(options: PostgresOptions, job: SetAside): Promise<
   return record?.mayBeAhead !== true || isExpendable(record);
 }
 
-/**
- * Deletes the data without keeping a copy, as `remove_data_directory_on_*` asks, but only if the diverged WAL is saved.
- */
+/** Deletes the data without keeping a copy, unless it has diverged WAL that is not saved. */
 async function removeIfSaved(context: JobContext, job: SetAside): Promise<void> {
   const { options } = context;
   const dataDir = realPath(options.dataDir);
-  const record = await recordFor(options, job);
-  // An older record describes other data.
-  const isLatest = record?.id === (await readRecords(options)).at(-1)?.id;
-  if (!isLatest || !isExpendable(record)) {
-    options.note?.(`not deleting ${dataDir}: its diverged WAL has not been saved in full`, 'WARNING');
-    return;
-  }
+  const record = await currentRecord(options, job);
+  // Nothing is known about data without a record, so only an operator can give it up.
+  if (record === undefined ? job.isConfirmed === true : isExpendable(record))
+    await remove(context, job, job.isConfirmed ? 'as an operator requested' : 'as remove_data_directory_on_* allows');
+  else options.note?.(`not deleting ${dataDir}: its diverged WAL has not been saved in full`, 'WARNING');
+}
+
+/** If a new copy does not fit beside the data, deletes that with consent, or throws and leaves it in place. */
+async function makeRoom(context: JobContext, what: KeptData, hasConsent: boolean): Promise<void> {
+  const { options, deadline } = context;
+  const dataDir = realPath(options.dataDir);
+  if (what.work === 'clone' || what.work === 'bootstrap' || (await isEmptyDirectory(dataDir))) return;
+  const { data, links } = await planFor(options, dataDir, what.work);
+  const shortage = await shortageBeside(options, [data, ...links], deadline);
+  if (shortage === undefined) return;
+  const record = await currentRecord(options, what);
+  if (record?.state !== 'discarded' && !(hasConsent && isExpendable(record))) throw noSpace(options, shortage, record);
+  await remove(context, what, 'because a new copy does not fit beside them');
+}
+
+async function remove(context: JobContext, { work }: KeptData, reason: string): Promise<void> {
+  const { options } = context;
+  const dataDir = realPath(options.dataDir);
   context.progress(`deleting the contents of ${dataDir}`);
-  const { suffix, data, links } = await planFor(options, dataDir, job.work);
+  const { suffix, data, links } = await planFor(options, dataDir, work);
   const how = 'delete';
   await finish(options, { suffix, data: { ...data, how }, links: links.map((link) => ({ ...link, how })) });
-  options.note?.(`deleted the contents of ${dataDir}, as remove_data_directory_on_* allows`, 'WARNING');
+  options.note?.(`deleted the contents of ${dataDir}, ${reason}`, 'WARNING');
+}
+
+function noSpace({ scope, memberName }: PostgresOptions, shortage: Shortage, record?: DivergenceRecord): JobFailure {
+  const values = { ...shortage, cluster: scope, member: memberName };
+  return new JobFailure(
+    record === undefined || isExpendable(record)
+      ? POSTGRES_ERRORS.noSpaceBeside(values)
+      : POSTGRES_ERRORS.noSpaceBesideDiverged({ ...values, id: record.id }),
+  );
 }
 
 /** Sets aside files that were left in place for a keep_data method, because another method needs an empty directory. */
 export async function releaseKeptData(context: JobContext): Promise<void> {
   const kept = await keptData(context.options);
   if (kept === undefined) return;
-  await ((await isMarkOutdated(context.options)) ? keepUnknownData(context) : clearDataDirectory(context, kept));
+  if (await isMarkOutdated(context.options)) return keepUnknownData(context);
+  await makeRoom(context, kept, true);
+  await clearDataDirectory(context, kept);
 }
 
-/** Throws if the data directory could not be set aside. Changes nothing, so the server may be running. */
-export async function assertCanSetAside(options: PostgresOptions): Promise<void> {
+/** Throws if the data directory could not be replaced. Changes nothing, so the server may be running. */
+export async function assertCanSetAside(
+  options: PostgresOptions,
+  removesData: boolean,
+  deadline: Deadline,
+): Promise<void> {
   const dataDir = realPath(options.dataDir);
   if ((await readUpgradeFile(dataDir))?.hold === 'kept') throw new JobFailure(HA_ERRORS.keptForUndo());
   if (hasKeepDataMethod(options) || (await isEmptyDirectory(dataDir))) return;
-  await assertBelowLimit(options, dataDir);
   for (const path of [dataDir, ...(await filledLinks(dataDir))]) await assertNoMountInside(realPath(path));
+  if (removesData) return;
+  await assertBelowLimit(options, dataDir);
+  if ((await unfinishedWork(options)) === 'clone') return;
+  // A running server may delete a file while it is counted. The job checks again.
+  const plan = await planFor(options, dataDir, 'diverged').catch(() => undefined);
+  const shortage = plan && (await shortageBeside(options, [plan.data, ...plan.links], deadline));
+  if (shortage !== undefined) throw noSpace(options, shortage);
 }
 
 function hasKeepDataMethod({ replicaMethods = [], namedMethods = {} }: PostgresOptions): boolean {
@@ -233,27 +268,6 @@ function noRoom(options: PostgresOptions, paths: readonly string[], record: Dive
   );
 }
 
-/** The paths, without suffix, at which old data directories are kept. */
-function namesOf(options: PostgresOptions, dataDir: string): readonly string[] {
-  return [dataDir, nameInStateDir(options, dataDir)];
-}
-
-async function earlierCopies(options: PostgresOptions, dataDir: string) {
-  const all: string[] = [];
-  for (const parent of namesOf(options, dataDir).map((name) => dirname(name))) {
-    const names = await readdir(parent).catch(() => []);
-    all.push(...names.map((name) => join(parent, name)).filter((path) => isOurs(options, path)));
-  }
-  const clones = all.filter((path) => /\.clone-[0-9T-]+$/.test(path));
-  return { clones, others: all.filter((path) => !clones.includes(path)) };
-}
-
-async function assertBelowLimit(options: PostgresOptions, dataDir: string): Promise<void> {
-  const { others } = await earlierCopies(options, dataDir);
-  if (others.length < SET_ASIDE_MAX) return;
-  throw new JobFailure(POSTGRES_ERRORS.tooManySetAside({ count: others.length, paths: others.join(', ') }));
-}
-
 /**
  * The divergence record that describes this data. Discarding a record deletes the data that it names, so no other
  * record may be used.
@@ -267,4 +281,11 @@ async function recordFor(options: PostgresOptions, { work, record }: KeptData): 
   return work === 'rewind'
     ? records.findLast(({ setAside: where, cause }) => where === null && cause === 'rewind')
     : records.find(({ id }) => id === record);
+}
+
+/** Like `recordFor`. An older record describes other data, unless the job names it. */
+async function currentRecord(options: PostgresOptions, what: KeptData): Promise<DivergenceRecord | undefined> {
+  const record = await recordFor(options, what);
+  const isLatest = record?.id === (await readRecords(options)).at(-1)?.id;
+  return isLatest || record?.id === what.record ? record : undefined;
 }

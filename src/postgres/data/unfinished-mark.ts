@@ -5,6 +5,8 @@ import type { UnfinishedWork } from '../../core/model/local-postgres.ts';
 import type { PostgresOptions } from '../options.ts';
 import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 
+type Place = Pick<PostgresOptions, 'dataDir' | 'stateDir' | 'runAs'>;
+
 const WORKS: readonly UnfinishedWork[] = ['bootstrap', 'clone', 'rewind'];
 
 /** Old files that stay in the data directory for a replica method with keep_data, and what is needed to set them aside. */
@@ -19,22 +21,22 @@ const KEPT_FORMAT = 'kept-v1';
 const MOVE_FORMAT = 'move-v1';
 
 /** Marks work that leaves the data directory unusable if it is interrupted. Returns how to restore the previous marker. */
-export function markUnfinished(options: PostgresOptions, work: UnfinishedWork): Promise<() => Promise<void>> {
+export function markUnfinished(options: Place, work: UnfinishedWork): Promise<() => Promise<void>> {
   return replaceMark(options, `${work}\n`);
 }
 
 /** Marks an entry-by-entry move to the directories with this suffix. Returns how to restore the previous marker. */
-export function markMoving(options: PostgresOptions, suffix: string): Promise<() => Promise<void>> {
+export function markMoving(options: Place, suffix: string): Promise<() => Promise<void>> {
   return replaceMark(options, `${MOVE_FORMAT} ${suffix}\n`);
 }
 
 /** The suffix of a move that was interrupted, if any. */
-export async function interruptedMove(options: PostgresOptions): Promise<string | undefined> {
+export async function interruptedMove(options: Place): Promise<string | undefined> {
   const [format, suffix] = ((await readIfPresent(markOf(options))) ?? '').trim().split(' ');
   return format === MOVE_FORMAT ? suffix : undefined;
 }
 
-async function replaceMark(options: PostgresOptions, text: string): Promise<() => Promise<void>> {
+async function replaceMark(options: Place, text: string): Promise<() => Promise<void>> {
   const before = await readIfPresent(markOf(options));
   const covered = (await readIfPresent(coveredOf(options))) ?? '';
   await writeMark(options, text);
@@ -42,11 +44,11 @@ async function replaceMark(options: PostgresOptions, text: string): Promise<() =
 }
 
 /** From now on the data directory counts as empty, and is never started. */
-export function markKept(options: PostgresOptions, { work, record = '' }: KeptData): Promise<void> {
+export function markKept(options: Place, { work, record = '' }: KeptData): Promise<void> {
   return writeMark(options, `${KEPT_FORMAT} ${work} ${record}\n`);
 }
 
-export async function keptData(options: PostgresOptions): Promise<KeptData | undefined> {
+export async function keptData(options: Place): Promise<KeptData | undefined> {
   return keptFrom((await readIfPresent(markOf(options))) ?? '');
 }
 
@@ -55,14 +57,14 @@ export function keptFrom(text: string): KeptData | undefined {
   return format === KEPT_FORMAT ? { work: WORKS.find((known) => known === work) ?? 'diverged', record } : undefined;
 }
 
-async function writeMark(options: PostgresOptions, text: string, covered?: string): Promise<void> {
+async function writeMark(options: Place, text: string, covered?: string): Promise<void> {
   await ensureDirectory(options.stateDir, options.runAs);
   await writeFileIfChanged({ path: markOf(options), mode: 0o600, owner: options.runAs }, text);
   await coverFiles(options, covered);
 }
 
 /** Records that the marker describes the files that are in the data directory now. */
-export async function coverFiles(options: PostgresOptions, digest?: string): Promise<void> {
+export async function coverFiles(options: Place, digest?: string): Promise<void> {
   const target = { path: coveredOf(options), mode: 0o600, owner: options.runAs };
   await writeFileIfChanged(target, digest ?? (await controlDigest(options)) ?? '');
 }
@@ -71,13 +73,13 @@ export async function coverFiles(options: PostgresOptions, digest?: string): Pro
  * Whether the data directory holds a cluster other than the one that was marked, such as a backup restored by hand.
  * pg_basebackup and pg_rewind write pg_control last, so their interrupted work does not count.
  */
-export async function isMarkOutdated(options: PostgresOptions): Promise<boolean> {
+export async function isMarkOutdated(options: Place): Promise<boolean> {
   if (!(await exists(markOf(options)))) return false;
   const digest = await controlDigest(options);
   return digest !== undefined && digest !== (await readIfPresent(coveredOf(options)));
 }
 
-async function controlDigest({ dataDir }: PostgresOptions): Promise<string | undefined> {
+async function controlDigest({ dataDir }: Place): Promise<string | undefined> {
   const path = join(dataDir, 'global/pg_control');
   if (!(await exists(path))) return undefined;
   return `sha256-v1 ${createHash('sha256')

@@ -2,6 +2,7 @@ import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { deadlineIn } from '../../system/deadline.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
+import { MEASURE_MS } from '../clone/clone-space.ts';
 import { assertCanSetAside } from '../clone/set-aside.ts';
 import type { VolumeWatch } from '../fitness/volume-watch.ts';
 import { JobFailure } from '../job-failure.ts';
@@ -9,7 +10,7 @@ import type { PostgresOptions } from '../options.ts';
 import { problemOf, withHint } from '../problems.ts';
 import { discardRecord, readRecords } from './divergence-archive.ts';
 
-const OBSTACLE_MS = 1_000;
+const OBSTACLE_MS = MEASURE_MS + 3_000;
 /** Shorter than the timeout of the REST listener. */
 const RECORDS_MS = 5_000;
 const DISCARD_MS = 600_000;
@@ -32,11 +33,11 @@ export class SavedData {
   }
 
   /** Why the data directory could not be replaced. */
-  async obstacle(volumes: VolumeWatch): Promise<string | undefined> {
+  async obstacle(volumes: VolumeWatch, removesData: boolean): Promise<string | undefined> {
     const check = async (): Promise<string | undefined> => {
       try {
         await volumes.assertMounted(deadlineIn(this.#options.clock, RECORDS_MS));
-        await assertCanSetAside(this.#options);
+        await assertCanSetAside(this.#options, removesData, deadlineIn(this.#options.clock, MEASURE_MS));
         return undefined;
       } catch (error) {
         return withHint(problemOf(error));

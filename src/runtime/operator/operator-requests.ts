@@ -14,7 +14,7 @@ import { withSecretsOf } from '../../core/settings/hidden-secrets.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { newRefusals, operationRefusals, type RefuseConfig } from '../../core/settings/new-refusals.ts';
-import type { RuntimeApi, RequestOutcome, JsonObject } from '../../ports/runtime-api.ts';
+import type { RuntimeApi, ReinitializeWish, RequestOutcome, JsonObject } from '../../ports/runtime-api.ts';
 import type { ForgetRequest, Peers, GrantRequest } from '../../ports/peers.ts';
 import type { Postgres } from '../../ports/postgres.ts';
 import type { GrantGiven } from '../../ports/grants.ts';
@@ -28,6 +28,8 @@ import type { Requests } from './requests.ts';
 import type { Transactor } from '../cluster/transactor.ts';
 import type { RefusedLogin } from '../../core/model/fitness.ts';
 import { loginTargets } from '../../core/decide/replica/login-targets.ts';
+import { allowsRemoval } from '../../core/decide/replica/unrewindable.ts';
+import { effectiveConfig } from '../../core/settings/effective-config.ts';
 
 /** Timeout for etcd writes made for an operator's request. */
 const OPERATOR_WRITE_MS = 5_000;
@@ -166,9 +168,9 @@ export class OperatorRequests implements RuntimeApi {
     });
   }
 
-  reinitialize(how: { readonly force: boolean; readonly fromLeader: boolean }): Promise<RequestOutcome<string>> {
+  reinitialize(how: ReinitializeWish): Promise<RequestOutcome<string>> {
     const request = (): Promise<RequestOutcome<string>> => this.operate({ kind: 'reinitialize', ...how });
-    const obstacle = this.parts.postgres.reinitializeObstacle?.();
+    const obstacle = this.parts.postgres.reinitializeObstacle?.(how.removesData ?? this.mayRemoveData());
     return obstacle?.then((why) => (why === undefined ? request() : { kind: 'notDone', why })) ?? request();
   }
 
@@ -178,6 +180,15 @@ export class OperatorRequests implements RuntimeApi {
     return (
       (await this.parts.postgres.logins?.tryNow(all.filter(({ server }) => servers?.includes(server) ?? true))) ?? []
     );
+  }
+
+  async reinitializeObstacle(removesData: boolean): Promise<string | undefined> {
+    return this.parts.postgres.reinitializeObstacle?.(removesData || this.mayRemoveData());
+  }
+
+  private mayRemoveData(): boolean {
+    const last = this.snapshot();
+    return last !== undefined && allowsRemoval(effectiveConfig(last.config, last.observation.self.overrides));
   }
 
   async remoteState(address: Upstream): Promise<RemoteState> {

@@ -67,6 +67,7 @@ const LINES: readonly (readonly [string, string, number, string | undefined, Reg
   ['GET /kornak/config', '', 200, JSON_TYPE, /"key": "scope", "value": "demo"/],
   ['POST /kornak/trial', '{"ttl":30}', 200, JSON_TYPE, /"outcome": "passed"/],
   ['POST /kornak/bootstrap', '', 409, TEXT, /\w/],
+  ['POST /kornak/reinitialize-check', '', 200, JSON_TYPE, /"obstacle": null/],
   ['GET /kornak/divergence', '', 200, JSON_TYPE, /^{"divergences": \[]}$/],
   ['DELETE /kornak/divergence/x', '', 404, TEXT, /record x does not exist/],
   ['GET /kornak/recovery', '', 200, JSON_TYPE, /"scope": "demo"/],

@@ -26,6 +26,12 @@ async function archiveRows(server: LoneServer): Promise<readonly string[]> {
   return segments;
 }
 
+function damage(server: LoneServer, segment: string | undefined): void {
+  const stored = readdirSync(`${server.dir}/repository`, { recursive: true, encoding: 'utf8' });
+  const path = `${server.dir}/repository/${stored.find((name) => name.includes(`/${segment}-`))}`;
+  writeFileSync(path, readFileSync(path).fill(7, 0, 8));
+}
+
 test.skipIf(!HAS_PGBACKREST)(
   'WAL is prefetched, nothing of that stays, and damage still stops the restore',
   async () => {
@@ -50,11 +56,25 @@ test.skipIf(!HAS_PGBACKREST)(
     expect(await countAt({ kind: 'latest', value: '' })).toBe(ROWS);
     expect(hasPrefetched).toBe(true);
 
-    const stored = readdirSync(`${server.dir}/repository`, { recursive: true, encoding: 'utf8' });
-    const path = `${server.dir}/repository/${stored.find((name) => name.includes(`/${segments[8]}-`))}`;
-    writeFileSync(path, readFileSync(path).fill(7, 0, 8));
+    damage(server, segments[8]);
     expect(await countAt({ kind: 'name', value: 'row 3' })).toBe(3);
     await expect(countAt({ kind: 'latest', value: '' })).rejects.toMatchObject({ problem: { code: 'KN0232' } });
     expect(readdirSync(server.dir).filter((name) => name.includes('inspect'))).toEqual([]);
   },
 );
+
+test.skipIf(!HAS_PGBACKREST)('recovery goes on without recovery_prefetch if that reads a damaged segment', async () => {
+  const server = await LoneServer.start();
+  const segments = await archiveRows(server);
+  damage(server, segments[3]);
+  const warnings: string[] = [];
+  const plain = server.restoreHost({ recovery_prefetch: 'on' });
+  const log = { ...plain.context.log, log: (_: string, text: string) => void warnings.push(text) };
+  const host = { ...plain, context: { ...plain.context, log } };
+  onTestFinished(async () => void (await endInspection(host)));
+
+  const copy = await inspect(host, { target: { kind: 'name', value: 'row 3' }, inspect: true }, () => undefined);
+
+  expect(await valueAt({ host: copy.socket_dir, port: copy.port }, 'select count(*) as value from marks')).toBe('3');
+  expect(warnings.join()).toContain('without recovery_prefetch');
+});

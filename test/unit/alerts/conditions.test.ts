@@ -35,6 +35,14 @@ describe('members', () => {
     ['a healthy cluster', {}, []],
     ['a crashed server', withB({ state: 'crashed' }), ['member_down/b', 'no_candidate/']],
     ['a replica that is being created', withB({ state: 'creating replica' }), []],
+    [
+      'a clone that waits for disk space',
+      withB({
+        state: 'creating replica',
+        kornak: { protocol: 1, can: [], healing: { rung: 'clone', tries: 1, why: 'KN5242' } },
+      }),
+      ['member_down/b'],
+    ],
     ['a cluster that is being created', { ...withB({ state: 'stopped' }), initialize: { value: '', revision: 1 } }, []],
     ['lag at the threshold', withB({ replayLsn: at(900) }), []],
     ['lag above the threshold', withB({ replayLsn: at(899) }), ['replica_lagging/b']],

@@ -93,6 +93,10 @@ export class FakeDesk implements RuntimeApi {
     return Promise.resolve(this.reinitializing);
   }
 
+  reinitializeObstacle(): Promise<string | undefined> {
+    return Promise.resolve(this.reinitializing.kind === 'notDone' ? this.reinitializing.why : undefined);
+  }
+
   divergences(): Promise<readonly DivergenceRecord[]> {
     return Promise.resolve(this.records);
   }

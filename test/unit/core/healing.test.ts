@@ -25,6 +25,7 @@ import {
   syncOf,
   view,
 } from '../../support/core-builders.ts';
+import { lacksSpace } from '../../../src/core/model/healing.ts';
 
 /** b is the leader on timeline 2, which forked from timeline 1 at 900. */
 function ledByB(more: Partial<ClusterView> = {}): ClusterView {
@@ -286,13 +287,14 @@ describe('crash recovery that fails', () => {
     expect(ruled({ postgres: crashed, nowMs: NOW_MS + LIMITS.holdOffMs }, waits.memory).job?.kind).toBe('recoverCrash');
   });
 
-  test('ends with a record and a new clone, and never deletes the data', () => {
+  test('ends with a record and a new clone, and keeps the data if there is room', () => {
     const settings = { use_pg_rewind: true, remove_data_directory_on_rewind_failure: true };
     const given = { postgres: crashed, cluster: ledByB({ config: configKey({ postgresql: settings }) }) };
     const { memory: after } = ruled(given, exhausted);
     expect(ruled(given, after).job?.kind).toBe('recordDivergence');
     expect(ruled(given, { ...after, recorded: note }).job).toEqual({
       kind: 'setAside',
+      removeIfFull: true,
       work: 'diverged',
       record: note.id,
     });
@@ -775,4 +777,21 @@ test.each([
   ['delayed', 'KN8316'],
 ] as const)('a standby that does not stream because replay is %s says so', (replayStall, code) => {
   expect(ruled({ postgres: standby({ upstream, timeline: 2, replayStall }) }, idle).problem?.code).toBe(code);
+});
+
+test('a clone that does not fit is reported once, and stays published until one gets past the check', () => {
+  const empty = postgres({ postmaster: undefined, data: { kind: 'empty' } });
+  const job = { kind: 'clone', from: undefined } as Job;
+  const refused = (free: string) => {
+    const problem = POSTGRES_ERRORS.noSpaceToClone({ dir: '/data', needed: '9 GB', free, copies: 'none' });
+    const outcome = { kind: 'failed', why: problem.message, problem } as const;
+    return { postgres: empty, ended: { job, outcome, startedMs: NOW_MS, endedMs: NOW_MS } };
+  };
+  const first = ruled(refused('2 GB'), { cloneWantedMs: 0 });
+  const retry = ruled({ postgres: empty, nowMs: NOW_MS + LIMITS.holdOffMaxMs }, first.memory);
+  const second = ruled(refused('1 GB'), retry.memory);
+  const copying = ruled({ postgres: empty, job: { ...running(job, 1), progress: { text: 'copying' } } }, second.memory);
+  expect([first.job, retry.job?.kind]).toEqual([undefined, 'clone']);
+  expect([first, second].map(({ events }) => events.some(({ kind }) => kind === 'job.failed'))).toEqual([true, false]);
+  expect([first, retry, copying].map((each) => lacksSpace(each.memory.healing?.why))).toEqual([true, true, false]);
 });

@@ -58,14 +58,14 @@ class Rig {
   promotions = 0;
   #timeline: number | undefined;
 
-  static async start(): Promise<Rig> {
+  static async start(more: Partial<Journal> = {}): Promise<Rig> {
     const rig = new Rig();
     onTestFinished(() => rmSync(rig.dir, { recursive: true }));
     rig.write('data', 'old');
     rig.store.write(KEYS.initialize, SYSTEM_ID);
     rig.store.write(KEYS.term, '{"name":"pg1","timeline":3}');
     await rig.stop().announce();
-    await writeRecord(rig.#host(rig.process.signal), 'journal', JOURNAL);
+    await writeRecord(rig.#host(rig.process.signal), 'journal', { ...JOURNAL, ...more });
     return rig;
   }
 
@@ -312,3 +312,20 @@ test('a commit that arrives first prevents the rollback, and the restore can be 
   await rig.run();
   expect(await rig.state()).toEqual(RESTORED);
 });
+
+test.each([
+  ['complete', 'new', false],
+  ['rollBack', 'old', true],
+] as const)(
+  'after an interrupted exchange of overwritten data, %s leaves the %s files',
+  async (method, data, isMarked) => {
+    const rig = await Rig.start({ overwritten: 'done' });
+    writeFileSync(`${rig.dir}/unfinished`, 'clone\n');
+    rig.heldCommits = [];
+    await expect(rig.run()).rejects.toMatchObject(failure('KN0234'));
+    rig.heldCommits = undefined;
+    await rig.run(method);
+    expect(await rig.state()).toEqual({ ...UNCHANGED, dirs: { data } });
+    expect(existsSync(`${rig.dir}/unfinished`)).toBe(isMarked);
+  },
+);

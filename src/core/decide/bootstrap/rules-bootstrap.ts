@@ -256,7 +256,12 @@ function startClone(ctx: Context, from: FollowTarget): Ruling {
   const how = ctx.mem.reclone?.fromLeader === true ? { byBasebackup: true } : {};
   return {
     why: `the data directory is empty; cloning from ${from.member}`,
-    ...healing(ctx, 'clone', ctx.mem.cloneTries + 1, ctx.mem.reclone?.why ?? 'the data directory is empty'),
+    ...healing(
+      ctx,
+      'clone',
+      ctx.mem.cloneTries + 1,
+      ctx.mem.asideRefused ?? ctx.mem.reclone?.why ?? 'the data directory is empty',
+    ),
     steps: [
       startJob(
         ctx,

@@ -1,6 +1,7 @@
 import type { Member, MemberData } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Step } from '../../model/plan.ts';
+import { isOverwritten } from '../../model/restore.ts';
 import { isNeverSync } from '../../model/sync-tags.ts';
 import { isSameName } from '../../sync/sync-names.ts';
 import { tagsInEffect } from '../../topology/detour.ts';
@@ -95,6 +96,9 @@ export function isLeavingSync({ mem, nowMs }: Context): boolean {
 /** The tags to publish. A member that is leaving /sync publishes `nosync`. */
 export function withLeaving(ctx: Context): Pick<MemberData, 'tags'> {
   const tags = tagsInEffect(ctx.obs.self.tags, ctx.mem.detour);
-  if (isLeavingSync(ctx)) return { tags: { ...tags, nosync: true, sync_priority: 0 } };
+  // Without data it needs no WAL, and `nostream` makes the others drop its slot.
+  if (isOverwritten(ctx) && ctx.obs.postgres.data.kind !== 'cluster')
+    return { tags: { ...tags, nosync: true, sync_priority: 0, nostream: true } };
+  if (isLeavingSync(ctx) || isOverwritten(ctx)) return { tags: { ...tags, nosync: true, sync_priority: 0 } };
   return Object.keys(tags).length > 0 ? { tags } : {};
 }

@@ -12,7 +12,7 @@ import type { EventDraft } from '../context.ts';
 import { promotedEvent } from '../failover/promoted-event.ts';
 import { isCutOffAfter } from './note-cut-off.ts';
 import { unreadySlots } from '../slots/slots-ready.ts';
-import { noteSetAside } from './note-healing.ts';
+import { noteSetAside, spaceRefusal } from './note-healing.ts';
 
 export interface Noted {
   readonly memory: Memory;
@@ -106,7 +106,14 @@ function noteRestart(mem: Memory, ended: FinishedJob, obs: Observation): Noted {
   return { memory: { ...mem, restart, startTries, restartFailedTerm }, events: [failed(ended)] };
 }
 
-function noteClone(mem: Memory, ended: FinishedJob): Noted {
+function noteRefusal(mem: Memory, ended: FinishedJob): Noted {
+  const { memory, news } = noteSetAside(mem, ended);
+  return { memory, events: news === undefined ? [] : [failed(ended)] };
+}
+
+function noteClone(before: Memory, ended: FinishedJob): Noted {
+  if (spaceRefusal(ended.outcome) !== undefined) return noteRefusal(before, ended);
+  const mem = { ...before, asideRefused: undefined };
   if (failure(ended) !== undefined) {
     // A clone that was cancelled by a reinitialization does not count against its source.
     const cloneTries = mem.cloneTries + (mem.reclone?.cause === 'reinitialize' && ended.wasCancelled === true ? 0 : 1);
@@ -284,10 +291,7 @@ const NOTES: Readonly<Record<FinishedJob['job']['kind'], Note>> = {
   rewind: noteRewind,
   checkpoint: noteOtherJob,
   copySlots: noteCopy,
-  setAside: (mem, ended) => {
-    const { memory, news } = noteSetAside(mem, ended);
-    return { memory, events: news === undefined ? [] : [failed(ended)] };
-  },
+  setAside: noteRefusal,
   prePromote: notePrePromote,
   restart: noteRestart,
 };

@@ -1,6 +1,6 @@
 import { leaderMember } from '../../layout/decode-cluster.ts';
 import { revised } from '../../model/changed.ts';
-import type { Detour } from '../../model/healing.ts';
+import { type Detour, lacksSpace } from '../../model/healing.ts';
 import type { FinishedJob } from '../../model/job.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import { LSN_ZERO } from '../../model/lsn.ts';
@@ -25,7 +25,8 @@ const HEALTHY: HealingFacts = {
 
 /** Tracks a standby's progress. A primary, or a standby that streams and replays, is healthy, which resets its repair state. */
 export function noteHealing(before: Memory, obs: Observation): Memory {
-  const mem = before.detour !== undefined && isOver(before.detour, obs) ? { ...before, detour: undefined } : before;
+  const isDetourOver = before.detour !== undefined && isOver(before.detour, obs);
+  const mem = noteSpaceFound(isDetourOver ? { ...before, detour: undefined } : before, obs);
   const sql = known(obs.postgres.sql);
   if (sql?.kind === 'primary') return revised(mem, HEALTHY);
   const progress = sql === undefined ? mem.progress : progressOf(mem, sql, obs.nowMs);
@@ -89,10 +90,23 @@ interface AsideNoted {
 /** A failure usually needs an operator, so it is reported once, stays visible in the member key, and is retried slowly. */
 export function noteSetAside(mem: Memory, { outcome, endedMs }: FinishedJob): AsideNoted {
   if (outcome.kind === 'done') return { memory: { ...mem, holdOffMs: 0, asideRefused: undefined }, news: undefined };
-  const { why } = outcome;
-  const isKnown = mem.asideRefused === why;
+  const why = spaceRefusal(outcome) ?? outcome.why;
+  // The sizes in the text change with each attempt.
+  const isKnown = mem.asideRefused === why || (lacksSpace(mem.asideRefused) && lacksSpace(why));
   const before = mem.healing?.why === why ? mem.healing : undefined;
   const healing = before ?? { rung: 'clone' as const, tries: mem.cloneTries + 1, why, sinceMs: endedMs };
   const memory = { ...mem, healing, asideRefused: why, holdOffMs: endedMs + LIMITS.holdOffMaxMs };
   return { memory, news: isKnown ? undefined : why };
+}
+
+/** The text to publish if the job failed for lack of disk space. */
+export function spaceRefusal(outcome: FinishedJob['outcome']): string | undefined {
+  const problem = outcome.kind === 'failed' ? outcome.problem : undefined;
+  return problem && lacksSpace(problem.code) ? `${problem.message} (${problem.code}: ${problem.hint})` : undefined;
+}
+
+/** A clone reports progress only after it has passed its check of space. */
+function noteSpaceFound(mem: Memory, { job }: Observation): Memory {
+  if (job?.job.kind !== 'clone' || job.progress === undefined || !lacksSpace(mem.asideRefused)) return mem;
+  return { ...mem, asideRefused: undefined, healing: mem.healing && { ...mem.healing, why: job.progress.text } };
 }

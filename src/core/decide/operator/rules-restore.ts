@@ -12,7 +12,7 @@ import {
   UPGRADE,
 } from '../../model/restore.ts';
 import { localSystemId } from '../bootstrap/rules-identity.ts';
-import { type Context, controlOf, type Rule, type Ruling, startJob } from '../context.ts';
+import { type Context, controlOf, type Rule, type Ruling } from '../context.ts';
 import { takeOverOf } from '../failover/take-over.ts';
 import { vacant } from '../failover/vacant.ts';
 import { boundMs } from '../failsafe/failsafe.ts';
@@ -21,6 +21,7 @@ import { surelyWritesNothing } from '../lease/writes-nothing.ts';
 import { LIMITS } from '../limits.ts';
 import { asWarning } from '../problem-ruling.ts';
 import { plannedStop } from '../server/planned-stop.ts';
+import { setAsideStep } from '../replica/unrewindable.ts';
 
 function causeOf({ member, kind }: RestoreRun): string {
   return kind === undefined
@@ -146,7 +147,7 @@ function replaceData(ctx: Context): Ruling | undefined {
     return { why: `${why}; waiting to clone it`, wakeInMs: LIMITS.primaryQuietMs };
   return {
     why: `${why}; moving aside the data directory to clone it`,
-    steps: [startJob(ctx, { kind: 'setAside', work: 'diverged' }, LIMITS.setAsideMs)],
+    steps: [setAsideStep(ctx, { work: 'diverged' }, 'moveAside')],
     wakeInMs: LIMITS.paceMs,
   };
 }

@@ -1,6 +1,6 @@
 import type { Problem } from '../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
-import type { Detour, ServerTrouble } from '../../model/healing.ts';
+import { type Detour, lacksSpace, type ServerTrouble } from '../../model/healing.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import type { ReplayStall } from '../../model/readiness.ts';
 import { judgeDivergence, localEndOf } from '../../recovery/divergence.ts';
@@ -21,6 +21,9 @@ import { isMigrating } from '../../model/migration.ts';
 import { MIGRATE_ERRORS } from '../../../errors/features/migrate.ts';
 import { isDemotedForSwitch, refusalDuringSwitch } from '../../model/cluster-switch.ts';
 import { isAdvancing } from '../server/long-work.ts';
+import { HA_ERRORS } from '../../../errors/ha.ts';
+import { isOverwritten } from '../../model/restore.ts';
+import { setAsideStep } from './unrewindable.ts';
 
 const STALL_ERRORS: Readonly<Record<ReplayStall, () => Problem>> = {
   blocked: REPLICATION_ERRORS.replayStuck,
@@ -39,7 +42,12 @@ function refusal(ctx: Context, { force }: Asked): string | undefined {
   if (isDemotedForSwitch(ctx.view)) return refusalDuringSwitch(ctx.view, 'reinitialize')?.message;
   if (ctx.leader === undefined) return 'Cluster has no leader, can not reinitialize';
   if (ctx.leader.name === ctx.me || ctx.held !== undefined) return 'I am the leader, can not reinitialize';
-  if (force) return undefined;
+  if (isOverwritten(ctx)) return withHint(HA_ERRORS.stoppedForOverwrite());
+  // A repair that waits for space has nothing to cancel.
+  return force || lacksSpace(ctx.mem.asideRefused) ? undefined : whyBusy(ctx);
+}
+
+function whyBusy(ctx: Context): string | undefined {
   if (ctx.mem.reclone?.cause === 'reinitialize') return 'reinitialize already in progress';
   const { job } = ctx.obs;
   return job === undefined || jobHas(job.job, 'background')
@@ -71,7 +79,13 @@ function reinitialize(ctx: Context): Ruling | undefined {
     level: 'DEBUG',
     steps: [{ kind: 'answer', requestId: request.id, ok: true, text: 'reinitialize started' }, ...cancel],
     memory: {
-      reclone: { cause: 'reinitialize', why, fromLeader: request.fromLeader },
+      reclone: {
+        cause: 'reinitialize',
+        why,
+        fromLeader: request.fromLeader,
+        ...(request.removesData && { removesData: true }),
+      },
+      asideRefused: undefined,
       recorded: undefined,
       holdOffMs: 0,
       ...healing(ctx, 'clone', 1, why).memory,
@@ -100,7 +114,7 @@ function setAsideForeign(ctx: Context): Ruling | undefined {
   if (!isAsked || (kind !== 'foreign' && kind !== 'unreadable') || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   return {
     why: 'reinitialize: moving aside the contents of the data directory',
-    steps: [startJob(ctx, { kind: 'setAside', work: 'diverged' }, LIMITS.setAsideMs)],
+    steps: [setAsideStep(ctx, { work: 'diverged' }, 'moveAside')],
   };
 }
 

@@ -1,5 +1,6 @@
 // What happens to a diverged data directory that pg_rewind cannot repair: the `remove_data_directory_on_*` settings.
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
+import { lacksSpace } from '../../model/healing.ts';
 import type { Job } from '../../model/job.ts';
 import type { Step } from '../../model/plan.ts';
 import { type Context, type Ruling, startJob } from '../context.ts';
@@ -29,9 +30,12 @@ export function disposalOf(ctx: Context, problem: RewindProblem): Disposal {
 
 /** For data that are replaced without trying pg_rewind. Either setting also lets a reinit delete them, as Patroni's does. */
 export function disposalForReclone({ config, mem }: Context): Disposal {
-  const mayRemove =
-    config.removeDataDirectoryOnRewindFailure === true || config.removeDataDirectoryOnDivergedTimelines === true;
-  return mayRemove && mem.reclone?.cause === 'reinitialize' ? 'remove' : 'moveAside';
+  if (mem.reclone?.removesData === true) return 'remove';
+  return allowsRemoval(config) && mem.reclone?.cause === 'reinitialize' ? 'remove' : 'moveAside';
+}
+
+export function allowsRemoval(config: Context['config']): boolean {
+  return config.removeDataDirectoryOnRewindFailure === true || config.removeDataDirectoryOnDivergedTimelines === true;
 }
 
 /** PostgreSQL stays stopped: it could not stream, and would serve rows that the leader does not have. */
@@ -41,7 +45,7 @@ export function keepForOperator(ctx: Context, problem: RewindProblem, reason: st
   return { ...asError(kept), ...healing(ctx, 'stream', 1, kept), wakeInMs: LIMITS.heldLookMs };
 }
 
-/** Decides to clone the member again because its data cannot be recovered. That data is moved aside, never removed. */
+/** Decides to clone the member again because its data cannot be recovered. That data is moved aside if it fits. */
 export function recloneBroken(detail: string): Ruling {
   const problem = REPLICATION_ERRORS.cannotRecover({ detail });
   return {
@@ -52,7 +56,15 @@ export function recloneBroken(detail: string): Ruling {
 }
 
 export function setAsideStep(ctx: Context, what: Pick<SetAside, 'work' | 'record'>, disposal: Disposal): Step {
-  return disposal === 'remove'
-    ? startJob(ctx, { kind: 'setAside', ...what, remove: true }, LIMITS.removeDataMs)
-    : startJob(ctx, { kind: 'setAside', ...what }, LIMITS.setAsideMs);
+  const consent = consentOf(ctx, disposal);
+  // After a refusal, an operator may have consented by discarding the record.
+  const mayRemove = consent !== undefined || lacksSpace(ctx.mem.asideRefused);
+  const limitMs = mayRemove ? LIMITS.removeDataMs : LIMITS.setAsideMs;
+  return startJob(ctx, { kind: 'setAside', ...what, ...consent }, limitMs);
+}
+
+function consentOf({ mem, config }: Context, disposal: Disposal): Omit<SetAside, 'kind' | 'work'> | undefined {
+  if (mem.reclone?.removesData === true) return { remove: true, isConfirmed: true };
+  if (disposal === 'remove') return { remove: true };
+  return allowsRemoval(config) ? { removeIfFull: true } : undefined;
 }

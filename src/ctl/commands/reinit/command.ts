@@ -6,6 +6,7 @@ interface ReinitFlags {
   readonly force?: boolean;
   readonly dryRun?: boolean;
   readonly fromLeader?: boolean;
+  readonly removeData?: boolean;
   readonly wait?: boolean;
   readonly timeout?: string;
 }
@@ -17,6 +18,7 @@ export const reinitCommand: CommandDefinition = (program, parts) => {
     .addOption(dryRunOption())
     .option('--force', 'do not prompt, and cancel any operation in progress on the member')
     .option('--from-leader', 'copy from the leader even if another member is tagged clonefrom')
+    .option('--remove-data', 'delete the old data instead of moving it aside, for a disk without room for both')
     .option('--wait', 'wait until the copies are complete')
     .addOption(
       new Option('--timeout <time>', 'stop waiting after this time (default: 24h); implies --wait').implies({
@@ -28,7 +30,16 @@ export const reinitCommand: CommandDefinition = (program, parts) => {
         const { reinit } = await import('./reinit.ts');
         const [isForced, fromLeader, waits] = [flags.force === true, flags.fromLeader === true, flags.wait === true];
         return reinit(
-          { cluster, members, isForced, fromLeader, waits, timeout: flags.timeout, isDryRun: flags.dryRun },
+          {
+            cluster,
+            members,
+            isForced,
+            fromLeader,
+            waits,
+            timeout: flags.timeout,
+            isDryRun: flags.dryRun,
+            removesData: flags.removeData,
+          },
           session,
         );
       }),

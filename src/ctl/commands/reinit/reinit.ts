@@ -1,6 +1,7 @@
 import type { Observer } from '../../../client/client.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import {
+  checkReinit,
   completedCopies,
   COPY_WITHIN_MS,
   planReinit,
@@ -26,6 +27,7 @@ export interface ReinitOptions {
   readonly members: readonly string[];
   readonly isForced: boolean;
   readonly fromLeader: boolean;
+  readonly removesData?: boolean | undefined;
   /** Wait until the copies are complete. */
   readonly waits: boolean;
   /** Time limit for the wait, as typed. */
@@ -34,7 +36,7 @@ export interface ReinitOptions {
 }
 
 export async function reinit(options: ReinitOptions, session: Session): Promise<number> {
-  const { cluster, members, isForced, fromLeader } = options;
+  const { cluster, members, isForced, fromLeader, removesData } = options;
   const { terminal } = session;
   const timeoutMs = timeoutMsOf(options.timeout, COPY_WITHIN_MS);
   const { view } = await readExisting(cluster, session);
@@ -42,13 +44,10 @@ export async function reinit(options: ReinitOptions, session: Session): Promise<
   if (view.members.length === 0) throw new Refusal(CTL_ERRORS.noMembers({ cluster }));
   if (members.length === 0 && isForced) return 0;
   const names = members.length > 0 ? members : [await askForReplica(view, session)];
-  const plan = planReinit(view, { names, isForced, fromLeader });
-  if (options.isDryRun === true)
-    return endDryRun(terminal, `move the data of ${memberNames(plan.members)} aside, and make a new copy`);
-  if (
-    !isForced &&
-    !(await terminal.confirm(`Are you sure you want to reinitialize members ${memberNames(plan.members)}?`))
-  )
+  const plan = planReinit(view, { names, isForced, fromLeader, removesData });
+  if (options.isDryRun === true) return dryRun(plan, session);
+  const what = `${memberNames(plan.members)}${removesData === true ? ' and delete their data' : ''}`;
+  if (!isForced && !(await terminal.confirm(`Are you sure you want to reinitialize members ${what}?`)))
     throw new Refusal(CTL_ERRORS.declined({ action: 'reinitialize' }));
   const detail = `${memberNames(plan.members)}${options.waits ? '' : ' (only the request; the copy is not awaited)'}`;
   return runRequest(session, { cluster, kind: 'reinitialize', detail }, async (observer) => {
@@ -62,6 +61,13 @@ export async function reinit(options: ReinitOptions, session: Session): Promise<
     if (options.waits) await follow(begun, timeoutMs, session, observer);
     if (refusal !== undefined) throw new PrintedFailure(refusal, refusedExit(session));
   });
+}
+
+async function dryRun(plan: ReinitPlan, session: Session): Promise<number> {
+  await checkReinit(plan, session);
+  const data = `the data of ${memberNames(plan.members)}`;
+  const disposal = plan.removesData === true ? `delete ${data}` : `move ${data} aside`;
+  return endDryRun(session.terminal, `${disposal}, and make a new copy`);
 }
 
 async function askForReplica(view: ClusterView, { terminal }: Session): Promise<string> {

@@ -13,6 +13,7 @@ const REQUESTS = Object.entries({
   'DELETE /(switchover|restart)': 'cancel the scheduled $1',
   'POST /reload': 'reload the configuration',
   'POST /reinitialize': 'reinitialize',
+  'POST /kornak/reinitialize-check': 'check whether it can be reinitialized',
   'POST /kornak/bootstrap': 'initialize the cluster',
   'DELETE /kornak/divergence/.+': 'delete the files kept from a divergence',
   'POST /kornak/backup/(?:backups|replica/backup)': 'take a backup',

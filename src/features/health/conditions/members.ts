@@ -17,6 +17,7 @@ import { agentUnit, ctl, logsCommand, sentence, slowFix, startUnit } from '../fi
 import { frozenLeader, isSilent, isUp, leaderOf, memberIn, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
 import { isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
 import { whyUnfit } from '../../../core/model/fitness.ts';
+import { lacksSpace } from '../../../core/model/healing.ts';
 
 export const MEMBER_CONDITIONS = {
   primary_unhealthy: {
@@ -151,7 +152,14 @@ function stateOf(member: string, snapshot: Snapshot): string | undefined {
 }
 
 /** A full disk has its own alert. */
-function serverDown({ name, state }: MemberState, snapshot: Snapshot): Symptoms {
+function serverDown({ name, state, cause }: MemberState, snapshot: Snapshot): Symptoms {
+  if (!isUp(state) && lacksSpace(cause))
+    return [
+      {
+        ...serverSymptom(name, 'is not running; its repair waits for disk space', snapshot),
+        fix: sentence(cause ?? ''),
+      },
+    ];
   const fault = faultOf(name, snapshot);
   if (fault !== undefined && fault !== 'full' && isUp(state))
     return [serverSymptom(name, `is unhealthy: ${fault}`, snapshot)];

@@ -18,6 +18,7 @@ export interface RestoreFlags {
   readonly fromBasebackup?: string;
   readonly walArchive?: string;
   readonly member?: string;
+  readonly overwrite?: string;
   readonly inspect?: boolean;
   readonly port?: string;
   readonly endInspection?: boolean;
@@ -45,6 +46,15 @@ function optionName(flag: string): string {
   return `--${flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
+export function namedMember({ member, overwrite = member }: RestoreFlags): string | undefined {
+  if (member === undefined || member === overwrite) return overwrite;
+  throw usageError('--overwrite names the member that restores, so leave out --member');
+}
+
+function numberOf(text: string | undefined): number | undefined {
+  return text === undefined ? undefined : Number(text);
+}
+
 export function requestOf(flags: RestoreFlags, now: Date, localZone: string): RestoreRequest {
   const { toTime, toLsn, toName, toXid, latest } = flags;
   const given: readonly (readonly [Target['kind'], string | undefined])[] = [
@@ -61,14 +71,15 @@ export function requestOf(flags: RestoreFlags, now: Date, localZone: string): Re
   return checkedRequest({
     target: { kind, value: kind === 'time' ? parseTypedTime(value, now, localZone) : value },
     exclusive: flags.exclusive,
-    timeline: flags.timeline === undefined ? undefined : Number(flags.timeline),
+    timeline: numberOf(flags.timeline),
     backup: flags.backup,
     repo: flags.repo,
     from_cluster: flags.fromCluster,
     take_over_archive: flags.takeOverArchive,
     from_basebackup: flags.fromBasebackup && resolve(flags.fromBasebackup),
     wal_archive: flags.walArchive && resolve(flags.walArchive),
+    overwrite: flags.overwrite === undefined ? undefined : true,
     inspect: flags.inspect,
-    port: flags.port === undefined ? undefined : Number(flags.port),
+    port: numberOf(flags.port),
   });
 }

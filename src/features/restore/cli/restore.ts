@@ -14,7 +14,7 @@ import type { RestoreRequest } from '../request.ts';
 import { INSPECTION } from '../status.ts';
 import { memberToRestoreOn, memberWithRecord } from './choose-member.ts';
 import { confirmPlan, print } from '../../../ctl/confirm-plan.ts';
-import { actionOf, requestOf, type RestoreFlags } from './flags.ts';
+import { actionOf, namedMember, requestOf, type RestoreFlags } from './flags.ts';
 import { inspectionLines, outcomeLines, planLines, undoLines } from './texts.ts';
 
 /** Listing a large archive takes a while. */
@@ -39,7 +39,7 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
   const isLocal = request?.from_basebackup !== undefined || request?.inspect === true;
   const member = memberToRestoreOn(view, {
     cluster,
-    named: flags.member ?? (action === undefined ? undefined : memberWithRecord(view)),
+    named: namedMember(flags) ?? (action === undefined ? undefined : memberWithRecord(view)),
     localApiUrl: isLocal ? session.ownApiUrl : undefined,
   });
   const command = { session, cluster, member, flags };

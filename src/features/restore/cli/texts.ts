@@ -42,11 +42,20 @@ export function planLines(plan: RestorePlan, isExclusive: boolean): readonly str
       ['Backup', `${backup.label}, ${sizeText(backup.bytes)}${finished}`],
       ['WAL', `${wal.first} to ${wal.last}, ${completeness}`],
       ['Discards', discardText(plan)],
-      ['Keeps', replaces.length > 0 && `the current data of ${plan.member}, in ${plan.data_dir}.before-restore-ID`],
+      ...oldDataRows(plan),
       ['Replicas', others !== '' && `${others} will be rewound or cloned`],
       ['Downtime', replaces.length > 0 && 'starts only after the copy has reached the target'],
       ...notes.map((note): Row => ['Note', note]),
     ]),
+  ];
+}
+
+function oldDataRows({ overwrites, replaces, member, data_dir: dataDir }: RestorePlan): readonly Row[] {
+  if (overwrites !== true)
+    return [['Keeps', replaces.length > 0 && `the current data of ${member}, in ${dataDir}.before-restore-ID`]];
+  return [
+    ['Deletes', `the data of ${member} first; if the restore fails, ${member} is cloned again`],
+    ['Keeps', 'the data of the other members until the restore has succeeded; after that, --undo is not possible'],
   ];
 }
 

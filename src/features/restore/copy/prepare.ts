@@ -9,9 +9,10 @@ import { reasonOf } from '../../../postgres/job-failure.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../repository/coverage.ts';
-import { withDiskWatch } from '../../copies/disk-watch.ts';
+import { withDiskWatch } from '../../../system/disk-watch.ts';
+import { RESERVE_BYTES } from '../../copies/disk-watch.ts';
 import { RESTORE_API } from '../api.ts';
-import type { Host } from '../../copies/host.ts';
+import { type Host, scratchDirOf } from '../../copies/host.ts';
 import type { Tablespace } from '../plan/catalog.ts';
 import { assertSameSystem, type Survey, survey } from '../plan/survey.ts';
 import type { CopyState, Extracted } from '../records.ts';
@@ -25,6 +26,8 @@ import { recoverKeptData } from './kept-data.ts';
 import { unlockTablespaces } from './late-tablespaces.ts';
 import { parked, parkedTablespace, removeParked, walHomeOf } from '../../copies/places.ts';
 import { recover, type Recovery, TargetMissed } from './recover.ts';
+import { progressMeter } from './progress-meter.ts';
+import { machineFor, minProcessesOn, replayTuning } from './resources.ts';
 
 export interface Preparation {
   readonly state: () => CopyState;
@@ -52,12 +55,20 @@ async function extractAndRecover(host: Host, preparation: Preparation): Promise<
   const { state } = preparation;
   // The copy's WAL is beside the live server's, which may be on a disk of its own.
   const homes = [host.dataDir, (await walHomeOf(host.dataDir)) ?? host.dataDir].map((home) => dirname(home));
-  const dirs = (): readonly string[] =>
-    state().request === undefined ? [] : [...new Set(homes), ...state().tablespaces];
-  return withDiskWatch({ dirs, problem: RESTORE_ERRORS.diskFilling }, async (filling) => {
-    const watched = { ...host, signal: AbortSignal.any([host.signal, filling]) };
+  // Until the check of space has passed, a full disk gets its error, which has the sizes.
+  let isFilling = state().extracted !== undefined;
+  const update: Preparation['update'] = (change) => {
+    isFilling = true;
+    return preparation.update(change);
+  };
+  const dirs = (): readonly string[] => (isFilling ? [...new Set(homes), ...state().tablespaces] : []);
+  // This may free a full disk, so it comes before the watch.
+  if (state().request !== undefined && state().extracted === undefined) await discardCopy(host, state());
+  const minProcesses = minProcessesOn(await machineFor(host, state().request));
+  return withDiskWatch({ dirs, problem: RESTORE_ERRORS.diskFilling, floorBytes: RESERVE_BYTES }, async (filling) => {
+    const watched = { ...host, minProcesses, signal: AbortSignal.any([host.signal, filling]) };
     const { request, undone } = state();
-    if (request !== undefined) return recoverBackup(watched, request, preparation);
+    if (request !== undefined) return recoverBackup(watched, request, { ...preparation, update });
     const server = await serverOn(watched, state().label);
     preparation.progress({ phase: REPLAYING });
     return { server, stopped: await recoverKeptData(server, undone, tablespacePlacer(host, preparation)) };
@@ -77,12 +88,13 @@ async function recoverBackup(host: Host, request: RestoreRequest, preparation: P
     const extracted = state().extracted ?? (await extract(host, request, preparation));
     const server = await serverOn(host, state().label, port);
     try {
-      const stopped = await recover(server, recoveryOf(server.host, request, extracted, preparation));
+      const stopped = await recover(server, await recoveryOf(server, request, extracted, preparation));
       await assertNotDiscarded(server, extracted);
       return { server, stopped };
     } catch (error) {
       if (!(error instanceof TargetMissed) || !extracted.hasFallback) throw error;
       await update({ missed: [...state().missed, extracted.backup], extracted: undefined });
+      await discardCopy(host, state());
     }
   }
 }
@@ -93,8 +105,9 @@ async function assertNotDiscarded(server: CopyServer, { discarded }: Extracted):
   if (passed !== false) throw new Refusal(discarded.problem);
 }
 
-function homeOf({ drill }: Host, { oid, path }: Tablespace): string {
-  return drill === undefined ? path : join(drill.dir, `tablespace-${oid}`);
+function homeOf(host: Host, { oid, path }: Tablespace): string {
+  const scratch = scratchDirOf(host);
+  return scratch === undefined ? path : join(scratch, `tablespace-${oid}`);
 }
 
 /** Records the place first, so that it is watched, and deleted with the copy. */
@@ -115,12 +128,12 @@ export async function discardCopy(host: Host, { label, request, tablespaces }: C
 
 async function extract(host: Host, request: RestoreRequest, preparation: Preparation): Promise<Extracted> {
   const { state, update, progress } = preparation;
-  await discardCopy(host, state());
   progress({ phase: 'reading the backups' });
   const found = await survey(host, request, state().missed);
   const { source, route } = found;
   for (const text of source.notes ?? [])
     host.context.publish({ kind: 'restore.repository_skipped', level: 'WARNING', text });
+  if (found.spaceWarning !== undefined) host.context.log.log('WARNING', found.spaceWarning);
   const primary = host.drill === undefined ? found.primary : undefined;
   const tablespaces = found.tablespaces.map((tablespace) => ({ ...tablespace, path: homeOf(host, tablespace) }));
   await update({ tablespaces: tablespaces.map(({ path }) => path) });
@@ -133,7 +146,8 @@ async function extract(host: Host, request: RestoreRequest, preparation: Prepara
   const phase = host.drill === undefined ? `restoring backup ${route.backup.label}` : 'restoring files';
   progress({ phase });
   const { label } = state();
-  const onProgress = (fraction: number): void => progress({ phase, fraction });
+  const meter = progressMeter(host.context.clock, phase, route.backup.bytes);
+  const onProgress = (fraction: number): void => progress(meter(fraction));
   await extractCopy(host, { source, backup: route.backup, tablespaces, label, onProgress });
   await archiving;
   const majorVersion = (await directoryVersion(parked(host.dataDir, label))) ?? 0;
@@ -152,6 +166,7 @@ async function extractedFrom(found: Survey, request: RestoreRequest, dir: string
   const unsure = catalog.segmentBytes * (archived.has(route.lastSegment) ? 1n : 2n);
   return {
     backup: route.backup.label,
+    bytes: route.backup.bytes,
     systemId: catalog.systemId,
     timeline,
     highestTimeline: catalog.highestTimeline,
@@ -170,7 +185,12 @@ async function extractedFrom(found: Survey, request: RestoreRequest, dir: string
   };
 }
 
-function recoveryOf(host: Host, request: RestoreRequest, extracted: Extracted, preparation: Preparation): Recovery {
+async function recoveryOf(
+  { host, dir }: CopyServer,
+  request: RestoreRequest,
+  extracted: Extracted,
+  preparation: Preparation,
+): Promise<Recovery> {
   const { progress } = preparation;
   const phase = REPLAYING;
   progress({ phase });
@@ -178,7 +198,10 @@ function recoveryOf(host: Host, request: RestoreRequest, extracted: Extracted, p
   const path = new WalPath({ timeline, history: [] }, BigInt(extracted.segmentBytes));
   const [start = 0n, end] = [extracted.startLsn, extracted.endLsn].map(lsnFromText);
   const [first, count] = [path.numberAt(start), Math.max(1, path.numberAt(end ?? 0n) - path.numberAt(start))];
+  const walBytes = count * extracted.segmentBytes;
+  const meter = progressMeter(host.context.clock, phase, walBytes);
   return {
+    tuning: await replayTuning(host, request, dir, (extracted.bytes ?? Infinity) + walBytes),
     target: request.target,
     isExclusive: request.exclusive === true,
     timeline,
@@ -187,6 +210,6 @@ function recoveryOf(host: Host, request: RestoreRequest, extracted: Extracted, p
     placeTablespace: tablespacePlacer(host, preparation),
     mustPass: lsnFromText(extracted.mustPass),
     mustNotPass: hasGap ? end : undefined,
-    onSegment: (name) => progress({ phase, fraction: Math.min(1, Math.max(0, path.numberOf(name) - first) / count) }),
+    onSegment: (name) => progress(meter(Math.min(1, Math.max(0, path.numberOf(name) - first) / count))),
   };
 }

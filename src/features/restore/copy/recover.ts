@@ -15,7 +15,15 @@ import type { Tablespace } from '../plan/catalog.ts';
 import { type Target, targetText } from '../request.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
 import { createTablespace, lockTablespaces, withMaskedSegments } from './late-tablespaces.ts';
-import { failureIn, isTargetMissed, needsLibraries, stopPointIn, tablespaceCreationIn } from './recovery-log.ts';
+import {
+  failureIn,
+  isTargetMissed,
+  needsLibraries,
+  refusesSizes,
+  stopPointIn,
+  tablespaceCreationIn,
+  wasStopped,
+} from './recovery-log.ts';
 import { librariesFor, type Parameters } from '../../copies/server-settings.ts';
 
 export interface Recovery {
@@ -27,6 +35,8 @@ export interface Recovery {
   readonly mustPass: Lsn | undefined;
   /** The start of a gap. WAL after it would come from an abandoned timeline. */
   readonly mustNotPass: Lsn | undefined;
+  /** Settings for speed. If they may have made PostgreSQL fail, it is started again without them. */
+  readonly tuning?: Parameters;
   readonly onSegment: (name: string) => void;
   /** Returns the directory for a tablespace that the WAL creates. */
   readonly placeTablespace: (tablespace: Tablespace) => Promise<string>;
@@ -46,6 +56,8 @@ export class ServerExited extends Refusal {
 }
 
 const POLL_MS = 50;
+/** Each query starts a backend, which competes with the replay. */
+const ASK = { shareOfAge: 1 / 30, intervalMaxMs: 700 };
 /** The longest time for one WAL segment. */
 const STALL_MS = 600_000;
 /** How long a missing segment is retried. */
@@ -63,10 +75,11 @@ export async function recover(server: CopyServer, recovery: Recovery): Promise<s
   await server.kill();
   let { parameters } = await server.control();
   let libraries: Parameters | undefined;
+  let { tuning = {} } = recovery;
   for (let starts = 1; starts <= STARTS_MAX; starts += 1) {
     await prepareStart(server, recovery);
     await lockTablespaces(server);
-    await server.start({ ...libraries, ...recoveryParameters(recovery) }, parameters);
+    await server.start({ ...tuning, ...libraries, ...recoveryParameters(recovery) }, parameters);
     const stopPoint = await awaitStop(server, recovery);
     server.host.signal.throwIfAborted();
     const needed = neverLower(parameters, (await server.control()).parameters);
@@ -79,9 +92,20 @@ export async function recover(server: CopyServer, recovery: Recovery): Promise<s
     if (creation !== undefined) await createTablespace(server, creation, await recovery.placeTablespace(creation));
     else if (libraries === undefined && needsLibraries(log))
       libraries = { shared_preload_libraries: (await librariesFor(server.host, server.dir)).all.join() };
-    else if (isUnchanged) throw failureOf(server, recovery, log);
+    else if (isUnchanged) tuning = saferTuning(server, { ...recovery, tuning }, log);
   }
   throw server.failure(`recovery did not end after ${STARTS_MAX} starts`);
+}
+
+/** The settings for another attempt. Throws the failure if the tuning cannot have caused it. */
+function saferTuning(server: CopyServer, recovery: Recovery, log: string): Parameters {
+  const { recovery_prefetch: prefetch, ...sizes } = recovery.tuning ?? {};
+  const isTooLarge = Object.keys(sizes).length > 0 && refusesSizes(log);
+  // Reading ahead fails on a damaged segment, even if the target lies before it.
+  if (!isTooLarge && (prefetch === undefined || wasStopped(log))) throw failureOf(server, recovery, log);
+  const change = isTooLarge ? 'with the default buffers' : 'without recovery_prefetch';
+  server.host.context.log.log('WARNING', `continuing recovery ${change}: ${failureIn(log)}`);
+  return isTooLarge ? {} : sizes;
 }
 
 /** A restart replays some WAL again, which may need a limit that was lowered later. */
@@ -114,15 +138,21 @@ function recoveryParameters({ target: { kind, value }, isExclusive, timeline, re
 /** Undefined if the server has exited, or has paused for another reason than the target. */
 async function awaitStop(server: CopyServer, recovery: Recovery): Promise<string | undefined> {
   const { clock } = server.host.context;
-  let [segment, sinceMs] = ['', clock.bootMs()];
+  const startedMs = clock.bootMs();
+  let segment = '';
+  let sinceMs = startedMs;
+  let askAtMs = startedMs;
   const look = async (): Promise<{ stopPoint: string | undefined } | undefined> => {
     if (!server.isRunning()) return { stopPoint: undefined };
     const current = server.currentSegment() ?? '';
     if (current.slice(8) > segment.slice(8)) {
-      [segment, sinceMs] = [current, clock.bootMs()];
+      segment = current;
+      sinceMs = clock.bootMs();
       recovery.onSegment(current);
     }
     const stillMs = clock.bootMs() - sinceMs;
+    if (clock.bootMs() < askAtMs) return undefined;
+    askAtMs = clock.bootMs() + Math.min(ASK.intervalMaxMs, (clock.bootMs() - startedMs) * ASK.shareOfAge);
     const state = await stateOf(server);
     const isEnd = state !== undefined && hasEnded(state, recovery, stillMs > RETRY_MS);
     if (isEnd) return { stopPoint: await stopPointOf(server, state, recovery) };

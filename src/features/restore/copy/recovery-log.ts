@@ -23,6 +23,11 @@ export function needsLibraries(log: string): boolean {
   return /resource manager with ID \d+ not registered/.test(log);
 }
 
+/** The kernel does not grant the shared buffers, or max_wal_size is too low for the size of a segment. */
+export function refusesSizes(log: string): boolean {
+  return /could not (map anonymous|create) shared memory|max_wal_size"? must be at least/.test(log);
+}
+
 export function showsDamage(log: string): boolean {
   return DAMAGE.test(log);
 }

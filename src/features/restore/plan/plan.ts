@@ -3,6 +3,7 @@ import { callFeature } from '../../../client/feature-client.ts';
 import { lsnFromText } from '../../../core/model/lsn.ts';
 import { isKeptForUndo } from '../../../core/model/restore.ts';
 import { whyNotStoppable } from '../../../core/stop/obstacles.ts';
+import { isInSync, whyNotOverwritable } from '../../../core/stop/overwrite.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../repository/coverage.ts';
 import { RESTORE_API } from '../api.ts';
@@ -26,9 +27,7 @@ export async function planRestore(host: Host, request: RestoreRequest): Promise<
   const { scope, name } = host.context;
   const found = await survey(host, request);
   const { view, catalog, route, timeline, source } = found;
-  const resumable = (await readRecord(host, 'journal'))?.id;
-  const problem = request.inspect === true ? undefined : whyNotStoppable(view, { member: name }, resumable);
-  if (problem !== undefined) throw new Refusal(problem);
+  if (request.inspect !== true) await assertReplaceable(host, found, request);
   const isOwn = view.initialize.value === catalog.systemId || crossesUpgrade(found);
   const mode = request.inspect === true ? 'inspect' : isOwn ? 'in_place' : 'new_cluster';
   const hasData = mode !== 'inspect' && view.initialize.value !== undefined;
@@ -43,11 +42,32 @@ export async function planRestore(host: Host, request: RestoreRequest): Promise<
     backup: { label, finished_at: new Date(finishedMs).toISOString(), bytes },
     wal: { first: route.firstSegment, last: route.lastSegment, gap: route.gap ?? null },
     replaces: hasData ? view.members.filter((member) => !isKeptForUndo(member)).map((member) => member.name) : [],
-    discarded_wal_bytes:
-      mode === 'in_place' ? discardedBytes(found, request.target) : null,
+    discarded_wal_bytes: mode === 'in_place' ? discardedBytes(found, request.target) : null,
     data_dir: host.dataDir,
+    ...(request.overwrite === true && { overwrites: true }),
     notes: await notesOf(host, found, request),
   };
+}
+
+async function assertReplaceable(host: Host, { view }: Survey, { overwrite }: RestoreRequest): Promise<void> {
+  const member = host.context.name;
+  const resumable = (await readRecord(host, 'journal'))?.id;
+  const problem =
+    whyNotStoppable(view, { member }, resumable) ?? (overwrite === true ? whyNotOverwritable(view, member) : undefined);
+  if (problem !== undefined) throw new Refusal(problem);
+}
+
+function spaceNotes({ context, scratchDir }: Host, { view, spaceWarning }: Survey, { overwrite }: RestoreRequest) {
+  const effect = view.config.value?.synchronousModeStrict === true ? 'are blocked' : 'are stored on fewer members';
+  return [
+    spaceWarning !== undefined && `Kornak ${spaceWarning}. It stops before a disk is full.`,
+    scratchDir !== undefined && `The copy does not fit beside the data directory, and goes to ${scratchDir}.`,
+    overwrite === true &&
+      isInSync(view, context.name) &&
+      `${context.name} is a synchronous standby. Unless another replica takes its place, commits ${effect} during the restore.`,
+    overwrite === true &&
+      'A member that cannot be rewound afterwards, and has no room for a clone, needs your consent to delete its data.',
+  ];
 }
 
 function crossesUpgrade({ view, catalog: { systemId }, isSeparate }: Survey): boolean {
@@ -85,6 +105,7 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
   const losesWalLink = request.inspect !== true && hasWalLink && (await walHomeOf(host.dataDir)) === undefined;
   return [
     ...(found.source.notes ?? []),
+    ...spaceNotes(host, found, request),
     takesOverArchive &&
       "This cluster will continue the original's archive, and expire its backups. The original must never run again.",
     route.backup.hasPageErrors === true &&

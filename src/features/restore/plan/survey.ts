@@ -1,12 +1,9 @@
 // Reads the backups and the cluster, and works out how to reach a target. Changes nothing.
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import { sizeText } from '../../../core/model/units.ts';
-import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { freeBytes } from '../../copies/disk-watch.ts';
 import { parked, whyNotRenamable } from '../../copies/places.ts';
 import type { Host } from '../../copies/host.ts';
 import type { RestoreRequest } from '../request.ts';
@@ -18,9 +15,7 @@ import { assertSparesKept, assertVersion, isOfUpgradedCluster } from '../version
 import { type Catalog, newestTimeline, type Tablespace } from './catalog.ts';
 import { type Route, routesTo, type RouteWish } from './route.ts';
 import { type Discarded, discardedAt } from './timelines.ts';
-
-/** For the WAL that recovery keeps, and for the live server if it shares the disk. */
-const SPARE_BYTES = 512 * 2 ** 20;
+import { assertFits } from './space.ts';
 
 export interface Survey {
   /** This cluster. */
@@ -39,6 +34,8 @@ export interface Survey {
   readonly route: Route;
   readonly hasFallback: boolean;
   readonly tablespaces: readonly Tablespace[];
+  /** Why it is unknown whether the copy fits. */
+  readonly spaceWarning: string | undefined;
   /** The restored cluster will write into an archive that another cluster wrote until now. */
   readonly takesOverArchive: boolean;
   /** The original may keep running beside the restored cluster. */
@@ -68,10 +65,11 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const all = routesIn(source, catalog, { target: request.target, timeline, backup: request.backup, liveLsn, nowMs });
   const [route = all[0], ...others] = all.filter(({ backup }) => !missed.includes(backup.label));
   const tablespaces = await source.tablespaces(route.backup);
-  await assertPlaceFor(host.dataDir, request);
-  await assertFits(host, route, tablespaces.length > 0);
+  await assertPlaceFor(host, request);
+  const spaceWarning = await assertFits(host, request, { view, bytes: route.backup.bytes, tablespaces });
+  const copy = { route, tablespaces, spaceWarning };
   const hasFallback = others.length > 0;
-  return { ...wal, view, origin, source, route, hasFallback, tablespaces, takesOverArchive, isSeparate, discarded };
+  return { ...wal, ...copy, view, origin, source, hasFallback, takesOverArchive, isSeparate, discarded };
 }
 
 /** A target that is out of reach may be in a repository that could not be read. */
@@ -194,23 +192,16 @@ function assertOwnBackup(
     throw new Refusal(RESTORE_ERRORS.foreignBackup({ theirs: systemId, ours, cluster }));
 }
 
-async function walDirectoryOf({ dataDir }: Host, systemId: string): Promise<string | undefined> {
-  const walDir = join(dataDir, 'pg_wal');
+async function walDirectoryOf({ dataDir, scratchDir, member }: Host, systemId: string): Promise<string | undefined> {
+  const walDir = join(scratchDir === undefined ? dataDir : member.dataDir, 'pg_wal');
   const [oldest] = await segmentNamesIn(walDir).catch(() => []);
   const header = oldest === undefined ? undefined : await segmentHeader(join(walDir, oldest));
   return header?.systemId === systemId ? walDir : undefined;
 }
 
 /** A copy for inspection never takes the place of the data directory, so that may be a mount point. */
-async function assertPlaceFor(dataDir: string, { inspect }: RestoreRequest): Promise<void> {
+async function assertPlaceFor({ dataDir, scratchDir }: Host, { inspect }: RestoreRequest): Promise<void> {
+  if (scratchDir !== undefined) return;
   const reason = await whyNotRenamable(inspect === true ? parked(dataDir, 'inspect') : dataDir);
   if (reason !== undefined) throw new Refusal(RESTORE_ERRORS.cannotRename({ dir: dataDir, reason }));
-}
-
-/** The size of each tablespace is unknown. The disks are watched while the copy is made. */
-async function assertFits({ dataDir, drill }: Host, { backup }: Route, hasTablespaces: boolean): Promise<void> {
-  const dir = dirname(dataDir);
-  const needed = (hasTablespaces && drill === undefined ? 0 : backup.bytes) * 1.1 + SPARE_BYTES;
-  const free = await freeBytes(dir);
-  if (free < needed) throw new Refusal(BACKUP_ERRORS.noSpace({ dir, needed: sizeText(needed), free: sizeText(free) }));
 }

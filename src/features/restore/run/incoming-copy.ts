@@ -46,6 +46,11 @@ export function incomingCopy(host: Host, { label, request }: CopyState): Incomin
       const { server, stopped } = await prepareCopy(host, preparation);
       const state = preparation.state();
       await assertCanServe(server);
+      // The promotion would otherwise write them while the cluster is stopped.
+      if (request !== undefined && host.member.status()?.leader !== undefined) {
+        preparation.progress({ phase: 'writing the buffers to disk' });
+        await server.flush();
+      }
       const notes = isSeparate(state)
         ? separationNotes(replicationFrom(await server.sql(REPLICATION)), await schedulersOf(host, server.dir))
         : undefined;

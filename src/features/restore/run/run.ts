@@ -15,7 +15,7 @@ import { exists } from '../../../system/write-file.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { applyMove, planExchange, revertMove } from '../../copies/exchange.ts';
 import { leaderPositionIn } from '../copy/kept-data.ts';
-import { parked } from '../../copies/places.ts';
+import { parked, removeParked } from '../../copies/places.ts';
 import { type Host, readView } from '../../copies/host.ts';
 import { type Journal, writeRecord } from '../records.ts';
 import { targetText } from '../request.ts';
@@ -23,6 +23,7 @@ import type { RestoreOutcome } from '../status.ts';
 import { awaitCluster } from './await-cluster.ts';
 import { ClientAccess } from './client-access.ts';
 import { type IncomingCopy, incomingCopy } from './incoming-copy.ts';
+import { giveUpData, markOverwritten, withOverwriteHint } from './overwrite.ts';
 
 const STOPPED = { recovery: RESUME_OR_UNDO, hold: holdFor('cluster stop') };
 const DATA_SIZE = 'select sum(pg_database_size(oid)) as bytes from pg_database';
@@ -74,10 +75,12 @@ export class Run {
       } catch (error) {
         if (context.signal.aborted) await this.#copy.kill();
         else await this.#orInterrupted(this.#rollBackAfter(error));
-        throw error;
+        throw this.#journal.overwritten === undefined ? error : withOverwriteHint(this.#host, error);
       }
     const promoted = this.#journal.promoted ?? { systemId: '', timeline: 0, previous: null };
     await this.#orInterrupted(this.#switch(promoted));
+    if (this.#journal.overwritten !== undefined)
+      await this.#orInterrupted(removeParked(this.#host.dataDir, keptLabelOf(this.#journal.id), []));
     // The HA loop does the rest, even if this process dies.
     await this.#orInterrupted(this.#operation.save({ recovery: undefined }));
     const access = new ClientAccess(this.#host);
@@ -115,8 +118,14 @@ export class Run {
         await this.#update({ exchange: { ...exchange, done } });
         await revertMove(move, this.#host.member.runAs);
       }
+      if (this.#journal.overwritten !== undefined) await markOverwritten(this.#host);
     }
     await this.#copy.kill();
+    // The clone of an overwritten member needs the space. A cluster that is stopped does not wait for that.
+    if (this.#journal.overwritten !== undefined && this.#journal.aboveTimeline === undefined) {
+      await this.#update({ extracted: undefined });
+      await this.#copy.discard(this.#journal);
+    }
     await this.#stop.release();
     await this.#copy.discard(this.#journal);
     await writeRecord(this.#host, 'journal', undefined);
@@ -138,7 +147,7 @@ export class Run {
     await this.#copy.kill();
     if (aboveTimeline === undefined || !(await this.#copy.finishPromotion(this.#journal, aboveTimeline)))
       await this.#recoverAndPromote();
-    await settleUnfinishedWork(this.#host);
+    if (this.#journal.overwritten === undefined) await settleUnfinishedWork(this.#host);
     const view = await readView(this.#host);
     const { initialize, last } = view;
     const data = await this.#copy.adopt(this.#journal, initialize.value);
@@ -152,11 +161,9 @@ export class Run {
 
   async #recoverAndPromote(): Promise<void> {
     const { progress } = this.#operation;
-    const recovered = await this.#copy.recover({
-      state: () => this.#journal,
-      update: (change) => this.#update(change),
-      progress,
-    });
+    const update = (change: Partial<Journal>): Promise<void> => this.#update(change);
+    await giveUpData(this.#host, { journal: this.#journal, update, operation: this.#operation, stop: this.#stop });
+    const recovered = await this.#copy.recover({ state: () => this.#journal, update, progress });
     const aboveTimeline = this.#journal.aboveTimeline ?? (await this.#stopCluster(recovered.highestTimeline));
     await this.#update({ aboveTimeline, stopped: recovered.stopped, notes: recovered.notes });
     progress({ phase: 'promoting the restored copy' });
@@ -184,6 +191,7 @@ export class Run {
       await applyMove(move, host.member.runAs);
       await this.#update({ exchange: { ...exchange, done: index + 1 } });
     }
+    if (this.#journal.overwritten !== undefined) await clearUnfinished(host.member);
     await writeRecord(host, 'last', {
       id,
       at: new Date().toISOString(),
@@ -219,7 +227,7 @@ export class Run {
 
   async #keptDir(): Promise<string | null> {
     const dir = parked(this.#host.dataDir, keptLabelOf(this.#journal.id));
-    return (await exists(dir)) ? dir : null;
+    return this.#journal.overwritten === undefined && (await exists(dir)) ? dir : null;
   }
 
   async #update(change: Partial<Journal>): Promise<void> {

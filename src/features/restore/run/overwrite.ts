@@ -1,0 +1,92 @@
+// Makes room for a restore by deleting the tables of this replica. Its configuration, links and WAL stay in the data
+// directory, because the restore reads them.
+import { basename, join } from 'node:path';
+import type { RunningOperation } from '../../../client/record/operation.ts';
+import { holdFor } from '../../../core/operations/holds.ts';
+import { STAYS_DOWN } from '../../../core/stop/obstacles.ts';
+import { isInSync, STAYS_DOWN_ALONE, whyNotOverwritable } from '../../../core/stop/overwrite.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { forgetTablespaces } from '../../../postgres/clone/clone-tablespaces.ts';
+import { postmasterAtWork } from '../../../postgres/control/find-postmaster.ts';
+import { tableDirectories } from '../../../postgres/data/data-size.ts';
+import { markUnfinished } from '../../../postgres/data/unfinished-mark.ts';
+import { poll } from '../../../system/deadline.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { exists } from '../../../system/write-file.ts';
+import { applyMove } from '../../copies/exchange.ts';
+import { type Host, readView, within } from '../../copies/host.ts';
+import { parked, parkedTablespace } from '../../copies/places.ts';
+import type { ClusterStop } from '../../host/cluster-stop.ts';
+import { survey } from '../plan/survey.ts';
+import type { Journal } from '../records.ts';
+
+interface Overwrite {
+  readonly journal: Journal;
+  readonly update: (change: Partial<Journal>) => Promise<void>;
+  readonly operation: RunningOperation;
+  readonly stop: ClusterStop;
+}
+
+const POLL_MS = 100;
+const STOP_MS = 600_000;
+
+/** May be repeated. The tables move to the place of the copy, which every extraction and rollback empties. */
+export async function giveUpData(host: Host, overwrite: Overwrite): Promise<void> {
+  const { journal, update, operation, stop } = overwrite;
+  const { request, label, overwritten } = journal;
+  const { dataDir, context, member } = host;
+  if (request?.overwrite !== true || overwritten === 'done') return;
+  // A restore that is known to fail must not cost a replica.
+  if (overwritten === undefined) await survey(host, request);
+  await operation.confirm({ hold: holdFor('member restart', { members: [context.name] }) });
+  await stop.stopForOverwrite();
+  await awaitRelease(host, overwrite);
+  const tables = await tableDirectories(dataDir);
+  const homes = tables.map(({ home }) => home).filter((home) => home !== dataDir);
+  await operation.confirm();
+  await update({ overwritten: 'begun', tablespaces: [...new Set([...journal.tablespaces, ...homes])] });
+  operation.progress({ phase: `deleting the data of ${context.name}` });
+  await markOverwritten(host);
+  for (const { home, path } of tables) {
+    const place = home === dataDir ? parked(home, label) : parkedTablespace(home, label);
+    if (await exists(path)) await applyMove({ from: path, to: join(place, basename(path)) }, member.runAs);
+  }
+  await update({ overwritten: 'done' });
+}
+
+/** The agent never starts such a directory. Once the restore has released it, the member is cloned again. */
+export async function markOverwritten({ member, dataDir }: Host): Promise<void> {
+  await forgetTablespaces(member);
+  await markUnfinished({ stateDir: member.stateDir, runAs: member.runAs, dataDir }, 'clone');
+}
+
+/** Waits until the agent keeps PostgreSQL stopped, and etcd confirms after that that no election needs this data. */
+async function awaitRelease(host: Host, { operation, stop }: Overwrite): Promise<void> {
+  const { name: member } = host.context;
+  let awaited = '';
+  const look = async (): Promise<true | undefined> => {
+    const isKeptDown = [STAYS_DOWN_ALONE, STAYS_DOWN].includes(host.member.status()?.rule ?? '');
+    const isStopped = isKeptDown && postmasterAtWork(host.dataDir) === undefined;
+    const view = await readView(host);
+    stop.assertOwned(view);
+    const problem = whyNotOverwritable(view, member);
+    if (problem !== undefined) throw new Refusal(problem);
+    if (isStopped && !isInSync(view, member)) return true;
+    awaited = isInSync(view, member) ? 'the leader to remove it from /sync' : 'its agent to stop PostgreSQL';
+    operation.progress({ phase: `stopping ${member}`, waiting_for: awaited });
+    return undefined;
+  };
+  const isReleased = await poll(look, POLL_MS, within(host, STOP_MS));
+  host.signal.throwIfAborted();
+  if (isReleased !== true)
+    throw new Refusal(RESTORE_ERRORS.cannotOverwrite({ member, reason: `timed out waiting for ${awaited}` }));
+}
+
+/** Corrects the hint of a failure that came after the data was deleted. */
+export function withOverwriteHint({ context }: Host, error: unknown): unknown {
+  if (!(error instanceof KornakError) || context.signal.aborted) return error;
+  const remedy = error.problem.hint.replace('; the cluster was not changed', '');
+  const hint = `${remedy}; ${context.name} was overwritten and will be cloned again, and the other members keep their data`;
+  return new Refusal({ ...error.problem, hint }, { cause: error });
+}
