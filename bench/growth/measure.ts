@@ -1,6 +1,7 @@
 // How Kornak's work grows with the size of what it manages. Each topic has a file, and a line in `PARTS`.
 import { MONITORING_PARTS } from './monitoring.ts';
 import { BACKUP_GROWTH_PARTS } from './backups.ts';
+import { RESTORE_REPLAY_PARTS } from './restore-replay.ts';
 import { ROLE_CHANGE_PARTS } from './role-changes.ts';
 import type { GrowthParts, Trial } from './trial.ts';
 import { UPGRADE_PARTS } from './upgrade.ts';
@@ -10,6 +11,7 @@ const PARTS: GrowthParts = {
   ...MONITORING_PARTS,
   ...BACKUP_GROWTH_PARTS,
   ...UPGRADE_PARTS,
+  ...RESTORE_REPLAY_PARTS,
 };
 
 export const GROWTH_PARTS = Object.keys(PARTS);
