@@ -255,7 +255,7 @@ export class Checker implements Witness {
   }
 
   stops({ host, phase, hasLongRecovery }: PgServer): void {
-    if (phase === 'starting' && hasLongRecovery)
+    if (phase === 'starting' && hasLongRecovery && !this.damage.mustBeCloned(host))
       this.fail('I8', `${host.name} stops a recovery that is making progress`);
   }
 

@@ -42,9 +42,12 @@ export class DamageCheck {
     return this.damage !== undefined && contains(this.damage.flushed, commit) ? 'I11' : 'I2';
   }
 
-  rejoins({ name, disk }: PgHost): void {
-    if (this.damage?.wentBackwards === true && this.damage.files === disk.files)
-      this.fail(`${name} rejoins with pages that may be newer than its WAL`);
+  mustBeCloned({ disk }: PgHost): boolean {
+    return this.damage?.wentBackwards === true && this.damage.files === disk.files;
+  }
+
+  rejoins(host: PgHost): void {
+    if (this.mustBeCloned(host)) this.fail(`${host.name} rejoins with pages that may be newer than its WAL`);
   }
 
   protects(host: PgHost): void {

@@ -88,3 +88,18 @@ describe('a restarted voter waits for the position of a member', () => {
     expect([limitMs - 1, limitMs].map((ms) => ruleAfter(ms, document, config))).toEqual(['V26', 'V30']);
   });
 });
+
+test('a restarted voter fetches WAL from a member that reports its end before its start job has ended', () => {
+  const wal = { state: 'unverified', end: { timeline: 1, lsn: at(2_000) } } as const;
+  const cluster = view({
+    config: configKey({ synchronous_mode: true }),
+    leader: undefined,
+    members: [member('a'), member('b', { state: 'starting', kornak: { protocol: 1, can: ['pledge'], wal } })],
+    sync: { value: syncOf('b', ['a']), revision: 7 },
+  });
+  const postgres = standby({ receivedLsn: at(1_000), replayedLsn: at(1_000), mayLackWal: true });
+  // The last answer is from before its server came up.
+  const peers = new Map([['b', { ...unknown('no position'), hasAgentAnswered: true }]]);
+  const mem = memory({ hasStreamed: false, candidateSinceMs: NOW_MS - 20_000 });
+  expect(decide(observation({ cluster, postgres, peers }), mem).rule).toBe('V09');
+});

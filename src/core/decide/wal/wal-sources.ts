@@ -29,14 +29,15 @@ function probedEnd({ obs }: Context, name: string): WalPosition | undefined {
 }
 
 function isSilent({ obs }: Context, name: string): boolean {
-  return obs.peers.get(name)?.kind === 'unknown';
+  const answer = obs.peers.get(name);
+  return answer?.kind === 'unknown' && answer.hasAgentAnswered !== true;
 }
 
 /** How long an election may wait for the position of a member that has a key. */
 function waitLimitMs(ctx: Context, name: string): number {
   const answer = ctx.obs.peers.get(name);
   if (answer?.isAdvancing === true) return Math.max(LIMITS.startingWalMs, ctx.config.primaryStartTimeoutMs);
-  return isSilent(ctx, name) && answer?.hasAgentAnswered !== true ? 0 : LIMITS.startingWalMs;
+  return isSilent(ctx, name) ? 0 : LIMITS.startingWalMs;
 }
 
 function isComingBack({ obs }: Context, name: string): boolean {
@@ -83,9 +84,10 @@ export function sourcesBeyond(
 
 /** Streaming overwrites the current segment, so a member whose files are known to be damaged is no source. */
 function canSend({ data }: Member): boolean {
-  return (
-    data.state === 'running' && data.role === 'replica' && (data.kornak?.wal?.state ?? 'unverified') === 'unverified'
-  );
+  const report = data.kornak?.wal;
+  // A server can report its end just before its start job ends. It is no longer awaited then, so it must count here.
+  const isUp = data.state === 'running' || (report !== undefined && ['starting', 'restarting'].includes(data.state));
+  return isUp && data.role === 'replica' && (report?.state ?? 'unverified') === 'unverified';
 }
 
 function continues(view: ClusterView, own: WalPosition, other: WalPosition): boolean {
