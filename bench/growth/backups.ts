@@ -15,8 +15,10 @@ import { type GrowthParts, record, type Trial } from './trial.ts';
 const SEGMENTS = { unit: 'segments', sizes: [200_000, 2_000_000] };
 /** An hour of WAL, at two million segments in two weeks. */
 const RECENT_SEGMENTS = 6_000;
-const PATIENCE_MS = 120_000;
+const PATIENCE_MS = 40_000;
 const SLOW = { timeoutMs: 1_800_000 };
+const POSITION = `select ('x' || left(pg_walfile_name(lsn), 8))::bit(32)::int as timeline,
+  floor((lsn - '0/0') / 2 ^ 24) as segment from pg_current_wal_lsn() as lsn`;
 const PLAN = ['restore', '--latest', '--dry-run'];
 
 export const BACKUP_GROWTH_PARTS: GrowthParts = {
@@ -60,6 +62,9 @@ async function withMember(work: (member: Member) => Promise<void>): Promise<void
   try {
     await bootstrapWithBackups(cluster, { retention: { full: 9 } });
     await work(cluster.member('n1'));
+  } catch (error) {
+    process.stderr.write(await cluster.lastWords());
+    throw error;
   } finally {
     await cluster.stop();
   }
@@ -94,8 +99,14 @@ async function start(member: Member): Promise<void> {
 
 /** Continues the WAL at this segment, as if all before it had been archived. */
 async function skipTo({ member, bucket }: Required<Rig>, segment: number): Promise<void> {
-  await member.shutDown();
-  await runChecked([...AS_POSTGRES, `${DEBIAN_BIN_DIR}/pg_resetwal`, '-l', bucket.pretend(segment), member.dataDir]);
+  const [row] = await member.sql(POSITION);
+  const name = bucket.pretend(segment, { timeline: Number(row?.['timeline']), first: Number(row?.['segment']) });
+  member.signal('SIGTERM');
+  await member.exited(PATIENCE_MS);
+  // pg_resetwal records wal_level = minimal, with which no standby starts. A start as a primary corrects that.
+  const script =
+    'rm -f "$1/standby.signal" && "$0/pg_resetwal" -l $2 "$1" && "$0/postgres" --single -D "$1" </dev/null';
+  await runChecked([...AS_POSTGRES, 'sh', '-c', script, DEBIAN_BIN_DIR, member.dataDir, name]);
   await start(member);
 }
 

@@ -14,6 +14,14 @@ interface Stored {
   readonly at: Date;
 }
 
+/** The segments from `first` to just before `end`, by their numbers. */
+interface MadeUp {
+  readonly timeline: number;
+  readonly first: number;
+  readonly end: number;
+  readonly perDirectory: number;
+}
+
 const PAGE_NAMES = 1_000;
 const BUCKET = 'stand-in';
 
@@ -34,7 +42,8 @@ export class StandInBucket {
   delayMs: (command: string) => number = () => 0;
   readonly #objects = new Map<string, Stored>();
   readonly #server: Server;
-  #madeUp = { count: 0, perDirectory: 256, at: new Date() };
+  readonly #madeUp = new Map<number, MadeUp>();
+  #madeUpAt = new Date();
 
   /** `identity` is a certificate for localhost. The account that runs PostgreSQL must be able to enter `dir`. */
   static async start(
@@ -76,10 +85,11 @@ export class StandInBucket {
     });
   }
 
-  /** Lists the first `count` segments of timeline 1, also those that it lacks. Returns the name of the next one. */
-  pretend(count: number, perDirectory = 256): string {
-    this.#madeUp = { count, perDirectory, at: new Date() };
-    return hex(1) + hex(Math.floor(count / perDirectory)) + hex(count % perDirectory);
+  /** Lists a timeline's segments before number `end`, also those that it lacks. Returns the name of that segment. */
+  pretend(end: number, { timeline = 1, first = 0, perDirectory = 256 } = {}): string {
+    this.#madeUp.set(timeline, { timeline, first: this.#madeUp.get(timeline)?.first ?? first, end, perDirectory });
+    this.#madeUpAt = new Date();
+    return hex(timeline) + hex(Math.floor(end / perDirectory)) + hex(end % perDirectory);
   }
 
   stop(): void {
@@ -125,7 +135,9 @@ export class StandInBucket {
       .filter((key) => key.startsWith(prefix))
       .map((key) => (query.has('delimiter') ? prefix + key.slice(prefix.length).replace(/\/.*/, '/') : key));
     // The other commands would try to read the made-up segments.
-    const madeUp = ['info', 'repo-ls'].includes(command) ? this.#madeUpIn(prefix) : [];
+    const madeUp = ['info', 'repo-ls'].includes(command)
+      ? [...this.#madeUp.values()].flatMap((range) => keysIn(prefix, range))
+      : [];
     const keys = [...new Set([...real, ...madeUp])].toSorted();
     const next = Number(query.get('continuation-token')) + PAGE_NAMES;
     return element(
@@ -138,18 +150,25 @@ export class StandInBucket {
 
   #entryOf(key: string): string {
     if (key.endsWith('/')) return element('CommonPrefixes', element('Prefix', key));
-    const { at = this.#madeUp.at, content } = this.#objects.get(key) ?? {};
+    const { at = this.#madeUpAt, content } = this.#objects.get(key) ?? {};
     const size = element('Size', content?.length ?? 1);
     return element('Contents', element('Key', key), element('LastModified', at.toISOString()), size);
   }
+}
 
-  #madeUpIn(prefix: string): readonly string[] {
-    const { count, perDirectory } = this.#madeUp;
-    const [isArchive, high] = /archive\/[^/]+\/\d+-1\/(?:00000001(\w{8})\/)?$/.exec(prefix) ?? [];
-    if (isArchive === undefined) return [];
-    if (high === undefined)
-      return Array.from({ length: Math.ceil(count / perDirectory) }, (_, index) => `${prefix}${hex(1)}${hex(index)}/`);
-    const length = Math.min(perDirectory, count - Number.parseInt(high, 16) * perDirectory);
-    return Array.from({ length }, (_, index) => `${prefix}${hex(1)}${high}${hex(index)}-${'0'.repeat(40)}.zst`);
+function numbers(first: number, end: number): readonly number[] {
+  return Array.from({ length: end - first }, (_, index) => first + index);
+}
+
+/** The directories or segments of a range that a listing of `prefix` shows. */
+function keysIn(prefix: string, { timeline, first, end, perDirectory }: MadeUp): readonly string[] {
+  if (/archive\/[^/]+\/\d+-1\/$/.test(prefix)) {
+    const highs = numbers(Math.floor(first / perDirectory), Math.ceil(end / perDirectory));
+    return highs.map((high) => `${prefix}${hex(timeline)}${hex(high)}/`);
   }
+  const directory = /-1\/(\w{16})\/$/.exec(prefix)?.[1] ?? '';
+  if (!directory.startsWith(hex(timeline))) return [];
+  const base = Number.parseInt(directory.slice(8), 16) * perDirectory;
+  const lows = numbers(Math.max(0, first - base), Math.min(perDirectory, end - base));
+  return lows.map((low) => `${prefix}${directory}${hex(low)}-${'0'.repeat(40)}.zst`);
 }

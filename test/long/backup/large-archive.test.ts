@@ -39,7 +39,7 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
     const { server, bucket, run, host, deadline, repository } = await onBucket();
     await run('backup');
     await server.pgCtl('stop');
-    await server.run('pg_resetwal', '-l', bucket.pretend(2_000_000, 4_096), server.dataDir);
+    await server.run('pg_resetwal', '-l', bucket.pretend(2_000_000, { perDirectory: 4_096 }), server.dataDir);
     await server.pgCtl('start');
     await run('backup', '--type=diff');
     await server.sql('create table orders as select 1 as value');
