@@ -28,8 +28,16 @@ for (const { version, failover, copied } of VERSIONS) {
     /** Waits until every replica has the slots, and returns the primary. */
     async function carried(): Promise<InstalledNode> {
       const primary = await cluster.primary();
+      const usableOn = async (node: InstalledNode): Promise<string> => {
+        if (failover.length > 0) {
+          // Saves time: slots advance with these records, and the synchronization sleeps for up to 30 s or until a reload.
+          await primary.sql('SELECT pg_log_standby_snapshot()');
+          await node.sql('SELECT pg_reload_conf()');
+        }
+        return node.sql(USABLE);
+      };
       for (const node of cluster.nodes.filter((each) => each !== primary))
-        await expect.poll(() => node.sql(USABLE), { timeout: 120_000, interval: 1_000 }).toBe(`${slots.length}`);
+        await expect.poll(() => usableOn(node), { timeout: 60_000, interval: 1_000 }).toBe(`${slots.length}`);
       return cluster.healthy();
     }
 
@@ -38,11 +46,12 @@ for (const { version, failover, copied } of VERSIONS) {
       consumers = new FeedConsumers(cluster, binDir ?? '');
       const primary = await cluster.primary();
       await primary.sql(`ALTER ROLE shop REPLICATION; CREATE TABLE orders (id int PRIMARY KEY);
-        GRANT ALL ON orders TO shop; CREATE PUBLICATION orders FOR TABLE orders`);
+        GRANT ALL ON orders TO PUBLIC; CREATE PUBLICATION orders FOR TABLE orders`);
       await consumers.subscribe('subscriber', failover.length > 0);
       for (const slot of slots.filter((name) => name !== 'subscriber'))
         await consumers.receive(slot, !copied.includes(slot));
       consumers.startWriting();
+      await consumers.missedBy('subscriber');
     });
     afterAll(async () => {
       await consumers.stop();
