@@ -2,6 +2,10 @@
 export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['G05', 'a simulated PostgreSQL has no passwords; test/long/cluster/identity.test.ts tests it on a real server'],
   ['V25', 'no simulated disk is restored to an earlier state; test/unit/core/replaced-data.test.ts tests the rule'],
+  ['Q02', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
+  ['Q04', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
+  ['Q06', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
+  ['Q08', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
   ['Q35', 'major upgrades are not simulated; test/unit/upgrade/recovery.test.ts tests the rule'],
   ['C05', 'only one cluster is simulated; test/unit/core/cluster-switch.test.ts tests the rule'],
   ['V38', 'only one cluster is simulated; test/unit/core/cluster-switch.test.ts tests the rule'],
