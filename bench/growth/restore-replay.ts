@@ -2,6 +2,7 @@
 // by hand. Each is timed until the server accepts writes.
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { bootstrapWithBackups } from '../../lab/backup/repository.ts';
 import type { Member } from '../../src/local/cluster/member.ts';
 import { DEBIAN_BIN_DIR } from '../../src/local/cluster/product.ts';
@@ -16,6 +17,7 @@ import { type GrowthParts, record, type Trial } from './trial.ts';
 type Prefetch = 'off' | 'on';
 
 const SLOW_MS = 1_800_000;
+const LEASE_S = 20;
 const TARGET = 'end';
 /** The table has about a quarter of the size of the WAL. */
 const ROWS_PER_MB = 500;
@@ -29,7 +31,7 @@ export const RESTORE_REPLAY_PARTS: GrowthParts = {
 };
 
 async function measure(trial: Trial, variants: readonly Prefetch[]): Promise<void> {
-  const dcs = { kornak: { leader_ttl: 20 } };
+  const dcs = { kornak: { leader_ttl: LEASE_S } };
   const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'off', members: 1, etcdMembers: 1, dcs });
   try {
     await bootstrapWithBackups(cluster);
@@ -45,7 +47,8 @@ async function measure(trial: Trial, variants: readonly Prefetch[]): Promise<voi
         await member.exited(SLOW_MS);
         await removeTree(member.dataDir);
         const byHandMs = await restoreByHand(member, prefetch, verify);
-        const kornak = await restoreWithKornak(member, prefetch);
+        await startAgent(member, prefetch);
+        const kornak = await restoreWithKornak(member);
         await verify();
         record(trial, `recovery_prefetch ${prefetch}`, { byHandMs, ...kornak, ratio: kornak.kornakMs / byHandMs });
       }
@@ -112,11 +115,16 @@ async function restoreByHand(member: Member, prefetch: Prefetch, verify: () => P
   }
 }
 
-/** `commandMs` also includes the checks that follow the start. */
-async function restoreWithKornak(member: Member, prefetch: Prefetch) {
+/** Also outlasts the leases and grants of the previous agent, which are no part of the restore. */
+async function startAgent(member: Member, prefetch: Prefetch): Promise<void> {
   await member.edit({ postgresql: { parameters: { recovery_prefetch: prefetch } } });
   member.start();
   await until('the agent answers', async () => (await member.api('/kornak/restore/status')).status === 200);
+  await sleep(LEASE_S * 1_000 + 1_000);
+}
+
+/** `commandMs` also includes the checks that follow the start. */
+async function restoreWithKornak(member: Member) {
   await runChecked(['sync', '--file-system', member.dir]);
   const startMs = performance.now();
   let hasEnded = false;
