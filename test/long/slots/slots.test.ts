@@ -217,7 +217,9 @@ describe('slots and tags', () => {
       'n1',
       '--force',
     );
-    expect({ code, stderr: stderr.replaceAll(/^\[\d+ s\] .*\n/gm, '') }).toEqual({ code: 0, stderr: '' });
+    expect(stderr).toContain('is not carried to a new primary');
+    const others = stderr.replaceAll(/^(\[\d+ s\] |.*logical slot |\s*hint: ).*\n/gm, '');
+    expect({ code, others }).toEqual({ code: 0, others: '' });
     expect(stdout).toContain('Successfully switched over to "n1"');
     expect(await n0.log()).toContain('its archiver continues in the background');
     await rm(join(archive, 'slow'));
