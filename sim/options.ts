@@ -20,6 +20,13 @@ export type GrayFault =
 
 export type DamageKind = 'backend' | 'postmaster' | 'outage' | 'standby' | 'promotion' | 'unchecked';
 
+export type PrimaryCrash =
+  | 'short-recovery'
+  | 'long-recovery'
+  | 'standby-catches-up'
+  | 'standby-stays-behind'
+  | 'crashing-query';
+
 export interface SiteOptions {
   /** The site of each member. */
   readonly members: Readonly<Record<string, string | undefined>>;
@@ -54,6 +61,8 @@ export interface Options {
   readonly disturbance?: Disturbance;
   /** Happens once, and is checked by invariant A5. `random` mixes such faults with the others. */
   readonly grayFault?: GrayFault | 'random';
+  /** Happens once, and is checked by invariant A6. */
+  readonly primaryCrash?: PrimaryCrash;
   /** Mean time between agent upgrades. Absent: no upgrades. */
   readonly upgradesEveryMs?: number;
   /** Mean time between restarts of all agents that have given a failsafe grant. Absent: this happens only by chance. */

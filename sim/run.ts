@@ -2,6 +2,7 @@ import { Convergence } from './check/convergence.ts';
 import type { Violation } from './check/violation.ts';
 import { watchHangs } from './check/hang-watch.ts';
 import { Cluster } from './cluster/cluster.ts';
+import { primaryCrashes } from './fault/primary-crashes.ts';
 import { grayLinks } from './fault/gray-links.ts';
 import { Injector } from './fault/injector.ts';
 import { lostDisks } from './fault/lost-disks.ts';
@@ -97,6 +98,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const restarts = restartsUnderGrant(cluster, new Chance(options.seed ^ 0x5be0cd19));
   const losses = lostDisks(cluster, new Chance(options.seed ^ 0x9b05688c));
   const gray = grayLinks(cluster, new Chance(options.seed ^ 0x59f111f1));
+  const crashing = primaryCrashes(cluster, new Chance(options.seed ^ 0xab1c5ed5));
   const damaging = damagedWal(cluster, new Chance(options.seed ^ 0x59f111f1));
   const disturbing = disturbances(cluster, new Chance(options.seed ^ 0x428a2f98));
   const restoring = restores(cluster, new Chance(options.seed ^ 0x71374491));
@@ -114,6 +116,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
     upgrading,
     restarts,
     losses,
+    crashing,
     damaging,
     disturbing,
     restoring,

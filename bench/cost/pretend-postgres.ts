@@ -132,6 +132,7 @@ function dataOf(isStandby: boolean, timeline: number): DataDirectory {
       state: isStandby ? 'in archive recovery' : 'in production',
       systemId: PRETEND_SYSTEM_ID,
       checkpointLsn: END,
+      redoLsn: END,
       checkpointTimeline: timeline,
       minRecoveryEndLsn: lsn(0),
       minRecoveryEndTimeline: 0,

@@ -1,5 +1,6 @@
 import type { FollowTarget, Job, JobOutcome, ServerSettings } from '../../src/core/model/job.ts';
 import { lsn } from '../../src/core/model/lsn.ts';
+import { crashRecoveryMs } from './crash-recovery.ts';
 import { type ClusterFiles, type DivergenceNote, newFiles } from './disk.ts';
 import { isStalled } from './disk-fault.ts';
 import { failed, type JobRun } from './job-run.ts';
@@ -229,7 +230,7 @@ async function recoverCrash(_job: JobOf<'recoverCrash'>, run: JobRun, place: Job
   const { files, unfinished } = host.disk;
   if (files === undefined || unfinished !== undefined || host.server !== undefined) return failed('no stopped cluster');
   if (files.backupLabel) return failed('backup_label exists: the base backup was never started');
-  if (!(await run.pass(world.chance.between(100, world.behavior.recoveryMsMax)))) return run.end();
+  if (!(await run.pass(crashRecoveryMs(files, world)))) return run.end();
   if (host.server !== undefined) return failed('a server was started meanwhile');
   shutDownAlone(files, world);
   return DONE;

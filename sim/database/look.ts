@@ -67,6 +67,7 @@ function dataOf(host: PgHost): DataDirectory {
       state: files.control,
       systemId: files.systemId,
       checkpointLsn: lsn(files.checkpoint.lsn),
+      redoLsn: lsn(files.checkpoint.lsn),
       checkpointTimeline: files.checkpoint.branch.timeline,
       checkpointEndLsn: files.control === 'shut down' ? lsn(files.log.lsn) : undefined,
       minRecoveryEndLsn: wasStandby ? end.lsn : lsn(0),

@@ -2,6 +2,7 @@ import type { FollowTarget, ServerSettings } from '../../src/core/model/job.ts';
 import type { PostmasterId } from '../../src/core/model/local-postgres.ts';
 import { Chance } from '../time/chance.ts';
 import { Process } from '../time/process.ts';
+import { crashRecoveryMs } from './crash-recovery.ts';
 import type { ClusterFiles } from './disk.ts';
 import { whenResponsive, writeRefusal } from './disk-fault.ts';
 import { Receiver } from './receiver.ts';
@@ -267,9 +268,7 @@ export class Server implements PgServer {
     const { world, files } = this;
     files.exitedAfterCrash = false;
     const isClean = files.control === 'shut down' || files.control === 'shut down in recovery';
-    const recoveryMs = isClean
-      ? world.chance.between(40, 250)
-      : world.chance.between(100, world.behavior.recoveryMsMax);
+    const recoveryMs = isClean ? world.chance.between(40, 250) : crashRecoveryMs(files, world);
     const longMs = files.control === 'in production' ? (world.behavior.longRecoveryMs ?? 0) : 0;
     this.hasLongRecovery = longMs > 0;
     files.control = this.role === 'primary' ? 'in production' : 'in archive recovery';

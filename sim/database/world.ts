@@ -130,6 +130,8 @@ export interface PgBehavior {
   recoveryMsMax: number;
   /** A large database: the WAL check and recovery of a crashed primary each take this much longer, and report progress. */
   longRecoveryMs?: number;
+  /** Crash recovery also replays the WAL since the checkpoint at this speed. Absent: in no time. */
+  recoveryBytesPerMs?: number;
   /** Longest replay after a standby restarts. */
   replayMsMax: number;
   replayLagMs: number;

@@ -8,6 +8,7 @@ import { configUncompared, syncWrittenBlindly, timelineUnclaimed } from './trans
 import { compareOnly, deadlineFromReply, guardOff, keepAliveAlone, refusalBorne } from './lease-mutants.ts';
 import { filledAsVoter, givenUpAsVoter, givenUpUnrecorded, halfDoneStarted } from './healing-mutants.ts';
 import { acceptedByMost, ledUnlisted, grantNotKept, grantNotOnDisk, grantedFromAnswer } from './failsafe-mutants.ts';
+import { CRASH_MUTANTS } from './crash-mutants.ts';
 import { GRAY_MUTANTS } from './gray-mutants.ts';
 import { leftoversUnseen, storageUnjudged } from './health-mutants.ts';
 import { clearedTooEarly, markIgnored, unmarkedPause } from './pause-mutants.ts';
@@ -102,6 +103,7 @@ export const MUTANTS: readonly Mutant[] = [
   ledUnlisted,
   storageUnjudged,
   leftoversUnseen,
+  ...CRASH_MUTANTS,
   ...GRAY_MUTANTS,
   ...PROGRESS_MUTANTS,
   quorumLoweredFirst,

@@ -102,6 +102,7 @@ export function control(more: Partial<ControlData> = {}): ControlData {
     state: 'in production',
     systemId: SYSTEM_ID,
     checkpointLsn: at(900),
+    redoLsn: at(900),
     checkpointTimeline: 1,
     minRecoveryEndLsn: at(0),
     minRecoveryEndTimeline: 0,

@@ -39,7 +39,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('U25 U30'),
     },
     starting: {
-      held: rules('Y85 Y86 D15 U30 P05 L50'),
+      held: rules('Y85 Y86 D11 D15 U30 P05 L50'),
       named: rules('F10 L10'),
       other: rules('M20 M30 D70'),
       nobody: rules(''),
@@ -53,7 +53,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('F20 U30'),
     },
     down: {
-      held: rules('Y85 H30 D17 U15 U30 G20 S08 S10 S15 S18 S20 P05 H50 D10 D12 D13 D20 D40 D50 D70'),
+      held: rules('Y85 H30 D11 D17 U15 U30 G20 S08 S10 S15 S18 S20 P05 H50 D10 D12 D13 D20 D40 D50 D70'),
       named: rules('L10'),
       other: rules('H50 D32 D40 D50 D52 D53 D54 D55 D57 D60 D70'),
       nobody: rules('G20 G30 B55 H50 D30 D32 D40 D70'),

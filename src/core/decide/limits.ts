@@ -58,7 +58,16 @@ export const LIMITS = {
   crashAnswerMs: 1_000,
   /** After a crash, how long the former leader leaves the leader lock to its synchronous standbys. */
   crashAsideMs: 2_000,
-  /** With more WAL than this to replay, promoting a standby is no faster than restarting the primary. */
+  /** The interval between status requests to the synchronous standbys while the primary restarts. */
+  crashProbeMs: 250,
+  /** After the crash of a backend, a handover must save the replay of at least this much WAL. */
+  shortRecoveryBytes: 64 * 2 ** 20,
+  /** What a restart costs besides its replay, as an amount of WAL. */
+  restartCostBytes: 16 * 2 ** 20,
+  /** A rewind waits until the leader has run for this long after a crash, but no longer than the maximum. */
+  stableLeaderMs: 15_000,
+  stableLeaderMaxMs: 600_000,
+  /** With more WAL than this to replay, a promotion is not immediate. */
   replayAheadBytes: 16_777_216n,
   /** How long the old leader stays out of the election after a switchover. */
   switchedAwayMs: 10_000,
@@ -104,6 +113,8 @@ export const LIMITS = {
   reconnectMs: 3_000,
   /** The same after a major upgrade, when they are starting too. */
   upgradeReconnectMs: 10_000,
+  /** The same after the primary has restarted within its term. */
+  restartReconnectMs: 5_000,
   /** How long PostgreSQL may take to report a new `synchronous_standby_names`. */
   reloadMs: 2_000,
 

@@ -59,7 +59,7 @@ function failureOf({ mem, obs }: Context): MemberState | undefined {
   if (mem.startTries > 0) return obs.ended?.job.kind === 'restart' ? 'restart failed' : 'start failed';
   if (mem.role !== 'primary' || mem.servingTerm === undefined || mem.switchover !== undefined) return undefined;
   // A synchronous standby that reads `crashed` prepares to take over.
-  return mem.isBackendCrash ? 'starting' : 'crashed';
+  return mem.crash?.isBackend === true ? 'starting' : 'crashed';
 }
 
 /** PostgreSQL keeps serving during a slow before_stop script, so a broken stream then does not mean that all WAL has arrived. */

@@ -20,7 +20,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   // A restore needs this replica's disk.
   'Q02',
   // The running job is cancelled or awaited. The rules below run only when there is none, or a background one.
-  'D15', 'D17', 'K05', 'J10', 'J20',
+  'D11', 'D15', 'D17', 'K05', 'J10', 'J20',
   // A restore is replacing the cluster's data.
   'Q10', 'Q20', 'Q25', 'Q30', 'Q35', 'Q40', 'Q50',
   // A missing volume must not be mistaken for damage.

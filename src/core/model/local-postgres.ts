@@ -22,6 +22,8 @@ export interface ControlData {
   readonly systemId: string;
   readonly checkpointLsn: Lsn;
   readonly checkpointTimeline: number;
+  /** Where crash recovery begins. */
+  readonly redoLsn: Lsn;
   /** The end of the shutdown checkpoint record, read from the WAL; undefined if there is none or it cannot be read. */
   readonly checkpointEndLsn?: Lsn | undefined;
   readonly minRecoveryEndLsn: Lsn;
@@ -123,6 +125,8 @@ export interface PrimaryStatus {
   /** `synchronized_standby_slots`; undefined before PostgreSQL 17. */
   readonly standbySlots?: readonly string[] | undefined;
   readonly sync: SyncInEffect;
+  /** pg_rewind refuses a source without `full_page_writes`. */
+  readonly fullPageWrites?: boolean | undefined;
   readonly serverVersion: number;
   readonly startedAt: string;
   /** Parameters that need a restart to change, if a restart may be pending; undefined if unknown. */

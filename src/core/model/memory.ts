@@ -1,5 +1,6 @@
 import { NO_SLOT_MEMORY, type SlotMemory } from '../slots/slot-memory.ts';
 import { type CallbacksCalled, NO_CALLBACKS_CALLED } from './callback.ts';
+import { type CrashMemory, INITIAL_CRASH_MEMORY } from './memory/crash.ts';
 import { type ElectionMemory, INITIAL_ELECTION_MEMORY } from './memory/election.ts';
 import { INITIAL_LEADER_MEMORY, type LeaderMemory } from './memory/leader.ts';
 import { INITIAL_OPERATOR_MEMORY, type OperatorMemory } from './memory/operator.ts';
@@ -21,6 +22,7 @@ import { INITIAL_WAL_MEMORY, type WalMemory } from './memory/wal.ts';
 export interface Memory
   extends
     ServerMemory,
+    CrashMemory,
     LeaderMemory,
     SyncMemory,
     ElectionMemory,
@@ -41,6 +43,7 @@ export interface Memory
 export function initialMemory(nowMs: number): Memory {
   return {
     ...initialServerMemory(nowMs),
+    ...INITIAL_CRASH_MEMORY,
     ...INITIAL_LEADER_MEMORY,
     ...INITIAL_SYNC_MEMORY,
     ...INITIAL_ELECTION_MEMORY,

@@ -151,7 +151,7 @@ export const DYNAMIC_SETTINGS = {
     key: 'kornak.failover_on_crash',
     default: true,
     description:
-      'Fail over to a synchronous standby as soon as the primary crashes, if pg_rewind can be used, and when its network link stops carrying WAL.',
+      'Fail over to a synchronous standby when the primary crashes, if that is faster than a restart and pg_rewind can be used, and when its network link stops carrying WAL.',
   }),
   replaceSlowStandby: flag({
     key: 'kornak.replace_slow_standby',

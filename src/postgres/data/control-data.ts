@@ -5,8 +5,6 @@ import { lastLines, runProgram } from '../../system/run-program.ts';
 
 export interface ControlFile {
   readonly control: ControlData;
-  /** Where crash recovery begins. */
-  readonly redoLsn: Lsn;
   readonly segmentBytes: bigint;
   /** Parameters that a standby must not start below, by their names in postgresql.conf. */
   readonly standbyMinimums: ReadonlyMap<string, number>;
@@ -67,11 +65,11 @@ export function controlDataFromText(text: string): ControlFile | undefined {
       systemId,
       checkpointLsn,
       checkpointTimeline: Number(fields.get("Latest checkpoint's TimeLineID") ?? 0),
+      redoLsn: position("Latest checkpoint's REDO location"),
       minRecoveryEndLsn: position('Minimum recovery ending location'),
       minRecoveryEndTimeline: Number(fields.get("Min recovery ending loc's timeline") ?? 0),
       rewindable: fields.get('wal_log_hints setting') === 'on' || Number(fields.get('Data page checksum version')) > 0,
     },
-    redoLsn: position("Latest checkpoint's REDO location"),
     segmentBytes: BigInt(fields.get('Bytes per WAL segment') ?? 0),
     standbyMinimums: minimumsOf(fields),
   };

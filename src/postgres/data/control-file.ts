@@ -40,11 +40,11 @@ export function decodeControlFile(bytes: Buffer): ControlFile | undefined {
       systemId: bytes.readBigUInt64LE(AT.systemId).toString(),
       checkpointLsn: lsn(bytes.readBigUInt64LE(AT.checkpointLsn)),
       checkpointTimeline: bytes.readUInt32LE(AT.checkpointTimeline),
+      redoLsn: lsn(bytes.readBigUInt64LE(AT.redoLsn)),
       minRecoveryEndLsn: lsn(later.readBigUInt64LE(LATER_AT.minRecoveryEndLsn)),
       minRecoveryEndTimeline: later.readUInt32LE(LATER_AT.minRecoveryEndTimeline),
       rewindable: later.readUInt8(LATER_AT.walLogHints) !== 0 || bytes.readUInt32LE(layout.dataChecksums) > 0,
     },
-    redoLsn: lsn(bytes.readBigUInt64LE(AT.redoLsn)),
     segmentBytes: BigInt(bytes.readUInt32LE(layout.segmentBytes)),
     standbyMinimums: new Map(Object.entries(MINIMUMS_AT).map(([name, at]) => [name, later.readInt32LE(at)])),
   };

@@ -18,7 +18,7 @@ export async function tablespaceChanges(
   const args = [
     `--path=${join(dataDir, 'pg_wal')}`,
     `--timeline=${file.control.checkpointTimeline}`,
-    `--start=${lsnToText(file.redoLsn)}`,
+    `--start=${lsnToText(file.control.redoLsn)}`,
     '--rmgr=Tablespace',
   ];
   // It always reports the end of the WAL as an error, so its exit code means nothing.

@@ -19,7 +19,7 @@ export async function checkWal(context: JobContext): Promise<JobFacts> {
   const file = await controlFile(context);
   const { checkpointTimeline, minRecoveryEndTimeline } = file.control;
   // Until the first checkpoint after a promotion, only the minimum recovery point names the new timeline.
-  const range = { timeline: Math.max(checkpointTimeline, minRecoveryEndTimeline), from: file.redoLsn };
+  const range = { timeline: Math.max(checkpointTimeline, minRecoveryEndTimeline), from: file.control.redoLsn };
   try {
     return { readable: await readRange(context, file, range) };
   } catch (error) {

@@ -125,6 +125,7 @@ const statusAnswer = z.object({
   loadedAt: z.string(),
   syncNames: z.string(),
   syncCommit: z.string(),
+  fullPageWrites: flag,
   segmentBytes: z.number(),
   conninfo: z
     .string()

@@ -36,6 +36,7 @@ SELECT json_build_object(
   'loadedAt', extract(epoch FROM pg_conf_load_time())::text,
   'syncNames', current_setting('synchronous_standby_names'),
   'syncCommit', current_setting('synchronous_commit'),
+  'fullPageWrites', current_setting('full_page_writes')::boolean,
   'segmentBytes', pg_size_bytes(current_setting('wal_segment_size')),
   'conninfo', current_setting('primary_conninfo', true),
   'restoreCommand', current_setting('restore_command', true),

@@ -169,6 +169,7 @@ export class StatusReader {
       })),
       slots: answer.slots,
       standbySlots: answer.standbySlots,
+      fullPageWrites: answer.fullPageWrites,
       sync: {
         names: answer.syncNames,
         synchronousCommit: answer.syncCommit,

@@ -45,6 +45,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
 
 /** Rules that need so many coincidences that the seeds may or may not reach them. Each has a unit test. */
 export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
+  ['D11', 'a synchronous standby becomes available during a recovery; primary-crashes.test.ts arranges that'],
   ['V62', 'a member has voted although it is behind the confirmed position'],
   ['K05', 'a voter takes long to start while the cluster has no leader'],
   ['Q25', 'a restore stops the cluster while a failsafe grant is in effect'],

@@ -121,6 +121,7 @@ function aLocalPostgres({ sql, postgres }: Told): LocalPostgres {
         state: 'in production',
         systemId: '7711251641445478941',
         checkpointLsn: lsn(0),
+        redoLsn: lsn(0),
         checkpointTimeline: 1,
         minRecoveryEndLsn: lsn(0),
         minRecoveryEndTimeline: 0,

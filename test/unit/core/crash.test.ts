@@ -17,6 +17,8 @@ import {
   NOW_MS,
   observation,
   primary,
+  runningJob,
+  sender,
   syncOf,
   view,
 } from '../../support/core-builders.ts';
@@ -30,6 +32,14 @@ function peer(more: Partial<PeerStatus> = {}, atMs = NOW_MS): Seen<PeerStatus> {
     atMs,
   );
 }
+
+const MIB = 2 ** 20;
+const END = 10_000 * MIB;
+const behind = (mib: number) => peer({ receivedLsn: at(END), replayedLsn: at(END - mib * MIB) });
+const afterWal = (mib: number, exitedAfterCrash = false) => ({
+  ...down({ redoLsn: at(END - mib * MIB) }),
+  exitedAfterCrash,
+});
 
 function patroni(name: string): Member {
   const { kornak: _, ...data } = memberData();
@@ -117,7 +127,8 @@ describe('a crashed primary with a synchronous standby', () => {
     ['does not answer', { peers: { b: unknown('refused') } }],
     ['has not answered in time', { mem: { goneMs: NOW_MS - 1_000 } }],
     ['answered only before the crash', { peers: { b: peer({}, NOW_MS - 2_000) }, mem: { goneMs: NOW_MS - 1_000 } }],
-    ['has a lot of WAL to replay', { peers: { b: peer({ receivedLsn: at(1000 + 17 * 2 ** 20) }) } }],
+    ['has more to replay than the primary', { peers: { b: behind(300) }, more: { postgres: afterWal(200) } }],
+    ['has full_page_writes off', { peers: { b: peer() }, mem: { fullPageWrites: false } }],
     ['is on another timeline', { peers: { b: peer({ timeline: 2 }) } }],
     ['is a primary itself', { peers: { b: peer({ role: 'primary' }) } }],
     ['is unfit', { peers: { b: peer() }, b: { kornak: { protocol: 1, can: ['pledge'], unfit: 'full' } } }],
@@ -146,6 +157,92 @@ describe('a crashed primary with a synchronous standby', () => {
     const { rule } = crash({ peers: { b: peer() }, config: { ...REWINDABLE, primary_start_timeout: 0 } });
     expect(rule).toBe('D20');
   });
+});
+
+describe('the choice between a restart and a handover', () => {
+  const since = (ms: number, isBackend = true, interruptions = 0) => ({
+    crash: { sinceMs: NOW_MS - ms, isBackend, interruptions },
+  });
+  const recovering = (mib: number) => ({
+    postgres: { ...afterWal(mib), postmaster: primary().postmaster, starting: true },
+    job: runningJob({ kind: 'startPrimary', settings: {} as never }),
+  });
+  const longRecovery = { peers: { b: behind(0) }, more: { postgres: afterWal(2_000, true) } };
+
+  test.each([
+    ['postmaster', 0, 1, 'D12'],
+    ['postmaster', 2_000, 500, 'D12'],
+    ['backend', 20, 0, 'D20'],
+    ['backend', 2_000, 500, 'D12'],
+    ['backend', 2_000, 1_990, 'D20'],
+  ])('%s, %i MiB to recover, a backlog of %i MiB: %s', (killed, wal, backlog, rule) => {
+    expect(crash({ peers: { b: behind(backlog) }, more: { postgres: afterWal(wal, killed === 'backend') } }).rule).toBe(
+      rule,
+    );
+  });
+
+  test('is repeated during the WAL check', () => {
+    const more = { postgres: afterWal(2_000), job: runningJob({ kind: 'checkWal' }) };
+    expect(crash({ peers: { b: behind(3_000) }, more }).plan).toMatchObject({ steps: [], probe: [{ name: 'b' }] });
+    expect(crash({ peers: { b: behind(1_000) }, more }).plan.steps).toMatchObject([{ kind: 'cancelJob' }]);
+  });
+
+  test('kills a running recovery, and releases the lock only after it and a new answer', () => {
+    const killed = crash({ peers: { b: behind(1_000) }, more: recovering(2_000), mem: since(9_000) });
+    expect(killed).toMatchObject({ rule: 'D11', plan: { steps: [{ kind: 'fence' }] } });
+    const after = { more: { postgres: afterWal(2_000) }, mem: killed.memory };
+    expect(crash({ ...after, peers: { b: peer({}, NOW_MS - 100) } }).rule).toBe('D13');
+    expect(crash({ ...after, peers: { b: behind(1_000) } }).rule).toBe('D12');
+  });
+
+  test('gives up a short recovery only when it has proved slow', () => {
+    const after = (ms: number) => crash({ peers: { b: behind(0) }, more: recovering(20), mem: since(ms) }).rule;
+    expect([after(1_000), after(6_000)]).toEqual(['J20', 'D11']);
+  });
+
+  test.each<[string, Scene]>([
+    ['the standby is further behind', { peers: { b: behind(3_000) } }],
+    ['replication is asynchronous', { voters: [] }],
+    ['it was interrupted three times in vain', { mem: since(60_000, true, 3) }],
+    ['the former primary is rejoining', { mem: { ...since(60_000), formerPrimary: 'c' } }],
+    ['the start was planned', { mem: {} }],
+  ])('lets a long recovery continue if %s', (_, scene) => {
+    expect(crash({ peers: { b: behind(0) }, more: recovering(2_000), mem: since(60_000), ...scene }).rule).toBe('J20');
+  });
+
+  test('restarts after the crash of a backend until the former primary has streamed', () => {
+    const follower = decide(observation({ cluster: view({ leader: leaderKey('c') }) }), memory()).memory;
+    const mem = { formerPrimary: follower.formerPrimary };
+    expect(crash({ ...longRecovery, mem }).rule).toBe('D20');
+    expect(crash({ ...longRecovery, mem, more: { postgres: afterWal(2_000) } }).rule).toBe('D12');
+    const { formerPrimary } = crash({ mem, more: { postgres: primary({ senders: [sender('c')] }) } }).memory;
+    expect(crash({ ...longRecovery, mem: { formerPrimary } }).rule).toBe('D12');
+  });
+
+  test('recognizes the former primary after an agent restart, and does not wait for one that has left', () => {
+    const members = [member('a'), member('b'), member('c', { role: 'demoted', state: 'stopped' })];
+    expect(crash({ ...longRecovery, cluster: { members } }).rule).toBe('D20');
+    expect(crash({ ...longRecovery, mem: { formerPrimary: 'gone' } }).rule).toBe('D12');
+  });
+});
+
+describe('after a restart in place', () => {
+  const sync = { names: 'b', synchronousCommit: 'on', checkpointerAgrees: true };
+  const more = { lease: { ...held(), takenMs: NOW_MS - 60_000 }, postgres: primary({ sync, senders: [sender('c')] }) };
+  const changesSync = (scene: Scene) =>
+    crash({ more, mem: { reopenedMs: crash({}).memory.reopenedMs }, ...scene }).plan.steps.some(
+      ({ kind }) => kind === 'writeSync',
+    );
+
+  test('a healthy synchronous standby keeps its place, although another connects first', () => {
+    expect(changesSync({})).toBe(false);
+  });
+
+  test.each<[string, Scene]>([
+    ['has not connected in five seconds', { mem: { reopenedMs: NOW_MS - 5_000 } }],
+    ['does not answer', { peers: { b: unknown('refused') } }],
+    ['is stopped', { b: { state: 'stopped' } }],
+  ])('a standby that %s is removed', (_, scene) => expect(changesSync(scene)).toBe(true));
 });
 
 describe('a stopped primary whose lease has not expired', () => {

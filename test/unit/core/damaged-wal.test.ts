@@ -120,8 +120,8 @@ describe('a primary after the crash of a backend', () => {
     expect(crashed({ goneMs: ended.startedMs }, { peers: new Map(), ended }).rule).toBe('K60');
   });
 
-  test('cancels a long check if a standby can take over', () => {
-    const late = { startingSinceMs: NOW_MS - 60_000, isWalChecked: false };
+  test('cancels the check after primary_start_timeout if a standby can take over', () => {
+    const late = { startingSinceMs: NOW_MS - 301_000, isWalChecked: false };
     const job = runningJob({ kind: 'checkWal' });
     expect([crashed({}, { job }).rule, crashed(late, { job }).rule]).toEqual(['J20', 'J10']);
     expect(crashed(late).plan.steps).toMatchObject([{ kind: 'releaseKey' }]);

@@ -18,6 +18,7 @@ import type { Context, EventDraft } from '../context.ts';
 import { settingsWith } from '../context.ts';
 import type { Task, Leading } from './leading.ts';
 import { isReplacingData } from './leave-sync.ts';
+import { awaitReconnection } from './reconnecting.ts';
 import { LIMITS } from '../limits.ts';
 import { noteUnread, unreadEvents } from '../memory/unread-settings.ts';
 import { scheduledMs } from '../operator/due.ts';
@@ -223,6 +224,8 @@ function standbysToProbe({ obs, nowMs }: Context, stalls: Stalls): readonly stri
 /** Maintains `synchronous_standby_names` and /sync: which standbys commits wait for, and which may be promoted. */
 export function syncTask(leadership: Leading): Task | undefined {
   const { ctx } = leadership;
+  const waiting = awaitReconnection(leadership, runningOthers(ctx));
+  if (waiting !== undefined) return waiting;
   const syncStalls = stallsNow(leadership);
   const input = withLoadersLast(ctx, inputOf(leadership, syncStalls));
   const lagWatch = lagNow(leadership, input);

@@ -5,7 +5,7 @@ import { isFailoverPossible } from '../failover/failover-possible.ts';
 import { LIMITS } from '../limits.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
 import { isRevocable } from '../failover/revocable.ts';
-import { prefersStandby } from '../failover/rules-crash.ts';
+import { prefersStandby } from '../failover/crash-choice.ts';
 import { betterOff, unfitOf } from '../server/unfit.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 

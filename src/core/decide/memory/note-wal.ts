@@ -52,14 +52,13 @@ function isReplaced(
 }
 
 function noteStopped(mem: Memory, obs: Observation): Memory {
-  const { postmaster, exitedAfterCrash = false, sql } = obs.postgres;
+  const { postmaster } = obs.postgres;
   const hasRun = postmaster !== undefined || jobHas(obs.ended?.job, 'startsServer');
   // In maintenance mode an operator can start and stop the server between two observations.
   const isPaused = mem.lastConfig?.paused === true;
   return revised(mem, {
     isWalChecked: mem.isWalChecked && !hasRun && !isPaused,
     crashedWal: isPaused ? undefined : (crashedWalNow(mem, obs, hasRun) ?? endAfterRecovery(mem, obs)),
-    isBackendCrash: (mem.isBackendCrash || exitedAfterCrash) && sql.kind !== 'seen' && mem.startTries === 0,
   });
 }
 

@@ -143,14 +143,25 @@ function repair(ctx: Context): Ruling | undefined {
   const source = repairSource(ctx);
   const from = source?.target;
   const tries = ctx.mem.rewindTries + 1;
-  if (source?.isRewindReady !== true || from === undefined) {
-    const why = `${it.why}; waiting for the leader's checkpoint`;
+  if (source?.isRewindReady !== true || from === undefined || mayLeaderCrashAgain(ctx)) {
+    const why = `${it.why}; waiting for ${awaitedBeforeRewind(ctx)}`;
     return { why, level: 'DEBUG', ...healing(ctx, 'rewind', tries, why), wakeInMs: LIMITS.primaryQuietMs };
   }
   const given = { from, settings: settingsWith(ctx, undefined), record: recorded.id };
   const job = { kind: 'rewind', ...given, ...(source.isStandby ? { fromStandby: true as const } : {}) } as const;
   const why = `${it.why}; running pg_rewind`;
   return { why, ...healing(ctx, 'rewind', tries, it.why), steps: [startJob(ctx, job, LIMITS.rewindMs)] };
+}
+
+/** The leader's PostgreSQL has just crashed. Another crash would interrupt pg_rewind, and only a clone repairs that. */
+function mayLeaderCrashAgain({ mem: { leaderCrashes }, nowMs }: Context): boolean {
+  return leaderCrashes !== undefined && nowMs - leaderCrashes.firstMs < LIMITS.stableLeaderMaxMs;
+}
+
+function awaitedBeforeRewind(ctx: Context): string {
+  return mayLeaderCrashAgain(ctx)
+    ? `the leader to run for ${LIMITS.stableLeaderMs / 1000} s without a crash`
+    : "the leader's checkpoint";
 }
 
 function obstacleToRewind(ctx: Context, control: ControlData): { problem: RewindProblem; why: string } | undefined {

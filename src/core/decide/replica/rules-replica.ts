@@ -249,7 +249,9 @@ function nudge(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || it.standby.receiverRuns || it.standby.upstream === undefined || !leaderServes(ctx))
     return undefined;
-  if (ctx.nowMs - ctx.mem.nudgedMs < LIMITS.nudgeMs) return undefined;
+  const { nudgedMs, leaderCrashes } = ctx.mem;
+  const hasRestartedSince = leaderCrashes !== undefined && leaderCrashes.lastMs > nudgedMs;
+  if (ctx.nowMs - nudgedMs < LIMITS.nudgeMs && !hasRestartedSince) return undefined;
   const { hasStreamed, notStreamingSinceMs = -Infinity } = ctx.mem;
   const wakeInMs = notStreamingSinceMs + LIMITS.firstNudgeMs - ctx.nowMs;
   if (hasStreamed && wakeInMs > 0)

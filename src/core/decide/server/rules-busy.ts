@@ -2,6 +2,7 @@ import type { FollowTarget, Job } from '../../model/job.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { isCloneSource } from '../bootstrap/clone-source.ts';
 import { leaderServes, memberOf } from '../context.ts';
+import { crashChoice } from '../failover/crash-choice.ts';
 import { LIMITS } from '../limits.ts';
 import { targetToFollow } from '../slots/slot-context.ts';
 import { remoteTarget } from '../standby-cluster/remote.ts';
@@ -96,7 +97,8 @@ function wait(ctx: Context): Ruling | undefined {
   const { job } = ctx.obs;
   if (job === undefined || jobHas(job.job, 'background')) return undefined;
   const level = ctx.nowMs - job.startedMs < LONG_JOB_MS ? 'DEBUG' : undefined;
-  return { why: `still ${JOB_KINDS[job.job.kind].activity}`, level, wakeInMs: LIMITS.primaryQuietMs };
+  const wakeInMs = crashChoice(ctx) === undefined ? LIMITS.primaryQuietMs : LIMITS.crashProbeMs;
+  return { why: `still ${JOB_KINDS[job.job.kind].activity}`, level, wakeInMs };
 }
 
 export const BUSY_RULES: readonly Rule[] = [

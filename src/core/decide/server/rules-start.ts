@@ -3,7 +3,6 @@ import { type Context, controlOf, type Rule, type Ruling } from '../context.ts';
 import { isFailoverPossible, membersToAsk } from '../failover/failover-possible.ts';
 import { LIMITS } from '../limits.ts';
 import { asDebug } from '../problem-ruling.ts';
-import { prefersStandby } from '../failover/rules-crash.ts';
 
 /** When this term's primary went down. undefined if it is running, or if another member is taking over. */
 export function downSinceMs(ctx: Context): number | undefined {
@@ -15,7 +14,7 @@ export function downSinceMs(ctx: Context): number | undefined {
 /** After the crash of a backend, recovery in place gets `health_timeout` even where a dead postmaster would be replaced at once. */
 function startLimitMs(ctx: Context): number {
   const { primaryStartTimeoutMs, healthTimeoutMs } = ctx.config;
-  const isShort = ctx.mem.isBackendCrash && (primaryStartTimeoutMs === 0 || prefersStandby(ctx));
+  const isShort = ctx.mem.crash?.isBackend === true && ctx.mem.startTries === 0 && primaryStartTimeoutMs === 0;
   return isShort ? healthTimeoutMs : primaryStartTimeoutMs;
 }
 

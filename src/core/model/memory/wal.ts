@@ -37,8 +37,6 @@ export interface WalMemory {
   readonly walLoss: WalLoss | undefined;
   readonly walFetch: WalFetch | undefined;
   readonly unreadableSinceMs: number | undefined;
-  /** The postmaster exited because one of its processes crashed, and no start has ended since. */
-  readonly isBackendCrash: boolean;
 }
 
 /** The check was tried since the server last ran, and gave no result. */
@@ -57,5 +55,4 @@ export const INITIAL_WAL_MEMORY: WalMemory = {
   walLoss: undefined,
   walFetch: undefined,
   unreadableSinceMs: undefined,
-  isBackendCrash: false,
 };
