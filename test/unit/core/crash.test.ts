@@ -195,6 +195,13 @@ describe('the choice between a restart and a handover', () => {
     expect(crash({ ...after, peers: { b: behind(1_000) } }).rule).toBe('D12');
   });
 
+  test('counts only the WAL that the recovery has not replayed yet', () => {
+    const { job, postgres } = recovering(2_000);
+    const work = { activity: 'replaying WAL', percent: 90, advancedMs: NOW_MS };
+    const more = { job, postgres: { ...postgres, work } };
+    expect(crash({ peers: { b: behind(1_000) }, more, mem: since(9_000) }).rule).toBe('J20');
+  });
+
   test('gives up a short recovery only when it has proved slow', () => {
     const after = (ms: number) => crash({ peers: { b: behind(0) }, more: recovering(20), mem: since(ms) }).rule;
     expect([after(1_000), after(6_000)]).toEqual(['J20', 'D11']);

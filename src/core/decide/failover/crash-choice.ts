@@ -84,7 +84,9 @@ export function recoveryBytes(ctx: Context, choice: CrashChoice): number {
   const { redoLsn } = choice.control;
   const received = choice.voters.map((name) => reportedStatus(ctx, name, choice)?.receivedLsn ?? redoLsn);
   const end = [redoLsn, ...received].reduce((a, b) => maxLsn(a, b), ctx.mem.flushed?.lsn ?? redoLsn);
-  return Number(end - redoLsn);
+  const { work, starting } = ctx.obs.postgres;
+  const replayedPercent = starting ? (work?.percent ?? 0) : 0;
+  return Math.round(Number(end - redoLsn) * (1 - replayedPercent / 100));
 }
 
 /**
