@@ -132,6 +132,13 @@ describe('a crashed primary with a synchronous standby', () => {
     ['is on another timeline', { peers: { b: peer({ timeline: 2 }) } }],
     ['is a primary itself', { peers: { b: peer({ role: 'primary' }) } }],
     ['is unfit', { peers: { b: peer() }, b: { kornak: { protocol: 1, can: ['pledge'], unfit: 'full' } } }],
+    [
+      'has another collation',
+      {
+        peers: { b: peer() },
+        b: { kornak: { protocol: 1, can: ['pledge'], concerns: [{ kind: 'collation', detail: 'version 2, not 1' }] } },
+      },
+    ],
     ['has a failed watchdog', { peers: { b: peer({ watchdogFailed: true }) } }],
     ['is a Patroni member', { peers: { b: peer() }, cluster: { members: [member('a'), patroni('b')] } }],
     [
