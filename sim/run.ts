@@ -198,6 +198,7 @@ async function untilHealthy(cluster: Cluster, untilMs: number, events: Events): 
   const convergence = new Convergence(cluster);
   const seen: { problem: string | undefined } = { problem: 'not checked yet' };
   const look = (): void => {
+    cluster.operator.acceptGaps();
     seen.problem = convergence.problem();
     if (seen.problem !== undefined) cluster.agenda.after(POLL_MS, look);
   };

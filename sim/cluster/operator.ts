@@ -1,4 +1,5 @@
 import { encodeFailover } from '../../src/core/layout/failover-key.ts';
+import { decodeSlotRecord, encodeSlotRecord } from '../../src/core/layout/slots-key.ts';
 import { wallAt } from '../time/machine.ts';
 import type { Chance } from '../time/chance.ts';
 import { ByHand } from './by-hand.ts';
@@ -79,6 +80,15 @@ export class Operator {
   failover(chance: Chance): void {
     const candidate = chance.pick(this.cluster.members)?.name;
     if (candidate !== undefined) this.write(this.cluster.keys.failover, encodeFailover({ candidate }));
+  }
+
+  /** Does what `kornakctl accept-gap` does, for every logical slot that has a gap. */
+  acceptGaps(): void {
+    const { keys, store } = this.cluster;
+    const record = decodeSlotRecord(store.state.keys.get(keys.slots)?.value ?? '').value;
+    if (record === undefined || record.gaps.every(({ isAccepted }) => isAccepted)) return;
+    const gaps = record.gaps.map(({ name, cause, at }) => ({ name, cause, at, isAccepted: true }));
+    this.write(keys.slots, encodeSlotRecord({ ...record, gaps }));
   }
 
   pause(isPaused: boolean): void {
