@@ -31,16 +31,35 @@ function obstacleIn(view: ClusterView, member: string): string | undefined {
   if (leader === member) return 'it is the leader';
   const wal = dataOf(view, member)?.kornak?.wal?.state;
   if (wal === 'ahead' || wal === 'held') return WAL_PROBLEMS[wal];
+  if (mayHaveDiverged(view, member)) return 'it is not streaming, and may have commits that the leader lacks';
   const { role, state } = dataOf(view, leader) ?? {};
   return role === 'primary' && state === 'running' ? undefined : obstacleWithoutPrimary(view, member);
+}
+
+function isBeingOverwritten({ restore }: ClusterView, member: string): boolean {
+  const run = restore?.value?.run;
+  return run?.overwrites === true && run.member === member;
+}
+
+function hasIntactData(data: Member['data'] | undefined): boolean {
+  if (data === undefined || data.role === 'uninitialized') return false;
+  const wal = data.kornak?.wal?.state;
+  return wal !== 'lost' && wal !== 'unreadable' && wal !== 'incomplete';
+}
+
+/** A member with data that does not stream from the primary may have diverged, unless the restore stopped it. */
+function mayHaveDiverged(view: ClusterView, member: string): boolean {
+  if (isBeingOverwritten(view, member)) return false;
+  const own = dataOf(view, member);
+  const hasPrimary = dataOf(view, view.leader?.name)?.role === 'primary';
+  return hasPrimary && own?.role !== 'uninitialized' && own?.replicationState !== 'streaming';
 }
 
 function obstacleWithoutPrimary(view: ClusterView, member: string): string | undefined {
   const last = view.term.value?.name;
   if (last === member) return 'it was the last leader';
   if (isInSync(view, member)) return 'it is in /sync, and no primary is running that could remove it';
-  const hasData = (name: string | undefined): boolean =>
-    (dataOf(view, name)?.role ?? 'uninitialized') !== 'uninitialized';
+  const hasData = (name: string | undefined): boolean => hasIntactData(dataOf(view, name));
   const { voters, quorum } = view.sync.value;
   if (hasData(last) || voters.filter((name) => hasData(name)).length > quorum) return undefined;
   return 'no other member is known to have the latest commits';

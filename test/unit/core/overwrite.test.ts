@@ -24,7 +24,7 @@ function overwriting(voters: readonly string[], more: Partial<ClusterView> = {})
   return view({
     leader: leaderKey('b'),
     term: { value: { name: 'b', timeline: 1 }, revision: 10 },
-    members: [member('a'), member('b', { role: 'primary' }), member('c')],
+    members: [member('a'), member('b', { role: 'primary' }), member('c', { replicationState: 'streaming' })],
     sync: { value: { leader: 'b', voters, quorum: voters.length - 1 }, revision: 10 },
     restore: { value: RECORD, revision: 11 },
     ...more,
@@ -89,6 +89,16 @@ describe('which data may be overwritten', () => {
   test('without one, only that of a member outside /sync', () => {
     expect(allowed(overwriting(['a'], { leader: undefined }))).toEqual(['c']);
     expect(allowed(overwriting(['a', 'c'], { leader: undefined }))).toEqual([]);
+  });
+
+  test('not that of a former primary which has not rejoined', () => {
+    const members = [member('b', { role: 'primary' }), member('c', { role: 'demoted', state: 'stopped' })];
+    expect(allowed(overwriting([], { members }))).toEqual([]);
+  });
+
+  test('not if the only other copy has lost WAL', () => {
+    const members = [member('b', { kornak: { protocol: 1, can: [], wal: { state: 'lost' } } }), member('c')];
+    expect(allowed(overwriting(['a'], { leader: undefined, members }))).toEqual([]);
   });
 
   test('never the last copy', () => {
