@@ -92,3 +92,7 @@ async function sourceSizes(context: JobContext, from: FollowTarget | undefined):
     return unknown;
   }
 }
+
+export async function doesSourceAnswer(context: JobContext, from: FollowTarget | undefined): Promise<boolean> {
+  return (await sourceSizes(context, from)).some(({ bytes }) => bytes !== undefined);
+}

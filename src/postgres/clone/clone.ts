@@ -114,7 +114,7 @@ async function prepareFor(
 ): Promise<readonly string[]> {
   const { options } = context;
   const keepsData = method !== 'basebackup' && method.keepsData === true;
-  if (!keepsData || (await isMarkOutdated(options))) await releaseKeptData(context);
+  if (!keepsData || (await isMarkOutdated(options))) await releaseKeptData(context, from);
   const dirs = (await isEmptyDirectory(options.dataDir)) ? await assertCloneFits(context, from) : [];
   if (keepsData) {
     if ((await keptData(options)) === undefined) await markKept(options, { work: 'clone' });

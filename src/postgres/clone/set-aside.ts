@@ -1,5 +1,5 @@
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
-import type { Job, JobFacts } from '../../core/model/job.ts';
+import type { FollowTarget, Job, JobFacts } from '../../core/model/job.ts';
 import { HA_ERRORS } from '../../errors/ha.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { emptyTablespaces, forgetTablespaces } from './clone-tablespaces.ts';
@@ -39,7 +39,7 @@ import { ensureDirectory, exists } from '../../system/write-file.ts';
 import { assertStopped, type JobContext } from '../jobs/job-context.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import type { Shortage } from '../../system/disk-space.ts';
-import { shortageBeside } from './clone-space.ts';
+import { doesSourceAnswer, shortageBeside } from './clone-space.ts';
 import { assertBelowLimit, earlierCopies, namesOf } from './earlier-copies.ts';
 
 type SetAside = Extract<Job, { kind: 'setAside' }>;
@@ -124,12 +124,15 @@ function noSpace({ scope, memberName }: PostgresOptions, shortage: Shortage, rec
   );
 }
 
-/** Sets aside files that were left in place for a keep_data method, because another method needs an empty directory. */
-export async function releaseKeptData(context: JobContext): Promise<void> {
+/**
+ * Sets aside files that were left in place for a keep_data method, because another method needs an empty directory.
+ * Without room for that, they are deleted only if the source of the new copy answers.
+ */
+export async function releaseKeptData(context: JobContext, from?: FollowTarget): Promise<void> {
   const kept = await keptData(context.options);
   if (kept === undefined) return;
   if (await isMarkOutdated(context.options)) return keepUnknownData(context);
-  await makeRoom(context, kept, true);
+  await makeRoom(context, kept, await doesSourceAnswer(context, from));
   await clearDataDirectory(context, kept);
 }
 

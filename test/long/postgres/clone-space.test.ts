@@ -75,6 +75,12 @@ describe.skipIf(loopDisksRefused() !== undefined)('without room for two copies',
     const replicaMethods = [{ ...script('exit 1'), keepsData: true }, 'basebackup'] as const;
     const { member, copies, record } = await crampedReplica('delta', { replicaMethods });
     await member.done({ ...ASIDE, record });
+    const { from } = clone();
+    await failureOf(member, {
+      ...clone(),
+      from: { ...from, upstream: { ...from.upstream, port: member.options.port } },
+    });
+    expect(readdirSync(member.options.dataDir)).toContain('base');
     await member.done(clone());
     expect(copies()).toEqual(['data']);
   });
