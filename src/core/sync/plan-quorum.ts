@@ -8,10 +8,15 @@ import { formatAnyOf } from './sync-names.ts';
 import type { SyncState } from '../model/cluster.ts';
 
 /** All standbys that acknowledge commits. A last resort and those tagged `nofailover` are included only if there are too few others. */
-export function electorate({ input, active, nofailover, lastResorts }: SyncContext): readonly string[] {
+export function electorate({ input, snapshot, active, nofailover, lastResorts }: SyncContext): readonly string[] {
   const able = active.filter((name) => !nofailover.has(name));
   const preferred = able.filter((name) => !lastResorts.has(name));
-  if (preferred.length >= Math.max(1, input.count)) return preferred;
+  const count = Math.max(1, input.count);
+  const isVoter = (name: string): boolean => snapshot.sync.voters.includes(name);
+  if (preferred.filter((name) => isVoter(name) && snapshot.names.names.includes(name)).length >= count)
+    return preferred;
+  // A last resort stays until its replacement is in /sync, so that a failover remains possible throughout.
+  if (preferred.length >= count) return able.filter((name) => !lastResorts.has(name) || isVoter(name));
   const unable = active.filter((name) => nofailover.has(name));
   return [...able, ...unable.slice(0, Math.max(0, input.count - able.length))];
 }

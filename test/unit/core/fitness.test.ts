@@ -151,6 +151,16 @@ describe('a member that does not match its data', () => {
     expect(move?.writeSync).toBeUndefined();
   });
 
+  test('stays in the quorum until its replacement is there', () => {
+    const chosen = (...voters: string[]) => {
+      const sync = { value: syncOf('a', voters, voters.length - 1), revision: 7 };
+      return chosenStandbys(
+        syncInput({ mode: 'quorum', members, sync, primary: waiting(`ANY 1 (${voters.join(',')})`, 'b', 'c') }),
+      );
+    };
+    expect([chosen('b'), chosen('b', 'c')]).toEqual([['c', 'b'], ['c']]);
+  });
+
   test('gets the primary from an operator with a warning, but not from a rolling restart', () => {
     const change = { action: 'switchover', cluster: 'shop', view: led() } as const;
     expect(planLeaderChange(change, { candidate: 'b' }).warnings).toMatchObject([{ code: 'KN8233' }]);
