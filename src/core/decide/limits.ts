@@ -62,6 +62,8 @@ export const LIMITS = {
   crashProbeMs: 250,
   /** After the crash of a backend, a handover must save the replay of at least this much WAL. */
   shortRecoveryBytes: 64 * 2 ** 20,
+  /** How long a primary whose WAL could not be checked waits for etcd before it recovers in place. */
+  uncheckedWalMs: 10_000,
   /** What a restart costs besides its replay, as an amount of WAL. */
   restartCostBytes: 16 * 2 ** 20,
   /** A rewind waits until the leader has run for this long after a crash, but no longer than the maximum. */

@@ -169,7 +169,9 @@ export class WorkWatch {
     if (role === 'startup' && this.#clock.bootMs() - (this.#segment?.sinceMs ?? Infinity) >= STALLED_MS) return false;
     const before = this.#samples.find((sample) => sample.pid === pid) ?? { ticks: 0, bytes: 0 };
     const least = role === 'program' ? ANY_USAGE : SERVER_USAGE;
-    return waitsForDisk || ticks - before.ticks >= least.ticks || bytes - before.bytes >= least.bytes;
+    // The WAL check syncs nothing, so a wait without I/O is a read that hangs.
+    const isSyncing = waitsForDisk && this.#job?.job.kind !== 'checkWal';
+    return isSyncing || ticks - before.ticks >= least.ticks || bytes - before.bytes >= least.bytes;
   }
 }
 

@@ -180,10 +180,14 @@ describe('a crashed primary whose WAL cannot be checked', () => {
 
   test.each([
     ['without a synchronous standby', { cluster: clusterWith({ sync: sync('a') }) }, {}],
-    ['without etcd', { cluster: unknown('down') }, {}],
+    ['after ten seconds without etcd', { cluster: unknown('down'), ended: { ...ended, endedMs: NOW_MS - 10_000 } }, {}],
     ['if commits did not wait for the standby', {}, { synchronousCommit: 'local' }],
   ])('recovers in place %s', (_, more, mem) => {
     expect(jobOf(failed(more, mem))).toMatchObject({ kind: 'startPrimary' });
+  });
+
+  test('waits out a short interruption of etcd', () => {
+    expect(failed({ cluster: unknown('down') })).toMatchObject({ rule: 'K55', plan: { steps: [] } });
   });
 
   test('repeats a check that was cancelled', () => {

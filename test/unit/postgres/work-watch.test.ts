@@ -70,3 +70,9 @@ test('recovery shows its share of the WAL that was checked', () => {
   vi.advanceTimersByTime(1_000);
   expect(watch.consider(STARTING)).toMatchObject({ activity: 'replaying WAL', percent: 25 });
 });
+
+test('a WAL check that hangs in a read is not taken for one that syncs', () => {
+  const { stalls } = watching(() => ({ waitsForDisk: true }), { kind: 'checkWal' });
+  vi.advanceTimersByTime(HOUR_MS);
+  expect(stalls[0]).toBe(600_000);
+});

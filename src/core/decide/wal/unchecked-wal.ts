@@ -32,7 +32,8 @@ export function handOverUnchecked(ctx: Context): Ruling | undefined {
   const { held, mem } = ctx;
   if (!hasWalCheckFailed(mem) || controlOf(ctx) === undefined) return undefined;
   if (held === undefined) return awaitSuccessor(ctx);
-  if (mem.servingTerm !== held.term || !canStandbyTakeOver(ctx)) return undefined;
+  if (mem.servingTerm !== held.term) return undefined;
+  if (!canStandbyTakeOver(ctx)) return awaitEtcd(ctx);
   const text = `${ctx.me} is releasing the leader lock: its WAL could not be checked after a crash`;
   return {
     why: text,
@@ -40,6 +41,18 @@ export function handOverUnchecked(ctx: Context): Ruling | undefined {
     steps: [releaseStep(ctx, held.term, undefined)],
     memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs, resignedTerm: held.term, switchover: undefined },
     events: [{ kind: 'leader.released', text, level: 'WARNING', evidence: { reign: held.term } }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Waits a limited time while /sync is unknown, because a standby may be able to take over once etcd answers. */
+function awaitEtcd({ view, obs, mem, nowMs }: Context): Ruling | undefined {
+  const isSyncUnknown = view === undefined || obs.unsettled.has('sync');
+  const hadStandbys = (mem.syncNamesSeen ?? '') !== '' && waitsForStandby(mem.synchronousCommit);
+  if (!isSyncUnknown || !hadStandbys || nowMs - mem.walCheckedMs >= LIMITS.uncheckedWalMs) return undefined;
+  return {
+    why: 'the WAL could not be checked; waiting for etcd before recovery',
+    probe: nowMs - mem.probedMs >= LIMITS.crashProbeMs ? mem.lastStandbys : [],
     wakeInMs: LIMITS.paceMs,
   };
 }
