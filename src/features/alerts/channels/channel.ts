@@ -104,7 +104,7 @@ function command([program = '', ...args]: ChannelTarget<'command'>, timeoutMs: n
     destination: [program, ...args],
     target: basename(program),
     secrets: [],
-    async send(notification) {
+    async send(notification, signal) {
       const { id, status, alert, severity, cluster, member } = notification;
       const text = textOf(notification);
       const result = await runProgram({
@@ -112,7 +112,8 @@ function command([program = '', ...args]: ChannelTarget<'command'>, timeoutMs: n
         args,
         runAs: undefined,
         inherits: true,
-        deadline: deadlineIn(clock, timeoutMs),
+        // The signal ends the program at the timeout. An equal deadline would race with it.
+        deadline: deadlineIn(clock, 2 * timeoutMs, signal),
         input: `${JSON.stringify({ ...notification, text })}\n`,
         env: {
           ALERT_ID: id,
