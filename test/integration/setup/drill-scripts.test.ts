@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type NamespaceHost, namespacesMissing, Network } from '../../../lab/network/namespaces.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
+import { until } from '../../../src/local/wait.ts';
 import { checkIsolationScript, isolationScript } from '../../../src/setup/drill/fault-scripts.ts';
 import { LOCAL_PSQL, RESET_TABLE_SQL, ROWS_SQL, whyNoLogin, Writer } from '../../../src/setup/drill/writer.ts';
 import { LoneServer, withQuery } from '../../support/lone-server.ts';
@@ -34,6 +35,8 @@ describe.skipIf(namespacesMissing())('the network fault', () => {
     network = await Network.create(`kornak-drill-${process.pid}`, ['10.0.0.1', '10.0.0.2']);
     [victim, peer] = network.hosts as [NamespaceHost, NamespaceHost];
     await bash(victim, `ip address add ${ADDRESS}/32 dev eth0; ip address add fd00::1/64 dev eth0`);
+    // A new link can lose the first ARP request, and its retry comes after `reaches` has given up.
+    await until('the hosts reach each other', () => reaches(peer, '10.0.0.1/22'));
   });
   afterAll(() => network.remove());
 
