@@ -12,7 +12,12 @@ import { realClock } from '../../support/real-clock.ts';
 
 const TABLES = ['data/global/pg_control', 'data/base/1/10', 'space/PG_15_1/1/11'];
 const OTHERS = ['data/PG_VERSION', 'data/server.key', 'wal/segment', 'space/PG_14_1/1/12'];
-const LED = { leader: leaderKey('b'), members: [member('a'), member('b', { role: 'primary' })] };
+const RECORD = { run: { id: 'r1', member: 'a', phase: 'preparing', overwrites: true }, restored: undefined } as const;
+const LED = {
+  restore: { value: RECORD, revision: 11 },
+  leader: leaderKey('b'),
+  members: [member('a'), member('b', { role: 'primary' })],
+};
 const IN_SYNC = { sync: { value: { leader: 'b', voters: ['a'], quorum: 0 }, revision: 1 } };
 
 const succeed = () => Promise.resolve();
