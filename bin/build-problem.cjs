@@ -1,6 +1,6 @@
 const { existsSync, readdirSync, statSync } = require('node:fs');
 
-const SOURCES = { src: /\.ts$/, web: /\.(tsx?|css|html|svg)$/ };
+const SOURCES = { src: /\.(ts|sh)$/, web: /\.(tsx?|css|html|svg)$/ };
 
 function modifiedMs(path) {
   return statSync(path, { throwIfNoEntry: false })?.mtimeMs;

@@ -1,11 +1,12 @@
 // Builds dist/ from src/ and records when the build started, so that the launchers can detect a stale build. --all also type-checks the
 // simulation, the lab, the benchmarks and the dashboard's front end.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { buildTool, TOOLS } from './build-tool.mjs';
 import { buildWeb } from './build-web.mjs';
 import { bundle } from './bundle.mjs';
+import { shellFiles } from './shell-files.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const programs = ['src/agent', 'src/cli', 'src/demo', 'src/guard', 'src/router'];
@@ -25,6 +26,13 @@ function dropOrphans(dist) {
   }
 }
 
+function copyShellFiles(dist) {
+  const wanted = new Map(shellFiles(join(root, 'src')));
+  const present = new Map(shellFiles(dist));
+  for (const path of present.keys()) if (!wanted.has(path)) rmSync(join(dist, path));
+  for (const [path, text] of wanted) if (present.get(path) !== text) cpSync(join(root, 'src', path), join(dist, path));
+}
+
 function compile(projects) {
   const tsc = join(root, 'node_modules/typescript/bin/tsc');
   return spawnSync(process.execPath, [tsc, '-b', ...projects], { cwd: root, stdio: 'inherit' }).status ?? 1;
@@ -36,6 +44,7 @@ async function build(extraProjects) {
   dropOrphans(dist);
   const status = compile(programs) || buildWeb(root);
   if (status === 0) {
+    copyShellFiles(dist);
     await Promise.all([bundle(root), ...TOOLS.map((name) => buildTool(root, name))]);
     const stamp = join(dist, '.built');
     writeFileSync(stamp, '');

@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { shellFiles } from './shell-files.mjs';
 
 const require = createRequire(import.meta.url);
 
@@ -53,6 +54,19 @@ const englishZod = {
   },
 };
 
+/** Gives system/shell-file.ts the scripts whose path starts with `prefix`. */
+function embedShellFiles(root, prefix) {
+  const files = Object.fromEntries(shellFiles(join(root, 'src')).filter(([path]) => path.startsWith(prefix)));
+  return {
+    name: 'embed-shell-files',
+    setup(bundler) {
+      bundler.onLoad({ filter: /dist\/system\/shell-file\.js$/ }, ({ path }) => ({
+        contents: `const BUNDLED_SHELL_FILES = ${JSON.stringify(files)};\n${readFileSync(path, 'utf8')}`,
+      }));
+    },
+  };
+}
+
 /** V8 keeps an ASCII source in half the memory. esbuild escapes everything but comments and regular expressions. */
 function asAscii({ path, text }) {
   const escape = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
@@ -72,7 +86,7 @@ function services(root, outdir) {
     outdir,
     splitting: true,
     format: 'esm',
-    plugins: [requireBuiltins, englishZod],
+    plugins: [requireBuiltins, englishZod, embedShellFiles(root, 'features/')],
     // yaml is CommonJS and requires modules of Node.js.
     banner: { js: `import nodeModule from 'node:module';\nconst require = nodeModule.createRequire(import.meta.url);` },
   });
@@ -90,7 +104,7 @@ function cli(root, outdir) {
     define: { 'import.meta': 'importMeta' },
     banner: { js: `(function (require, importMeta) {\n'use strict';\nconst module = {};` },
     footer: { js: 'return module.exports;\n})' },
-    plugins: [deferBuiltins],
+    plugins: [deferBuiltins, embedShellFiles(root, '')],
   });
 }
 

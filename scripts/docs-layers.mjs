@@ -1,7 +1,7 @@
 // `npm run docs:layers`: writes everything that follows from layers.mjs. `--check` only compares.
 import { existsSync, readFileSync } from 'node:fs';
 import { at, table, writeOrCheck } from './generated.mjs';
-import { FEATURE_LEVELS, LAYERS, SIMULATION } from './layers.mjs';
+import { FEATURE_LEVELS, LAYERS, SETUP_LEVELS, SIMULATION } from './layers.mjs';
 
 const PAGE = 'docs/explain/architecture.md';
 const UP = String.raw`^(\.\./)+`;
@@ -48,6 +48,19 @@ function featureOverrides() {
   return [restrict(['src/features/**'], [...common, COMMAND_LINE]), ...levels];
 }
 
+function setupOverrides() {
+  const entries = readdirSync(at('src/setup'), { withFileTypes: true });
+  const unlisted = entries.find((entry) => entry.isDirectory() && !SETUP_LEVELS.flat().includes(entry.name));
+  if (unlisted) throw new Error(`add src/setup/${unlisted.name} to SETUP_LEVELS in scripts/layers.mjs`);
+  const topLevel = { regex: String.raw`^\.\./[^/]+$`, message: 'No folder imports a file directly in src/setup.' };
+  return SETUP_LEVELS.map((names, level) =>
+    restrict(
+      names.map((name) => `src/setup/${name}/**`),
+      [...patternsOf('setup', LAYERS.setup), folders(SETUP_LEVELS.slice(level).flat()), topLevel],
+    ),
+  );
+}
+
 function lintRules() {
   const pure = Object.keys(LAYERS).filter((name) => LAYERS[name].isPure);
   const overrides = [
@@ -56,6 +69,7 @@ function lintRules() {
     ...Object.entries(LAYERS).flatMap(([name, layer]) =>
       name === 'features' ? featureOverrides() : restrict([`src/${name}/**`], patternsOf(name, layer)),
     ),
+    ...setupOverrides(),
     {
       files: [...pure.map((name) => `src/${name}/**`), 'sim/**'],
       rules: {
@@ -86,7 +100,9 @@ function page() {
   const text = `<!-- prettier-ignore -->
 ${table(['Folder', 'Contents', 'May import'], rows)}
 
-A folder of \`features\` may import only those in an earlier group: ${FEATURE_LEVELS.map(codes).join('; ')}.`;
+A folder of \`features\` may import only those in an earlier group: ${FEATURE_LEVELS.map(codes).join('; ')}.
+
+The same holds for \`setup\`: ${SETUP_LEVELS.map(codes).join('; ')}.`;
   return read(PAGE).replace(/(?<=<!-- docs:layers -->).*(?=<!-- \/docs:layers -->)/s, () => `\n\n${text}\n\n`);
 }
 

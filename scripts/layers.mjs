@@ -80,3 +80,19 @@ export const FEATURE_LEVELS = [
   ['alerts', 'consul', 'dump', 'migrate', 'monitor', 'upgrade'],
   ['dashboard'],
 ];
+
+/** The folders of src/setup, in the same way. Only the files directly in src/setup may import all of them. */
+export const SETUP_LEVELS = [
+  ['cluster-file'],
+  ['remote'],
+  ['render'],
+  ['observe'],
+  ['credentials'],
+  ['installed'],
+  ['plan'],
+  ['apply'],
+  ['adopt', 'recover'],
+  ['reconcile'],
+  ['rebuild', 'update'],
+  ['drill'],
+];

@@ -37,7 +37,7 @@ function withPlanOptions(command: Command): Command {
 
 async function planOrApply(options: RebuildOptions & Flags, terminal: Context['terminal']): Promise<number> {
   if (options.fromBackup === true) return (await import('./rebuild/rebuild.ts')).rebuild(options, terminal);
-  const { apply, showPlan } = await import('./plan-and-apply.ts');
+  const { apply, showPlan } = await import('./reconcile/plan-and-apply.ts');
   return (options.isDryRun === true ? showPlan : apply)(options, terminal);
 }
 

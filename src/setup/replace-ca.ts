@@ -24,17 +24,18 @@ import {
   replacementIn,
   replacementRecord,
 } from './credentials/ca-replacement.ts';
-import { certificatesOf } from './credentials/complete-secrets.ts';
-import { accessing, readSecrets, saveSecrets, type Secrets, secretsDirOf } from './credentials/directory.ts';
+import { certificatesOf, type Secrets } from './render/secrets.ts';
+import { accessing } from './cluster-file/accessing.ts';
+import { readSecrets, saveSecrets, secretsDirOf } from './credentials/directory.ts';
 import { recoverSecrets } from './credentials/from-hosts.ts';
 import { isReady, ownFile } from './observe/facts.ts';
 import { jsonOf, kornakctl } from './observe/live-cluster.ts';
 import { answerOf, type Observer } from './observe/observe.ts';
-import { carryOut } from './plan-and-apply.ts';
+import { carryOut } from './reconcile/plan-and-apply.ts';
 import type { PlanFlags } from '../ctl/plan-options.ts';
 import { versionChange } from './plan/major-upgrade.ts';
 import { planLines, summaryLines } from './plan/plan-text.ts';
-import { type Prepared, preparePlan, readHosts } from './prepare-plan.ts';
+import { type Prepared, preparePlan, readHosts } from './reconcile/prepare-plan.ts';
 import { withConnections } from './remote/connections.ts';
 import { UNITS } from './render/layout.ts';
 import { createAuthority, issueCertificate } from '../features/admin/tls/authority.ts';

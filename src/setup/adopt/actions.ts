@@ -15,15 +15,14 @@ import { STOP_MS } from '../apply/cluster-actions.ts';
 import { writeScript } from '../apply/host-actions.ts';
 import type { StepRunner } from '../apply/step-runner.ts';
 import { type Host, hostLabel, hostsWith, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
-import { secretLine } from '../credentials/complete-secrets.ts';
-import { clientUrl } from '../observe/etcd-members.ts';
+import { secretLine } from '../render/secrets.ts';
+import { clientUrl, CONFIG_DIR, PATHS, stateDirOf, UNITS } from '../render/layout.ts';
 import { isReady } from '../observe/facts.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
 import { kornakctl, LIST_MEMBERS, parseMemberStates } from '../observe/live-cluster.ts';
 import { answerOf } from '../observe/observe.ts';
 import { SERVICES } from '../remote/services.ts';
 import { printText } from '../remote/shell.ts';
-import { CONFIG_DIR, PATHS, stateDirOf, UNITS } from '../render/layout.ts';
 import { publicFile } from '../render/managed-file.ts';
 import { findPostmasters, inspectServer, sqlFunction, textAt } from './inspect.ts';
 import {
@@ -37,7 +36,7 @@ import {
   retireScript,
   type Target,
 } from './scripts.ts';
-import { type AdoptAction, type AdoptionRecord, handedOverMark, KEPT, type OldNode } from './steps.ts';
+import { type AdoptAction, type AdoptionRecord, handedOverMark, KEPT, type OldNode } from '../plan/adopt-steps.ts';
 
 type Executors = {
   readonly [Kind in AdoptAction['kind']]: (

@@ -22,10 +22,9 @@ import {
   SYSTEM_ROLES,
 } from '../cluster-file/cluster-spec.ts';
 import { hbaRules, mayMatch } from '../cluster-file/hba-line.ts';
-import { secretLine } from '../credentials/complete-secrets.ts';
-import type { Secrets } from '../credentials/directory.ts';
+import { secretLine, type Secrets } from '../render/secrets.ts';
 import { isRunning, type Observation, type ObservedHost } from '../observe/facts.ts';
-import { upstreamVersion } from '../plan/versions.ts';
+import { upstreamVersion } from '../observe/versions.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { binDir, PATHS, UNITS } from '../render/layout.ts';
 import { includesFile, ruleLines } from './access-rules.ts';

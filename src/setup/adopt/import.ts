@@ -11,6 +11,7 @@ import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { controlledParameter } from '../../core/settings/controlled-parameters.ts';
 import { certificatesIn, summaryOf } from '../../features/admin/tls/certificates.ts';
 import { hbaRules } from '../cluster-file/hba-line.ts';
+import { withoutEmpty } from '../cluster-file/setting-paths.ts';
 import { ruleLines } from './access-rules.ts';
 import { type OldAgent, type Server, settingAt, textAt } from './inspect.ts';
 
@@ -160,11 +161,4 @@ function listenOf({ running, port }: Server, address: string): string | undefine
   const others = listItems(running['listen_addresses']).filter((each) => each !== address && !isLoopback(each));
   if (others.length === 0) return undefined;
   return `${others.join() === '0.0.0.0' ? '0.0.0.0' : '*'}:${port}`;
-}
-
-export function withoutEmpty(map: JsonRecord): JsonRecord {
-  const entries = Object.entries(map).map(
-    ([key, value]) => [key, isRecord(value) ? withoutEmpty(value) : value] as const,
-  );
-  return Object.fromEntries(entries.filter(([, value]) => !['""', '[]', '{}'].includes(JSON.stringify(value ?? ''))));
 }

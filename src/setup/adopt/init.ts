@@ -19,8 +19,9 @@ import { type Host, hostLabel, SYSTEM_ROLES } from '../cluster-file/cluster-spec
 import { withoutSecrets } from '../cluster-file/feature-sections.ts';
 import { decodeClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { NAME_PATTERN } from '../cluster-file/value-kinds.ts';
-import { secretLine } from '../credentials/complete-secrets.ts';
-import { accessing, readSecrets, saveSecrets, secretsDirOf } from '../credentials/directory.ts';
+import { secretLine } from '../render/secrets.ts';
+import { accessing } from '../cluster-file/accessing.ts';
+import { readSecrets, saveSecrets, secretsDirOf } from '../credentials/directory.ts';
 import { initFromInstalled } from '../installed/init.ts';
 import { linesOf } from '../observe/host-facts.ts';
 import { type ShellFor, withConnections } from '../remote/connections.ts';
@@ -36,8 +37,8 @@ import {
   importedParameters,
   memberSettings,
   sendersNeeded,
-  withoutEmpty,
 } from './import.ts';
+import { withoutEmpty } from '../cluster-file/setting-paths.ts';
 import {
   findPostmasters,
   inspectServer,

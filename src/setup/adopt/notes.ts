@@ -4,7 +4,7 @@ import { masked } from '../../core/settings/mask.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { hbaRules, mayMatch } from '../cluster-file/hba-line.ts';
-import { secretLine } from '../credentials/complete-secrets.ts';
+import { secretLine } from '../render/secrets.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { ruleLines } from './access-rules.ts';
 import {
@@ -18,7 +18,7 @@ import {
 import { type Server, settingAt, textAt } from './inspect.ts';
 import type { Adoption, SourceNode } from './observe.ts';
 import { changedParameters, controlledValues } from './restarts.ts';
-import { KEPT } from './steps.ts';
+import { KEPT } from '../plan/adopt-steps.ts';
 
 type Note = readonly [applies: boolean, text: string];
 

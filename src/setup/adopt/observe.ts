@@ -20,7 +20,13 @@ import {
   readSections,
   type Server,
 } from './inspect.ts';
-import { ADOPTION_RECORD, type AdoptionRecord, handedOverMark, ICU_VERSION, type OldNode } from './steps.ts';
+import {
+  ADOPTION_RECORD,
+  type AdoptionRecord,
+  handedOverMark,
+  ICU_VERSION,
+  type OldNode,
+} from '../plan/adopt-steps.ts';
 
 export interface SourceNode extends ObservedHost {
   readonly server: Server;

@@ -19,7 +19,7 @@ import { libraryPath, textAt } from './inspect.ts';
 import { changeNotes } from './notes.ts';
 import type { Adoption, SourceNode } from './observe.ts';
 import { type RestartMethod, restartMethod, restartReasons } from './restarts.ts';
-import type { Needs } from './steps.ts';
+import type { Needs } from '../plan/adopt-steps.ts';
 
 /** `input` has the hosts as `adoptedView` shows them. */
 export function planAdoption(adoption: Adoption, input: PlanInput): Plan {

@@ -10,7 +10,7 @@ import { SERVICES } from '../remote/services.ts';
 import { printText } from '../remote/shell.ts';
 import { binDir, PATHS, UNIT_DIR, UNITS } from '../render/layout.ts';
 import { publicFile } from '../render/managed-file.ts';
-import { handedOverMark, ICU_VERSION, KEPT, type Needs, type OldNode } from './steps.ts';
+import { handedOverMark, ICU_VERSION, KEPT, type Needs, type OldNode } from '../plan/adopt-steps.ts';
 
 export interface Target {
   readonly dataDir: string;

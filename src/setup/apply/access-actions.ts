@@ -8,7 +8,8 @@ import { AUTH_FUNCTION_SQL, authRoleSql, DATABASES_SQL } from '../../features/ro
 import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { literal } from '../../postgres/sql/sql-connection.ts';
 import { hostsWith, type UserSpec } from '../cluster-file/cluster-spec.ts';
-import { secretLine, userPasswordName } from '../credentials/complete-secrets.ts';
+import { secretLine } from '../render/secrets.ts';
+import { userPasswordName } from '../credentials/complete-secrets.ts';
 import { findPrimary, kornakctl, psqlOnHost } from '../observe/live-cluster.ts';
 import type { RoleChange } from '../plan/role-options.ts';
 import { printText } from '../remote/shell.ts';

@@ -1,12 +1,12 @@
 // Changes of etcd's membership. Each reads the members again before it acts, because the outcome of a request may be unknown.
 import { keysFor } from '../../core/layout/keys.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
-import { etcdctl, membersScript, parseMembers, peerUrl } from '../observe/etcd-members.ts';
+import { etcdctl, membersScript, parseMembers } from '../observe/etcd-members.ts';
+import { PATHS, peerUrl, UNITS } from '../render/layout.ts';
 import type { EtcdMember } from '../observe/facts.ts';
 import { quorumRisk } from '../plan/etcd-quorum.ts';
 import { SERVICES } from '../remote/services.ts';
 import { initialCluster } from '../render/etcd-files.ts';
-import { PATHS, UNITS } from '../render/layout.ts';
 import { publicFile } from '../render/managed-file.ts';
 import { restartScript, startScript, writeScript } from './host-actions.ts';
 import type { StepRunner } from './step-runner.ts';

@@ -1,13 +1,11 @@
+import assert from 'node:assert';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
-import { ADOPT_EXECUTORS } from '../adopt/actions.ts';
 import { disableStockScript, maskStockScript } from '../observe/stock-services.ts';
 import { stepTitle } from '../plan/plan-text.ts';
-import type { Action, Plan, Stage, Step } from '../plan/step.ts';
-import { REBUILD_EXECUTORS } from '../rebuild/actions.ts';
+import type { CommonAction, Plan, Stage, Step } from '../plan/step.ts';
 import { SERVICES } from '../remote/services.ts';
 import { watchdogScript } from '../render/agent-files.ts';
 import { UNITS } from '../render/layout.ts';
-import { UPDATE_EXECUTORS } from '../update/actions.ts';
 import { alterUser, createDatabase, createExtension, createUser, grantPoolerAccess } from './access-actions.ts';
 import { holdAt } from './alert-holds.ts';
 import * as cluster from './cluster-actions.ts';
@@ -28,21 +26,14 @@ import {
   stopScript,
 } from './host-actions.ts';
 import type { SetupOperation } from './recorded.ts';
-import { type ApplyContext, StepRunner } from './step-runner.ts';
-
-type Executors = {
-  readonly [Kind in Action['kind']]: (runner: StepRunner, step: Step & { readonly kind: Kind }) => Promise<unknown>;
-};
+import { type ApplyContext, type Executors, StepRunner } from './step-runner.ts';
 
 interface PlanPart extends Plan {
   /** The steps of the entire plan, if these are only some of its stages. */
   readonly count?: { readonly finished: number; readonly total: number };
 }
 
-const EXECUTORS: Executors = {
-  ...REBUILD_EXECUTORS,
-  ...UPDATE_EXECUTORS,
-  ...ADOPT_EXECUTORS,
+const EXECUTORS: Executors<CommonAction> = {
   install: (runner, { packages, packageFile }) => install(runner, packages, packageFile),
   disableStock: (runner, { unit }) => runner.change(disableStockScript(unit)),
   maskStock: (runner, { units }) => runner.change(maskStockScript(units)),
@@ -92,6 +83,8 @@ export async function executePlan(
   terminal: Terminal,
   operation: SetupOperation,
 ): Promise<void> {
+  const executors = { ...EXECUTORS, ...context.executors };
+  for (const { kind } of stages.flatMap(({ steps }) => steps)) assert(kind in executors, `no executor for ${kind}`);
   const total = count?.total ?? stages.flatMap(({ steps }) => steps).length;
   const running = new Map<Step, string>();
   const failure = new AbortController();
@@ -115,7 +108,7 @@ export async function executePlan(
       };
       report('');
       await operation.confirm(holdAt(step, steps, stages));
-      const execute = EXECUTORS[step.kind] as (runner: StepRunner, step: Step) => Promise<unknown>;
+      const execute = executors[step.kind] as (runner: StepRunner, step: Step) => Promise<unknown>;
       await execute(new StepRunner(step, { ...context, parent: operation.id, report, show }, failure.signal), step);
       running.delete(step);
       finished += 1;

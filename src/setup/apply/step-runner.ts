@@ -7,14 +7,20 @@ import { lastLines } from '../../system/run-program.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
 import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { stepTitle } from '../plan/plan-text.ts';
-import type { Step } from '../plan/step.ts';
+import type { Action, Step } from '../plan/step.ts';
 import type { ShellFor } from '../remote/connections.ts';
 import { SERVICES } from '../remote/services.ts';
 import type { ShellResult } from '../remote/shell.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 
+export type Executors<Kinds extends Action = Action> = {
+  readonly [Kind in Kinds['kind']]: (runner: StepRunner, step: Step & { readonly kind: Kind }) => Promise<unknown>;
+};
+
 export interface ApplyContext extends Pick<Blueprint, 'spec' | 'fixed' | 'secrets'> {
   readonly shellFor: ShellFor;
+  /** For the steps that only this command has. */
+  readonly executors?: Partial<Executors>;
   /** Every database node that may be the primary. */
   readonly nodes: readonly Host[];
   readonly warn: (text: string) => void;

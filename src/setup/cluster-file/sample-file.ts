@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
-import { accessing } from '../credentials/directory.ts';
+import { accessing } from './accessing.ts';
 
 /** Lines that start with `#` and no space are settings that can be uncommented. */
 export const SAMPLE_FILE = `# yaml-language-server: $schema=/usr/lib/kornak/cluster.schema.json

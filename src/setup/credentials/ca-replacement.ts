@@ -5,7 +5,7 @@ import { recordFromJson } from '../../core/layout/fields.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { certificatesIn, type KeyPair } from '../../features/admin/tls/certificates.ts';
 import { Refusal } from '../../system/refusal.ts';
-import type { Secrets } from './directory.ts';
+import type { Secrets } from '../render/secrets.ts';
 
 const FILE = 'ca-replacement.json';
 const PAIR = z.object({ certificate: z.string(), key: z.string() });

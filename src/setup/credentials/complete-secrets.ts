@@ -17,53 +17,16 @@ import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
 import { type HostFacts, ownFile, trustedBy } from '../observe/facts.ts';
-import { ETCD_DIR, passwordPath, PATHS, SYSTEM_PASSWORDS, TLS_DIR } from '../render/layout.ts';
+import { passwordPath, PATHS, SYSTEM_PASSWORDS } from '../render/layout.ts';
 import { createAuthority } from '../../features/admin/tls/authority.ts';
 import { issueServiceCertificate, type TlsService } from '../../features/admin/tls/member-certificates.ts';
+import { certificatesOf, type HostCertificate, secretLine, type Secrets } from '../render/secrets.ts';
 import { type Authorities, authoritiesDuring, hasExpired, replacementIn } from './ca-replacement.ts';
-import type { Secrets } from './directory.ts';
 
 type KnownHost = Host & { readonly facts?: HostFacts | undefined };
 
-export interface HostCertificate {
-  /** Without .crt or .key, in the secrets directory and on the host. */
-  readonly name: string;
-  readonly path: string;
-  readonly service: TlsService;
-  readonly owner: 'postgres' | 'etcd';
-}
-
 export function userPasswordName(user: string): string {
   return `users/${user.replaceAll(/[^\p{L}\p{N}_-]/gu, (character) => `%${Buffer.from(character).toString('hex')}`)}.password`;
-}
-
-/** The one line in a file of the secrets directory. */
-export function secretLine(secrets: Secrets, name: string): string {
-  return secretFromText(secrets.get(name) ?? '');
-}
-
-export function certificatesOf({ name, roles }: Host, spec: ClusterSpec): readonly HostCertificate[] {
-  const isClient = roles.includes('database') || roles.includes('proxy');
-  const services: readonly TlsService[] = [
-    ...(isClient ? (['postgresql'] as const) : []),
-    ...(roles.includes('database') ? (['restapi'] as const) : []),
-    ...(isClient && spec.existingEtcd === undefined ? (['etcd'] as const) : []),
-  ];
-  const server = {
-    name: `hosts/${name}/etcd-server`,
-    path: `${ETCD_DIR}/server`,
-    service: 'etcd',
-    owner: 'etcd',
-  } as const;
-  return [
-    ...services.map((service) => ({
-      name: `hosts/${name}/${service}`,
-      path: `${TLS_DIR}/${service}`,
-      service,
-      owner: 'postgres' as const,
-    })),
-    ...(roles.includes('etcd') ? [server] : []),
-  ];
 }
 
 export interface SecretsRequest {

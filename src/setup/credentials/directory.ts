@@ -4,15 +4,12 @@ import { chmod, readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { SETUP_ERRORS } from '../../errors/features/setup.ts';
-import { Refusal } from '../../system/refusal.ts';
 import { ensureDirectory, writeFileIfChanged } from '../../system/write-file.ts';
+import { accessing } from '../cluster-file/accessing.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
 import { sha256 } from '../observe/host-facts.ts';
 import { RECORDED_HOSTS, recordedHosts } from '../render/manifest.ts';
-
-/** File contents by their path in the directory. */
-export type Secrets = ReadonlyMap<string, string>;
+import { type Secrets } from '../render/secrets.ts';
 
 const HOSTS_FILE = 'hosts.json';
 const HOSTS = z.object({ version: z.literal(1), hosts: RECORDED_HOSTS });
@@ -68,14 +65,4 @@ export function appliedHistory(secrets: Secrets): readonly string[] {
 export function withAppliedFile(secrets: Secrets, text: string): Secrets {
   const all = [...appliedHistory(secrets).filter((each) => each !== sha256(text)), sha256(text)];
   return new Map([...secrets, [APPLIED_FILE, `${JSON.stringify({ version: 1, sha256: all.slice(-APPLIED_MAX) })}\n`]]);
-}
-
-/** Turns an error of the file system into a Refusal. */
-export async function accessing<Result>(dir: string, work: () => Promise<Result>): Promise<Result> {
-  try {
-    return await work();
-  } catch (error) {
-    if (error instanceof Refusal || !(error instanceof Error)) throw error;
-    throw new Refusal(SETUP_ERRORS.cannotAccess({ path: dir, detail: error.message }));
-  }
 }

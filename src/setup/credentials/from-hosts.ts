@@ -5,7 +5,7 @@ import { featureSections, withSecrets } from '../cluster-file/feature-sections.t
 import { type LeavingHost, memberConfig, ownFile, trustedBy } from '../observe/facts.ts';
 import { ETCD_SECRETS, SECRETS_DIR } from '../render/layout.ts';
 import { passwordsOnHosts } from './complete-secrets.ts';
-import type { Secrets } from './directory.ts';
+import type { Secrets } from '../render/secrets.ts';
 
 /** Adds nothing to a directory that has a CA. `spec` gives the secrets their names. */
 export function recoverSecrets(stored: Secrets, spec: ClusterSpec, hosts: readonly LeavingHost[]): Secrets {

@@ -6,7 +6,15 @@ import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { groupName, GROUPS } from '../../features/admin/roles/plan-database.ts';
 import { certificatesIn, summaryOf } from '../../features/admin/tls/certificates.ts';
 import { VIRTUAL_IP_FILE } from '../../features/health/facts/virtual-ip.ts';
-import { withoutEmpty } from '../adopt/import.ts';
+import {
+  leafPaths,
+  mapAt,
+  pathsOf,
+  valueAt,
+  withoutEmpty,
+  withoutPaths,
+  withValue,
+} from '../cluster-file/setting-paths.ts';
 import {
   type ClusterSpec,
   type Host,
@@ -27,13 +35,12 @@ import {
   ownSystemId,
 } from '../observe/facts.ts';
 import { linesOf } from '../observe/host-facts.ts';
-import { programVersions } from '../plan/versions.ts';
+import { programVersions } from '../observe/versions.ts';
 import { networkOf } from '../render/blueprint.ts';
 import { initialConfig, parametersIn } from '../render/dynamic-config.ts';
 import { finalBlueprint, hostSetup } from '../render/host-setup.ts';
 import { defaultDataDir, ETCD_SECRETS, PATHS, SECRETS_DIR, TLS_DIR, UNITS } from '../render/layout.ts';
 import type { Manifest } from '../render/manifest.ts';
-import { leafPaths, mapAt, pathsOf, valueAt, withoutPaths, withValue } from '../setting-paths.ts';
 import { LOOPBACK_HOSTS } from '../../features/admin/tls/member-certificates.ts';
 import { smallestHardware } from '../../features/admin/tune/propose.ts';
 

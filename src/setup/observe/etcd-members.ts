@@ -1,18 +1,8 @@
 // etcd's membership, read and changed with etcdctl on one of its hosts.
-import { hostPortText } from '../../config/values/address.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
-import { PORTS } from '../cluster-file/cluster-spec.ts';
-import { ETCD_DIR } from '../render/layout.ts';
+import { clientUrl, ETCD_DIR } from '../render/layout.ts';
 import type { EtcdMember } from './facts.ts';
 import { linesOf, parseSections, sectionsScript } from './host-facts.ts';
-
-export function clientUrl(address: string): string {
-  return `https://${hostPortText({ host: address, port: PORTS.etcdClient })}`;
-}
-
-export function peerUrl(address: string): string {
-  return `https://${hostPortText({ host: address, port: PORTS.etcdPeer })}`;
-}
 
 export function etcdctl(addresses: readonly string[], ...args: readonly string[]): string {
   const tls = [`--cacert=${ETCD_DIR}/ca.crt`, `--cert=${ETCD_DIR}/server.crt`, `--key=${ETCD_DIR}/server.key`];

@@ -2,7 +2,7 @@
 import { splitHostPort } from '../../config/values/address.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { type ClusterSpec, type Host, isSameHost } from '../cluster-file/cluster-spec.ts';
-import { isFencedBy } from '../recover/fence.ts';
+import { isFencedBy } from './recovery-record.ts';
 import type { Shell, ShellResult } from '../remote/shell.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { UNITS } from '../render/layout.ts';

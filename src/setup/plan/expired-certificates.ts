@@ -1,7 +1,7 @@
 // The way out when expired certificates have locked the cluster out of etcd. An agent that has no etcd cannot be replaced while its
 // PostgreSQL runs, so everything restarts, as after a power cut. Once the files are written, an ordinary plan can start the services too.
 import { hasExpired } from '../credentials/ca-replacement.ts';
-import { certificatesOf } from '../credentials/complete-secrets.ts';
+import { certificatesOf } from '../render/secrets.ts';
 import { leaderOf, type ObservedHost } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { finalBlueprint, hostSetup } from '../render/host-setup.ts';

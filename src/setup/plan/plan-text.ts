@@ -6,13 +6,13 @@ import { isRecord } from '../../core/model/json-record.ts';
 import { isSecretPath, masked } from '../../core/settings/mask.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { unifiedDiff } from '../../client/unified-diff.ts';
-import { ADOPT_TITLES } from '../adopt/steps.ts';
+import { ADOPT_TITLES } from './adopt-steps.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { sha256 } from '../observe/host-facts.ts';
-import { RECOVER_TITLES } from '../recover/steps.ts';
-import { REBUILD_TITLES } from '../rebuild/steps.ts';
+import { RECOVER_TITLES } from './recover-steps.ts';
+import { REBUILD_TITLES } from './rebuild-steps.ts';
 import { stateDirOf, UNITS } from '../render/layout.ts';
-import { UPDATE_TITLES } from '../update/steps.ts';
+import { UPDATE_TITLES } from './update-steps.ts';
 import type { Action, FileChange, Plan, Step } from './step.ts';
 
 type Titles = { readonly [Kind in Action['kind']]: (step: Step & { readonly kind: Kind }) => string };

@@ -21,7 +21,7 @@ import type { FixedSettings } from '../render/manifest.ts';
 import { missingPackages, moveStockActions, rivalServices } from './install-steps.ts';
 import { hasMissedUpgrade, runningVersion, versionChangeProblems } from './major-upgrade.ts';
 import { accountProblems } from './postgres-account.ts';
-import { versionProblems } from './versions.ts';
+import { versionProblems } from '../observe/versions.ts';
 
 const GIB = 2 ** 30;
 const CLOCK_SKEW_MAX_MS = 2_000;

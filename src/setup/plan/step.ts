@@ -1,13 +1,13 @@
 // A plan is data. `plan` prints it, and `apply` prints and executes it.
 import type { JsonRecord } from '../../core/model/json-record.ts';
-import type { AdoptAction } from '../adopt/steps.ts';
+import type { AdoptAction } from './adopt-steps.ts';
 import type { Host, UserSpec } from '../cluster-file/cluster-spec.ts';
 import type { ExistingFile } from '../observe/facts.ts';
-import type { RecoverAction } from '../recover/steps.ts';
-import type { RebuildAction } from '../rebuild/steps.ts';
+import type { RecoverAction } from './recover-steps.ts';
+import type { RebuildAction } from './rebuild-steps.ts';
 import type { Unit } from '../render/layout.ts';
 import type { ManagedFile } from '../render/managed-file.ts';
-import type { UpdateAction } from '../update/steps.ts';
+import type { UpdateAction } from './update-steps.ts';
 import type { RoleChange } from './role-options.ts';
 
 export interface FileChange {
@@ -17,11 +17,10 @@ export interface FileChange {
   readonly after: ManagedFile | undefined;
 }
 
-export type Action =
+export type Action = CommonAction | RebuildAction | UpdateAction | AdoptAction;
+
+export type CommonAction =
   | RecoverAction
-  | RebuildAction
-  | UpdateAction
-  | AdoptAction
   | { readonly kind: 'install'; readonly packages: readonly string[]; readonly packageFile: string | undefined }
   | { readonly kind: 'disableStock'; readonly unit: string }
   | { readonly kind: 'maskStock'; readonly units: readonly string[] }

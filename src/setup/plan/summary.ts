@@ -8,9 +8,9 @@ import { repositoriesIn } from '../cluster-file/repositories.ts';
 import type { Applied } from '../installed/applied-file.ts';
 import { type Observation, ownSystemId } from '../observe/facts.ts';
 import { sha256 } from '../observe/host-facts.ts';
-import { specDuring } from '../rebuild/record.ts';
+import { specDuring } from '../observe/rebuild-record.ts';
 import { UNITS } from '../render/layout.ts';
-import { leafPaths, pathsOf, valueAt, withoutPaths } from '../setting-paths.ts';
+import { leafPaths, pathsOf, valueAt, withoutPaths } from '../cluster-file/setting-paths.ts';
 import type { Plan, Step } from './step.ts';
 
 export interface SummaryInput {

@@ -15,10 +15,10 @@ import { type Outcome, type StepRunner } from '../apply/step-runner.ts';
 import { jsonOf, kornakctl } from '../observe/live-cluster.ts';
 import { parametersIn } from '../render/dynamic-config.ts';
 import { stateDirOf, UNITS } from '../render/layout.ts';
-import { mapAt } from '../setting-paths.ts';
+import { mapAt } from '../cluster-file/setting-paths.ts';
 import { problemIn, type RestoreState, restoreState } from './node-calls.ts';
 import { restoredConfig } from './settings.ts';
-import type { RebuildAction } from './steps.ts';
+import type { RebuildAction } from '../plan/rebuild-steps.ts';
 
 type Executors = {
   readonly [Kind in RebuildAction['kind']]: (

@@ -6,17 +6,18 @@ import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostLabel, PORTS, type Rebuild } from '../cluster-file/cluster-spec.ts';
-import { knownHosts, type Secrets } from '../credentials/directory.ts';
+import { knownHosts } from '../credentials/directory.ts';
+import type { Secrets } from '../render/secrets.ts';
 import { type ObservedHost, ownSystemId } from '../observe/facts.ts';
 import { linesOf } from '../observe/host-facts.ts';
 import { answerOf, type Observer, readFacts } from '../observe/observe.ts';
-import type { Prepared } from '../prepare-plan.ts';
+import type { Prepared } from '../reconcile/prepare-plan.ts';
 import { PATHS } from '../render/layout.ts';
 import { mergeHosts } from '../render/manifest.ts';
-import { mapAt } from '../setting-paths.ts';
+import { mapAt } from '../cluster-file/setting-paths.ts';
 import { restoreState, type Source } from './node-calls.ts';
 import { hasAgent, restoringNode } from './plan.ts';
-import { flagsOf, rebuildOn } from './record.ts';
+import { flagsOf, rebuildOn } from '../observe/rebuild-record.ts';
 import { savedIn } from './settings.ts';
 
 /** Twice archive_timeout. */

@@ -15,17 +15,20 @@ import type { ClusterSpec, Rebuild } from '../cluster-file/cluster-spec.ts';
 import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { decodeClusterText, readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { requiredSecret } from '../credentials/complete-secrets.ts';
-import { accessing, readSecrets, type Secrets, secretsDirOf } from '../credentials/directory.ts';
+import { accessing } from '../cluster-file/accessing.ts';
+import { readSecrets, secretsDirOf } from '../credentials/directory.ts';
+import type { Secrets } from '../render/secrets.ts';
 import { databaseSections } from '../installed/reconstruct.ts';
 import { type ObservedHost, ownSystemId } from '../observe/facts.ts';
 import type { Observer } from '../observe/observe.ts';
-import { applyPrepared, type ApplyOptions, approve, carryOut, printPlan } from '../plan-and-apply.ts';
+import { type ApplyOptions, applyPrepared, approve, carryOut, printPlan } from '../reconcile/plan-and-apply.ts';
 import { accountActions } from '../plan/postgres-account.ts';
 import type { Action } from '../plan/step.ts';
-import { packageToCopy, type Prepared, preparePlan, readHosts } from '../prepare-plan.ts';
+import { packageToCopy, type Prepared, preparePlan, readHosts } from '../reconcile/prepare-plan.ts';
 import { withConnections } from '../remote/connections.ts';
 import { fixedSettings } from '../render/blueprint.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
+import { REBUILD_EXECUTORS } from './actions.ts';
 import { checkOriginalIsGone, checkSpace, checkVersion, earlierRun } from './checks.ts';
 import { readSource, type Source } from './node-calls.ts';
 import { planRebuild, rebuildSummary, restoringNode } from './plan.ts';
@@ -121,7 +124,7 @@ async function prepare(record: Rebuild, source: Source | undefined, run: Run): P
     run,
     run.terminal,
   );
-  return { ...prepared, summary: rebuildSummary(prepared.base.spec, source) };
+  return { ...prepared, executors: REBUILD_EXECUTORS, summary: rebuildSummary(prepared.base.spec, source) };
 }
 
 /** Only the repository knows the version of PostgreSQL and its extensions, so this comes before the real plan. */

@@ -10,14 +10,21 @@ import type { SavedSettings } from '../../features/backup/saved-settings.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { decodeClusterMap } from '../cluster-file/read-cluster-file.ts';
-import { secretLine } from '../credentials/complete-secrets.ts';
-import type { Secrets } from '../credentials/directory.ts';
+import { secretLine, type Secrets } from '../render/secrets.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, initialConfig, parametersIn, statedKeys } from '../render/dynamic-config.ts';
-import { leafPaths, mapAt, type Path, pathsOf, valueAt, withoutPaths, withValue } from '../setting-paths.ts';
+import {
+  leafPaths,
+  mapAt,
+  type Path,
+  pathsOf,
+  valueAt,
+  withoutPaths,
+  withValue,
+} from '../cluster-file/setting-paths.ts';
 import { proposeTuning } from '../../features/admin/tune/propose.ts';
 import type { Source } from './node-calls.ts';
-import { OUTWARD_SETTINGS } from './record.ts';
+import { OUTWARD_SETTINGS } from '../observe/rebuild-record.ts';
 
 export interface Completed {
   readonly file: JsonRecord;

@@ -6,10 +6,9 @@ import type { Keys } from '../../core/layout/keys.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
-import { peerUrl } from '../observe/etcd-members.ts';
+import { PATHS, peerUrl } from '../render/layout.ts';
 import { jsonOf } from '../observe/live-cluster.ts';
 import { printText } from '../remote/shell.ts';
-import { PATHS } from '../render/layout.ts';
 
 const SCRATCH_S = 600;
 const START_S = 60;

@@ -1,59 +1,24 @@
 // Keeps machines that were declared lost out of the recovered cluster (ADR 46). The survivors do all the work, because a lost machine
 // returns with whatever version of Kornak it had.
 import { isIPv6 } from 'node:net';
-import { z } from 'zod';
-import { recordFromJson } from '../../core/layout/fields.ts';
 import { keysBelow } from '../../core/layout/keys.ts';
 import { encodeRestore } from '../../core/layout/restore-key.ts';
 import { RECOVER_ERRORS } from '../../errors/features/recover.ts';
-import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { writeScript } from '../apply/host-actions.ts';
 import { type Host, hostLabel, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
 import { etcdctl } from '../observe/etcd-members.ts';
 import { type LeavingHost, type Observation, ownSystemId } from '../observe/facts.ts';
+import { RECORD_PATH, recordOn, type RecoveryRecord } from '../observe/recovery-record.ts';
 import type { Plan, Step } from '../plan/step.ts';
 import { SERVICES } from '../remote/services.ts';
 import { CONFIG_DIR, PATHS, UNIT_DIR, UNITS } from '../render/layout.ts';
 import { publicFile } from '../render/managed-file.ts';
-import { RECORDED_HOSTS } from '../render/manifest.ts';
 
-const RECORD_PATH = `${CONFIG_DIR}/recovery.json`;
 const SCRIPT_PATH = `${CONFIG_DIR}/fence.sh`;
 const UNIT = 'kornak-fence.service';
 const RULE_PRIORITY = 75;
-
-const RECORD = z.object({
-  version: z.literal(1),
-  id: z.string().regex(/^\w+$/),
-  isFinished: z.boolean(),
-  lost: RECORDED_HOSTS,
-  /** Of the cluster's keys in etcd. */
-  prefix: z.string(),
-  postgresPort: z.number(),
-  /** What may be lost. A repeated run can no longer tell that from etcd. */
-  loss: z.string(),
-});
-
-/** Every host has it while a recovery runs, and afterwards for as long as a lost machine may return. */
-export type RecoveryRecord = z.infer<typeof RECORD>;
-
-/** The newest record of any of the hosts. Throws Refusal if one is damaged, or has another version. */
-export function recordOn(hosts: readonly LeavingHost[]): RecoveryRecord | undefined {
-  const records = hosts.flatMap((host) => {
-    const text = host.facts?.files.get(RECORD_PATH)?.content;
-    if (text === undefined) return [];
-    const { data } = RECORD.safeParse(recordFromJson(text));
-    if (data === undefined) throw new Refusal(SETUP_ERRORS.foreignFile({ host: hostLabel(host), path: RECORD_PATH }));
-    return [data];
-  });
-  return records.toSorted((a, b) => b.id.localeCompare(a.id) || Number(a.isFinished) - Number(b.isFinished))[0];
-}
-
-export function isFencedBy(survivor: LeavingHost, { address }: Host): boolean {
-  return recordOn([survivor])?.lost.some((host) => host.address === address) === true;
-}
 
 /** The fence leaves an etcd with this key alone: it is the recovered one, or already has the stop request. */
 export function markerKey({ id }: Pick<RecoveryRecord, 'id'>): string {

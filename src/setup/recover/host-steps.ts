@@ -13,7 +13,8 @@ import type { FileChange, Step } from '../plan/step.ts';
 import { binDir, PATHS, stateDirOf, type Unit, UNIT_DIR, UNITS } from '../render/layout.ts';
 import { GENERATED, privateFile, publicFile } from '../render/managed-file.ts';
 import { keptPath } from './etcd-copy.ts';
-import { fenceStep, recordOn } from './fence.ts';
+import { fenceStep } from './fence.ts';
+import { recordOn } from '../observe/recovery-record.ts';
 import type { Hosts } from './survey.ts';
 
 /** The services that remember the old cluster, in the order in which they stop. PgBouncer knows only the local HAProxy. */

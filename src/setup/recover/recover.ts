@@ -13,7 +13,7 @@ import { type Observer, readFacts } from '../observe/observe.ts';
 import type { PlanFlags } from '../../ctl/plan-options.ts';
 import { planLines } from '../plan/plan-text.ts';
 import type { Stage, Step } from '../plan/step.ts';
-import { checkRebuild } from '../rebuild/record.ts';
+import { checkRebuild } from '../observe/rebuild-record.ts';
 import { withConnections } from '../remote/connections.ts';
 import { localShell } from '../remote/shell.ts';
 import { PATHS } from '../render/layout.ts';

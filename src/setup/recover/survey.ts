@@ -16,7 +16,8 @@ import { type Observer, readFacts } from '../observe/observe.ts';
 import { binDir, PATHS, UNITS } from '../render/layout.ts';
 import { type FixedSettings, mergeHosts } from '../render/manifest.ts';
 import { ETCD_COPY_MS, parseCopy, readCopyScript } from './etcd-copy.ts';
-import { namesOf, recordOn, type RecoveryRecord } from './fence.ts';
+import { namesOf } from './fence.ts';
+import { recordOn, type RecoveryRecord } from '../observe/recovery-record.ts';
 import { type NodeData, nodeDataScript, parseNodeData } from './node-data.ts';
 
 const ANSWER_S = 3;

@@ -6,7 +6,7 @@ import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { authFileLine } from '../../features/routing/pgbouncer/config.ts';
 import { type Host, hostsWith, PORTS, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
-import { secretLine } from '../credentials/complete-secrets.ts';
+import { secretLine } from './secrets.ts';
 import { type Blueprint, clientNetworks, networkOf, runsGate } from './blueprint.ts';
 import { initialConfig } from './dynamic-config.ts';
 import {

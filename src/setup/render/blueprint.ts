@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 import type { Hardware } from '../../features/admin/hardware.ts';
 import type { ClusterSpec, Host } from '../cluster-file/cluster-spec.ts';
-import type { Secrets } from '../credentials/directory.ts';
+import type { Secrets } from './secrets.ts';
 import { defaultDataDir } from './layout.ts';
 import type { FixedSettings } from './manifest.ts';
 

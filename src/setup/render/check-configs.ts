@@ -13,7 +13,7 @@ import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
-import { secretLine } from '../credentials/complete-secrets.ts';
+import { secretLine } from './secrets.ts';
 import type { Blueprint } from './blueprint.ts';
 import { hostSetup } from './host-setup.ts';
 import { PATHS } from './layout.ts';

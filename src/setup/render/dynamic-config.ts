@@ -7,7 +7,7 @@ import { KEEPALIVES } from '../../features/routing/keepalives.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { extensionParameters } from '../cluster-file/extensions.ts';
 import { proposeTuning } from '../../features/admin/tune/propose.ts';
-import { leafPaths, mapAt, type Path, valueAt, withValue } from '../setting-paths.ts';
+import { leafPaths, mapAt, type Path, valueAt, withValue } from '../cluster-file/setting-paths.ts';
 import type { Blueprint } from './blueprint.ts';
 
 const MAX_CONNECTIONS = 200;

@@ -1,7 +1,6 @@
 import { type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
-import { clientUrl, peerUrl } from '../observe/etcd-members.ts';
+import { clientUrl, ETCD_DIR, PATHS, peerUrl, UNITS } from './layout.ts';
 import type { Blueprint } from './blueprint.ts';
-import { ETCD_DIR, PATHS, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
 import { AFTER_NETWORK, cpuPriority, dropIn, KEEP_RUNNING, sandbox, unitFile } from './unit-file.ts';
 

@@ -1,6 +1,6 @@
 // Turns a blueprint into one host's packages, files and services.
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
-import { certificatesOf } from '../credentials/complete-secrets.ts';
+import { certificatesOf } from './secrets.ts';
 import { agentFiles, etcdAccessFiles, routerFiles } from './agent-files.ts';
 import { type Blueprint, runsGate } from './blueprint.ts';
 import { statedKeys } from './dynamic-config.ts';

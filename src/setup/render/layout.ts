@@ -1,6 +1,8 @@
 // Where setup puts things on a host.
 import { APPLIED_FILE_NAME } from '../../config/features/backup-commands.ts';
+import { hostPortText } from '../../config/values/address.ts';
 import { FIREWALL_FILE } from '../../system/firewall-probe.ts';
+import { PORTS } from '../cluster-file/cluster-spec.ts';
 
 export const CONFIG_DIR = '/etc/kornak';
 export const UNIT_DIR = '/etc/systemd/system';
@@ -73,4 +75,12 @@ export const SYSTEM_PASSWORDS = ['superuser', 'replication', 'rewind', 'restapi'
 
 export function passwordPath(name: (typeof SYSTEM_PASSWORDS)[number]): string {
   return `${SECRETS_DIR}/${name}.password`;
+}
+
+export function clientUrl(address: string): string {
+  return `https://${hostPortText({ host: address, port: PORTS.etcdClient })}`;
+}
+
+export function peerUrl(address: string): string {
+  return `https://${hostPortText({ host: address, port: PORTS.etcdPeer })}`;
 }

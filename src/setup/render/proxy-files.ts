@@ -3,7 +3,7 @@ import { refusalRules } from '../../features/routing/gate/rules.ts';
 import { haproxyConfig } from '../../features/routing/haproxy/config.ts';
 import { authFileLine, pgbouncerConfig } from '../../features/routing/pgbouncer/config.ts';
 import { type Host, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
-import { secretLine } from '../credentials/complete-secrets.ts';
+import { secretLine } from './secrets.ts';
 import { type Blueprint, clientNetworks, runsGate } from './blueprint.ts';
 import { haproxyConnections, userLimit } from './connection-budget.ts';
 import { PATHS, TLS_DIR, UNITS } from './layout.ts';

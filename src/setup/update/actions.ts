@@ -9,7 +9,7 @@ import { UNITS } from '../render/layout.ts';
 import { inactiveScript, outdatedScript, readHealth, REBOOT_DUE, routedScript } from './observe.ts';
 import { allPrograms } from './packages.ts';
 import { downtimeWithout, troubleWithout } from './readiness.ts';
-import type { UpdateAction } from './steps.ts';
+import type { UpdateAction } from '../plan/update-steps.ts';
 
 type ActionOf<Kind> = Extract<UpdateAction, { readonly kind: Kind }>;
 

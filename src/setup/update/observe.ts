@@ -7,7 +7,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import type { ApplyContext } from '../apply/step-runner.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
-import { accessing } from '../credentials/directory.ts';
+import { accessing } from '../cluster-file/accessing.ts';
 import { membersScript, parseMembers } from '../observe/etcd-members.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
 import { kornakctl, LIST_MEMBERS, parseCluster, psqlOnPrimary } from '../observe/live-cluster.ts';

@@ -3,7 +3,7 @@ import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { ClusterSpec, Host } from '../cluster-file/cluster-spec.ts';
-import { upstreamVersion } from '../plan/versions.ts';
+import { upstreamVersion } from '../observe/versions.ts';
 import { KORNAK_PACKAGE, packagesOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 

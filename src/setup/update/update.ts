@@ -11,18 +11,19 @@ import { type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts
 import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import type { ObservedHost } from '../observe/facts.ts';
 import { type Observer, readFacts } from '../observe/observe.ts';
-import { findPackageFile } from '../package-file.ts';
-import { runDoctor } from '../plan-and-apply.ts';
+import { findPackageFile } from '../reconcile/package-file.ts';
+import { runDoctor } from '../reconcile/plan-and-apply.ts';
 import type { PlanFlags } from '../../ctl/plan-options.ts';
 import { runningVersion } from '../plan/major-upgrade.ts';
 import { planLines } from '../plan/plan-text.ts';
 import { identityProblems } from '../plan/preflight.ts';
 import type { Plan, Stage } from '../plan/step.ts';
-import { specOnHosts } from '../rebuild/record.ts';
+import { specOnHosts } from '../observe/rebuild-record.ts';
 import { withConnections } from '../remote/connections.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { PATHS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
+import { UPDATE_EXECUTORS } from './actions.ts';
 import { type PackageFile, readHealth, readPackageFile, readSoftware, type UpdateContext } from './observe.ts';
 import { compareVersions, programsOn, selectPrograms } from './packages.ts';
 import { planUpdate, type UpdateHost, type UpdatePlan } from './plan.ts';
@@ -156,7 +157,7 @@ function updateLines(plan: UpdatePlan): readonly string[] {
 export async function runUpdate(plan: Plan, base: UpdateContext, terminal: Terminal): Promise<void> {
   const nodes = hostsWith('database', base.spec.hosts);
   const warn = (text: string): void => terminal.talk(`Warning: ${text}`);
-  const context = { ...base, nodes, warn, secrets: new Map<string, string>() };
+  const context = { ...base, nodes, warn, executors: UPDATE_EXECUTORS, secrets: new Map<string, string>() };
   const stepsOf = (stages: readonly Stage[]) => stages.flatMap(({ steps }) => steps);
   const holderFor = (stages: readonly Stage[]): Host | undefined =>
     nodes.find(({ name }) => !stepsOf(stages).some(({ kind, host }) => kind === 'reboot' && host.name === name));

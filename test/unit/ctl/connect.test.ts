@@ -7,7 +7,7 @@ import { clusterRecipe } from '../../../src/client/connect/cluster-recipe.ts';
 import { recipeFor, type RecipeRequest } from '../../../src/client/connect/recipe.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
-import { connectionLines } from '../../../src/setup/connection-lines.ts';
+import { connectionLines } from '../../../src/setup/reconcile/connection-lines.ts';
 import { endpointsFile, endpointsOf } from '../../../src/setup/render/endpoints-file.ts';
 import { specOf } from '../setup/fixtures.ts';
 import { aSession, BATMAN, failure } from './a-session.ts';

@@ -4,7 +4,8 @@ import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.t
 import { decodeClusterText } from '../../../src/setup/cluster-file/read-cluster-file.ts';
 import { replacementRecord } from '../../../src/setup/credentials/ca-replacement.ts';
 import { completeSecrets } from '../../../src/setup/credentials/complete-secrets.ts';
-import { appliedHistory, type Secrets, withAppliedFile } from '../../../src/setup/credentials/directory.ts';
+import { appliedHistory, withAppliedFile } from '../../../src/setup/credentials/directory.ts';
+import type { Secrets } from '../../../src/setup/render/secrets.ts';
 import { recoverSecrets } from '../../../src/setup/credentials/from-hosts.ts';
 import { appliedBefore, appliedFile } from '../../../src/setup/installed/applied-file.ts';
 import type { Observation } from '../../../src/setup/observe/facts.ts';

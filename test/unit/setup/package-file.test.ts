@@ -2,7 +2,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { findPackageFile, offerBuild, packageName, type PackageOptions } from '../../../src/setup/package-file.ts';
+import {
+  findPackageFile,
+  offerBuild,
+  packageName,
+  type PackageOptions,
+} from '../../../src/setup/reconcile/package-file.ts';
 
 const [OWN, OTHER, OTHER_CPU] = process.arch === 'x64' ? ['amd64', 'arm64', 'arm64'] : ['arm64', 'amd64', 'x64'];
 

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { certificateDefect, type KeyPair } from '../../../src/features/admin/tls/certificates.ts';
 import { type Phase, replacementRecord } from '../../../src/setup/credentials/ca-replacement.ts';
 import { authorityNotes, completeSecrets } from '../../../src/setup/credentials/complete-secrets.ts';
-import type { Secrets } from '../../../src/setup/credentials/directory.ts';
+import type { Secrets } from '../../../src/setup/render/secrets.ts';
 import { planAfterExpiry } from '../../../src/setup/plan/expired-certificates.ts';
 import type { Shell } from '../../../src/setup/remote/shell.ts';
 import { checkServed, chooseReplacement, type ReplaceCaOptions } from '../../../src/setup/replace-ca.ts';

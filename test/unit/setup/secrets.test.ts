@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { certificatesIn } from '../../../src/features/admin/tls/certificates.ts';
 import { completeSecrets, userPasswordName } from '../../../src/setup/credentials/complete-secrets.ts';
-import type { Secrets } from '../../../src/setup/credentials/directory.ts';
+import type { Secrets } from '../../../src/setup/render/secrets.ts';
 import { running, specOf } from './fixtures.ts';
 
 const NOW = new Date('2030-01-01');

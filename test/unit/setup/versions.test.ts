@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../../src/setup/plan/make-plan.ts';
 import { planLines } from '../../../src/setup/plan/plan-text.ts';
-import { versionProblems } from '../../../src/setup/plan/versions.ts';
+import { versionProblems } from '../../../src/setup/observe/versions.ts';
 import { bareHosts, blueprintOf, running, specOf, withFacts } from './fixtures.ts';
 
 const SPEC = specOf([1], 'backup: {repository: {path: /mnt/backups}}');

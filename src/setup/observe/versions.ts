@@ -6,7 +6,7 @@ import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { versionNeededBy } from '../../features/repository/pgbackrest/storage.ts';
 import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { repositoriesIn } from '../cluster-file/repositories.ts';
-import { type HostProbe, isRunning, type LeavingHost, type ObservedHost, ownData } from '../observe/facts.ts';
+import { type HostProbe, isRunning, type LeavingHost, type ObservedHost, ownData } from './facts.ts';
 import { packagesOf } from '../render/host-setup.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
 

@@ -6,9 +6,9 @@ import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { type ClusterSpec, hostLabel, type Rebuild } from '../cluster-file/cluster-spec.ts';
-import { type ObservedHost, ownFile, ownSystemId } from '../observe/facts.ts';
+import { type ObservedHost, ownFile, ownSystemId } from './facts.ts';
 import { PATHS } from '../render/layout.ts';
-import { mapAt, pathsOf, withoutPaths } from '../setting-paths.ts';
+import { mapAt, pathsOf, withoutPaths } from '../cluster-file/setting-paths.ts';
 
 const RECORD: z.ZodType<Rebuild> = z.object({
   version: z.literal(1),

@@ -1,23 +1,23 @@
 // `kornakctl setup plan` and `kornakctl setup apply`.
-import type { Terminal } from '../ctl/terminal/terminal.ts';
-import { PROBE_ERRORS } from '../errors/features/probe.ts';
-import { SETUP_ERRORS } from '../errors/features/setup.ts';
-import { KornakError } from '../errors/kornak-error.ts';
-import { Refusal } from '../system/refusal.ts';
-import { executePlan } from './apply/execute-plan.ts';
-import { runFinalProbe } from './apply/final-probe.ts';
-import { recorded } from './apply/recorded.ts';
-import { type Host, hostLabel, hostsWith } from './cluster-file/cluster-spec.ts';
-import { readClusterFile } from './cluster-file/read-cluster-file.ts';
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { PROBE_ERRORS } from '../../errors/features/probe.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { executePlan } from '../apply/execute-plan.ts';
+import { runFinalProbe } from '../apply/final-probe.ts';
+import { recorded } from '../apply/recorded.ts';
+import { type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
+import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { connectionLines, disasterLines } from './connection-lines.ts';
-import { authorityNotes } from './credentials/complete-secrets.ts';
-import { saveKnownHosts, saveSecrets, withAppliedFile } from './credentials/directory.ts';
-import { kornakctl } from './observe/live-cluster.ts';
-import { accessProblem } from './observe/observe.ts';
-import { planId, planLines, summaryLines } from './plan/plan-text.ts';
+import { authorityNotes } from '../credentials/complete-secrets.ts';
+import { saveKnownHosts, saveSecrets, withAppliedFile } from '../credentials/directory.ts';
+import { kornakctl } from '../observe/live-cluster.ts';
+import { accessProblem } from '../observe/observe.ts';
+import { planId, planLines, summaryLines } from '../plan/plan-text.ts';
 import { type PlanOptions, type Prepared, preparePlan } from './prepare-plan.ts';
-import { type ShellFor, withConnections } from './remote/connections.ts';
-import { endpointsOf } from './render/endpoints-file.ts';
+import { type ShellFor, withConnections } from '../remote/connections.ts';
+import { endpointsOf } from '../render/endpoints-file.ts';
 
 export interface ShowOptions extends PlanOptions {
   readonly verbose?: boolean;
@@ -79,7 +79,7 @@ export async function applyPrepared(
 
 /** `command` names the run in its operation record, unless it is `apply`. */
 export async function carryOut(
-  { plan, base, observation, secretsDir }: Prepared,
+  { plan, base, observation, secretsDir, executors = {} }: Prepared,
   shellFor: ShellFor,
   terminal: Terminal,
   command?: string,
@@ -89,7 +89,7 @@ export async function carryOut(
     ...base.spec.hosts,
     ...observation.leaving.filter(({ facts }) => facts !== undefined),
   ]);
-  const context = { ...base, shellFor, nodes, warn: (text: string) => terminal.talk(`Warning: ${text}`) };
+  const context = { ...base, shellFor, nodes, executors, warn: (text: string) => terminal.talk(`Warning: ${text}`) };
   const reachable = [...observation.hosts, ...observation.leaving].filter(({ facts }) => facts !== undefined);
   const holder = reachable.find(({ name }) => observation.cluster?.members.some((member) => member.name === name));
   await recorded(plan, holder, { ...context, detail: command }, (operation) =>

@@ -1,37 +1,40 @@
 // The part that `plan` and `apply` share: observe, check and plan.
-import type { Terminal } from '../ctl/terminal/terminal.ts';
-import { SETUP_ERRORS } from '../errors/features/setup.ts';
-import { formatProblem, type Problem } from '../errors/problem.ts';
-import { Refusal } from '../system/refusal.ts';
-import { adoptionProblems } from './adopt/checks.ts';
-import { adoptedView, observeAdoption } from './adopt/observe.ts';
-import { planAdoption } from './adopt/plan.ts';
-import { type ClusterSpec, type Host, hostLabel, isSameHost, type Rebuild } from './cluster-file/cluster-spec.ts';
-import { completeSecrets, secretLine } from './credentials/complete-secrets.ts';
-import { appliedHistory, knownHosts, readSecrets, type Secrets, secretsDirOf } from './credentials/directory.ts';
-import { recoverSecrets } from './credentials/from-hosts.ts';
-import { type Applied, appliedBefore } from './installed/applied-file.ts';
-import { type HostProbe, type Observation, type ObservedHost, ownFile } from './observe/facts.ts';
-import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from './observe/observe.ts';
-import { neededPorts, probeHost } from './observe/probe.ts';
-import { virtualIpProblems } from './observe/virtual-ip.ts';
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { formatProblem, type Problem } from '../../errors/problem.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { ADOPT_EXECUTORS } from '../adopt/actions.ts';
+import { adoptionProblems } from '../adopt/checks.ts';
+import { adoptedView, observeAdoption } from '../adopt/observe.ts';
+import { planAdoption } from '../adopt/plan.ts';
+import { type Executors } from '../apply/step-runner.ts';
+import { type ClusterSpec, type Host, hostLabel, isSameHost, type Rebuild } from '../cluster-file/cluster-spec.ts';
+import { completeSecrets } from '../credentials/complete-secrets.ts';
+import { secretLine, type Secrets } from '../render/secrets.ts';
+import { appliedHistory, knownHosts, readSecrets, secretsDirOf } from '../credentials/directory.ts';
+import { recoverSecrets } from '../credentials/from-hosts.ts';
+import { type Applied, appliedBefore } from '../installed/applied-file.ts';
+import { type HostProbe, type Observation, type ObservedHost, ownFile } from '../observe/facts.ts';
+import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from '../observe/observe.ts';
+import { neededPorts, probeHost } from '../observe/probe.ts';
+import { virtualIpProblems } from '../observe/virtual-ip.ts';
 import { findPackageFile, offerBuild, packageName, type PackageOptions } from './package-file.ts';
-import { planAfterExpiry } from './plan/expired-certificates.ts';
-import { missingPackages } from './plan/install-steps.ts';
-import { extensionPackages } from './plan/major-upgrade.ts';
-import { makePlan, type PlanInput } from './plan/make-plan.ts';
-import { identityProblems, postgresVersion, type Preflight, preflightProblems } from './plan/preflight.ts';
-import type { Plan } from './plan/step.ts';
-import { planSummary } from './plan/summary.ts';
-import { transitionOf } from './plan/transition.ts';
-import { programVersions } from './plan/versions.ts';
-import { checkRecovery, withFence } from './recover/fence.ts';
-import { specDuring, specOnHosts } from './rebuild/record.ts';
-import { fixedSettings } from './render/blueprint.ts';
-import { checkConfigs } from './render/check-configs.ts';
-import { finalBlueprint, KORNAK_PACKAGE } from './render/host-setup.ts';
-import { PATHS } from './render/layout.ts';
-import { smallestHardware } from '../features/admin/tune/propose.ts';
+import { planAfterExpiry } from '../plan/expired-certificates.ts';
+import { missingPackages } from '../plan/install-steps.ts';
+import { extensionPackages } from '../plan/major-upgrade.ts';
+import { makePlan, type PlanInput } from '../plan/make-plan.ts';
+import { identityProblems, postgresVersion, type Preflight, preflightProblems } from '../plan/preflight.ts';
+import type { Plan } from '../plan/step.ts';
+import { planSummary } from '../plan/summary.ts';
+import { transitionOf } from '../plan/transition.ts';
+import { programVersions } from '../observe/versions.ts';
+import { checkRecovery, withFence } from '../recover/fence.ts';
+import { specDuring, specOnHosts } from '../observe/rebuild-record.ts';
+import { fixedSettings } from '../render/blueprint.ts';
+import { checkConfigs } from '../render/check-configs.ts';
+import { finalBlueprint, KORNAK_PACKAGE } from '../render/host-setup.ts';
+import { PATHS } from '../render/layout.ts';
+import { smallestHardware } from '../../features/admin/tune/propose.ts';
 
 export interface PlanOptions extends PackageOptions {
   /** The name of this machine in the file. */
@@ -47,6 +50,7 @@ export interface Prepared extends Pick<PlanInput, 'observation' | 'base'> {
   readonly plan: Plan;
   readonly summary: readonly string[];
   readonly secretsDir: string;
+  readonly executors?: Partial<Executors>;
 }
 
 /** Throws Refusal unless each host answers, and is the one that the file means. */
@@ -124,7 +128,7 @@ export async function preparePlan(options: PlanOptions, given: Observer, termina
   if (adoption !== undefined) {
     refuse(adoptionProblems(adoption, observation, base, secretsDir), terminal);
     const summary = [`Adopts the database on ${adoption.origin.name}. The notes above say what changes for it.`];
-    return { observation, base, secretsDir, summary, plan: planAdoption(adoption, input) };
+    return { observation, base, secretsDir, summary, plan: planAdoption(adoption, input), executors: ADOPT_EXECUTORS };
   }
   const plan = (options.planner ?? ordinaryPlan)(input);
   const summary = planSummary(plan, { spec, observation, applied, history: appliedHistory(stored) });

@@ -1,5 +1,5 @@
 // Reads and changes nested settings by their path. A key may contain dots, as the names of parameters do.
-import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 
 export type Path = readonly string[];
 
@@ -34,4 +34,11 @@ export function leafPaths(value: unknown, path: Path = []): readonly Path[] {
 /** For paths whose keys have no dots. */
 export function pathsOf(...dotted: readonly string[]): readonly Path[] {
   return dotted.map((path) => path.split('.'));
+}
+
+export function withoutEmpty(map: JsonRecord): JsonRecord {
+  const entries = Object.entries(map).map(
+    ([key, value]) => [key, isRecord(value) ? withoutEmpty(value) : value] as const,
+  );
+  return Object.fromEntries(entries.filter(([, value]) => !['""', '[]', '{}'].includes(JSON.stringify(value ?? ''))));
 }

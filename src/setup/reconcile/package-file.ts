@@ -1,14 +1,14 @@
 // Finds the Debian package that setup copies to the hosts, and builds it in a clone.
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { ownVersion } from '../client/own-version.ts';
-import type { Terminal } from '../ctl/terminal/terminal.ts';
-import { SETUP_ERRORS } from '../errors/features/setup.ts';
-import { deadlineIn } from '../system/deadline.ts';
-import { packageRoot } from '../system/package-root.ts';
-import { PROCESS_CLOCK } from '../system/process-clock.ts';
-import { Refusal } from '../system/refusal.ts';
-import { programFailure, runProgram } from '../system/run-program.ts';
+import { ownVersion } from '../../client/own-version.ts';
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { deadlineIn } from '../../system/deadline.ts';
+import { packageRoot } from '../../system/package-root.ts';
+import { PROCESS_CLOCK } from '../../system/process-clock.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { programFailure, runProgram } from '../../system/run-program.ts';
 
 export interface PackageOptions {
   /** The cluster file. */

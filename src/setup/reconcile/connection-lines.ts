@@ -1,14 +1,14 @@
 // The last lines of `kornakctl setup apply`.
 import { join } from 'node:path';
-import type { Endpoints } from '../client/connect/endpoints.ts';
-import { recipeFor } from '../client/connect/recipe.ts';
-import { locationOf } from '../config/features/backup-repository.ts';
-import { shellQuote } from '../system/shell-quote.ts';
-import type { ClusterSpec } from './cluster-file/cluster-spec.ts';
-import { withSecrets } from './cluster-file/feature-sections.ts';
-import { repositoriesIn } from './cluster-file/repositories.ts';
-import { userPasswordName } from './credentials/complete-secrets.ts';
-import type { Secrets } from './credentials/directory.ts';
+import type { Endpoints } from '../../client/connect/endpoints.ts';
+import { recipeFor } from '../../client/connect/recipe.ts';
+import { locationOf } from '../../config/features/backup-repository.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
+import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
+import { withSecrets } from '../cluster-file/feature-sections.ts';
+import { repositoriesIn } from '../cluster-file/repositories.ts';
+import { userPasswordName } from '../credentials/complete-secrets.ts';
+import type { Secrets } from '../render/secrets.ts';
 
 /** What a rebuild would need, and cannot get from the repository. */
 export function disasterLines(spec: ClusterSpec, secretsDir: string): readonly string[] {

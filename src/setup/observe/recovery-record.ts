@@ -1,0 +1,42 @@
+// What the hosts remember of `setup recover`.
+import { z } from 'zod';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
+import type { LeavingHost } from './facts.ts';
+import { CONFIG_DIR } from '../render/layout.ts';
+import { RECORDED_HOSTS } from '../render/manifest.ts';
+
+export const RECORD_PATH = `${CONFIG_DIR}/recovery.json`;
+
+const RECORD = z.object({
+  version: z.literal(1),
+  id: z.string().regex(/^\w+$/),
+  isFinished: z.boolean(),
+  lost: RECORDED_HOSTS,
+  /** Of the cluster's keys in etcd. */
+  prefix: z.string(),
+  postgresPort: z.number(),
+  /** What may be lost. A repeated run can no longer tell that from etcd. */
+  loss: z.string(),
+});
+
+/** Every host has it while a recovery runs, and afterwards for as long as a lost machine may return. */
+export type RecoveryRecord = z.infer<typeof RECORD>;
+
+/** The newest record of any of the hosts. Throws Refusal if one is damaged, or has another version. */
+export function recordOn(hosts: readonly LeavingHost[]): RecoveryRecord | undefined {
+  const records = hosts.flatMap((host) => {
+    const text = host.facts?.files.get(RECORD_PATH)?.content;
+    if (text === undefined) return [];
+    const { data } = RECORD.safeParse(recordFromJson(text));
+    if (data === undefined) throw new Refusal(SETUP_ERRORS.foreignFile({ host: hostLabel(host), path: RECORD_PATH }));
+    return [data];
+  });
+  return records.toSorted((a, b) => b.id.localeCompare(a.id) || Number(a.isFinished) - Number(b.isFinished))[0];
+}
+
+export function isFencedBy(survivor: LeavingHost, { address }: Host): boolean {
+  return recordOn([survivor])?.lost.some((host) => host.address === address) === true;
+}

@@ -1,0 +1,45 @@
+// The secrets that go into the files of a host.
+import { secretFromText } from '../../config/sources/secret-files.ts';
+import type { ClusterSpec, Host } from '../cluster-file/cluster-spec.ts';
+import { ETCD_DIR, TLS_DIR } from './layout.ts';
+import type { TlsService } from '../../features/admin/tls/member-certificates.ts';
+
+/** File contents by their path in the directory. */
+export type Secrets = ReadonlyMap<string, string>;
+
+export interface HostCertificate {
+  /** Without .crt or .key, in the secrets directory and on the host. */
+  readonly name: string;
+  readonly path: string;
+  readonly service: TlsService;
+  readonly owner: 'postgres' | 'etcd';
+}
+
+/** The one line in a file of the secrets directory. */
+export function secretLine(secrets: Secrets, name: string): string {
+  return secretFromText(secrets.get(name) ?? '');
+}
+
+export function certificatesOf({ name, roles }: Host, spec: ClusterSpec): readonly HostCertificate[] {
+  const isClient = roles.includes('database') || roles.includes('proxy');
+  const services: readonly TlsService[] = [
+    ...(isClient ? (['postgresql'] as const) : []),
+    ...(roles.includes('database') ? (['restapi'] as const) : []),
+    ...(isClient && spec.existingEtcd === undefined ? (['etcd'] as const) : []),
+  ];
+  const server = {
+    name: `hosts/${name}/etcd-server`,
+    path: `${ETCD_DIR}/server`,
+    service: 'etcd',
+    owner: 'etcd',
+  } as const;
+  return [
+    ...services.map((service) => ({
+      name: `hosts/${name}/${service}`,
+      path: `${TLS_DIR}/${service}`,
+      service,
+      owner: 'postgres' as const,
+    })),
+    ...(roles.includes('etcd') ? [server] : []),
+  ];
+}
