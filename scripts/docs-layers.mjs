@@ -1,5 +1,5 @@
 // `npm run docs:layers`: writes everything that follows from layers.mjs. `--check` only compares.
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { at, table, writeOrCheck } from './generated.mjs';
 import { FEATURE_LEVELS, LAYERS, SETUP_LEVELS, SIMULATION } from './layers.mjs';
 

@@ -5,6 +5,6 @@ import { join } from 'node:path';
 export function shellFiles(dir) {
   return readdirSync(dir, { recursive: true })
     .filter((path) => path.endsWith('.sh'))
-    .toSorted()
+    .toSorted((a, b) => (a < b ? -1 : 1))
     .map((path) => [path, readFileSync(join(dir, path), 'utf8')]);
 }

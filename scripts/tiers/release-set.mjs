@@ -20,6 +20,7 @@ export const RELEASE_SET = [
 
   // Compatibility: this version runs beside each release, opens what it stored, and keeps its interfaces.
   'upgrade/installed',
+  'upgrade/older-setup',
   'upgrade/rolling-upgrade',
   'upgrade/responses',
   'upgrade/restore',

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { FEATURE_LEVELS, LAYERS } from '../../scripts/layers.mjs';
+import { FEATURE_LEVELS, LAYERS, SETUP_LEVELS } from '../../scripts/layers.mjs';
 import { buildScratchRepo, layers, repository, type ScratchRepo } from './scratch-repo.ts';
 
 const pure = ['src/core', 'src/ports', 'src/runtime', 'sim'];
@@ -28,16 +28,25 @@ test('the table lists every folder, and the files derived from it are up to date
   expect(check).toMatchObject({ status: 0, stderr: '' });
 });
 
-test('no two features may import each other', () => {
-  const names: string[] = FEATURE_LEVELS.flat();
+test.each([
+  { layer: 'features', levels: FEATURE_LEVELS, higher: 'restore', lower: 'repository' },
+  { layer: 'setup', levels: SETUP_LEVELS, higher: 'apply', lower: 'plan' },
+])('no two folders of $layer may import each other', ({ layer, levels, higher, lower }) => {
+  const names: string[] = levels.flat();
   const pairs = names.flatMap((from) => names.filter((to) => to !== from).map((to) => [from, to]));
-  for (const name of names) repo.write(`src/features/${name}/thing.ts`, 'export const thing = 1;\n');
+  for (const name of names) repo.write(`src/${layer}/${name}/thing.ts`, 'export const thing = 1;\n');
   for (const [from, to] of pairs)
-    repo.write(`src/features/${from}/uses-${to}.ts`, `export { thing } from '../${to}/thing.ts';\n`);
+    repo.write(`src/${layer}/${from}/uses-${to}.ts`, `export { thing } from '../${to}/thing.ts';\n`);
   const refused = repo.lint();
-  const mayImport = (from, to) => !refused.includes(`src/features/${from}/uses-${to}.ts: no-restricted-imports`);
+  const mayImport = (from, to) => !refused.includes(`src/${layer}/${from}/uses-${to}.ts: no-restricted-imports`);
   expect(pairs.filter(([one, other]) => mayImport(one, other) && mayImport(other, one))).toEqual([]);
-  expect(mayImport('restore', 'repository')).toBe(true);
+  expect(mayImport(higher, lower)).toBe(true);
+});
+
+test('no folder of setup imports a file above it', () => {
+  repo.write('src/setup/thing.ts', 'export const thing = 1;\n');
+  repo.write('src/setup/drill/bad.ts', "export { thing } from '../thing.ts';\n");
+  expect(repo.lint()).toEqual(['src/setup/drill/bad.ts: no-restricted-imports']);
 });
 
 test('only the listed imports are allowed', () => {

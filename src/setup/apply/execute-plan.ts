@@ -1,30 +1,29 @@
 import assert from 'node:assert';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
-import { disableStockScript, maskStockScript } from '../observe/stock-services.ts';
-import { stepTitle } from '../plan/plan-text.ts';
-import type { CommonAction, Plan, Stage, Step } from '../plan/step.ts';
-import { SERVICES } from '../remote/services.ts';
-import { watchdogScript } from '../render/agent-files.ts';
-import { UNITS } from '../render/layout.ts';
-import { alterUser, createDatabase, createExtension, createUser, grantPoolerAccess } from './access-actions.ts';
-import { holdAt } from './alert-holds.ts';
-import * as cluster from './cluster-actions.ts';
-import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
+import { settingLines } from '../../features/routing/pgbouncer/config.ts';
 import {
   accountScript,
   checkExtensions,
   checkParameters,
-  dataDirectoryScript,
+  disableStockScript,
   filesScript,
   install,
-  pgbouncerTrialScript,
-  reloadScript,
+  maskStockScript,
   replaceAgent,
-  repositoryDirectoryScript,
   restartScript,
   startScript,
   stopScript,
 } from './host-actions.ts';
+import { stepTitle } from '../plan/plan-text.ts';
+import type { CommonAction, Plan, Stage, Step } from '../plan/step.ts';
+import { script } from '../remote/script.ts';
+import { SERVICES } from '../remote/services.ts';
+import { watchdogScript } from '../render/agent-files.ts';
+import { stateDirOf, UNITS } from '../render/layout.ts';
+import { alterUser, createDatabase, createExtension, createUser, grantPoolerAccess } from './access-actions.ts';
+import { holdAt } from './alert-holds.ts';
+import * as cluster from './cluster-actions.ts';
+import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
 import type { SetupOperation } from './recorded.ts';
 import { type ApplyContext, type Executors, StepRunner } from './step-runner.ts';
 
@@ -39,23 +38,24 @@ const EXECUTORS: Executors<CommonAction> = {
   maskStock: (runner, { units }) => runner.change(maskStockScript(units)),
   createAccount: (runner, { uid, gid }) => runner.change(accountScript(uid, gid)),
   checkParameters,
-  checkPgbouncer: (runner) => runner.change(pgbouncerTrialScript(runner.context.spec.proxy.pgbouncer)),
+  checkPgbouncer: (runner) =>
+    runner.change(script('apply/try-pgbouncer.sh', ...settingLines(runner.context.spec.proxy.pgbouncer))),
   checkExtensions: (runner, { files }) => checkExtensions(runner, files),
   watchdogDevice: (runner, { device }) => runner.change(watchdogScript(device)),
-  dataDirectory: (runner, { path }) => runner.change(dataDirectoryScript(path)),
-  repositoryDirectory: (runner, { path }) => runner.change(repositoryDirectoryScript(path)),
+  dataDirectory: (runner, { path }) => runner.change(script('apply/directory.sh', 'data', path, stateDirOf(path))),
+  repositoryDirectory: (runner, { path }) => runner.change(script('apply/directory.sh', 'repository', path)),
   files: (runner, { changes, pending }) => runner.change(filesScript(changes, pending)),
   start: (runner, { unit }) => runner.change(startScript(unit), undefined, unit),
-  reload: (runner, { unit }) => runner.change(reloadScript(unit), undefined, unit),
+  reload: (runner, { unit }) => runner.change(script('apply/service.sh', 'reload', unit), undefined, unit),
   restart(runner, { unit }) {
     if (unit === UNITS.agent) return replaceAgent(runner);
     return unit === UNITS.etcd ? restartEtcd(runner) : runner.change(restartScript(unit), undefined, unit);
   },
   stop: (runner, { unit }) => runner.change(stopScript(unit), undefined, unit),
   suspend: (runner, { unit }) => runner.change(SERVICES.stop(unit), cluster.STOP_MS, unit),
-  runScript: (runner, { script, timeoutMs }) => runner.change(script, timeoutMs),
-  waitScript: (runner, { script, timeoutMs, unit }) =>
-    runner.until(timeoutMs, () => runner.try(script).then(({ isOk, why }) => (isOk ? undefined : why)), unit),
+  runScript: (runner, { script: text, timeoutMs }) => runner.change(text, timeoutMs),
+  waitScript: (runner, { script: text, timeoutMs, unit }) =>
+    runner.until(timeoutMs, () => runner.try(text).then(({ isOk, why }) => (isOk ? undefined : why)), unit),
   waitEtcd,
   waitMember: cluster.waitMember,
   joinEtcd: (runner, { peers, orCreate }) => joinEtcd(runner, peers, orCreate),

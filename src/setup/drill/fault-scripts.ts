@@ -1,63 +1,32 @@
 // The scripts that cause a fault on a host. Each prints `caused` and the host's time at the moment of the fault.
 import { isIPv6 } from 'node:net';
 import { splitHostPort } from '../../config/values/address.ts';
-import { shellQuote } from '../../system/shell-quote.ts';
 import { type ClusterSpec, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
-import { SERVICES } from '../remote/services.ts';
+import { script } from '../remote/script.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { UNITS } from '../render/layout.ts';
 
 export const ANNOUNCE = 'echo "caused $EPOCHREALTIME"';
 /** As in keepalived.conf. Other instances of VRRP are left alone. */
 const VIRTUAL_ROUTER_ID = 75;
-const TABLES = ['inet kornak_drill', 'netdev kornak_drill'] as const;
-const DELETE_TABLES = TABLES.map((table) => `add table ${table}; delete table ${table}`).join('; ');
 
-/** The agent restarts it, as a primary or as a replica. */
-export function killPostgresScript(dataDir: string): string {
-  return `pid=$(head -n 1 ${shellQuote(`${dataDir}/postmaster.pid`)})
-[ "/proc/$pid/cwd" -ef ${shellQuote(dataDir)} ] || { echo 'postmaster.pid names no server of this cluster'; exit 1; }
-kill -KILL "$pid"; ${ANNOUNCE}`;
+/** `check` changes nothing, and fails if systemd would not restart the agent. */
+export function killAgentScript(mode: 'kill' | 'check'): string {
+  return script('drill/kill.sh', 'agent', UNITS.agent, ...(mode === 'check' ? ['--check'] : []));
 }
 
-export const CHECK_AGENT_RESTARTS = `case $(systemctl show --property=Restart --value ${UNITS.agent}) in
-  always | on-failure | on-abnormal | on-abort) ;;
-  *) echo 'systemd would not restart ${UNITS.agent}; check its Restart setting'; exit 1 ;;
-esac`;
-
-export const KILL_AGENT = `${CHECK_AGENT_RESTARTS}
-pid=$(${SERVICES.mainPid(UNITS.agent)})
-[ "$pid" -gt 1 ] || { echo 'the agent is not running'; exit 1; }
-kill -KILL "$pid"; ${ANNOUNCE}`;
-
-/** Changes nothing, and fails if this host could not be cut off. */
-export function checkIsolationScript(spec: ClusterSpec): string {
-  return `command -v nft >/dev/null || { echo 'the package nftables is not installed'; exit 1; }
-${loadRules(spec, 1, '--check')}`;
+export function killPostgresScript(dataDir: string): string {
+  return script('drill/kill.sh', 'postgres', dataDir);
 }
 
 /**
- * Cuts the host off until the script's input ends. Every rule that drops a packet needs an element of a set, and the kernel deletes
- * those after `limitS`. So the fault also ends if this script is killed.
+ * Every rule that drops a packet needs an element of a set, and the kernel deletes those after `limitS`. So the fault
+ * also ends if the script is killed.
  */
-export function isolationScript(spec: ClusterSpec, limitS: number): string {
-  return `trap "nft '${DELETE_TABLES}'" EXIT
-${loadRules(spec, limitS, '')}
-${ANNOUNCE}
-read -r -t ${limitS} || :`;
-}
-
-function loadRules(spec: ClusterSpec, limitS: number, flags: string): string {
+export function isolationScript(spec: ClusterSpec, limitS: number, mode: 'cut' | 'check' = 'cut'): string {
   const { virtualIp } = spec.proxy;
-  const devices =
-    virtualIp === undefined
-      ? ''
-      : String.raw`for device in $(ip -o route show table all scope ${isIPv6(virtualIp) ? 'global' : 'link'} to match ${virtualIp} |
-    sed -n '/ via /d; /^[0-9a-f]*[.:]/s/.* dev \([^ ]*\).*/\1/p' | sort -u); do
-  echo "${announcementRules(virtualIp, limitS)}"
-done`;
-  return `rules=$(echo ${shellQuote(`${DELETE_TABLES}\n${trafficRules(spec, limitS)}`)}\n${devices}\n)
-nft ${flags} "$rules"`;
+  const perDevice = virtualIp === undefined ? [] : [virtualIp, announcementRules(virtualIp, limitS)];
+  return script('drill/isolate.sh', mode, limitS, trafficRules(spec, limitS), ...perDevice);
 }
 
 function expiringSet(name: string, type: string, elements: readonly (string | number)[], limitS: number): string {
@@ -88,7 +57,7 @@ function trafficRules(spec: ClusterSpec, limitS: number): string {
   // Other programs may share an etcd that setup did not install.
   const etcdPorts = spec.existingEtcd?.hosts.map((text) => splitHostPort(text)?.port ?? PORTS.etcdClient);
   if (etcdPorts !== undefined) sets.push(expiringSet('etcd', 'inet_service', etcdPorts, limitS));
-  return `table ${TABLES[0]} {
+  return `table inet kornak_drill {
   ${sets.join('\n')}
   chain input {
     type filter hook input priority raw;
@@ -106,12 +75,12 @@ function trafficRules(spec: ClusterSpec, limitS: number): string {
 }`;
 }
 
-/** keepalived announces the address through a packet socket, which only an egress hook sees. For use between double quotes in a shell. */
+/** keepalived announces the address through a packet socket, which only an egress hook sees. */
 function announcementRules(address: string, limitS: number): string {
   const match = isIPv6(address) ? 'icmpv6 type { nd-neighbor-advert, nd-neighbor-solicit } ip6 saddr' : 'arp saddr ip';
-  return String.raw`table ${TABLES[1]} {
+  return `table netdev kornak_drill {
   ${expiringSet('address', familyOf(address).type, [address], limitS)}
-  chain egress_$device { type filter hook egress device \"$device\" priority 0; ${match} @address drop; }
+  chain egress_DEVICE { type filter hook egress device "DEVICE" priority 0; ${match} @address drop; }
 }`;
 }
 

@@ -14,12 +14,12 @@ import { secretsDirOf } from '../credentials/directory.ts';
 import { endpointsOf } from '../render/endpoints-file.ts';
 import { binDir, PATHS } from '../render/layout.ts';
 import type { UpdateContext } from '../update/observe.ts';
-import { CHECK_AGENT_RESTARTS, checkIsolationScript } from './fault-scripts.ts';
+import { killAgentScript, isolationScript } from './fault-scripts.ts';
 import { chooseTarget, type FaultName, FAULTS, possibleLoss, type Survey } from './faults.ts';
 import { failureOf, probeSql, surveyCluster } from './observe.ts';
 import type { TrialRequest } from './trial.ts';
 import { Watcher } from './watcher.ts';
-import { LOCAL_PSQL, whyNoLogin, type WriterPlace, writerUrl } from './writer.ts';
+import { whyNoLogin, type WriterPlace, writerUrl } from './writer.ts';
 import { WaitLimit } from '../../client/members/progress.ts';
 
 export interface DrillRequest {
@@ -75,7 +75,7 @@ async function checkNode(node: Host, faults: readonly FaultName[], context: Upda
   const watcher = new Watcher(node, context.shellFor);
   await watcher.state().finally(() => watcher.close());
   for (const fault of faults.filter((name) => name === 'agent' || FAULTS[name].isNetwork)) {
-    const script = fault === 'agent' ? CHECK_AGENT_RESTARTS : checkIsolationScript(context.spec);
+    const script = fault === 'agent' ? killAgentScript('check') : isolationScript(context.spec, 1, 'check');
     const reason = await failureOf(node, script, context);
     if (reason !== undefined) throw new Refusal(DRILL_ERRORS.wouldNotSurvive({ fault, host: node.name, reason }));
   }
@@ -90,7 +90,7 @@ async function placeWriter(
   const { spec, fixed, shellFor } = context;
   const password = new Redacted((await probeSql(primary, PASSWORD_SQL, context))[0] ?? '');
   const endpoints = endpointsOf({ spec });
-  const here = { password, psql: LOCAL_PSQL, url: writerUrl(endpoints, join(secretsDirOf(file, spec.name), 'ca.crt')) };
+  const here = { password, url: writerUrl(endpoints, join(secretsDirOf(file, spec.name), 'ca.crt')) };
   const ownAddresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
   const isNode = hostsWith('database', spec.hosts).some(({ address }) => ownAddresses.includes(address));
   const whyOnNode = isNode ? 'it is a node itself' : await whyNoLogin({ ...here, shell: undefined });

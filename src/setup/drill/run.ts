@@ -11,7 +11,7 @@ import { runHeld, type SetupOperation } from '../apply/recorded.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import type { UpdateContext } from '../update/observe.ts';
-import { ANNOUNCE, isolationScript, KILL_AGENT, killPostgresScript } from './fault-scripts.ts';
+import { ANNOUNCE, isolationScript, killAgentScript, killPostgresScript } from './fault-scripts.ts';
 import { chooseTarget, type FaultName, FAULTS, type Survey, switchbackFlags } from './faults.ts';
 import { failureOf, probeSql, readAlerts } from './observe.ts';
 import { type DrillPlan, healthySurvey } from './plan.ts';
@@ -134,7 +134,7 @@ function scriptOf(fault: FaultName, before: Survey, run: Run): string {
   const { plan, context } = run;
   if (FAULTS[fault].isNetwork) return isolationScript(context.spec, plan.undoS);
   if (fault === 'postgres') return killPostgresScript(context.fixed['postgresql.data_dir']);
-  return fault === 'agent' ? KILL_AGENT : `${ANNOUNCE}\n${switchoverScript(fault, before, run)}`;
+  return fault === 'agent' ? killAgentScript('kill') : `${ANNOUNCE}\n${switchoverScript(fault, before, run)}`;
 }
 
 function switchoverScript(fault: FaultName, before: Survey, { plan, operation }: Run): string {

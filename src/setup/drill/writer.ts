@@ -4,7 +4,7 @@ import type { Endpoints } from '../../client/connect/endpoints.ts';
 import { recipeFor } from '../../client/connect/recipe.ts';
 import type { Redacted } from '../../core/model/redacted.ts';
 import { PROBE_NAME } from '../../config/features/probe.ts';
-import { shellQuote } from '../../system/shell-quote.ts';
+import { script } from '../remote/script.ts';
 import type { Shell } from '../remote/shell.ts';
 import { RunningScript } from './running-script.ts';
 
@@ -14,13 +14,13 @@ export const RESET_TABLE_SQL = `${DROP_TABLE_SQL}; CREATE TABLE ${TABLE} (n int)
 export const ROWS_SQL = `SELECT n FROM ${TABLE}`;
 
 const PACE_MS = 20;
-const RECONNECT_S = 0.1;
 const LOGIN_MS = 15_000;
 
 export interface WriterPlace {
   /** Undefined for this machine. */
   readonly shell: Shell | undefined;
-  readonly psql: string;
+  /** By default, the newest one. */
+  readonly psql?: string;
   readonly url: string;
   readonly password: Redacted<string>;
 }
@@ -36,19 +36,15 @@ export function writerUrl(endpoints: Endpoints, caFile: string): string {
   return recipeFor(endpoints, { driver: 'psql', mode: 'session', caFile, user: PROBE_NAME, database: PROBE_NAME }).text;
 }
 
-/** Debian's psql is a Perl wrapper, whose start would count as outage. */
-export const LOCAL_PSQL = '"$(ls -v /usr/lib/postgresql/*/bin/psql 2>/dev/null | tail -n 1 | grep . || echo psql)"';
-
-function psqlScript({ psql, url, password }: WriterPlace): string {
-  return String.raw`export PGAPPNAME='kornak drill' PGPASSWORD=${shellQuote(password.reveal())}; psql=${psql}
-session() { "$psql" -XAtqw -v ON_ERROR_STOP=1 -d ${shellQuote(url)} -c BEGIN -c '\echo connected' "$@"; }`;
+function startPsql(mode: 'login' | 'write', { shell, psql = '', url, password }: WriterPlace): RunningScript {
+  return new RunningScript(shell, script('drill/writer.sh', mode, psql, url, password.reveal()));
 }
 
 /** Undefined if a login works. It writes nothing. */
 export async function whyNoLogin(place: WriterPlace): Promise<string | undefined> {
-  const script = new RunningScript(place.shell, `${psqlScript(place)}\nsession`);
-  const answer = await script.expect((line) => line === 'connected' || undefined, LOGIN_MS);
-  script.close();
+  const psql = startPsql('login', place);
+  const answer = await psql.expect((line) => line === 'connected' || undefined, LOGIN_MS);
+  psql.close();
   return 'why' in answer ? answer.why.replace(/^\w+: line \d+: /, '') : undefined;
 }
 
@@ -63,8 +59,7 @@ export class Writer implements WriterLog {
   #sent = { n: 0, sentMs: 0 };
 
   constructor(place: WriterPlace) {
-    const loop = `until session -f -; do echo disconnected; sleep ${RECONNECT_S}; done`;
-    this.#script = new RunningScript(place.shell, `${psqlScript(place)}\n${loop}`);
+    this.#script = startPsql('write', place);
     void this.#run();
   }
 

@@ -1,15 +1,19 @@
 // A host's clock, its connections to the other hosts, and the packages that it can install.
 import { splitHostPort } from '../../config/values/address.ts';
-import { shellCommand } from '../../system/shell-quote.ts';
 import { type ClusterSpec, type Host, isSameHost } from '../cluster-file/cluster-spec.ts';
+import { script } from '../remote/script.ts';
 import { isFencedBy } from './recovery-record.ts';
 import type { Shell, ShellResult } from '../remote/shell.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { UNITS } from '../render/layout.ts';
 import { type HostProbe, isRunning, type ObservedHost } from './facts.ts';
-import { linesOf, parseSections, sectionsScript } from './host-facts.ts';
+import { linesOf, parseSections } from './host-facts.ts';
 
 const PROBE_MS = 60_000;
+
+type Target = HostProbe['blocked'][number];
+
+const endpointOf = ({ address, port }: Target): string => `${address}/${port}`;
 
 export type ProbeResult = HostProbe | Exclude<ShellResult, { readonly kind: 'exited' }>;
 
@@ -45,38 +49,19 @@ export async function probeHost(
   const clock = await shell.run('echo "$EPOCHREALTIME"', PROBE_MS);
   const receivedMs = Date.now();
   if (clock.kind !== 'exited') return clock;
-  const connections = ports.map(
-    ({ address, port, mustListen }) =>
-      `{ answer=$(timeout 5 bash -c ': </dev/tcp/${address}/${port}' 2>&1) || ${mustListen ? 'false' : '[[ $answer = *refused* ]]'} || echo ${address} ${port}; } &`,
-  );
-  const result = await shell.run(
-    sectionsScript({
-      blocked: `${connections.join('\n')}\nwait`,
-      candidates: packages.length === 0 ? ':' : policyScript(packages),
-    }),
-    PROBE_MS,
-  );
+  const result = await shell.run(script('observe/probe.sh', ports.map(endpointOf).join(' '), ...packages), PROBE_MS);
   if (result.kind !== 'exited') return result;
   const section = parseSections(result.stdout);
   const candidates = section('candidates').matchAll(/^(\S+):\n.*\n +Candidate: ([^(\s]+)$/gm);
+  const is = (target: Target, state: string): boolean =>
+    linesOf(section('connections')).includes(`${endpointOf(target)} ${state}`);
   const remoteMs = Math.floor(Number(clock.stdout) * 1000);
   return {
     clockOffsetMs: [remoteMs - receivedMs, remoteMs - sentMs],
-    blocked: ports.filter(({ address, port }) => linesOf(section('blocked')).includes(`${address} ${port}`)),
+    blocked: ports.filter((target) => !is(target, 'open') && (target.mustListen || !is(target, 'refused'))),
     candidates:
       section('candidates') === ''
         ? undefined
         : new Map([...candidates].map(([, name = '', version = '']) => [name, version])),
   };
-}
-
-/** A new machine may have no package lists. A plan changes nothing, so they go to a temporary directory. Prints nothing without lists. */
-function policyScript(packages: readonly string[]): string {
-  return `lists=/var/lib/apt/lists; options=()
-    if ! compgen -G "$lists/*_Packages*" >/dev/null; then
-      lists=$(mktemp -d) || exit; trap 'rm -r "$lists"' EXIT; chmod 755 "$lists"
-      options=(-o "Dir::State::Lists=$lists" -o "Dir::Cache=$lists")
-      timeout 45 apt-get -qq "\${options[@]}" -o APT::Update::Error-Mode=any update >&2 || exit
-    fi
-    compgen -G "$lists/*_Packages*" && apt-cache "\${options[@]}" policy ${shellCommand(...packages)}`;
 }

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { type NamespaceHost, namespacesMissing, Network } from '../../../lab/network/namespaces.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { until } from '../../../src/local/wait.ts';
-import { checkIsolationScript, isolationScript } from '../../../src/setup/drill/fault-scripts.ts';
-import { LOCAL_PSQL, RESET_TABLE_SQL, ROWS_SQL, whyNoLogin, Writer } from '../../../src/setup/drill/writer.ts';
+import { isolationScript } from '../../../src/setup/drill/fault-scripts.ts';
+import { RESET_TABLE_SQL, ROWS_SQL, whyNoLogin, Writer } from '../../../src/setup/drill/writer.ts';
 import { LoneServer, withQuery } from '../../support/lone-server.ts';
 import { decode, specOf } from '../../unit/setup/fixtures.ts';
 
@@ -25,8 +25,8 @@ describe.skipIf(namespacesMissing())('the network fault', () => {
 
   async function isolate(limitS: number) {
     const [program, ...args] = [...victim.enter, 'bash', '-ec', `exec 2>&1; ${isolationScript(SPEC, limitS)}`];
-    const child = spawn(program, args);
-    onTestFinished(() => void child.kill());
+    const child = spawn(program, args, { detached: true });
+    onTestFinished(() => void child.stdin.end());
     expect(String(await once(child.stdout, 'data'))).toMatch(/^caused \d/);
     return child;
   }
@@ -65,7 +65,7 @@ describe.skipIf(namespacesMissing())('the network fault', () => {
     ['IPv6', decode('cluster: c\nnodes: {a: "fd00::1", b: "fd00::2", c: "fd00::3"}\nproxy: {virtual_ip: "fd00::99"}')],
     ['an existing etcd', specOf([1, 2], 'etcd: {existing: {hosts: ["etcd.example:2479"]}}')],
   ])('has valid rules for %s', async (_, spec) => {
-    expect(await bash(victim, `${checkIsolationScript(spec)}; nft list ruleset`)).toMatchObject({
+    expect(await bash(victim, `${isolationScript(spec, 1, 'check')}; nft list ruleset`)).toMatchObject({
       code: 0,
       stdout: '',
       stderr: '',
@@ -73,7 +73,7 @@ describe.skipIf(namespacesMissing())('the network fault', () => {
   });
 
   it('ends at its deadline although its script is killed', async () => {
-    (await isolate(4)).kill('SIGKILL');
+    process.kill(-Number((await isolate(4)).pid), 'SIGKILL');
     expect(await reaches(peer, `${ADDRESS}/5000`)).toBe(false);
     await expect.poll(() => reaches(peer, `${ADDRESS}/5000`), PATIENCE).toBe(true);
   });
@@ -83,7 +83,7 @@ it('the writer reconnects, and counts only commits that PostgreSQL has confirmed
   const { target } = await LoneServer.start();
   const sql = (text: string) => withQuery(target, (query) => query(text));
   const url = `postgresql:///postgres?host=${target.host}&user=kornak_probe`;
-  const place = { shell: undefined, psql: LOCAL_PSQL, url, password: new Redacted("it's $ecret") };
+  const place = { shell: undefined, url, password: new Redacted("it's $ecret") };
   expect(await whyNoLogin(place)).toContain('does not exist');
   await sql(`CREATE USER kornak_probe; CREATE SCHEMA AUTHORIZATION kornak_probe; ${RESET_TABLE_SQL}`);
   expect(await whyNoLogin(place)).toBeUndefined();

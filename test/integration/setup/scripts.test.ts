@@ -1,12 +1,17 @@
 // Setup's scripts in real bash, as far as they need no systemd. test/long/setup runs them all on machines.
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Workspace } from '../../../lab/cluster/workspace.ts';
 import { namespacesMissing } from '../../../lab/network/namespaces.ts';
+import { findProgram } from '../../../src/local/process/launch.ts';
 import { run, type RunResult } from '../../../src/local/process/run.ts';
 import { filesScript } from '../../../src/setup/apply/host-actions.ts';
 import { factsScript, parseFacts } from '../../../src/setup/observe/host-facts.ts';
+import { probeHost } from '../../../src/setup/observe/probe.ts';
+import { script } from '../../../src/setup/remote/script.ts';
 import { localShell, printText } from '../../../src/setup/remote/shell.ts';
-import { PATHS } from '../../../src/setup/render/layout.ts';
+import { PATHS, UNITS } from '../../../src/setup/render/layout.ts';
 import { bareHosts, planFor, running, specOf, titlesOf, withFacts } from '../../unit/setup/fixtures.ts';
 
 const SPEC = specOf([1], 'firewall: true');
@@ -55,6 +60,31 @@ describe.skipIf(namespacesMissing())("a host's files", () => {
     expect(titlesOf(planFor(SPEC, await observed()))).toEqual([]);
   });
 
+  it('are found by the scripts where the layout has them', async () => {
+    const dataDir = '/var/lib/postgresql/15/shop';
+    await onHost(
+      `mkdir -p ${PATHS.etcdData}/member/wal/0 ${dataDir}; echo 15 >${dataDir}/PG_VERSION; touch ${PATHS.clusterFile}`,
+    );
+    expect(parseFacts((await onHost(factsScript({ ...SPEC, name: 'shop' }))).stdout)).toMatchObject({
+      hasEtcdData: true,
+      hasFirewallDrift: true,
+      appliedAt: expect.stringMatching(/UTC$/) as string,
+      dataDirs: expect.arrayContaining([{ path: dataDir, version: 15, isRunning: false }]) as unknown,
+    });
+  });
+
+  it.each([
+    ['reload', [`${UNITS.haproxy}.restart`]],
+    ['restart', []],
+    ['start', []],
+    ['stop', []],
+  ])('after a %s still need %j', async (action, expected) => {
+    const mark = script('apply/begin-files.sh', `${UNITS.haproxy}.reload ${UNITS.haproxy}.restart`);
+    const control = script('apply/service.sh', action, UNITS.haproxy);
+    expect(await onHost(`rm -rf ${PATHS.pending}\n${mark}\n${control}`)).toMatchObject({ code: 0 });
+    expect(parseFacts((await onHost(factsScript(SPEC))).stdout).pending).toEqual(expected);
+  });
+
   it('all stay as they are if one has changed since the plan was made', async () => {
     await onHost(`rm ${PATHS.member}; echo edited >> ${PATHS.haproxy}`);
     const plan = planFor(SPEC, await observed());
@@ -70,6 +100,32 @@ describe.skipIf(process.getuid?.() !== 0)('a script', () => {
   it('passes any text through unchanged', async () => {
     const text = 'магазин\'s "$HOME" `id` %s\\\n';
     expect(await localShell().run(printText(text), 60_000)).toMatchObject({ code: 0, stdout: text });
+  });
+
+  it('gets any text as an argument, and ends the commands after it if it fails', async () => {
+    const path = '/магазин\'s "$HOME" `id` *\n)}';
+    const result = await localShell().run(`${script('apply/begin-files.sh', '', path, '0')}\necho reached`, 60_000);
+    expect(result).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining(path) as string });
+  });
+
+  it('counts a refused connection as blocked only where a server must listen', async () => {
+    const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const { port } = server.address() as AddressInfo;
+    const ports = [true, false].map((mustListen) => ({ address: '127.0.0.1', port, mustListen }));
+    const whileOpen = await probeHost(localShell(), ports, []);
+    await once(server.close(), 'close');
+    expect([whileOpen, await probeHost(localShell(), ports, [])]).toMatchObject([
+      { blocked: [] },
+      { blocked: [ports[0]] },
+    ]);
+  });
+
+  it.skipIf(findProgram('pgbouncer') === undefined).each([
+    ['pool_mode = session', 0],
+    ['pool_mode = sometimes', 1],
+  ])('tries "%s" with PgBouncer, and exits with %i', async (line, code) => {
+    expect(await localShell().run(script('apply/try-pgbouncer.sh', line), 60_000)).toMatchObject({ code });
   });
 
   it('stops at a failure within a pipeline', async () => {

@@ -7,7 +7,7 @@ import { unsafeLookups } from '../../../src/features/routing/pgbouncer/unsafe-lo
 import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { run, runChecked } from '../../../src/local/process/run.ts';
 import { handOverScript } from '../../../src/setup/adopt/scripts.ts';
-import { dataDirectoryScript, repositoryDirectoryScript } from '../../../src/setup/apply/host-actions.ts';
+import { script } from '../../../src/setup/remote/script.ts';
 import { LoneServer, TASK, valueAt } from '../../support/lone-server.ts';
 import { scratchDirectory } from '../../support/restores.ts';
 
@@ -93,10 +93,13 @@ test.skipIf(process.getuid?.() !== 0)('setup does not give postgres the target o
   const [link, target] = [`${dir}/home/data`, `${dir}/of-root`];
   mkdirSync(target);
   await runChecked([...AS_POSTGRES, 'sh', '-c', `ln -s ${target} ${link}; chmod 555 ${dir}/home`]);
-  const apply = (script: string) => runChecked(['bash', '-euo', 'pipefail', '-c', script]);
-  await apply(`${dataDirectoryScript(link)}\n${repositoryDirectoryScript(link)}`);
+  const prepare = (...args: readonly string[]) =>
+    runChecked(['bash', '-euo', 'pipefail', '-c', script('apply/directory.sh', ...args)]);
+  await prepare('data', link, `${link}.kornak`);
+  await prepare('repository', link);
   expect(statSync(target).uid).toBe(0);
 
-  await apply(`${repositoryDirectoryScript(target)}\n${dataDirectoryScript(`${dir}/new/data`)}`);
+  await prepare('repository', target);
+  await prepare('data', `${dir}/new/data`, `${dir}/new/data.kornak`);
   expect([statSync(target).uid, statSync(`${dir}/new`).uid]).not.toContain(0);
 });

@@ -1,8 +1,6 @@
-// The archive_command and restore_command for two repositories. Each repository has its own pgBackRest processes. Pure.
-import { BACKUP_SCRIPTS } from '../../../config/features/backup-commands.ts';
+// The archive_command and restore_command for two repositories. Each repository has its own pgBackRest processes.
 import type { BackupSettings } from '../../../config/features/backup.ts';
-import { shellQuote } from '../../../system/shell-quote.ts';
-import { CLONED, HEADER, HOLD, PAIR_SCRIPTS, SECOND } from './scripts.ts';
+import { shellFile } from '../../../system/shell-file.ts';
 
 /** Exists while a repository receives no WAL. It holds the name of the first file that was left out. */
 export const SUSPENDED = 'archive-suspended';
@@ -15,112 +13,14 @@ export function backlogLimit({ backlogMaxBytes, queueMaxBytes }: BackupSettings)
   );
 }
 
-const ARCHIVE_FUNCTIONS = `has() { [ -f "$1/$out/$2.ok" ]; }
-is_suspended() { [ -f "$1/${SUSPENDED}" ] && [ ! -f "$2/${SUSPENDED}" ]; }
-is_done() { has "$1" "$name" || is_suspended "$1" "$2"; }
-
-# Sets next to the first waiting file that repository $1 lacks, and stored to the number of segments before that.
-scan() {
-  next=$name stored=0
-  has "$1" "$name" || return
-  for next in "$wal"/archive_status/*.ready; do
-    next=\${next##*/}
-    next=\${next%.ready}
-    has "$1" "$next" || return
-    case $next in *.*) ;; *) stored=$((stored + 1)) segment=$next ;; esac
-  done
-  next=
-}
-
-# Suspends repository $1 if too much WAL waits only for it. That takes another repository, $2, which has stored this WAL.
-limit_backlog() {
-  is_done "$1" "$2" && return
-  scan "$2"
-  [ "$stored" -gt 0 ] && [ ! -f "$2/${SUSPENDED}" ] && size=$(stat -c %s "$wal/$segment") || return
-  [ $((stored * size)) -gt "$limit" ] || [ $((stored * size)) -gt $(($(stat -f -c '%a * %S' "$wal"))) ] || return
-  sh "$1/${BACKUP_SCRIPTS.pgbackrest}" stop-archiver
-  mkdir -p "$1" && echo "$name" >"$1/${SUSPENDED}"
-  echo "kornak: suspended archiving to the $3 repository at $name, because $stored segments waited only for it" >&2
-}
-
-# Fails if repository $1 has failed, or has nothing to do. Exit code 82 means that the upload continues in the background.
-advance() {
-  is_suspended "$1" "$2" || [ -f "$1/${HOLD}" ] && return 1
-  scan "$1"
-  [ -n "$next" ] || return 1
-  text=$(sh "$1/${BACKUP_SCRIPTS.pgbackrest}" --archive-timeout=2 --reset-archive-push-queue-max archive-push "$wal/$next" 2>&1)
-  code=$?
-  [ $code = 82 ] && return
-  [ -z "$text" ] || printf 'kornak: %s repository: %s\\n' "$3" "$text" >&2
-  return $code
-}`;
-
-/**
- * PostgreSQL asks for the same file until both repositories have it, so the one that has it is given the later files meanwhile.
- * pgBackRest leaves NAME.ok in its spool for each file that it has stored, until PostgreSQL no longer waits for that file.
- */
 export function archivePairScript(dir: string, stanza: string, limitBytes: number): string {
-  return `${HEADER}
-first=${shellQuote(dir)}
-second=$first/${SECOND} out=spool/archive/${stanza}/out limit=${limitBytes}
-wal=\${1%/*} name=\${1##*/}
-
-${ARCHIVE_FUNCTIONS}
-
-read -r started _ </proc/uptime
-is_late=false first_works=true second_works=true
-while :; do
-  limit_backlog "$first" "$second" first
-  limit_backlog "$second" "$first" second
-  is_done "$first" "$second" && is_done "$second" "$first" && exit 0
-  ! $is_late && { $first_works || $second_works; } || break
-
-  # A repository that has the file stays in the loop, because more WAL may arrive while the other one hangs.
-  is_done "$first" "$second" && first_works=true
-  is_done "$second" "$first" && second_works=true
-  $second_works && advance "$second" "$first" second &
-  $first_works && advance "$first" "$second" first || first_works=false
-  wait $! || second_works=false
-
-  read -r now _ </proc/uptime
-  [ $((\${now%.*} - \${started%.*})) -lt 30 ] || is_late=true
-  # A shutdown waits for this script.
-  { has "$first" "$name" || has "$second" "$name"; } && grep -qs '^stopping' postmaster.pid && is_late=true
-done
-is_done "$first" "$second" || echo "kornak: the first repository has not stored $name" >&2
-is_done "$second" "$first" || echo "kornak: the second repository has not stored $name" >&2
-exit 1
-`;
+  return shellFile('features/backup/member/archive-pair.sh', {
+    DIR: dir,
+    STANZA: stanza,
+    BACKLOG_MAX_BYTES: limitBytes,
+  });
 }
 
-/** A promotion asks for several files that do not exist. It waits for the second repository only once. */
 export function restorePairScript(dir: string, dataDir: string): string {
-  return `${HEADER}
-dir=${shellQuote(dir)}
-first() { sh "$dir/${PAIR_SCRIPTS.restoreFirst}" "$@" && exit 0; }
-second() { sh "$dir/${SECOND}/${BACKUP_SCRIPTS.restoreWal}" "$@" && exit 0; }
-
-if [ -f "$dir/${SECOND}/${CLONED}" ] || [ -f "$dir/${SUSPENDED}" ]; then
-  second "$@"
-  exit 1
-fi
-first "$@"
-
-# pg_rewind is calling.
-if [ ! -f ${shellQuote(`${dataDir}/postmaster.pid`)} ]; then
-  second "$@"
-  exit 1
-fi
-
-# The primary streams history files.
-case $1 in *.history) exit 1 ;; esac
-[ -f "$dir/${SECOND}/${SUSPENDED}" ] && exit 1
-read -r now _ </proc/uptime
-now=\${now%.*} missed=
-[ -f "$dir/restore-wal.missed" ] && read -r missed <"$dir/restore-wal.missed"
-[ -n "$missed" ] && [ "$now" -ge "$missed" ] && [ "$now" -lt $((missed + 5)) ] && exit 1
-second "$@"
-echo "$now" >"$dir/restore-wal.missed"
-exit 1
-`;
+  return shellFile('features/backup/member/restore-pair.sh', { DIR: dir, DATA_DIR: dataDir });
 }

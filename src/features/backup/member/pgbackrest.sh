@@ -1,0 +1,40 @@
+#!/bin/sh
+# Runs pgBackRest for one repository, and is the archive_command. Kornak overwrites changes to an installed copy.
+# Usage: pgbackrest archive-push PATH | stop-archiver | ARGUMENT...
+# Settings: DIR, CONFIG, COMMAND (quoted words), REPOSITORIES (1 or 2), QUEUE_MAX_BYTES (0: no limit), HELD_MAX_BYTES
+
+# Reports $file as archived if more than $1 bytes are waiting. Before 2.59, pgBackRest does not count the segments
+# behind one that keeps failing. A dropped history file stays in pg_wal, and is archived at the next search for gaps.
+drop_beyond() {
+  limit=$1 reason=$2
+  set -- "${file%/*}"/archive_status/????????????????????????.ready
+  size=$(stat -c %s "${file%/*}/$(basename "$1" .ready)" 2>/dev/null) || return
+  [ $(($# * size)) -gt "$limit" ] || return
+  echo "kornak: dropped WAL file ${file##*/}, because the unarchived WAL exceeds $reason" >&2
+  exit 0
+}
+
+if [ "$1" = archive-push ]; then
+  file=$2
+  [ "$QUEUE_MAX_BYTES" = 0 ] || drop_beyond "$QUEUE_MAX_BYTES" archive_queue_max
+  if [ -f "$DIR/archive-hold" ] && { [ "$REPOSITORIES" = 1 ] || [ -f "$DIR/second/archive-hold" ]; }; then
+    drop_beyond "$HELD_MAX_BYTES" keep_unarchived_wal
+    drop_beyond $(($(stat -f -c '%a * %S' "$file"))) 'the free disk space'
+    echo 'kornak: not archiving, because the stanza may belong to another cluster; run "kornakctl backup status"' >&2
+    exit 1
+  fi
+  [ "$REPOSITORIES" = 1 ] || exec sh "$DIR/archive-wal" "$file"
+fi
+
+# Ends this repository's background uploads. One that hangs keeps its lock, and could later read a recycled file.
+if [ "$1" = stop-archiver ]; then
+  grep -lszxE 'archive-push:(async|local)' /proc/[0-9]*/cmdline | while read -r words; do
+    pid=${words#/proc/}
+    grep -qszxF -- "--config=$CONFIG" "$words" && kill -KILL "${pid%/*}"
+  done
+  exec rm -rf "$DIR"/spool/archive/*/out
+fi
+
+# PGBACKREST_ variables would override this member's configuration and stanza.
+eval "set -- $COMMAND \"\$@\""
+exec env -i PATH="$PATH" "$@"

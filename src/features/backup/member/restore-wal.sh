@@ -1,0 +1,50 @@
+#!/bin/sh
+# The restore_command of a replica. Kornak overwrites changes to an installed copy.
+# Usage: restore-wal FILE TARGET. Exit code 1 makes PostgreSQL stream the file instead, or ask again later.
+# Settings: DIR, STANZA, DATA_DIR
+
+# PostgreSQL runs this several times during a promotion. It waits 0.7 s at most, and after a failure it skips the
+# repository for some seconds, so a promotion waits only once. A slow download continues in the background.
+file=$1 target=$2
+get() {
+  limit=$1
+  shift
+  timeout -s KILL "$limit" sh "$DIR/pgbackrest" --log-level-console=off "$@" archive-get "$file" "$target"
+}
+
+# pg_rewind is calling. No failover waits for it.
+if [ ! -f "$DATA_DIR/postmaster.pid" ]; then
+  get 30 --no-archive-async && exit 0
+  exit 1
+fi
+
+read -r now _ </proc/uptime
+now=${now%.*} failed=
+[ -f "$DIR/restore-wal.failed" ] && read -r failed <"$DIR/restore-wal.failed"
+if [ -n "$failed" ] && [ "$now" -ge "$failed" ] && [ "$now" -le $((failed + 5)) ]; then
+  [ -f "$DIR/spool/archive/$STANZA/in/$file" ] || exit 1
+fi
+
+# Prefetching pays off only while the replica is catching up.
+patience=0.7 prefetch=
+[ -f "$DIR/restore-wal.cloned" ] && patience=30
+[ -f "$DIR/restore-wal.idle" ] && prefetch=--no-archive-async
+get "$patience" ${prefetch:+"$prefetch"}
+case $?:$file in
+0:*.history) exit 0 ;;
+1:*.history) ;;
+0:*)
+  rm -f "$DIR/restore-wal.idle"
+  exit 0
+  ;;
+1:*)
+  touch "$DIR/restore-wal.idle"
+  rm -f "$DIR/restore-wal.cloned"
+  ;;
+*)
+  echo "kornak: the backup repository did not deliver $file in time, or failed" >&2
+  rm -f "$DIR/restore-wal.idle" "$DIR/restore-wal.cloned"
+  echo "$now" >"$DIR/restore-wal.failed"
+  ;;
+esac
+exit 1

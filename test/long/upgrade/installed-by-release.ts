@@ -1,0 +1,45 @@
+import { expect, onTestFinished } from 'vitest';
+import { LAB_PACKAGE } from '../../../lab/machines/machines.ts';
+import { ownVersion } from '../../../src/client/own-version.ts';
+import { until } from '../../../src/local/wait.ts';
+import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
+import { installRelease } from '../disasters/install-release.ts';
+
+const NODES = [1, 2, 3];
+
+/** A cluster under writes that a release's own setup installed. Only the operator's machine has this version. */
+export async function installedByRelease(version: Parameters<typeof installRelease>[1], more = '') {
+  const lab = await SetupLab.create(NODES.length, { withKornak: [] });
+  onTestFinished(() => lab.remove());
+  const file = clusterFile(NODES, more);
+  const onAll = (script: string) => Promise.all(NODES.map((node) => lab.node(node).run(script)));
+  const expectVersion = async (wanted: string) =>
+    expect(await onAll('kornak --version')).toEqual(NODES.map(() => `kornak ${wanted}`));
+  await installRelease(lab, version);
+  const client = lab.client(await lab.apply(file));
+  await client.startWriting();
+  await expectVersion(version);
+  await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
+  return {
+    lab,
+    onAll,
+    async update(): Promise<void> {
+      await lab.operator.run(`kornakctl setup update cluster.yml --force --package ${LAB_PACKAGE}`);
+      await expectVersion(ownVersion());
+    },
+    async apply(): Promise<void> {
+      await lab.apply(file);
+      expect(await lab.plan(file)).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining('Nothing to change') as string,
+      });
+    },
+    async lostInFailover(): Promise<readonly string[]> {
+      const isProtected = async () => (await lab.members(1)).some(({ Role }) => Role.endsWith(' Standby'));
+      await until('a standby is synchronous', isProtected, 90_000);
+      await lab.node(await lab.leader(1)).cut();
+      await client.acknowledges();
+      return client.lost();
+    },
+  };
+}

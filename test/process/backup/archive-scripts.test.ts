@@ -1,0 +1,95 @@
+// The archiving scripts in a real shell, with a stand-in for pgBackRest.
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { BACKUP_SCRIPTS } from '../../../src/config/features/backup-commands.ts';
+import { archivePairScript, restorePairScript, SUSPENDED } from '../../../src/features/backup/member/pair-scripts.ts';
+import {
+  CLONED,
+  HOLD,
+  PAIR_SCRIPTS,
+  restoreWalScript,
+  SECOND,
+  wrapperScript,
+} from '../../../src/features/backup/member/scripts.ts';
+
+const WAL = '000000010000000000000001';
+const LIMITS = { keepWalBytes: 1000, queueMaxBytes: 0 };
+const STAND_IN = String.raw`#!/bin/sh
+cd "$REPOSITORY" && printf '%s\n' "$@" >called && [ ! -e broken ] || exit 1
+mkdir -p spool/archive/shop/out && touch spool/archive/shop/out/${WAL}.ok`;
+
+let dir: string;
+
+function put(path: string, text = ''): void {
+  mkdirSync(dirname(join(dir, path)), { recursive: true });
+  writeFileSync(join(dir, path), text, { mode: 0o700 });
+}
+
+function place(below = '') {
+  return {
+    dir: join(dir, below),
+    program: join(dir, 'program'),
+    stanza: 'shop',
+    env: { REPOSITORY: join(dir, below) },
+  };
+}
+
+function addSecond(backlogBytes: number): void {
+  put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(place(), LIMITS, true));
+  put(PAIR_SCRIPTS.archive, archivePairScript(dir, 'shop', backlogBytes));
+  put(PAIR_SCRIPTS.restoreFirst, restoreWalScript(place(), dir));
+  put(BACKUP_SCRIPTS.restoreWal, restorePairScript(dir, dir));
+  put(`${SECOND}/${BACKUP_SCRIPTS.pgbackrest}`, wrapperScript(place(SECOND), LIMITS));
+  put(`${SECOND}/${BACKUP_SCRIPTS.restoreWal}`, restoreWalScript(place(SECOND), dir));
+}
+
+const read = (path: string): string => readFileSync(join(dir, path), 'utf8');
+const sh = (...args: readonly string[]) => spawnSync('sh', args, { cwd: dir, encoding: 'utf8' });
+const archive = () => sh(BACKUP_SCRIPTS.pgbackrest, 'archive-push', `pg_wal/${WAL}`);
+
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), `it's a "$dir" $& `));
+  put('program', STAND_IN);
+  put('postmaster.pid');
+  put(`pg_wal/${WAL}`, 'x'.repeat(100));
+  put(`pg_wal/archive_status/${WAL}.ready`);
+  put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(place(), LIMITS));
+});
+afterEach(() => rmSync(dir, { recursive: true }));
+
+it('passes its settings and arguments on unchanged', () => {
+  expect(sh(BACKUP_SCRIPTS.pgbackrest, '$(id) *').status).toBe(0);
+  expect(read('called').split('\n')).toEqual(expect.arrayContaining([`--config=${dir}/pgbackrest.conf`, '$(id) *']));
+});
+
+it('keeps WAL during a hold, up to the limit', () => {
+  put(HOLD);
+  expect(archive().status).toBe(1);
+  put(`pg_wal/${WAL}`, 'x'.repeat(1001));
+  expect(archive()).toMatchObject({ status: 0, stderr: expect.stringContaining('keep_unarchived_wal') as string });
+});
+
+it.each(['broken', HOLD, `${SECOND}/broken`, `${SECOND}/${HOLD}`])('waits for both repositories with %s', (marker) => {
+  addSecond(1000);
+  put(marker);
+  expect(archive().status).toBe(1);
+  rmSync(join(dir, marker));
+  expect(archive()).toMatchObject({ status: 0, stderr: '' });
+});
+
+it('suspends a repository for which too much WAL waits', () => {
+  addSecond(99);
+  put(`${SECOND}/broken`);
+  expect(archive().status).toBe(0);
+  expect(read(`${SECOND}/${SUSPENDED}`)).toBe(`${WAL}\n`);
+});
+
+it.each(['broken', SUSPENDED, `${SECOND}/${CLONED}`])('restores from the second repository with %s', (marker) => {
+  addSecond(1000);
+  put(marker);
+  expect(sh(BACKUP_SCRIPTS.restoreWal, WAL, 'target').status).toBe(0);
+  expect(read(`${SECOND}/called`)).toContain(`=off\narchive-get\n${WAL}\ntarget\n`);
+});
