@@ -108,6 +108,21 @@ function cli(root, outdir) {
   });
 }
 
+/** Setup copies this file to hosts with any release, so it includes every library. Paths lead into that release. */
+function setupHost(root, outdir) {
+  const installed = '/usr/lib/kornak/dist/bundle';
+  return build({
+    ...optionsFor(root, []),
+    external: ['pg-native'],
+    entryPoints: ['dist/setup/host/main.js'],
+    outfile: join(outdir, 'setup-host.cjs'),
+    format: 'cjs',
+    target: 'node20',
+    define: { 'import.meta': JSON.stringify({ dirname: installed, url: `file://${installed}/setup-host.cjs` }) },
+    plugins: [englishZod],
+  });
+}
+
 /** Agents of every release start the feature host at this path, also after the package has been replaced. */
 function featureHost(outdir) {
   const text = "import '../../bin/small-process.cjs';\nawait import('./features-main.js');\n";
@@ -127,7 +142,7 @@ function licenses(root, outdir) {
 
 export async function bundle(root) {
   const outdir = join(root, 'dist/bundle');
-  const results = await Promise.all([services(root, outdir), cli(root, outdir)]);
+  const results = await Promise.all([services(root, outdir), cli(root, outdir), setupHost(root, outdir)]);
   const files = [
     ...results.flatMap(({ outputFiles }) => outputFiles.map(asAscii)),
     featureHost(outdir),

@@ -95,4 +95,5 @@ export const SETUP_LEVELS = [
   ['reconcile'],
   ['rebuild', 'update'],
   ['drill'],
+  ['host'],
 ];

@@ -289,6 +289,21 @@ export const SETUP_ERRORS = {
     message: 'the step "{step}" failed on {host}: {detail}',
     hint: 'fix the cause, and run the same command again; it continues where it stopped',
   }),
+  callNotStarted: defineError({
+    code: 'KN0864',
+    message: 'could not run Kornak on {host} to {work}: {why}',
+    hint: 'check that SSH and sudo work without a prompt, that the kornak package is installed, and that /run has free space',
+  }),
+  callFailed: defineError({
+    code: 'KN0865',
+    message: 'could not {work} on {host}: {why}',
+    hint: 'fix the cause, and run the same command again',
+  }),
+  callOutcomeUnknown: defineError({
+    code: 'KN0866',
+    message: '{host} was asked to {work}, and may or may not have finished: {why}',
+    hint: 'check the host and the connection, and run the same command again; it continues where it stopped',
+  }),
   declined: defineError({
     code: 'KN0844',
     message: 'the plan was not applied',

@@ -8,6 +8,8 @@ import { shellQuote } from '../../system/shell-quote.ts';
 import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { stepTitle } from '../plan/plan-text.ts';
 import type { Action, Step } from '../plan/step.ts';
+import { tryCall } from '../remote/call-host.ts';
+import type { HostCall } from '../remote/call.ts';
 import type { ShellFor } from '../remote/connections.ts';
 import { SERVICES } from '../remote/services.ts';
 import type { ShellResult } from '../remote/shell.ts';
@@ -75,6 +77,21 @@ export class StepRunner {
     const lock = `exec 9>/run/kornak-setup.lock\nflock -w 60 9 || { echo 'another setup is changing this host' >&2; exit 1; }`;
     const { isOk, stdout, why } = await this.try(`${lock}\n{\n${script}\n} 9>&-`, timeoutMs + 60_000);
     return isOk ? stdout : this.fail(why, unit);
+  }
+
+  /** Throws unless the host answers. An error with a code of its own keeps it. */
+  async call<Request, Response>(
+    call: HostCall<Request, Response>,
+    request: NoInfer<Request>,
+    unit?: string,
+  ): Promise<Response> {
+    const { context, host } = this;
+    const result = await tryCall({ ...context, host }, call, request, { onProgress: context.report });
+    if (result.kind === 'answered') return result.value;
+    if (result.kind === 'unknown')
+      throw new KornakError(SETUP_ERRORS.connectionLost({ ...this.#names(), detail: result.why }));
+    if (result.problem.code === SETUP_ERRORS.callFailed.code) return this.fail(result.why, unit);
+    throw new KornakError(result.problem);
   }
 
   /** Polls until `check` returns undefined. */

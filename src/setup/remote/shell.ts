@@ -14,13 +14,19 @@ export type ShellResult =
   | { readonly kind: 'disconnected'; readonly why: string }
   | { readonly kind: 'noSudo'; readonly why: string };
 
+export interface Channel extends Pipes {
+  /** The end of the error output, including ssh's and sudo's, once the command has ended. */
+  readonly errors?: Promise<string>;
+  close(): void;
+}
+
 export interface Shell {
   /** Runs a bash script with `set -eu`. Never rejects. */
   run(script: string, timeoutMs: number): Promise<ShellResult>;
   /** Copies a local file. Never rejects. */
   upload(localPath: string, remotePath: string): Promise<ShellResult>;
   /** Starts a command without secrets, and connects to its input and output. If it fails, its output just ends. */
-  open(command: string): Pipes & { close(): void };
+  open(command: string): Channel;
   close(): Promise<void>;
 }
 
@@ -81,21 +87,27 @@ function rootShell(commandLine: (command: string) => readonly string[]): Omit<Sh
       asRoot(`cat > ${shellQuote(remotePath)}`, createReadStream(localPath), UPLOAD_MS),
     open(command) {
       const [program = '', ...args] = rootLine(`cd /; PATH=${PATH} exec ${command}`);
-      const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'ignore'] }).on('error', () => undefined);
+      const child = spawn(program, args, { stdio: 'pipe' });
+      const errors = new Promise<string>((resolve) => {
+        let text = '';
+        child.stderr.setEncoding('utf8').on('data', (chunk: string) => (text = (text + chunk).slice(-4_096)));
+        child.on('error', (error) => resolve(error.message)).on('close', () => resolve(text));
+      });
       const close = (): void => {
-        for (const pipe of [child.stdin, child.stdout]) pipe.destroy();
+        for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.destroy();
         child.unref();
       };
-      return { input: child.stdout, output: child.stdin.on('error', () => undefined), close };
+      return { input: child.stdout, output: child.stdin.on('error', () => undefined), errors, close };
     },
   };
 }
 
 /** bash reads a function to its end before it runs it, so a script that is cut short does nothing. */
-function complete(script: string): string {
+export function complete(script: string, { keepsInput = false } = {}): string {
   // With --local, the operator's variables would conflict with our flags, or lead a client to another cluster.
   const unset = 'unset "${!ETCD@}" "${!PG@}" "${!PATRONI@}" DCS_URL';
-  return `set -eu -o pipefail; ${unset}; export LC_ALL=C.UTF-8 PATH=${PATH}; cd /; umask 022\nmain() {\n${script}\n}\nmain </dev/null\n`;
+  const run = keepsInput ? 'main; exit' : 'main </dev/null';
+  return `set -eu -o pipefail; ${unset}; export LC_ALL=C.UTF-8 PATH=${PATH}; cd /; umask 022\nmain() {\n${script}\n}\n${run}\n`;
 }
 
 function exchange(
