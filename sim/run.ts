@@ -180,7 +180,7 @@ function withRestores(options: Options): Options {
 }
 
 /** Runs events until `untilMs` or until an invariant is violated. */
-function advance({ agenda, settler, checker }: Cluster, untilMs: number, events: Events): Promise<void> {
+export function advance({ agenda, settler, checker }: Cluster, untilMs: number, events: Events): Promise<void> {
   return new Promise((resolve) => {
     const runUntilBusy = (): void => {
       settler.noteRest();

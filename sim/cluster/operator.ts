@@ -54,6 +54,11 @@ export class Operator {
     this.write(this.cluster.keys.failover, encodeFailover(chance.happens(0.5) ? { leader } : { leader, candidate }));
   }
 
+  switchoverTo(candidate: string): void {
+    const leader = this.cluster.leader()?.name;
+    if (leader !== undefined) this.write(this.cluster.keys.failover, encodeFailover({ leader, candidate }));
+  }
+
   switchoverToSite(site: string): void {
     const leader = this.cluster.leader()?.name;
     if (leader !== undefined) this.write(this.cluster.keys.failover, encodeFailover({ leader, site }));

@@ -47,7 +47,11 @@ interface Scene {
 }
 
 /** Shortens a member's WAL, within its last timeline. Returns the new end. */
-function damage({ cluster, chance, leader }: Scene, { host }: SimMember, isUnnoticed = false): number {
+export function damage(
+  { cluster, chance, leader }: Omit<Scene, 'voter'>,
+  { host }: SimMember,
+  isUnnoticed = false,
+): number {
   const { files } = host.disk;
   if (files === undefined) return Infinity;
   const flushed = files.log;

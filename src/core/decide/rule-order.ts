@@ -26,7 +26,10 @@ export const RULE_ORDER: readonly RuleId[] = [
   // A missing volume must not be mistaken for damage.
   'H45', 'H47',
   // Damaged WAL. These come before every rule that starts PostgreSQL.
-  'K10', 'K20', 'K30', 'K40', 'K50', 'K55', 'K60',
+  // First act on damage that is known: keep a standby's extra WAL, and replace a primary that lost some.
+  'K10', 'K20', 'K30', 'K40',
+  // Then look for it: read a crashed primary's WAL, and compare its end with the standbys' positions.
+  'K50', 'K55', 'K60',
   // Conditions that block all other work: a refused login, maintenance mode, no etcd, another cluster's data.
   'G05', 'Y55', 'Y60', 'Y65', 'Y70', 'Y75', 'Y80', 'U10', 'U15', 'U20', 'U25', 'U30', 'Y95', 'G10', 'G20', 'G30',
   'G40', 'M10',
@@ -49,9 +52,48 @@ export const RULE_ORDER: readonly RuleId[] = [
   'D60', 'D70',
   // This member is the primary.
   'P07', 'P10', 'S36', 'P90',
-  // The cluster has no leader, or its leader is suspected: the election.
-  'V02', 'V05', 'V08', 'V09', 'V10', 'V20', 'V22', 'V25', 'V26', 'V28', 'V30', 'V35', 'V37', 'V38', 'V40', 'V45', 'V47', 'V46', 'V48',
-  'V50', 'V55', 'V60', 'V62', 'V65', 'V70', 'V72', 'V76', 'V78', 'V80', 'V85',
+
+  // THE ELECTION: the cluster has no leader, or its leader is suspected. docs/explain/elections.md draws the phases,
+  // and test/sim/traces has examples. A rule stops matching once its work is done, so a standby moves down this list.
+  //
+  // 1. Stay out while the old leader may continue, or its successor needs no help.
+  'V02', // This member has given the leader a failsafe grant.
+  'V05', // WAL still arrives, and primary_race_backoff has not passed.
+  'V08', // The lock was released, and the successor does not need this member's vote.
+  // 2. Find the final WAL position. A vote that is too low could elect a member without the acknowledged commits.
+  'V09', // After a restart, fetch missing WAL from another standby. This precedes V10, which would end the fetch.
+  'V10', // Stop the WAL receiver, so that this member confirms no more commits of the old primary.
+  'V20', // After a restart, replay the local WAL to find its end.
+  'V22', // Received WAL is unreadable: restart PostgreSQL, so that V09 can fetch it again.
+  'V25', // Do not vote if the last leader's data was replaced with an older copy.
+  'V26', // Do not vote while the WAL is in doubt.
+  // 3. Vote. This precedes the checks below, because the WAL of a member that may not lead still counts.
+  'V28', // The lock was released, and the rules below would let this member win: acquire it without writing a vote.
+  'V30', // Publish the position in etcd.
+  // 4. Stop here if this member is barred from leading.
+  'V35', // It has the nofailover tag.
+  'V37', // Its data predates a restore.
+  'V38', // It lacks the last WAL of the cluster that handed over the primary role.
+  'V40', // etcd has no system identifier to compare its data with.
+  'V45', // /sync is invalid, so only the last leader certainly has every commit.
+  'V47', // It is not listed in /failsafe, so the leader may be running without its grant.
+  'V46', // The cluster is in maintenance mode, and no operator has named this member.
+  // 5. Wait for the old leader, where votes alone do not protect its commits.
+  'V48', // It ran without a guard, and may still acknowledge commits.
+  'V50', // Its key vanished, and its lease may not have expired yet.
+  'V55', // After a total outage, it may return with WAL that no other member has.
+  // 6. Leave the lock to others if this member is unfit, or may lack commits.
+  'V60', // It cannot be promoted now, or another member was requested or is healthier.
+  'V62', // WAL that it should have is missing.
+  'V65', // It is not in /sync. If a manual failover names it, this rule acquires the lock after a wait.
+  'V70', // Replication is asynchronous, and it lags by more than maximum_lag_on_failover.
+  'V72', // It is on an old timeline, and check_timeline is on.
+  // 7. Count the votes. These are the four results of elect() in core/election/election.ts.
+  'V76', // Wait: more votes are expected.
+  'V78', // Wait: a better candidate has its turn.
+  'V80', // Acquire the lock. L20 to L40 above then promote this member, and R10 withdraws the others' votes.
+  'V85', // Stay a replica: there are too few votes, or another primary is running.
+
   // This member is a standby leader or a replica: choose the upstream and apply settings.
   'C30', 'C40', 'C45', 'C50', 'R15', 'R18', 'R20', 'R22', 'R30', 'R40', 'R57', 'R60',
   // Diagnose why replication is down before restarting the WAL receiver.
