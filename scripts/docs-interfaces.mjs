@@ -48,7 +48,9 @@ ${table(['request', 'what'], featureRows)}
 `;
 
 function helpOf(command) {
-  const text = command.configureHelp({ ...command.configureHelp(), helpWidth: 120 }).helpInformation();
+  // The page lists the global options once, at its top.
+  const layout = { ...command.configureHelp(), helpWidth: 120, showGlobalOptions: false };
+  const text = command.configureHelp(layout).helpInformation();
   const shown = command.commands.filter((each) => command.createHelp().visibleCommands(command).includes(each));
   const title = [command.parent?.parent && command.parent.name(), command.name()].filter(Boolean).join(' ');
   return [`## ${title}\n\n\`\`\`\n${text}\`\`\`\n`, ...shown.map(helpOf)].join('\n');

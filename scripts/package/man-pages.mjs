@@ -1,5 +1,6 @@
 // Manual pages, generated from the programs' own help.
 import { usage } from '../../dist/agent/arguments.js';
+import { manualPageOf } from '../../dist/cli/help.js';
 import { ctlProgram } from '../../dist/cli/program.js';
 
 function escaped(text) {
@@ -40,7 +41,12 @@ function commandsBelow(parent) {
     .filter((command) => parent.commands.includes(command))
     .flatMap((command) => {
       if (command.commands.length > 0) return commandsBelow(command);
-      return [`.SS ${escaped(help.commandUsage(command))}`, escaped(command.description()), ...optionsOf(command)];
+      return [
+        `.SS ${escaped(help.commandUsage(command))}`,
+        escaped(help.commandDescription(command)),
+        `.PP\n${verbatim(`Manual: ${manualPageOf(command)}`)}`,
+        ...optionsOf(command),
+      ];
     });
 }
 

@@ -13,7 +13,7 @@ import { UPGRADE_COMMANDS } from '../features/upgrade/commands.ts';
 import { ADMIN_COMMANDS } from '../features/admin/commands.ts';
 import { SETUP_COMMANDS } from '../setup/commands.ts';
 
-/** Every command. Its place in `--help` and its examples are in help-topics.ts. */
+/** Every command. Its place in `--help` and its examples are in help-topics.ts, and its page in manual-pages.ts. */
 export const COMMANDS: readonly CommandDefinition[] = [
   ...CLUSTER_COMMANDS,
   ...MONITOR_COMMANDS,

@@ -32,7 +32,7 @@ export const HELP_GROUPS: Readonly<Record<string, Texts>> = {
   },
   'Repair and maintain': {
     recover: 'Show what to do when the cluster has no leader',
-    failover: 'Promote a member, even if there is no leader',
+    failover: 'Promote a member, even without a leader; can lose commits',
     reinit: "Replace a replica's data with a new copy",
     divergence: 'Inspect the WAL and data that a repair set aside',
     'accept-gap': 'Accept a gap in the changes of a logical slot',

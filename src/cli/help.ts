@@ -1,20 +1,63 @@
-// The layout of `--help`: commands in groups, and examples.
-import { type Command, Help, type HelpConfiguration } from 'commander';
+// The layout of `--help`: commands in groups, what a command can lose, examples, and its page of the manual.
+import { type Command, Help, type HelpConfiguration, type Option } from 'commander';
+import { CAUTIONS } from './help-cautions.ts';
 import { EXAMPLES, HELP_GROUPS } from './help-topics.ts';
+import { MANUAL_PAGES } from './manual-pages.ts';
+
+/** These commands read no configuration, so the global options have no effect on them. */
+const WITHOUT_CONFIGURATION = new Set(['setup', 'hash-password', 'completion']);
 
 export const HELP: HelpConfiguration = {
+  showGlobalOptions: true,
+  commandDescription: descriptionOf,
+  optionDescription(option) {
+    // An option that may be repeated starts with an empty list.
+    return Help.prototype.optionDescription.call(this, option).replace(' (default: [])', '');
+  },
+  visibleGlobalOptions(command) {
+    if (WITHOUT_CONFIGURATION.has(pathOf(command)[1] ?? '')) return [];
+    return Help.prototype.visibleGlobalOptions.call(this, command).filter(({ long }) => long !== '--version');
+  },
   formatHelp(command, helper) {
     if (command.parent === null) return overview(command, helper);
     const examples = examplesOf(command).map((line) => `  ${line}`);
-    const text = Help.prototype.formatHelp.call(helper, command, helper);
-    return [text, ...helper.formatItemList('Examples:', examples, helper)].join('\n');
+    const hasClash = helper.visibleGlobalOptions(command).some((option) => usesLetterOf(command, option));
+    const title = hasClash ? `Global options (put them before "${command.name()}"):` : 'Global options:';
+    const text = Help.prototype.formatHelp.call(helper, command, helper).replace('Global Options:', title);
+    return [text, ...helper.formatItemList('Examples:', examples, helper), manualSection(command)].join('\n');
   },
 };
+
+function usesLetterOf(command: Command, { short }: Option): boolean {
+  return short !== undefined && command.options.some((own) => own.short === short);
+}
+
+/** The command's summary, followed by what it can lose and the way back. */
+function descriptionOf(command: Command): string {
+  const caution = CAUTIONS[topicOf(command)];
+  if (caution === undefined) return command.description();
+  const paragraphs = [command.description(), `Data at risk: ${caution.loss}`, `Way back: ${caution.wayBack}`];
+  return paragraphs.map((text) => text.replaceAll(/\s+/g, ' ')).join('\n\n');
+}
+
+/** The command's own page, or else its parent's. The program itself has the table of contents. */
+export function manualPageOf(command: Command): string {
+  return command.parent === null ? 'docs/README.md' : (MANUAL_PAGES[topicOf(command)] ?? manualPageOf(command.parent));
+}
+
+function manualSection(command: Command): string {
+  return `Manual (in /usr/share/doc/kornak, or in the source):\n  ${manualPageOf(command)}\n`;
+}
+
+/** The command's key in the tables of help texts, such as "backup create". */
+function topicOf(command: Command): string {
+  return pathOf(command).slice(1).join(' ');
+}
 
 /** Includes those of its subcommands. */
 export function examplesOf(command: Command): readonly string[] {
   const path = pathOf(command);
-  const own = [EXAMPLES[path.slice(1).join(' ')] ?? []].flat();
+  const own = [EXAMPLES[topicOf(command)] ?? []].flat();
   return [...own.map((args) => [...path, args].join(' ').trim()), ...command.commands.flatMap(examplesOf)];
 }
 
@@ -41,5 +84,6 @@ function overview(program: Command, helper: Help): string {
     ),
     ...section('Options', options, helper.longestOptionTermLength(program, helper)),
     `Run "${program.name()} COMMAND --help" for a command's options and examples.\n`,
+    manualSection(program),
   ].join('\n');
 }

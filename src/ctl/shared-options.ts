@@ -78,11 +78,8 @@ function secondsToMs(text: string): number {
   return seconds * 1000;
 }
 
-export function memberUrlOption(): Option {
-  return new Option(
-    '--member-url <url>',
-    "a member's REST API, to find the members while etcd is down; may be repeated",
-  )
+export function memberUrlOption(purpose = "a member's REST API, to find the members while etcd is down"): Option {
+  return new Option('--member-url <url>', `${purpose}; may be repeated`)
     .default([])
     .argParser((url: string, earlier: readonly string[]) => {
       if (/^https?:\/\/[^@]+$/.test(url) && URL.canParse(url)) return [...earlier, url];

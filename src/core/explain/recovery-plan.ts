@@ -209,7 +209,7 @@ function withoutEtcd(fit: readonly Candidate[]): RecoveryPlan {
     missing: 'etcd',
     fallback: best && {
       name: best.name,
-      price: `among the members that answered, it ${merit} (${positionToText(best.position)}); other members may have more (add them with --url)`,
+      price: `among the members that answered, it ${merit} (${positionToText(best.position)}); other members may have more (add them with --member-url)`,
     },
   };
 }

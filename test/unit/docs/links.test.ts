@@ -62,6 +62,11 @@ test('every page that the source cites exists', () => {
   expect(citations(/\bdocs\/[\w/-]+\.md/g).filter(({ cited }) => !exists(cited))).toEqual([]);
 });
 
+test('every section that the source cites exists', () => {
+  const cited = citations(/\bdocs\/[\w/-]+\.md#[\w-]+/g);
+  expect(cited.flatMap((it) => brokenLinks('README.md', `[](${it.cited})`))).toEqual([]);
+});
+
 test('every design record that the source cites by number exists', () => {
   const numbers = new Set(readdirSync(join(ROOT, 'docs/adr')).map((name) => Number.parseInt(name, 10)));
   expect(citations(/(?<=\bADR |docs\/adr\/)\d+/g).filter(({ cited }) => !numbers.has(Number(cited)))).toEqual([]);

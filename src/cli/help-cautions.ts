@@ -1,0 +1,97 @@
+// What the help says about each command that can lose data. Line breaks in these texts are not kept.
+
+interface Caution {
+  /** What is lost, and under which condition. */
+  readonly loss: string;
+  /** How to get it back. If that is impossible, what to do beforehand. */
+  readonly wayBack: string;
+}
+
+const SAVED_WAL = `A former primary saves up to 1 GiB of the WAL that it discards, for you to read: see
+  "kornakctl divergence list".`;
+
+const INTERRUPTED_COMMIT = `With --allow-unreplicated, a commit that no standby has confirmed becomes visible, and a
+  failover can lose it.`;
+
+export const CAUTIONS: Readonly<Record<string, Caution>> = {
+  restore: {
+    loss: `A restore stops the cluster, and discards every commit after the target. To recover one table while the
+      cluster runs, use --inspect instead.`,
+    wayBack: `--undo brings the old data back, and discards the commits made since the restore. After --overwrite
+      there is no old copy: restore again from the backups, with --timeline for a later target.`,
+  },
+  failover: {
+    loss: `If the cluster has no leader, or the leader fails meanwhile, the commits that the candidate has not received
+      are lost, even in synchronous mode. With a healthy leader, use "kornakctl switchover".`,
+    wayBack: `None, so first compare the members with "kornakctl recover --plan". ${SAVED_WAL}`,
+  },
+  reinit: {
+    loss: `The replica's data is replaced, including any commits that only this member has.`,
+    wayBack: `The old data stays in DATA_DIR.diverged-TIME, unless --remove-data or a remove_data_directory_on_* setting
+      deletes it, or a replica method with keep_data overwrites it.`,
+  },
+  'divergence discard': {
+    loss: 'The saved WAL and data may be the only copy of commits that the cluster lost in a failover.',
+    wayBack: 'None. First read the record with "kornakctl divergence show", and copy the files that you need.',
+  },
+  'accept-gap': {
+    loss: `The slot's consumer does not get the changes that it missed. An invalid slot is dropped.`,
+    wayBack: 'Stop the consumer first, and resynchronize it from the tables afterwards.',
+  },
+  'promote-cluster': {
+    loss: `Commits that this cluster has not received from its source are lost. The source is not stopped, so both may
+      accept writes. While the source works, use "kornakctl switchover --to-cluster".`,
+    wayBack: '"kornakctl demote-cluster" follows the source again, and discards the commits made since the promotion.',
+  },
+  'demote-cluster': {
+    loss: 'The cluster stops accepting writes, and discards the commits that its new source does not have.',
+    wayBack: `"kornakctl promote-cluster" accepts writes again, but brings no commits back. ${SAVED_WAL}`,
+  },
+  remove: {
+    loss: `The dynamic configuration, the history, and the record of which members have every commit are deleted. Data
+      directories and backups are kept.`,
+    wayBack: 'None. First take a snapshot of etcd, or save the output of "kornakctl show-config", which masks secrets.',
+  },
+  upgrade: {
+    loss: '--undo discards every commit since the upgrade. --finish deletes the data of the old version.',
+    wayBack: `Upgrade with --keep, so that --undo works until you run --finish. Otherwise, only "kornakctl restore" with
+      an earlier backup returns to the old version.`,
+  },
+  'operations undo': {
+    loss: 'Undoing a completed restore or major upgrade discards every commit since then.',
+    wayBack: 'The replaced data is moved aside. Take a backup first if you may need those commits.',
+  },
+  'backup expire': {
+    loss: 'The times that only the deleted backups and their WAL cover can no longer be restored.',
+    wayBack: 'None, unless a second repository covers those times. First check the list with --dry-run.',
+  },
+  'backup take-over': {
+    loss: `This cluster's retention starts to delete the source's backups and WAL.`,
+    wayBack: 'None. To keep them, give this cluster its own kornak.backup.stanza instead.',
+  },
+  'sessions cancel': {
+    loss: `The statement fails, which aborts its transaction. ${INTERRUPTED_COMMIT}`,
+    wayBack: 'The application must repeat an aborted transaction.',
+  },
+  'sessions end': {
+    loss: `The session's uncommitted changes are rolled back. ${INTERRUPTED_COMMIT}`,
+    wayBack: 'The application must connect again, and repeat a transaction that was rolled back.',
+  },
+  'setup apply': {
+    loss: `With --from-backup, the new cluster lacks the commits that were not archived, and those after --to-time. With
+      --take-over-archive, its retention also applies to the original's backups.`,
+    wayBack: `Rehearse without --take-over-archive first. After a takeover, the earlier backups are kept for seven days
+      by default, so "kornakctl restore" can try another time.`,
+  },
+  'setup recover': {
+    loss: `Commits that no surviving node has are lost; --dry-run shows what is known about them. Keep the lost machines
+      off: together they can elect a second primary, whose commits are never merged.`,
+    wayBack: `None, so start the lost machines instead if you can. If one comes back later, --returned keeps its data in
+      DATA_DIR.before-recovery-TIME, from which you can copy missing rows.`,
+  },
+  'setup drill': {
+    loss: `The failures are real, and interrupt your applications. With --allow-data-loss, a failover can lose their
+      latest commits.`,
+    wayBack: `None for lost commits, so turn synchronous mode on instead of using that option. ${SAVED_WAL}`,
+  },
+};
