@@ -1,3 +1,4 @@
+#!/bin/bash
 # psql ends when it loses its connection, so the next request starts it again.
 trap '' PIPE
 mkfifo requests answers

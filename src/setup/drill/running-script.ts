@@ -1,9 +1,8 @@
 // A bash script that exchanges lines with the drill. Its input ends when the drill ends, however that happens.
-import { spawn } from 'node:child_process';
 import { createInterface, type Interface } from 'node:readline';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
-import type { Shell } from '../remote/shell.ts';
+import { openProgram, type Shell } from '../remote/shell.ts';
 
 type Channel = ReturnType<Shell['open']>;
 
@@ -19,7 +18,7 @@ export class RunningScript {
 
   /** Runs as root on the host of `shell`, or without one, as the user of this machine. The script may contain secrets. */
   constructor(shell: Shell | undefined, script: string) {
-    this.#channel = shell?.open(`timeout ${LIFETIME_S} bash -s`) ?? openHere();
+    this.#channel = shell?.open(`timeout ${LIFETIME_S} bash -s`) ?? openProgram(['bash', '-s']);
     this.#reader = createInterface({ input: this.#channel.input });
     this.#lines = this.#reader[Symbol.asyncIterator]();
     // bash reads a function to its end before it runs it, and leaves the rest of the input to it.
@@ -64,14 +63,4 @@ export class RunningScript {
     this.#reader.close();
     this.#channel.close();
   }
-}
-
-/** If bash is missing, the output just ends. */
-function openHere(): Channel {
-  const child = spawn('bash', ['-s'], { stdio: ['pipe', 'pipe', 'ignore'] }).on('error', () => undefined);
-  const close = (): void => {
-    for (const pipe of [child.stdin, child.stdout]) pipe.destroy();
-    child.unref();
-  };
-  return { input: child.stdout, output: child.stdin.on('error', () => undefined), close };
 }

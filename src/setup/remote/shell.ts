@@ -85,21 +85,23 @@ function rootShell(commandLine: (command: string) => readonly string[]): Omit<Sh
     run: (script, timeoutMs) => asRoot('exec bash -s', Readable.from([complete(script)]), timeoutMs),
     upload: (localPath, remotePath) =>
       asRoot(`cat > ${shellQuote(remotePath)}`, createReadStream(localPath), UPLOAD_MS),
-    open(command) {
-      const [program = '', ...args] = rootLine(`cd /; PATH=${PATH} exec ${command}`);
-      const child = spawn(program, args, { stdio: 'pipe' });
-      const errors = new Promise<string>((resolve) => {
-        let text = '';
-        child.stderr.setEncoding('utf8').on('data', (chunk: string) => (text = (text + chunk).slice(-4_096)));
-        child.on('error', (error) => resolve(error.message)).on('close', () => resolve(text));
-      });
-      const close = (): void => {
-        for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.destroy();
-        child.unref();
-      };
-      return { input: child.stdout, output: child.stdin.on('error', () => undefined), errors, close };
-    },
+    open: (command) => openProgram(rootLine(`cd /; PATH=${PATH} exec ${command}`)),
   };
+}
+
+/** Starts a program on this machine. If it is missing, its output just ends. */
+export function openProgram([program = '', ...args]: readonly string[]): ReturnType<Shell['open']> {
+  const child = spawn(program, args, { stdio: 'pipe' });
+  const errors = new Promise<string>((resolve) => {
+    let text = '';
+    child.stderr.setEncoding('utf8').on('data', (chunk: string) => (text = (text + chunk).slice(-4_096)));
+    child.on('error', (error) => resolve(error.message)).on('close', () => resolve(text));
+  });
+  const close = (): void => {
+    for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.destroy();
+    child.unref();
+  };
+  return { input: child.stdout, output: child.stdin.on('error', () => undefined), errors, close };
 }
 
 /** bash reads a function to its end before it runs it, so a script that is cut short does nothing. */

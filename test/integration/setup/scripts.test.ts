@@ -65,11 +65,12 @@ describe.skipIf(namespacesMissing())("a host's files", () => {
     await onHost(
       `mkdir -p ${PATHS.etcdData}/member/wal/0 ${dataDir}; echo 15 >${dataDir}/PG_VERSION; touch ${PATHS.clusterFile}`,
     );
-    expect(parseFacts((await onHost(factsScript({ ...SPEC, name: 'shop' }))).stdout)).toMatchObject({
+    const facts = parseFacts((await onHost(factsScript({ ...SPEC, name: 'shop' }))).stdout);
+    expect(facts.dataDirs).toContainEqual({ path: dataDir, version: 15, isRunning: false });
+    expect(facts).toMatchObject({
       hasEtcdData: true,
       hasFirewallDrift: true,
       appliedAt: expect.stringMatching(/UTC$/) as string,
-      dataDirs: expect.arrayContaining([{ path: dataDir, version: 15, isRunning: false }]) as unknown,
     });
   });
 

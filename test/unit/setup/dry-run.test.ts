@@ -10,7 +10,7 @@ script=$(/bin/cat)
 echo "$script" >> "$0.log"
 echo kornak-setup-started
 case $script in
-  *@@os*) printf '\n%s' @@os debian 12 Debian @@systemd yes @@architecture amd64 @@addresses 10.0.0.1 \
+  *host-facts.sh*) printf '\n%s' @@os debian 12 Debian @@systemd yes @@architecture amd64 @@addresses 10.0.0.1 \
     @@hardware 8000000 4 100000000000 90000000000 max 0 ;;
   *EPOCHREALTIME*) LC_ALL=C; echo "$EPOCHREALTIME" ;;
 esac

@@ -54,7 +54,8 @@ while :; do
   limit_backlog "$first" "$second" first
   limit_backlog "$second" "$first" second
   is_done "$first" "$second" && is_done "$second" "$first" && exit 0
-  ! $is_late && { $first_works || $second_works; } || break
+  $is_late && break
+  $first_works || $second_works || break
 
   # A repository that has the file stays in the loop, because more WAL may arrive while the other one hangs.
   is_done "$first" "$second" && first_works=true
