@@ -21,9 +21,12 @@ const ENDPOINTS = z.object({
     .object({
       hosts: z.array(HOST).min(1),
       virtualIp: z.string().optional(),
+      loadBalancer: z.string().optional(),
       writePort: PORT,
       readPort: PORT,
       poolPort: PORT,
+      /** Absent if Kornak 0.4 wrote the file. */
+      healthPort: PORT.optional(),
       /** Named prepared statements work on the pooled port. False if PgBouncer's version is unknown. */
       poolPrepares: z.boolean(),
     })

@@ -60,12 +60,14 @@ export interface ProxySpec {
   readonly readPort: number;
   readonly poolPort: number;
   readonly statsPort: number;
+  readonly healthPort: number;
   readonly maxClients: number;
   readonly pgbouncer: Readonly<Record<string, string>>;
   readonly prefersLocalReads: boolean;
   readonly maxReadLagMs: number | undefined;
   readonly hasGate: boolean;
   readonly virtualIp: string | undefined;
+  readonly loadBalancer: string | undefined;
   /** Further names or addresses under which clients reach the proxies. */
   readonly names: readonly string[];
 }

@@ -144,6 +144,13 @@ const PROXY = plainSection({
   readPort: port('read_port', HAPROXY_DEFAULTS.readPort, "HAProxy's port for the replicas."),
   poolPort: port('pool_port', PGBOUNCER_DEFAULTS.port, 'The port of PgBouncer.'),
   statsPort: port('stats_port', HAPROXY_DEFAULTS.statsPort, "HAProxy's statistics page, on the loopback address."),
+  healthPort: integer({
+    key: 'health_port',
+    min: 1024,
+    max: 65_535,
+    description:
+      'The port of the health URLs, for load balancers and local proxies. The default is 5002, or the next port that this file does not use.',
+  }),
   maxClients: integer({
     key: 'max_clients',
     default: 6_000,
@@ -174,6 +181,14 @@ const PROXY = plainSection({
     key: 'virtual_ip',
     example: '10.0.0.100',
     description: 'A free address that keepalived keeps on a proxy host with a route to the primary.',
+  }),
+  loadBalancer: kind(
+    { types: ['text'] },
+    parseHostName,
+  )({
+    key: 'load_balancer',
+    example: 'db.example.com',
+    description: 'The DNS name or address of your load balancer. It must listen on the same ports as the proxies.',
   }),
   names: listOf(parseHostName)({
     key: 'names',

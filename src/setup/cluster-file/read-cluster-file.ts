@@ -30,6 +30,7 @@ import { assignRoles } from './host-roles.ts';
 import { checkRepositories } from './repositories.ts';
 import { secretNameIn } from './value-kinds.ts';
 
+const HEALTH_PORT = 5002;
 const RESERVED_ROLES = new Set([...Object.values(SYSTEM_ROLES), AUTH_USER, PROBE_NAME, 'pgbouncer', 'public', 'none']);
 const RESERVED_DATABASES = new Set(['postgres', 'template0', 'template1', 'pgbouncer', PROBE_NAME]);
 /** Setup or the agent sets these on each node. */
@@ -102,6 +103,7 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
     versionMistakes,
     hbaMistakes,
     virtualIpMistakes,
+    loadBalancerMistakes,
   ];
   for (const [where, reason, remedy] of checks.flatMap((mistakesIn) => [...mistakesIn(spec)]))
     refuse(report, 'invalidValue', { path: where, reason, remedy });
@@ -143,7 +145,7 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     name,
     hosts,
     adopt: file.adopt,
-    proxy,
+    proxy: { ...proxy, healthPort: proxy.healthPort ?? defaultHealthPort(file) },
     backup,
     alerts,
     probe: file.probe,
@@ -160,6 +162,14 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     firewall: firewall?.isEnabled === true ? firewall : undefined,
     ssh: { ...ssh, identityFile: local(ssh.identityFile), configFile: local(ssh.configFile) },
   };
+}
+
+/** Skips the file's other ports, so that a file from before the health URLs stays valid. */
+function defaultHealthPort({ postgres, proxy, dashboard }: ClusterFile): number {
+  const used = [postgres.port, proxy.writePort, proxy.readPort, proxy.poolPort, proxy.statsPort, dashboard?.port];
+  let port = HEALTH_PORT;
+  while (used.includes(port)) port += 1;
+  return port;
 }
 
 /** An entry for an owner that asks for no further access only has options. */
@@ -258,6 +268,17 @@ function* virtualIpMistakes({ hosts, proxy: { virtualIp } }: ClusterSpec): Gener
     yield [path, 'has another IP version than a proxy host', 'use either IPv4 or IPv6 for all of them'];
 }
 
+function* loadBalancerMistakes({ hosts, proxy }: ClusterSpec): Generator<Mistake> {
+  if (proxy.loadBalancer === undefined) return;
+  const path = ['proxy', 'load_balancer'];
+  if ([proxy.virtualIp, ...hosts.map(({ address }) => address)].includes(proxy.loadBalancer))
+    yield [path, 'is the address of a host or the virtual IP', "give the load balancer's own name or address"];
+  if (!hosts.some(({ roles }) => roles.includes('proxy')))
+    yield [path, 'needs proxy hosts', 'add hosts to proxy.hosts, or remove the key'];
+  if (!proxy.hasGate)
+    yield [path, 'needs the gate, which decides when a health URL fails', 'remove "gate: false", or use proxy.names'];
+}
+
 function* versionMistakes({ postgres: { version = 0, allowsUnknownVersion } }: ClusterSpec): Generator<Mistake> {
   if (version > NEWEST_MAJOR && !allowsUnknownVersion)
     yield [
@@ -300,6 +321,7 @@ function* postgresMistakes({ name, postgres, proxy, dashboard, adopt }: ClusterS
     proxy.readPort,
     proxy.poolPort,
     proxy.statsPort,
+    proxy.healthPort,
     ...(dashboard === undefined ? [] : [dashboard.port]),
   ];
   const repeated = ports.find((port, index) => ports.indexOf(port) !== index);

@@ -143,6 +143,7 @@ function namesOf(
   // HAProxy passes TLS through, so clients see PostgreSQL's certificate at the proxy's address.
   const proxies = [...hostsWith('proxy', hosts).map(({ address }) => address), ...spec.proxy.names].concat(
     spec.proxy.virtualIp ?? [],
+    spec.proxy.loadBalancer ?? [],
   );
   return [
     host.address,

@@ -1,5 +1,6 @@
 // Works out the cluster file from what setup has written. Hosts from Kornak 0.2 and 0.3 do not keep the file itself. Pure.
 import { isDeepStrictEqual } from 'node:util';
+import { ENDPOINTS_FILE, parseEndpoints } from '../../client/connect/endpoints.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
@@ -228,7 +229,9 @@ function proxyOf(evidence: Evidence): JsonRecord {
   const haproxy = fileAt(PATHS.haproxy);
   const portOf = (frontend: string): number | undefined =>
     Number(new RegExp(`^frontend ${frontend}$[^]*?bind \\S*:(\\d+)`, 'm').exec(haproxy)?.[1]) || undefined;
-  const implied = new Set([...LOOPBACK_HOSTS, virtualIpOf(evidence), ...manifest.hosts.map(({ address }) => address)]);
+  const loadBalancer = parseEndpoints(fileAt(ENDPOINTS_FILE))?.proxy?.loadBalancer;
+  const addresses = manifest.hosts.map(({ address }) => address);
+  const implied = new Set([...LOOPBACK_HOSTS, virtualIpOf(evidence), loadBalancer, ...addresses]);
   const certificates = certificatesIn(fileAt(`${TLS_DIR}/postgresql.crt`)).slice(0, 1);
   // Kornak 0.2 had neither the gate nor drop-ins.
   const knewGate =
@@ -238,11 +241,13 @@ function proxyOf(evidence: Evidence): JsonRecord {
     write_port: portOf('write'),
     read_port: portOf('read'),
     stats_port: portOf('stats'),
+    health_port: portOf('health'),
     pool_port: Number(/^listen_port = (\d+)/m.exec(fileAt(PATHS.pgbouncer))?.[1]) || undefined,
     prefer_local_reads: haproxy.includes('?site=') || undefined,
     max_read_lag: valueAt(stated, ['kornak', 'max_read_lag']),
     gate: knewGate && haproxy !== '' && fileAt(PATHS.gate) === '' ? false : undefined,
     virtual_ip: virtualIpOf(evidence),
+    load_balancer: loadBalancer,
     names: certificates.flatMap((each) => summaryOf(each).hosts).filter((name) => !implied.has(name)),
   });
 }

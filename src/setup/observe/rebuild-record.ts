@@ -75,7 +75,7 @@ export function specDuring(spec: ClusterSpec, rebuild: Rebuild | undefined): Clu
     rebuild,
     backup: rebuild.isRestored ? undefined : { ...spec.backup, read_only: true },
     alerts: undefined,
-    proxy: { ...proxy, virtualIp: undefined },
+    proxy: { ...proxy, virtualIp: undefined, loadBalancer: undefined },
     postgres: { ...postgres, parameters: { ...mapAt(harmless, ['postgresql', 'parameters']), archive_mode: 'off' } },
     adopt: adopt && { ...adopt, member: withoutPaths(adopt.member, OUTWARD_SETTINGS) },
   };

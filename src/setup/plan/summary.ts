@@ -148,12 +148,13 @@ function itemsOf(spec: ClusterSpec): readonly Item[] {
     ...feature('the watchdog', watchdog?.mode !== 'off' && watchdog, (value) => [{ name: 'watchdog', value }]),
     ...feature('the client probe', probe?.['enabled'] !== false, () => settingsIn('probe', probe)),
     ...feature('the proxies', hostsWith('proxy', spec.hosts).length > 0, () => [
-      ...named('port', [proxy.writePort, proxy.readPort, proxy.poolPort, proxy.statsPort].map(String)),
+      ...named('port', [proxy.writePort, proxy.readPort, proxy.poolPort, proxy.statsPort, proxy.healthPort].map(String)),
       ...feature('the gate', proxy.hasGate),
       ...feature('local reads', proxy.prefersLocalReads),
       ...settingsIn('proxy.pgbouncer', proxy.pgbouncer),
     ]),
     ...feature(`the virtual IP ${proxy.virtualIp}`, proxy.virtualIp),
+    ...feature(`the load balancer ${proxy.loadBalancer}`, proxy.loadBalancer),
     ...named('the certificate name', proxy.names),
     ...named('client access from', spec.clients),
     ...named(

@@ -10,9 +10,10 @@ type Source = Pick<Blueprint, 'spec' | 'versions'>;
 /** Hosts that are leaving the cluster are not included. */
 export function endpointsOf(source: Source): Endpoints {
   const { spec } = source;
-  const { virtualIp, writePort, readPort, poolPort } = spec.proxy;
+  const { virtualIp, loadBalancer, writePort, readPort, poolPort, healthPort } = spec.proxy;
   const hosts = hostsWith('proxy', spec.hosts).map(({ name, address }) => ({ name, address }));
-  const proxy = { hosts, virtualIp, writePort, readPort, poolPort, poolPrepares: poolPrepares(source) };
+  const ports = { writePort, readPort, poolPort, healthPort };
+  const proxy = { hosts, virtualIp, loadBalancer, ...ports, poolPrepares: poolPrepares(source) };
   return {
     version: 1,
     cluster: spec.name,
