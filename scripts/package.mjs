@@ -1,5 +1,5 @@
 // `npm run package`: builds the Debian package in build/.
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
   cpSync,
@@ -8,6 +8,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -15,17 +16,16 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
+import { buildProblem } from '../bin/build-problem.cjs';
 import { copyrightText } from './package/copyright.mjs';
-import { addArchiveRuntime, addCondaRuntime, NODE_PROGRAM, RUNTIME_MANIFEST } from './package/node-runtime.mjs';
+import { chooseRuntime, NODE_PROGRAM, RUNTIME_MANIFEST } from './package/node-runtime.mjs';
+import { stripIfPossible, writeDeb } from './package/tools.mjs';
+import { judgeNode } from './setup/node-version.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const build = join(root, 'build');
 const HOME = 'usr/lib/kornak';
 const DOC = 'usr/share/doc/kornak';
-const TOOLS = { 'dpkg-deb': 'dpkg', strip: 'binutils' };
-const CONDA_TOOLS = {
-  micromamba: 'it, or download an archive from nodejs.org and run "npm run package -- --node ARCHIVE"',
-};
 const COMPLETIONS = {
   bash: 'usr/share/bash-completion/completions/kornakctl',
   zsh: 'usr/share/zsh/vendor-completions/_kornakctl',
@@ -64,6 +64,7 @@ function addProgram(stage, cpu) {
     [
       'ci',
       '--omit=dev',
+      '--prefer-offline',
       '--ignore-scripts',
       '--no-audit',
       '--no-fund',
@@ -79,8 +80,7 @@ function addProgram(stage, cpu) {
   for (const path of pathsBelow(home))
     if (UNUSED.test(`/${path}`) || /koffi-.*musl|musl_[^/]+$/.test(path))
       rmSync(join(home, path), { recursive: true, force: true });
-  for (const path of pathsBelow(home))
-    if (path.endsWith('.node') && cpu === process.arch) output('strip', ['--strip-unneeded', join(home, path)]);
+  for (const path of pathsBelow(home)) if (path.endsWith('.node')) stripIfPossible(join(home, path), cpu);
   for (const name of readdirSync(join(home, 'bin'))) {
     const path = join(home, 'bin', name);
     put(path, readFileSync(path, 'utf8').replace(/^#!.*/, `#!${NODE_PROGRAM}`));
@@ -143,35 +143,32 @@ function addControl(stage, values) {
   }
 }
 
-function requireTools(tools) {
-  const missing = Object.keys(tools).find((tool) => spawnSync(tool, ['--version']).error !== undefined);
-  if (missing !== undefined) throw new Error(`${missing} is not on PATH; install ${tools[missing]}`);
-}
-
 async function main() {
   const { values } = parseArgs({
     options: {
       version: { type: 'string' },
       out: { type: 'string' },
       node: { type: 'string' },
+      arch: { type: 'string' },
       fast: { type: 'boolean' },
     },
   });
-  // npm runs scripts in the package's root, and says where it was called.
-  const archive = values.node && resolve(process.env.INIT_CWD ?? '.', values.node);
-  requireTools(archive ? TOOLS : { ...TOOLS, ...CONDA_TOOLS });
+  const addRuntime = chooseRuntime(values, build);
   process.umask(0o022);
   const release = {
     version: values.version ?? JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version,
     maintainer: `${process.env.DEBFULLNAME ?? 'Kornak maintainers'} <${process.env.DEBEMAIL ?? 'maintainers@kornak.invalid'}>`,
     date: new Date(Number(process.env.SOURCE_DATE_EPOCH) * 1000 || Date.now()),
   };
-  execFileSync(process.execPath, [join(root, 'scripts/build.mjs')], { stdio: 'inherit' });
+  if (!values.fast || buildProblem(root) !== undefined)
+    execFileSync(process.execPath, [join(root, 'scripts/build.mjs')], { stdio: 'inherit' });
   const out = resolve(values.out ?? build);
   for (const dir of [build, out]) mkdirSync(dir, { recursive: true });
   const stage = mkdtempSync(join(build, 'package-'));
   try {
-    const runtime = archive ? addArchiveRuntime(stage, archive) : addCondaRuntime(stage, join(build, 'node-runtime'));
+    const runtime = addRuntime(stage);
+    const { text: warning } = judgeNode(runtime.components.find(({ name }) => name === 'nodejs').version);
+    if (warning !== undefined) console.error(`Warning: the package gets an old Node.js. ${warning}`);
     const components = runtime.components.map(({ name, version, license }) => ({ name, version, license }));
     put(
       join(stage, RUNTIME_MANIFEST),
@@ -182,8 +179,9 @@ async function main() {
     await addDocumentation(stage, release);
     addControl(stage, { ...release, ...runtime });
     const file = join(out, `kornak_${release.version}_${runtime.architecture}.deb`);
-    // Debian 12's lintian rejects zstd.
-    output('dpkg-deb', ['--root-owner-group', ...(values.fast ? ['-Zgzip', '-z1'] : ['-Zxz']), '--build', stage, file]);
+    // Setup would take the file of an interrupted build for a package.
+    writeDeb(stage, `${file}.part`, values.fast);
+    renameSync(`${file}.part`, file);
     console.log(file);
   } finally {
     rmSync(stage, { recursive: true, force: true });

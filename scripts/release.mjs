@@ -10,12 +10,14 @@ import { sbomOf } from './package/sbom.mjs';
 const USAGE = `usage: npm run release -- [OPTION...]
 
   --node ARCHIVE  take Node.js and the architecture from an archive of nodejs.org, instead of conda-forge
+  --arch ARCH     build for amd64 or arm64, instead of this machine's architecture
   --tag TAG       fail unless TAG is "v" and the version, and CHANGELOG.md has a date for that version
   --allow-dirty   build although there are uncommitted changes
   --fast          compress the Debian package less`;
 
 const OPTIONS = {
   node: { type: 'string' },
+  arch: { type: 'string' },
   tag: { type: 'string' },
   'allow-dirty': { type: 'boolean' },
   fast: { type: 'boolean' },
@@ -39,8 +41,8 @@ function checkSources({ tag, 'allow-dirty': allowDirty }) {
     throw new Error('there are uncommitted changes; commit them, or use --allow-dirty for a trial build');
 }
 
-function buildFiles(files, unpacked, { node, fast }) {
-  const flags = [...(node === undefined ? [] : ['--node', node]), ...(fast ? ['--fast'] : [])];
+function buildFiles(files, unpacked, { node = 'conda-forge', arch, fast }) {
+  const flags = ['--node', node, ...(arch === undefined ? [] : ['--arch', arch]), ...(fast ? ['--fast'] : [])];
   execFileSync(process.execPath, [join(root, 'scripts/package.mjs'), '--out', files, ...flags], { stdio: 'inherit' });
   output('dpkg-deb', ['--extract', join(files, readdirSync(files)[0]), unpacked]);
   const runtime = JSON.parse(readFileSync(join(unpacked, RUNTIME_MANIFEST), 'utf8'));

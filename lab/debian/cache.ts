@@ -16,7 +16,8 @@ export const FIND_MIRROR = `mirror=$(apt-get indextargets --format '$(REPO_URI)'
  * A script that downloads packages of the release `$codename` into ./archives, with the dependencies that dpkg's `status` file lacks.
  * It trusts the keys of the system at `root`, and keeps all of apt's state in the working directory.
  */
-export function downloadScript(packages: string, root: string, status: string): string {
+export function downloadScript(packages: string, root: string, status: string, architecture?: string): string {
+  const foreign = architecture === undefined ? '' : ` Architecture "${architecture}";`;
   return `${FIND_MIRROR}
 mkdir -p lists/partial archives/partial
 echo "deb [signed-by=${root}/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $codename main" > sources.list
@@ -24,7 +25,7 @@ cat > apt.conf <<END
 Dir::Etc { SourceList "$PWD/sources.list"; SourceParts "-"; };
 Dir::State "$PWD" { Status "${status}"; };
 Dir::Cache "$PWD";
-APT { Sandbox::User "root"; Install-Recommends "false"; };
+APT { Sandbox::User "root"; Install-Recommends "false";${foreign} };
 END
 apt-get -qq -c apt.conf update
 apt-get -qq -c apt.conf install --download-only --reinstall ${packages}`;

@@ -1,5 +1,5 @@
-// Copies Node.js into the package, from conda-forge or from an official archive. Both ways return the runtime's origin,
-// architecture, Debian dependencies and components.
+// Copies Node.js into the package: from conda-forge, from an official archive, or the one that runs this script. Each
+// way returns the runtime's origin, architecture, Debian dependencies and components.
 import { execFileSync } from 'node:child_process';
 import {
   copyFileSync,
@@ -11,9 +11,11 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs';
-import { basename, join } from 'node:path';
-import { judgeNode } from '../setup/node-version.mjs';
+import { join, resolve } from 'node:path';
+import { isPackagedVersion, packingObstacle, runningNode } from './running-node.mjs';
+import { hasTool, stripIfPossible } from './tools.mjs';
 
 export const NODE_PREFIX = '/usr/lib/kornak/node';
 /** Its own name tells it apart from the host's Node.js in a process list. */
@@ -21,18 +23,59 @@ export const NODE_PROGRAM = `${NODE_PREFIX}/bin/kornak-node`;
 /** Says where the runtime came from, and what it consists of. */
 export const RUNTIME_MANIFEST = `${NODE_PREFIX}/runtime.json`;
 
-const LIBC = 'libc6 (>= 2.28)';
-const ARCHIVE_PROGRAM = /^(node-v((\d+)\.\d+\.\d+)-linux-(x64|arm64))\/bin\/node$/m;
+const GLIBC = '2.28';
+const LIBC = `libc6 (>= ${GLIBC})`;
+const ARCHIVE_PROGRAM = /^(node-v(\d+\.\d+\.\d+)-linux-(x64|arm64))\/bin\/node$/m;
 const ARCHITECTURES = { x64: 'amd64', arm64: 'arm64' };
-/** The releases with long-term support. */
-const MAJOR_VERSIONS = new Set(['20', '22', '24']);
+const CONDA_PLATFORMS = { x64: 'linux-64', arm64: 'linux-aarch64' };
+/** Below the prefix of an official archive, and of NodeSource's packages. */
+const LICENSE_FILES = ['LICENSE', 'share/doc/nodejs/LICENSE', 'share/doc/nodejs/copyright', 'share/doc/node/LICENSE'];
+
+/**
+ * Returns a function that adds the runtime to a directory. `node` is conda-forge, running or an archive. The
+ * default is conda-forge if its tools are installed, because its Node.js is current. Throws if there is no way.
+ */
+export function chooseRuntime({ node, arch }, cacheDir) {
+  if (![undefined, 'conda-forge', 'running'].includes(node)) {
+    if (arch !== undefined) throw new Error('--arch cannot be used with an archive, which has its own architecture');
+    // npm runs scripts in the package's root, and says where it was called.
+    return (stage) => addArchiveRuntime(stage, resolve(process.env.INIT_CWD ?? '.', node));
+  }
+  const cpu = cpuOf(arch ?? process.arch);
+  const missing = ['micromamba', 'readelf'].find((tool) => !hasTool(tool));
+  if (node !== 'running' && missing === undefined) return (stage) => addCondaRuntime(stage, cacheDir, cpu);
+  if (node === 'conda-forge') throw new Error(`${missing} is not on PATH; install micromamba and binutils`);
+  const obstacle = packingObstacle(runningNode(), cpu);
+  if (obstacle === undefined) return addRunningRuntime;
+  throw new Error(
+    `the running Node.js cannot be packed, because ${obstacle}.\n` +
+      `Download node-v24.*-linux-${cpu}.tar.xz from nodejs.org. Put it beside the cluster file, ` +
+      'or run "npm run package -- --node ARCHIVE". With micromamba and binutils, no archive is needed.',
+  );
+}
+
+function cpuOf(architecture) {
+  const [cpu] = Object.entries(ARCHITECTURES).find((names) => names.includes(architecture)) ?? [];
+  if (cpu === undefined) throw new Error(`the architecture must be amd64 or arm64, not ${architecture}`);
+  return cpu;
+}
+
+function addRunningRuntime(stage) {
+  const target = join(stage, NODE_PREFIX);
+  for (const each of ['bin', 'licenses/nodejs']) mkdirSync(join(target, each), { recursive: true });
+  copyFileSync(process.execPath, join(stage, NODE_PROGRAM));
+  const license = LICENSE_FILES.map((file) => join(process.execPath, '../..', file)).find(existsSync);
+  const link = `See https://github.com/nodejs/node/blob/${process.version}/LICENSE\n`;
+  writeFileSync(join(target, 'licenses/nodejs/LICENSE'), license === undefined ? link : readFileSync(license));
+  return selfContained('the machine that built the package', process.arch, process.versions.node);
+}
 
 /** Nothing from the archive is run, so it may be for another architecture. */
-export function addArchiveRuntime(stage, archive) {
+function addArchiveRuntime(stage, archive) {
   const tar = (...args) =>
     execFileSync('tar', ['-f', archive, ...args], { encoding: 'utf8', maxBuffer: 1e8, stdio: 'pipe' });
-  const [program, dir, version, major, cpu] = ARCHIVE_PROGRAM.exec(tar('-t')) ?? [];
-  if (program === undefined || !MAJOR_VERSIONS.has(major) || !judgeNode(version).fit)
+  const [program, dir, version, cpu] = ARCHIVE_PROGRAM.exec(tar('-t')) ?? [];
+  if (program === undefined || !isPackagedVersion(version))
     throw new Error(
       `${archive} is not an archive of Node.js 20.19 or a later 20, 22 or 24 for Linux; get node-vVERSION-linux-x64.tar.xz or its arm64 version from nodejs.org`,
     );
@@ -42,8 +85,12 @@ export function addArchiveRuntime(stage, archive) {
   renameSync(join(target, program), join(stage, NODE_PROGRAM));
   renameSync(join(target, dir, 'LICENSE'), join(target, 'licenses/nodejs/LICENSE'));
   rmSync(join(target, dir), { recursive: true });
+  return selfContained('the Node.js project', cpu, version);
+}
+
+function selfContained(origin, cpu, version) {
   return {
-    origin: 'the Node.js project',
+    origin,
     cpu,
     architecture: ARCHITECTURES[cpu],
     libraries: `${LIBC}, libstdc++6`,
@@ -51,21 +98,22 @@ export function addArchiveRuntime(stage, archive) {
   };
 }
 
-/** Downloads Node.js 24 into `cache` once, and copies it with the libraries that it loads. */
-export function addCondaRuntime(stage, cache) {
+/** Downloads Node.js into `cacheDir` once, and copies it with the libraries that it loads. */
+function addCondaRuntime(stage, cacheDir, cpu) {
+  const cache = join(cacheDir, `node-runtime-${cpu}`);
   // OpenSSL and ICU have the prefix compiled in, so it is rewritten to where the package installs them.
+  const place = ['-p', cache, '--relocate-prefix', NODE_PREFIX, '--platform', CONDA_PLATFORMS[cpu]];
   if (!existsSync(join(cache, 'bin/node')))
-    execFileSync(
-      'micromamba',
-      ['create', '-q', '-y', '-p', cache, '--relocate-prefix', NODE_PREFIX, '-c', 'conda-forge', 'nodejs=24'],
-      { stdio: 'inherit' },
-    );
+    execFileSync('micromamba', ['create', '-q', '-y', ...place, '-c', 'conda-forge', 'nodejs=24'], {
+      stdio: 'inherit',
+      env: { ...process.env, CONDA_OVERRIDE_GLIBC: GLIBC },
+    });
   const target = join(stage, NODE_PREFIX);
-  const files = ['bin/node', ...librariesOf(cache).map((name) => `lib/${name}`)];
+  const files = nodeWithLibraries(cache);
   for (const dir of ['bin', 'lib', 'ssl']) mkdirSync(join(target, dir), { recursive: true });
   for (const file of files) {
     copyFileSync(join(cache, file), join(target, file));
-    execFileSync('strip', ['--strip-unneeded', join(target, file)]);
+    stripIfPossible(join(target, file), cpu);
   }
   renameSync(join(target, 'bin/node'), join(stage, NODE_PROGRAM));
   // Trust what the host trusts.
@@ -76,14 +124,18 @@ export function addCondaRuntime(stage, cache) {
     const licenses = join(dir, 'info/licenses');
     if (existsSync(licenses)) cpSync(licenses, join(target, 'licenses', name), { recursive: true });
   }
-  const architecture = execFileSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).trim();
-  return { origin: 'conda-forge', cpu: process.arch, architecture, libraries: LIBC, components };
+  return { origin: 'conda-forge', cpu, architecture: ARCHITECTURES[cpu], libraries: LIBC, components };
 }
 
-function librariesOf(prefix) {
-  const loaded = execFileSync('ldd', [join(prefix, 'bin/node')], { encoding: 'utf8' });
-  const paths = [...loaded.matchAll(/=> (.+) \(0x/g)].map(([, path]) => path);
-  return paths.filter((path) => path.startsWith(prefix)).map((path) => basename(path));
+/** Paths below `prefix`. Unlike ldd, readelf also reads the programs of another architecture. */
+function nodeWithLibraries(prefix) {
+  const files = new Set(['bin/node']);
+  for (const file of files) {
+    const entries = execFileSync('readelf', ['--dynamic', join(prefix, file)], { encoding: 'utf8' });
+    for (const [, name] of entries.matchAll(/\(NEEDED\).*\[(.+)\]/g))
+      if (existsSync(join(prefix, 'lib', name))) files.add(`lib/${name}`);
+  }
+  return [...files];
 }
 
 function condaPackages(prefix) {

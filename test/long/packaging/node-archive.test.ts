@@ -1,10 +1,12 @@
 // `npm run package -- --node ARCHIVE`. The archives have the official layout, and a script that starts this Node.js.
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { findProgram } from '../../../src/local/process/launch.ts';
+import { runChecked } from '../../../src/local/process/run.ts';
 import { packageRoot } from '../../../src/system/package-root.ts';
 import { shellQuote } from '../../../src/system/shell-quote.ts';
 
@@ -34,6 +36,20 @@ test.each([
   expect(await run('dpkg-deb', '-f', file, 'Architecture')).toBe(architecture);
   expect(readdirSync(join(home, 'node_modules/@koromix'))).toEqual([`koffi-linux-${cpu}`]);
   expect(await run(join(home, 'node/bin/kornak-node'), join(home, 'bin/kornak'), '--version')).toMatch(/^kornak \d/);
+});
+
+test('without an archive, dpkg, binutils and micromamba, the running Node.js is packed', { timeout }, async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'kornak-package-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  for (const name of ['node', 'npm', 'ldd', 'find', 'md5sum', 'tar', 'gzip'])
+    symlinkSync(findProgram(name) ?? name, join(dir, name));
+  const command = [process.execPath, join(packageRoot(), 'scripts/package.mjs'), '--fast', '--out', dir];
+  const output = await runChecked(command, { env: { PATH: dir }, timeoutMs: timeout });
+  const file = output.trim().split('\n').at(-1) ?? '';
+  await runChecked(['dpkg-deb', '--raw-extract', file, join(dir, 'root')]);
+  await runChecked(['env', '-C', join(dir, 'root'), 'md5sum', '--check', 'DEBIAN/md5sums']);
+  const node = join(dir, 'root/usr/lib/kornak/node/bin/kornak-node');
+  expect(await runChecked([node, '--version'])).toBe(`${process.version}\n`);
 });
 
 test.each([
