@@ -22,6 +22,8 @@ export interface RoomOptions {
   readonly debian?: Debian;
   /** These machines have only a minimal Debian. The others also have PostgreSQL, etcd, pgBackRest and the proxies, all turned off. */
   readonly bare?: readonly string[];
+  /** Directories of this computer that the machines can read, under the same path. */
+  readonly readOnly?: readonly string[];
 }
 
 /** Returns why machines cannot be created here, or undefined if they can. */
@@ -52,7 +54,7 @@ export class MachineRoom {
 
   /** Boots the machines. On each, root can log in to all others as `admin`, who may use sudo. All share /mnt/backups. */
   static async create(names: readonly string[], options: RoomOptions = {}): Promise<MachineRoom> {
-    const { debian = selectedDebian(), bare = [] } = options;
+    const { debian = selectedDebian(), bare = [], readOnly = [] } = options;
     const image = await imageOf(debian);
     const workspace = await Workspace.create(true);
     const { dir } = workspace;
@@ -61,6 +63,7 @@ export class MachineRoom {
       `--bind=${dir}/backups:/mnt/backups`,
       `--bind-ro=${image.repository}:${REPOSITORY}`,
       ...LAB_PACKAGE_BINDS,
+      ...readOnly.map((path) => `--bind-ro=${path}`),
     ];
     try {
       const network = await Network.create(workspace.name, names.map(machineAddress));

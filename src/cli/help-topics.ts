@@ -158,7 +158,11 @@ export const EXAMPLES: Readonly<Record<string, string | readonly string[]>> = {
   'haproxy check': '/etc/haproxy/haproxy.cfg',
   'pgbouncer generate': '--create-auth',
   'pgbouncer reconnect': '',
-  'setup init': ['', '--from root@10.0.0.11'],
+  'setup init': [
+    '',
+    '--from root@10.0.0.11',
+    '--name shop --node 10.0.0.11,10.0.0.12,10.0.0.13 --backup gcs,bucket=shop --alert slack',
+  ],
   'setup plan': 'cluster.yml',
   'setup apply': 'cluster.yml',
   'setup replace-ca': 'cluster.yml',

@@ -1,7 +1,8 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type CommandDefinition, withSession } from '../ctl/command-definition.ts';
 import type { InitOptions } from './adopt/init.ts';
 import { addDrill } from './drill/command.ts';
+import type { InitFlags } from './init-questions.ts';
 import { addPlanOptions } from '../ctl/plan-options.ts';
 import { addRecover } from './recover/command.ts';
 import type { RebuildOptions } from './rebuild/rebuild.ts';
@@ -55,28 +56,52 @@ function addRebuildCalls(setup: Command, ...[program, parts]: Parameters<Command
   );
 }
 
+/** The answers of `setup init` that only a new cluster has. */
+function answerOptions(): readonly Option[] {
+  return [
+    new Option('--etcd-host <name=address>', 'with two nodes: a third machine, which runs only etcd'),
+    new Option('--ssh-user <name>', 'root, or an account that may use sudo without a password'),
+    new Option('--virtual-ip <address>', 'applications connect to this free address').conflicts('loadBalancer'),
+    new Option('--load-balancer <name>', 'applications connect to this load balancer').conflicts('localProxy'),
+    new Option('--local-proxy', 'applications connect to a proxy on their own machine').conflicts('virtualIp'),
+    new Option('--clients <networks>', "where applications connect from (default: the nodes' /24)").argParser(collect),
+    new Option('--backup <repository>', 'a shared directory, none, or TYPE[,KEY=VALUE]... for s3, azure, gcs or sftp'),
+    new Option('--alert <channel>', 'none, or TYPE[,KEY=VALUE]... for slack, telegram, smtp or webhook'),
+  ];
+}
+
 function addInit(setup: Command, { terminal, done }: Context): void {
-  setup
+  const init = setup
     .command('init [file]')
-    .description('Write a commented cluster file (default: cluster.yml)')
+    .description('Write a cluster file (default: cluster.yml); in a terminal, ask for what the options do not say')
     .option(
       '--from <host>',
       'get the file and secrets of the cluster on [USER@]HOST back, or describe a server there for apply to adopt',
     )
-    .option('--name <cluster>', "with --from: the cluster's name (default: its scope, or main)")
     .option('--port <port>', 'with --from: the port of the server, if the host runs several')
-    .option('--node <name=address>', 'with --from: a node to add; repeat it for each', collect)
-    .action(async (file: string | undefined, { from, ...flags }: Partial<InitOptions>) => {
-      if (from === undefined) {
-        if (Object.keys(flags).length > 0) setup.error('error: --name, --port and --node need --from', { exitCode: 2 });
-        const { writeSampleFile } = await import('./cluster-file/sample-file.ts');
-        terminal.out(await writeSampleFile(file ?? 'cluster.yml'));
-      } else {
-        const { initFrom } = await import('./adopt/init.ts');
-        await initFrom(file ?? 'cluster.yml', { ...flags, from }, terminal);
-      }
-      done(0);
-    });
+    .option('--name <cluster>', "the cluster's name (default: my-cluster; with --from, its scope or main)")
+    .option('--node <name=address>', 'a database machine, or with --from one to add; repeat it for each', collect);
+  for (const option of answerOptions()) init.addOption(option.conflicts('from'));
+  // Options that all commands share, such as --json, are added later.
+  const ownOptions = init.options.map((option) => option.attributeName());
+  init.action(async (file: string | undefined, { from, ...flags }: Partial<InitOptions> & InitFlags) => {
+    const path = file ?? 'cluster.yml';
+    const isInteractive = process.stdin.isTTY && terminal.isOutputTerminal && !('json' in flags);
+    if (from !== undefined) {
+      const { initFrom } = await import('./adopt/init.ts');
+      await initFrom(path, { ...flags, from }, terminal);
+    } else if (flags.port !== undefined) {
+      setup.error('error: --port needs --from', { exitCode: 2 });
+    } else if (isInteractive || flags.node !== undefined) {
+      const { initNew } = await import('./init-command.ts');
+      await initNew({ path, flags, isInteractive }, terminal);
+    } else {
+      if (ownOptions.some((name) => name in flags)) setup.error('error: these options need --node', { exitCode: 2 });
+      const { writeSampleFile } = await import('./cluster-file/sample-file.ts');
+      terminal.out(await writeSampleFile(path));
+    }
+    done(0);
+  });
 }
 
 function addReplaceCa(setup: Command, { terminal, done }: Context): void {

@@ -64,6 +64,10 @@ export class RealTerminal implements Terminal {
 
   async askSecret(question: string): Promise<string> {
     if (!process.stdin.isTTY) return this.#line(question, process.stderr);
+    // The reader of earlier answers would get the secret too, and return it as the next answer.
+    this.#reader?.close();
+    this.#reader = undefined;
+    this.#lines = undefined;
     // A terminal-mode reader without an output stream does not echo the input.
     const reader = createInterface({ input: process.stdin, terminal: true });
     try {

@@ -8,6 +8,11 @@ export const SETUP_ERRORS = {
     message: 'the cluster file {path} is invalid:{detail}',
     hint: 'correct these lines; "kornakctl setup init" writes a file that shows every section',
   }),
+  invalidAnswer: defineError({
+    code: 'KN0859',
+    message: 'invalid answer for {topic}: {detail}',
+    hint: 'nothing was written; "kornakctl setup init --help" shows the options and an example',
+  }),
   otherUserId: defineError({
     code: 'KN0846',
     message:

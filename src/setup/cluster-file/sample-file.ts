@@ -1,6 +1,8 @@
-// `kornakctl setup init`.
+// The text of the cluster files that `kornakctl setup init` writes.
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
+import { yamlLines } from '../../config/yaml/yaml-text.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
@@ -53,6 +55,7 @@ nodes:
 #proxy:
 #  hosts: { proxy-1: 10.20.0.30, proxy-2: 10.20.0.31 }
 #  virtual_ip: 10.20.0.100 # one address for all clients, moved by keepalived
+#  load_balancer: lb.example.com # or a load balancer of yours, in front of the proxies
 #  names: [db.example.com]
 #  write_port: 5000
 #  read_port: 5001
@@ -72,6 +75,8 @@ nodes:
 #      key_secret: { secret: s3-key-secret }
 #  second: # has its own schedule, retention and passphrase
 #    repository: { path: /mnt/backups } # or s3, azure, gcs, sftp
+
+# The other channels are telegram, smtp, webhook and command.
 #alerts:
 #  channels:
 #    - slack: { url: { secret: slack-url } }
@@ -93,6 +98,18 @@ nodes:
 #firewall:
 #  admins: [10.20.0.5]
 `;
+
+/** A file with these sections, followed by the sample's other sections as comments. */
+export function commentedFile(sections: JsonRecord): string {
+  const name = String(sections['cluster']);
+  const [schema] = SAMPLE_FILE.split('\n');
+  const secrets = `# {secret: NAME} stands for the contents of the file ${name}.secrets/NAME beside this file.`;
+  const stated = yamlLines(sections).replaceAll(/:\n +(secret: [a-z].*)/g, ': { $1 }');
+  const others = SAMPLE_FILE.replaceAll('my-cluster', name)
+    .split('\n\n')
+    .filter((part) => !Object.hasOwn(sections, /^#?(\w+):/m.exec(part)?.[1] ?? ''));
+  return [`${schema}\n${secrets}\n${stated}`, ...others].join('\n\n');
+}
 
 /** Returns what to tell the user. Never overwrites a file. */
 export async function writeSampleFile(path: string): Promise<string> {

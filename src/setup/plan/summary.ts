@@ -148,7 +148,10 @@ function itemsOf(spec: ClusterSpec): readonly Item[] {
     ...feature('the watchdog', watchdog?.mode !== 'off' && watchdog, (value) => [{ name: 'watchdog', value }]),
     ...feature('the client probe', probe?.['enabled'] !== false, () => settingsIn('probe', probe)),
     ...feature('the proxies', hostsWith('proxy', spec.hosts).length > 0, () => [
-      ...named('port', [proxy.writePort, proxy.readPort, proxy.poolPort, proxy.statsPort, proxy.healthPort].map(String)),
+      ...named(
+        'port',
+        [proxy.writePort, proxy.readPort, proxy.poolPort, proxy.statsPort, proxy.healthPort].map(String),
+      ),
       ...feature('the gate', proxy.hasGate),
       ...feature('local reads', proxy.prefersLocalReads),
       ...settingsIn('proxy.pgbouncer', proxy.pgbouncer),

@@ -51,8 +51,7 @@ interface Run extends Observer {
 /** A file that starts with it is not completed again, so that the operator can delete a section. */
 const COMPLETED = '# Completed from the backup repository by "kornakctl setup apply --from-backup".';
 
-export async function rebuild(given: RebuildOptions, terminal: Terminal): Promise<number> {
-  const options = { ...given, builds: given.isDryRun ? undefined : given.force ? 'always' : 'ask' } as const;
+export async function rebuild(options: RebuildOptions, terminal: Terminal): Promise<number> {
   const [spec, typed] = [await readClusterFile(options.file), options.toTime];
   if (spec.backup === undefined) throw new Refusal(REBUILD_ERRORS.noRepository());
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import type { Endpoints } from '../../client/connect/endpoints.ts';
 import { recipeFor } from '../../client/connect/recipe.ts';
 import { locationOf } from '../../config/features/backup-repository.ts';
+import { hostPortText } from '../../config/values/address.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
-import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
+import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { repositoriesIn } from '../cluster-file/repositories.ts';
 import { userPasswordName } from '../credentials/complete-secrets.ts';
@@ -29,7 +30,26 @@ export function disasterLines(spec: ClusterSpec, secretsDir: string): readonly s
   ];
 }
 
-export function connectionLines(endpoints: Endpoints, secretsDir: string, secrets?: Secrets): readonly string[] {
+/** The dashboard's addresses, and the logins whose password is stored beside its hash, as `setup init` does. */
+export function dashboardLines(spec: ClusterSpec, secretsDir: string, secrets: Secrets): readonly string[] {
+  if (spec.dashboard === undefined) return [];
+  const { port, users } = spec.dashboard;
+  const urls = hostsWith('database', spec.hosts).map(({ address: host }) => `https://${hostPortText({ host, port })}/`);
+  const logins = users
+    .map(({ name, password }) => ({ name, file: `${password.replace(/\.hash$/, '')}.password` }))
+    .filter(({ file }) => secrets.has(file))
+    .map(({ name, file }) => `Log in as ${name}, with the password in ${shellQuote(join(secretsDir, file))}.`);
+  const trust = "Your browser will warn about the certificate, which comes from the cluster's own CA.";
+  return ['', `Dashboard: ${urls.join(' or ')}`, ...logins, trust];
+}
+
+/** `ctl` is how the user runs kornakctl for this cluster. */
+export function connectionLines(
+  endpoints: Endpoints,
+  secretsDir: string,
+  secrets?: Secrets,
+  ctl = 'kornakctl -c cluster.yml',
+): readonly string[] {
   const { cluster, proxy, users } = endpoints;
   const { text } = recipeFor(endpoints, { driver: 'psql', mode: 'session', caFile: join(secretsDir, 'ca.crt') });
   const passwordFile = users[0] ? userPasswordName(users[0].name) : 'superuser.password';
@@ -41,12 +61,12 @@ export function connectionLines(endpoints: Endpoints, secretsDir: string, secret
       ? 'The user keeps its old password, which setup does not have.'
       : `The password is in ${shellQuote(join(secretsDir, passwordFile))}.`,
     'This URL is for psql, pg_dump and other libpq programs. For a restore or a bulk load, remove tcp_user_timeout.',
-    'For an application\'s settings, run "kornakctl connect --driver NAME".',
+    `For an application's settings, run "${ctl} connect --driver NAME".`,
     ...(proxy === undefined
       ? []
       : [
           `Add --pooled for many connections and switchovers without errors (port ${proxy.poolPort}), or --read-only for the replicas (port ${proxy.readPort}).`,
         ]),
-    'Run kornakctl as root on any of the nodes. Start with "kornakctl list".',
+    `To see the members, run "${ctl} list". As root on a node, kornakctl needs no -c.`,
   ];
 }

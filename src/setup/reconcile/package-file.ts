@@ -14,8 +14,6 @@ export interface PackageOptions {
   /** The cluster file. */
   readonly file: string;
   readonly package?: string | undefined;
-  /** Whether to build a package that is missing. The default is never. */
-  readonly builds?: 'ask' | 'always' | undefined;
 }
 
 const BUILD_WITHIN_MS = 1_200_000;
@@ -36,30 +34,29 @@ export function findPackageFile(
   return paths.map((path) => resolve(path)).find(existsSync);
 }
 
-/** Does nothing unless the package is missing, this is a clone that can build it, and the user agrees. Throws Refusal if the build fails. */
-export async function offerBuild(
+/** Does nothing unless the package is missing, and this is a clone. Throws Refusal if the build fails. */
+export async function buildIfMissing(
   options: PackageOptions,
   architecture: string,
-  terminal: Pick<Terminal, 'confirm' | 'progress'>,
+  terminal: Pick<Terminal, 'talk' | 'progress'>,
   root = packageRoot(),
 ): Promise<void> {
-  if (options.builds === undefined || options.package !== undefined) return;
+  const script = join(root, 'scripts/package.mjs');
+  if (!existsSync(script) || options.package !== undefined) return;
   if (findPackageFile(options, architecture, root) !== undefined) return;
-  const args = buildArguments(options, architecture, root);
+  const args = [script, '--fast', ...runtimeArguments(options, architecture)];
   const name = packageName(architecture);
-  if (args === undefined) return;
-  if (options.builds === 'ask' && !(await terminal.confirm(`${name} was not found. Build it now?`))) return;
   terminal.progress(`building ${name}`);
   const deadline = deadlineIn(PROCESS_CLOCK, BUILD_WITHIN_MS);
   const result = await runProgram({ program: process.execPath, args, runAs: undefined, inherits: true, deadline });
   if (result.kind !== 'exited' || result.code !== 0)
     throw new Refusal(SETUP_ERRORS.packageNotBuilt({ name, detail: programFailure('the build', result) }));
+  terminal.talk(`Built ${join(root, 'build', name)} for the hosts.\n${result.stderr}`.trimEnd());
+  terminal.progress('checking the hosts');
 }
 
-/** Only an official Node.js archive gives a package for another architecture. */
-function buildArguments({ file }: PackageOptions, architecture: string, root: string): readonly string[] | undefined {
-  const script = join(root, 'scripts/package.mjs');
-  if (!existsSync(script)) return undefined;
+/** Prefers the newest Node.js archive that the user has put beside the cluster file or in the current directory. */
+function runtimeArguments({ file }: PackageOptions, architecture: string): readonly string[] {
   const cpu = architecture === 'amd64' ? 'x64' : architecture;
   const archivesIn = (dir: string): readonly string[] =>
     readdirSync(dir)
@@ -67,6 +64,5 @@ function buildArguments({ file }: PackageOptions, architecture: string, root: st
       .toSorted((a, b) => b.localeCompare(a, 'en', { numeric: true }))
       .map((name) => resolve(dir, name));
   const [archive] = [dirname(file), '.'].flatMap(archivesIn);
-  if (archive !== undefined) return [script, '--node', archive];
-  return cpu === process.arch ? [script] : undefined;
+  return archive === undefined ? ['--arch', architecture] : ['--node', archive];
 }

@@ -4,17 +4,19 @@ import { PROBE_ERRORS } from '../../errors/features/probe.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
 import { executePlan } from '../apply/execute-plan.ts';
 import { runFinalProbe } from '../apply/final-probe.ts';
 import { recorded } from '../apply/recorded.ts';
 import { type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
-import { connectionLines, disasterLines } from './connection-lines.ts';
+import { connectionLines, dashboardLines, disasterLines } from './connection-lines.ts';
 import { authorityNotes } from '../credentials/complete-secrets.ts';
 import { saveKnownHosts, saveSecrets, withAppliedFile } from '../credentials/directory.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import { accessProblem } from '../observe/observe.ts';
 import { planId, planLines, summaryLines } from '../plan/plan-text.ts';
+import { unprotectedLines } from '../plan/unprotected.ts';
 import { type PlanOptions, type Prepared, preparePlan } from './prepare-plan.ts';
 import { type ShellFor, withConnections } from '../remote/connections.ts';
 import { endpointsOf } from '../render/endpoints-file.ts';
@@ -42,8 +44,7 @@ export function showPlan(options: ShowOptions, terminal: Terminal): Promise<numb
 }
 
 export function apply(options: ApplyOptions, terminal: Terminal): Promise<number> {
-  const builds = options.force === true ? 'always' : 'ask';
-  return withPlan({ ...options, builds }, terminal, async (prepared, shellFor) => {
+  return withPlan(options, terminal, async (prepared, shellFor) => {
     await approve(prepared, options, terminal);
     return applyPrepared(prepared, options, shellFor, terminal);
   });
@@ -67,9 +68,12 @@ export async function applyPrepared(
   if (base.spec.rebuild?.isRehearsal !== true) await saveKnownHosts(secretsDir, base.spec.hosts);
   const doEndpointsWork = await runFinalProbe(node, shellFor, terminal, options.local !== undefined);
   const isHealthy = await runDoctor(node, hasSteps, shellFor, terminal);
+  const ctl = options.local === undefined ? `kornakctl -c ${shellQuote(options.file)}` : 'kornakctl';
   for (const line of [
     ...disasterLines(base.spec, secretsDir),
-    ...connectionLines(endpointsOf(base), secretsDir, base.secrets),
+    ...connectionLines(endpointsOf(base), secretsDir, base.secrets, ctl),
+    ...dashboardLines(base.spec, secretsDir, base.secrets),
+    ...unprotectedLines(plan, prepared, ctl),
   ])
     terminal.out(line);
   if (!isHealthy) throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));

@@ -18,7 +18,7 @@ import { type HostProbe, type Observation, type ObservedHost, ownFile } from '..
 import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from '../observe/observe.ts';
 import { neededPorts, probeHost } from '../observe/probe.ts';
 import { virtualIpProblems } from '../observe/virtual-ip.ts';
-import { findPackageFile, offerBuild, packageName, type PackageOptions } from './package-file.ts';
+import { buildIfMissing, findPackageFile, packageName, type PackageOptions } from './package-file.ts';
 import { planAfterExpiry } from '../plan/expired-certificates.ts';
 import { missingPackages } from '../plan/install-steps.ts';
 import { extensionPackages } from '../plan/major-upgrade.ts';
@@ -199,7 +199,7 @@ export async function packageToCopy(
   terminal: Terminal,
 ): Promise<string | Problem> {
   const { architecture } = host.facts;
-  await offerBuild(options, architecture, terminal);
+  await buildIfMissing(options, architecture, terminal);
   const name = options.package ?? packageName(architecture);
   return findPackageFile(options, architecture) ?? SETUP_ERRORS.noPackageFile({ host: hostLabel(host), name });
 }

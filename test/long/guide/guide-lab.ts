@@ -1,6 +1,7 @@
 // The machines that docs/guide.md asks the reader to have.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Machine } from '../../../lab/machines/machine.ts';
 import { LAB_PACKAGE, machineAddress, MachineRoom } from '../../../lab/machines/machines.ts';
 import { LAB_NODE } from '../../../lab/machines/packages.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
@@ -14,6 +15,12 @@ const WEBHOOK_RECEIVER = `require('node:http').createServer(async (request, resp
   console.log(await require('node:stream/consumers').text(request));
   response.end();
 }).listen(9000, '${machineAddress('ops')}')`;
+
+/** Appends the body of each request to /tmp/notifications. */
+export async function startReceiver(ops: Machine): Promise<void> {
+  const script = `cat > /tmp/receiver.cjs; ${LAB_NODE} /tmp/receiver.cjs </dev/null >/tmp/notifications 2>/dev/null &`;
+  await ops.run(script, WEBHOOK_RECEIVER);
+}
 
 export interface Outcome {
   readonly code: number;
@@ -29,11 +36,10 @@ export class GuideLab {
     const lab = new GuideLab(await MachineRoom.create(MACHINES, { bare: MACHINES }));
     const { version } = JSON.parse(readFileSync(join(PACKAGE_ROOT, 'package.json'), 'utf8')) as { version: string };
     await lab.room.at('ops').run(
-      `cp ${LAB_PACKAGE} kornak_${version}_$(dpkg --print-architecture).deb; cat > /tmp/receiver.cjs
-      apt-get -qq install postgresql-client-${lab.room.postgresVersion}
-      ${LAB_NODE} /tmp/receiver.cjs </dev/null >/tmp/notifications 2>/dev/null &`,
-      WEBHOOK_RECEIVER,
+      `cp ${LAB_PACKAGE} kornak_${version}_$(dpkg --print-architecture).deb
+      apt-get -qq install postgresql-client-${lab.room.postgresVersion}`,
     );
+    await startReceiver(lab.room.at('ops'));
     return lab;
   }
 

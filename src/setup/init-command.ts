@@ -1,0 +1,129 @@
+// `kornakctl setup init` for a new cluster: writes the cluster file and its secrets from answers or flags.
+import { existsSync } from 'node:fs';
+import { access, constants, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { featureSettingsOf } from '../config/features/feature-settings.ts';
+import { InvalidValue } from '../config/settings/declaration.ts';
+import { passwordHashText } from '../config/values/password-hash.ts';
+import type { JsonRecord } from '../core/model/json-record.ts';
+import type { Terminal } from '../ctl/terminal/terminal.ts';
+import { SETUP_ERRORS } from '../errors/features/setup.ts';
+import { newPasswordHash } from '../features/dashboard/server/passwords.ts';
+import { generatePassword } from '../postgres/sql/password-verifier.ts';
+import { Refusal } from '../system/refusal.ts';
+import { shellQuote } from '../system/shell-quote.ts';
+import { withSecrets } from './cluster-file/feature-sections.ts';
+import { decodeClusterFile } from './cluster-file/read-cluster-file.ts';
+import { commentedFile } from './cluster-file/sample-file.ts';
+import { secretLine, type Secrets } from './render/secrets.ts';
+import { accessing } from './cluster-file/accessing.ts';
+import { readSecrets, saveSecrets, secretsDirOf } from './credentials/directory.ts';
+import { type InitFlags, PASSPHRASE, type Topic, TOPICS } from './init-questions.ts';
+
+interface Request {
+  readonly path: string;
+  readonly flags: InitFlags;
+  readonly isInteractive: boolean;
+}
+
+interface Draft {
+  readonly file: JsonRecord;
+  /** Those that were typed. */
+  readonly secrets: Secrets;
+}
+
+const ATTEMPTS_MAX = 10;
+const ADMIN = { password: 'dashboard-admin.password', hash: 'dashboard-admin.hash' };
+
+/** Contacts no host, writes nothing before the last answer, and replaces no file or secret. */
+export async function initNew(request: Request, terminal: Terminal): Promise<void> {
+  const { path, isInteractive } = request;
+  if (existsSync(path)) throw new Refusal(SETUP_ERRORS.outputExists({ path }));
+  await accessing(path, () => access(dirname(path), constants.W_OK));
+  const flags = isInteractive ? request.flags : { backup: 'none', alert: 'none', ...request.flags };
+  // The placeholder lets the name be checked before the machines are known.
+  let draft: Draft = { file: { cluster: '', nodes: { pg1: '192.0.2.1' } }, secrets: new Map() };
+  for (const topic of TOPICS) draft = await withValidAnswer(draft, topic, { ...request, flags }, terminal);
+
+  const dashboard = { users: { admin: { role: 'operator', password: { secret: ADMIN.hash } } } };
+  const dir = secretsDirOf(path, String(draft.file['cluster']));
+  const secrets = await withGenerated(draft, await readSecrets(dir));
+  await saveSecrets(dir, secrets);
+  await accessing(path, () => writeFile(path, commentedFile({ ...draft.file, dashboard }), { flag: 'wx' }));
+
+  terminal.out(`${isInteractive ? '\n' : ''}Wrote ${path}, and its secrets in ${dir}.`);
+  if ('backup' in draft.file)
+    terminal.out(`Keep a copy of that directory elsewhere: no backup can be restored without its ${PASSPHRASE}.`);
+  for (const name of missingSecrets(draft.file, secrets))
+    terminal.out(`A secret is still missing. Write it into ${shellQuote(join(dir, name))}`);
+  terminal.out(`Next, run "kornakctl setup apply ${shellQuote(path)}". It shows its plan, and asks before any change.`);
+}
+
+/** Asks again after a mistake, unless it may be in a flag. */
+async function withValidAnswer(draft: Draft, topic: Topic, request: Request, terminal: Terminal): Promise<Draft> {
+  const canRepeat = request.isInteractive && topic.flags.every((flag) => request.flags[flag] === undefined);
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await withAnswer(draft, topic, request, terminal);
+    } catch (error) {
+      if (!(error instanceof InvalidValue || error instanceof Refusal)) throw error;
+      // The first of several lines names a file that does not exist yet.
+      const detail = error instanceof Refusal ? error.problem.message.replace(/^.*\n +/, '') : error.message;
+      const problem = SETUP_ERRORS.invalidAnswer({ topic: topic.title, detail });
+      if (!canRepeat || attempt === ATTEMPTS_MAX) throw new Refusal(problem);
+      terminal.talk(`Error: ${detail}`);
+    }
+  }
+}
+
+/** Throws unless the file is still valid with the answer. */
+async function withAnswer(draft: Draft, topic: Topic, request: Request, terminal: Terminal): Promise<Draft> {
+  const { path, flags, isInteractive } = request;
+  const secrets = new Map(draft.secrets);
+  const sections = await topic.sections({
+    flags,
+    file: draft.file,
+    ask: async (question, fallback = '') => (isInteractive ? terminal.ask(question, fallback || undefined) : fallback),
+    askSecret: async (name, question, isFile) => {
+      if (!isInteractive) return;
+      const dir = secretsDirOf(path, String(draft.file['cluster']));
+      if (secretLine(await readSecrets(dir), name) !== '') return terminal.out(`${question}: using ${join(dir, name)}`);
+      const answer = isFile
+        ? await terminal.ask(`${question} (empty to add it later)`)
+        : await terminal.askSecret(`${question} (not shown; empty to add it later)`);
+      if (answer.trim() === '') return;
+      const value = isFile ? await terminal.read(answer.replace(/^~(?=\/)/, homedir)) : answer;
+      secrets.set(name, `${value.trim()}\n`);
+    },
+  });
+  const file = { ...draft.file, ...sections };
+  decodeClusterFile({ map: file, places: new Map(), findings: [] }, path);
+  // A channel's URL or token has a form that can be checked.
+  if ('alerts' in sections && missingSecrets(sections, secrets).length === 0) {
+    const kornak = withSecrets(sections, (name) => secretLine(secrets, name));
+    const decoded = featureSettingsOf({ local: { kornak }, shared: {} }, 'alerts');
+    if ('errors' in decoded) throw new InvalidValue(decoded.errors.join('; '));
+  }
+  return { file, secrets };
+}
+
+function missingSecrets({ backup, alerts }: JsonRecord, secrets: Secrets): readonly string[] {
+  const names: string[] = [];
+  withSecrets({ backup, alerts }, (name) => {
+    names.push(name);
+    return name;
+  });
+  return names.filter((name) => secretLine(secrets, name) === '');
+}
+
+/** Adds the backups' passphrase and the dashboard's login, unless they are stored. `apply` generates the others. */
+async function withGenerated(draft: Draft, stored: Secrets): Promise<Secrets> {
+  const secrets = new Map([...stored, ...draft.secrets]);
+  const lacks = (name: string): boolean => secretLine(secrets, name) === '';
+  if ('backup' in draft.file && lacks(PASSPHRASE)) secrets.set(PASSPHRASE, `${generatePassword()}\n`);
+  if (!lacks(ADMIN.hash)) return secrets;
+  if (lacks(ADMIN.password)) secrets.set(ADMIN.password, `${generatePassword()}\n`);
+  const hash = await newPasswordHash(secretLine(secrets, ADMIN.password));
+  return secrets.set(ADMIN.hash, `${passwordHashText(hash)}\n`);
+}

@@ -1,0 +1,94 @@
+// What the cluster is not protected against once a plan is applied. `setup apply` ends with it.
+import { canTakeOver } from '../../client/members/roles.ts';
+import { hasRepository } from '../../config/features/backup.ts';
+import { featureSettingsOf } from '../../config/features/feature-settings.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
+import { mergePatch } from '../../core/settings/merge-patch.ts';
+import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
+import { repositoriesIn } from '../cluster-file/repositories.ts';
+import { initialConfig } from '../render/dynamic-config.ts';
+import type { PlanInput } from './make-plan.ts';
+import type { Plan } from './step.ts';
+
+type Input = Pick<PlanInput, 'base' | 'observation'>;
+type Gap = readonly [risk: string, remedy: string];
+
+/** `ctl` is how the user runs kornakctl for this cluster. */
+export function unprotectedLines(plan: Plan, input: Input, ctl: string): readonly string[] {
+  const { spec } = input.base;
+  if (spec.rebuild?.isRehearsal === true) return [];
+  const config = configAfter(plan, input);
+  const isNew = input.observation.cluster === undefined && spec.rebuild === undefined;
+  const gaps = [
+    ...backupGaps(spec, config, isNew, ctl),
+    ...failoverGaps(spec, decodeDynamicConfig(config).config),
+    ...alertGaps(spec, isNew, ctl),
+    ...networkGaps(spec, ctl),
+  ];
+  if (gaps.length === 0) return ['', 'Failover, backups, alerts, one address for clients and the firewall are set up.'];
+  return ['', 'Still unprotected:', ...gaps.flatMap(([risk, remedy]) => [`  - ${risk}`, `    ${remedy}`])];
+}
+
+function configAfter({ stages }: Plan, { base, observation }: Input): JsonRecord {
+  let config = observation.cluster?.config ?? initialConfig(base);
+  for (const step of stages.flatMap(({ steps }) => steps)) {
+    if (step.kind === 'writeConfig') config = step.config;
+    if (step.kind === 'editConfig') config = mergePatch(config, step.patch).value;
+  }
+  return config;
+}
+
+function* backupGaps(spec: ClusterSpec, config: JsonRecord, isNew: boolean, ctl: string): Generator<Gap> {
+  const shared = featureSettingsOf({ local: {}, shared: config }, 'backup');
+  if (repositoriesIn(spec).length === 0 && !('settings' in shared && hasRepository(shared.settings)))
+    yield [
+      'Kornak takes no backups, so it cannot bring back deleted or damaged data.',
+      'Add a backup section to the cluster file.',
+    ];
+  else if (isNew)
+    yield ['No restore has been tested yet.', `Run "${ctl} backup create", and then "${ctl} backup drill".`];
+}
+
+function* failoverGaps({ hosts }: ClusterSpec, config: DynamicConfig): Generator<Gap> {
+  if (hostsWith('database', hosts).filter((node) => canTakeOver(node, config)).length < 2) {
+    yield ["If the primary's machine fails, no other can take over.", 'Add nodes that may be promoted.'];
+    return;
+  }
+  if (config.synchronousMode === 'off')
+    yield ['A failover can lose the latest commits.', 'Set postgresql.synchronous_mode to on.'];
+  if (hostsWith('etcd', hosts).length === 1)
+    yield ['While the only etcd host is down, there is no failover.', 'List three hosts in etcd.hosts.'];
+  if (hostsWith('proxy', hosts).length === 1)
+    yield ['While the only proxy host is down, its clients cannot connect.', 'Add a host to proxy.hosts.'];
+}
+
+function* alertGaps({ alerts = {} }: ClusterSpec, isNew: boolean, ctl: string): Generator<Gap> {
+  const { channels, enabled } = alerts;
+  if (enabled === false || !Array.isArray(channels) || channels.length === 0) {
+    yield [
+      'Kornak notifies nobody of a failure.',
+      'Add alerts.channels to the cluster file, and leave alerts enabled.',
+    ];
+    return;
+  }
+  if (isNew) yield ['No alert channel has been tested yet.', `Run "${ctl} alerts test".`];
+  if (!alerts['heartbeat_url'])
+    yield [
+      'If all machines fail at once, none is left to send an alert.',
+      'Set alerts.heartbeat_url to a service that warns you when the requests stop.',
+    ];
+}
+
+function* networkGaps({ hosts, proxy, firewall }: ClusterSpec, ctl: string): Generator<Gap> {
+  if (hostsWith('proxy', hosts).length > 1 && (proxy.virtualIp ?? proxy.loadBalancer) === undefined)
+    yield [
+      'If a machine loses power, applications without a local proxy wait for seconds, and some drivers for minutes.',
+      `Run "${ctl} connect --local-proxy", or set proxy.virtual_ip or proxy.load_balancer.`,
+    ];
+  if (firewall === undefined)
+    yield [
+      "Kornak's firewall is off, so any host that reaches the machines can read the cluster's status.",
+      'Unless you have your own, add "firewall: { admins: [YOUR_ADDRESS] }" to the cluster file.',
+    ];
+}

@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { yamlLines } from '../../../src/config/yaml/yaml-text.ts';
+import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.ts';
+import { unprotectedLines } from '../../../src/setup/plan/unprotected.ts';
+import { bareHosts, blueprintOf, planFor, running, specOf } from './fixtures.ts';
+
+const COMPLETE = {
+  proxy: { load_balancer: 'lb.example.com' },
+  backup: { repository: { path: '/mnt/backups' } },
+  alerts: { channels: [{ command: '/bin/page' }], heartbeat_url: { secret: 'heartbeat-url' } },
+  firewall: true,
+};
+const ASYNC = { postgresql: { synchronous_mode: 'off' } };
+
+const changed = (sections: object, nodes = [1, 2, 3]) => specOf(nodes, yamlLines({ ...COMPLETE, ...sections }));
+const saying = (...texts: string[]) => texts.map((text) => expect.stringContaining(text));
+
+function risks(spec: ClusterSpec, observation = running(spec)): readonly string[] {
+  const lines = unprotectedLines(planFor(spec, observation), { base: blueprintOf(spec), observation }, 'kornakctl');
+  return lines.filter((line) => line.startsWith('  - '));
+}
+
+test('a complete cluster has no risks, except that a new one is untested', () => {
+  const spec = changed({});
+  expect(risks(spec)).toEqual([]);
+  expect(risks(spec, bareHosts(spec))).toEqual(saying('No restore', 'No alert channel'));
+});
+
+test.each([
+  [{ backup: undefined }, 'no backups'],
+  [{ alerts: undefined }, 'notifies nobody'],
+  [{ alerts: { ...COMPLETE.alerts, enabled: false } }, 'notifies nobody'],
+  [{ alerts: { channels: COMPLETE.alerts.channels } }, 'all machines fail'],
+  [{ proxy: undefined }, 'local proxy'],
+  [{ proxy: { hosts: ['n1'] } }, 'only proxy host'],
+  [{ etcd: { hosts: ['n1'] } }, 'only etcd host'],
+  [{ firewall: false }, 'firewall'],
+  [ASYNC, 'lose the latest commits'],
+])('%o has one risk: %s', (sections, text) => {
+  expect(risks(changed(sections))).toEqual(saying(text));
+});
+
+test('a single node has no failover', () => {
+  expect(risks(changed({ proxy: undefined }, [1]))).toEqual(saying('no other can take over'));
+});
+
+test('the settings count as they are after the plan', () => {
+  expect(risks(changed({}), running(changed(ASYNC), changed({})))).toEqual([]);
+});
+
+test('what was changed with edit-config counts', () => {
+  const spec = changed({ backup: undefined });
+  const { cluster, ...rest } = running(spec);
+  const config = { ...cluster?.config, synchronous_mode: false, kornak: { backup: COMPLETE.backup } };
+  expect(risks(spec, { ...rest, cluster: cluster && { ...cluster, config } })).toEqual(saying('lose the latest'));
+});
