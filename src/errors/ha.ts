@@ -121,6 +121,11 @@ export const HA_ERRORS = {
     message: 'the cluster is stopped for the {kind} that {member} is running',
     hint: 'run "kornakctl operations" to see its progress, or how to resume or undo it',
   }),
+  declaredLost: defineError({
+    code: 'KN7408',
+    message: 'the cluster is stopped on the machines that were declared lost, and continues on a surviving host',
+    hint: 'leave the survivors as they are; run "kornakctl setup recover cluster.yml --returned NAMES" and then "kornakctl setup apply cluster.yml"',
+  }),
   stoppedForOverwrite: defineError({
     code: 'KN7420',
     message: 'PostgreSQL stays stopped while a restore overwrites the data of this member',

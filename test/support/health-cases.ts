@@ -314,6 +314,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
     history: { events: () => [event('restore.finished')] },
   },
   operation_unfinished: operation({ state: 'interrupted', recovery: 'resume it' }),
+  machines_fenced: { a: { inspection: { fenced_hosts: ['d'] } } },
   operation_running: operation({}),
   paused_too_long: { config: { pause: true }, history: { pausedMs: 7_200_000 } },
   maintenance_mode: { config: { pause: true }, history: { pausedMs: 7_199_000 } },

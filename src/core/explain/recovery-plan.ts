@@ -70,7 +70,10 @@ export function lostEtcdAdvice(isKnownFromSetup: boolean): string {
   const action = isKnownFromSetup
     ? `run ${command}`
     : `follow docs/incidents/disasters.md; if setup installed etcd, run ${command}`;
-  return `If most of etcd's machines or their data are lost for good, ${action}.`;
+  const returned = isKnownFromSetup
+    ? ' If the cluster was already recovered without this machine, use --returned.'
+    : '';
+  return `If most of etcd's machines or their data are lost for good, ${action}.${returned}`;
 }
 
 function inElectionOrder(candidates: readonly Candidate[], view: ClusterView | undefined): readonly Candidate[] {

@@ -17,6 +17,9 @@ export type RestorePhase = (typeof RESTORE_PHASES)[number];
 export const UPGRADE = 'upgrade';
 export const DOWNGRADE = 'downgrade';
 
+/** The kind of the request that the survivors of `setup recover` write into the old etcd of machines that return. */
+export const DISASTER_RECOVERY = 'disaster recovery';
+
 /** The tag that a member publishes while it keeps the data from before a major upgrade. */
 export const KEPT_TAG = 'kept_for_undo';
 
@@ -89,6 +92,7 @@ export function isOverwritten({ view, me }: { view: ClusterView | undefined; me:
 }
 
 export function stoppedProblem({ kind, member }: RestoreRun): Problem {
+  if (kind === DISASTER_RECOVERY) return HA_ERRORS.declaredLost();
   return kind === undefined ? HA_ERRORS.stoppedForRestore({ member }) : HA_ERRORS.stoppedForOperation({ kind, member });
 }
 

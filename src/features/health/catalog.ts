@@ -12,6 +12,7 @@ import { FEATURE_HOST_CONDITIONS } from './conditions/feature-host.ts';
 import { FEED_CONDITIONS } from './conditions/feeds.ts';
 import { INTEGRITY_CONDITIONS } from './conditions/integrity.ts';
 import { NAME_CONDITIONS } from './conditions/isolation.ts';
+import { LOST_MACHINE_CONDITIONS } from './conditions/lost-machines.ts';
 import { MEMBER_CONDITIONS } from './conditions/members.ts';
 import { OPERATION_CONDITIONS } from './conditions/operations.ts';
 import { PRIMARY_CONDITIONS } from './conditions/primary.ts';
@@ -32,6 +33,7 @@ const DECLARED = {
   ...EVENT_CONDITIONS,
   ...OPERATION_CONDITIONS,
   ...MEMBER_CONDITIONS,
+  ...LOST_MACHINE_CONDITIONS,
   ...CRASH_CONDITIONS,
   ...NAME_CONDITIONS,
   ...REPLICATION_CONDITIONS,

@@ -49,6 +49,8 @@ export interface Snapshot {
   /** `kornakctl setup` manages the cluster, and overwrites the files on its hosts. */
   readonly isFromSetup?: boolean | undefined;
   readonly hasSetupEtcd?: boolean | undefined;
+  /** A survivor of `setup recover` has just reported that the observer's machine was declared lost. */
+  readonly hasLostNotice?: boolean | undefined;
   readonly skipped?: readonly Skipped[] | undefined;
   /** Only the alerts observe continuously. */
   readonly history?: History | undefined;

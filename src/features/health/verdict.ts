@@ -1,6 +1,7 @@
 // Evaluates the catalog, and orders what it finds.
 import { ALERT_NAMES, CONDITION_NAMES, type ConditionName, CONDITIONS, severityRank } from './catalog.ts';
 import { listText, type Symptom } from './condition.ts';
+import { assessWhileLost, isDeclaredLost } from './conditions/lost-machines.ts';
 import type { Snapshot } from './snapshot.ts';
 import { isInitialized, topologyOf } from './topology.ts';
 
@@ -34,7 +35,10 @@ export function keyOf({ alert, member }: { readonly alert: string; readonly memb
 }
 
 export function verdictOf(snapshot: Snapshot, names: readonly ConditionName[] = ALERT_NAMES): Verdict {
-  const results = names.flatMap((alert) => CONDITIONS[alert].detect(snapshot).map((each) => ({ alert, ...each })));
+  const isLost = isDeclaredLost(snapshot);
+  const assess = (name: ConditionName) =>
+    isLost ? assessWhileLost(name, snapshot) : CONDITIONS[name].detect(snapshot);
+  const results = names.flatMap((alert) => assess(alert).map((each) => ({ alert, ...each })));
   const all = byUrgency(
     results.flatMap(({ alert, member, symptoms }) =>
       symptoms.map((symptom) => ({ alert, member, symptom, causes: symptom.causes })),

@@ -18,6 +18,7 @@ import { frozenLeader, isSilent, isUp, leaderOf, memberIn, type MemberSnapshot, 
 import { isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
 import { whyUnfit } from '../../../core/model/fitness.ts';
 import { lacksSpace } from '../../../core/model/healing.ts';
+import { fencedFix, fencedNames } from './lost-machines.ts';
 
 export const MEMBER_CONDITIONS = {
   primary_unhealthy: {
@@ -119,6 +120,7 @@ function expired(name: string, snapshot: Snapshot): Symptom {
     ],
     fix: `Start the machine of ${name}, or the agent on it. ${otherwise}`,
     commands: [startUnit(agentUnit(snapshot))],
+    ...(fencedNames(snapshot).includes(name) && fencedFix(fencedNames(snapshot))),
   };
 }
 

@@ -100,6 +100,8 @@ const INSPECTION = z.object({
   unsafe_lookups: z.object({ databases: z.array(z.string()), is_complete: z.boolean() }).optional(),
   /** On the primary. Kornak 0.4 lacks it. */
   unlogged_tables: UNLOGGED_TABLES.optional(),
+  /** The machines that `setup recover` declared lost, and that this host fences. Kornak 0.4 lacks it. */
+  fenced_hosts: z.array(z.string()).optional(),
   virtual_ip: VIRTUAL_IP_FACTS.optional(),
   /** The directory that `restore --inspect` created, if it exists. */
   inspection_copy: z.string().nullable(),

@@ -12,6 +12,7 @@ import { isFirewallMissing } from '../../../system/firewall-probe.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { collectMemberFacts } from '../../health/facts/collect.ts';
+import { fencedHosts } from '../../health/facts/fenced-hosts.ts';
 import { fromDisk } from '../../health/facts/from-disk.ts';
 import { type ApiProtection, type Inspection, type Roster, ROSTER } from '../../health/facts/inspection.ts';
 import { unmanagedPrimaries } from '../../health/facts/unmanaged-primaries.ts';
@@ -33,6 +34,7 @@ const SCAN_MS = 3_000;
 export async function inspectMember(context: Context, member: LocalMember, scan: DatabaseScan): Promise<Inspection> {
   const config = member.config();
   const databases = member.status()?.isPrimary === true ? inspectDatabases(scan) : undefined;
+  const fenced = fencedHosts(member);
   const places = servicePlaces(process.env, ownUnit());
   const [facts, startup, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, roster] = await Promise.all([
     collectMemberFacts(member),
@@ -62,6 +64,7 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     api_urls: member.status()?.apiUrls,
     is_firewall_missing: lacksFirewall === true,
     ...(await databases),
+    fenced_hosts: (await fenced).map(({ name }) => name),
     virtual_ip: virtualIp,
     inspection_copy: copy ?? null,
     unmanaged_primaries: primaries,

@@ -1,0 +1,13 @@
+import { readFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { z } from 'zod';
+import type { LocalMember } from '../../feature.ts';
+import { fromDisk } from './from-disk.ts';
+
+const RECORD = z.object({ lost: z.array(z.object({ name: z.string(), address: z.string() })) });
+
+/** The machines that `setup recover` declared lost, from its record beside the member's file. Never rejects. */
+export async function fencedHosts(member: LocalMember): Promise<z.infer<typeof RECORD>['lost']> {
+  const path = join(dirname(member.configPaths[0] ?? '/'), 'recovery.json');
+  return (await fromDisk(path, async () => RECORD.parse(JSON.parse(await readFile(path, 'utf8'))).lost)) ?? [];
+}
