@@ -72,4 +72,19 @@ export const RECOVER_ERRORS = {
     message: 'could not examine the data on {host}: {detail}',
     hint: "fix the cause, and run the command again; /var/lib/kornak-etcd needs room for three copies of etcd's data",
   }),
+  unreadable: defineError({
+    code: 'KN2615',
+    message: 'could not read the data of {name}, which may be intact: {detail}',
+    hint: 'check its volumes and PostgreSQL programs, and see "If a survivor is damaged" in docs/incidents/disasters.md; to continue from another node, switch {name} off and add it to --lost',
+  }),
+  walDamaged: defineError({
+    code: 'KN2616',
+    message: '{name} has the newest data, with changes up to {applied}, but its readable WAL ends at {end}',
+    hint: 'do not stop its PostgreSQL if that still runs; follow "If a survivor is damaged" in docs/incidents/disasters.md',
+  }),
+  lossDeclined: defineError({
+    code: 'KN2617',
+    message: 'the cluster stays stopped, and its data is unchanged',
+    hint: 'follow "If a survivor is damaged" in docs/incidents/disasters.md, and run the command again',
+  }),
 } as const;

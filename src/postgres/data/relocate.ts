@@ -34,7 +34,11 @@ export function nameInStateDir({ stateDir }: Pick<PostgresOptions, 'stateDir'>, 
 }
 
 /** Changes nothing. Throws if the directory cannot be emptied at all. */
-export async function planRelocation(options: PostgresOptions, from: string, suffix: string): Promise<Relocation> {
+export async function planRelocation(
+  options: Pick<PostgresOptions, 'stateDir'>,
+  from: string,
+  suffix: string,
+): Promise<Relocation> {
   const mounts = await mountPoints();
   await assertNoMountInside(from);
   if (mountInTheWay(mounts, from) === undefined && (await isWritable(dirname(from))))
@@ -62,7 +66,7 @@ export async function canResume({ from, to, how }: Relocation): Promise<boolean>
 
 /** The step that can be undone: afterwards the contents are at `to`, unless they are to be deleted. */
 export async function beginRelocation(
-  { options, deadline }: { readonly options: PostgresOptions; readonly deadline: Deadline },
+  { options, deadline }: { readonly options: Pick<PostgresOptions, 'runAs'>; readonly deadline: Deadline },
   { from, to, how }: Relocation,
   undo: UndoLog,
 ): Promise<void> {

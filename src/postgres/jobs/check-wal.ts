@@ -3,11 +3,9 @@ import type { JobFacts } from '../../core/model/job.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { REPLICATION_ERRORS } from '../../errors/replication.ts';
-import { hasRecord, readableWal } from '../wal/readable-wal.ts';
-import { SegmentRun, type WalScan } from '../wal/segment-run.ts';
+import { readRange, type WalReader } from '../wal/recovery-end.ts';
 import { waldumpOf } from '../wal/waldump.ts';
 import type { ControlFile } from '../data/control-data.ts';
-import type { ReadableWal } from '../../core/model/wal-report.ts';
 import { type Lsn, lsnFromText, lsnToText } from '../../core/model/lsn.ts';
 import { lacksRecord } from '../../core/election/wal-evidence.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
@@ -21,7 +19,7 @@ export async function checkWal(context: JobContext): Promise<JobFacts> {
   // Until the first checkpoint after a promotion, only the minimum recovery point names the new timeline.
   const range = { timeline: Math.max(checkpointTimeline, minRecoveryEndTimeline), from: file.control.redoLsn };
   try {
-    return { readable: await readRange(context, file, range) };
+    return { readable: await readRange(readerOf(context), file, range) };
   } catch (error) {
     assertNotCancelled(context);
     throw new JobFailure(REPLICATION_ERRORS.walUnchecked({ detail: reasonOf(error) }));
@@ -43,7 +41,7 @@ export async function assertBacklogReadable(
   const from = await replayed();
   if (from >= until) return;
   const end = await controlFile(context)
-    .then((file) => readRange(context, file, { timeline, from, until }))
+    .then((file) => readRange(readerOf(context), file, { timeline, from, until }))
     .catch((error: unknown) => {
       assertNotCancelled(context);
       options.note?.(`could not check the WAL before the promotion: ${reasonOf(error)}`, 'WARNING');
@@ -60,18 +58,7 @@ async function controlFile({ directory, binaries, deadline }: JobContext): Promi
   return file;
 }
 
-/** Throws if the files are there but no record is readable: the WAL may have another format, such as an encrypted one. */
-async function readRange(
-  context: JobContext,
-  { segmentBytes, control: { systemId, checkpointLsn } }: ControlFile,
-  range: Pick<WalScan, 'timeline' | 'from' | 'until'>,
-): Promise<ReadableWal> {
-  const waldump = waldumpOf(context);
-  const wal = { dataDir: context.options.dataDir, segmentBytes, systemId, timeline: range.timeline };
-  const scan = { ...wal, ...range };
-  const end = await readableWal(waldump, scan, (percent) => context.progress('checking the WAL', percent));
-  if (end.lsn > range.from || (await hasRecord(waldump, { ...wal, from: checkpointLsn }))) return end;
-  const run = await SegmentRun.find(scan, context.deadline);
-  if (run.endsAtGap && run.end <= range.from) return end;
-  throw new Error(`pg_waldump cannot read the checkpoint record at ${lsnToText(checkpointLsn)}`);
+function readerOf(context: JobContext): WalReader {
+  const onProgress = (percent: number): void => context.progress('checking the WAL', percent);
+  return { waldump: waldumpOf(context), dataDir: context.options.dataDir, onProgress };
 }

@@ -11,6 +11,18 @@ export type RecoverAction =
   /** Repeats the script until it succeeds. A failure shows the log of `unit`. */
   | (Script & { readonly kind: 'waitScript'; readonly timeoutMs: number; readonly unit: Unit });
 
+export interface SetAsideAction {
+  readonly kind: 'setAside';
+  readonly dataDir: string;
+  readonly suffix: string;
+  /** Of the user postgres. */
+  readonly uid: number;
+}
+
 const titleOf = ({ title }: Script): string => title;
 
-export const RECOVER_TITLES = { runScript: titleOf, waitScript: titleOf };
+export const RECOVER_TITLES = {
+  runScript: titleOf,
+  waitScript: titleOf,
+  setAside: ({ dataDir, suffix }: SetAsideAction) => `move its database to ${dataDir}${suffix}`,
+};

@@ -3,7 +3,7 @@ import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { AdoptAction } from './adopt-steps.ts';
 import type { Host, UserSpec } from '../cluster-file/cluster-spec.ts';
 import type { ExistingFile } from '../observe/facts.ts';
-import type { RecoverAction } from './recover-steps.ts';
+import type { RecoverAction, SetAsideAction } from './recover-steps.ts';
 import type { RebuildAction } from './rebuild-steps.ts';
 import type { Unit } from '../render/layout.ts';
 import type { ManagedFile } from '../render/managed-file.ts';
@@ -17,7 +17,7 @@ export interface FileChange {
   readonly after: ManagedFile | undefined;
 }
 
-export type Action = CommonAction | RebuildAction | UpdateAction | AdoptAction;
+export type Action = CommonAction | RebuildAction | UpdateAction | AdoptAction | SetAsideAction;
 
 export type CommonAction =
   | RecoverAction

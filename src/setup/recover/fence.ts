@@ -1,19 +1,21 @@
 // Keeps machines that were declared lost out of the recovered cluster (ADR 46). The survivors do all the work, because a lost machine
 // returns with whatever version of Kornak it had.
 import { isIPv6 } from 'node:net';
+import { hostPortText } from '../../config/values/address.ts';
 import { keysBelow } from '../../core/layout/keys.ts';
 import { encodeRestore } from '../../core/layout/restore-key.ts';
+import { DISASTER_RECOVERY } from '../../core/model/restore.ts';
 import { RECOVER_ERRORS } from '../../errors/features/recover.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { shellFile } from '../../system/shell-file.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { writeScript } from '../apply/host-actions.ts';
 import { type Host, hostLabel, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
-import { etcdctl } from '../observe/etcd-members.ts';
 import { type LeavingHost, type Observation, ownSystemId } from '../observe/facts.ts';
 import { RECORD_PATH, recordOn, type RecoveryRecord } from '../observe/recovery-record.ts';
 import type { Plan, Step } from '../plan/step.ts';
 import { SERVICES } from '../remote/services.ts';
-import { CONFIG_DIR, PATHS, UNIT_DIR, UNITS } from '../render/layout.ts';
+import { CONFIG_DIR, ETCD_DIR, UNIT_DIR, UNITS } from '../render/layout.ts';
 import { publicFile } from '../render/managed-file.ts';
 
 const SCRIPT_PATH = `${CONFIG_DIR}/fence.sh`;
@@ -25,46 +27,29 @@ export function markerKey({ id }: Pick<RecoveryRecord, 'id'>): string {
   return `/kornak-recovery/${id}`;
 }
 
-const ipRule = (action: 'add' | 'del', { address }: Host): string =>
-  shellCommand('ip', isIPv6(address) ? '-6' : '-4', 'rule', action, 'priority', String(RULE_PRIORITY), 'to', address);
+const deleteRule = ({ address }: Host): string =>
+  shellCommand('ip', isIPv6(address) ? '-6' : '-4', 'rule', 'del', 'priority', String(RULE_PRIORITY), 'to', address);
 
 /** In the format of `etcdctl txn`. Agents obey this request from version 0.2.0, the first that had setup. */
 function stopTransaction(record: RecoveryRecord): readonly string[] {
-  const run = { id: record.id, kind: 'disaster recovery', member: 'a surviving host', phase: 'stopping' } as const;
+  const run = { id: record.id, kind: DISASTER_RECOVERY, member: 'a surviving host', phase: 'stopping' } as const;
   const request = [keysBelow(record.prefix).restore, encodeRestore({ run, restored: undefined })];
   const puts = [request, [markerKey(record), 'stopped']].map((pair) => pair.map((text) => JSON.stringify(text)));
   return [`create("${markerKey(record)}") = "0"`, '', ...puts.map((pair) => `put ${pair.join(' ')}`), '', ''];
 }
 
-/** Routing rules need no package, and outlast a flush of the firewall. Other ports stay open, so VRRP still elects one owner of the address. */
 function fenceScript(record: RecoveryRecord): string {
-  const ports = [PORTS.etcdClient, PORTS.etcdPeer, PORTS.api, record.postgresPort].join(' ');
-  const watchers = hostsWith('etcd', record.lost).map(
-    (host) => `while sleep 0.3; do
-  if ! answers ${host.address}; then continue; fi
-  result=$(request | ${etcdctl([host.address], 'txn')} 2>&1) || continue
-  [[ $result != SUCCESS* ]] || echo "${hostLabel(host)} is back with the old etcd; asked its cluster to stop PostgreSQL"
-  sleep 10
-done &`,
+  const etcd = hostsWith('etcd', record.lost).map(({ address: host }) =>
+    hostPortText({ host, port: PORTS.etcdClient }),
   );
-  return `# Written by "kornakctl setup recover".
-export LC_ALL=C
-drop_replies() {
-  for port in ${ports}; do
-    error=$("$@" ipproto tcp sport $port blackhole 2>&1) || [[ $error = *exists* ]] || { echo "$error" >&2; exit 1; }
-  done
-}
-block() {
-${record.lost.map((host) => `  drop_replies ${ipRule('add', host)}`).join('\n')}
-}
-answers() { [ -e ${PATHS.etcd} ] && timeout 0.7 bash -c ": </dev/tcp/$1/${PORTS.etcdClient}" 2>/dev/null; }
-request() { ${shellCommand('printf', String.raw`%s\n`, ...stopTransaction(record))}; }
-
-[ "$1" = watch ] || { block; exit; }
-${watchers.join('\n')}
-# A network manager may delete rules that it does not know.
-while sleep 2; do block; done
-`;
+  return shellFile('setup/recover/fence.sh', {
+    LOST_ADDRESSES: record.lost.map(({ address }) => address).join(' '),
+    LOST_ETCD: etcd.join(' '),
+    FENCED_PORTS: [PORTS.etcdClient, PORTS.etcdPeer, PORTS.api, record.postgresPort].join(' '),
+    RULE_PRIORITY,
+    TLS_DIR: ETCD_DIR,
+    STOP_REQUEST: stopTransaction(record).join('\n'),
+  });
 }
 
 const UNIT_TEXT = `[Unit]
@@ -109,7 +94,7 @@ export function fenceStep(host: LeavingHost, record: RecoveryRecord): Step {
   const remove = [`[ ! -e ${unitPath} ] || ${SERVICES.disable(UNIT)}`, `rm -f ${unitPath} ${SCRIPT_PATH}`];
   const script = [
     `mkdir -p ${CONFIG_DIR}; [ ! -e ${unitPath} ] || ${SERVICES.stop(UNIT)}`,
-    ...lifted.map((each) => `while ${ipRule('del', each)} 2>/dev/null; do :; done`),
+    ...lifted.map((each) => `while ${deleteRule(each)} 2>/dev/null; do :; done`),
     ...(record.lost.length === 0 ? remove : install),
     recordScript(record),
   ];

@@ -5,11 +5,12 @@ import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { serverName } from '../../features/routing/haproxy/config.ts';
-import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
+import { shellCommand } from '../../system/shell-quote.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
 import { type Host, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
 import { type ObservedHost, ownData } from '../observe/facts.ts';
 import type { FileChange, Step } from '../plan/step.ts';
+import { script } from '../remote/script.ts';
 import { binDir, PATHS, stateDirOf, type Unit, UNIT_DIR, UNITS } from '../render/layout.ts';
 import { GENERATED, privateFile, publicFile } from '../render/managed-file.ts';
 import { keptPath } from './etcd-copy.ts';
@@ -26,31 +27,17 @@ function statefulUnits({ roles }: Host): readonly Unit[] {
   ];
 }
 
-/** PostgreSQL and the guard outlive an agent that has crashed, or that stops in maintenance mode. The archiver may wait for a lost machine. */
-function leftoverScript({ facts }: ObservedHost): readonly string[] {
-  const data = ownData(facts);
-  if (data?.version === undefined) return [];
-  const control = `runuser -u postgres -- ${binDir(data.version)}/pg_ctl -D ${shellQuote(data.path)}`;
-  const lock = shellQuote(`${stateDirOf(data.path)}/guard.lock`);
-  const isPostmaster = `[ "/proc/$(head -n 1 ${shellQuote(data.path)}/postmaster.pid 2>/dev/null)/cwd" -ef ${shellQuote(data.path)} ]`;
-  return [
-    `if ${isPostmaster}; then ${control} stop -m fast -t 10 || ${control} stop -m immediate || ! ${control} status; fi`,
-    `if [ -e ${lock} ] && ! flock -w 1 ${lock} true; then
-      runuser -u postgres -- sh -c 'kill -KILL "$(cat "$0")"' ${lock} || :; flock -w 10 ${lock} true
-    fi`,
-  ];
-}
-
 /** The services are disabled first, so that a reboot in the middle of a recovery starts none of them. */
 export function stopStep(host: ObservedHost): Step {
   const units = statefulUnits(host);
-  const script = [
+  const { path = '', version } = ownData(host.facts) ?? {};
+  const commands = [
     `${shellCommand('systemctl', 'disable', '--quiet', ...units)}; sync ${UNIT_DIR}/*.wants`,
     shellCommand('systemctl', 'stop', ...units),
-    ...leftoverScript(host),
+    version === undefined ? '' : script('recover/stop-leftovers.sh', path, stateDirOf(path), binDir(version)),
   ];
   const title = `stop ${units.join(', ')}${host.roles.includes('database') ? ', PostgreSQL and the guard' : ''}`;
-  return { kind: 'runScript', host, title, script: script.join('\n'), timeoutMs: STOP_MS };
+  return { kind: 'runScript', host, title, script: commands.join('\n'), timeoutMs: STOP_MS };
 }
 
 /** The manifest keeps the lost hosts, so that the next `apply` replaces them or cleans up after them. */
@@ -93,39 +80,18 @@ export function startSteps(host: Host): readonly Step[] {
   return units.toReversed().map((unit) => ({ kind: 'start', host, unit }));
 }
 
-/**
- * A linked pg_wal or tablespace moves too, because a clone needs its place. The link changes first, so that the step can be repeated.
- * postgres controls the links, so root moves only directories that the service's account owns.
- */
-function setAsideScript(dataDir: string, id: string): string {
-  const [data, state] = [shellQuote(dataDir), shellQuote(stateDirOf(dataDir))];
-  const links = `${data}/pg_wal ${data}/pg_tblspc/*`;
-  return `has_files() { [ -n "$(ls -A "$1" 2>/dev/null)" ]; }
-    check() {
-      if has_files "$1" && { mountpoint -q "$1" || [ "$(stat -Lc %U "$1")" != $2 ]; }; then
-        echo "$1 is a mount point, or does not belong to $2; move its contents elsewhere yourself" >&2; exit 1
-      fi
-    }
-    keep() { check "$1" $3; if has_files "$1"; then mv -T "$1" "$2"; mkdir -m 700 "$1"; chown -h $3: "$1"; fi; }
-    for dir in ${data} ${state} ${links}; do check "$dir" postgres; done
-    [ ! -e ${data}/PG_VERSION ] || runuser -u postgres -- touch ${data}/standby.signal
-    for link in ${links}; do
-      [ -L "$link" ] || continue
-      kept=$(readlink -m "$link")
-      [[ $kept = ${keptPath('*', '*')} ]] || { kept=${keptPath('$kept', id)}; runuser -u postgres -- ln -sfT "$kept" "$link"; }
-      [[ -e $kept || \${kept##${keptPath('*', '')}} = */* ]] || keep "\${kept%${keptPath('', '*')}}" "$kept" postgres
-    done
-    keep ${PATHS.etcdData} ${keptPath(PATHS.etcdData, id)} etcd
-    for dir in ${state} ${data}; do dir=$(readlink -m "$dir"); keep "$dir" "${keptPath('$dir', id)}" postgres; done`;
-}
-
 /** Leaves a machine that has returned without data, so that `apply` treats it as a new one. */
 export function setAsideSteps(host: ObservedHost, dataDir: string, id: string): readonly Step[] {
-  const title = `move its data to ${keptPath(dataDir, id)} and ${keptPath(PATHS.etcdData, id)}`;
+  const etcd = PATHS.etcdData;
+  const moveEtcd = `[ ! -e ${etcd}/member ] || mv -T ${etcd} ${keptPath(etcd, id)}`;
+  const [uid] = [...(host.facts.accounts?.users ?? [])].find(([, name]) => name === 'postgres') ?? [];
   const outdated = recordOn([host]);
-  return [
+  const steps: readonly (Step | false)[] = [
     stopStep(host),
-    { kind: 'runScript', host, title, script: setAsideScript(dataDir, id) },
-    ...(outdated === undefined ? [] : [fenceStep(host, { ...outdated, isFinished: true, lost: [] })]),
+    host.roles.includes('database') &&
+      uid !== undefined && { kind: 'setAside', host, dataDir, suffix: keptPath('', id), uid },
+    { kind: 'runScript', host, title: `move etcd's data to ${keptPath(etcd, id)}`, script: moveEtcd },
+    outdated !== undefined && fenceStep(host, { ...outdated, isFinished: true, lost: [] }),
   ];
+  return steps.filter((step) => step !== false);
 }

@@ -1,9 +1,18 @@
 // Decides the steps of a recovery. It does no I/O.
+import {
+  type Candidate,
+  chooseLeader,
+  lostPosition,
+  possibleLoss,
+  provenLoss,
+  type Survivor,
+} from '../../core/explain/survivors.ts';
 import { compactJson } from '../../core/layout/compact-json.ts';
 import { encodeTerm } from '../../core/layout/own-keys.ts';
 import { encodeSync } from '../../core/layout/sync-key.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { lsnToText, positionToText } from '../../core/model/lsn.ts';
 import { type RestoreRun, unfinishedRestore } from '../../core/model/restore.ts';
 import { flagOf } from '../../core/model/tags.ts';
 import { highestTimelineIn } from '../../core/stop/writes.ts';
@@ -18,19 +27,22 @@ import { ETCD_COPY_MS, keptPath, type Rebuild, rebuildScript } from './etcd-copy
 import { fenceStep, markerKey, namesOf, recordScript } from './fence.ts';
 import type { RecoveryRecord } from '../observe/recovery-record.ts';
 import { forgetSteps, startSteps, stopStep } from './host-steps.ts';
-import { chooseLeader, type Leader, lossText, type NodeData } from './node-data.ts';
+import type { NodeData } from './on-node.ts';
 import type { EtcdCopy, Hosts } from './survey.ts';
 
 const PROMOTION_MS = 300_000;
 
 export interface Survey extends Hosts {
   readonly copies: readonly EtcdCopy[];
-  readonly nodes: readonly NodeData[];
+  readonly nodes: readonly (Survivor & NodeData)[];
 }
 
 export interface RecoveryPlan {
-  readonly leader: Leader;
+  readonly leader: Candidate;
+  /** One line for each surviving node. */
+  readonly positions: readonly string[];
   readonly loss: string;
+  readonly isLossProven: boolean;
   /** After this stage no WAL can change, and the nodes are compared again. */
   readonly stop: Stage;
   readonly restart: readonly Stage[];
@@ -44,8 +56,9 @@ export function planRecovery(survey: Survey, id: string): RecoveryPlan {
   if (seed === undefined) throw new Refusal(RECOVER_ERRORS.noEtcdHost());
   const { host, view } = seed;
   const leader = chooseLeader(nodes, view);
+  if ('code' in leader) throw new Refusal(leader);
   const record = recordOf(survey, leader, view, id);
-  const config = view?.config.raw ?? leader.config;
+  const config = view?.config.raw ?? nodes.find(({ name }) => name === leader.name)?.config;
   const operation = stoppingOperation(view);
   const election = operation === undefined ? electionKeys(survey, leader, view, config) : undefined;
   const rebuild: Rebuild = {
@@ -58,7 +71,11 @@ export function planRecovery(survey: Survey, id: string): RecoveryPlan {
   const steps = survivors.flatMap((each) => [fenceStep(each, record), stopStep(each), ...forgetSteps(each, survey)]);
   return {
     leader,
+    positions: hostsWith('database', survivors).map(
+      ({ name }) => `${name}: ${walText(dataOf(name, survey, leader), view)}`,
+    ),
     loss: record.loss,
+    isLossProven: provenLoss(leader, view) !== undefined,
     stop: { title: 'Stop the cluster', isParallel: true, steps },
     restart: [
       etcdStage(survey, rebuild),
@@ -68,11 +85,23 @@ export function planRecovery(survey: Survey, id: string): RecoveryPlan {
   };
 }
 
-function recordOf(survey: Survey, leader: Leader, view: ClusterView | undefined, id: string): RecoveryRecord {
-  const { survivors, lost, nodes, keys, fixed, record } = survey;
+function dataOf(name: string, { nodes }: Survey, { systemId }: Candidate): Candidate | undefined {
+  return nodes.filter((node) => 'position' in node).find((node) => node.name === name && node.systemId === systemId);
+}
+
+function walText(node: Candidate | undefined, view: ClusterView | undefined): string {
+  if (node === undefined) return "no complete copy of this cluster's data";
+  const reached = lostPosition(node, view);
+  const damage = reached === undefined ? '' : ` (damaged: it had reached ${lsnToText(reached.lsn)})`;
+  return `readable WAL ends at ${positionToText(node.position)}${damage}`;
+}
+
+function recordOf(survey: Survey, leader: Candidate, view: ClusterView | undefined, id: string): RecoveryRecord {
+  const { survivors, lost, keys, fixed, record } = survey;
+  const isIntact = (node: Candidate | undefined): boolean => node !== undefined && !lostPosition(node, view);
   const absent = hostsWith('database', [...lost, ...survivors])
     .map(({ name }) => name)
-    .filter((name) => !nodes.some((node) => node.name === name && node.systemId === leader.systemId));
+    .filter((name) => !isIntact(dataOf(name, survey, leader)));
   const isRepeated = record?.isFinished === false;
   const isSame = isRepeated && namesOf(record.lost) === namesOf(lost);
   return {
@@ -82,7 +111,8 @@ function recordOf(survey: Survey, leader: Leader, view: ClusterView | undefined,
     lost: recordedHosts(lost),
     prefix: keys.prefix,
     postgresPort: fixed['postgresql.port'],
-    loss: isSame ? record.loss : lossText(leader, absent, isRepeated ? undefined : view),
+    loss:
+      provenLoss(leader, view) ?? (isSame ? record.loss : possibleLoss(leader, absent, isRepeated ? undefined : view)),
   };
 }
 
@@ -95,7 +125,7 @@ function stoppingOperation(view: ClusterView | undefined): RestoreRun | undefine
 /** With `leader` alone in /sync, no other member can win the election, in any replication mode. */
 function electionKeys(
   { keys }: Survey,
-  { name, systemId, position }: Leader,
+  { name, systemId, position }: Candidate,
   view: ClusterView | undefined,
   config: JsonRecord | undefined,
 ): Rebuild['puts'] {
@@ -122,7 +152,7 @@ function etcdStage({ survivors }: Survey, rebuild: Rebuild): Stage {
   return { title: 'Rebuild etcd', isParallel: false, steps };
 }
 
-function waitSteps({ survivors, fixed }: Survey, leader: Leader, config: JsonRecord | undefined): readonly Step[] {
+function waitSteps({ survivors, fixed }: Survey, leader: Candidate, config: JsonRecord | undefined): readonly Step[] {
   const host = survivors.find(({ name }) => name === leader.name);
   if (host === undefined || isRecord(config?.['standby_cluster'])) return [];
   // Unlike waitMember, this needs a server that has finished its promotion.

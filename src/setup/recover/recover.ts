@@ -1,17 +1,18 @@
 // `kornakctl setup recover`: continues from the surviving hosts after etcd has lost its majority or its data (ADR 46).
 import { readYaml } from '../../config/yaml/yaml-file.ts';
-import { positionToText } from '../../core/model/lsn.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { RECOVER_ERRORS } from '../../errors/features/recover.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import { executePlan } from '../apply/execute-plan.ts';
 import { recorded } from '../apply/recorded.ts';
+import type { Executors } from '../apply/step-runner.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { decodeClusterFile, readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { type Observer, readFacts } from '../observe/observe.ts';
 import type { PlanFlags } from '../../ctl/plan-options.ts';
 import { planLines } from '../plan/plan-text.ts';
+import type { SetAsideAction } from '../plan/recover-steps.ts';
 import type { Stage, Step } from '../plan/step.ts';
 import { checkRebuild } from '../observe/rebuild-record.ts';
 import { withConnections } from '../remote/connections.ts';
@@ -20,6 +21,7 @@ import { PATHS } from '../render/layout.ts';
 import { type Manifest, parseManifest } from '../render/manifest.ts';
 import { admitSteps, checkRecovery, markerKey, namesOf } from './fence.ts';
 import { setAsideSteps } from './host-steps.ts';
+import { SET_DATA_ASIDE } from './on-node.ts';
 import { planRecovery, type RecoveryPlan, startStages, type Survey } from './plan.ts';
 import { checkSilence, findHosts, type Hosts, hostWithKeys, readEtcdCopies, readNodes } from './survey.ts';
 
@@ -39,6 +41,10 @@ interface Run extends Observer {
 
 /** A lost machine may have booted while the prompt waited for longer than this. */
 const RECHECK_MS = 3_000;
+
+const EXECUTORS: Executors<SetAsideAction> = {
+  setAside: (runner, { dataDir, suffix, uid }) => runner.call(SET_DATA_ASIDE, { dataDir, suffix, uid }),
+};
 
 /** Without `file`, this machine must be one of the survivors. */
 export async function recover(file: string | undefined, options: RecoverOptions, terminal: Terminal): Promise<void> {
@@ -69,8 +75,9 @@ function specOf(manifest: Manifest | undefined): ClusterSpec {
 async function recoverCluster(run: Run): Promise<void> {
   const { hosts, terminal, id } = run;
   checkRebuild(run.spec.name, hosts.survivors);
+  const inspect = () => readNodes(hosts, run, (text) => terminal.progress(text));
   // Each of these may wait for a timeout, so they start together. Their errors count in this order.
-  const checks = [isDone(run), checkSilence(hosts, run), readEtcdCopies(hosts, run), readNodes(hosts, run)] as const;
+  const checks = [isDone(run), checkSilence(hosts, run), readEtcdCopies(hosts, run), inspect()] as const;
   await Promise.allSettled(checks);
   if (await checks[0]) return finish(run);
   await checks[1];
@@ -87,11 +94,20 @@ async function recoverCluster(run: Run): Promise<void> {
   if (isStale && (await Promise.all([isDone(run), checkSilence(hosts, run)]))[0]) return finish(run);
   const total = stages.flatMap(({ steps }) => steps).length;
   await execute([shown.stop], run, { finished: 0, total });
-  const plan = survey.nodes.length === 1 ? shown : planRecovery({ ...survey, nodes: await readNodes(hosts, run) }, id);
+  const plan = planRecovery({ ...survey, nodes: await inspect() }, id);
+  await confirmChange(shown, plan, run);
   await execute(plan.restart, run, { finished: shown.stop.steps.length, total });
   terminal.out(`Recovered ${run.spec.name} from the data of ${plan.leader.name}.`);
+  if (plan.isLossProven) terminal.talk(`Warning: ${plan.loss}`);
   for (const note of plan.notes) terminal.talk(`Note: ${note}`);
   terminal.out(nextStep(hosts));
+}
+
+/** Asks again if the stopped nodes prove a loss that the operator has not seen. */
+async function confirmChange(shown: RecoveryPlan, plan: RecoveryPlan, { terminal, options }: Run): Promise<void> {
+  if (!plan.isLossProven || plan.loss === shown.loss || options.force === true) return;
+  terminal.out(plan.loss);
+  if (!(await terminal.confirm('Continue without those commits?'))) throw new Refusal(RECOVER_ERRORS.lossDeclined());
 }
 
 /** Whether this recovery has led to an election already. Throws Refusal if etcd needs none. */
@@ -123,11 +139,7 @@ function nextStep({ lost }: Hosts): string {
     : `Replace ${namesOf(lost)} with "kornakctl setup apply", and take a full backup.`;
 }
 
-function summaryLines({ survivors, nodes, lost }: Survey, { leader, loss, notes }: RecoveryPlan): readonly string[] {
-  const positions = hostsWith('database', survivors).map(({ name }) => {
-    const position = nodes.find((node) => node.name === name && node.systemId === leader.systemId)?.position;
-    return `${name}: ${position === undefined ? 'no usable data' : `last WAL record at ${positionToText(position)}`}`;
-  });
+function summaryLines({ nodes, lost }: Survey, { leader, positions, loss, notes }: RecoveryPlan): readonly string[] {
   const fence = `Silence does not prove that a machine is off. Lost machines that run where no survivor can reach them can elect a second primary. Switch off ${lost.map(hostLabel).join(' and ')} at the power supply or the hosting provider.`;
   return [
     '',
@@ -192,6 +204,14 @@ function execute(
   const plan = { stages, notes: [], isComplete: true, ...(count && { count }) };
   const warn = (text: string): void => terminal.talk(`Warning: ${text}`);
   const nodes = hostsWith('database', hosts.survivors);
-  const context = { spec, shellFor, warn, nodes, fixed: hosts.fixed, secrets: new Map<string, string>() };
+  const context = {
+    spec,
+    shellFor,
+    warn,
+    nodes,
+    fixed: hosts.fixed,
+    secrets: new Map<string, string>(),
+    executors: EXECUTORS,
+  };
   return recorded(plan, undefined, context, (operation) => executePlan(plan, context, terminal, operation));
 }

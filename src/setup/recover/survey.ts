@@ -1,28 +1,28 @@
 // Finds the survivors and what they hold. It relies on the hosts' own files, so it needs neither the secrets nor an exact cluster file.
 import { tagsFrom } from '../../api/peers/peer-status.ts';
-import { readYaml } from '../../config/yaml/yaml-file.ts';
+import type { Survivor } from '../../core/explain/survivors.ts';
 import { textField } from '../../core/layout/fields.ts';
 import { type Keys, keysFor } from '../../core/layout/keys.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
 import { RECOVER_ERRORS } from '../../errors/features/recover.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { lastLines } from '../../system/run-program.ts';
 import { type Host, hostLabel, hostsWith, isSameHost, PORTS } from '../cluster-file/cluster-spec.ts';
 import { etcdctl } from '../observe/etcd-members.ts';
-import { isRunning, type ObservedHost, ownData } from '../observe/facts.ts';
+import { isRunning, memberConfig, type ObservedHost, ownData } from '../observe/facts.ts';
 import { type Observer, readFacts } from '../observe/observe.ts';
+import { callHost } from '../remote/call-host.ts';
+import { script } from '../remote/script.ts';
 import { binDir, PATHS, UNITS } from '../render/layout.ts';
 import { type FixedSettings, mergeHosts } from '../render/manifest.ts';
 import { ETCD_COPY_MS, parseCopy, readCopyScript } from './etcd-copy.ts';
 import { namesOf } from './fence.ts';
 import { recordOn, type RecoveryRecord } from '../observe/recovery-record.ts';
-import { type NodeData, nodeDataScript, parseNodeData } from './node-data.ts';
+import { INSPECT_DATA, type NodeData } from './on-node.ts';
 
-const ANSWER_S = 3;
+const LOGIN_MS = 5_000;
 const CHECK_MS = 60_000;
-const WAL_SCAN_MS = 3_600_000;
 
 export interface Hosts {
   readonly survivors: readonly ObservedHost[];
@@ -37,10 +37,6 @@ export interface EtcdCopy {
   readonly host: ObservedHost;
   /** Undefined if the data is missing or damaged. */
   readonly view: ClusterView | undefined;
-}
-
-function memberFile({ facts }: ObservedHost): JsonRecord {
-  return readYaml(facts.files.get(PATHS.member)?.content ?? '', PATHS.member).map ?? {};
 }
 
 /** Returns the reason if the machine is not this host of the cluster, or cannot be reached. */
@@ -82,11 +78,11 @@ function settingsOf(survivors: readonly ObservedHost[], cluster: string): Pick<H
   const fixed = node?.facts.manifest?.fixed;
   if (node === undefined || fixed === undefined) throw new Refusal(RECOVER_ERRORS.noData());
   if (fixed['etcd.existing']) throw new Refusal(RECOVER_ERRORS.foreignEtcd());
-  return { fixed, keys: keysFor(textField(memberFile(node), 'namespace') ?? '/service/', cluster) };
+  return { fixed, keys: keysFor(textField(memberConfig(node.facts) ?? {}, 'namespace') ?? '/service/', cluster) };
 }
 
-async function outputOf(host: Host, script: string, timeoutMs: number, { shellFor }: Observer): Promise<string> {
-  const result = await shellFor(host).run(script, timeoutMs);
+async function outputOf(host: Host, command: string, timeoutMs: number, { shellFor }: Observer): Promise<string> {
+  const result = await shellFor(host).run(command, timeoutMs);
   if (result.kind === 'exited' && result.code === 0) return result.stdout;
   const detail = lastLines(result.kind === 'exited' ? result.stderr : result.why, 3);
   throw new KornakError(RECOVER_ERRORS.cannotInspect({ host: hostLabel(host), detail }));
@@ -111,15 +107,13 @@ export async function hostWithKeys(
 export async function checkSilence({ survivors, lost, fixed }: Hosts, observer: Observer): Promise<void> {
   const ports = [observer.spec.ssh.port ?? 22, PORTS.etcdClient, PORTS.api, fixed['postgresql.port']];
   const check = async (host: Host): Promise<void> => {
-    const connect = `for port in ${ports.join(' ')}; do
-      if answer=$(timeout ${ANSWER_S} bash -c ": </dev/tcp/${host.address}/$port" 2>&1) || [[ $answer = *refused* ]]; then echo $port; fi &
-    done; wait`;
+    const connect = script('observe/probe.sh', ports.map((port) => `${host.address}/${port}`).join(' '));
     const [login, ...answers] = await Promise.all([
-      observer.shellFor(host).run(`[ ! -e ${PATHS.manifest} ]`, (ANSWER_S + 1) * 1000),
+      observer.shellFor(host).run(`[ ! -e ${PATHS.manifest} ]`, LOGIN_MS),
       ...survivors.map((survivor) => outputOf(survivor, connect, CHECK_MS, observer)),
     ]);
     if (login.kind === 'exited' && login.code === 0) return;
-    const witness = survivors.find((_, index) => answers[index] !== '');
+    const witness = survivors.find((_, index) => answers[index]?.includes(`${host.address}/`));
     if (login.kind === 'disconnected' && witness === undefined) return;
     const how = witness === undefined ? 'over SSH' : `connections from ${witness.name}`;
     throw new Refusal(RECOVER_ERRORS.lostHostAnswers({ host: hostLabel(host), how }));
@@ -136,12 +130,19 @@ export function readEtcdCopies({ survivors, keys }: Hosts, observer: Observer): 
 }
 
 /** Leaves out the nodes that have no database. */
-export async function readNodes({ survivors }: Hosts, observer: Observer): Promise<readonly NodeData[]> {
-  const read = async (host: ObservedHost): Promise<NodeData | undefined> => {
-    const data = ownData(host.facts);
-    if (data?.systemId === undefined || data.version === undefined) return undefined;
-    const output = await outputOf(host, nodeDataScript(data.path, binDir(data.version)), WAL_SCAN_MS, observer);
-    return parseNodeData(output, host.name, tagsFrom(memberFile(host)));
+export async function readNodes(
+  { survivors, fixed }: Hosts,
+  { shellFor }: Observer,
+  progress: (text: string) => void,
+): Promise<readonly (Survivor & NodeData)[]> {
+  const read = async (host: ObservedHost) => {
+    const { path: dataDir, version: majorVersion = fixed['postgresql.version'] } = ownData(host.facts) ?? {};
+    if (dataDir === undefined) return undefined;
+    const request = { dataDir, majorVersion, binDir: binDir(majorVersion) };
+    const onProgress = (text: string): void => progress(`reading the WAL of ${host.name} (${text})`);
+    const data = await callHost({ host, shellFor }, INSPECT_DATA, request, { onProgress });
+    const file = memberConfig(host.facts) ?? {};
+    return data && { ...data, name: host.name, tags: tagsFrom(file), site: textField(file, 'site') };
   };
   return (await Promise.all(hostsWith('database', survivors).map(read))).filter((node) => node !== undefined);
 }

@@ -2,8 +2,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Machine } from '../../../lab/machines/machine.ts';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { lsnFromText } from '../../../src/core/model/lsn.ts';
+import { etcdctl as etcdctlOn } from '../../../src/setup/observe/etcd-members.ts';
 import { addressOf, type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
-import { expectAllRows, machineWithRole } from './lost-machines.ts';
+import { damageRecord, sqlOn } from './damaged-wal.ts';
+import { expectAllRows, interruptRecovery, loseAllBut, machineWithRole } from './lost-machines.ts';
 import { runSection } from './page.ts';
 
 describe.skipIf(machinesMissing())("the loss of etcd's data", { timeout: 600_000 }, () => {
@@ -60,8 +63,7 @@ describe.skipIf(machinesMissing())("the loss of etcd's data", { timeout: 600_000
   });
 
   it('starts no agent after an interrupted run and a power cut', async () => {
-    await lab.operator.run(`kornakctl setup recover cluster.yml --force >log 2>&1 &
-      until grep -q '/[0-9]*] pg1: create a new etcd' log; do kill -0 $! || { cat log; exit 1; }; sleep 0.1; done; kill -KILL $!`);
+    await interruptRecovery(lab.operator, 'cluster.yml');
     await lab.node(1).cut();
     await lab.node(1).boot();
     expect(await onAll('systemctl is-active kornak || :')).not.toContain('active');
@@ -82,5 +84,22 @@ describe.skipIf(machinesMissing())("the loss of etcd's data", { timeout: 600_000
     await runSection(lab.room, 'One machine is lost');
     await expectAllRows(client);
     expect(await lab.members(1)).toHaveLength(3);
+  });
+
+  it('reports the confirmed WAL that a damaged synchronous standby lacks, and continues from it', async () => {
+    const standby = await machineWithRole(lab, 'Sync Standby');
+    await sqlOn(standby, 'SELECT pg_wal_replay_pause()');
+    await client.acknowledges();
+    const end = await sqlOn(standby, 'SELECT pg_last_wal_receive_lsn()');
+    const get = etcdctlOn([standby.address], 'get', '--print-value-only', '/service/shop/kornak/last');
+    const confirmed = async () =>
+      (JSON.parse(await standby.run(get)) as { confirmed?: { lsn: number } }).confirmed?.lsn;
+    await expect.poll(confirmed, { timeout: 30_000, interval: 500 }).toBeGreaterThan(Number(lsnFromText(end)) + 64);
+    await damageRecord(standby, end);
+    const { substitutions } = await loseAllBut(lab, 'Sync Standby');
+    const output = await runSection(lab.room, 'Most machines are lost', substitutions);
+    expect(output).toMatch(/What may be lost: The readable WAL .* had confirmed .* are lost/);
+    expect(output).not.toContain('has every commit');
+    await client.acknowledges();
   });
 });

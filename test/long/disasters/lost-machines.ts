@@ -44,3 +44,10 @@ export async function untilFenced({ lost, survivor }: Disaster): Promise<void> {
     await until(`${machine.name} has stopped`, async () => (await machine.try(isStopped)).code === 0, 60_000);
   expect(JSON.parse(await survivor.run('kornakctl list --format json'))).toMatchObject([{ Member: survivor.name }]);
 }
+
+/** Kills the command once it has rebuilt etcd. */
+export async function interruptRecovery(machine: Machine, args: string): Promise<void> {
+  await machine.run(`kornakctl setup recover ${args} --force >log 2>&1 &
+    until grep -q '/[0-9]*] pg.: create a new etcd' log; do kill -0 $! || { cat log; exit 1; }; sleep 0.1; done
+    kill -KILL $!`);
+}

@@ -1,20 +1,37 @@
 // Two of three machines are lost while a client writes. The tests build on each other.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Machine } from '../../../lab/machines/machine.ts';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { isActive, isOutage } from '../../../src/features/alerts/ledger/transitions.ts';
+import { REPORT } from '../../../src/features/alerts/report.ts';
 import { type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
-import { DATA_DIR, type Disaster, expectAllRows, loseAllBut, untilFenced } from './lost-machines.ts';
+import { addZeroSegment, damageRecord, sqlOn } from './damaged-wal.ts';
+import { DATA_DIR, type Disaster, expectAllRows, loseAllBut, machineWithRole, untilFenced } from './lost-machines.ts';
 import { runSection, runStep } from './page.ts';
 
 const VIRTUAL_IP = '10.0.0.100';
 const FILE = clusterFile(
   [1, 2, 3],
-  `proxy: {virtual_ip: ${VIRTUAL_IP}}\nfirewall: true\nbackup: {repository: {path: /mnt/backups}}`,
+  `proxy: {virtual_ip: ${VIRTUAL_IP}}\nfirewall: true\nbackup: {repository: {path: /mnt/backups}}
+alerts: {channels: [{command: /bin/true}]}`,
 );
+
+const POLL = { timeout: 45_000, interval: 1_000 };
+
+/** The problems that the machine's alerts see, and the outages that they have not resolved. */
+async function alertsOn(machine: Machine): Promise<readonly unknown[]> {
+  const url = `https://${machine.address}:8008/kornak/alerts/report?fresh=true`;
+  const { findings, ledger } = REPORT.parse(
+    JSON.parse(await machine.run(`curl -fsS --cacert /etc/kornak/tls/ca.crt ${url}`)),
+  );
+  return [...findings, ...ledger.incidents.filter((each) => isOutage(each) && isActive(each))];
+}
 
 describe.skipIf(machinesMissing())("the loss of etcd's majority", { timeout: 600_000 }, () => {
   let lab: SetupLab;
   let client: Client;
   let disaster: Disaster;
+  let replayed: string;
 
   beforeAll(async () => {
     ({ lab, client } = await installCluster(FILE));
@@ -30,6 +47,8 @@ describe.skipIf(machinesMissing())("the loss of etcd's majority", { timeout: 600
   });
 
   it('names the command, and refuses a wrong list of machines', async () => {
+    replayed = await sqlOn(await machineWithRole(lab, 'Sync Standby'), 'SELECT pg_last_wal_replay_lsn()');
+    await client.acknowledges();
     disaster = await loseAllBut(lab, 'Sync Standby');
     const { survivor, lost, names } = disaster;
     const refusals = await Promise.all(
@@ -44,7 +63,16 @@ describe.skipIf(machinesMissing())("the loss of etcd's majority", { timeout: 600
     for (const { stdout } of [doctor, plan]) expect.soft(stdout).toMatch(/kornakctl\s+setup\s+recover/);
   });
 
-  it('continues from the synchronous standby with every row', async () => {
+  it('leaves a survivor running whose WAL is too damaged for a restart', async () => {
+    const repair = await damageRecord(disaster.survivor, replayed);
+    const text = await refusal(`--force --lost ${disaster.names}`);
+    await repair();
+    expect(text).toContain('KN2616');
+    expect(await sqlOn(disaster.survivor, 'SELECT pg_is_in_recovery()')).toBe('t');
+  });
+
+  it('continues from the synchronous standby with every row, beside a zero-filled segment', async () => {
+    await addZeroSegment(disaster.survivor);
     const output = await runSection(lab.room, 'Most machines are lost', disaster.substitutions);
     await expectAllRows(client);
     expect(client.url).toContain(`@${VIRTUAL_IP}:6432/`);
@@ -55,6 +83,15 @@ describe.skipIf(machinesMissing())("the loss of etcd's majority", { timeout: 600
     for (const { address } of disaster.lost) expect(files).not.toContain(address);
   });
 
+  it('keeps a lost machine that returns alone from paging', async () => {
+    const machine = disaster.lost[0] as Machine;
+    await machine.boot();
+    await expect.poll(() => machine.run('grep -rh declared-lost /var/log/kornak'), POLL).toContain('200');
+    await expect.poll(() => alertsOn(machine), POLL).toEqual([]);
+    expect((await machine.try('kornakctl doctor')).stdout).toContain('--returned');
+    await machine.cut();
+  });
+
   it('stops the lost machines before they promote, and keeps the virtual IP', async () => {
     await Promise.all(disaster.lost.map((machine) => machine.boot()));
     await untilFenced(disaster);
@@ -63,6 +100,15 @@ describe.skipIf(machinesMissing())("the loss of etcd's majority", { timeout: 600
       expect(await machine.run('ip address')).not.toContain(VIRTUAL_IP);
     }
     await expectAllRows(client);
+  });
+
+  it('advises --returned on both sides, and leaves no page open', async () => {
+    const { survivor, lost, names } = disaster;
+    for (const machine of lost) await expect.poll(() => alertsOn(machine), POLL).toEqual([]);
+    for (const { stdout } of await Promise.all([survivor, ...lost].map((each) => each.try('kornakctl doctor')))) {
+      expect(stdout).toContain(`kornakctl setup recover cluster.yml --returned ${names}`);
+      expect(stdout).not.toMatch(/reinstall\s+it/);
+    }
   });
 
   it('takes them back only without their old data, which it keeps', async () => {

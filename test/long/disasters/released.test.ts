@@ -5,12 +5,13 @@ import { until } from '../../../src/local/wait.ts';
 import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { BUILD_TIMEOUT_MS, historyHasRelease } from '../upgrade/released-checkout.ts';
 import { installRelease } from './install-release.ts';
-import { type Disaster, expectAllRows, loseAllBut, untilFenced } from './lost-machines.ts';
+import { type Disaster, expectAllRows, interruptRecovery, loseAllBut, untilFenced } from './lost-machines.ts';
 import { runSection } from './page.ts';
 
 const CASES = [
   ['0.2.0', 'Leader'],
   ['0.3.0', 'Sync Standby'],
+  ['0.4.0', 'Sync Standby'],
 ] as const;
 
 const isUnavailable = machinesMissing() !== undefined || !historyHasRelease('0.2.0');
@@ -31,6 +32,8 @@ describe.skipIf(isUnavailable).each(CASES)('a cluster of Kornak %s', { timeout: 
 
   it(`continues from the ${role} with every row`, async () => {
     disaster = await loseAllBut(lab, role);
+    // This version must finish a recovery that 0.4.0 began.
+    if (version === '0.4.0') await interruptRecovery(disaster.survivor, `--lost ${disaster.names}`);
     await runSection(lab.room, 'Most machines are lost', disaster.substitutions);
     await expectAllRows(client);
   });
