@@ -55,10 +55,18 @@ function mayHaveDiverged(view: ClusterView, member: string): boolean {
   return hasPrimary && own?.role !== 'uninitialized' && own?.replicationState !== 'streaming';
 }
 
+function isOnOlderTimeline(view: ClusterView, member: string): boolean {
+  const own = dataOf(view, member)?.timeline;
+  if (own === undefined || isBeingOverwritten(view, member)) return false;
+  const hasEnded = view.history.value?.some(({ timeline }) => timeline >= own) ?? false;
+  return hasEnded || view.members.some(({ data }) => (data.timeline ?? 0) > own);
+}
+
 function obstacleWithoutPrimary(view: ClusterView, member: string): string | undefined {
   const last = view.term.value?.name;
   if (last === member) return 'it was the last leader';
   if (isInSync(view, member)) return 'it is in /sync, and no primary is running that could remove it';
+  if (isOnOlderTimeline(view, member)) return 'it is on an older timeline, and may have commits that the others lack';
   const hasData = (name: string | undefined): boolean => hasIntactData(dataOf(view, name));
   const { voters, quorum } = view.sync.value;
   if (hasData(last) || voters.filter((name) => hasData(name)).length > quorum) return undefined;

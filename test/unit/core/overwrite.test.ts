@@ -86,6 +86,11 @@ describe('which data may be overwritten', () => {
     expect(memberToOverwrite(overwriting(['a']))).toBe('c');
   });
 
+  test('without one, not that of a member on an older timeline', () => {
+    const members = [member('a', { timeline: 2 }), member('b', { timeline: 2 }), member('c', { timeline: 1 })];
+    expect(allowed(overwriting(['a'], { leader: undefined, members }))).toEqual([]);
+  });
+
   test('without one, only that of a member outside /sync', () => {
     expect(allowed(overwriting(['a'], { leader: undefined }))).toEqual(['c']);
     expect(allowed(overwriting(['a', 'c'], { leader: undefined }))).toEqual([]);
