@@ -24,16 +24,15 @@ export interface UpgradeOrder {
   readonly say: (line: string) => void;
 }
 
-const [FROM, ...TARGETS] = [15, 16, 17, 18] as const;
+const [FROM, ...TARGETS] = [15, 17] as const;
 const MEMBERS = ['a', 'b'];
 const TABLES = 100;
 const PAGES_PER_GB = 131_072;
 const BULK = { timeoutMs: 3_600_000 };
 
 export function binDir(version: number): string {
-  const dir = [`/usr/lib/postgresql/${version}/bin`, `/opt/kornak-test/postgresql-${version}/bin`].find((each) =>
-    existsSync(`${each}/postgres`),
-  );
+  const prefixes = ['/usr/lib/postgresql/', '/opt/kornak-test/debian-postgresql-', '/opt/kornak-test/postgresql-'];
+  const dir = prefixes.map((prefix) => `${prefix}${version}/bin`).find((each) => existsSync(`${each}/postgres`));
   if (dir === undefined) throw new Error(`PostgreSQL ${version} is not installed`);
   return dir;
 }
