@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
+import { isSilenced } from '../../../src/features/alerts/ledger/queue.ts';
 import { StartupWatch } from '../../../src/features/alerts/startup-watch.ts';
 import type { StartupFacts } from '../../../src/features/health/facts/startup.ts';
 import type { Snapshot } from '../../../src/features/health/snapshot.ts';
@@ -82,4 +83,17 @@ test('startup hazards are read hourly, and at every reading until they are repai
   for (const minute of [60, 61, 62]) await watch.refresh(minute * 60_000, read);
   expect(read).toHaveBeenCalledTimes(3);
   expect(watch.facts).toEqual(sound);
+});
+
+test('a silence for no_primary covers the last member of a planned outage', () => {
+  const ledger = { silences: [{ alert: 'no_primary', member: '', endsMs: 100 }] } as never;
+  expect(isSilenced(ledger, { alert: 'member_isolated', member: 'b' }, 0)).toBe(true);
+  expect(isSilenced(ledger, { alert: 'member_down', member: 'b' }, 0)).toBe(false);
+});
+
+test('an invalid pg_hba.conf is not called repaired while a member is down', () => {
+  const isCleared = (change: Change) => verdictOf(snapshotAfter(change)).covers({ alert: 'hba_invalid', member: '' });
+  const a = { inspection: { hba: { file: '/hba', source: 'file', rules: [] } } } as const;
+  expect(isCleared({ a })).toBe(true);
+  expect(isCleared({ a, c: { isGone: true } })).toBe(false);
 });

@@ -3,7 +3,7 @@ import { CONDITIONS, severityRank } from '../../health/catalog.ts';
 import type { Severity } from '../../health/condition.ts';
 import type { Subject } from '../../health/verdict.ts';
 import { DELIVERY_MS, type Incident, type Ledger, STAGE } from './ledger.ts';
-import { isActive } from './transitions.ts';
+import { isActive, isOutage } from './transitions.ts';
 
 export interface QueuedNotification {
   readonly incident: Incident;
@@ -16,9 +16,11 @@ export interface Subscriber {
 }
 
 export function isSilenced({ silences }: Ledger, subject: Subject, nowMs: number): boolean {
+  // In a planned outage, the last member to stop sees itself as isolated.
+  const names = ['all', subject.alert, ...(isOutage(subject) ? ['no_primary'] : [])];
   return silences.some(
     ({ alert, member, endsMs }) =>
-      endsMs > nowMs && (alert === 'all' || alert === subject.alert) && (member === '' || member === subject.member),
+      endsMs > nowMs && names.includes(alert) && (member === '' || member === subject.member),
   );
 }
 

@@ -222,10 +222,15 @@ function cannotArchive(
   if (problem === null || isNeverLeader(tags)) return [];
   if (problem === undefined || state !== 'running' || isInGracePeriod(backup, snapshot)) return undefined;
   // A problem that the primary has too, such as an unreachable repository, is not this member's.
-  if (problem.code === problemOf(backup.member)?.code) return undefined;
+  if (kindOf(problem.code) === kindOf(problemOf(backup.member)?.code)) return undefined;
   const summary = `${name} would archive no WAL as the primary: ${problem.message}`;
   const own = backup.problems.find(({ message }) => message === `on ${name}: ${problem.message}`);
   return [{ summary, problem: own ?? problem, causes: [`member_down/${name}`] }];
+}
+
+/** Before 0.5, a member reports a repository that times out as unreachable. */
+function kindOf(code: string | undefined): string | undefined {
+  return code === BACKUP_ERRORS.repositorySlow.code ? BACKUP_ERRORS.repositoryUnreachable.code : code;
 }
 
 function willBeRepeated(attempt: RunRecord | null): boolean {

@@ -13,6 +13,7 @@ import {
 import type { HbaRule } from '../facts/inspection.ts';
 import { bySetup, ctl, restartEtcd } from '../fixes.ts';
 import { inspected, limitsOf, type MemberSnapshot, type Snapshot, startupOf } from '../snapshot.ts';
+import { topologyOf } from '../topology.ts';
 
 const EXPIRY_CRITICAL_MS = 7 * 86_400_000;
 const CERTIFICATE = {
@@ -195,6 +196,12 @@ function ruleText({ line, type, databases, users, address, netmask, method, erro
   return `line ${line ?? '?'}: ${error ?? fields.filter((field) => typeof field === 'string').join(' ')}`;
 }
 
+/** A server that does not run cannot report its pg_hba.conf, which may be what keeps it from starting. */
+function hasStoppedServer(snapshot: Snapshot): boolean {
+  const { missing, members } = topologyOf(snapshot);
+  return missing.length > 0 || members.some(({ state }) => state !== 'running');
+}
+
 function hba(flaw: Flaw, severity: Severity, problem: string, action: string): Condition {
   const summary = `pg_hba.conf ${problem}`;
   const notifies = flaw === 'invalid';
@@ -214,7 +221,7 @@ function hba(flaw: Flaw, severity: Severity, problem: string, action: string): C
         facts.source === 'cluster' ? ctl('edit-config', snapshot.cluster) : ctl('reload', snapshot.cluster, name);
       return [{ name, rules, command, place: places[facts.source] }];
     });
-    if (affected.length === 0) return [];
+    if (affected.length === 0) return notifies && hasStoppedServer(snapshot) ? undefined : [];
     return [
       {
         member: affected.length === 1 ? affected[0]?.name : undefined,
