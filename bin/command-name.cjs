@@ -1,5 +1,5 @@
-const TAKES_VALUE = /^(-c|-d|--config-file|--dcs|--dcs-url)$/;
-const COMPLETE = /^(-k$|--insecure$|--strict-exit$|--(config-file|dcs|dcs-url)=)/;
+const TAKES_VALUE = /^(-c|-d|--config-file|--dcs|--dcs-url|--on)$/;
+const COMPLETE = /^(-k$|--insecure$|--strict-exit$|--(config-file|dcs|dcs-url|on)=)/;
 
 /** The command that follows kornakctl's global options, or '' if the arguments have any other form. */
 function commandName([first = '', ...rest]) {

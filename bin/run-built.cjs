@@ -24,8 +24,12 @@ function ignoreWasmOutOfMemory() {
 async function run(program, args) {
   if (program === 'cli') {
     const command = require('./command-name.cjs').commandName(args);
-    const script = nodePath.join(root, `dist/bundle/${command === 'list' ? 'list' : 'cli'}.cjs`);
-    if (existsSync(script)) return require('./run-script.cjs').runScript(script, command, args);
+    for (const name of command === 'list' ? ['list', 'cli'] : ['cli']) {
+      const script = nodePath.join(root, `dist/bundle/${name}.cjs`);
+      if (!existsSync(script)) break;
+      const exitCode = await require('./run-script.cjs').runScript(script, command, args);
+      if (exitCode !== -1) return exitCode;
+    }
   }
   const bundle = nodePath.join(root, `dist/bundle/${nodePath.basename(program)}.js`);
   const { main } = await import(

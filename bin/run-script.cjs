@@ -9,7 +9,7 @@ const { openCodeCache } = require('./code-cache.cjs');
 /** The cache is written at most this many times for one build. */
 const COMMANDS_MAX = 32;
 
-/** Returns the exit code. */
+/** Returns the exit code, or -1 if the script leaves the command to the complete program. */
 async function runScript(filename, command, args) {
   const stats = statSync(filename);
   const source = readFileSync(filename, 'latin1');
@@ -20,6 +20,7 @@ async function runScript(filename, command, args) {
   const meta = { url: pathToFileURL(filename).href, dirname: nodePath.dirname(filename) };
   const { main } = script.runInThisContext()(createRequire(filename), meta);
   const exitCode = await main(args);
+  if (exitCode === -1) return exitCode;
   const commands = script.cachedDataRejected === false ? saved.commands : [];
   // V8 compiles a function when it first runs, so each new command adds to the cache.
   if (!commands.includes(command) && commands.length < COMMANDS_MAX)

@@ -9,7 +9,8 @@ import { HELP } from './help.ts';
 export function programWith(commands: readonly CommandDefinition[], parts: ProgramParts, name: string): Command {
   const program = new Command(name)
     .description('Inspect and manage PostgreSQL clusters that run under Kornak or Patroni.')
-    .option('-c, --config-file <file>', 'configuration file; the file of any member works')
+    .option('-c, --config-file <file>', "any member's file, or the cluster file to run the command over SSH")
+    .option('--on <node>', 'with a cluster file: run the command on this node')
     .addOption(new Option('-d, --dcs-url <url>', 'etcd address: etcd3://HOST:PORT/NAMESPACE').env('DCS_URL'))
     .addOption(new Option('--dcs <url>').hideHelp())
     .option('-k, --insecure', 'do not verify the TLS certificate of the REST API')

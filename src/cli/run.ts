@@ -12,6 +12,17 @@ import { formatProblem, type Problem } from '../errors/problem.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { KornakError } from '../errors/kornak-error.ts';
 
+/** Runs a command for which -c names a cluster file. Returns its exit code, or undefined if it is to run here. */
+type Forward = (file: string, command: Command) => Promise<number | undefined>;
+/** Called before the command line is parsed. */
+export type Forwarder = (program: Command, terminal: Terminal) => Forward;
+
+/** Takes the place of a command's own action. */
+class Forwarded extends CommanderError {}
+
+/** Monitoring systems read their exit codes, so they report a failure to reach the cluster themselves. */
+const CHECKS = new Set(['check', 'doctor']);
+
 /**
  * Runs kornakctl. Exit codes: 0 for success (also if the REST API refused), 1 for an error or an unanswered prompt, 2
  * for wrong usage.
@@ -19,14 +30,17 @@ import { KornakError } from '../errors/kornak-error.ts';
 export async function runCtl(
   argv: readonly string[],
   programOf: (parts: ProgramParts, name: string) => Command,
+  forwarder: Forwarder,
 ): Promise<number> {
   const terminal = new RealTerminal();
   let exitCode = 0;
   let report: Report | undefined;
+  let unreachable: KornakError | undefined;
   const parts: ProgramParts = {
     terminal,
     ownVersion,
     async open(options) {
+      if (unreachable !== undefined) throw unreachable;
       const session = await openSession(options, terminal);
       return { ...session, callApi: report?.noting(session.callApi) ?? session.callApi };
     },
@@ -40,16 +54,36 @@ export async function runCtl(
   const program = programOf(parts, basename(process.argv[1] ?? '') === 'patronictl' ? 'patronictl' : 'kornakctl');
   // query has its own -c and -d. After any other command, they are the global options.
   program.enablePositionalOptions(argv.includes('query'));
+  const forward = forwarder(program, terminal);
+  program.hook('preAction', async (_program, command) => {
+    unreachable = await forwardIfRemote(program, command, forward);
+  });
   try {
     await program.parseAsync([...argv], { from: 'user' });
     report?.print(exitCode);
   } catch (error) {
     exitCode = exitCodeOf(error, terminal);
-    report?.print(exitCode, problemOf(error));
+    if (!(error instanceof Forwarded)) report?.print(exitCode, problemOf(error));
   } finally {
     await terminal.close();
   }
   return exitCode;
+}
+
+/** Throws Forwarded if the command has run on a node. Returns the error that one of CHECKS has to report. */
+async function forwardIfRemote(program: Command, command: Command, forward: Forward): Promise<KornakError | undefined> {
+  const { configFile, on } = program.opts<GlobalOptions>();
+  const { namedClusterFile } = await import('../client/named-cluster-file.ts');
+  const file = namedClusterFile(configFile);
+  try {
+    const exitCode = file === undefined ? undefined : await forward(file, command);
+    if (exitCode !== undefined) throw new Forwarded(exitCode, 'kornak.forwarded', 'the command ran on a node');
+  } catch (error) {
+    if (error instanceof KornakError && CHECKS.has(command.name())) return error;
+    throw error;
+  }
+  if (on !== undefined) command.error('error: --on needs -c with a cluster file, and a command that runs on a node');
+  return undefined;
 }
 
 async function openSession(
@@ -67,6 +101,7 @@ async function openSession(
 
 /** Prints the error once and returns the exit code. */
 export function exitCodeOf(error: unknown, terminal: Terminal): number {
+  if (error instanceof Forwarded) return error.exitCode;
   // Commander has already printed its own errors.
   // Its code for wrong usage is 1. `check` sets 3, because 2 means "critical" to its callers.
   if (error instanceof CommanderError) return error.exitCode === 1 ? 2 : error.exitCode;

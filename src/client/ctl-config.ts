@@ -108,7 +108,7 @@ function throwFirstError({ findings }: Report): void {
   if (error !== undefined) throw new Refusal(CTL_ERRORS.invalidConfig({ detail: formatFinding(error) }));
 }
 
-function namedFile(env: Environment): string | undefined {
+export function namedFile(env: Environment): string | undefined {
   return [env['KORNAKCTL_CONFIG_FILE'], env['PATRONICTL_CONFIG_FILE']].find(
     (file) => file !== undefined && file !== '',
   );

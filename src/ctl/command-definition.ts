@@ -4,6 +4,8 @@ import type { Terminal } from './terminal/terminal.ts';
 
 export interface GlobalOptions {
   readonly configFile?: string;
+  /** With a cluster file: the node that runs the command. */
+  readonly on?: string;
   readonly dcsUrl?: string;
   /** The older name of `dcsUrl`. */
   readonly dcs?: string;

@@ -37,7 +37,7 @@ export const USAGE_ERRORS = {
   configFileMissing: defineError({
     code: 'KN2007',
     message: 'Provided config file {path} not existing or no read rights. Check the -c/--config-file parameter',
-    hint: "pass the path of a member's configuration file, and run kornakctl as a user who can read it",
+    hint: "pass the path of the cluster file or of a member's file, and run kornakctl as a user who can read it",
     isPatroniText: true,
   }),
   invalidConfig: defineError({
@@ -48,7 +48,7 @@ export const USAGE_ERRORS = {
   etcdNotConfigured: defineError({
     code: 'KN2009',
     message: 'no etcd address is configured',
-    hint: 'run kornakctl as root on a node of the cluster, or pass -c FILE with an etcd3 section, or -d etcd3://HOST:PORT; for Patroni on another store, see "kornakctl migrate --help"',
+    hint: 'run kornakctl as root on a node of the cluster, or pass -c with the cluster file or a file with an etcd3 section, or -d etcd3://HOST:PORT; for Patroni on another store, see "kornakctl migrate --help"',
   }),
   unsupportedDcs: defineError({
     code: 'KN2010',

@@ -13,7 +13,7 @@ const CONTROL_PARENT = tmpdir().length <= 30 ? tmpdir() : '/tmp';
 export async function withConnections<Result>(
   ssh: SshSettings,
   isLocal: boolean,
-  work: (shellFor: ShellFor) => Promise<Result>,
+  work: (shellFor: ShellFor, controlDir: string) => Promise<Result>,
 ): Promise<Result> {
   const controlDir = await mkdtemp(join(CONTROL_PARENT, 'kornak-'));
   const shells = new Map<string, Shell>();
@@ -22,7 +22,7 @@ export async function withConnections<Result>(
       const shell = shells.get(host.address) ?? (isLocal ? localShell() : sshShell(host, ssh, controlDir));
       shells.set(host.address, shell);
       return shell;
-    });
+    }, controlDir);
   } finally {
     await Promise.all([...shells.values()].map((shell) => shell.close()));
     await rm(controlDir, { recursive: true, force: true });

@@ -38,8 +38,8 @@ const OUTPUT_CHARS_MAX = 16 * 2 ** 20;
 const STARTED = 'kornak-setup-started';
 
 /** `controlDir` is a private directory for the socket of the shared connection. */
-export function sshShell(host: Host, ssh: SshSettings, controlDir: string): Shell {
-  const args = [
+export function sshOptions(ssh: SshSettings, controlDir: string): readonly string[] {
+  return [
     ...(ssh.configFile === undefined ? [] : ['-F', ssh.configFile]),
     ...(ssh.user === undefined ? [] : ['-l', ssh.user]),
     ...(ssh.port === undefined ? [] : ['-p', String(ssh.port)]),
@@ -53,8 +53,11 @@ export function sshShell(host: Host, ssh: SshSettings, controlDir: string): Shel
       'ControlPersist=60',
       `ControlPath=${join(controlDir, '%C')}`,
     ].flatMap((option) => ['-o', option]),
-    '-T',
   ];
+}
+
+export function sshShell(host: Host, ssh: SshSettings, controlDir: string): Shell {
+  const args = [...sshOptions(ssh, controlDir), '-T'];
   const destination = ['--', host.sshHost ?? host.address];
   return {
     ...rootShell((command) => ['ssh', ...args, ...destination, `sh -c ${shellQuote(command)}`]),

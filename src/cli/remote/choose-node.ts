@@ -1,0 +1,97 @@
+// Finds the node that runs a command. Nothing has been started yet, so any number of hosts can be asked.
+import { setTimeout } from 'node:timers/promises';
+import { z } from 'zod';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import { REMOTE_ERRORS } from '../../errors/ctl/remote.ts';
+import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../../setup/cluster-file/cluster-spec.ts';
+import { RECORD_PATH } from '../../setup/observe/recovery-record.ts';
+import type { ShellFor } from '../../setup/remote/connections.ts';
+import type { ShellResult } from '../../setup/remote/shell.ts';
+import { PATHS } from '../../setup/render/layout.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { failureOf, nodeScript } from './node-script.ts';
+
+const SURVEY_MS = 30_000;
+/** How long the other hosts get once a node is usable. One of them may know that a recovery has left that node out. */
+const GRACE_MS = 3_000;
+const RECOVERY = z.object({ id: z.string(), lost: z.array(z.object({ address: z.string() })) });
+
+interface Answer {
+  readonly host: Host;
+  /** Why it cannot run the command. */
+  readonly defect?: string | undefined;
+  readonly version?: string | undefined;
+  readonly readsEtcd?: boolean;
+  readonly hasAgent?: boolean;
+  readonly recovery?: z.infer<typeof RECOVERY> | undefined;
+}
+
+interface Wish {
+  readonly spec: ClusterSpec;
+  readonly on: string | undefined;
+  readonly version: string;
+}
+
+/** Throws Refusal if no node is usable. */
+export async function chooseNode(wish: Wish, shellFor: ShellFor, warn: (text: string) => void): Promise<Answer> {
+  const { spec, on } = wish;
+  const nodes = hostsWith('database', spec.hosts);
+  const wanted = nodes.filter(({ name }) => name === (on ?? name));
+  if (wanted.length === 0)
+    throw new Refusal(REMOTE_ERRORS.unknownNode({ name: on ?? '', names: nodes.map(({ name }) => name).join(', ') }));
+  const answers = await survey(on === undefined ? spec.hosts : wanted, spec.name, shellFor);
+  const rank = ({ readsEtcd, hasAgent, version }: Answer): number =>
+    4 * Number(readsEtcd) + 2 * Number(hasAgent) + Number(version === wish.version);
+  const [chosen] = answers.filter(isUsable).toSorted((a, b) => rank(b) - rank(a));
+  const defects = answers.flatMap(({ host, defect }) => (defect === undefined ? [] : `${hostLabel(host)}: ${defect}`));
+  if (chosen === undefined)
+    throw new Refusal(REMOTE_ERRORS.noNode({ cluster: spec.name, detail: defects.map((it) => `\n  ${it}`).join('') }));
+  if (defects.length > 0) warn(`running on ${chosen.host.name}; skipped ${defects.join('; ')}`);
+  return chosen;
+}
+
+function isUsable({ host, defect }: Answer): boolean {
+  return defect === undefined && host.roles.includes('database');
+}
+
+async function survey(hosts: readonly Host[], cluster: string, shellFor: ShellFor): Promise<readonly Answer[]> {
+  const answers = hosts.map((host): Answer => ({ host, defect: 'no answer in time' }));
+  const script = nodeScript('cli/remote/survey.sh', PATHS.manifest, RECORD_PATH, PATHS.member);
+  const asked = hosts.map(async (host, index) => {
+    answers[index] = answerOf(host, cluster, await shellFor(host).run(script, SURVEY_MS));
+  });
+  const everyAnswer = Promise.all(asked);
+  const graces = asked.map(async (answered) => {
+    await answered;
+    if (!withRecovery(answers).some(isUsable)) await everyAnswer;
+    await setTimeout(GRACE_MS, undefined, { ref: false });
+    if (!withRecovery(answers).some(isUsable)) await everyAnswer;
+  });
+  await Promise.race([everyAnswer, ...graces]);
+  return withRecovery(answers);
+}
+
+/** A machine that was declared lost does not know it, and may have an etcd of its own. */
+function withRecovery(answers: readonly Answer[]): readonly Answer[] {
+  const [newest] = answers.flatMap(({ recovery }) => recovery ?? []).toSorted((a, b) => b.id.localeCompare(a.id));
+  const defect = 'a recovery left it out (see "kornakctl setup recover --returned")';
+  const lost = new Set(newest?.lost.map(({ address }) => address));
+  return answers.map((answer) => (lost.has(answer.host.address) ? { ...answer, defect } : answer));
+}
+
+function answerOf(host: Host, cluster: string, result: ShellResult): Answer {
+  if (result.kind !== 'exited' || result.code !== 0) return { host, defect: failureOf(result) };
+  const [manifest = '', recovery = '', versionLine = '', etcd, agent] = result.stdout.split('\0');
+  const installed = recordFromJson(manifest);
+  if (installed?.['cluster'] !== cluster || installed['host'] !== host.name)
+    return { host, defect: `setup has not installed it as ${host.name} of ${cluster}` };
+  const version = /version (\S+)/.exec(versionLine)?.[1];
+  return {
+    host,
+    version,
+    defect: version === undefined && host.roles.includes('database') ? 'kornakctl does not run there' : undefined,
+    readsEtcd: etcd === 'yes',
+    hasAgent: agent === 'yes',
+    recovery: RECOVERY.safeParse(recordFromJson(recovery)).data,
+  };
+}

@@ -1,0 +1,14 @@
+import type { Forwarder } from '../run.ts';
+import { recordInvocation } from './invocation.ts';
+
+/** Runs the commands that need a member's file on a node, over SSH. */
+export const forwardToNode: Forwarder = (program, terminal) => {
+  const invocationOf = recordInvocation(program);
+  return async (file, command) => {
+    const invocation = invocationOf(command);
+    const { placementOf } = await import('./placements.ts');
+    if (placementOf(invocation.name) === 'local') return undefined;
+    const { runOnNode } = await import('./run-on-node.ts');
+    return runOnNode({ ...invocation, file, globals: program.opts() }, terminal);
+  };
+};

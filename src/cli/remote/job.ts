@@ -1,0 +1,167 @@
+// Turns a command line into what a node needs to run it.
+import { randomInt, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { isAbsolute, join, resolve } from 'node:path';
+import { userName } from '../../client/operator-identity.ts';
+import type { GlobalOptions } from '../../ctl/command-definition.ts';
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { REMOTE_ERRORS } from '../../errors/ctl/remote.ts';
+import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
+import { AGENT_ROLES } from '../../features/admin/agent-roles.ts';
+import { secretsDirOf } from '../../setup/credentials/directory.ts';
+import { PATHS } from '../../setup/render/layout.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { hasOption, type Invocation } from './invocation.ts';
+import { PATH_USES, placementOf } from './placements.ts';
+
+export interface Request extends Invocation {
+  /** The cluster file. */
+  readonly file: string;
+  readonly globals: GlobalOptions;
+}
+
+export interface Job {
+  /** A private directory in the node's memory. A local path has its copy at DIR/files/PATH. */
+  readonly dir: string;
+  readonly args: string[];
+  readonly environment: readonly string[];
+  /** Contents by absolute local path. */
+  readonly inputs: Map<string, string>;
+  output?: { readonly kind: 'bundle' | 'directory'; readonly path: string };
+  tunnel?: { readonly local: number; readonly remote: number };
+  /** What the command may read from standard input. */
+  readonly input: 'nothing' | 'text' | 'password';
+  readonly mayChange: boolean;
+}
+
+const DASHBOARD_PORT = 8009;
+const SQL_VARIABLES = ['PGUSER', 'PGPASSWORD', 'PGDATABASE', 'PGOPTIONS', 'PGAPPNAME'];
+
+/** Reads the local files, and contacts no host. Throws Refusal if the command cannot run from this machine. */
+export async function prepareJob(request: Request, cluster: string, terminal: Terminal): Promise<Job> {
+  const { name, command, options, globals } = request;
+  checkPlacement(request);
+  const isReading = placementOf(name) === 'reads' && !hasOption(request, '--enable');
+  const job: Job = {
+    dir: `/run/kornakctl-${randomUUID()}`,
+    args: ['-c', PATHS.member],
+    environment: environmentOf(name),
+    inputs: new Map(),
+    input: inputOf(request),
+    mayChange: !isReading && !hasOption(request, '--dry-run'),
+  };
+  if (globals.insecure === true) job.args.push('--insecure');
+  if (globals.strictExit === true) job.args.push('--strict-exit');
+  job.args.push(...name.split(' '));
+  const context = { request, job, terminal };
+  for (const { flag, value = flag === '--bundle' ? bundleName(cluster, terminal.now()) : undefined } of options)
+    job.args.push(value === undefined ? flag : `${flag}=${await valueOnNode(flag, value, context)}`);
+  if (name === 'connect') addCaFile(cluster, context);
+  if (name === 'dashboard') await addTunnel(context);
+  if (command.args.length > 0) job.args.push('--');
+  for (const [index, value] of command.args.entries())
+    job.args.push(await valueOnNode(command.registeredArguments[index]?.name() ?? '', value, context));
+  return job;
+}
+
+function checkPlacement(request: Request): void {
+  const { name, command, globals } = request;
+  const placement = placementOf(name) ?? { instead: 'run it as root on a node' };
+  if (typeof placement === 'object') throw new Refusal(REMOTE_ERRORS.notFromHere({ what: name, ...placement }));
+  if ((globals.dcs ?? globals.dcsUrl) !== undefined)
+    throw new Refusal(REMOTE_ERRORS.notFromHere({ what: '-d', instead: 'leave out -d, and unset DCS_URL' }));
+  if (globals.on !== undefined) return;
+  if (placement === 'oneNode' && !hasOption(request, '--member')) throw new Refusal(REMOTE_ERRORS.needsNode({ name }));
+  // These arguments go to a command that only the operation's record names, so any of them may be a path.
+  if (/^operations (resume|undo)$/.test(name) && command.args.some((word, at) => at > 0 || /^-|[./]/.test(word))) {
+    const instead = 'run the operation\'s own command, such as "kornakctl setup apply FILE", or add --on NODE';
+    throw new Refusal(REMOTE_ERRORS.notFromHere({ what: `${name} -- ARGUMENTS`, instead }));
+  }
+}
+
+/** ssh reads all input that it is given. That would end a shell's `while read` loop, or take the keys from a pager. */
+function inputOf(request: Request): Job['input'] {
+  const { name, command, options } = request;
+  const lacks = (flag: string): boolean =>
+    command.options.some(({ long }) => long === flag) && !hasOption(request, flag);
+  if (hasOption(request, '--password') || (lacks('--password-file') && lacks('--password-stdin'))) return 'password';
+  const namesStdin = [...options.map(({ value }) => value), ...command.args].includes('-');
+  const mayPrompt = lacks('--force') || name === 'remove' || name === 'bootstrap';
+  return namesStdin || mayPrompt || hasOption(request, '--password-stdin') ? 'text' : 'nothing';
+}
+
+function environmentOf(name: string): readonly string[] {
+  const { env } = process;
+  const passed = ['EDITOR', 'NO_COLOR', ...(name === 'query' || name === 'pgbouncer generate' ? SQL_VARIABLES : [])];
+  // "03:00" must mean what it means here. A TZ that names a file would name the node's file.
+  const zone = /^[^:/]/.test(env['TZ'] ?? '') ? env['TZ'] : Intl.DateTimeFormat().resolvedOptions().timeZone;
+  return [
+    `TZ=${zone ?? 'UTC'}`,
+    `SUDO_USER=${env['SUDO_USER'] ?? userName()}`,
+    ...passed.flatMap((key) => (env[key] === undefined ? [] : `${key}=${env[key]}`)),
+  ];
+}
+
+function bundleName(cluster: string, now: Date): string {
+  return `kornak-${cluster}-${now.toISOString().replaceAll(/[-:]|\.\d+/g, '')}.tar.gz`;
+}
+
+interface Context {
+  readonly request: Request;
+  readonly job: Job;
+  readonly terminal: Terminal;
+}
+
+/** The value of an option or argument for the node. Adds the files that it names to the job. */
+async function valueOnNode(key: string, value: string, context: Context): Promise<string> {
+  const { request, job, terminal } = context;
+  const use = PATH_USES[request.name]?.[key] ?? 'text';
+  if (use === 'text' || (use === 'input' && value === '-')) return value;
+  if (use === 'onNode' || use === 'onMember') return checkedNodePath(key, value, use === 'onMember', request);
+  const path = resolve(value);
+  if (use === 'input') job.inputs.set(path, await terminal.read(value));
+  else if (use === 'passwords') await addPasswords(path, context);
+  else if (use === 'bundle' && existsSync(path))
+    throw new Refusal(MONITOR_ERRORS.bundleFailed({ path, detail: 'the file exists' }));
+  else job.output = { kind: use, path };
+  return `${job.dir}/files${path}`;
+}
+
+function checkedNodePath(flag: string, path: string, takesMember: boolean, request: Request): string {
+  const isChosen = request.globals.on !== undefined || (takesMember && hasOption(request, '--member', '--overwrite'));
+  if (isChosen && isAbsolute(path)) return path;
+  throw new Refusal(REMOTE_ERRORS.pathOnNode({ flag, path, option: takesMember ? '--member' : '--on' }));
+}
+
+/** The command itself reports a file that it needs and does not find. */
+async function addPasswords(dir: string, { job, terminal }: Context): Promise<void> {
+  for (const path of AGENT_ROLES.map((role) => join(dir, `${role}.password`)))
+    if (existsSync(path)) job.inputs.set(path, await terminal.read(path));
+}
+
+function addCaFile(cluster: string, { request, job, terminal }: Context): void {
+  if (hasOption(request, '--ca-file')) return;
+  const path = join(secretsDirOf(request.file, cluster), 'ca.crt');
+  if (!existsSync(path)) terminal.talk(`Warning: ${path} is missing; copy ${PATHS.authority} from a node`);
+  job.args.push(`--ca-file=${path}`);
+}
+
+async function addTunnel({ request, job }: Context): Promise<void> {
+  const { port } = request.command.opts<{ port?: number }>();
+  const local = await (port === undefined ? freePort(DASHBOARD_PORT).catch(() => freePort(0)) : freePort(port));
+  // Below the range from which the kernel assigns ports to connections.
+  job.tunnel = { local, remote: randomInt(20_000, 32_000) };
+  job.args.push(`--port=${job.tunnel.remote}`);
+}
+
+async function freePort(wanted: number): Promise<number> {
+  const server = createServer().listen(wanted, '127.0.0.1');
+  await once(server, 'listening').catch((error: unknown) => {
+    throw new Refusal(REMOTE_ERRORS.portInUse({ port: wanted, detail: String(error) }));
+  });
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
+}

@@ -1,0 +1,14 @@
+#!/bin/bash
+# Usage: stage.sh DIR [NAME BASE64]...
+# Creates the private directory of one command, with these files in it.
+dir=$1
+shift
+umask 077
+mkdir "$dir"
+trap 'rm -rf "$dir"' EXIT
+while [ $# -gt 0 ]; do
+  mkdir -p "$(dirname "$dir/$1")"
+  printf %s "$2" | base64 -d >"$dir/$1"
+  shift 2
+done
+trap - EXIT
