@@ -1,5 +1,6 @@
 // `npm run docs:errors`: writes docs/reference/errors.md from the error catalog. `--check` only compares.
 import { ERROR_AREAS } from '../src/errors/catalog.ts';
+import { SETUP_HINTS } from '../src/errors/setup-hints.ts';
 import { table, writeOrCheck } from './generated.mjs';
 
 const cell = (text) =>
@@ -12,11 +13,13 @@ function hintText(hint, advice = 'follow the hint that is printed with the error
   return /^\{\w+\}$/.test(hint) ? `depends on the cause; ${advice}` : hint;
 }
 
+const setupText = (code) => (code in SETUP_HINTS ? `. With setup: ${SETUP_HINTS[code]}` : '');
+
 function section({ title, errors }) {
   const templates = Object.values(errors).map(({ template }) => template);
   const rows = templates
     .toSorted((a, b) => a.code.localeCompare(b.code))
-    .map(({ code, message, hint, advice }) => [`\`${code}\``, cell(message), cell(hintText(hint, advice))]);
+    .map(({ code, message, hint, advice }) => [`\`${code}\``, cell(message), cell(hintText(hint, advice) + setupText(code))]);
   return `## ${title}\n\n${table(['Code', 'Message', 'Hint'], rows)}\n`;
 }
 
@@ -24,6 +27,7 @@ const INTRO = `# Error codes
 
 Every error has a stable code. It appears in the output of \`kornakctl\` and \`kornak\`, as \`code\` in the log, and as a field in
 Kornak's own JSON. Scripts should test the code, because the wording can change. Words in capitals stand for values.
+A host that \`kornakctl setup\` manages prints the hint that follows "With setup".
 \`npm run docs:errors\` generates this page.
 `;
 

@@ -47,7 +47,7 @@ export const LAYERS = {
   setup: { contents: 'The installer', imports: [...ADAPTERS, 'ctl', 'features'], isModelOnly: true },
   cli: {
     contents: 'The entry point of `kornakctl`, its help and its common options',
-    imports: ['errors', 'core', 'system', 'client', 'ctl', 'features', 'setup'],
+    imports: ['errors', 'core', 'system', 'config', 'client', 'ctl', 'features', 'setup'],
     isModelOnly: true,
   },
   router: {

@@ -8,6 +8,7 @@ import { ownVersion } from './member-version.ts';
 import { Refusal, WrongUsage } from '../system/refusal.ts';
 import { runBelowReaper } from './supervise/process-one.ts';
 import { supervise } from './supervise/supervisor.ts';
+import { chooseHintsFor } from '../system/setup-host.ts';
 
 const exitStopped = 0;
 const exitRefused = 1;
@@ -42,6 +43,7 @@ async function dispatch(wanted: Arguments): Promise<number> {
   if (wanted.kind === 'generate') await (await import('./generate/generate.ts')).generate(wanted);
   if (wanted.kind === 'supervise') return superviseAgent(wanted.agentArgs);
   if (wanted.kind !== 'run') return exitStopped;
+  chooseHintsFor(wanted.paths[0]);
   const { start } = await import('./start.ts');
   return start(wanted.paths);
 }

@@ -73,7 +73,7 @@ export async function runCtl(
 /** Throws Forwarded if the command has run on a node. Returns the error that one of CHECKS has to report. */
 async function forwardIfRemote(program: Command, command: Command, forward: Forward): Promise<KornakError | undefined> {
   const { configFile, on } = program.opts<GlobalOptions>();
-  const { namedClusterFile } = await import('../client/named-cluster-file.ts');
+  const { namedClusterFile } = await import('./remote/named-cluster-file.ts');
   const file = namedClusterFile(configFile);
   try {
     const exitCode = file === undefined ? undefined : await forward(file, command);

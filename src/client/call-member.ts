@@ -7,7 +7,7 @@ import { CTL_ERRORS } from '../errors/ctl.ts';
 import { Refusal } from '../system/refusal.ts';
 import { ERROR_AREAS } from '../errors/catalog.ts';
 import { recordFromJson, textField } from '../core/layout/fields.ts';
-import type { Problem } from '../errors/problem.ts';
+import { hintTemplate, type Problem } from '../errors/problem.ts';
 import { type JsonRecord, isRecord } from '../core/model/json-record.ts';
 
 /** A feature's routes are declared in its own folder, so only their prefix is checked here. */
@@ -57,7 +57,8 @@ export function errorOf(reply: ApiReply): { readonly code?: string; readonly hin
 /** A hint with placeholders is left out, because only the member knows their values. */
 function catalogHint(code: string): string | undefined {
   const entry = ERROR_AREAS.flatMap(({ errors }) => Object.values(errors)).find((it) => it.template.code === code);
-  return entry === undefined || /\{\w+\}/.test(entry.template.hint) ? undefined : entry.template.hint;
+  const hint = entry && hintTemplate(entry.template);
+  return hint === undefined || /\{\w+\}/.test(hint) ? undefined : hint;
 }
 
 /** Adds the member's code to the message, and prefers the member's hint because it is more specific. */

@@ -19,6 +19,7 @@ import type { SettingMap } from '../core/settings/read-settings.ts';
 import { Refusal } from '../system/refusal.ts';
 import { dcsFromUrl } from './dcs-url.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
+import { chooseHintsFor } from '../system/setup-host.ts';
 
 export interface CtlConfig extends CtlAccess {
   readonly scope: string | undefined;
@@ -82,6 +83,7 @@ export async function readCtlDocument(options: CtlOptions, env: Environment): Pr
   const { configFile } = options;
   const path = configFile ?? namedFile(env) ?? defaultFiles(options, env).find((file) => existsSync(file));
   if (path !== undefined && !existsSync(path)) throw new Refusal(CTL_ERRORS.configFileMissing({ path }));
+  chooseHintsFor(path);
   const files = path === undefined ? [wholeConfiguration(env) ?? []].flat() : await readConfigPath(path);
   const layers = [...files.map(({ map = {}, places }) => ({ map, places })), configFromEnvironment(env).document];
   const report = { document: layers.reduce(overlay, EMPTY_DOCUMENT), findings: files.flatMap((file) => file.findings) };

@@ -42,6 +42,18 @@ function fill(text: string, values: Readonly<Record<string, string | number | bi
   return text.replaceAll(/\{(\w+)\}/g, (placeholder, name: string) => String(values[name] ?? placeholder));
 }
 
+let replacedHints: Readonly<Record<ErrorCode, string>> = {};
+
+/** A program calls this as it starts, if the way it was installed needs other advice. No decision reads a hint. */
+export function replaceHints(hints: Readonly<Record<ErrorCode, string>>): void {
+  replacedHints = hints;
+}
+
+/** With its placeholders. */
+export function hintTemplate({ code, hint }: ErrorTemplate): string {
+  return replacedHints[code] ?? hint;
+}
+
 export function defineError<const Message extends string, const Hint extends string>(
   template: ErrorTemplate<Message, Hint>,
 ): ErrorDefinition<Placeholders<Message> | Placeholders<Hint>> {
@@ -49,7 +61,7 @@ export function defineError<const Message extends string, const Hint extends str
   const create = (values?: Readonly<Record<string, string | number | bigint>>): Problem => ({
     ...shown,
     message: fill(template.message, values),
-    hint: fill(template.hint, values),
+    hint: fill(hintTemplate(template), values),
   });
   return Object.assign(create, { code: template.code, template });
 }

@@ -18,6 +18,7 @@ import { rememberNames } from '../system/remembered-names.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
 import { loadRouterConfig, type RouterConfig } from './router-config.ts';
 import { FLUSH_MS, notify, runService } from './service.ts';
+import { chooseHintsFor } from '../system/setup-host.ts';
 
 const USAGE = `usage: kornak router FILE.yml
 
@@ -39,6 +40,7 @@ export function main(args: readonly string[]): Promise<number> {
 
 async function run(path: string): Promise<void> {
   rememberNames();
+  chooseHintsFor(path);
   let config = await loadRouterConfig(path, process.env);
   const { scope, name, stateDir, features } = config;
   const store = await prepare(config);

@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { isAbsolute, join, resolve } from 'node:path';
 import { userName } from '../../client/operator-identity.ts';
+import { DASHBOARD_PORT } from '../../config/features/dashboard.ts';
 import type { GlobalOptions } from '../../ctl/command-definition.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { REMOTE_ERRORS } from '../../errors/ctl/remote.ts';
@@ -36,7 +37,6 @@ export interface Job {
   readonly mayChange: boolean;
 }
 
-const DASHBOARD_PORT = 8009;
 const SQL_VARIABLES = ['PGUSER', 'PGPASSWORD', 'PGDATABASE', 'PGOPTIONS', 'PGAPPNAME'];
 
 /** Reads the local files, and contacts no host. Throws Refusal if the command cannot run from this machine. */
@@ -88,7 +88,7 @@ function inputOf(request: Request): Job['input'] {
     command.options.some(({ long }) => long === flag) && !hasOption(request, flag);
   if (hasOption(request, '--password') || (lacks('--password-file') && lacks('--password-stdin'))) return 'password';
   const namesStdin = [...options.map(({ value }) => value), ...command.args].includes('-');
-  const mayPrompt = lacks('--force') || name === 'remove' || name === 'bootstrap';
+  const mayPrompt = lacks('--force') || name === 'remove';
   return namesStdin || mayPrompt || hasOption(request, '--password-stdin') ? 'text' : 'nothing';
 }
 

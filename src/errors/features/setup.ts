@@ -57,8 +57,8 @@ export const SETUP_ERRORS = {
   }),
   secretMissing: defineError({
     code: 'KN0804',
-    message: 'the cluster file names the secret {name}, but {dir} has no such file, or it is empty',
-    hint: 'create the directory with mode 0700, and write the value into {dir}/{name}',
+    message: 'the cluster file names secrets that are missing or empty in {dir}: {names}',
+    hint: 'create the directory with mode 0700, and write each value into a file of that name there',
   }),
   otherAuthority: defineError({
     code: 'KN0805',

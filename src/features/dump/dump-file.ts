@@ -3,14 +3,16 @@ import { createReadStream } from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { readStart } from '../../system/read-start.ts';
+import { LOOKUP_HEADING } from './old-lookup.ts';
 
 export interface DumpFile {
   readonly path: string;
   /** A plain script may be gzipped. */
   readonly format: 'custom' | 'plain';
-  /** Whether a plain script is from pg_dump, and whether it creates pg_cron. */
+  /** Whether a plain script is from pg_dump, and whether it creates pg_cron and PgBouncer's lookup function. */
   readonly isDump?: boolean;
   readonly hasScheduler?: boolean;
+  readonly hasLookup?: boolean;
 }
 
 const OVERLAP_CHARS = 64;
@@ -32,18 +34,20 @@ export async function checkedFile(path: string, signal: AbortSignal): Promise<Du
 }
 
 /** psql would accept a truncated script. */
-async function checkScript(chunks: AsyncIterable<Buffer>): Promise<Pick<DumpFile, 'isDump' | 'hasScheduler'>> {
+async function checkScript(chunks: AsyncIterable<Buffer>): Promise<Omit<DumpFile, 'path' | 'format'>> {
   let [tail, isDump, isComplete, hasScheduler] = ['\n', false, false, false];
+  let hasLookup = false;
   for await (const chunk of chunks) {
     const text = tail + chunk.toString('latin1');
     checkText(text, tail === '\n');
     isDump ||= /\n-- PostgreSQL database dump\r?\n/.test(text);
     isComplete ||= /\n-- PostgreSQL database dump complete\r?\n/.test(text);
     hasScheduler ||= text.includes('\n-- Name: pg_cron; Type: EXTENSION;');
+    hasLookup ||= text.includes(LOOKUP_HEADING);
     tail = text.slice(-OVERLAP_CHARS);
   }
   if (isDump && !isComplete) throw new Error('it is truncated');
-  return { isDump, hasScheduler };
+  return { isDump, hasScheduler, hasLookup };
 }
 
 function checkText(text: string, isStart: boolean): void {

@@ -5,7 +5,8 @@ import { Refusal } from '../../system/refusal.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import type { DumpFile } from './dump-file.ts';
 import { newTableName, restoredName } from './names.ts';
-import { scriptFilter, splitContents } from './scheduler.ts';
+import { LOOKUP_OBJECTS, withoutLookup } from './old-lookup.ts';
+import { SCHEDULER_OBJECTS, scriptFilter, splitContents } from './scheduler.ts';
 import { countRows, isIndex, partsOf, qualified, type Relation, renameTable } from './table.ts';
 import type { Task, Tools } from './tools.ts';
 
@@ -14,7 +15,7 @@ type Load = (database: string, ...args: readonly string[]) => Promise<void>;
 
 export interface OpenDump {
   readonly format: DumpFile['format'];
-  /** Everything except pg_cron. */
+  /** Everything except pg_cron and PgBouncer's lookup function. */
   readonly load: Load;
   /** Undefined if the dump has no pg_cron. The command prints its SQL. */
   readonly scheduler?: { readonly command: readonly string[]; readonly dependents: readonly string[] };
@@ -56,15 +57,17 @@ async function openArchive(tools: Tools, { path, format }: DumpFile): Promise<Op
         [...NO_TRIGGERS, ...tools.command('pg_restore', database, ...PG_RESTORE, ...own, ...args, path)],
         'pg_restore',
       );
-  const split = splitContents(await list('--verbose'), await list('--schema=cron'));
-  if (split === undefined) return { format, load: loader() };
-  const only = async (part: 'scheduler' | 'rest'): Promise<string> =>
-    `--use-list=${await tools.write(part, split[part])}`;
-  const command = [tools.program('pg_restore'), '--file=-', await only('scheduler'), path];
-  return { format, load: loader(await only('rest')), scheduler: { command, dependents: split.dependents } };
+  const contents = await list('--verbose');
+  const split = splitContents(contents, await list('--schema=cron'));
+  const only = async (name: string, entries: string): Promise<string> => `--use-list=${await tools.write(name, entries)}`;
+  const rest = withoutLookup(split?.rest ?? contents, contents);
+  const load = rest === contents ? loader() : loader(await only('rest', rest));
+  if (split === undefined) return { format, load };
+  const command = [tools.program('pg_restore'), '--file=-', await only('scheduler', split.scheduler), path];
+  return { format, load, scheduler: { command, dependents: split.dependents } };
 }
 
-function openScript(tools: Tools, { path, format, isDump, hasScheduler }: DumpFile): OpenDump {
+function openScript(tools: Tools, { path, format, isDump, hasScheduler, hasLookup }: DumpFile): OpenDump {
   // A script that somebody wrote may rely on its triggers.
   const prefix = isDump === true ? NO_TRIGGERS : [];
   const loader =
@@ -72,15 +75,17 @@ function openScript(tools: Tools, { path, format, isDump, hasScheduler }: DumpFi
     (database) =>
       runScript(tools, database, shellCommand(...writer), prefix);
   const read = ['gzip', '--decompress', '--stdout', '--force', path];
-  if (hasScheduler !== true) return { format, load: loader(read) };
-  const only = (part: 'scheduler' | 'rest'): readonly string[] => [
+  const filtered = (filter: readonly string[]): readonly string[] => [
     'bash',
     '-o',
     'pipefail',
     '-c',
-    `${shellCommand(...read)} | ${shellCommand(...scriptFilter(part))}`,
+    `${shellCommand(...read)} | ${shellCommand(...filter)}`,
   ];
-  return { format, load: loader(only('rest')), scheduler: { command: only('scheduler'), dependents: [] } };
+  const omitted = [hasScheduler === true ? SCHEDULER_OBJECTS : [], hasLookup === true ? LOOKUP_OBJECTS : []].flat();
+  const load = loader(omitted.length === 0 ? read : filtered(scriptFilter('except', omitted)));
+  if (hasScheduler !== true) return { format, load };
+  return { format, load, scheduler: { command: filtered(scriptFilter('only', [SCHEDULER_OBJECTS])), dependents: [] } };
 }
 
 /** In one transaction, so that pg_cron never sees a job that is to be inactive. */

@@ -40,15 +40,17 @@ export function splitContents(verboseList: string, schemaList: string): SplitCon
 /** pg_dump starts each object with a comment. Both parts keep the settings that precede the first object. */
 const SCRIPT_FILTER = String.raw`
   !copying && /^-- (Data for )?Name: .*; Type: .*; Schema: / {
-    own = /; Schema: cron;|^-- Name: (pg_cron; Type: EXTENSION|EXTENSION pg_cron|SCHEMA cron);/
-    skipping = own != (part == "scheduler")
+    own = ($0 ~ objects)
+    skipping = own != (part == "only")
     data = /^-- Data/
   }
   !skipping || (!copying && /^SET default_table/) { print }
   data && /FROM stdin;\r?$/ { copying = 1 }
   /^\\\.\r?$/ { copying = 0 }`;
 
-/** A command that passes on one part of a plain script. */
-export function scriptFilter(part: 'scheduler' | 'rest'): readonly string[] {
-  return ['env', 'LC_ALL=C', 'awk', '-v', `part=${part}`, SCRIPT_FILTER];
+export const SCHEDULER_OBJECTS = '; Schema: cron;|^-- Name: (pg_cron; Type: EXTENSION|EXTENSION pg_cron|SCHEMA cron);';
+
+/** A command that passes on one part of a plain script. `objects` are patterns for the comments before objects. */
+export function scriptFilter(part: 'only' | 'except', objects: readonly string[]): readonly string[] {
+  return ['env', 'LC_ALL=C', 'awk', '-v', `part=${part}`, '-v', `objects=${objects.join('|')}`, SCRIPT_FILTER];
 }

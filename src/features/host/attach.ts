@@ -21,6 +21,7 @@ import { refused } from '../reply.ts';
 import { AttachedMember } from './attached-member.ts';
 import { Host } from './host.ts';
 import { problemOf } from './problem-of.ts';
+import { chooseHintsFor } from '../../system/setup-host.ts';
 
 /** The agent copies a reply in one turn of its event loop. */
 const REPLY_BYTES_MAX = 6 * 1024 * 1024;
@@ -61,6 +62,7 @@ export function attach(registry: Registry): void {
 }
 
 async function open(registry: Registry, setup: MemberSetup, state: StateMessage): Promise<Attached> {
+  chooseHintsFor(setup.configPaths[0]);
   const member = new AttachedMember(setup, state, () => send({ kind: 'reload' }));
   const { scope, name, storePrefix, etcd } = member.config();
   const store = new EtcdStore(await etcdOptionsOf(etcd, PROCESS_CLOCK, systemAuthorities));

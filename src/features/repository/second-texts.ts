@@ -6,7 +6,7 @@ import type { BackupStatus } from './status.ts';
 export function forSecond(hint: string): string {
   return hint
     .replaceAll(/kornakctl backup (create|verify|expire|drill)(?! --repo)/g, '$& --repo second')
-    .replace('kornak.backup.retention', 'kornak.backup.second.retention');
+    .replace('backup.retention', 'backup.second.retention');
 }
 
 export function withSecondHint(problem: Problem): Problem {

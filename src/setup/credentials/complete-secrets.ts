@@ -17,7 +17,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
 import { type HostFacts, ownFile, trustedBy } from '../observe/facts.ts';
-import { passwordPath, PATHS, SYSTEM_PASSWORDS } from '../render/layout.ts';
+import { ETCD_SECRETS, passwordPath, PATHS, SYSTEM_PASSWORDS } from '../render/layout.ts';
 import { createAuthority } from '../../features/admin/tls/authority.ts';
 import { issueServiceCertificate, type TlsService } from '../../features/admin/tls/member-certificates.ts';
 import { certificatesOf, type HostCertificate, secretLine, type Secrets } from '../render/secrets.ts';
@@ -77,17 +77,15 @@ export function passwordsOnHosts(hosts: readonly KnownHost[]): Secrets {
   return secrets;
 }
 
-/** Throws Refusal if it is missing or empty. */
-export function requiredSecret(secrets: Secrets, name: string, dir: string): string {
-  if (secretLine(secrets, name) === '') throw new Refusal(SETUP_ERRORS.secretMissing({ name, dir }));
-  return secretLine(secrets, name);
-}
-
-function checkNamedSecrets({ spec, stored, dir }: SecretsRequest): void {
-  const require = (name: string): string => requiredSecret(stored, name, dir);
-  withSecrets({ ...featureSections(spec), member: spec.adopt?.member }, require);
-  const { password, cacert, cert, key } = spec.existingEtcd ?? {};
-  for (const name of [password, cacert, cert, key]) if (name !== undefined) require(name);
+/** Throws Refusal with every secret that the cluster file names, and that is missing or empty. */
+export function checkNamedSecrets({ spec, stored, dir }: Pick<SecretsRequest, 'spec' | 'stored' | 'dir'>): void {
+  const named = new Set(ETCD_SECRETS.flatMap((key) => spec.existingEtcd?.[key] ?? []));
+  withSecrets({ ...featureSections(spec), member: spec.adopt?.member }, (name) => {
+    named.add(name);
+    return name;
+  });
+  const missing = [...named].filter((name) => secretLine(stored, name) === '');
+  if (missing.length > 0) throw new Refusal(SETUP_ERRORS.secretMissing({ names: missing.join(', '), dir }));
 }
 
 async function authoritiesOf({ spec, stored, hosts, dir, now }: SecretsRequest): Promise<Authorities> {

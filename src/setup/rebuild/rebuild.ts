@@ -14,10 +14,11 @@ import { recorded } from '../apply/recorded.ts';
 import type { ClusterSpec, Rebuild } from '../cluster-file/cluster-spec.ts';
 import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { decodeClusterText, readClusterFile } from '../cluster-file/read-cluster-file.ts';
-import { requiredSecret } from '../credentials/complete-secrets.ts';
+import { checkNamedSecrets } from '../credentials/complete-secrets.ts';
 import { accessing } from '../cluster-file/accessing.ts';
 import { readSecrets, secretsDirOf } from '../credentials/directory.ts';
-import type { Secrets } from '../render/secrets.ts';
+import { specDuring } from '../observe/rebuild-record.ts';
+import { secretLine, type Secrets } from '../render/secrets.ts';
 import { databaseSections } from '../installed/reconstruct.ts';
 import { type ObservedHost, ownSystemId } from '../observe/facts.ts';
 import type { Observer } from '../observe/observe.ts';
@@ -92,7 +93,8 @@ async function applyAgain(record: Rebuild, run: Run): Promise<number> {
 async function prepareFromRepository(record: Rebuild, run: Run): Promise<Prepared | undefined> {
   const { spec, options, terminal, hosts, secrets, shellFor } = run;
   const dir = secretsDirOf(options.file, spec.name);
-  const backup = withSecrets(spec.backup ?? {}, (name) => requiredSecret(secrets, name, dir));
+  checkNamedSecrets({ spec: specDuring(spec, record), stored: secrets, dir });
+  const backup = withSecrets(spec.backup ?? {}, (name) => secretLine(secrets, name));
   const host = restoringNode(hosts);
   if (!(await installReader(host, run))) return undefined;
   terminal.progress(`reading the repository on ${host.name}`);

@@ -6,6 +6,7 @@ import { RESERVE_BYTES } from '../../../src/features/copies/disk-watch.ts';
 import { createDump } from '../../../src/features/dump/create.ts';
 import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import { restoreDump } from '../../../src/features/dump/restore.ts';
+import { AUTH_FUNCTION_SQL, HAS_HIDDEN_LOOKUP } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
 import { loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { LoneServer, smallDisk, TASK } from '../../support/lone-server.ts';
 
@@ -48,6 +49,47 @@ test('a dropped table is restored under its qualified name', async () => {
   });
 
   expect(await server.sql('table "Orders"')).toBe('1');
+});
+
+test("a dump with the lookup function of Kornak 0.3 is restored, with or without PgBouncer's role", async () => {
+  const server = await LoneServer.start();
+  await server.sql('create database shop');
+  await server.sql(
+    `create role kornak_pgbouncer; create schema kornak_pgbouncer; create table orders as select 1 as value;
+    create function kornak_pgbouncer.lookup(wanted text) returns table (username text, password text)
+      language sql as 'select wanted, wanted';
+    grant usage on schema kornak_pgbouncer to kornak_pgbouncer;
+    grant execute on function kornak_pgbouncer.lookup to kornak_pgbouncer`,
+    'shop',
+  );
+  const file = `${server.dir}/shop.dump`;
+  await server.run('pg_dump', '-Fc', '-f', file, 'shop');
+  const script = await server.run('pg_dump', '--clean', '--if-exists', 'shop');
+  const expectRestored = async (as: string, lookups: string): Promise<void> => {
+    await restoreDump(server.dumpContext(server.dir), { file, as }, TASK);
+    await restoreScript(server, script, { as: `${as}_sql` });
+    for (const database of [as, `${as}_sql`]) {
+      expect(await server.sql('table orders', database)).toBe('1');
+      expect(await server.sql(`select count(*) as value where ${HAS_HIDDEN_LOOKUP}`, database)).toBe(lookups);
+    }
+  };
+
+  await server.sql('alter role kornak_pgbouncer rename to other');
+  await expectRestored('direct', '0');
+  await server.sql('alter role other rename to kornak_pgbouncer');
+  await expectRestored('pooled', '1');
+  const table = { file, database: 'shop', table: 'orders', as: 'copy' };
+  expect(await restoreDump(server.dumpContext(server.dir), table, TASK)).toMatchObject({ rows: 1 });
+
+  // The steps in the manual.
+  await server.sql(AUTH_FUNCTION_SQL, 'shop');
+  const clean = ['--clean', '--if-exists', '--single-transaction', '--dbname=shop', file];
+  await expect(server.run('pg_restore', ...clean)).rejects.toThrow('extension plpgsql requires it');
+  const input = await server.run('pg_restore', '--list', file);
+  writeFileSync(`${file}.list`, execFileSync('grep', ['-vw', 'kornak_pgbouncer'], { input }), { mode: 0o644 });
+  await server.sql('truncate orders', 'shop');
+  await server.run('pg_restore', `--use-list=${file}.list`, ...clean);
+  expect(await server.sql(`select value from orders where ${HAS_HIDDEN_LOOKUP}`, 'shop')).toBe('1');
 });
 
 describe.skipIf(loopDisksRefused() !== undefined)('on a disk with little more than the reserve', () => {

@@ -49,6 +49,12 @@ describe('the secrets of a cluster', async () => {
     await expect(complete(first, { spec })).rejects.toMatchObject({ problem: { code: 'KN0804' } });
   });
 
+  it('are all named at once if several are missing', async () => {
+    const backup = 'backup: {repository: {path: /b}, passphrase: {secret: phrase}}';
+    const spec = specOf([1], `${backup}\ndashboard: {users: {ann: {role: operator, password: {secret: ann}}}}`);
+    await expect(complete(first, { spec })).rejects.toThrow('phrase, ann');
+  });
+
   it('keep the password of any user inside the directory', () => {
     expect(userPasswordName('../Иван')).toBe('users/%2e%2e%2fИван.password');
   });

@@ -22,7 +22,7 @@ export const BACKUP_CONDITIONS = {
     ...BACKUP,
     title: 'archiving on hold',
     severity: 'critical',
-    hint: 'run "kornakctl backup take-over" if the source is stopped, or else "kornakctl edit-config -s kornak.backup.stanza=NEW_NAME"',
+    hint: 'run "kornakctl backup take-over" if the source is stopped, or else choose a new stanza; "kornakctl doctor" says how',
     detect: ofBackups((status) => reported(status, archiveHeld)),
   },
   archive_gap: {
@@ -175,7 +175,7 @@ function explainedIn(
         `${backup.member} reports ${code}`,
         `last usable backup: ${backup.last_backup?.finished_at ?? 'none'}`,
       ],
-      fix: `${sentence(hint)}${isFromSetup === true ? ' Change backup settings only in the cluster file.' : ''}`,
+      fix: `${sentence(hint)}${isFromSetup === true && !hint.includes('cluster file') ? ' Change backup settings only in the cluster file.' : ''}`,
       commands: [
         ...(HAS_STEPS.some((it) => it.code === code) ? commandsIn(hint, cluster) : []),
         ctl('backup', 'status', cluster),

@@ -212,6 +212,11 @@ const PROGRAM_NAMES = {
 
 function updateFix(program: OutdatedProgram['program'], member: string, snapshot: Snapshot): Fix {
   const { cluster, members } = snapshot;
+  if (snapshot.isFromSetup === true && (program !== 'etcd' || snapshot.hasSetupEtcd === true))
+    return {
+      fix: 'Finish the update at a quiet time, one host after another. Run the command where you keep the cluster file.',
+      commands: [ctl('setup', 'update', 'cluster.yml', ...(members.length > 1 ? [] : ['--allow-downtime']))],
+    };
   const unit = members.find(({ name }) => name === member)?.inspection?.agent_unit ?? 'kornak';
   return {
     postgres: {

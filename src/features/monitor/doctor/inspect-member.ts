@@ -23,11 +23,10 @@ import type { DatabaseScan } from './database-scan.ts';
 import { ownUnit } from '../../../system/own-unit.ts';
 import { hasSetupEtcd, servicePlaces } from '../../health/facts/other-services.ts';
 import { startupFacts } from '../../health/facts/startup.ts';
+import { SETUP_MANIFEST } from '../../../system/setup-host.ts';
 
 type Context = FeatureContext<'monitor'>;
 
-/** Setup keeps it beside the member's file. */
-const SETUP_MANIFEST = 'setup.json';
 const ROSTER_MS = 1_500;
 const SCAN_MS = 3_000;
 

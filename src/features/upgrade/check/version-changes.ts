@@ -31,6 +31,6 @@ function lockWarnings({ config }: ClusterView, from: number, to: number): readon
   if (factor === 1 || locks === undefined) return [];
   return [
     `${LOCKS} = ${locks} gives room for fewer locks in PostgreSQL ${to}. Unless you have raised it for this reason, ` +
-      `first run "kornakctl edit-config -p ${LOCKS}=${locks * factor}". The upgrade applies it without another restart.`,
+      `first run "kornakctl edit-config -p ${LOCKS}=${locks * factor}", or change it in the cluster file if it is set there. The upgrade applies it without another restart.`,
   ];
 }

@@ -1,8 +1,8 @@
 // Tells a cluster file from a member's file. Every command does this, so it must stay cheap.
 import { readFileSync, statSync } from 'node:fs';
-import { namedFile } from './ctl-config.ts';
-import { decodeText } from '../config/yaml/decode-text.ts';
-import { readYaml } from '../config/yaml/yaml-file.ts';
+import { namedFile } from '../../client/ctl-config.ts';
+import { decodeText } from '../../config/yaml/decode-text.ts';
+import { readYaml } from '../../config/yaml/yaml-file.ts';
 
 const BYTES_MAX = 2 ** 20;
 
