@@ -19,7 +19,11 @@ function section({ title, errors }) {
   const templates = Object.values(errors).map(({ template }) => template);
   const rows = templates
     .toSorted((a, b) => a.code.localeCompare(b.code))
-    .map(({ code, message, hint, advice }) => [`\`${code}\``, cell(message), cell(hintText(hint, advice) + setupText(code))]);
+    .map(({ code, message, hint, advice }) => [
+      `\`${code}\``,
+      cell(message),
+      cell(hintText(hint, advice) + setupText(code)),
+    ]);
   return `## ${title}\n\n${table(['Code', 'Message', 'Hint'], rows)}\n`;
 }
 

@@ -7,5 +7,9 @@ import { runCtl } from './run.ts';
 const NEEDS_ALL = -1;
 
 export function main(argv: readonly string[]): Promise<number> {
-  return runCtl(argv, (parts, name) => programWith([listCommand], parts, name), () => () => Promise.resolve(NEEDS_ALL));
+  return runCtl(
+    argv,
+    (parts, name) => programWith([listCommand], parts, name),
+    () => () => Promise.resolve(NEEDS_ALL),
+  );
 }

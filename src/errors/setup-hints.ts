@@ -77,7 +77,8 @@ export const SETUP_HINTS: Readonly<Record<ErrorCode, string>> = {
   KN8304: `compare /etc/kornak/secrets/replication.password with the leader's, or ${inFile('correct postgresql.pg_hba')}`,
   ...each(`fix the watchdog, or ${inFile('set watchdog.mode to automatic')}`, 'KN1109', 'KN7008', 'KN8008', 'KN8105'),
   KN2124: 'pass --password or set PGPASSWORD, and choose the user with -U; the secrets directory has the passwords',
-  KN2216: 'undo an ALTER SYSTEM with RESET; setup writes the file of {name}, so change the cluster file instead of that',
+  KN2216:
+    'undo an ALTER SYSTEM with RESET; setup writes the file of {name}, so change the cluster file instead of that',
   KN4332: `name a candidate instead of a site, or ${inFile('give every host a site')}`,
   KN4333: `start a replica that the policy allows, or ${inFile('change postgresql.synchronous_cross_site')}`,
 };

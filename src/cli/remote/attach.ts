@@ -87,22 +87,24 @@ function relay(source: Readable | null, filter: (chunk: Buffer) => Buffer, sink:
 function localized({ dir, tunnel }: Job, marker: string): (chunk: Buffer) => Buffer {
   let skipped: string | undefined = '';
   return (chunk) => {
-      let text = chunk.toString('latin1');
-      if (skipped !== undefined) {
-        const seen: string = skipped + text;
-        const at = seen.indexOf(marker);
-        text = at < 0 ? '' : seen.slice(at + marker.length);
-        skipped = at < 0 ? seen.slice(-marker.length) : undefined;
-      }
-      if (tunnel !== undefined) text = text.replace(`:${tunnel.remote}/`, `:${tunnel.local}/`);
-      return Buffer.from(text.replaceAll(`${dir}/files`, ''), 'latin1');
+    let text = chunk.toString('latin1');
+    if (skipped !== undefined) {
+      const seen: string = skipped + text;
+      const at = seen.indexOf(marker);
+      text = at < 0 ? '' : seen.slice(at + marker.length);
+      skipped = at < 0 ? seen.slice(-marker.length) : undefined;
+    }
+    if (tunnel !== undefined) text = text.replace(`:${tunnel.remote}/`, `:${tunnel.local}/`);
+    return Buffer.from(text.replaceAll(`${dir}/files`, ''), 'latin1');
   };
 }
 
 /** In the background, as under `timeout`, a process is stopped when it changes the terminal's mode. */
 function isInForeground(): boolean {
   if (!existsSync('/proc/self/stat')) return true;
-  const fields = readFileSync('/proc/self/stat', 'utf8').replace(/^.*\) /s, '').split(' ');
+  const fields = readFileSync('/proc/self/stat', 'utf8')
+    .replace(/^.*\) /s, '')
+    .split(' ');
   const processGroup = fields[2];
   const foregroundGroup = fields[5];
   return processGroup === foregroundGroup;

@@ -59,7 +59,8 @@ async function openArchive(tools: Tools, { path, format }: DumpFile): Promise<Op
       );
   const contents = await list('--verbose');
   const split = splitContents(contents, await list('--schema=cron'));
-  const only = async (name: string, entries: string): Promise<string> => `--use-list=${await tools.write(name, entries)}`;
+  const only = async (name: string, entries: string): Promise<string> =>
+    `--use-list=${await tools.write(name, entries)}`;
   const rest = withoutLookup(split?.rest ?? contents, contents);
   const load = rest === contents ? loader() : loader(await only('rest', rest));
   if (split === undefined) return { format, load };

@@ -74,7 +74,7 @@ async function expectTerminal(lab: SetupLab): Promise<void> {
 async function expectEndings(lab: SetupLab): Promise<void> {
   const dashboard = `${CTL} dashboard --operator >log & await password log; cat log
     curl -s -o /dev/null -w '%{http_code}' -H 'Origin: http://127.0.0.1:8009' http://127.0.0.1:8009/api/login \\
-      --json '{"name": "root", "password": "'$(awk '/password/ { print $NF }' log)'"}'
+      --json '{"user": "root", "password": "'$(awk '/password/ { print $NF }' log)'"}'
     kill -INT $!; wait $!`;
   await expectRun(lab, dashboard, /127.0.0.1:8009\/.*\n20[04]$/s);
   await expectRun(lab, `${CTL} list -w 0.2 | head -1`, /shop/);

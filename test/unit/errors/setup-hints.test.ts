@@ -14,7 +14,9 @@ const BY_HAND = /edit-config|kornak\.(backup|alerts|dashboard)|apt-get|tls init|
 const ALSO_RIGHT = new Set('KN0132 KN0146 KN0301 KN0420 KN0452 KN0914 KN3106 KN4601 KN6003 KN6004 KN8404'.split(' '));
 
 test('a hint that advises a change by hand has a version for setup', () => {
-  const codes = templates.filter(({ code, hint }) => BY_HAND.test(hint) && !code.startsWith('KN9')).map((it) => it.code);
+  const codes = templates
+    .filter(({ code, hint }) => BY_HAND.test(hint) && !code.startsWith('KN9'))
+    .map((it) => it.code);
   expect(codes.filter((code) => !(code in SETUP_HINTS) && !ALSO_RIGHT.has(code))).toEqual([]);
 });
 

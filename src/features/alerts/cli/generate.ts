@@ -61,7 +61,11 @@ export function monitoringFiles(
 }
 
 /** Checks every file before it writes any, because the directory may hold a prometheus.yml of the user's own. */
-export async function writeAll(dir: string, files: readonly (readonly [string, string])[], isForced: boolean): Promise<void> {
+export async function writeAll(
+  dir: string,
+  files: readonly (readonly [string, string])[],
+  isForced: boolean,
+): Promise<void> {
   try {
     for (const [name, text] of isForced ? [] : files) {
       const path = join(dir, name);
