@@ -43,18 +43,14 @@ const SQL_VARIABLES = ['PGUSER', 'PGPASSWORD', 'PGDATABASE', 'PGOPTIONS', 'PGAPP
 export async function prepareJob(request: Request, cluster: string, terminal: Terminal): Promise<Job> {
   const { name, command, options, globals } = request;
   checkPlacement(request);
-  const isReading = placementOf(name) === 'reads' && !hasOption(request, '--enable');
   const job: Job = {
     dir: `/run/kornakctl-${randomUUID()}`,
-    args: ['-c', PATHS.member],
+    args: [...globalArguments(globals), ...name.split(' ')],
     environment: environmentOf(name),
     inputs: new Map(),
     input: inputOf(request),
-    mayChange: !isReading && !hasOption(request, '--dry-run'),
+    mayChange: mayChange(request),
   };
-  if (globals.insecure === true) job.args.push('--insecure');
-  if (globals.strictExit === true) job.args.push('--strict-exit');
-  job.args.push(...name.split(' '));
   const context = { request, job, terminal };
   for (const { flag, value = flag === '--bundle' ? bundleName(cluster, terminal.now()) : undefined } of options)
     job.args.push(value === undefined ? flag : `${flag}=${await valueOnNode(flag, value, context)}`);
@@ -64,6 +60,15 @@ export async function prepareJob(request: Request, cluster: string, terminal: Te
   for (const [index, value] of command.args.entries())
     job.args.push(await valueOnNode(command.registeredArguments[index]?.name() ?? '', value, context));
   return job;
+}
+
+function globalArguments({ insecure, strictExit }: GlobalOptions): readonly string[] {
+  return ['-c', PATHS.member, insecure === true ? '--insecure' : [], strictExit === true ? '--strict-exit' : []].flat();
+}
+
+function mayChange(request: Request): boolean {
+  if (request.name === 'stats queries') return hasOption(request, '--enable');
+  return placementOf(request.name) !== 'reads' && !hasOption(request, '--dry-run');
 }
 
 function checkPlacement(request: Request): void {

@@ -156,6 +156,11 @@ function ofSecond({ summary, topic, commands, ...rest }: Symptom): Symptom {
   };
 }
 
+/** A member with an older release gives hints that do not mention it. */
+function withClusterFile(fix: string): string {
+  return fix.includes('cluster file') ? fix : `${fix} Change backup settings only in the cluster file.`;
+}
+
 function explainedIn(
   backup: BackupStatus,
   { cluster, isFromSetup }: Snapshot,
@@ -175,7 +180,7 @@ function explainedIn(
         `${backup.member} reports ${code}`,
         `last usable backup: ${backup.last_backup?.finished_at ?? 'none'}`,
       ],
-      fix: `${sentence(hint)}${isFromSetup === true && !hint.includes('cluster file') ? ' Change backup settings only in the cluster file.' : ''}`,
+      fix: isFromSetup === true ? withClusterFile(sentence(hint)) : sentence(hint),
       commands: [
         ...(HAS_STEPS.some((it) => it.code === code) ? commandsIn(hint, cluster) : []),
         ctl('backup', 'status', cluster),
