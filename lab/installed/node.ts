@@ -152,8 +152,13 @@ export class InstalledNode {
   /** Runs a bash script as root in `OPERATOR_DIR`. A failure is reported in `code`, which is 255 if the machine is off. */
   async try(script: string, input = ''): Promise<RunResult> {
     if (this.#running === undefined) return { code: 255, stdout: '', stderr: `${this.name} is off` };
-    const enter = ['nsenter', '--mount', '--ipc', '--uts', '--pid', '--net', `--target=${this.#running.initPid}`];
-    return run([...enter, ...this.#environment(), 'bash', '--norc', '-c', `cd ${OPERATOR_DIR}; ${script}`], { input });
+    return run(this.commandLine(script), { input });
+  }
+
+  /** The program and arguments that run a script on this machine. */
+  commandLine(script: string): readonly string[] {
+    const enter = ['nsenter', '--mount', '--ipc', '--uts', '--pid', '--net', `--target=${this.#running?.initPid}`];
+    return [...enter, ...this.#environment(), 'bash', '--norc', '-c', `cd ${OPERATOR_DIR}; ${script}`];
   }
 
   /** Like `try`, but a failure rejects. Returns the standard output. */

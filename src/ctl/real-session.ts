@@ -1,6 +1,7 @@
 import { apiClient } from '../api/client.ts';
 import { etcdOptionsOf } from '../store/etcd-access.ts';
 import { EtcdStore } from '../store/etcd-store.ts';
+import type { Client } from '../client/client.ts';
 import type { CtlConfig } from '../client/ctl-config.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
 import { etcdDcs } from '../client/etcd-dcs.ts';
@@ -12,16 +13,18 @@ import { operatorIdentity } from '../client/operator-identity.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 
 export async function realSession(config: CtlConfig, terminal: Terminal, isStrict: boolean): Promise<Session> {
+  return { ...(await realClient(config)), terminal, isStrict };
+}
+
+export async function realClient(config: CtlConfig): Promise<Client> {
   const options = await etcdOptionsOf(config.etcd, PROCESS_CLOCK, systemAuthorities);
   if (options.endpoints.length === 0) throw new Refusal(CTL_ERRORS.noSrvRecord({ domain: config.etcd.srv ?? '' }));
   const store = new EtcdStore(options);
   return {
-    terminal,
     dcs: etcdDcs(store, config.namespace),
     etcd: { options, namespace: config.namespace, isFixed: config.etcd.isFixed },
     callApi: apiClient({ ...config, userAgent: operatorIdentity() }),
     scope: config.scope,
     ownApiUrl: config.apiUrl,
-    isStrict,
   };
 }

@@ -42,7 +42,7 @@ async function planOrApply(options: RebuildOptions & Flags, terminal: Context['t
   return (options.isDryRun === true ? showPlan : apply)(options, terminal);
 }
 
-/** `--from-backup` runs these on a node. */
+/** `--from-backup` of release 0.4 runs these on a node. */
 function addRebuildCalls(setup: Command, ...[program, parts]: Parameters<CommandDefinition>): void {
   setup.command('rebuild-source', { hidden: true }).action(async () => {
     const { answer, describeSource } = await import('./rebuild/on-node.ts');

@@ -28,11 +28,12 @@ export async function writeFileIfChanged(target: FileTarget, text: string): Prom
 /** The same, for a caller that has just read the file. `before` is undefined if the file is missing. */
 export async function replaceIfChanged(target: FileTarget, before: string | undefined, text: string): Promise<boolean> {
   if (before === text && (await hasMode(target))) return false;
-  await put(target, text);
+  await replaceFile(target, text);
   return true;
 }
 
-function put(target: FileTarget, content: string | Uint8Array): Promise<void> {
+/** Writes the file atomically and durably, whatever it contains. Replaces a link instead of following it. */
+export function replaceFile(target: FileTarget, content: string | Uint8Array): Promise<void> {
   return withReserve(dirname(target.path), () => putOnce(target, content));
 }
 
@@ -67,7 +68,7 @@ export async function copyOwned(from: string, to: string, owner: FileOwner | und
   const file = await open(from, constants.O_RDONLY | constants.O_NOFOLLOW);
   try {
     const { mode } = await file.stat();
-    await put({ path: to, mode: mode & 0o777, owner }, await file.readFile());
+    await replaceFile({ path: to, mode: mode & 0o777, owner }, await file.readFile());
   } finally {
     await file.close();
   }

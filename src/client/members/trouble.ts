@@ -1,4 +1,5 @@
-// A member's fitness in the `Trouble` column of `kornakctl list`. Setup reads the column, so these labels must not change.
+// A member's fitness in the `Trouble` column of `kornakctl list`. Setup of release 0.4 reads the column, so
+// these labels must not change.
 import type { MemberData } from '../../core/model/cluster.ts';
 import type { Concern, RefusedLogin } from '../../core/model/fitness.ts';
 
@@ -19,10 +20,6 @@ const CONCERNS: Readonly<Record<Concern['kind'], string>> = {
   tablespace: 'tablespace unhealthy',
 };
 
-interface Listed {
-  readonly trouble?: readonly string[] | undefined;
-}
-
 export function fitnessLabels({ kornak }: MemberData): readonly string[] {
   const { unfit, concerns = [], refusedLogins = [] } = kornak ?? {};
   const isExplained = unfit === 'failing' && concerns.some(({ kind }) => kind === 'volume' || kind === 'sessions');
@@ -31,14 +28,6 @@ export function fitnessLabels({ kornak }: MemberData): readonly string[] {
     ...concerns.map(({ kind }) => CONCERNS[kind]),
     ...refusedLogins.map((login) => loginLabel(login)),
   ];
-}
-
-export function isListedAsLastResort({ trouble = [] }: Listed = {}): boolean {
-  return trouble.includes(CONCERNS.collation) || trouble.includes(CONCERNS.library);
-}
-
-export function isListedAsRefused({ trouble = [] }: Listed, server: string): boolean {
-  return trouble.includes(loginLabel({ purpose: 'replication', server }));
 }
 
 function loginLabel({ purpose, server }: Pick<RefusedLogin, 'purpose' | 'server'>): string {

@@ -1,5 +1,4 @@
-// A record for a process that cannot reach etcd, such as `setup apply` on a laptop. kornakctl on a node holds it, and the two exchange
-// lines of JSON. The holder speaks first, and then answers each message once.
+// A record for a process that cannot reach etcd, such as `setup apply` on a laptop. A process on a node holds it.
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { z } from 'zod';
@@ -13,7 +12,7 @@ import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import type { OperationRequest, RunningOperation } from './operation.ts';
 import type { Operations } from './operations.ts';
 
-/** After this long without a line, each side takes the other for dead. */
+/** After this long without a message, the holder takes the other side for dead. */
 const SILENCE_MS = 60_000;
 /** A local holder gets these together with the other side. If it died too, its record would block the next run until the lease expires. */
 const TERMINAL_SIGNALS = ['SIGINT', 'SIGHUP'] as const;
@@ -26,67 +25,89 @@ const MESSAGE = z.union([
   z.object({ kind: z.enum(['progress', 'confirm']), progress: PROGRESS, hold: HOLD.optional() }),
   z.object({ kind: z.literal('end'), problem: PROBLEM.optional() }),
 ]);
-const ANSWER = z.object({ version: z.literal(1), id: z.string().optional(), problem: PROBLEM.optional() });
 
 export type HolderMessage =
   | { readonly kind: 'progress' | 'confirm'; readonly progress: TaskProgress; readonly hold?: Hold | undefined }
-  | { readonly kind: 'end'; readonly problem: Problem | undefined };
+  | { readonly kind: 'end'; readonly problem?: Problem | undefined };
 
 /** With a problem, the operation must not start or go on. */
-export type HolderAnswer = z.output<typeof ANSWER>;
+export interface HolderAnswer {
+  readonly id?: string;
+  readonly problem?: Problem | undefined;
+}
 
 export interface Pipes {
   readonly input: Readable;
   readonly output: Writable;
 }
 
-/** Returns a function that waits for the next valid line, and gives undefined once the other side is gone. */
-function receiver<Value>(input: Readable, schema: z.ZodType<Value>): () => Promise<Value | undefined> {
-  const lines = createInterface({ input })[Symbol.asyncIterator]();
-  let isGone = false;
-  return async () => {
-    const deadline = deadlineIn(PROCESS_CLOCK, SILENCE_MS);
+/** The holder's side. A cancelled operation keeps its record until the other side has stopped. */
+export class RecordHolder {
+  readonly greeting: Promise<HolderAnswer>;
+  /** Resolves when the record has been closed. */
+  readonly ended: Promise<HolderAnswer>;
+  readonly #gone = new AbortController();
+  #answer: ((answer: HolderAnswer) => void) | undefined;
+  #deliver: ((message: HolderMessage) => void) | undefined;
+
+  constructor(operations: Operations, request: OperationRequest) {
+    const started = new Promise<HolderAnswer>((resolve) => (this.#answer = resolve));
+    const running = operations.run({ ...request, signal: this.#gone.signal }, (operation) => this.#serve(operation));
+    this.ended = problemOf(running).then((problem) => ({ problem }));
+    this.greeting = Promise.race([started, this.ended]);
+  }
+
+  /** Wait for the previous answer first. */
+  send(message: HolderMessage): Promise<HolderAnswer> {
+    const answered = new Promise<HolderAnswer>((resolve) => (this.#answer = resolve));
+    this.#deliver?.(message);
+    return Promise.race([answered, this.ended]);
+  }
+
+  /** Closes a record that is still open as interrupted. */
+  abandon(): Promise<HolderAnswer> {
+    this.#gone.abort();
+    return this.ended;
+  }
+
+  async #serve(operation: RunningOperation): Promise<void> {
+    this.#answer?.({ id: operation.id });
     for (;;) {
-      const next = isGone ? undefined : await within(lines.next(), deadline);
-      if (next === undefined || next.done === true) break;
-      // A login shell may print lines of its own.
-      const { data } = schema.safeParse(recordFromJson(next.value));
-      if (data !== undefined) return data;
+      const next = new Promise<HolderMessage>((resolve) => (this.#deliver = resolve));
+      const message = await within(next, deadlineIn(PROCESS_CLOCK, SILENCE_MS, this.#gone.signal));
+      if (message === undefined) break;
+      if (message.kind === 'end' && message.problem !== undefined) throw new KornakError(message.problem);
+      if (message.kind === 'end') return;
+      operation.progress(message.progress);
+      const mustConfirm = message.kind === 'confirm' || operation.signal.aborted;
+      const problem = mustConfirm ? await problemOf(operation.confirm({ hold: message.hold })) : undefined;
+      this.#answer?.({ problem });
     }
-    isGone = true;
-    return undefined;
-  };
+    this.#gone.abort();
+    operation.signal.throwIfAborted();
+  }
 }
 
-/** The holder's side. A cancelled operation keeps its record until the other side has stopped. */
+/** For setup of the releases 0.3 and 0.4. The holder speaks first, and then answers each line of JSON once. */
 export async function holdRecord(
   operations: Operations,
   request: OperationRequest,
   { input, output }: Pipes,
 ): Promise<void> {
-  const receive = receiver(input, MESSAGE);
-  const answer = (fields: Omit<HolderAnswer, 'version'>): void =>
-    void output.write(`${JSON.stringify({ version: 1, ...fields })}\n`);
-  const gone = new AbortController();
-  const serve = async (operation: RunningOperation): Promise<void> => {
-    answer({ id: operation.id });
-    for (let message = await receive(); message !== undefined; message = await receive()) {
-      if (message.kind === 'end' && message.problem !== undefined) throw new KornakError(message.problem);
-      if (message.kind === 'end') return;
-      operation.progress(message.progress);
-      const check =
-        message.kind === 'confirm' || operation.signal.aborted
-          ? operation.confirm({ hold: message.hold })
-          : Promise.resolve();
-      answer({ problem: await problemOf(check) });
-    }
-    gone.abort();
-    operation.signal.throwIfAborted();
-  };
+  const answer = (fields: HolderAnswer): void => void output.write(`${JSON.stringify({ version: 1, ...fields })}\n`);
   const ignore = (): void => undefined;
   for (const name of TERMINAL_SIGNALS) process.on(name, ignore);
+  const holder = new RecordHolder(operations, request);
   try {
-    answer({ problem: await problemOf(operations.run({ ...request, signal: gone.signal }, serve)) });
+    answer(await holder.greeting);
+    const lines = createInterface({ input });
+    const close = (): void => lines.close();
+    void holder.ended.then(close, close);
+    for await (const line of lines) {
+      const { data } = MESSAGE.safeParse(recordFromJson(line));
+      if (data !== undefined) answer(await holder.send(data));
+    }
+    await holder.abandon();
   } finally {
     for (const name of TERMINAL_SIGNALS) process.off(name, ignore);
   }
@@ -101,28 +122,5 @@ export async function problemOf(work: Promise<void>): Promise<Problem | undefine
   } catch (error) {
     if (error instanceof KornakError) return error.problem;
     throw error;
-  }
-}
-
-/** The other side. An answer is undefined if the holder is gone. */
-export class RemoteHolder {
-  readonly greeting: Promise<HolderAnswer | undefined>;
-  readonly #output: Writable;
-  readonly #receive: () => Promise<HolderAnswer | undefined>;
-  #last: Promise<HolderAnswer | undefined>;
-
-  constructor({ input, output }: Pipes) {
-    this.#output = output;
-    this.#receive = receiver(input, ANSWER);
-    this.greeting = this.#receive();
-    this.#last = this.greeting;
-  }
-
-  send(message: HolderMessage): Promise<HolderAnswer | undefined> {
-    this.#last = this.#last.then(() => {
-      this.#output.write(`${JSON.stringify(message)}\n`);
-      return this.#receive();
-    });
-    return this.#last;
   }
 }

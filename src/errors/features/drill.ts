@@ -33,8 +33,8 @@ export const DRILL_ERRORS = {
   }),
   noHelper: defineError({
     code: 'KN2806',
-    message: 'kornakctl on {host} does not answer the drill: {detail}',
-    hint: 'check SSH and "kornakctl list" there; if it is older than 0.4, run "kornakctl setup update"',
+    message: '{host} does not answer the drill: {detail}',
+    hint: 'check SSH and "kornakctl list" there',
   }),
   notCaused: defineError({
     code: 'KN2807',

@@ -75,7 +75,7 @@ export const REBUILD_ERRORS = {
   }),
   nodeFailed: defineError({
     code: 'KN2720',
-    message: 'kornakctl on {host} could not {work}: {detail}',
-    hint: 'the Kornak package there must be version 0.4 or later; fix the cause, and run the same command again',
+    message: '{host} could not {work}: {detail}',
+    hint: 'fix the cause, and run the same command again',
   }),
 };

@@ -4,10 +4,8 @@ import type { LocalConfig } from '../../config/local-config.ts';
 import { peerAccessOf } from '../../config/peer-access.ts';
 import { postgresqlOf, withShared } from '../../config/sources/with-shared.ts';
 import type { MemberSetup, MemberStatus, StateMessage } from '../../core/model/feature-messages.ts';
-import { literal, withConnection } from '../../postgres/sql/sql-connection.ts';
-import { deadlineIn } from '../../system/deadline.ts';
-import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import type { LocalMember, Query, SqlOptions } from '../feature.ts';
+import { sqlOn } from './run-sql.ts';
 
 export class AttachedMember implements LocalMember {
   readonly configPaths: readonly string[];
@@ -59,26 +57,9 @@ export class AttachedMember implements LocalMember {
     return this.#state.server;
   }
 
-  sql<T>(
-    { timeoutMs, database, password, signal, asWalSender }: SqlOptions,
-    work: (query: Query) => Promise<T>,
-  ): Promise<T> {
-    const { postgresql } = this.#config;
-    const login = { ...postgresql.superuser, password: password ?? postgresql.superuser.password };
-    const place = {
-      ...this.#state.server,
-      database: database ?? postgresql.database,
-      login,
-      ...(asWalSender === true && { replication: 'database' as const }),
-    };
-    const deadline = deadlineIn(PROCESS_CLOCK, timeoutMs, signal);
-    return withConnection(place, 'features', deadline, async (connection) => {
-      // The server then ends a statement that this side has given up on.
-      await connection.query(`SET statement_timeout = ${literal(String(Math.ceil(timeoutMs)))}`, deadline);
-      return work((text, values) =>
-        connection.query(values === undefined ? text : { text, values: [...values] }, deadline),
-      );
-    });
+  sql<T>(options: SqlOptions, work: (query: Query) => Promise<T>): Promise<T> {
+    const { database, superuser: login } = this.#config.postgresql;
+    return sqlOn({ ...this.#state.server, database, login }, 'features')(options, work);
   }
 }
 

@@ -8,14 +8,14 @@ import type { PostgresOptions } from '../options.ts';
 import { unfinishedWork } from '../data/unfinished-mark.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 
-const FILE = 'patroni.dynamic.json';
+export const DYNAMIC_FILE = 'patroni.dynamic.json';
 
 /** Returns undefined if there is no copy that is known to belong to this cluster. */
 export async function readSharedConfig(
   where: Pick<PostgresOptions, 'dataDir' | 'stateDir'>,
 ): Promise<JsonRecord | undefined> {
   if ((await unfinishedWork(where)) !== undefined) return undefined;
-  return recordFromJson((await readIfPresent(join(where.dataDir, FILE))) ?? '');
+  return recordFromJson((await readIfPresent(join(where.dataDir, DYNAMIC_FILE))) ?? '');
 }
 
 export async function writeSharedConfig(
@@ -23,10 +23,10 @@ export async function writeSharedConfig(
   config: JsonRecord,
 ): Promise<void> {
   const mode = (await stat(dataDir)).mode & 0o640;
-  await writeFileIfChanged({ path: join(dataDir, FILE), mode, owner: runAs }, compactJson(config));
+  await writeFileIfChanged({ path: join(dataDir, DYNAMIC_FILE), mode, owner: runAs }, compactJson(config));
 }
 
 /** A file that came with a clone or a backup may belong to another cluster. */
 export async function forgetSharedConfig({ dataDir }: PostgresOptions): Promise<void> {
-  await removeFile(join(dataDir, FILE));
+  await removeFile(join(dataDir, DYNAMIC_FILE));
 }

@@ -1,59 +1,50 @@
 // Carries out the steps of an adoption. Each checks again what it depends on, because the plan may be hours old.
-import { PARENT_VARIABLE } from '../../client/operator-identity.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import { isList, recordFromJson } from '../../core/layout/fields.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { isTableSyncSlot } from '../../core/model/logical-slot.ts';
-import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
-import { scramVerifier } from '../../postgres/sql/password-verifier.ts';
 import { roleStatements } from '../../postgres/bootstrap/create-roles.ts';
+import { DYNAMIC_FILE } from '../../postgres/conf/shared-config-file.ts';
+import { scramVerifier } from '../../postgres/sql/password-verifier.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
-import { STOP_MS } from '../apply/cluster-actions.ts';
-import { writeScript } from '../apply/host-actions.ts';
-import type { StepRunner } from '../apply/step-runner.ts';
+import { whyNotMember } from '../apply/cluster-actions.ts';
+import { disableStockScript, startScript } from '../apply/host-actions.ts';
+import type { Executors, StepRunner } from '../apply/step-runner.ts';
 import { type Host, hostLabel, hostsWith, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
-import { secretLine } from '../render/secrets.ts';
-import { clientUrl, CONFIG_DIR, PATHS, stateDirOf, UNITS } from '../render/layout.ts';
-import { isReady } from '../observe/facts.ts';
-import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
-import { kornakctl, LIST_MEMBERS, parseMemberStates } from '../observe/live-cluster.ts';
-import { answerOf } from '../observe/observe.ts';
-import { SERVICES } from '../remote/services.ts';
+import { kornakctl, READ_STATUS } from '../observe/live-cluster.ts';
+import { stockClusterUnit } from '../observe/stock-services.ts';
+import { type AdoptAction, KEPT, type OldNode } from '../plan/adopt-steps.ts';
+import { tryCall, valueOf } from '../remote/call-host.ts';
 import { printText } from '../remote/shell.ts';
-import { publicFile } from '../render/managed-file.ts';
-import { findPostmasters, inspectServer, sqlFunction, textAt } from './inspect.ts';
+import { clientUrl, PATHS, stateDirOf, UNITS } from '../render/layout.ts';
+import { secretLine } from '../render/secrets.ts';
+import { INTERIM_MARK } from './convert-files.ts';
 import {
-  detached,
-  disarmScript,
-  DYNAMIC_FILE,
-  handOverScript,
-  isInterim,
-  moveStockScript,
-  needsScript,
-  retireScript,
-  type Target,
-} from './scripts.ts';
-import { type AdoptAction, type AdoptionRecord, handedOverMark, KEPT, type OldNode } from '../plan/adopt-steps.ts';
-
-type Executors = {
-  readonly [Kind in AdoptAction['kind']]: (
-    runner: StepRunner,
-    action: AdoptAction & { readonly kind: Kind },
-  ) => Promise<unknown>;
-};
+  BEGIN_ADOPTION,
+  CHECK_NEEDS,
+  HAND_OVER,
+  MOVE_STOCK_CLUSTER,
+  RESTART_IN_PLACE,
+  RETIRE_OLD,
+  STOP_OLD_AGENT,
+} from './hand-over.ts';
+import { findPostmasters, inspectServer, textAt } from './inspect.ts';
+import { AWAIT_ARCHIVING, CREATE_ROLES, QUERY_SERVER, SWITCH_AND_RETURN, type Target } from './old-server.ts';
 
 const AGENT_MS = 120_000;
 const SLOTS_MS = 600_000;
-const ARCHIVE_S = 90;
-const RETURN = { waitS: 600, attempts: 5 };
+const SLOTS_SQL = 'SELECT slot_name FROM pg_replication_slots WHERE NOT temporary';
 
-export const ADOPT_EXECUTORS: Executors = {
-  moveStockCluster: (runner) => runner.change(detached(moveStockScript(targetOf(runner)))),
-  checkNeeds: (runner, { needs }) => runner.change(needsScript(needs, targetOf(runner).version)),
-  beginAdoption: (runner, { record }) => begin(runner, record),
+export const ADOPT_EXECUTORS: Executors<AdoptAction> = {
+  moveStockCluster: (runner) => {
+    const stopCommand = disableStockScript(stockClusterUnit(targetOf(runner).version));
+    return runner.call(MOVE_STOCK_CLUSTER, { ...targetOf(runner), stopCommand });
+  },
+  checkNeeds: (runner, { needs }) => runner.call(CHECK_NEEDS, { ...needs, version: targetOf(runner).version }),
+  beginAdoption: (runner, { record }) => runner.call(BEGIN_ADOPTION, { ...targetOf(runner), record }),
   checkEtcdIsFree,
   checkSlots: (runner, { names }) => checkSlots(runner, names),
   systemRoles,
@@ -66,52 +57,41 @@ export const ADOPT_EXECUTORS: Executors = {
   resumeCluster: (runner, { changesStore }) => resumeCluster(runner, changesStore),
   restartInPlace: (runner, { isPrimary }) => {
     const role = isPrimary ? [] : ['--role', 'replica'];
-    const restart = kornakctl('restart', runner.context.spec.name, runner.host.name, ...role, '--force');
-    return runner.change(detached(restart), STOP_MS, UNITS.agent);
+    return runner.call(RESTART_IN_PLACE, [runner.context.spec.name, runner.host.name, ...role], UNITS.agent);
   },
   waitSlots: (runner, { candidate }) => waitSlots(runner, candidate),
   switchAndReturn: async (runner, { candidate }) => {
     if (candidate !== undefined) await checkAllLogged(runner);
-    await switchAndReturn(runner, candidate);
+    await runner.call(SWITCH_AND_RETURN, { ...targetOf(runner), name: runner.host.name, candidate }, UNITS.agent);
   },
   waitArchive,
-  retireOld: (runner, { old }) => runner.change(withSql(runner, retireScript(old, targetOf(runner)))),
+  retireOld: (runner, { old }) => runner.call(RETIRE_OLD, { ...targetOf(runner), old }),
   endAdoption: (runner) => runner.change(`rm -f ${PATHS.adoption}`),
 };
 
-function targetOf({ context: { fixed, spec } }: StepRunner): Target {
+function targetOf({ context: { fixed, spec, secrets } }: StepRunner): Target {
   if (spec.adopt === undefined) throw new Error('only a cluster file with an adopt section has these steps');
   const { 'postgresql.data_dir': dataDir, 'postgresql.version': version, 'postgresql.port': port } = fixed;
   const stateDir = textAt(spec.adopt.member, 'kornak.state_dir') ?? stateDirOf(dataDir);
-  return { dataDir, stateDir, version, port, systemId: spec.adopt.systemId };
+  const password = secretLine(secrets, 'superuser.password');
+  return { dataDir, stateDir, version, port, password, systemId: spec.adopt.systemId };
 }
 
-function withSql(runner: StepRunner, script: string): string {
-  return `${sqlFunction(targetOf(runner), secretLine(runner.context.secrets, 'superuser.password'))}\n${script}`;
-}
-
-/** The mark may be left from an adoption that was undone by hand. */
-function begin(runner: StepRunner, record: AdoptionRecord): Promise<string> {
-  return runner.change(`mkdir -p ${CONFIG_DIR}
-    [ -e ${PATHS.manifest} ] || rm -f ${handedOverMark(targetOf(runner).systemId)}
-    ${writeScript(publicFile(PATHS.adoption, `${JSON.stringify(record)}\n`))}`);
+function select(runner: StepRunner, query: string): Promise<readonly string[]> {
+  return runner.call(QUERY_SERVER, { ...targetOf(runner), query });
 }
 
 /** An agent would fence this server if etcd had a cluster with its system identifier, as it has for a copy of a member. */
 async function checkEtcdIsFree(runner: StepRunner): Promise<void> {
-  const { isOk, why } = await runner.try(LIST_MEMBERS);
-  if (why.includes(CTL_ERRORS.noSuchCluster.code)) return;
-  if (!isOk) await runner.fail(why);
+  const { isAbsent, why } = await runner.call(READ_STATUS, {});
+  if (isAbsent === true) return;
+  if (why !== undefined) await runner.fail(why);
   throw new Refusal(ADOPT_ERRORS.etcdOccupied({ cluster: runner.context.spec.name, host: hostLabel(runner.host) }));
-}
-
-function slotsScript(runner: StepRunner): string {
-  return withSql(runner, `echo 'SELECT slot_name FROM pg_replication_slots WHERE NOT temporary' | sql`);
 }
 
 /** The agent would drop a slot that the plan does not know, and create one again that has been dropped. */
 async function checkSlots(runner: StepRunner, planned: readonly string[]): Promise<void> {
-  const found = linesOf(await runner.change(slotsScript(runner)));
+  const found = await select(runner, SLOTS_SQL);
   const changed = [...planned, ...found].filter(
     (name) => planned.includes(name) !== found.includes(name) && !isTableSyncSlot(name),
   );
@@ -119,7 +99,7 @@ async function checkSlots(runner: StepRunner, planned: readonly string[]): Promi
     await runner.fail(`these slots were created or dropped after the plan was made: ${changed.join(', ')}`);
 }
 
-function systemRoles(runner: StepRunner): Promise<string> {
+function systemRoles(runner: StepRunner): Promise<void> {
   const { superuser, replication, rewind } = SYSTEM_ROLES;
   const logins = {
     superuser: { username: superuser },
@@ -132,14 +112,8 @@ function systemRoles(runner: StepRunner): Promise<string> {
   );
   // A hardened server has revoked this from PUBLIC. Clones and pg_rewind need it.
   const connect = `GRANT CONNECT ON DATABASE postgres TO ${replication}, ${rewind}`;
-  const statements = [
-    '\\set VERBOSITY terse\nBEGIN',
-    ...roleStatements(logins, 'all'),
-    ...passwords,
-    connect,
-    'COMMIT;',
-  ];
-  return runner.change(withSql(runner, `${printText(statements.join(';\n'))} | sql`));
+  const statements = [...roleStatements(logins, 'all'), ...passwords, connect];
+  return runner.call(CREATE_ROLES, { ...targetOf(runner), statements });
 }
 
 /** The new file has the credentials for both sides. The empty section stands for Patroni's store. Its certificates are from another CA. */
@@ -159,8 +133,8 @@ async function pauseCluster(runner: StepRunner, configPath: string, patch: JsonR
   const edit = `runuser -u postgres -- kornakctl -c ${shellQuote(configPath)} --strict-exit edit-config --apply - --force --quiet`;
   await runner.change(`${printText(yamlBlock({ ...patch, pause: true }))} | ${edit}`, SLOTS_MS);
   await waitPaused(runner);
-  const { stdout } = await runner.try(withSql(runner, `echo 'SELECT pg_is_in_recovery()' | sql`));
-  if (stdout.trim() !== 'f') await runner.fail('it is no longer the primary');
+  const [inRecovery] = await select(runner, 'SELECT pg_is_in_recovery()::text');
+  if (inRecovery !== 'false') await runner.fail('it is no longer the primary');
 }
 
 /** The agent saves the configuration that its HA loop uses. Unless that has the pause, stopping the agent would stop PostgreSQL. */
@@ -172,43 +146,37 @@ function waitPaused(runner: StepRunner): Promise<void> {
 }
 
 async function stopOldAgent(runner: StepRunner, old: OldNode): Promise<void> {
-  const { agentUnit = UNITS.agent } = old;
   await waitPaused(runner);
-  const script = [disarmScript(old), SERVICES.disable(agentUnit), SERVICES.stop(agentUnit)].join('\n');
-  await runner.change(detached(script), AGENT_MS, agentUnit);
+  await runner.call(STOP_OLD_AGENT, old, old.agentUnit ?? UNITS.agent);
 }
 
 /** On a primary, the agent writes its own postgresql.conf only when it holds the leader lock. */
 async function takeOver(runner: StepRunner, old: OldNode, config: JsonRecord | undefined): Promise<void> {
   const target = targetOf(runner);
-  await runner.change(detached(withSql(runner, handOverScript(old, target, config))));
-  const state = sectionsScript({
-    members: `! ${isInterim(target)} && ${LIST_MEMBERS}`,
-    unit: SERVICES.activeState(UNITS.agent),
-  });
+  await runner.call(HAND_OVER, { ...target, old, config, startCommand: startScript(UNITS.agent) });
+  const isInterim = shellCommand('grep', '-qxF', INTERIM_MARK, `${target.dataDir}/postgresql.conf`);
   const check = async (): Promise<string | undefined> => {
-    const section = parseSections((await runner.try(state)).stdout);
-    if (section('unit') === 'failed') await runner.fail('the agent has exited', UNITS.agent);
-    const member = parseMemberStates(section('members'))?.find(({ name }) => name === runner.host.name);
-    return member !== undefined && isReady(member) ? undefined : 'the agent does not manage the server yet';
+    const isManaged = (await whyNotMember(runner)) === undefined && !(await runner.try(isInterim)).isOk;
+    return isManaged ? undefined : 'the agent does not manage the server yet';
   };
   await runner.until(AGENT_MS, check, UNITS.agent);
 }
 
 /** The migration's record has Patroni's URLs, whose host names are not in the new certificates. */
-function resumeCluster(runner: StepRunner, changesStore: boolean): Promise<string> {
-  const resume = `config=$(${kornakctl('show-config')})
-    if grep -q '^pause: true' <<< "$config"; then ${kornakctl('resume', '--wait')}; fi`;
-  return runner.change(changesStore ? kornakctl('--insecure', 'migrate', 'finish') : resume);
+async function resumeCluster(runner: StepRunner, changesStore: boolean): Promise<void> {
+  const { config, why } = await runner.call(READ_STATUS, {});
+  if (why !== undefined) await runner.fail(why);
+  if (changesStore) await runner.change(kornakctl('--insecure', 'migrate', 'finish'));
+  else if (config?.['pause'] === true) await runner.change(kornakctl('resume', '--wait'));
 }
 
 /** This reads the primary's slots again, so that a slot that was created during the clone counts too. */
 async function waitSlots(runner: StepRunner, candidate: string): Promise<void> {
   const { nodes, shellFor } = runner.context;
-  const list = slotsScript(runner);
-  const slotsOn = async (host: Host): Promise<readonly string[]> => linesOf(await answerOf(shellFor(host), list));
+  const slotsOn = async (host: Host): Promise<readonly string[]> =>
+    valueOf(await tryCall({ host, shellFor }, QUERY_SERVER, { ...targetOf(runner), query: SLOTS_SQL })) ?? [];
   await runner.until(SLOTS_MS, async () => {
-    const needed = linesOf(await runner.change(list)).filter(
+    const needed = (await select(runner, SLOTS_SQL)).filter(
       (slot) => !nodes.some(({ name }) => slotNameOf(name) === slot),
     );
     if (needed.length === 0) return undefined;
@@ -221,15 +189,9 @@ async function waitSlots(runner: StepRunner, candidate: string): Promise<void> {
   });
 }
 
-/** Archiving fails until the primary has created the stanza. Doctor reports a lasting failure. */
+/** Doctor reports a lasting failure. */
 async function waitArchive(runner: StepRunner): Promise<void> {
-  const works = `SELECT last_archived_time > coalesce(last_failed_time, '-infinity')
-    OR NOT EXISTS (SELECT FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') FROM pg_stat_archiver`;
-  const script = `until [ "$(echo ${shellQuote(works)} | sql)" = t ]; do
-      [ $SECONDS -lt ${ARCHIVE_S} ] || exit 1
-      sleep 1
-    done`;
-  if (!(await runner.try(withSql(runner, script))).isOk)
+  if ((await runner.call(AWAIT_ARCHIVING, targetOf(runner))) === undefined)
     runner.context.warn('WAL archiving does not work yet; "kornakctl backup status" shows why');
 }
 
@@ -240,26 +202,4 @@ async function checkAllLogged(runner: StepRunner): Promise<void> {
   if (postmaster === undefined) await runner.fail('PostgreSQL is not running', UNITS.agent);
   else if ((await inspectServer(place, postmaster, secretLine(secrets, 'superuser.password'))).hasUnloggedTables)
     await runner.fail('it now has unlogged tables, which a switchover would empty; the next plan restarts it in place');
-}
-
-/**
- * One script does both switchovers, so that an interrupted run does not leave the clients with a read-only server. This node keeps the
- * original slots meanwhile, so the way back waits for no copy.
- */
-function switchAndReturn(runner: StepRunner, candidate: string | undefined): Promise<string> {
-  const { name } = runner.host;
-  // The run's operation ends with its connection, and a child of it would then be refused.
-  const back = kornakctl('switchover', '--candidate', name, '--force');
-  const script = `is() { [ "$(echo "SELECT $1" | sql 2>/dev/null)" = t ]; }
-    away=0
-    ${candidate === undefined ? '' : `${kornakctl('switchover', '--leader', name, '--candidate', candidate, '--force')} || away=1`}
-    end=$((SECONDS + ${RETURN.waitS})); attempts=0
-    until is 'NOT pg_is_in_recovery()'; do
-      [ $SECONDS -lt $end ] && [ $attempts -lt ${RETURN.attempts} ] || { echo '${name} is not the primary, so its direct clients cannot write'; exit 1; }
-      is "status = 'streaming' FROM pg_stat_wal_receiver" || { sleep 0.2; continue; }
-      attempts=$((attempts + 1)); away=0
-      ${back} || env -u ${PARENT_VARIABLE} ${back} || sleep $attempts
-    done
-    exit $away`;
-  return runner.change(detached(withSql(runner, script)), 2 * STOP_MS, UNITS.agent);
 }

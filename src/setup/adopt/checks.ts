@@ -10,9 +10,9 @@ import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { saltOf, scramVerifier } from '../../postgres/sql/password-verifier.ts';
 import { certificatesIn } from '../../features/admin/tls/certificates.ts';
 import { isGenerated } from '../../postgres/conf/postgresql-conf.ts';
+import { isVerifierOf } from '../../postgres/sql/password-verifier.ts';
 import {
   type ClusterSpec,
   type Host,
@@ -22,11 +22,11 @@ import {
   SYSTEM_ROLES,
 } from '../cluster-file/cluster-spec.ts';
 import { hbaRules, mayMatch } from '../cluster-file/hba-line.ts';
-import { secretLine, type Secrets } from '../render/secrets.ts';
 import { isRunning, type Observation, type ObservedHost } from '../observe/facts.ts';
 import { upstreamVersion } from '../observe/versions.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { binDir, PATHS, UNITS } from '../render/layout.ts';
+import { secretLine, type Secrets } from '../render/secrets.ts';
 import { includesFile, ruleLines } from './access-rules.ts';
 import { etcdOf, ownCertificate, sendersNeeded } from './import.ts';
 import { type OldAgent, type Server, settingAt, textAt } from './inspect.ts';
@@ -158,8 +158,7 @@ export function* passwordProblems({ roles, agent }: Server, secrets: Secrets, di
 }
 
 function isPasswordOf(role: string, verifier: string, password: string): boolean {
-  const salt = saltOf(verifier);
-  if (salt !== undefined) return password !== '' && scramVerifier(password, salt) === verifier;
+  if (password !== '' && isVerifierOf(verifier, password)) return true;
   return verifier === `md5${createHash('md5').update(`${password}${role}`).digest('hex')}`;
 }
 

@@ -10,16 +10,17 @@ import { OLDEST_MANAGED_MAJOR } from '../../core/model/major-versions.ts';
 import { masked } from '../../core/settings/mask.ts';
 import { parameterText } from '../../core/settings/parameter-text.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
+import { sessionOptions } from '../../postgres/sql/session-settings.ts';
 import { literal } from '../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { lastLines } from '../../system/run-program.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { type Host, hostLabel, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
-import { jsonOf, SESSION_OPTIONS } from '../observe/live-cluster.ts';
+import { jsonOf } from '../observe/live-cluster.ts';
 import { accessProblem } from '../observe/observe.ts';
 import type { ShellFor } from '../remote/connections.ts';
-import { printText } from '../remote/shell.ts';
+import { script } from '../remote/script.ts';
 import { binDir } from '../render/layout.ts';
 import { inlinedRules, type RuleFiles } from './access-rules.ts';
 
@@ -118,25 +119,6 @@ export interface Place {
 
 const READ_MS = 300_000;
 
-const POSTMASTERS = String.raw`for process in $(grep -lxE 'postgres|postmaster' /proc/[0-9]*/comm | cut -d/ -f3); do
-  file=/proc/$process/cwd/postmaster.pid
-  [ "$(head -n 1 $file)" = $process ] || continue
-  # An interrupted run may have just restarted it.
-  for _ in $(seq 30); do sed -n 8p $file | grep -qE '^(ready|standby)' && break; sleep 1; done
-  dir=$(sed -n 2p $file) || continue
-  unit=$(sed -n 's|^[01]:.*/\([^/]*\.service\)$|\1|p' /proc/$process/cgroup | head -n 1)
-  main=$([ -z "$unit" ] || systemctl show --property=MainPID --value "$unit" | grep -x $process)
-  debian=$(pg_lsclusters -h | while read -r version name _ _ _ data _; do [ ! "$data" -ef "$dir" ] || echo "$version/$name"; done)
-  echo "$(sed -n 4p $file)|$(head -c 2 "$dir/PG_VERSION")|$(stat -Lc %U "$dir")|$unit|$main|$debian|$dir"
-done`;
-
-const AGENTS = String.raw`for unit in $(systemctl list-units --type=service --state=running --plain --no-legend | cut -d' ' -f1); do
-  read -r program file < <(systemctl show --property=ExecStart --value "$unit" |
-    sed -nE 's#.*[= ](/[^ ]*/(patroni|kornak)) (--supervise )?(/[^ ]+) ;.*#\1 \4#p') && [ -f "$file" ] || continue
-  variables=$(grep -zc '^PATRONI_' "/proc/$(systemctl show --property=MainPID --value "$unit")/environ")
-  echo "$unit|$program|$file|$variables|$(base64 -w0 < "$file")"
-done`;
-
 /** Files are read as bytes, because a comment may be in any encoding. */
 function databaseSql(version: number): string {
   const file = (setting: string): string =>
@@ -183,17 +165,6 @@ SELECT jsonb_build_object(
   'locales', ARRAY(SELECT unnest(ARRAY[datcollate::text, datctype::text]) FROM pg_database
     UNION SELECT collcollate::text FROM used WHERE collprovider = 'c' AND collcollate <> ''))`;
 
-/** Defines the shell function `sql [DATABASE]`, which runs its input on the server's own socket, whatever manages the server. */
-export function sqlFunction({ dataDir, version }: Pick<Postmaster, 'dataDir' | 'version'>, password: string): string {
-  return `sql() (
-    cd ${shellQuote(dataDir)} || exit
-    export PGPASSWORD=${shellQuote(password)} PGDATABASE="\${1:-postgres}" PGCLIENTENCODING=UTF8 PGCONNECT_TIMEOUT=10
-    export PGOPTIONS='${SESSION_OPTIONS}'
-    runuser -u postgres -- ${binDir(version)}/psql -XAtqw -v ON_ERROR_STOP=1 -U ${SYSTEM_ROLES.superuser} \\
-      -h "$(realpath "$(runuser -u postgres -- sed -n 5p postmaster.pid)")" -p "$(runuser -u postgres -- sed -n 4p postmaster.pid)"
-  )`;
-}
-
 /** Throws Refusal if the host cannot be reached. */
 export async function readSections(
   { host, shellFor }: Place,
@@ -227,7 +198,8 @@ export function textAt(map: JsonRecord | undefined, path: string): string | unde
 }
 
 export async function findPostmasters(place: Place): Promise<readonly Postmaster[]> {
-  return linesOf((await readSections(place, { found: POSTMASTERS }))('found')).map((line) => {
+  const section = await readSections(place, { found: script('adopt/find-postmasters.sh') });
+  return linesOf(section('found')).map((line) => {
     const [port, version, owner = '', unit = '', main, debianCluster = '', ...dir] = line.split('|');
     const numbers = { port: Number(port), version: Number(version) };
     return { ...numbers, owner, unit, debianCluster, isMainProcess: main !== '', dataDir: dir.join('|') };
@@ -235,7 +207,7 @@ export async function findPostmasters(place: Place): Promise<readonly Postmaster
 }
 
 async function findAgent(place: Place, dataDir: string): Promise<OldAgent | undefined> {
-  for (const line of linesOf((await readSections(place, { found: AGENTS }))('found'))) {
+  for (const line of linesOf((await readSections(place, { found: script('adopt/find-agents.sh') }))('found'))) {
     const [unit = '', program = '', configPath = '', variables, text = ''] = line.split('|');
     const map = withoutOlderForms(readYaml(decoded(text), configPath).map ?? {});
     if (posix.resolve('/', textAt(map, 'postgresql.data_dir') ?? '') !== dataDir) continue;
@@ -265,13 +237,12 @@ export async function inspectServer(place: Place, postmaster: Postmaster, passwo
     );
   }
   const agent = await findAgent(place, postmaster.dataDir);
-  const login = sqlFunction(
-    postmaster,
-    textAt(agent?.config, 'postgresql.authentication.superuser.password') ?? password,
-  );
+  const { version, dataDir } = postmaster;
+  const known = textAt(agent?.config, 'postgresql.authentication.superuser.password') ?? password;
+  const login = [`${binDir(version)}/psql`, dataDir, SYSTEM_ROLES.superuser, known, sessionOptions(30_000, version)];
   const query = async <Row>(shape: z.ZodType<Row>, text: string, names: readonly string[]): Promise<readonly Row[]> => {
-    const script = `${login}\nfor name in ${shellCommand(...names)}; do ${printText(text)} | sql "$name" 2>&1; done`;
-    const lines = linesOf((await readSections(place, { rows: script }))('rows'));
+    const command = script('adopt/query.sh', ...login, text, ...names);
+    const lines = linesOf((await readSections(place, { rows: command }))('rows'));
     const rows = lines.flatMap((line) => shape.safeParse(jsonOf(line)).data ?? []);
     if (rows.length === names.length) return rows;
     // A row may have secrets.
@@ -351,8 +322,8 @@ function diskSections(
 /** postgres can choose these paths, so they are read with its rights. */
 function filesOn(place: Place): RuleFiles {
   const run = async (program: string, path: string): Promise<string | undefined> => {
-    const script = `text=$(runuser -u postgres -- ${program} ${shellQuote(path)} | base64 -w0) && echo ":$text"`;
-    const output = (await readSections(place, { output: script }))('output');
+    const command = `text=$(runuser -u postgres -- ${program} ${shellQuote(path)} | base64 -w0) && echo ":$text"`;
+    const output = (await readSections(place, { output: command }))('output');
     return output === '' ? undefined : decoded(output.slice(1));
   };
   return { read: (path) => run('cat', path), list: async (dir) => linesOf((await run('ls -pL', dir)) ?? '') };

@@ -8,8 +8,9 @@ import { type ClusterSpec, hostLabel, PORTS } from '../cluster-file/cluster-spec
 import { type Observation, type ObservedHost, ownSystemId } from '../observe/facts.ts';
 import { linesOf } from '../observe/host-facts.ts';
 import type { Observer } from '../observe/observe.ts';
+import { ADOPTION_RECORD, type AdoptionRecord, handedOverMark, icuCommand, type OldNode } from '../plan/adopt-steps.ts';
 import { moveStockActions } from '../plan/install-steps.ts';
-import { binDir, PATHS, UNITS } from '../render/layout.ts';
+import { PATHS, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import { storeOf } from './import.ts';
 import {
@@ -20,13 +21,6 @@ import {
   readSections,
   type Server,
 } from './inspect.ts';
-import {
-  ADOPTION_RECORD,
-  type AdoptionRecord,
-  handedOverMark,
-  ICU_VERSION,
-  type OldNode,
-} from '../plan/adopt-steps.ts';
 
 export interface SourceNode extends ObservedHost {
   readonly server: Server;
@@ -130,7 +124,7 @@ async function readSource(
   const server = await inspectServer(place, postmaster, password);
   const section = await readSections(place, {
     mark: `ls ${handedOverMark(server.systemId)}`,
-    icu: `ldd ${binDir(server.version)}/postgres | ${ICU_VERSION}`,
+    icu: icuCommand(server.version),
   });
   const { agent, debianCluster, running } = server;
   const units = [

@@ -1,54 +1,86 @@
-// Changes of the running cluster, made with kornakctl on one of its nodes.
+// Changes of the running cluster, made on one of its nodes.
+import { canTakeOver } from '../../client/members/roles.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
-import { literal } from '../../postgres/sql/sql-connection.ts';
+import { isLastResort } from '../../core/model/fitness.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { livePostmaster, pidFrom, realPath } from '../../postgres/control/find-postmaster.ts';
+import { isReady as acceptsConnections } from '../../postgres/control/server-phase.ts';
+import { atMost, poll } from '../../system/deadline.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
+import { readIfPresent } from '../../system/write-file.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
-import { isReady, isServing, leaderOf, type MemberState } from '../observe/facts.ts';
-import { parseSections, sectionsScript } from '../observe/host-facts.ts';
-import { kornakctl, LIST_MEMBERS, parseMemberStates, psqlOnPrimary } from '../observe/live-cluster.ts';
+import {
+  hasPendingRestart,
+  isReady,
+  isServing,
+  isSynchronousStandby,
+  leaderOf,
+  type MemberState,
+} from '../observe/facts.ts';
+import { kornakctl, QUERY_PRIMARY, READ_STATUS, readStatus } from '../observe/live-cluster.ts';
+import { column, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
+import { tryCall } from '../remote/call-host.ts';
+import { defineCall } from '../remote/call.ts';
+import { runCommand } from '../remote/on-host.ts';
 import { SERVICES } from '../remote/services.ts';
 import { printText } from '../remote/shell.ts';
 import { binDir, UNITS } from '../render/layout.ts';
 import { stopScript } from './host-actions.ts';
-import type { StepRunner } from './step-runner.ts';
-import { isListedAsLastResort } from '../../client/members/trouble.ts';
+import type { NotYet, StepRunner } from './step-runner.ts';
 
 const STALLED_MS = 300_000;
 const HANDOVER_MS = 120_000;
 /** It includes rebuilding the statistics. */
 const UPGRADE_MS = 48 * 3_600_000;
+const PROMOTION_MS = 300_000;
 const NOTICED_MS = 20_000;
 /** A shutdown checkpoint can take an hour. */
 export const STOP_MS = 3_800_000;
 
 async function readMembers(runner: StepRunner): Promise<readonly MemberState[]> {
-  return parseMemberStates((await runner.try(LIST_MEMBERS)).stdout) ?? [];
+  return (await runner.call(READ_STATUS, {})).members;
+}
+
+/** A key outlives its server, so it counts only while that accepts connections. Until then, `progress` changes. */
+export const READ_OWN_MEMBER = defineCall({
+  name: 'read the state of its member',
+  async run({ name, dataDir }: { readonly name: string; readonly dataDir: string }, { deadline }) {
+    const unit = await runCommand(SERVICES.activeState(UNITS.agent), deadline);
+    const pidFile = await readIfPresent(`${dataDir}/postmaster.pid`);
+    if (acceptsConnections(pidFile) && livePostmaster(pidFrom(pidFile), realPath(dataDir)) !== undefined)
+      return { unit, member: (await readStatus()).members.find((each) => each.name === name), progress: '' };
+    const dir = shellQuote(dataDir);
+    return {
+      unit,
+      progress: await runCommand(`{ du -sk ${dir}; stat -c %Y ${dir}/global/pg_control; } || :`, deadline),
+    };
+  },
+});
+
+/** Throws if the agent has exited. */
+export async function whyNotMember(runner: StepRunner): Promise<NotYet | undefined> {
+  const request = { name: runner.host.name, dataDir: runner.context.fixed['postgresql.data_dir'] };
+  const { unit, member, progress } = await runner.call(READ_OWN_MEMBER, request);
+  if (unit === 'failed') await runner.fail('the agent has exited', UNITS.agent);
+  if (member === undefined) return { why: 'it is not a running member', progress };
+  const { state, replicationState = state } = member.data;
+  return isReady(member) && unit === 'active' ? undefined : `its state is "${replicationState}"`;
 }
 
 /** A clone or a recovery may take hours, so the time limit counts from the last change in the data directory. */
 export function waitMember(runner: StepRunner): Promise<void> {
-  const { fixed } = runner.context;
-  const dir = shellQuote(fixed['postgresql.data_dir']);
-  // As root, each probe would log a failed peer authentication.
-  const pgIsReady = `runuser -u postgres -- ${binDir(fixed['postgresql.version'])}/pg_isready -q -h /var/run/postgresql -p ${fixed['postgresql.port']} -U postgres`;
-  const script = sectionsScript({
-    members: `${pgIsReady} && ${LIST_MEMBERS}`,
-    unit: SERVICES.activeState(UNITS.agent),
-    progress: `${pgIsReady} || { du -sk ${dir}; stat -c %Y ${dir}/global/pg_control; }`,
-  });
-  const check = async () => {
-    const section = parseSections((await runner.try(script)).stdout);
-    const member = parseMemberStates(section('members'))?.find(({ name }) => name === runner.host.name);
-    if (section('unit') === 'failed') await runner.fail('the agent has exited', UNITS.agent);
-    if (member !== undefined && isReady(member) && section('unit') === 'active') return undefined;
-    return {
-      why: member === undefined ? 'it is not a running member' : `its state is "${member.state}"`,
-      progress: section('progress'),
-    };
+  return runner.until(STALLED_MS, () => whyNotMember(runner), UNITS.agent);
+}
+
+export function waitPrimary(runner: StepRunner): Promise<void> {
+  const { host, context } = runner;
+  const request = { ...serversOf({ ...context, nodes: [host] }), query: 'SELECT 1' };
+  const check = async (): Promise<string | undefined> => {
+    const result = await tryCall({ ...context, host }, QUERY_PRIMARY, request);
+    return result.kind === 'answered' ? undefined : result.why;
   };
-  return runner.until(STALLED_MS, check, UNITS.agent);
+  return runner.until(PROMOTION_MS, check, UNITS.agent);
 }
 
 /** An attempt can pause all clients, so each candidate gets one, and another only if it has become synchronous since. */
@@ -62,9 +94,9 @@ export function switchover(runner: StepRunner, candidates: readonly string[]): P
     const leader = leaderOf(members);
     if (leader?.name !== name) return leader === undefined ? 'the cluster has no primary' : undefined;
     const serving = members.filter((member) => candidates.includes(member.name) && isServing(member));
-    const matching = serving.filter((member) => !isListedAsLastResort(member));
+    const matching = serving.filter(({ data }) => canTakeOver(data, undefined) && !isLastResort(data));
     const streaming = matching.length > 0 ? matching : serving;
-    const synchronous = streaming.filter(({ role }) => role.endsWith(' Standby'));
+    const synchronous = streaming.filter(isSynchronousStandby);
     const choices = synchronous.length > 0 ? synchronous : streaming;
     const candidate = choices.find((member) => !tried.has(keyOf(member)));
     if (candidate !== undefined) {
@@ -97,20 +129,37 @@ export async function leaveCluster(runner: StepRunner): Promise<void> {
   );
 }
 
-function patchScript(patch: JsonRecord): string {
-  return `${printText(yamlBlock(patch))} | ${kornakctl('edit-config', '--apply', '-', '--force', '--quiet')}`;
-}
-
+/** The installed kornakctl knows which settings the agents accept. */
 export async function editConfig(runner: StepRunner, patch: JsonRecord): Promise<void> {
   await runner.change(patchScript(patch));
 }
 
-/**
- * The slot of a removed node would retain WAL until member_slots_ttl has passed. One script lowers and restores that setting, and
- * writes to a file, so that it finishes even if the connection is lost.
- */
+function patchScript(patch: JsonRecord): string {
+  return `${printText(yamlBlock(patch))} | ${kornakctl('edit-config', '--apply', '-', '--force', '--quiet')}`;
+}
+
+/** The slot of a removed node would retain WAL until member_slots_ttl has passed, so this lowers it for a moment. */
+export const DROP_SLOTS = defineCall({
+  name: 'drop the slots of the removed nodes',
+  changes: true,
+  limitMs: 300_000,
+  async run(request: Servers & { readonly names: readonly string[]; readonly slotsTtl: unknown }, { deadline }) {
+    const sql = await primarySql(request);
+    const areGone = async (): Promise<true | undefined> => {
+      const slots = await column(sql, 'SELECT slot_name FROM pg_replication_slots');
+      return request.names.every((name) => !slots.includes(slotNameOf(name))) || undefined;
+    };
+    try {
+      await runCommand(patchScript({ member_slots_ttl: 0 }), atMost(deadline, HANDOVER_MS));
+      return await poll(areGone, 1_000, atMost(deadline, 30_000));
+    } finally {
+      await runCommand(patchScript({ member_slots_ttl: request.slotsTtl ?? null }), deadline);
+    }
+  },
+});
+
 export async function dropSlots(runner: StepRunner, names: readonly string[], slotsTtl: unknown): Promise<void> {
-  const { nodes, fixed, spec } = runner.context;
+  const { spec } = runner.context;
   const expected = hostsWith('database', spec.hosts).map(({ name }) => name);
   await runner.until(HANDOVER_MS, async () => {
     const members = await readMembers(runner);
@@ -120,15 +169,10 @@ export async function dropSlots(runner: StepRunner, names: readonly string[], sl
     const absent = expected.filter((name) => !ready.includes(name));
     return absent.length === 0 ? undefined : `${absent.join(', ')} would lose a slot too, and is not streaming`;
   });
-  const slots = names.map((name) => literal(slotNameOf(name))).join(', ');
-  const count = `${psqlOnPrimary(nodes, fixed)} -c ${shellQuote(`SELECT count(*) FROM pg_replication_slots WHERE slot_name IN (${slots})`)}`;
-  await runner.change(`log=$(mktemp)
-  (
-    trap ${shellQuote(`${patchScript({ member_slots_ttl: slotsTtl ?? null })} || exit 1`)} EXIT
-    ${patchScript({ member_slots_ttl: 0 })} || exit
-    for _ in $(seq 30); do [ "$(${count})" != 0 ] || break; sleep 1; done
-  ) >"$log" 2>&1 || { cat "$log" >&2; exit 1; }
-  rm "$log"`);
+  if ((await runner.call(DROP_SLOTS, { ...serversOf(runner.context), names, slotsTtl })) === undefined)
+    runner.context.warn(
+      `the slots of ${names.join(', ')} still exist, and retain WAL until member_slots_ttl has passed`,
+    );
 }
 
 /** A router that was stopped has unregistered itself, and then this fails harmlessly. */
@@ -149,11 +193,11 @@ export async function rollingRestart(runner: StepRunner, parameters: readonly st
   let members: readonly MemberState[] = [];
   await runner.until(HANDOVER_MS, async () => {
     members = await readMembers(runner);
-    const isNoticed = members.every(({ hasPendingRestart }) => hasPendingRestart) || performance.now() > endMs;
+    const isNoticed = members.every(hasPendingRestart) || performance.now() > endMs;
     if (members.length === 0) return 'etcd does not answer';
     return isNoticed ? undefined : 'waiting until the members have read the new settings';
   });
-  if (!members.some(({ hasPendingRestart }) => hasPendingRestart)) return;
+  if (!members.some(hasPendingRestart)) return;
   await runner.change(
     kornakctl('restart', runner.context.spec.name, '--rolling', '--pending', '--force'),
     STOP_MS * members.length,

@@ -54,8 +54,7 @@ const EXECUTORS: Executors<CommonAction> = {
   stop: (runner, { unit }) => runner.change(stopScript(unit), undefined, unit),
   suspend: (runner, { unit }) => runner.change(SERVICES.stop(unit), cluster.STOP_MS, unit),
   runScript: (runner, { script: text, timeoutMs }) => runner.change(text, timeoutMs),
-  waitScript: (runner, { script: text, timeoutMs, unit }) =>
-    runner.until(timeoutMs, () => runner.try(text).then(({ isOk, why }) => (isOk ? undefined : why)), unit),
+  waitPrimary: cluster.waitPrimary,
   waitEtcd,
   waitMember: cluster.waitMember,
   joinEtcd: (runner, { peers, orCreate }) => joinEtcd(runner, peers, orCreate),

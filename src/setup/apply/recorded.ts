@@ -1,8 +1,8 @@
 // The operation record of `setup`. The installer reaches the cluster only over SSH, so a node holds the record for it.
 import { operatorIdentity } from '../../client/operator-identity.ts';
-import type { RunningOperation } from '../../client/record/operation.ts';
+import type { OperationRequest, RunningOperation } from '../../client/record/operation.ts';
 import { operationProblem } from '../../client/record/owner.ts';
-import { RemoteHolder } from '../../client/record/remote-owner.ts';
+import { type HolderAnswer, type HolderMessage, RecordHolder } from '../../client/record/remote-owner.ts';
 import type { TaskProgress } from '../../core/model/task.ts';
 import type { Hold } from '../../core/operations/holds.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
@@ -12,8 +12,10 @@ import { deadlineIn, pause } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
-import { kornakctl } from '../observe/live-cluster.ts';
+import { nodeClient } from '../observe/node-access.ts';
 import type { Plan, Step } from '../plan/step.ts';
+import { HostSession, valueOf } from '../remote/call-host.ts';
+import { defineCall } from '../remote/call.ts';
 import { UNITS } from '../render/layout.ts';
 import type { ApplyContext } from './step-runner.ts';
 
@@ -35,7 +37,7 @@ interface RecordRequest extends Pick<ApplyContext, 'shellFor' | 'warn'> {
 interface Held {
   readonly id: string;
   readonly node: Host;
-  readonly holder: RemoteHolder;
+  readonly session: HostSession;
   readonly isBinding: (problem: Problem) => boolean;
 }
 
@@ -46,6 +48,36 @@ const UNRECORDED: SetupOperation = {
   progress: () => undefined,
   confirm: () => Promise.resolve(),
 };
+
+interface NewRecord extends Pick<OperationRequest, 'detail' | 'requestedBy'> {
+  readonly kind: 'setup' | 'fire drill';
+}
+
+/** On the node, for as long as the session lasts. */
+let holder: RecordHolder | undefined;
+
+/** A drill waits long enough for a short backup to finish. */
+export function recordRequest(record: NewRecord): OperationRequest {
+  return record.kind === 'setup'
+    ? { ...record, withoutEtcd: 'continue' }
+    : { ...record, waitMs: 45_000, waitsFor: ({ kind }) => kind !== record.kind };
+}
+
+export const BEGIN_RECORD = defineCall({
+  name: 'record the operation',
+  async run(record: NewRecord, { atEnd }): Promise<HolderAnswer> {
+    const { dcs, cluster } = await nodeClient();
+    holder = new RecordHolder(dcs.operations(cluster), recordRequest(record));
+    atEnd?.(holder.abandon.bind(holder));
+    return holder.greeting;
+  },
+});
+
+export const UPDATE_RECORD = defineCall({
+  name: 'update the operation record',
+  limitMs: 60_000,
+  run: async (message: HolderMessage) => holder?.send(message),
+});
 
 /** `node` is undefined if no member is running, as in a new cluster or without etcd. */
 export async function recorded(
@@ -58,22 +90,21 @@ export async function recorded(
   // Every other operation needs etcd in order to finish, so only an operator can stop its repair.
   const isRepair = mayRepair && plan.stages.some(({ steps }) => steps.some(changesEtcd));
   const isBinding = ({ code }: Problem): boolean => !isRepair || code === HOST_ERRORS.taskCancelled.code;
-  const pipes = shellFor(node).open(
-    kornakctl('operations', 'hold-setup', operatorIdentity(), ...(detail ? [detail] : [])),
-  );
+  const session = new HostSession({ host: node, shellFor });
   try {
-    const holder = new RemoteHolder(pipes);
-    const { id, problem } = (await holder.greeting) ?? {};
-    if (id !== undefined) return await runHeld({ id, node, holder, isBinding }, work);
+    const begun = await session.try(BEGIN_RECORD, { kind: 'setup', requestedBy: operatorIdentity(), detail });
+    const { id, problem, why }: HolderAnswer & { why?: string } =
+      begun.kind === 'answered' ? begun.value : { why: begun.why };
+    if (id !== undefined) return await runHeld({ id, node, session, isBinding }, work);
     if (problem !== undefined && isBinding(problem)) throw new Refusal(problem);
     warn(
       problem === undefined
-        ? `other operations will not see this run, because kornakctl on ${node.name} could not record it; it may be older than 0.3`
+        ? `other operations will not see this run, because ${node.name} could not record it: ${why}`
         : `${problem.message}; continuing anyway, because the plan changes etcd`,
     );
     await work(UNRECORDED);
   } finally {
-    pipes.close();
+    session.close();
   }
 }
 
@@ -81,17 +112,17 @@ function changesEtcd(step: Step): boolean {
   return step.kind === 'joinEtcd' || step.kind === 'leaveEtcd' || ('unit' in step && step.unit === UNITS.etcd);
 }
 
-export async function runHeld({ id, node, holder, isBinding }: Held, work: Work): Promise<void> {
+export async function runHeld({ id, node, session, isBinding }: Held, work: Work): Promise<void> {
   const [stopped, ended] = [new AbortController(), new AbortController()];
   const lost = SETUP_ERRORS.connectionLost({
     host: hostLabel(node),
     step: 'hold the operation record',
-    detail: 'kornakctl no longer answers',
+    detail: 'it no longer answers',
   });
   let progress: TaskProgress = { phase: 'starting' };
   let hold: Hold | undefined;
   const report = async (kind: 'progress' | 'confirm'): Promise<void> => {
-    const { problem } = (await holder.send({ kind, progress, hold })) ?? { problem: lost };
+    const { problem } = valueOf(await session.try(UPDATE_RECORD, { kind, progress, hold })) ?? { problem: lost };
     if (problem !== undefined && isBinding(problem)) stopped.abort(new Refusal(problem));
   };
   const keepReporting = async (): Promise<void> => {
@@ -123,6 +154,6 @@ export async function runHeld({ id, node, holder, isBinding }: Held, work: Work)
   } finally {
     ended.abort();
     await reporting;
-    await holder.send({ kind: 'end', problem });
+    await session.try(UPDATE_RECORD, { kind: 'end', problem });
   }
 }

@@ -6,8 +6,6 @@ import type { DrillOptions } from './drill.ts';
 
 /** The default outlasts the delay of the alerts. */
 const DURATION = { usual: '25s', minMs: 5_000, maxMs: 300_000 };
-/** Enough for a short backup to finish, and less than the drill waits for the record's holder. */
-const QUEUE_MS = 45_000;
 
 export function addDrill(setup: Command, program: Command, parts: ProgramParts): void {
   addPlanOptions(setup.command('drill <file>'))
@@ -21,7 +19,7 @@ export function addDrill(setup: Command, program: Command, parts: ProgramParts):
         setup.error('error: --duration must be from 5s to 5min', { exitCode: 2 });
       parts.done(await (await import('./drill.ts')).drill(file, flags, parts.terminal));
     });
-  // The drill runs these two on a node.
+  // The drill of release 0.4 runs these two on a node.
   setup.command('watch-drill', { hidden: true }).action(
     withSession(program, parts, async (session) => {
       await (await import('./watcher.ts')).serveWatcher(session, { input: process.stdin, output: process.stdout });
@@ -30,13 +28,14 @@ export function addDrill(setup: Command, program: Command, parts: ProgramParts):
   );
   setup.command('hold-drill <caller> <detail>', { hidden: true }).action(
     withSession(program, parts, async (session, requestedBy: string, detail: string) => {
-      const [{ holdRecord }, { namedCluster }] = await Promise.all([
+      const [{ holdRecord }, { namedCluster }, { recordRequest }] = await Promise.all([
         import('../../client/record/remote-owner.ts'),
         import('../../client/read-cluster.ts'),
+        import('../apply/recorded.ts'),
       ]);
       await holdRecord(
         session.dcs.operations(namedCluster(undefined, session)),
-        { kind: 'fire drill', detail, requestedBy, waitMs: QUEUE_MS, waitsFor: ({ kind }) => kind !== 'fire drill' },
+        recordRequest({ kind: 'fire drill', detail, requestedBy }),
         { input: process.stdin, output: process.stdout },
       );
       return 0;

@@ -5,7 +5,8 @@ import { DRILL_ERRORS } from '../../errors/features/drill.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { Refusal, WrongUsage } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
-import { downtimeWithout, type Health, isSynchronousStandby, troubleWithout } from '../update/readiness.ts';
+import { isSynchronousStandby } from '../observe/facts.ts';
+import { downtimeWithout, type Health, troubleWithout } from '../update/readiness.ts';
 
 const FAULT_NAMES = ['switchover', 'postgres', 'agent', 'standby-network', 'primary-network'] as const;
 
@@ -83,9 +84,9 @@ function mostNeededStandby({ spec, health, primary, virtualIpHolder }: Survey): 
 
 function whyNotSurvived(fault: FaultName, host: Host, { spec, health, primary }: Survey): string | undefined {
   const { isNetwork, canMovePrimary } = FAULTS[fault];
-  const tags = health.members.find(({ name }) => name === primary.name)?.tags;
-  if (canMovePrimary && !canTakeOver({ tags }, decodeDynamicConfig(health.config).config))
-    return 'its tags would keep it from becoming the primary again';
+  const data = health.members.find(({ name }) => name === primary.name)?.data;
+  if (canMovePrimary && !canTakeOver(data ?? primary, decodeDynamicConfig(health.config).config))
+    return 'its tags or its health would keep it from becoming the primary again';
   // After any other fault, the member returns at once, and its proxies and etcd keep running.
   return isNetwork && (troubleWithout(host, spec, health) ?? downtimeWithout(host, host.roles, spec, health)[0]);
 }

@@ -1,19 +1,19 @@
 // What the drill reads from the hosts between two faults.
 import { z } from 'zod';
+import { PROBE_NAME } from '../../config/features/probe.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { DRILL_ERRORS } from '../../errors/features/drill.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { ALERT_STATUS, type AlertStatus } from '../../features/alerts/status.ts';
 import type { ConditionName } from '../../features/health/catalog.ts';
 import { DOCTOR_REPORT, type Finding } from '../../features/monitor/doctor/report.ts';
-import { PROBE_NAME } from '../../config/features/probe.ts';
-import { lastLines } from '../../system/run-program.ts';
-import { shellQuote } from '../../system/shell-quote.ts';
 import { type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { isReady, leaderOf } from '../observe/facts.ts';
 import { linesOf } from '../observe/host-facts.ts';
-import { kornakctl, psqlOnHost } from '../observe/live-cluster.ts';
+import { kornakctl, QUERY_PRIMARY } from '../observe/live-cluster.ts';
+import { serversOf } from '../observe/node-access.ts';
 import { accessProblem, answerOf } from '../observe/observe.ts';
+import { tryCall, valueOf } from '../remote/call-host.ts';
 import { UNITS } from '../render/layout.ts';
 import { readHealth, type UpdateContext } from '../update/observe.ts';
 import type { Survey } from './faults.ts';
@@ -52,7 +52,7 @@ export async function surveyCluster(context: UpdateContext): Promise<Survey | Ob
   const nodes = hostsWith('database', spec.hosts);
   const [health, holders] = await Promise.all([readHealth(context), virtualIpHolders(context)]);
   const primary = nodes.find(({ name }) => name === leaderOf(health.members)?.name);
-  if (health.members.some(({ role }) => role === 'Standby Leader'))
+  if (health.members.some(({ role }) => role === 'standby_leader'))
     return { reason: 'it is a standby cluster, which accepts no writes', fix: 'run the drill on its source cluster' };
   if (primary === undefined || health.primary === undefined)
     return { reason: 'it has no primary that accepts writes', fix: ASK_DOCTOR };
@@ -73,10 +73,12 @@ export async function surveyCluster(context: UpdateContext): Promise<Survey | Ob
       reason: `${holders.join(', ')} all have the virtual IP ${spec.proxy.virtualIp}`,
       fix: 'allow VRRP, which is IP protocol 112, between the proxy hosts',
     };
-  const show = `${psqlOnHost(primary.address, fixed)} -c 'SHOW synchronous_commit'`;
-  const [obstacle, shown] = await Promise.all([askDoctor(primary, context), answerOf(shellFor(primary), show)]);
-  if (shown === '') return { reason: `${primary.name} does not answer queries`, fix: ASK_DOCTOR };
-  return obstacle ?? { spec, health, primary, virtualIpHolder: holders[0], synchronousCommit: shown.trim() };
+  const show = { ...serversOf({ nodes: [primary], fixed }), query: 'SHOW synchronous_commit' };
+  const showing = tryCall({ host: primary, shellFor }, QUERY_PRIMARY, show);
+  const obstacle = await askDoctor(primary, context);
+  const shown = valueOf(await showing)?.[0];
+  if (shown === undefined) return { reason: `${primary.name} does not answer queries`, fix: ASK_DOCTOR };
+  return obstacle ?? { spec, health, primary, virtualIpHolder: holders[0], synchronousCommit: shown };
 }
 
 async function askDoctor(node: Host, { shellFor }: UpdateContext): Promise<Obstacle | undefined> {
@@ -132,11 +134,10 @@ export async function readAlerts(node: Host, { shellFor }: UpdateContext): Promi
 
 /** Runs SQL as the superuser in the probe's database, where the probe's role owns nothing and can create nothing. Throws KornakError. */
 export async function probeSql(primary: Host, sql: string, context: UpdateContext): Promise<readonly string[]> {
-  const psql = psqlOnHost(primary.address, context.fixed, PROBE_NAME);
-  const result = await context.shellFor(primary).run(`${psql} -c ${shellQuote(sql)}`, SCRIPT_MS);
-  if (result.kind !== 'exited') throw new KornakError(accessProblem(primary, result));
-  if (result.code !== 0) throw new KornakError(DRILL_ERRORS.noWriter({ detail: lastLines(result.stderr, 3) }));
-  return linesOf(result.stdout);
+  const request = { ...serversOf({ ...context, nodes: [primary] }), query: sql, database: PROBE_NAME };
+  const result = await tryCall({ ...context, host: primary }, QUERY_PRIMARY, request);
+  if (result.kind === 'answered') return result.value;
+  throw new KornakError(result.kind === 'failed' ? DRILL_ERRORS.noWriter({ detail: result.why }) : result.problem);
 }
 
 /** Undefined if the script succeeds. */

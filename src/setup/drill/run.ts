@@ -1,15 +1,16 @@
 // Runs the faults in turn under one operation record, and puts the primary back.
 import { operatorIdentity, PARENT_VARIABLE } from '../../client/operator-identity.ts';
-import { problemOf, RemoteHolder } from '../../client/record/remote-owner.ts';
+import { problemOf } from '../../client/record/remote-owner.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { DRILL_ERRORS } from '../../errors/features/drill.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { AlertStatus } from '../../features/alerts/status.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
-import { runHeld, type SetupOperation } from '../apply/recorded.ts';
+import { BEGIN_RECORD, runHeld, type SetupOperation } from '../apply/recorded.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
+import { HostSession } from '../remote/call-host.ts';
 import type { UpdateContext } from '../update/observe.ts';
 import { ANNOUNCE, isolationScript, killAgentScript, killPostgresScript } from './fault-scripts.ts';
 import { chooseTarget, type FaultName, FAULTS, type Survey, switchbackFlags } from './faults.ts';
@@ -17,8 +18,8 @@ import { failureOf, probeSql, readAlerts } from './observe.ts';
 import { type DrillPlan, healthySurvey } from './plan.ts';
 import { type DrillResult, rowSummary } from './report.ts';
 import { type Row, runTrial } from './trial.ts';
-import { DROP_TABLE_SQL } from './writer.ts';
 import { Watcher } from './watcher.ts';
+import { DROP_TABLE_SQL } from './writer.ts';
 
 interface Run {
   readonly plan: DrillPlan;
@@ -37,25 +38,25 @@ const REJOIN_MS = 120_000;
 /** Throws Refusal if it cannot start. A later failure is part of the result. */
 export async function runDrill(plan: DrillPlan, context: UpdateContext, terminal: Terminal): Promise<DrillResult> {
   const node = plan.survey.primary;
-  const pipes = context
-    .shellFor(node)
-    .open(kornakctl('setup', 'hold-drill', operatorIdentity(), plan.faults.join(', ')));
+  const session = new HostSession({ host: node, shellFor: context.shellFor });
   try {
     terminal.progress('waiting for other operations');
-    const holder = new RemoteHolder(pipes);
-    const { id, problem: refusal } = (await holder.greeting) ?? {};
+    const detail = plan.faults.join(', ');
+    const begun = await session.try(BEGIN_RECORD, { kind: 'fire drill', requestedBy: operatorIdentity(), detail });
+    if (begun.kind !== 'answered') throw new Refusal(begun.problem);
+    const { id, problem: refusal } = begun.value;
     if (id === undefined)
       throw new Refusal(refusal ?? DRILL_ERRORS.noHelper({ host: hostLabel(node), detail: 'it took no record' }));
     const run: Omit<Run, 'operation'> = { plan, context, terminal, rows: [], alertReadings: [] };
     const problem = await problemOf(
-      runHeld({ id, node, holder, isBinding: () => true }, (operation) => runFaults({ ...run, operation })),
+      runHeld({ id, node, session, isBinding: () => true }, (operation) => runFaults({ ...run, operation })),
     );
     const alerts = new Map(run.alertReadings.flatMap((all = []) => all.map((alert) => [alert.id, alert] as const)));
     const areKnown = run.alertReadings.at(-1) !== undefined;
     const cluster = context.spec.name;
     return { cluster, operation: id, rows: run.rows, alerts: areKnown ? [...alerts.values()] : undefined, problem };
   } finally {
-    pipes.close();
+    session.close();
   }
 }
 

@@ -1,10 +1,11 @@
-// The drill reaches the cluster only over SSH, and kornakctl takes too long to start for a measurement. So one kornakctl on a node keeps
-// running, and answers each line of JSON with another.
+// A process takes too long to start for a measurement, so the drill keeps one session open on a node.
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
 import { storedEventsOf } from '../../api/status/stored-event.ts';
 import type { Client } from '../../client/client.ts';
 import { probeMember } from '../../client/members/probe.ts';
+import { MemberProgress } from '../../client/members/progress.ts';
+import { lagsByDesign } from '../../client/members/roles.ts';
 import { namedCluster, tryRead } from '../../client/read-cluster.ts';
 import type { Pipes } from '../../client/record/remote-owner.ts';
 import type { StoredEvent } from '../../core/explain/failover-chain.ts';
@@ -12,43 +13,43 @@ import { recordFromJson } from '../../core/layout/fields.ts';
 import { DRILL_ERRORS } from '../../errors/features/drill.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
-import { kornakctl } from '../observe/live-cluster.ts';
+import { nodeClient } from '../observe/node-access.ts';
+import { HostSession } from '../remote/call-host.ts';
+import { defineCall } from '../remote/call.ts';
 import type { ShellFor } from '../remote/connections.ts';
 import { whyUnprotected } from './protection.ts';
-import { RunningScript } from './running-script.ts';
-import { MemberProgress } from '../../client/members/progress.ts';
-import { lagsByDesign } from '../../client/members/roles.ts';
 
 const QUESTION = z.object({ without: z.string().optional(), events: z.boolean().optional() });
-const STATE = z.object({
-  version: z.literal(1),
-  leader: z.string().optional(),
-  /** When the leader's PostgreSQL started. */
-  startedAt: z.string().optional(),
-  whyUnprotected: z.string().optional(),
-  /** Describes a member whose recovery or repair is making progress. */
-  advancing: z.string().optional(),
-  events: z.array(z.unknown()).optional(),
-});
-
 type Question = z.output<typeof QUESTION>;
-export type ClusterState = z.output<typeof STATE>;
 
-const MEMBER_MS = 2_000;
-const ANSWER_MS = 60_000;
-
-/** The node's side. */
-export async function serveWatcher(client: Client, { input, output }: Pipes): Promise<void> {
-  const progress = new MemberProgress();
-  for await (const line of createInterface({ input }))
-    output.write(`${JSON.stringify(await readState(client, progress, QUESTION.parse(recordFromJson(line))))}\n`);
+export interface ClusterState {
+  readonly version: 1;
+  readonly leader?: string | undefined;
+  /** When the leader's PostgreSQL started. */
+  readonly startedAt?: string | undefined;
+  readonly whyUnprotected?: string | undefined;
+  /** Describes a member whose recovery or repair is making progress. */
+  readonly advancing?: string | undefined;
+  readonly events?: readonly unknown[];
 }
 
-async function readState(
-  client: Client,
-  progress: MemberProgress,
-  { without, events }: Question,
-): Promise<ClusterState> {
+const MEMBER_MS = 2_000;
+/** On the node, for as long as the session lasts. */
+const progress = new MemberProgress();
+
+export const WATCH_CLUSTER = defineCall({
+  name: 'watch the cluster',
+  limitMs: 60_000,
+  run: async (question: Question) => readState(await nodeClient(), question),
+});
+
+/** For the drill of release 0.4. */
+export async function serveWatcher(client: Client, { input, output }: Pipes): Promise<void> {
+  for await (const line of createInterface({ input }))
+    output.write(`${JSON.stringify(await readState(client, QUESTION.parse(recordFromJson(line))))}\n`);
+}
+
+async function readState(client: Client, { without, events }: Question): Promise<ClusterState> {
   const reading = await tryRead(namedCluster(undefined, client), client);
   if ('why' in reading) return { version: 1, whyUnprotected: reading.why };
   if (events === true) return { version: 1, events: [...reading.events()] };
@@ -65,14 +66,14 @@ async function readState(
   return { version: 1, leader, startedAt, advancing, whyUnprotected: whyUnprotected(view, statuses) };
 }
 
-/** The drill's side. Ask one question at a time. */
+/** The drill's side. */
 export class Watcher {
   readonly #node: Host;
-  readonly #script: RunningScript;
+  readonly #session: HostSession;
 
   constructor(node: Host, shellFor: ShellFor) {
     this.#node = node;
-    this.#script = new RunningScript(shellFor(node), `exec ${kornakctl('setup', 'watch-drill')}`);
+    this.#session = new HostSession({ host: node, shellFor });
   }
 
   /** `without` names a member that is cut off, so that nothing waits for its answer. */
@@ -85,13 +86,12 @@ export class Watcher {
   }
 
   close(): void {
-    this.#script.close();
+    this.#session.close();
   }
 
   async #ask(question: Question): Promise<ClusterState> {
-    this.#script.send(JSON.stringify(question));
-    const answer = await this.#script.expect((line) => STATE.safeParse(recordFromJson(line)).data, ANSWER_MS);
-    if ('value' in answer) return answer.value;
+    const answer = await this.#session.try(WATCH_CLUSTER, question);
+    if (answer.kind === 'answered') return answer.value;
     throw new KornakError(DRILL_ERRORS.noHelper({ host: hostLabel(this.#node), detail: answer.why }));
   }
 }

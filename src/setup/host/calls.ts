@@ -1,5 +1,53 @@
 // Every call that setup can make to a host.
+import {
+  BEGIN_ADOPTION,
+  CHECK_NEEDS,
+  HAND_OVER,
+  MOVE_STOCK_CLUSTER,
+  RESTART_IN_PLACE,
+  RETIRE_OLD,
+  STOP_OLD_AGENT,
+} from '../adopt/hand-over.ts';
+import { AWAIT_ARCHIVING, CREATE_ROLES, QUERY_SERVER, SWITCH_AND_RETURN } from '../adopt/old-server.ts';
+import { CHANGE_ACCESS, PLAN_DATABASE, READ_ROLES } from '../apply/access-actions.ts';
+import { DROP_SLOTS, READ_OWN_MEMBER } from '../apply/cluster-actions.ts';
+import { BEGIN_RECORD, UPDATE_RECORD } from '../apply/recorded.ts';
+import { WATCH_CLUSTER } from '../drill/watcher.ts';
+import { QUERY_PRIMARY, READ_CLUSTER, READ_STATUS } from '../observe/live-cluster.ts';
+import { READ_SWITCHOVER_WARNINGS } from '../observe/switchover-warnings.ts';
+import { READ_RESTORE, READ_SOURCE, WRITE_CONFIG } from '../rebuild/on-node.ts';
 import { INSPECT_DATA, SET_DATA_ASIDE } from '../recover/on-node.ts';
 import type { HostCall } from '../remote/call.ts';
+import { READ_REPLICATION } from '../update/observe.ts';
 
-export const HOST_CALLS: readonly HostCall<never, unknown>[] = [INSPECT_DATA, SET_DATA_ASIDE];
+export const HOST_CALLS: readonly HostCall<never, unknown>[] = [
+  MOVE_STOCK_CLUSTER,
+  CHECK_NEEDS,
+  BEGIN_ADOPTION,
+  STOP_OLD_AGENT,
+  HAND_OVER,
+  RESTART_IN_PLACE,
+  RETIRE_OLD,
+  QUERY_SERVER,
+  CREATE_ROLES,
+  AWAIT_ARCHIVING,
+  SWITCH_AND_RETURN,
+  READ_ROLES,
+  PLAN_DATABASE,
+  CHANGE_ACCESS,
+  READ_OWN_MEMBER,
+  DROP_SLOTS,
+  BEGIN_RECORD,
+  UPDATE_RECORD,
+  WATCH_CLUSTER,
+  READ_STATUS,
+  READ_CLUSTER,
+  QUERY_PRIMARY,
+  READ_SWITCHOVER_WARNINGS,
+  READ_SOURCE,
+  READ_RESTORE,
+  WRITE_CONFIG,
+  INSPECT_DATA,
+  SET_DATA_ASIDE,
+  READ_REPLICATION,
+];

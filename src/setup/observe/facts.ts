@@ -1,4 +1,5 @@
 // What setup knows about the hosts and the cluster before it plans.
+import type { ShownMember } from '../../api/status/cluster-document.ts';
 import { followsLeader } from '../../client/members/roles.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
@@ -107,19 +108,8 @@ export interface EtcdMember {
   readonly isHealthy: boolean;
 }
 
-/** A row of `kornakctl list`. */
-export interface MemberState {
-  readonly name: string;
-  readonly role: string;
-  readonly state: string;
-  readonly hasPendingRestart: boolean;
-  readonly pendingParameters?: readonly string[] | undefined;
-  readonly tags?: JsonRecord | undefined;
-  /** The entries of the `Trouble` column. */
-  readonly trouble?: readonly string[] | undefined;
-  /** It stays stopped as the way back from a major upgrade. */
-  readonly isKept?: boolean;
-}
+/** A member's key in etcd, and its role according to the leader lock and /sync. */
+export type MemberState = Pick<ShownMember, 'name' | 'role' | 'data'>;
 
 export interface RoleState {
   readonly canCreateDb: boolean;
@@ -155,23 +145,29 @@ export interface Observation {
   readonly wasCreated: boolean;
   /** Undefined unless setup's own etcd has a quorum. */
   readonly etcd: readonly EtcdMember[] | undefined;
-  /** Undefined unless kornakctl on some node can read etcd. */
+  /** Undefined unless some node can read etcd. */
   readonly cluster: LiveCluster | undefined;
 }
 
 export function leaderOf(members: readonly MemberState[]): MemberState | undefined {
-  return members.find(({ role, state }) => role === 'Leader' && state === 'running');
+  return members.find(({ role, data }) => role === 'leader' && data.state === 'running');
 }
 
-export function isServing({ role, state }: MemberState): boolean {
-  return state === (role === 'Leader' ? 'running' : 'streaming');
+export function isServing({ role, data }: MemberState): boolean {
+  return data.state === 'running' && (role === 'leader' || data.replicationState === 'streaming');
 }
 
-/** The leader runs, or the replica follows it. The list shows a running replica's replication state in place of its state. */
-export function isReady({ role, state, tags }: MemberState): boolean {
-  if (role === 'Leader') return state === 'running';
-  const isReplicating = state === 'streaming' || state === 'in archive recovery';
-  return followsLeader(isReplicating ? { state: 'running', replicationState: state, tags } : { state, tags });
+/** The leader runs, or the replica follows it. */
+export function isReady({ role, data }: MemberState): boolean {
+  return role === 'leader' ? data.state === 'running' : followsLeader(data);
+}
+
+export function isSynchronousStandby({ role }: MemberState): boolean {
+  return role === 'sync_standby' || role === 'quorum_standby';
+}
+
+export function hasPendingRestart({ data }: MemberState): boolean {
+  return data.pendingRestart === true;
 }
 
 export function isRunning(facts: HostFacts | undefined, unit: string): boolean {

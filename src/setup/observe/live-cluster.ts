@@ -1,42 +1,28 @@
-// Asks a running cluster about itself, with kornakctl and psql on one of its nodes.
-import { z } from 'zod';
-import { readYaml } from '../../config/yaml/yaml-file.ts';
-import { KEPT_TAG } from '../../core/model/restore.ts';
+// Asks a running cluster about itself, on one of its nodes.
+import { shownMembers } from '../../api/status/cluster-document.ts';
+import { tryRead } from '../../client/read-cluster.ts';
+import { parseJson } from '../../core/layout/compact-json.ts';
+import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { AUTH_USER, HAS_HIDDEN_LOOKUP } from '../../features/routing/pgbouncer/auth-sql.ts';
-import { SUPERUSER_OPTIONS } from '../../postgres/sql/session-settings.ts';
-import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
-import { type Host, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
-import { binDir, passwordPath, PATHS } from '../render/layout.ts';
-import type { FixedSettings } from '../render/manifest.ts';
-import type { LiveCluster, MemberState } from './facts.ts';
-import { linesOf, parseSections, sectionsScript } from './host-facts.ts';
+import { shellCommand } from '../../system/shell-quote.ts';
+import { defineCall } from '../remote/call.ts';
+import { PATHS } from '../render/layout.ts';
+import type { Catalog, LiveCluster } from './facts.ts';
+import { column, nodeClient, primarySql, type Servers } from './node-access.ts';
 
-const MEMBERS = z.array(
-  z.object({
-    Member: z.string(),
-    Role: z.string(),
-    State: z.string(),
-    'Pending restart': z.string().optional(),
-    'Pending restart reason': z.string().optional(),
-    Trouble: z.string().optional(),
-    Tags: z.record(z.string(), z.unknown()).optional(),
-  }),
-);
+interface Status extends Pick<LiveCluster, 'members' | 'config'> {
+  /** etcd has no key for the cluster. */
+  readonly isAbsent?: boolean;
+  /** Why etcd could not be read. There are no members then. */
+  readonly why?: string;
+}
 
-const CATALOG = z.object({
-  roles: z.record(z.string(), z.array(z.string())),
-  databases: z.array(z.string()),
-  hasPoolerAccess: z.boolean(),
-  roleStates: z.record(
-    z.string(),
-    z.object({ canCreateDb: z.boolean(), connectionLimit: z.number(), settings: z.array(z.string()) }),
-  ),
-  dataBytes: z.number(),
-});
+interface Contents {
+  readonly extensions: readonly string[];
+  readonly hasLookup: boolean;
+}
 
-const CONTENTS = z.object({ database: z.string(), extensions: z.array(z.string()), hasLookup: z.boolean() });
-
-const CONTENTS_SQL = `SELECT json_build_object('database', current_database(),
+const CONTENTS_SQL = `SELECT json_build_object(
   'extensions', ARRAY(SELECT extname FROM pg_extension), 'hasLookup', ${HAS_HIDDEN_LOOKUP})`;
 
 const CATALOG_SQL = `SELECT json_build_object(
@@ -48,91 +34,53 @@ const CATALOG_SQL = `SELECT json_build_object(
     'settings', coalesce(rolconfig, '{}'))) FROM pg_roles),
   'dataBytes', pg_tablespace_size('pg_default'))`;
 
-/** Statements may contain password verifiers. */
-const NO_STATEMENT_LOG = '-c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1';
-export const SESSION_OPTIONS = `-c statement_timeout=30s -c client_min_messages=warning -c search_path=pg_catalog ${SUPERUSER_OPTIONS} ${NO_STATEMENT_LOG}`;
-
 export function kornakctl(...args: readonly string[]): string {
   return shellCommand('kornakctl', '-c', PATHS.member, '--strict-exit', ...args);
 }
 
-export const LIST_MEMBERS = kornakctl('list', '--format', 'json');
-
-/**
- * psql in the database postgres, on whichever of `nodes` is the primary. Other databases need `psqlOnHost`, because libpq does not
- * try the next host after a replica has answered that it does not have the database yet.
- */
-export function psqlOnPrimary(nodes: readonly Host[], fixed: FixedSettings): string {
-  return psqlOnHost(shellQuote(nodes.map(({ address }) => address).join(',')), fixed);
+export async function readStatus(): Promise<Status> {
+  const client = await nodeClient();
+  const reading = await tryRead(client.cluster, client);
+  if ('why' in reading) return { members: [], config: undefined, why: reading.why };
+  const { view, config = {}, isAbsent = false } = reading;
+  const isEmpty = Object.keys(config).length === 0;
+  return { members: shownMembers(view), config: isEmpty ? undefined : withoutSecrets(config), isAbsent };
 }
 
-/** psql as the superuser. `hostWord` is a shell word and is not quoted again. The command fails on a replica. */
-export function psqlOnHost(hostWord: string, fixed: FixedSettings, database = 'postgres'): string {
-  const settings = {
-    PGPORT: String(fixed['postgresql.port']),
-    PGUSER: SYSTEM_ROLES.superuser,
-    PGDATABASE: database,
-    PGTARGETSESSIONATTRS: 'read-write',
-    PGCONNECT_TIMEOUT: '3',
-    PGSSLMODE: 'verify-ca',
-    PGSSLROOTCERT: PATHS.authority,
-    PGOPTIONS: SESSION_OPTIONS,
-  };
-  const variables = Object.entries(settings).map(([name, value]) => `${name}=${shellQuote(value)}`);
-  const password = `PGPASSWORD="$(cat ${passwordPath('superuser')})"`;
-  return `${password} PGHOST=${hostWord} ${variables.join(' ')} ${binDir(fixed['postgresql.version'])}/psql -XAtqw -v ON_ERROR_STOP=1`;
-}
+export const READ_STATUS = defineCall({ name: 'read the members', run: readStatus });
 
-/** Sets the shell variable `primary` to the primary's address. */
-export function findPrimary(nodes: readonly Host[], fixed: FixedSettings): string {
-  return `primary=$(${psqlOnPrimary(nodes, fixed)} -c ${shellQuote(String.raw`\echo :HOST`)})`;
-}
+/** Undefined if the node cannot read etcd. A cluster without a primary that answers has no catalog. */
+export const READ_CLUSTER = defineCall({
+  name: 'read the state of the cluster',
+  async run(request: Servers & { readonly databases: readonly string[] }): Promise<LiveCluster | undefined> {
+    const { members, config, why } = await readStatus();
+    if (why !== undefined) return undefined;
+    const catalog = await readCatalog(request, request.databases).catch(() => undefined);
+    return { members, config, catalog, dataBytes: catalog?.dataBytes ?? 0 };
+  },
+});
 
-export function clusterScript(nodes: readonly Host[], fixed: FixedSettings, databases: readonly string[]): string {
-  const contents = ['postgres', ...databases].map(
-    (database) => `${psqlOnHost('"$primary"', fixed, database)} -c ${shellQuote(CONTENTS_SQL)} || :`,
-  );
-  return sectionsScript({
-    members: LIST_MEMBERS,
-    config: kornakctl('show-config'),
-    catalog: `${psqlOnPrimary(nodes, fixed)} -c ${shellQuote(CATALOG_SQL)}`,
-    contents: [`${findPrimary(nodes, fixed)} || exit`, ...contents].join('\n'),
-  });
-}
+export const QUERY_PRIMARY = defineCall({
+  name: 'query the primary',
+  run: async ({ query, database, ...servers }: Servers & { readonly query: string; readonly database?: string }) =>
+    (await column<unknown>(await primarySql(servers), query, database)).map(String),
+});
 
-/** Undefined if kornakctl could not read etcd. */
-export function parseCluster(output: string): LiveCluster | undefined {
-  const section = parseSections(output);
-  const members = parseMemberStates(section('members'));
-  const shared = CATALOG.safeParse(jsonOf(section('catalog'))).data;
-  const contents = linesOf(section('contents')).flatMap((line) => CONTENTS.safeParse(jsonOf(line)).data ?? []);
-  const catalog = shared && {
-    ...shared,
-    hasPoolerAccess: shared.hasPoolerAccess && contents.every(({ hasLookup }) => hasLookup),
-    extensions: new Map(contents.map(({ database, extensions }) => [database, extensions])),
-  };
-  const { map } = readYaml(section('config'), 'show-config');
-  const config = map === undefined || Object.keys(map).length === 0 ? undefined : map;
-  return members && { members, config, catalog, dataBytes: catalog?.dataBytes ?? 0 };
-}
-
-export function parseMemberStates(output: string): readonly MemberState[] | undefined {
-  return MEMBERS.safeParse(jsonOf(output)).data?.map((row) => ({
-    name: row.Member,
-    role: row.Role,
-    state: row.State,
-    hasPendingRestart: row['Pending restart'] === '*',
-    pendingParameters: row['Pending restart reason']?.match(/^[\w.]+(?=:)/gm) ?? undefined,
-    isKept: row.Tags?.[KEPT_TAG] === true,
-    tags: row.Tags,
-    trouble: row.Trouble?.split('; '),
-  }));
+async function readCatalog(servers: Servers, databases: readonly string[]) {
+  const sql = await primarySql(servers);
+  const [shared] = await column<Catalog & { readonly dataBytes: number }>(sql, CATALOG_SQL);
+  if (shared === undefined) return undefined;
+  const extensions = new Map<string, readonly string[]>();
+  let { hasPoolerAccess } = shared;
+  for (const database of ['postgres', ...databases].filter((name) => shared.databases.includes(name)))
+    // A database may refuse connections.
+    for (const contents of await column<Contents>(sql, CONTENTS_SQL, database).catch(() => [])) {
+      extensions.set(database, contents.extensions);
+      hasPoolerAccess &&= contents.hasLookup;
+    }
+  return { ...shared, extensions, hasPoolerAccess };
 }
 
 export function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  return parseJson(text)?.value;
 }

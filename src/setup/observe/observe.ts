@@ -1,15 +1,19 @@
 // Reads the state of the hosts and of the cluster. Nothing here changes a host.
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
+import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
+import { tryCall, valueOf } from '../remote/call-host.ts';
 import type { ShellFor } from '../remote/connections.ts';
 import type { Shell, ShellResult } from '../remote/shell.ts';
+import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
 import { mergeHosts } from '../render/manifest.ts';
 import { membersScript, parseMembers } from './etcd-members.ts';
 import { type HostFacts, isRunning, type LeavingHost, type Observation, type ObservedHost } from './facts.ts';
 import { factsScript, parseFacts } from './host-facts.ts';
-import { clusterScript, parseCluster } from './live-cluster.ts';
+import { READ_CLUSTER } from './live-cluster.ts';
+import { serversOf } from './node-access.ts';
 
 const READ_MS = 90_000;
 
@@ -74,7 +78,8 @@ export async function readCluster(
   const configured = seen.filter(
     ({ facts }) => facts?.files.has(PATHS.member) === true && facts.manifest !== undefined,
   );
-  const members = hostsWith('database', mergeHosts([...configured, ...spec.hosts]));
+  const unasked: Problem[] = [];
+  const nodes = hostsWith('database', mergeHosts([...configured, ...spec.hosts]));
   const [etcd, cluster] = await Promise.all([
     firstAnswer(
       seen.filter(({ facts }) => isRunning(facts, UNITS.etcd)),
@@ -82,8 +87,14 @@ export async function readCluster(
     ),
     firstAnswer(configured, async (host) => {
       const fixed = host.facts?.manifest?.fixed;
-      return fixed && parseCluster(await answerOf(shellFor(host), clusterScript(members, fixed, spec.databases)));
+      if (fixed === undefined) return undefined;
+      const request = { ...serversOf({ nodes, fixed }), databases: spec.databases };
+      const result = await tryCall({ host, shellFor }, READ_CLUSTER, request);
+      if (result.kind === 'notStarted' && host.facts?.packages.has(KORNAK_PACKAGE)) unasked.push(result.problem);
+      return valueOf(result);
     }),
   ]);
+  // That says nothing about the cluster, so no plan may take it for an outage.
+  if (unasked[0] !== undefined && unasked.length === configured.length) throw new Refusal(unasked[0]);
   return { etcd, cluster };
 }

@@ -1,7 +1,7 @@
 // The steps that only an adoption has, and what they leave on a host for the next run.
 import { z } from 'zod';
 import type { JsonRecord } from '../../core/model/json-record.ts';
-import { UNITS } from '../render/layout.ts';
+import { binDir, UNITS } from '../render/layout.ts';
 
 const OLD_NODE = z.object({
   name: z.string(),
@@ -27,8 +27,11 @@ export type AdoptionRecord = z.infer<typeof ADOPTION_RECORD>;
 
 /** The suffix of the copy of each file that an adoption replaces. */
 export const KEPT = '.before-kornak';
-/** A filter for the output of ldd. */
-export const ICU_VERSION = String.raw`sed -n 's/^\s*libicui18n\.so\.\([0-9]*\).*/\1/p'`;
+
+/** Prints the major version of the ICU that PostgreSQL uses. */
+export function icuCommand(version: number): string {
+  return String.raw`ldd ${binDir(version)}/postgres | sed -n 's/^\s*libicui18n\.so\.\([0-9]*\).*/\1/p'`;
+}
 
 export function handedOverMark(systemId: string): string {
   return `/var/lib/kornak-setup/adopted-${systemId}`;

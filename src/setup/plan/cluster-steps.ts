@@ -4,7 +4,7 @@ import { groupName, GROUPS } from '../../features/admin/roles/plan-database.ts';
 import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostsWith, type Role, type UserSpec } from '../cluster-file/cluster-spec.ts';
-import type { Catalog, LiveCluster, Observation } from '../observe/facts.ts';
+import { type Catalog, hasPendingRestart, type LiveCluster, type Observation } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, parametersIn } from '../render/dynamic-config.ts';
 import { roleChanges } from './role-options.ts';
@@ -20,7 +20,7 @@ export function settingsActions(
   if (config === undefined) return [];
   const patch = configPatch(config, blueprint);
   const parameters = Object.keys(parametersIn(patch)).filter((name) => needsRestart(name.toLowerCase(), contexts));
-  const isRestartDue = parameters.length > 0 || members.some(({ hasPendingRestart }) => hasPendingRestart);
+  const isRestartDue = parameters.length > 0 || members.some(hasPendingRestart);
   return [
     ...(Object.keys(patch).length === 0 ? [] : [{ kind: 'editConfig', before: config, patch } as const]),
     ...(isRestartDue ? [{ kind: 'rollingRestart', parameters } as const] : []),

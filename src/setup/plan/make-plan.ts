@@ -1,4 +1,5 @@
 // Decides the steps from what was observed to what the cluster file describes. It does no I/O.
+import { KEPT_TAG } from '../../core/model/restore.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Host, hostLabel, isSameHost } from '../cluster-file/cluster-spec.ts';
@@ -400,7 +401,7 @@ class Planner {
   }
 
   #add(stage: Stage): void {
-    const kept = this.#input.observation.cluster?.members.find(({ isKept }) => isKept)?.name;
+    const kept = this.#input.observation.cluster?.members.find(({ data }) => data.tags?.[KEPT_TAG] === true)?.name;
     const steps = stage.steps.filter(({ kind, host }) => kind !== 'waitMember' || host.name !== kept);
     if (steps.length > 0) this.#stages.push({ ...stage, steps });
   }

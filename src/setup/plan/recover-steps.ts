@@ -1,5 +1,4 @@
 // The steps that only a recovery has. A plan shows their titles, and never their scripts.
-import type { Unit } from '../render/layout.ts';
 
 interface Script {
   readonly title: string;
@@ -8,8 +7,8 @@ interface Script {
 
 export type RecoverAction =
   | (Script & { readonly kind: 'runScript'; readonly timeoutMs?: number })
-  /** Repeats the script until it succeeds. A failure shows the log of `unit`. */
-  | (Script & { readonly kind: 'waitScript'; readonly timeoutMs: number; readonly unit: Unit });
+  /** Unlike waitMember, this needs a server that has finished its promotion. */
+  | { readonly kind: 'waitPrimary' };
 
 export interface SetAsideAction {
   readonly kind: 'setAside';
@@ -23,6 +22,6 @@ const titleOf = ({ title }: Script): string => title;
 
 export const RECOVER_TITLES = {
   runScript: titleOf,
-  waitScript: titleOf,
+  waitPrimary: () => 'wait until it accepts read-write sessions',
   setAside: ({ dataDir, suffix }: SetAsideAction) => `move its database to ${dataDir}${suffix}`,
 };

@@ -5,12 +5,12 @@ import { masked } from '../../core/settings/mask.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
 import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { repositoriesIn } from '../cluster-file/repositories.ts';
+import { leafPaths, pathsOf, valueAt, withoutPaths } from '../cluster-file/setting-paths.ts';
 import type { Applied } from '../installed/applied-file.ts';
-import { type Observation, ownSystemId } from '../observe/facts.ts';
+import { hasPendingRestart, type Observation, ownSystemId } from '../observe/facts.ts';
 import { sha256 } from '../observe/host-facts.ts';
 import { specDuring } from '../observe/rebuild-record.ts';
 import { UNITS } from '../render/layout.ts';
-import { leafPaths, pathsOf, valueAt, withoutPaths } from '../cluster-file/setting-paths.ts';
 import type { Plan, Step } from './step.ts';
 
 export interface SummaryInput {
@@ -220,10 +220,11 @@ function* serviceLines(steps: readonly Step[], { cluster, hosts }: Observation):
     );
   yield* line('Starts', units('start'));
   yield* line('Restarts, one host at a time', units('restart'));
-  const pending = cluster?.members.filter(({ hasPendingRestart }) => hasPendingRestart) ?? [];
+  const pending = cluster?.members.filter(hasPendingRestart) ?? [];
   yield* new Set(steps.flatMap(interruptionBy));
   if (pending.length === 0 || !steps.some(({ kind }) => kind === 'rollingRestart')) return;
-  const parameters = [...new Set(pending.flatMap(({ pendingParameters = [] }) => pendingParameters))].join(', ');
+  const reasons = pending.flatMap(({ data }) => Object.keys(data.pendingRestartReason ?? {}));
+  const parameters = [...new Set(reasons)].toSorted().join(', ');
   yield `This carries out a restart that is already pending on ${pending.map(({ name }) => name).join(', ')}${parameters && `, for ${parameters}`}.`;
 }
 

@@ -11,28 +11,22 @@ import { deadlineIn, within } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
 import { editConfig, rollingRestart } from '../apply/cluster-actions.ts';
-import { type Outcome, type StepRunner } from '../apply/step-runner.ts';
+import type { Executors, Outcome, StepRunner } from '../apply/step-runner.ts';
+import { mapAt } from '../cluster-file/setting-paths.ts';
 import { jsonOf, kornakctl } from '../observe/live-cluster.ts';
+import type { RebuildAction } from '../plan/rebuild-steps.ts';
 import { parametersIn } from '../render/dynamic-config.ts';
 import { stateDirOf, UNITS } from '../render/layout.ts';
-import { mapAt } from '../cluster-file/setting-paths.ts';
-import { problemIn, type RestoreState, restoreState } from './node-calls.ts';
+import { READ_RESTORE, type RestoreState, WRITE_CONFIG } from './on-node.ts';
 import { restoredConfig } from './settings.ts';
-import type { RebuildAction } from '../plan/rebuild-steps.ts';
-
-type Executors = {
-  readonly [Kind in RebuildAction['kind']]: (
-    runner: StepRunner,
-    step: RebuildAction & { readonly kind: Kind },
-  ) => Promise<unknown>;
-};
 
 const REGISTERED_MS = 120_000;
 const REPORT_MS = 5_000;
+const FAILURE = z.object({ error: z.string(), code: z.string(), hint: z.string() });
 const RESULT = z.object({ result: RESTORE_OUTCOME.pick({ stopped: true, notes: true }) });
 
-export const REBUILD_EXECUTORS: Executors = {
-  writeConfig: (runner, { config, mustBeNew }) => stateOn(runner, { config, mustBeNew }),
+export const REBUILD_EXECUTORS: Executors<RebuildAction> = {
+  writeConfig: (runner, { config, mustBeNew }) => runner.call(WRITE_CONFIG, { config, mustBeNew }),
   restoreBackup,
   async configFromBackup(runner, { hardware }) {
     const { spec, fixed, warn } = runner.context;
@@ -57,8 +51,8 @@ export const REBUILD_EXECUTORS: Executors = {
   },
 };
 
-function stateOn({ host, context }: StepRunner, request?: Parameters<typeof restoreState>[1]): Promise<RestoreState> {
-  return restoreState({ host, shellFor: context.shellFor }, request);
+function stateOn(runner: StepRunner): Promise<RestoreState> {
+  return runner.call(READ_RESTORE, {});
 }
 
 async function restoreBackup(runner: StepRunner): Promise<void> {
@@ -71,7 +65,7 @@ async function restoreBackup(runner: StepRunner): Promise<void> {
   const first = await restore(runner, phase === 'empty' ? startFlags(runner) : ['--resume']);
   // The node died before it had written its journal, or has been replaced since.
   const startsOver =
-    problemIn(first.stdout)?.code === RESTORE_ERRORS.nothingToContinue.code &&
+    FAILURE.safeParse(jsonOf(first.stdout)).data?.code === RESTORE_ERRORS.nothingToContinue.code &&
     ['empty', 'restoring'].includes((await stateOn(runner)).phase);
   const { isOk, stdout, why } = startsOver ? await restore(runner, startFlags(runner)) : first;
   // It may have ended just before it was resumed.
@@ -97,7 +91,7 @@ function startFlags({ host, context }: StepRunner): readonly string[] {
 }
 
 function failWith(runner: StepRunner, output: string, why: string): Promise<never> {
-  const problem = problemIn(output);
+  const problem = FAILURE.safeParse(jsonOf(output)).data;
   if (problem === undefined) return runner.fail(why, UNITS.agent);
-  return runner.fail(`${problem.message} (${problem.code})\nFor "kornakctl restore" on that node: ${problem.hint}`);
+  return runner.fail(`${problem.error} (${problem.code})\nFor "kornakctl restore" on that node: ${problem.hint}`);
 }

@@ -6,18 +6,19 @@ import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostLabel, PORTS, type Rebuild } from '../cluster-file/cluster-spec.ts';
+import { mapAt } from '../cluster-file/setting-paths.ts';
 import { knownHosts } from '../credentials/directory.ts';
-import type { Secrets } from '../render/secrets.ts';
 import { type ObservedHost, ownSystemId } from '../observe/facts.ts';
 import { linesOf } from '../observe/host-facts.ts';
 import { answerOf, type Observer, readFacts } from '../observe/observe.ts';
+import { flagsOf, rebuildOn } from '../observe/rebuild-record.ts';
 import type { Prepared } from '../reconcile/prepare-plan.ts';
+import { callHost } from '../remote/call-host.ts';
 import { PATHS } from '../render/layout.ts';
 import { mergeHosts } from '../render/manifest.ts';
-import { mapAt } from '../cluster-file/setting-paths.ts';
-import { restoreState, type Source } from './node-calls.ts';
+import type { Secrets } from '../render/secrets.ts';
+import { READ_RESTORE, type Source } from './on-node.ts';
 import { hasAgent, restoringNode } from './plan.ts';
-import { flagsOf, rebuildOn } from '../observe/rebuild-record.ts';
 import { savedIn } from './settings.ts';
 
 /** Twice archive_timeout. */
@@ -38,7 +39,7 @@ export async function earlierRun(
   if (used !== undefined) throw new Refusal(REBUILD_ERRORS.notBare({ host: hostLabel(used), cluster: spec.name }));
   if (earlier === undefined || isSameRequest(earlier, wanted)) return earlier;
   const node = { host: restoringNode(hosts), shellFor };
-  if (hasData || (hosts.some(hasAgent) && (await restoreState(node)).phase !== 'empty'))
+  if (hasData || (hosts.some(hasAgent) && (await callHost(node, READ_RESTORE, {})).phase !== 'empty'))
     throw new Refusal(REBUILD_ERRORS.otherRebuild({ flags: flagsOf(earlier) }));
   return undefined;
 }

@@ -1,27 +1,29 @@
-// The node's side of node-calls.ts.
+// What a rebuild asks a node, which can reach the repository and etcd.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { z } from 'zod';
+import type { Client } from '../../client/client.ts';
 import { namedCluster } from '../../client/read-cluster.ts';
 import { type BackupSettings, repositoriesOf } from '../../config/features/backup.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
 import { unfinishedRestore } from '../../core/model/restore.ts';
-import type { Session } from '../../ctl/session.ts';
+import { reportingFailure } from '../../ctl/output/json-failure.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { reportingFailure } from '../../ctl/output/json-failure.ts';
+import { decodeSettings, type SavedSettings } from '../../features/backup/saved-settings.ts';
 import { archiveOf } from '../../features/repository/pgbackrest/archive.ts';
 import { readInfo } from '../../features/repository/pgbackrest/catalog.ts';
 import { stanzaOf } from '../../features/repository/pgbackrest/config.ts';
 import { type Repository, writeRepository } from '../../features/repository/pgbackrest/repository.ts';
 import { assertSupports, checkProgram, runPgBackRest } from '../../features/repository/pgbackrest/run.ts';
-import { decodeSettings } from '../../features/backup/saved-settings.ts';
+import { settingsFor } from '../../features/repository/settings.ts';
 import { newestTimeline } from '../../features/restore/plan/catalog.ts';
 import { routesTo } from '../../features/restore/plan/route.ts';
 import type { Target } from '../../features/restore/request.ts';
-import { settingsFor } from '../../features/repository/settings.ts';
 import { NeededWal, type WalReading } from '../../features/restore/source/needed-wal.ts';
 import { catalogFrom, databaseFor } from '../../features/restore/source/repository.ts';
 import { mergeCatalogs } from '../../features/restore/source/two-repositories.ts';
@@ -30,10 +32,37 @@ import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { linesOf } from '../observe/host-facts.ts';
 import { jsonOf } from '../observe/live-cluster.ts';
-import { type RestoreState, type Source, SOURCE_REQUEST, STATE_REQUEST } from './node-calls.ts';
+import { nodeClient } from '../observe/node-access.ts';
+import { defineCall } from '../remote/call.ts';
 
 const READ_MS = 240_000;
 const OR_REMOVE = 'if one of the two repositories is lost, take it out of the file';
+const MAP = z.record(z.string(), z.unknown());
+const SOURCE_REQUEST = z.object({ cluster: z.string(), backup: MAP, time: z.string().optional() });
+/** With `config`, it writes /config unless a restore has begun. `mustBeNew`: no agent of this rebuild has run yet. */
+const STATE_REQUEST = z.object({ config: MAP.optional(), mustBeNew: z.boolean().optional() });
+
+export interface Source {
+  readonly majorVersion: number;
+  readonly backup: { readonly label: string; readonly bytes: number };
+  readonly lastWalAt: string;
+  /** Those that have backups. `isSecond` is its place in the given file. */
+  readonly repositories: readonly {
+    readonly location: string;
+    readonly isSecond: boolean;
+    /** When each finished, oldest first. */
+    readonly fullBackupsMs: readonly number[];
+    readonly saved?: SavedSettings | undefined;
+  }[];
+  readonly notes: readonly string[];
+}
+
+export interface RestoreState {
+  readonly phase: 'empty' | 'restoring' | 'starting' | 'restored';
+  readonly members: readonly string[];
+  readonly config: JsonRecord;
+  readonly progress: string;
+}
 
 interface Reading {
   readonly location: string;
@@ -41,6 +70,25 @@ interface Reading {
   readonly catalog: WalReading;
 }
 
+export const READ_SOURCE = defineCall<z.infer<typeof SOURCE_REQUEST>, Source>({
+  name: 'read the repository',
+  user: 'postgres',
+  limitMs: READ_MS + 60_000,
+  run: describeSource,
+});
+
+export const READ_RESTORE = defineCall({
+  name: 'read the state of the restore',
+  run: async () => describeState({}, await nodeClient()),
+});
+
+export const WRITE_CONFIG = defineCall({
+  name: 'write the dynamic configuration',
+  changes: true,
+  run: async (request: z.infer<typeof STATE_REQUEST>) => describeState(request, await nodeClient()),
+});
+
+/** For setup of release 0.4, which sends the request to a hidden command. */
 export function answer(terminal: Terminal, work: (request: unknown) => Promise<object>): Promise<number> {
   return reportingFailure(terminal, true, async () => {
     terminal.out(JSON.stringify(await work(jsonOf(await terminal.read('-')))));
@@ -121,9 +169,10 @@ async function read(settings: BackupSettings, cluster: string, target: Target): 
   }
 }
 
-export async function describeState(request: unknown, session: Session): Promise<RestoreState> {
+export async function describeState(request: unknown, client: Client): Promise<RestoreState> {
   const { config, mustBeNew } = STATE_REQUEST.parse(request);
-  const [cluster, { dcs }] = [namedCluster(undefined, session), session];
+  const cluster = namedCluster(undefined, client);
+  const { dcs } = client;
   const { view } = await dcs.read(cluster);
   const running = (await dcs.operations(cluster).list()).find(
     ({ kind, state }) => kind === 'restore' && state === 'running',

@@ -12,7 +12,7 @@ import { accountActions } from '../plan/postgres-account.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
 import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
-import type { Source } from './node-calls.ts';
+import type { Source } from './on-node.ts';
 import { configFor } from './settings.ts';
 
 const BEFORE_AGENTS: ReadonlySet<Unit> = new Set([UNITS.firewall, UNITS.etcd]);

@@ -23,7 +23,7 @@ import {
   withValue,
 } from '../cluster-file/setting-paths.ts';
 import { proposeTuning } from '../../features/admin/tune/propose.ts';
-import type { Source } from './node-calls.ts';
+import type { Source } from './on-node.ts';
 import { OUTWARD_SETTINGS } from '../observe/rebuild-record.ts';
 
 export interface Completed {

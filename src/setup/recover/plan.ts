@@ -19,7 +19,6 @@ import { highestTimelineIn } from '../../core/stop/writes.ts';
 import { RECOVER_ERRORS } from '../../errors/features/recover.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
-import { psqlOnPrimary } from '../observe/live-cluster.ts';
 import type { Stage, Step } from '../plan/step.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
 import { recordedHosts } from '../render/manifest.ts';
@@ -29,8 +28,6 @@ import type { RecoveryRecord } from '../observe/recovery-record.ts';
 import { forgetSteps, startSteps, stopStep } from './host-steps.ts';
 import type { NodeData } from './on-node.ts';
 import type { EtcdCopy, Hosts } from './survey.ts';
-
-const PROMOTION_MS = 300_000;
 
 export interface Survey extends Hosts {
   readonly copies: readonly EtcdCopy[];
@@ -152,15 +149,12 @@ function etcdStage({ survivors }: Survey, rebuild: Rebuild): Stage {
   return { title: 'Rebuild etcd', isParallel: false, steps };
 }
 
-function waitSteps({ survivors, fixed }: Survey, leader: Candidate, config: JsonRecord | undefined): readonly Step[] {
+function waitSteps({ survivors }: Survey, leader: Candidate, config: JsonRecord | undefined): readonly Step[] {
   const host = survivors.find(({ name }) => name === leader.name);
   if (host === undefined || isRecord(config?.['standby_cluster'])) return [];
-  // Unlike waitMember, this needs a server that has finished its promotion.
-  const script = `${psqlOnPrimary([host], fixed)} -c 'SELECT 1'`;
-  const title = 'wait until it accepts read-write sessions';
   return [
     { kind: 'waitMember', host },
-    { kind: 'waitScript', host, title, script, timeoutMs: PROMOTION_MS, unit: UNITS.agent },
+    { kind: 'waitPrimary', host },
   ];
 }
 

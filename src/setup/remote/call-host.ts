@@ -30,9 +30,13 @@ export interface CallOptions {
 }
 
 /** `notStarted` has changed nothing. After `unknown`, the call may have run entirely or in part, or may still run. */
-export type CallResult<Response> =
-  | { readonly kind: 'answered'; readonly value: Response }
-  | { readonly kind: 'failed' | 'notStarted' | 'unknown'; readonly why: string; readonly problem: Problem };
+interface Failure {
+  readonly kind: 'failed' | 'notStarted' | 'unknown';
+  readonly why: string;
+  readonly problem: Problem;
+}
+
+export type CallResult<Response> = { readonly kind: 'answered'; readonly value: Response } | Failure;
 
 /** Includes the upload, and a minute for the lock. */
 const START_MS = 150_000;
@@ -46,7 +50,7 @@ function hostProgram(): NonNullable<typeof program> {
   return program;
 }
 
-/** One process on a host, which answers calls in order. The first call sets its user, and whether it holds the lock. */
+/** One process on a host, which answers calls in order. All have the same user. A change needs a session of its own. */
 export class HostSession {
   readonly #target: CallTarget;
   #channel: Channel | undefined;
@@ -61,24 +65,9 @@ export class HostSession {
   try<Request, Response>(
     call: HostCall<Request, Response>,
     request: NoInfer<Request>,
-    { limitMs = call.limitMs, onProgress }: CallOptions = {},
+    options: CallOptions = {},
   ): Promise<CallResult<Response>> {
-    const names = { host: hostLabel(this.#target.host), work: call.name };
-    const result = this.#last.then(async (): Promise<CallResult<Response>> => {
-      if (this.#channel === undefined) await this.#start(call);
-      let why = this.#whyClosed;
-      if (why !== undefined) return { kind: 'notStarted', why, problem: SETUP_ERRORS.callNotStarted({ ...names, why }) };
-      this.#channel?.output.write(encodeLine({ name: call.name, request, limitMs }));
-      const deadline = deadlineIn(PROCESS_CLOCK, limitMs + 2 * CALL_GRACE_MS);
-      let message = await this.#next(deadline);
-      for (; message?.kind === 'progress'; message = await this.#next(deadline)) onProgress?.(message.text);
-      if (message?.kind === 'answered') return { kind: 'answered', value: message.value as Response };
-      if (message?.kind === 'failed')
-        return { ...message, problem: message.problem ?? SETUP_ERRORS.callFailed({ ...names, why: message.why }) };
-      why = this.#whyClosed ?? 'no answer';
-      const error = call.changes ? SETUP_ERRORS.callOutcomeUnknown : SETUP_ERRORS.callFailed;
-      return { kind: 'unknown', why, problem: error({ ...names, why }) };
-    });
+    const result = this.#last.then(() => this.#ask(call, request, options));
     this.#last = result;
     return result;
   }
@@ -88,7 +77,27 @@ export class HostSession {
     this.#channel?.close();
   }
 
-  async #start({ user, changes }: HostCall<never, unknown>): Promise<void> {
+  async #ask<Response>(
+    call: HostCall<never, Response>,
+    request: unknown,
+    options: CallOptions,
+  ): Promise<CallResult<Response>> {
+    const { limitMs = call.limitMs, onProgress } = options;
+    const failure = (kind: Failure['kind'], error: typeof SETUP_ERRORS.callFailed, why = 'no answer'): Failure => ({
+      kind,
+      why,
+      problem: error({ host: hostLabel(this.#target.host), work: call.name, why }),
+    });
+    const { output } = this.#channel ?? (await this.#start(call));
+    if (this.#whyClosed !== undefined) return failure('notStarted', SETUP_ERRORS.callNotStarted, this.#whyClosed);
+    output.write(encodeLine({ name: call.name, request, limitMs }));
+    const message = await this.#next(deadlineIn(PROCESS_CLOCK, limitMs + 2 * CALL_GRACE_MS), onProgress);
+    if (message?.kind === 'answered') return { kind: 'answered', value: message.value as Response };
+    if (message?.kind === 'failed') return { ...failure('failed', SETUP_ERRORS.callFailed, message.why), ...message };
+    return failure('unknown', SETUP_ERRORS[call.changes ? 'callOutcomeUnknown' : 'callFailed'], this.#whyClosed);
+  }
+
+  async #start({ user, changes }: HostCall<never, unknown>): Promise<Channel> {
     const { host, shellFor, parent = '' } = this.#target;
     const { hash, gzipped } = hostProgram();
     this.#channel = shellFor(host).open('bash -s');
@@ -100,15 +109,23 @@ export class HostSession {
     output.write(complete(start, { keepsInput: true }));
     const deadline = deadlineIn(PROCESS_CLOCK, START_MS);
     while ((await this.#next(deadline))?.kind === 'needsProgram') output.write(gzipped);
+    return this.#channel;
   }
 
   /** Closes the session and returns undefined if the process has ended, or at the deadline. */
-  async #next(deadline: Deadline): Promise<HostMessage | undefined> {
+  async #next(deadline: Deadline, onProgress?: CallOptions['onProgress']): Promise<HostMessage | undefined> {
     for (;;) {
-      const line = this.#lines && (await within(this.#lines.next(), deadline));
+      const line =
+        this.#lines &&
+        (await within(
+          this.#lines.next().catch((error: unknown) => this.close(String(error))),
+          deadline,
+        ));
       if (line === undefined || line.done === true) break;
       const message = decodeLine(line.value) as HostMessage | undefined;
-      if (message !== undefined) return message;
+      if (message === undefined) continue;
+      if (message.kind !== 'progress') return message;
+      onProgress?.(message.text);
     }
     const errors = await within(Promise.resolve(this.#channel?.errors), deadlineIn(PROCESS_CLOCK, 1_000));
     this.close(lastLines(errors ?? '', 8) || (isOver(deadline) ? 'it did not answer in time' : undefined));
@@ -134,4 +151,9 @@ export async function callHost<Request, Response>(
   const result = await tryCall(...args);
   if (result.kind !== 'answered') throw new KornakError(result.problem);
   return result.value;
+}
+
+/** Undefined unless the host answers. */
+export function valueOf<Response>(result: CallResult<Response>): Response | undefined {
+  return result.kind === 'answered' ? result.value : undefined;
 }

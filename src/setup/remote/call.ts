@@ -7,6 +7,8 @@ export interface CallContext {
   /** If the connection is lost, a call that only reads is cancelled, and one that changes the host runs on. */
   readonly deadline: Deadline;
   readonly progress: (text: string) => void;
+  /** Registers what must be done when the session ends, also if its connection is lost. */
+  readonly atEnd?: (cleanUp: () => Promise<unknown>) => void;
 }
 
 /** A request and a response may contain JSON values, bigints and Maps. */
@@ -32,7 +34,7 @@ export type HostMessage =
   | { readonly kind: 'needsProgram' | 'ready' }
   | { readonly kind: 'progress'; readonly text: string }
   | { readonly kind: 'answered'; readonly value: unknown }
-  | { readonly kind: 'failed'; readonly why: string; readonly problem: Problem | undefined };
+  | { readonly kind: 'failed'; readonly why: string; readonly problem?: Problem };
 
 /** A login shell may print lines of its own. */
 const PREFIX = 'kornak-call ';
@@ -51,7 +53,9 @@ export function encodeLine(message: CallMessage | HostMessage): string {
     if (typeof value === 'bigint') return { $bigint: String(value) };
     return value instanceof Map ? { $map: [...value] } : value;
   });
-  return `${PREFIX}${json}\n`;
+  // Some versions of readline end a line at these characters.
+  const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16)}`;
+  return `${PREFIX}${json.replaceAll(/[\u2028\u2029]/g, escape)}\n`;
 }
 
 /** Undefined for another program's line, and for one that was cut short. */

@@ -68,10 +68,11 @@ export function sshShell(host: Host, ssh: SshSettings, controlDir: string): Shel
 }
 
 export function localShell(): Shell {
-  return { ...rootShell((command) => ['sh', '-c', command]), close: () => Promise.resolve() };
+  return rootShell((command) => ['sh', '-c', command]);
 }
 
-function rootShell(commandLine: (command: string) => readonly string[]): Omit<Shell, 'close'> {
+/** `commandLine` gives the program and arguments that run a command on the host. */
+export function rootShell(commandLine: (command: string) => readonly string[]): Shell {
   const rootLine = (command: string): readonly string[] => {
     const inner = `sh -c ${shellQuote(`echo ${STARTED}; ${command}`)}`;
     return commandLine(`if [ "$(id -u)" = 0 ]; then exec ${inner}; else exec sudo -n ${inner}; fi`);
@@ -89,11 +90,12 @@ function rootShell(commandLine: (command: string) => readonly string[]): Omit<Sh
     upload: (localPath, remotePath) =>
       asRoot(`cat > ${shellQuote(remotePath)}`, createReadStream(localPath), UPLOAD_MS),
     open: (command) => openProgram(rootLine(`cd /; PATH=${PATH} exec ${command}`)),
+    close: () => Promise.resolve(),
   };
 }
 
 /** Starts a program on this machine. If it is missing, its output just ends. */
-export function openProgram([program = '', ...args]: readonly string[]): ReturnType<Shell['open']> {
+export function openProgram([program = '', ...args]: readonly string[]): Channel {
   const child = spawn(program, args, { stdio: 'pipe' });
   const errors = new Promise<string>((resolve) => {
     let text = '';

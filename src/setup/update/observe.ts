@@ -1,22 +1,23 @@
 // What an update reads from the hosts. It keeps no progress file: the packages and the running processes show what is left to do.
 import { readFile } from 'node:fs/promises';
-import { z } from 'zod';
-import { recordFromJson } from '../../core/layout/fields.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import type { ApplyContext } from '../apply/step-runner.ts';
-import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { accessing } from '../cluster-file/accessing.ts';
+import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { membersScript, parseMembers } from '../observe/etcd-members.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
-import { kornakctl, LIST_MEMBERS, parseCluster, psqlOnPrimary } from '../observe/live-cluster.ts';
+import { readStatus } from '../observe/live-cluster.ts';
+import { column, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
 import { accessProblem, answerOf, firstAnswer } from '../observe/observe.ts';
+import { tryCall, valueOf } from '../remote/call-host.ts';
+import { defineCall } from '../remote/call.ts';
 import { SERVICES } from '../remote/services.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
-import { routeFunction } from '../render/virtual-ip-checks.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
+import { routeFunction } from '../render/virtual-ip-checks.ts';
 import { compareVersions, type PackageState, type Program } from './packages.ts';
 import type { Health } from './readiness.ts';
 
@@ -46,28 +47,30 @@ const APT_MS = 600_000;
 /** A package is an ar archive. Its second member has the control fields, and that member's header has its size. */
 const CONTROL = { sizeAt: 120, sizeEnd: 130, start: 132 };
 
-const PRIMARY = z.object({ standbyNames: z.string(), catchingUp: z.array(z.string()) });
 const PRIMARY_SQL = `SELECT json_build_object('standbyNames', current_setting('synchronous_standby_names'),
   'catchingUp', ARRAY(SELECT application_name FROM pg_stat_replication WHERE state = 'catchup'))`;
+
+/** Undefined if the node cannot read etcd. */
+export const READ_REPLICATION = defineCall({
+  name: 'read the state of replication',
+  async run(servers: Servers): Promise<Omit<Health, 'etcd' | 'routed'> | undefined> {
+    const { members, config, why } = await readStatus();
+    if (why !== undefined) return undefined;
+    const rows = primarySql(servers).then((sql) => column<Health['primary']>(sql, PRIMARY_SQL));
+    return { members, config, primary: (await rows.catch(() => []))[0] };
+  },
+});
 
 /** A host that does not answer counts as down. */
 export async function readHealth({ spec, fixed, shellFor }: UpdateContext): Promise<Health> {
   const ask = (host: Host, script: string): Promise<string> => answerOf(shellFor(host), script);
   const nodes = hostsWith('database', spec.hosts);
-  const script = sectionsScript({
-    members: LIST_MEMBERS,
-    config: kornakctl('show-config'),
-    primary: `${psqlOnPrimary(nodes, fixed)} -c ${shellQuote(PRIMARY_SQL)}`,
-  });
+  const servers = serversOf({ nodes, fixed });
   const [etcd, cluster, ...routed] = await Promise.all([
     firstAnswer(hostsWith('etcd', spec.hosts), async (host) =>
       parseMembers(await ask(host, membersScript([host.address]))),
     ),
-    firstAnswer(nodes, async (host) => {
-      const output = await ask(host, script);
-      const live = parseCluster(output);
-      return live && { ...live, primary: PRIMARY.safeParse(recordFromJson(parseSections(output)('primary'))).data };
-    }),
+    firstAnswer(nodes, async (host) => valueOf(await tryCall({ host, shellFor }, READ_REPLICATION, servers))),
     ...hostsWith('proxy', spec.hosts).map(async (host) =>
       (await ask(host, routedScript(spec))) === '' ? [] : [host.name],
     ),

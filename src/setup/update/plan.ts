@@ -2,13 +2,13 @@
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, hostLabel, hostsWith, type Role } from '../cluster-file/cluster-spec.ts';
-import { isReady, isRunning, leaderOf, type ObservedHost } from '../observe/facts.ts';
+import { isReady, isRunning, isSynchronousStandby, leaderOf, type ObservedHost } from '../observe/facts.ts';
 import type { Action, Plan, Stage } from '../plan/step.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import type { PackageFile, Software } from './observe.ts';
 import { commonVersion, compareVersions, type PackageState, type Program } from './packages.ts';
-import { downtimeWithout, type Health, isSynchronousStandby, successorsOf, troubleWithout } from './readiness.ts';
+import { downtimeWithout, type Health, successorsOf, troubleWithout } from './readiness.ts';
 
 export interface UpdateHost extends ObservedHost {
   readonly software: Software;

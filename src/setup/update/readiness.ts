@@ -1,13 +1,13 @@
 // Decides whether the cluster can do without a host. It does no I/O.
 import { canTakeOver } from '../../client/members/roles.ts';
+import { isWorseThan, streamRefusal } from '../../core/model/fitness.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { allowsSite, sitePolicyOf } from '../../core/model/sites.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { type ClusterSpec, type Host, hostsWith, type Role } from '../cluster-file/cluster-spec.ts';
-import { type EtcdMember, isReady, leaderOf, type MemberState } from '../observe/facts.ts';
+import { type EtcdMember, isReady, isSynchronousStandby, leaderOf, type MemberState } from '../observe/facts.ts';
 import { quorumRisk } from '../plan/etcd-quorum.ts';
-import { isListedAsLastResort, isListedAsRefused } from '../../client/members/trouble.ts';
 
 export interface Health {
   /** Undefined unless setup's own etcd has a quorum. */
@@ -36,7 +36,9 @@ export function troubleWithout(host: Host, spec: ClusterSpec, health: Health): s
 function loginTrouble({ members }: Health): string | undefined {
   const leader = leaderOf(members)?.name ?? '';
   const refused = members.find(
-    (it) => isListedAsRefused(it, leader) && (it.tags?.['replicatefrom'] ?? leader) === leader,
+    ({ data }) =>
+      streamRefusal(data.kornak?.refusedLogins, leader) !== undefined &&
+      (data.tags?.['replicatefrom'] ?? leader) === leader,
   );
   return refused && `${leader} refuses the replication login of ${refused.name} ("kornakctl doctor" prints the repair)`;
 }
@@ -116,15 +118,11 @@ function standbysOf(primary: Pick<Host, 'name'>, spec: ClusterSpec, health: Heal
 export function successorsOf(leader: Pick<Host, 'name'>, spec: ClusterSpec, health: Health): readonly Host[] {
   const { config } = decodeDynamicConfig(health.config);
   const site = spec.hosts.find(({ name }) => name === leader.name)?.site;
-  const isLastResort = ({ name }: Pick<Host, 'name'>): boolean =>
-    isListedAsLastResort(health.members.find((member) => member.name === name));
+  const dataOf = ({ name }: Pick<Host, 'name'>) => health.members.find((member) => member.name === name)?.data;
+  // A node without a key is down, which `troubleWithout` reports.
   return othersWith('database', leader, spec).filter(
-    (host) => canTakeOver(host, config, site) && (isLastResort(leader) || !isLastResort(host)),
+    (host) => canTakeOver(dataOf(host) ?? host, config, site) && !isWorseThan(dataOf(host), dataOf(leader)),
   );
-}
-
-export function isSynchronousStandby({ role }: MemberState): boolean {
-  return role.endsWith(' Standby');
 }
 
 function isSynchronous({ config }: Health): boolean {

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type InstalledCluster, installedMissing } from '../../../lab/installed/cluster.ts';
 import type { InstalledNode } from '../../../lab/installed/node.ts';
 import { switchoverWarnings } from '../../../src/setup/observe/switchover-warnings.ts';
+import { rootShell } from '../../../src/setup/remote/shell.ts';
 import { Inbox, installWithAlerts } from '../../support/installed-alerts.ts';
 import { roles } from '../routing/installed-clients.ts';
 
@@ -30,8 +31,8 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
     const warning = 'empties 1 unlogged table: public."Carts" in shop';
     for (const command of ['doctor', 'restart shop --rolling --dry-run'])
       expect((await primary.try(`kornakctl ${command} 2>&1`)).stdout).toContain(warning);
-    const shell = { run: async (script: string) => ({ kind: 'exited', ...(await primary.try(script)) }) };
-    const inSetup = await switchoverWarnings(primary as never, { shellFor: () => shell as never });
+    const shell = rootShell((command) => primary.commandLine(command));
+    const inSetup = await switchoverWarnings(primary as never, { shellFor: () => shell });
     expect(inSetup).toEqual([expect.stringMatching(/Carts.*SET LOGGED/)]);
     const pgbench = ['pgbench', '-n', '-f-', '-c4', '-R100', '-T10', cluster.url(replica.address, 6432)];
     const load = cluster.onApp(pgbench, { input: "select pg_logical_emit_message(true, 'load', 'x')" });

@@ -6,7 +6,8 @@ import { repairPooler } from '../../../src/features/probe/repair.ts';
 import { unsafeLookups } from '../../../src/features/routing/pgbouncer/unsafe-lookups.ts';
 import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { run, runChecked } from '../../../src/local/process/run.ts';
-import { handOverScript } from '../../../src/setup/adopt/scripts.ts';
+import { convertFiles } from '../../../src/setup/adopt/convert-files.ts';
+import { asPostgres } from '../../../src/setup/remote/on-host.ts';
 import { script } from '../../../src/setup/remote/script.ts';
 import { LoneServer, TASK, valueAt } from '../../support/lone-server.ts';
 import { scratchDirectory } from '../../support/restores.ts';
@@ -71,20 +72,14 @@ test.skipIf(process.getuid?.() !== 0)("an adoption does not follow a link to roo
   const [dataDir, secret] = [`${dir}/data`, `${dir}/secret`];
   const files = { config: `${dataDir}/postgresql.conf`, hba: `${dir}/etc/pg_hba.conf`, ident: `${dir}/etc/absent` };
   writeFileSync(secret, 'only for root', { mode: 0o600 });
-  mkdirSync(`${dataDir}/global`);
-  writeFileSync(`${dataDir}/global/pg_control`, Buffer.from([7, 0, 0, 0, 0, 0, 0, 0]));
   for (const path of [files.config, `${dataDir}/PG_VERSION`]) writeFileSync(path, '');
   symlinkSync(secret, files.hba);
-  const target = { dataDir, stateDir: `${dir}/state`, version: 15, port: 5432, systemId: '7' };
-  const script = handOverScript({ name: 'a', units: [], debianCluster: '', files }, target, undefined);
-  // The later steps would change this machine.
-  const fileSteps = `${script.slice(0, script.indexOf('install -D'))}fi`;
-  const convert = () => run(['bash', '-euo', 'pipefail', '-c', `cd /; sql() { cat >/dev/null; }\n${fileSteps}`]);
-  expect((await convert()).code).not.toBe(0);
+  const convert = () => asPostgres(() => convertFiles(files, { dataDir, stateDir: `${dir}/state`, port: 5432 }, []));
+  await expect(convert()).rejects.toMatchObject({ code: 'EACCES' });
   expect(existsSync(`${dataDir}/pg_hba.conf`)).toBe(false);
 
   chmodSync(secret, 0o644);
-  expect(await convert()).toMatchObject({ code: 0, stderr: '' });
+  await convert();
   expect(readFileSync(`${dataDir}/pg_hba.conf`, 'utf8')).toBe('only for root');
 });
 

@@ -1,16 +1,18 @@
 import { describe, expect, it, vi } from 'vitest';
-import { waitMember } from '../../../src/setup/apply/cluster-actions.ts';
+import { READ_OWN_MEMBER, waitMember } from '../../../src/setup/apply/cluster-actions.ts';
 import { checkParameters } from '../../../src/setup/apply/host-actions.ts';
 import { StepRunner } from '../../../src/setup/apply/step-runner.ts';
 import type { Shell } from '../../../src/setup/remote/shell.ts';
+import { member } from '../../support/core-builders.ts';
+import { answering, channelTo } from '../../support/host-calls.ts';
 import { blueprintOf, specOf } from './fixtures.ts';
 
 const HOST = { name: 'n1', address: '10.0.0.1', roles: [] };
 
 /** Every script prints `stdout`. A wait that is not over after its first check is aborted. */
-function runnerWith(stdout: string, spec = specOf([1])): StepRunner {
+function runnerWith(stdout: string, spec = specOf([1]), open: Shell['open'] = vi.fn()): StepRunner {
   const run = () => Promise.resolve({ kind: 'exited', code: 0, stdout, stderr: '' } as const);
-  const shell: Shell = { run, upload: run, open: vi.fn(), close: () => Promise.resolve() };
+  const shell: Shell = { run, upload: run, open, close: () => Promise.resolve() };
   const context = { ...blueprintOf(spec), shellFor: () => shell, nodes: spec.hosts, warn: () => undefined };
   return new StepRunner({ kind: 'waitMember', host: HOST }, context, AbortSignal.abort());
 }
@@ -23,9 +25,11 @@ describe('the wait for a replica', () => {
     ['in archive recovery', { nostream: true }, 'ready'],
     ['running', { nostream: true }, 'ready'],
     ['starting', { nostream: true }, 'waiting'],
-  ])('in the state %s with the tags %j is %s', async (State, Tags, expected) => {
-    const members = JSON.stringify([{ Member: 'n1', Role: 'Replica', State, Tags }]);
-    const outcome = await waitMember(runnerWith(`\n@@members\n${members}\n@@unit\nactive`)).then(
+  ])('in the state %s with the tags %j is %s', async (shown, tags, expected) => {
+    const state = shown === 'starting' ? shown : 'running';
+    const own = { ...member('n1', { state, replicationState: shown, tags: tags ?? {} }), role: 'replica' as const };
+    const call = answering(READ_OWN_MEMBER, () => Promise.resolve({ unit: 'active', member: own, progress: '' }));
+    const outcome = await waitMember(runnerWith('', undefined, () => channelTo(call))).then(
       () => 'ready',
       (error: unknown) => (error instanceof Error && error.name === 'AbortError' ? 'waiting' : error),
     );

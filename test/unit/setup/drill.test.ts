@@ -20,7 +20,7 @@ const ALL = selectFaults(undefined);
 function surveyOf(spec: ClusterSpec, config: Record<string, boolean> = { synchronous_mode: true }): Survey {
   const { etcd, cluster, hosts } = running(spec);
   const members = (cluster?.members ?? []).map((row) =>
-    row.name === 'n2' && config['synchronous_mode'] ? { ...row, role: 'Sync Standby' } : row,
+    row.name === 'n2' && config['synchronous_mode'] ? { ...row, role: 'sync_standby' as const } : row,
   );
   const routed = hosts.map(({ name }) => name);
   const health = { etcd, members, config, routed, primary: { standbyNames: '', catchingUp: [] } };

@@ -1,10 +1,11 @@
 // Observations of imaginary hosts, for the planner.
 import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
+import type { Tags } from '../../../src/core/model/cluster.ts';
 import { KornakError } from '../../../src/errors/kornak-error.ts';
 import type { Problem } from '../../../src/errors/problem.ts';
 import { type ClusterSpec, type Host, hostsWith, isSameHost } from '../../../src/setup/cluster-file/cluster-spec.ts';
 import { decodeClusterFile } from '../../../src/setup/cluster-file/read-cluster-file.ts';
-import type { HostFacts, Observation, ObservedHost } from '../../../src/setup/observe/facts.ts';
+import type { HostFacts, MemberState, Observation, ObservedHost } from '../../../src/setup/observe/facts.ts';
 import { sha256 } from '../../../src/setup/observe/host-facts.ts';
 import { makePlan } from '../../../src/setup/plan/make-plan.ts';
 import { stepTitle } from '../../../src/setup/plan/plan-text.ts';
@@ -14,6 +15,7 @@ import { initialConfig, statedKeys } from '../../../src/setup/render/dynamic-con
 import { hostSetup } from '../../../src/setup/render/host-setup.ts';
 import { PATHS } from '../../../src/setup/render/layout.ts';
 import { parseManifest } from '../../../src/setup/render/manifest.ts';
+import { member as aMember } from '../../support/core-builders.ts';
 
 export const BARE: HostFacts = {
   os: { id: 'debian', version: '12', name: 'Debian 12' },
@@ -85,11 +87,13 @@ function configured(host: Host, blueprint: Blueprint): ObservedHost {
 export function running(before: ClusterSpec, after = before, secrets?: Blueprint['secrets']): Observation {
   const blueprint = blueprintOf(before, secrets);
   const old = before.hosts.map((host) => configured(host, blueprint));
-  const members = hostsWith('database', old).map(({ name }, index) => ({
-    name,
-    role: index === 0 ? 'Leader' : 'Replica',
-    state: index === 0 ? 'running' : 'streaming',
-    hasPendingRestart: false,
+  const members = hostsWith('database', old).map(({ name, tags, site }, index): MemberState => ({
+    ...aMember(name, {
+      replicationState: 'streaming',
+      tags: (tags ?? {}) as Tags,
+      ...(site !== undefined && { site }),
+    }),
+    role: index === 0 ? 'leader' : 'replica',
   }));
   const catalog = { roles: { app: ['app_owner'] }, databases: ['app'], hasPoolerAccess: true };
   return {

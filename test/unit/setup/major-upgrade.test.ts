@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
+import { KEPT_TAG } from '../../../src/core/model/restore.ts';
 import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.ts';
 import type { Observation } from '../../../src/setup/observe/facts.ts';
 import { makePlan } from '../../../src/setup/plan/make-plan.ts';
 import { postgresVersion, preflightProblems } from '../../../src/setup/plan/preflight.ts';
 import { fixedSettings } from '../../../src/setup/render/blueprint.ts';
+import { member } from '../../support/core-builders.ts';
 import { blueprintOf, running, specOf, titlesOf, withDown, withFacts } from './fixtures.ts';
 
 const DATA_DIR = '/var/lib/postgresql/15/shop';
@@ -70,7 +72,7 @@ test('after an upgrade by hand, the files follow the data', () => {
 
 test("a kept node is neither taken for another cluster's, nor awaited", () => {
   const { cluster, ...rest } = withDown(upgradedByHand('n1', 'n2'), 'n3');
-  const kept = { name: 'n3', role: 'Replica', state: 'stopped', hasPendingRestart: false, isKept: true };
+  const kept = { ...member('n3', { state: 'stopped', tags: { [KEPT_TAG]: true } }), role: 'replica' as const };
   const observation = { ...rest, cluster: cluster && { ...cluster, members: [...cluster.members, kept] } };
   const titles = outcome(on(18, [1, 2, 3], 'databases: {more: {owner: more}}'), observation).join();
   expect(titles).toContain('create database more');

@@ -7,7 +7,7 @@ import { decodeSettings, encodeSettings } from '../../../src/features/backup/sav
 import { settingsFor } from '../../../src/features/repository/settings.ts';
 import type { Rebuild } from '../../../src/setup/cluster-file/cluster-spec.ts';
 import { memberConfig } from '../../../src/setup/observe/facts.ts';
-import type { Source } from '../../../src/setup/rebuild/node-calls.ts';
+import type { Source } from '../../../src/setup/rebuild/on-node.ts';
 import { specDuring, specOnHosts } from '../../../src/setup/observe/rebuild-record.ts';
 import { checkRetention, completeFile, configFor, restoredConfig } from '../../../src/setup/rebuild/settings.ts';
 import { parametersIn } from '../../../src/setup/render/dynamic-config.ts';

@@ -1,14 +1,15 @@
 import { PassThrough } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { holdRecord } from '../../../src/client/record/remote-owner.ts';
+import { holdRecord, RecordHolder } from '../../../src/client/record/remote-owner.ts';
 import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
 import { SETUP_ERRORS } from '../../../src/errors/features/setup.ts';
 import { OPERATION_ERRORS } from '../../../src/errors/operations.ts';
 import { executePlan } from '../../../src/setup/apply/execute-plan.ts';
-import { recorded } from '../../../src/setup/apply/recorded.ts';
-import type { Shell } from '../../../src/setup/remote/shell.ts';
+import { BEGIN_RECORD, recorded, recordRequest, UPDATE_RECORD } from '../../../src/setup/apply/recorded.ts';
+import type { Channel, Shell } from '../../../src/setup/remote/shell.ts';
 import { type Unit, UNITS } from '../../../src/setup/render/layout.ts';
 import { runUpdate } from '../../../src/setup/update/update.ts';
+import { answering, channelTo } from '../../support/host-calls.ts';
 import { OperationsRig } from '../../support/operations-rig.ts';
 import { failure, FakeTerminal } from '../ctl/a-session.ts';
 import { blueprintOf, specOf } from './fixtures.ts';
@@ -18,21 +19,21 @@ const host = { name: 'n1', address: '10.0.0.1', roles: [] };
 /** A plan of two steps, and a node that holds its record. */
 function aRun(unit: Unit = UNITS.agent, kind: 'start' | 'restart' = 'start') {
   const node = new OperationsRig().process('n1');
-  const [toNode, fromNode] = [new PassThrough(), new PassThrough()].map((pipe) => pipe.on('error', vi.fn())) as [
-    PassThrough,
-    PassThrough,
-  ];
+  let holder: RecordHolder;
+  let channel: Channel;
+  const begin = answering(BEGIN_RECORD, (request, { atEnd }) => {
+    holder = new RecordHolder(node.operations, recordRequest(request));
+    atEnd?.(() => holder.abandon());
+    return holder.greeting;
+  });
+  const send = answering(UPDATE_RECORD, (message) => holder.send(message));
   const onScript = vi.fn<(script: string) => unknown>();
   const shell: Shell = {
     async run(script) {
       await onScript(script);
       return { kind: 'exited', code: 0, stdout: '', stderr: '' };
     },
-    open() {
-      fromNode.write('Welcome to n1\n');
-      void holdRecord(node.operations, { kind: 'setup', withoutEtcd: 'continue' }, { input: toNode, output: fromNode });
-      return { input: fromNode, output: toNode, close: vi.fn() };
-    },
+    open: () => (channel = channelTo(begin, send)),
     upload: vi.fn(),
     close: vi.fn(),
   };
@@ -42,8 +43,7 @@ function aRun(unit: Unit = UNITS.agent, kind: 'start' | 'restart' = 'start') {
   const apply = () =>
     recorded(plan, host, context, (operation) => executePlan(plan, context, new FakeTerminal(), operation));
   const record = async () => (await node.operations.list())[0];
-  const disconnect = () =>
-    Promise.all([toNode, fromNode].map((pipe) => new Promise((ended) => pipe.once('end', ended).end())));
+  const disconnect = () => channel.close();
   const update = () => runUpdate(plan, context, new FakeTerminal());
   return { update, node, shell, onScript, apply, record, disconnect, warn: context.warn };
 }
@@ -94,7 +94,7 @@ it('continues while etcd is unreachable', async () => {
   expect(onScript).toHaveBeenCalledTimes(2);
 });
 
-it('runs with a warning if the node has an older kornakctl', async () => {
+it('runs with a warning if the node cannot hold the record', async () => {
   const { apply, shell, warn } = aRun();
   shell.open = () => ({ input: new PassThrough().end(), output: new PassThrough(), close: vi.fn() });
   await apply();
@@ -115,4 +115,14 @@ it('stops before the next step when the connection to the holder drops', async (
   await expect(apply()).rejects.toMatchObject(failure(SETUP_ERRORS.connectionLost));
   expect(onScript).toHaveBeenCalledOnce();
   await expect.poll(record).toMatchObject({ state: 'interrupted' });
+});
+
+it('still holds the record for setup of an earlier release', async () => {
+  const { node, record } = aRun();
+  const input = new PassThrough();
+  const output = new PassThrough();
+  input.write('{"kind":"confirm","progress":{"phase":"a"}}\n{"kind":"end"}\n');
+  await holdRecord(node.operations, { kind: 'setup' }, { input, output });
+  expect(String(output.read())).toBe(`{"version":1,"id":"${(await record())?.id}"}\n{"version":1}\n{"version":1}\n`);
+  expect(await record()).toMatchObject({ state: 'succeeded' });
 });

@@ -1,22 +1,26 @@
 import { describe, expect, it, vi } from 'vitest';
 import { switchover } from '../../../src/setup/apply/cluster-actions.ts';
 import { StepRunner } from '../../../src/setup/apply/step-runner.ts';
+import type { MemberState } from '../../../src/setup/observe/facts.ts';
+import { READ_STATUS } from '../../../src/setup/observe/live-cluster.ts';
 import type { Shell } from '../../../src/setup/remote/shell.ts';
+import { member } from '../../support/core-builders.ts';
+import { answering, channelTo } from '../../support/host-calls.ts';
 import { blueprintOf, specOf } from './fixtures.ts';
 
 /** Every request reports a failure. `roles` has those of n1 to n3 after each number of requests. */
-async function attempt(...roles: readonly (readonly string[])[]) {
+async function attempt(...roles: readonly (readonly MemberState['role'][])[]) {
   const asked: string[] = [];
   const run: Shell['run'] = (script) => {
     asked.push(...(/--candidate\W+(n\d)/.exec(script)?.slice(1) ?? []));
-    const members = (roles[asked.length] ?? roles.at(-1))?.map((Role, index) => ({
-      Member: `n${index + 1}`,
-      Role,
-      State: Role === 'Leader' ? 'running' : 'streaming',
-    }));
-    return Promise.resolve({ kind: 'exited', code: 1, stdout: JSON.stringify(members), stderr: 'the reason' });
+    return Promise.resolve({ kind: 'exited', code: 1, stdout: '', stderr: 'the reason' });
   };
-  const shell: Shell = { run, upload: vi.fn(), open: vi.fn(), close: vi.fn() };
+  const status = answering(READ_STATUS, () => {
+    const now = roles[asked.length] ?? roles.at(-1) ?? [];
+    const members = now.map((role, index) => ({ ...member(`n${index + 1}`, { replicationState: 'streaming' }), role }));
+    return Promise.resolve({ members, config: {} });
+  });
+  const shell: Shell = { run, upload: vi.fn(), open: () => channelTo(status), close: vi.fn() };
   const context = { ...blueprintOf(specOf([1, 2, 3])), shellFor: () => shell, nodes: [], warn: vi.fn() };
   const step = {
     kind: 'switchover',
@@ -31,13 +35,13 @@ async function attempt(...roles: readonly (readonly string[])[]) {
 
 describe.concurrent("setup's switchover", () => {
   it('asks for each candidate once, and reports the refusal', async () => {
-    const { asked, error } = await attempt(['Leader', 'Quorum Standby', 'Quorum Standby']);
+    const { asked, error } = await attempt(['leader', 'quorum_standby', 'quorum_standby']);
     expect(asked).toEqual(['n2', 'n3']);
     expect(error).toContain('the reason');
   });
 
   it('asks again when the candidate has become synchronous, and goes by the result', async () => {
-    const result = await attempt(['Leader', 'Replica'], ['Leader', 'Sync Standby'], ['Replica', 'Leader']);
+    const result = await attempt(['leader', 'replica'], ['leader', 'sync_standby'], ['replica', 'leader']);
     expect(result).toEqual({ asked: ['n2', 'n2'], error: undefined });
   });
 });

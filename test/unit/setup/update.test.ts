@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { KornakCapabilities } from '../../../src/core/model/cluster.ts';
 import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.ts';
 import type { Observation } from '../../../src/setup/observe/facts.ts';
 import { UNITS } from '../../../src/setup/render/layout.ts';
@@ -24,7 +25,9 @@ interface Scene extends Partial<Pick<UpdateInput, 'spec' | 'reboot' | 'allowDown
 function healthOf({ etcd, cluster, hosts }: Observation): Health {
   return {
     etcd,
-    members: (cluster?.members ?? []).map((row) => (row.name === 'n2' ? { ...row, role: 'Sync Standby' } : row)),
+    members: (cluster?.members ?? []).map((row) =>
+      row.name === 'n2' ? { ...row, role: 'sync_standby' as const } : row,
+    ),
     config: cluster?.config,
     primary: { standbyNames: '', catchingUp: [] },
     routed: hosts.map(({ name }) => name),
@@ -61,15 +64,28 @@ describe('the plan of an update', () => {
     expect(planOf({ newer: ['haproxy'], states: onAll({ available: ['0.9', '1'] }) }).stages).toEqual([]);
   });
 
-  it('avoids a successor that does not match the data, and refuses while a replica could not reconnect', () => {
-    const scene = (...trouble: readonly string[]): Scene => {
-      const members = healthOf(running(SPEC)).members.map((row) => (row.name === 'n3' ? { ...row, trouble } : row));
-      return { newer: ['postgresql-15'], health: { members } };
-    };
-    const steps = planOf(scene('library missing')).stages.at(-1)?.steps;
+  const reporting = (facts: Partial<KornakCapabilities>): Scene => {
+    const members = healthOf(running(SPEC)).members.map(({ data, ...row }) => ({
+      ...row,
+      data: row.name === 'n3' && data.kornak ? { ...data, kornak: { ...data.kornak, ...facts } } : data,
+    }));
+    return { newer: ['postgresql-15'], health: { members } };
+  };
+
+  it.each<Partial<KornakCapabilities>>([
+    { concerns: [{ kind: 'library', detail: 'postgis' }] },
+    { unfit: 'full' },
+    { replayStall: 'delayed' },
+  ])('avoids a successor that reports %j', (facts) => {
+    const steps = planOf(reporting(facts)).stages.at(-1)?.steps;
     expect(steps?.find(({ kind }) => kind === 'switchover')).toMatchObject({ candidates: ['n2'] });
-    expect(() => planOf(scene('replication login refused by n1'))).toThrow(/login of n3/);
-    expect(codeOf(scene('rewind login refused by n1'))).toBeUndefined();
+  });
+
+  it('refuses while a replica could not reconnect', () => {
+    const scene = (purpose: 'replication' | 'rewind'): Scene =>
+      reporting({ refusedLogins: [{ purpose, server: 'n1', user: 'u', database: 'd', cause: 'hba', detail: '' }] });
+    expect(() => planOf(scene('replication'))).toThrow(/login of n3/);
+    expect(codeOf(scene('rewind'))).toBeUndefined();
   });
 
   it('takes the primary last, and checks the cluster again just before it goes down', () => {
