@@ -1,6 +1,6 @@
 // Measures how long each real driver cannot write when one machine loses power with the primary and the client's own proxy.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ClientChoice, DriverLab } from '../lab/drivers/driver-lab.ts';
+import { type ClientChoice, DriverLab, VIRTUAL_IP } from '../lab/drivers/driver-lab.ts';
 import { driversMissing, installedDrivers } from '../lab/drivers/install.ts';
 import { stalled } from '../lab/drivers/writer.ts';
 import { installedMissing } from '../lab/installed/cluster.ts';
@@ -20,13 +20,15 @@ const HEADLINE_DRIVER = 'django';
 interface DriversOrder {
   readonly runs: number;
   readonly isPooled: boolean;
+  /** The nodes are in three subnets, and a local proxy replaces the host lists. */
+  readonly isRouted: boolean;
   readonly journal: Journal;
   readonly say: (line: string) => void;
 }
 
 interface Subject {
   readonly driver: DriverName;
-  readonly route: 'virtual IP' | 'host list' | 'host list and sysctl' | 'surviving proxy';
+  readonly route: 'virtual IP' | 'local proxy' | 'host list' | 'host list and sysctl' | 'surviving proxy';
 }
 
 interface Result extends Subject {
@@ -45,29 +47,38 @@ const SUBJECTS: readonly Subject[] = DRIVER_NAMES.flatMap((driver) => {
   return routes.map((route) => ({ driver, route }));
 });
 
-export async function measureDrivers({ runs, isPooled, journal, say }: DriversOrder): Promise<void> {
+const ROUTED_SUBJECTS: readonly Subject[] = DRIVER_NAMES.flatMap((driver) => [
+  { driver, route: 'virtual IP' },
+  { driver, route: 'local proxy' },
+]);
+
+export async function measureDrivers(order: DriversOrder): Promise<void> {
+  const { runs, isPooled, isRouted, journal, say } = order;
   const missing = installedMissing() ?? driversMissing();
   if (missing !== undefined) throw new Error(`cannot run the drivers: ${missing}`);
   await installedDrivers();
-  const lab = await DriverLab.create();
+  const lab = await DriverLab.create({ routed: isRouted ? { floating: [VIRTUAL_IP] } : undefined });
   const results: Result[] = [];
   try {
     for (let run = 0; run < runs; run += 1) {
       const node = lab.cluster.at(`pg${(run % lab.cluster.nodes.length) + 1}`);
       say(`run ${run + 1} of ${runs}: ${node.name} loses power`);
-      for (const result of await losePower(lab, node, isPooled)) {
+      for (const result of await losePower(lab, node, order)) {
         results.push(result);
-        journal.add('drivers', PRODUCTS.kornak, { ...result, isPooled, node: node.name });
+        journal.add('drivers', PRODUCTS.kornak, { ...result, isPooled, isRouted, node: node.name });
       }
     }
   } finally {
     await lab.remove();
   }
-  for (const line of ['', ...headlineTable(results), '', ...driverTable(results)]) say(line);
+  const lines = isRouted ? localProxyTable(results) : [...headlineTable(results), '', ...driverTable(results)];
+  for (const line of ['', ...lines]) say(line);
   if (results.some(({ lost }) => lost > 0)) throw new Error('acknowledged rows were lost');
 }
 
-async function losePower(lab: DriverLab, node: InstalledNode, isPooled: boolean): Promise<readonly Result[]> {
+async function losePower(lab: DriverLab, node: InstalledNode, order: DriversOrder): Promise<readonly Result[]> {
+  const { isPooled, isRouted } = order;
+  const subjects = isRouted ? ROUTED_SUBJECTS : SUBJECTS;
   const { nodes } = lab.cluster;
   await Promise.all(nodes.map((each) => each.boot()));
   const list = await lab.concentrateOn(node);
@@ -75,15 +86,15 @@ async function losePower(lab: DriverLab, node: InstalledNode, isPooled: boolean)
   const replica = (await lab.cluster.members(node)).find(({ role }) => role === 'replica');
   await moveEtcdLeader(nodes, lab.cluster.at(replica?.name ?? 'replica'));
   const others = nodes.flatMap((each) => (each === node ? [] : ['--host', each.address]));
-  const hosts = { 'virtual IP': [], 'host list': list, 'host list and sysctl': list, 'surviving proxy': others };
+  const hosts = { 'virtual IP': [], 'local proxy': isRouted ? await lab.startLocalProxy(node) : [], 'host list': list, 'host list and sysctl': list, 'surviving proxy': others };
   const choiceOf = ({ driver, route }: Subject): ClientChoice => ({
     driver,
     flags: [...hosts[route], ...(isPooled ? ['--pooled'] : [])],
     hasSysctl: route === 'host list and sysctl',
   });
   const writers = [];
-  for (const [index, client] of (await lab.connect(SUBJECTS.map(choiceOf))).entries()) {
-    const subject = SUBJECTS[index] as Subject;
+  for (const [index, client] of (await lab.connect(subjects.map(choiceOf))).entries()) {
+    const subject = subjects[index] as Subject;
     const proxy = await client.request('SELECT host(inet_client_addr())');
     if ((proxy === node.address) === (subject.route === 'surviving proxy'))
       throw new Error(`${client.name} uses the wrong proxy, ${proxy}`);
@@ -97,8 +108,9 @@ async function losePower(lab: DriverLab, node: InstalledNode, isPooled: boolean)
 
   const cutMs = performance.now();
   await node.cut();
-  await sleep(OBSERVED_MS);
-  const writes = await Promise.all(writers.map(({ writer }) => writer.writesWithin(1_000)));
+  const waitMs = isRouted ? 2 * SETTLE_MS : OBSERVED_MS;
+  await sleep(waitMs);
+  const writes = await Promise.all(writers.map(({ writer }) => writer.writesWithin(OBSERVED_MS - waitMs + 1_000)));
   lab.stopClients();
   const lost = new Set(await lab.lost(writers.map(({ writer }) => writer)));
   return writers.map(({ subject, writer }, index) => ({
@@ -124,7 +136,6 @@ function headlineTable(results: readonly Result[]): readonly string[] {
 function driverTable(results: readonly Result[]): readonly string[] {
   const rows = DRIVER_NAMES.map((driver) => {
     const own = results.filter((result) => result.driver === driver);
-    const total = (field: 'lost' | 'acknowledged'): number => own.reduce((sum, result) => sum + result[field], 0);
     const limits = {
       none: '',
       'one-host': 'Takes one host',
@@ -134,11 +145,30 @@ function driverTable(results: readonly Result[]): readonly string[] {
       DRIVER_TITLES[driver],
       outageText(own, 'virtual IP'),
       outageText(own, 'host list'),
-      `${total('lost')} of ${total('acknowledged')}`,
+      lostText(own),
       limits[DRIVERS[driver].limit ?? 'none'],
     ];
   });
   return table(['Driver', 'Outage, virtual IP', 'Outage, host list', 'Lost', 'Limit of the host list'], rows);
+}
+
+/** Both routes meet the same faults, so the differences are taken run by run. */
+function localProxyTable(results: readonly Result[]): readonly string[] {
+  const rows = DRIVER_NAMES.map((driver) => {
+    const own = results.filter((result) => result.driver === driver);
+    const virtual = own.filter(({ route }) => route === 'virtual IP');
+    const differences = own
+      .filter(({ route }) => route === 'local proxy')
+      .map(({ outageMs }, run) => ((outageMs - (virtual[run]?.outageMs ?? NaN)) / 1000).toFixed(2));
+    const outages = [outageText(own, 'virtual IP'), outageText(own, 'local proxy')];
+    return [DRIVER_TITLES[driver], ...outages, `${differences.join(', ')} s`, lostText(own)];
+  });
+  return table(['Driver', 'Outage, virtual IP', 'Outage, local proxy', 'Difference in each run', 'Lost'], rows);
+}
+
+function lostText(results: readonly Result[]): string {
+  const total = (field: 'lost' | 'acknowledged'): number => results.reduce((sum, result) => sum + result[field], 0);
+  return `${total('lost')} of ${total('acknowledged')}`;
 }
 
 function outageText(results: readonly Result[], route: Subject['route']): string {

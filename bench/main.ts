@@ -40,7 +40,7 @@ const DISTURBANCE_IDS = [...SETUPS.flatMap(({ disturbances }) => disturbances), 
 );
 const LOSS_IDS = LOSSES.map(({ id }) => id);
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy] [--pooled]
-       npm run bench -- drivers  [--runs N] [--pooled]
+       npm run bench -- drivers  [--runs N] [--pooled] [--routed]
        npm run bench -- power    [--peer patroni] [--runs N] [--fault ${LOSS_IDS.join('|')}]... [--wal MB]
        npm run bench -- crash    [--peer patroni] [--runs N] [--fault ${CRASH_IDS.join('|')}]...
                                  [--sizes 20,2000 (MB of WAL)] [--lag MB] [--rejoin-runs N]
@@ -77,6 +77,7 @@ crash-report prints the tables for all crash runs in the journal. Each run's mer
 KORNAK_TEST_DEBIAN=13 gives the installed cluster Debian 13's etcd and proxies.
 KORNAK_TEST_PATRONI names another Patroni program, with patronictl in the same directory.
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
+drivers --routed puts the nodes in three subnets, and compares the local proxy with the virtual IP.
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
 The vip- disturbances run on the installed cluster, where a move of the virtual IP or a client's error counts too.
 Disturbances: ${DISTURBANCE_IDS.join(', ')}
@@ -89,6 +90,7 @@ const { positionals, values } = parseArgs({
     'peer-only': { type: 'boolean', default: false },
     'peer-at-once': { type: 'boolean', default: false },
     'no-peer': { type: 'boolean', default: false },
+    routed: { type: 'boolean', default: false },
     busy: { type: 'boolean', default: false },
     pooled: { type: 'boolean', default: false },
     'peer-runs': { type: 'string' },
@@ -197,7 +199,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
         isPeerAtOnce: values['peer-at-once'],
       });
   },
-  drivers: () => measureDrivers({ runs: count(values.runs ?? '3', '--runs'), isPooled: values.pooled, journal, say }),
+  drivers: () => measureDrivers({ runs: count(values.runs ?? '3', '--runs'), isPooled: values.pooled, isRouted: values.routed, journal, say }),
   power: () =>
     measurePowerLoss({
       products: products(),

@@ -14,7 +14,7 @@ type Order = Omit<StabilityOrder, 'product' | 'mode'>;
 interface InstalledDisturbance {
   readonly id: string;
   readonly title: string;
-  /** The primary's machine has the virtual IP. */
+  /** The primary's machine has the virtual IP, and the sessions of the local proxy. */
   readonly run: (primary: InstalledNode, nodes: readonly InstalledNode[]) => Promise<void>;
 }
 
@@ -80,7 +80,9 @@ export async function measureInstalledStability(order: Order): Promise<number> {
 async function doesHarm(lab: DriverLab, { id, title, run }: InstalledDisturbance, order: Order): Promise<boolean> {
   const { runs, journal, say } = order;
   const primary = await lab.cluster.healthy();
-  const ways = [[], ['--pooled'], await lab.routeThrough(primary)];
+  const hostList = await lab.routeThrough(primary);
+  const localProxy = await lab.startLocalProxy(primary);
+  const ways = [[], ['--pooled'], hostList, localProxy, [...localProxy, '--pooled']];
   const clients = await lab.connect(ways.map((flags) => ({ driver: 'psql', flags })));
   const writers = clients.map((client) => lab.write(client));
   const before = await primary.sql(IDENTITY);

@@ -3,7 +3,9 @@ import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { InstalledCluster, type InstallOptions } from '../installed/cluster.ts';
 import type { InstalledNode } from '../installed/node.ts';
+import { httpStatus, startHaproxy } from '../proxy/host-haproxy.ts';
 import type { DriverName } from '../../src/client/connect/choices.ts';
+import { type WayIn, WAYS_IN } from '../../src/client/connect/haproxy-text.ts';
 import { RETRIES_SYSCTL } from '../../src/client/connect/recipe.ts';
 import { runChecked } from '../../src/local/process/run.ts';
 import { until, withTimeout } from '../../src/local/wait.ts';
@@ -36,15 +38,18 @@ export class DriverLab {
   readonly #built = new Map<string, ClientCommand>();
   readonly #running: { stop(): void }[] = [];
 
+  /** The cluster has a virtual IP, unless the caller runs a `loadBalancer`. */
   static async create(
-    options: InstallOptions = {},
+    { loadBalancer, ...options }: InstallOptions & { readonly loadBalancer?: string } = {},
     parameters: Readonly<Record<string, string>> = {},
   ): Promise<DriverLab> {
     const postgresql = JSON.stringify({ parameters: { ...PARAMETERS, ...parameters } });
-    const file = `proxy: { virtual_ip: ${VIRTUAL_IP} }\npostgresql: ${postgresql}`;
+    const wayIn = loadBalancer === undefined ? `virtual_ip: ${VIRTUAL_IP}` : `load_balancer: ${loadBalancer}`;
+    const file = `proxy: { ${wayIn} }\npostgresql: ${postgresql}`;
     const cluster = await InstalledCluster.create(file, undefined, options);
     try {
       await runChecked([...cluster.otherApp.enter, 'sysctl', RETRIES_SYSCTL]);
+      if (loadBalancer === undefined)
       await until('the virtual IP answers', () => cluster.sql(cluster.url(VIRTUAL_IP, 5000), 'SELECT 1'));
       await cluster.sql(cluster.url((await cluster.primary()).address, 5000), SCHEMA);
       return new DriverLab(cluster);
@@ -134,6 +139,22 @@ export class DriverLab {
     await until('the virtual IP answers', () => cluster.sql(cluster.url(VIRTUAL_IP, 5000), 'SELECT 1'));
     for (const other of others) await other.start('kornak-keepalived');
     return ['--host', [node, ...others].map(({ address }) => address).join(',')];
+  }
+
+  /** Runs the printed local proxy, which prefers `node`, until `stopClients`. Returns the flags for its clients. */
+  async startLocalProxy(node: InstalledNode): Promise<readonly string[]> {
+    const { cluster } = this;
+    for (const way of WAYS_IN)
+      await until(`${node.name} reports /${way} as open`, async () => (await this.healthStatus(node, way)) === 200);
+    const config = await node.run(`kornakctl connect --local-proxy --host ${node.name}`);
+    const proxy = await startHaproxy(cluster.app, config, join(cluster.dir, 'local-proxy'));
+    this.#running.push({ stop: () => proxy.signal('SIGKILL') });
+    await until('the local proxy answers', () => cluster.sql(cluster.url('127.0.0.1', 5000), 'SELECT 1'));
+    return ['--local-proxy'];
+  }
+
+  healthStatus({ address }: InstalledNode, way: WayIn): Promise<number> {
+    return httpStatus(this.cluster.app, `http://${address}:5002/${way}`);
   }
 
   /** Sends a command, such as PAUSE, to the console of every PgBouncer. */

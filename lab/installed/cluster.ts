@@ -15,10 +15,8 @@ import { InstalledNode } from './node.ts';
 import { installPatroni, type PatroniTimings } from './patroni.ts';
 
 const NAMES = ['pg1', 'pg2', 'pg3'];
-const OTHER_APP_ADDRESS = '10.0.0.6';
-const CLUSTER_FILE = `cluster: shop
-nodes: { ${NAMES.map((name) => `${name}: ${machineAddress(name)}`).join(', ')} }
-databases: { shop: { owner: shop } }`;
+export const OTHER_APP_ADDRESS = '10.0.0.6';
+const ROUTED_ADDRESSES = ['10.0.1.11', '10.0.2.12', '10.0.3.13'];
 const HEALTHY_WITHIN_MS = 120_000;
 const LOG_DIR = join(PACKAGE_ROOT, 'build/results/installed');
 
@@ -33,6 +31,8 @@ export interface InstallOptions {
   readonly patroni?: PatroniTimings | undefined;
   /** Puts each machine's PostgreSQL on a block device of this size. */
   readonly volumeMB?: number;
+  /** Gives each node a subnet of its own, behind a router. A virtual IP works only if it is listed here. */
+  readonly routed?: { readonly floating: readonly string[] } | undefined;
 }
 
 interface ListedMember {
@@ -67,10 +67,10 @@ export class InstalledCluster {
     const workspace = await Workspace.create(true);
     let cluster: InstalledCluster | undefined;
     try {
-      const network = await Network.create(workspace.name, [
-        OTHER_APP_ADDRESS,
-        ...['ops', ...NAMES].map(machineAddress),
-      ]);
+      const apps = [OTHER_APP_ADDRESS, machineAddress('ops')];
+      const network = await (options.routed === undefined
+        ? Network.create(workspace.name, [...apps, ...NAMES.map(machineAddress)])
+        : Network.createRouted(workspace.name, [...apps, ...ROUTED_ADDRESSES], options.routed.floating));
       cluster = new InstalledCluster(workspace, network);
       await cluster.#install(more, resolve(checkout), options);
       return cluster;
@@ -182,9 +182,15 @@ export class InstalledCluster {
     await this.#workspace.remove();
   }
 
-  async #install(more: string, checkout: string, { patroni, volumeMB }: InstallOptions): Promise<void> {
+  async #install(more: string, checkout: string, { patroni, volumeMB, routed }: InstallOptions): Promise<void> {
     const file = join(this.dir, 'cluster.yml');
-    await writeFile(file, `${CLUSTER_FILE}\n${more}\n`);
+    const lines = [
+      'cluster: shop',
+      `nodes: { ${this.nodes.map(({ name, address }) => `${name}: ${address}`).join(', ')} }`,
+      'databases: { shop: { owner: shop } }',
+      ...(routed === undefined ? [] : ['allowed_clients: [10.0.0.0/24]']),
+    ];
+    await writeFile(file, [...lines, more, ''].join('\n'));
     await runChecked([join(checkout, 'bin/kornakctl'), 'setup', 'render', file, '--out', join(this.dir, 'out')]);
     const binDir = selectedDebian() === 13 ? join(await newerPrograms(13), 'bin') : undefined;
     await Promise.all(this.nodes.map((node) => node.install(checkout, binDir)));

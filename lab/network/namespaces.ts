@@ -31,6 +31,8 @@ export class Network {
   readonly hosts: readonly NamespaceHost[];
   readonly #name: string;
   readonly #switch: string;
+  /** In a routed network, the addresses that the hosts may announce. */
+  #floating: readonly string[] | undefined;
 
   private constructor(name: string, hosts: readonly NamespaceHost[]) {
     this.#name = name;
@@ -43,6 +45,23 @@ export class Network {
     const hosts = addresses.map((address, index) => newHost(`${name}-${index}`, address, address));
     const network = new Network(name, hosts);
     await network.#build();
+    return network;
+  }
+
+  /**
+   * An isolated network in which the switch routes between the /24s of the addresses. As in a cloud, a dead host causes
+   * no ICMP error. Only the `floating` addresses are on every host's link, so that a virtual IP can run for comparison.
+   */
+  static async createRouted(name: string, addresses: readonly string[], floating: readonly string[]): Promise<Network> {
+    const network = await Network.create(name, addresses);
+    const router = network.#switch;
+    const settings = ['ip_forward=1', 'conf.all.send_redirects=0', 'conf.br0.send_redirects=0'];
+    await ip('netns', 'exec', router, 'sysctl', ...settings.map((setting) => `net.ipv4.${setting}`));
+    await ip('-n', router, 'link', 'set', 'br0', 'address', '02:00:00:00:01:00');
+    for (const gateway of new Set(addresses.map(gatewayOf)))
+      await ip('-n', router, 'addr', 'add', `${gateway}/24`, 'dev', 'br0');
+    network.#floating = floating;
+    for (const host of network.hosts) await network.#route(host);
     return network;
   }
 
@@ -114,13 +133,25 @@ export class Network {
   async #connect(host: NamespaceHost): Promise<void> {
     const { namespace, address } = host;
     const port = this.#portOf(host);
-    const mac = `02:00:00:00:00:${(this.hosts.indexOf(host) + 1).toString(16)}`;
     await ip('netns', 'add', namespace);
     await ip('-n', namespace, 'link', 'set', 'lo', 'up');
     await ip('link', 'add', 'eth0', 'netns', namespace, 'type', 'veth', 'peer', 'name', port, 'netns', this.#switch);
     await ip('-n', this.#switch, 'link', 'set', port, 'master', 'br0', 'up');
     await ip('-n', namespace, 'addr', 'add', `${address}/24`, 'dev', 'eth0');
-    await ip('-n', namespace, 'link', 'set', 'eth0', 'address', mac, 'up');
+    await ip('-n', namespace, 'link', 'set', 'eth0', 'address', this.#macOf(host), 'up');
+    await this.#route(host);
+  }
+
+  async #route(host: NamespaceHost): Promise<void> {
+    if (this.#floating === undefined) return;
+    const { namespace, address } = host;
+    await ip('-n', this.#switch, 'neigh', 'replace', address, 'lladdr', this.#macOf(host), 'dev', 'br0');
+    await ip('-n', namespace, 'route', 'add', 'default', 'via', gatewayOf(address));
+    for (const each of this.#floating) await ip('-n', namespace, 'route', 'add', each, 'dev', 'eth0');
+  }
+
+  #macOf(host: NamespaceHost): string {
+    return `02:00:00:00:00:${(this.hosts.indexOf(host) + 1).toString(16)}`;
   }
 
   #portOf(host: Host): string {
@@ -140,6 +171,10 @@ export async function removeNetwork(name: string): Promise<void> {
     await run(['ip', '-n', namespace, 'link', 'del', 'lab']);
     await ip('netns', 'del', namespace);
   }
+}
+
+function gatewayOf(address: string): string {
+  return address.replace(/\d+$/, '1');
 }
 
 function newHost(namespace: string, address: string, controlAddress: string): NamespaceHost {

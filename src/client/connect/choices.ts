@@ -26,6 +26,8 @@ export interface Recipe {
   readonly language: string;
   /** What to paste. It has no password. */
   readonly text: string;
+  /** The configuration of the local proxy that `text` connects to, if it does. */
+  readonly haproxy?: string;
   /** What these settings do not protect against. */
   readonly warnings: readonly string[];
   readonly notes: readonly string[];

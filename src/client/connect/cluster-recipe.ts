@@ -30,7 +30,7 @@ export async function clusterRecipe(
   const isInstalled = manifest?.['cluster'] === cluster;
   const caFile = isInstalled ? join(dirname(path), 'tls/ca.crt') : undefined;
   const known: Endpoints = { version: 1, cluster, caFile, nodes: [], users: [] };
-  if ((request.hosts ?? []).length > 0) return recipeFor(known, request);
+  if (request.localProxy === true || (request.hosts ?? []).length > 0) return recipeFor(known, request);
   const recipe = recipeFor({ ...known, nodes: await runningNodes(cluster, dcs) }, request);
   return { ...recipe, warnings: [`${NO_PROXY} ${isInstalled ? OLD_SETUP : NO_SETUP}`, ...recipe.warnings] };
 }

@@ -9,6 +9,7 @@ import { ACTIVERECORD, DJANGO, PSQL, PSYCOPG, SQLALCHEMY } from './drivers/libpq
 import { NODE_POSTGRES, POSTGRES_JS } from './drivers/node.ts';
 import { PGX } from './drivers/pgx.ts';
 import type { Endpoints } from './endpoints.ts';
+import { localProxyConfig } from './local-proxy.ts';
 import { type Target, targetOf, type TargetRequest } from './target.ts';
 
 export const DRIVERS: Readonly<Record<DriverName, Driver>> = {
@@ -31,7 +32,7 @@ export interface RecipeRequest extends TargetRequest {
 /** Linux then ends any connection whose data has not been acknowledged for about 6 s. */
 export const RETRIES_SYSCTL = 'net.ipv4.tcp_retries2=4';
 
-const USE_ONE_ADDRESS = 'Use a virtual IP (proxy.virtual_ip in the cluster file), or name a load balancer with --host.';
+const USE_ONE_ADDRESS = 'Use "kornakctl connect --local-proxy", a load balancer or a virtual IP.';
 
 const MODE_NOTES = {
   session: [],
@@ -58,6 +59,7 @@ export function recipeFor(endpoints: Endpoints, request: RecipeRequest): Recipe 
     mode,
     language,
     text: text({ ...target, addresses }),
+    ...(request.localProxy === true && { haproxy: localProxyConfig(endpoints, request) }),
     warnings: [
       ...hostListWarnings(driver, target),
       ...(target.caFile === undefined

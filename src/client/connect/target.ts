@@ -4,8 +4,9 @@ import { CONNECT_ERRORS } from '../../errors/ctl/connect.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { ConnectionMode } from './choices.ts';
 import type { Endpoints } from './endpoints.ts';
+import { LOCAL_HOST, localProxyOf, type LocalProxyRequest } from './local-proxy.ts';
 
-export interface TargetRequest {
+export interface TargetRequest extends LocalProxyRequest {
   readonly mode: ConnectionMode;
   readonly user?: string | undefined;
   readonly database?: string | undefined;
@@ -13,8 +14,10 @@ export interface TargetRequest {
   readonly caFile?: string | undefined;
   /** Proxies or a load balancer to use instead of the cluster's own addresses, each as HOST or HOST:PORT. */
   readonly hosts?: readonly string[] | undefined;
-  /** Lists the proxy hosts although there is a virtual IP. */
+  /** Lists the proxy hosts although there is a virtual IP or a load balancer. */
   readonly hostList?: boolean | undefined;
+  /** Connects through an HAProxy on the application's machine. `hosts` are then the proxy hosts that it prefers. */
+  readonly localProxy?: boolean | undefined;
 }
 
 export interface Target {
@@ -23,7 +26,6 @@ export interface Target {
   readonly database: string;
   readonly caFile: string | undefined;
   readonly isPooled: boolean;
-  readonly isVirtualIp: boolean;
   /** Named prepared statements work. */
   readonly prepares: boolean;
   /** Without a proxy, the driver has to choose the server. */
@@ -41,8 +43,8 @@ export const NEXT_HOST_SECONDS = 3;
 /** A client waits this long twice when its host fails: on the old connection, and when it tries that host again. */
 const HOST_SILENCE_SECONDS = 2.5;
 const ONE_HOST_LOGIN_SECONDS = 10;
-/** The address's next holder resets old connections, so this limit matters only if there is none. */
-const VIRTUAL_IP_SILENCE_SECONDS = 60;
+/** A local proxy, or the virtual IP's next holder, ends old connections. This limit matters only if that fails. */
+const BACKSTOP_SILENCE_SECONDS = 60;
 
 const PORT_OF_MODE = { session: 'writePort', pooled: 'poolPort', 'read-only': 'readPort' } as const;
 
@@ -59,11 +61,10 @@ export function targetOf(endpoints: Endpoints, request: TargetRequest): Target {
     addresses,
     caFile: request.caFile ?? endpoints.caFile,
     isPooled,
-    isVirtualIp,
     prepares: !isPooled || endpoints.proxy?.poolPrepares === true,
     sessionAttributes: proxies === undefined ? wanted : undefined,
     loginSeconds: isPooled ? PAUSE_SECONDS : loginSeconds,
-    silenceSeconds: isVirtualIp ? VIRTUAL_IP_SILENCE_SECONDS : HOST_SILENCE_SECONDS,
+    silenceSeconds: isVirtualIp || request.localProxy === true ? BACKSTOP_SILENCE_SECONDS : HOST_SILENCE_SECONDS,
   };
 }
 
@@ -74,11 +75,14 @@ function loginOf({ users }: Endpoints, request: TargetRequest): Pick<Target, 'us
   return { user: user ?? fallback.name, database: database ?? fallback.database };
 }
 
-function proxyAddresses({ proxy }: Endpoints, request: TargetRequest): readonly HostPort[] | undefined {
-  const { mode, hosts = [], hostList = false } = request;
+function proxyAddresses(endpoints: Endpoints, request: TargetRequest): readonly HostPort[] | undefined {
+  const { mode, hosts = [], hostList = false, localProxy = false } = request;
+  if (localProxy) return [{ host: LOCAL_HOST, port: localProxyOf(endpoints, request).local[PORT_OF_MODE[mode]] }];
+  const { proxy } = endpoints;
   if (hosts.length > 0) return hosts.map((text) => givenAddress(text, proxy?.[PORT_OF_MODE[mode]]));
   if (proxy === undefined) return undefined;
-  const all = proxy.virtualIp === undefined || hostList ? proxy.hosts.map(({ address }) => address) : [proxy.virtualIp];
+  const shared = proxy.loadBalancer ?? proxy.virtualIp;
+  const all = shared === undefined || hostList ? proxy.hosts.map(({ address }) => address) : [shared];
   return all.map((host) => ({ host, port: proxy[PORT_OF_MODE[mode]] }));
 }
 

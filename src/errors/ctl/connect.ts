@@ -22,4 +22,14 @@ export const CONNECT_ERRORS = {
     message: '{driver} takes only one host, and this machine knows no proxy that follows the primary',
     hint: 'name a proxy or a load balancer with --host HOST:PORT, or set proxy.virtual_ip in the cluster file and run "kornakctl setup apply"',
   }),
+  noHealthUrls: defineError({
+    code: 'KN2284',
+    message: 'a local proxy needs the health URLs of cluster {cluster}, and this machine knows none',
+    hint: 'only proxy hosts from setup have them; run "kornakctl setup apply" with this release, and try again on a node',
+  }),
+  notAProxyHost: defineError({
+    code: 'KN2285',
+    message: '--host "{text}" is not a proxy host of the cluster',
+    hint: 'with --local-proxy, --host names the proxy hosts to prefer, without a port: {hosts}',
+  }),
 } as const;

@@ -16,6 +16,11 @@ export const PROBE_ERRORS = {
     message: 'cannot reach {host}: {detail}',
     hint: 'check that host and the firewall, and for a virtual IP also keepalived',
   }),
+  balancerFailed: defineError({
+    code: 'KN0585',
+    message: 'the load balancer does not lead to a working proxy host: {detail}',
+    hint: 'check its listeners and health checks, that allowed_clients has its source addresses, and that its own targets may connect to it',
+  }),
   tlsFailed: defineError({
     code: 'KN0593',
     message: 'the TLS handshake failed: {detail}',

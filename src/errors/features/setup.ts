@@ -217,7 +217,12 @@ export const SETUP_ERRORS = {
   virtualIpOffLink: defineError({
     code: 'KN0872',
     message: '{host} has no interface on the network of the virtual IP {address}',
-    hint: 'choose an address in a subnet that all proxy.hosts share',
+    hint: 'choose an address in a subnet that all proxy.hosts share; without one, remove proxy.virtual_ip, and use "kornakctl connect --local-proxy" or proxy.load_balancer',
+  }),
+  virtualIpNotCarried: defineError({
+    code: 'KN0873',
+    message: 'the cluster file is applied, but the virtual IP {address} does not work on this network: {reason}',
+    hint: 'check the firewalls; most clouds allow no virtual IP, so there remove proxy.virtual_ip, and use "kornakctl connect --local-proxy" or proxy.load_balancer',
   }),
 
   // Changes that are refused.

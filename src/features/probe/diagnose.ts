@@ -5,7 +5,7 @@ import { PROBE_ERRORS } from '../../errors/features/probe.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { Endpoint } from './endpoints.ts';
 import { type AttemptError, CODES } from './session.ts';
-import { type ProbeFailure, VIRTUAL_IP } from './status.ts';
+import { isSharedAddress, LOAD_BALANCER, type ProbeFailure, VIRTUAL_IP } from './status.ts';
 
 export interface Tried {
   readonly endpoint: Endpoint;
@@ -19,12 +19,23 @@ const NO_ROUTE = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT', 'ENOTFOUND
 
 export function loginFailure(endpoint: Endpoint, error: AttemptError, all: readonly Tried[]): ProbeFailure {
   const own = evidentFailure(endpoint, error);
+  if (endpoint.host === LOAD_BALANCER && (own === undefined || own.hop === 'network'))
+    return balancerFailure(endpoint, error, all);
   if (own !== undefined) return own;
   const behind = nextHop(endpoint, all);
   if (behind?.error !== undefined) return loginFailure(behind.endpoint, behind.error, all);
   if (endpoint.kind === 'direct') return failure('postgresql', PROBE_ERRORS.serverFailed(error));
   if (endpoint.kind === 'pool') return failure('pgbouncer', PROBE_ERRORS.poolerFailed(error));
   return failure('haproxy', PROBE_ERRORS.proxyFailed(error));
+}
+
+/** Blames the balancer, unless that port fails on every proxy host too. Released agents know no hop for it. */
+function balancerFailure({ kind }: Endpoint, error: AttemptError, all: readonly Tried[]): ProbeFailure {
+  const targets = all.filter(({ endpoint }) => endpoint.kind === kind && !isSharedAddress(endpoint.host));
+  const [first] = targets;
+  if (first?.error !== undefined && targets.every((each) => each.error !== undefined))
+    return loginFailure(first.endpoint, first.error, all);
+  return failure('network', PROBE_ERRORS.balancerFailed(error));
 }
 
 export function commitFailure(error: AttemptError): ProbeFailure {

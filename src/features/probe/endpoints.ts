@@ -4,7 +4,7 @@ import type { FeatureSettings } from '../../config/features/index.ts';
 import { type HostPort, hostPortText } from '../../config/values/address.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { routedMembers } from '../routing/members.ts';
-import { type EndpointStatus, VIRTUAL_IP } from './status.ts';
+import { type EndpointStatus, LOAD_BALANCER, VIRTUAL_IP } from './status.ts';
 
 export interface Endpoint extends Pick<EndpointStatus, 'kind' | 'host' | 'address'> {
   readonly target: HostPort;
@@ -55,9 +55,9 @@ export function endpointsOf({ settings, installed, leader, isStandbyCluster }: E
   });
   const installedOf = (kind: 'pool' | 'write' | 'read'): readonly Endpoint[] => {
     if (installed?.proxy === undefined) return [];
-    const { hosts, virtualIp, [`${kind}Port` as const]: port } = installed.proxy;
-    const all = [...hosts, ...(virtualIp === undefined ? [] : [{ name: VIRTUAL_IP, address: virtualIp }])];
-    return all.map(({ name, address }) => endpoint(kind, name, { host: address, port }));
+    const { hosts, virtualIp, loadBalancer, [`${kind}Port` as const]: port } = installed.proxy;
+    const all = [...hosts, { name: VIRTUAL_IP, address: virtualIp }, { name: LOAD_BALANCER, address: loadBalancer }];
+    return all.flatMap(({ name, address }) => address === undefined ? [] : endpoint(kind, name, { host: address, port }));
   };
   const proxies = (isStandbyCluster ? (['read'] as const) : (['pool', 'write', 'read'] as const)).flatMap(
     (kind) => settings[kind]?.map((target) => endpoint(kind, target.host, target)) ?? installedOf(kind),

@@ -18,7 +18,7 @@ const FAILURE = z.object({
 const ENDPOINT = z.object({
   /** PgBouncer, HAProxy's write or read port, or the leader's own port. */
   kind: z.enum(['pool', 'write', 'read', 'direct']),
-  /** The name of the host, or `VIRTUAL_IP`. */
+  /** The name of the host, `VIRTUAL_IP` or `LOAD_BALANCER`. */
   host: z.string(),
   address: z.string(),
   /** failing: for long enough to report. new: it has never worked, and may still be being installed. */
@@ -84,8 +84,14 @@ export type RunRequest = z.infer<typeof RUN_REQUEST>;
 export type ProbeRun = Shape<typeof PROBE_RUN>;
 
 export const VIRTUAL_IP = 'the virtual IP';
+export const LOAD_BALANCER = 'the load balancer';
 
 const KIND_NAMES = { pool: 'PgBouncer', write: 'the write port', read: 'the read port', direct: 'PostgreSQL' };
+
+/** Whether an endpoint's `host` stands for all proxy hosts. */
+export function isSharedAddress(host: string): boolean {
+  return host === VIRTUAL_IP || host === LOAD_BALANCER;
+}
 
 export function endpointName({ kind, host, address }: Pick<EndpointStatus, 'kind' | 'host' | 'address'>): string {
   return address.includes(`${host}:`)
@@ -94,14 +100,14 @@ export function endpointName({ kind, host, address }: Pick<EndpointStatus, 'kind
 }
 
 /**
- * The failed endpoints that leave an application with no way to write. An application uses one kind of port, either on the virtual IP
- * or on a list of hosts, so a working port of another kind does not help it.
+ * The failed endpoints that leave an application with no way to write. An application uses one kind of port, on a
+ * shared address or on a list of hosts, so a working port of another kind does not help it.
  */
 export function blockingEndpoints(endpoints: readonly EndpointStatus[]): readonly EndpointStatus[] {
   const used = endpoints.filter(
     ({ kind, state, failure }) => kind !== 'read' && state !== 'new' && failure?.hop !== 'probe',
   );
-  const groupOf = ({ kind, host }: EndpointStatus): string => `${kind} ${host === VIRTUAL_IP}`;
+  const groupOf = ({ kind, host }: EndpointStatus): string => `${kind} ${isSharedAddress(host) ? host : ''}`;
   const working = new Set(used.filter(({ state }) => state === 'ok').map(groupOf));
   return used.filter((endpoint) => !working.has(groupOf(endpoint)));
 }

@@ -29,7 +29,13 @@ export async function runFinalProbe(
     return !why.includes(PROBE_ERRORS.repairFailed.code);
   }
   for (const line of runLines(run)) terminal.out(line);
-  const failures = failuresOf(run);
+  // A new balancer can take minutes to accept its targets. If it has worked before, doctor reports it as critical.
+  const all = failuresOf(run);
+  const failures = all.filter(({ failure }) => failure.code !== PROBE_ERRORS.balancerFailed.code);
+  if (failures.length < all.length)
+    terminal.talk(
+      'Warning: the load balancer does not work yet. When it shows healthy targets, run "kornakctl probe".',
+    );
   // If the probe was admitted before, doctor reports the rejection as critical.
   const certain = failures.filter(
     ({ failure }) => failure.hop !== 'probe' && failure.code !== PROBE_ERRORS.rejected.code,

@@ -15,6 +15,7 @@ import { authorityNotes } from '../credentials/complete-secrets.ts';
 import { saveKnownHosts, saveSecrets, withAppliedFile } from '../credentials/directory.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import { accessProblem } from '../observe/observe.ts';
+import { virtualIpReachProblem } from '../observe/virtual-ip-reach.ts';
 import { planId, planLines, summaryLines } from '../plan/plan-text.ts';
 import { unprotectedLines } from '../plan/unprotected.ts';
 import { type PlanOptions, type Prepared, preparePlan } from './prepare-plan.ts';
@@ -66,6 +67,7 @@ export async function applyPrepared(
   if (!plan.isComplete || node === undefined) return 0;
   // A rehearsal may share the directory with its original.
   if (base.spec.rebuild?.isRehearsal !== true) await saveKnownHosts(secretsDir, base.spec.hosts);
+  const uncarried = await virtualIpReachProblem(observation.hosts, { spec: base.spec, shellFor });
   const doEndpointsWork = await runFinalProbe(node, shellFor, terminal, options.local !== undefined);
   const isHealthy = await runDoctor(node, hasSteps, shellFor, terminal);
   const ctl = options.local === undefined ? `kornakctl -c ${shellQuote(options.file)}` : 'kornakctl';
@@ -76,6 +78,7 @@ export async function applyPrepared(
     ...unprotectedLines(plan, prepared, ctl),
   ])
     terminal.out(line);
+  if (uncarried !== undefined) throw new KornakError(uncarried);
   if (!isHealthy) throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));
   if (!doEndpointsWork) throw new KornakError(PROBE_ERRORS.endpointsFail({ host: hostLabel(node) }));
   return 0;

@@ -31,6 +31,7 @@ export function portsOf({ roles }: Host, { postgres, proxy, backup, dashboard }:
     proxy: [
       { service: 'proxy', port: proxy.writePort },
       { service: 'proxy', port: proxy.readPort },
+      { service: 'proxy', port: proxy.healthPort },
       { service: 'proxy-stats', port: proxy.statsPort },
       { service: 'pgbouncer', port: proxy.poolPort },
     ],

@@ -80,7 +80,7 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
     ...(isProxy
       ? [...haproxyFiles(host, blueprint), ...pgbouncerFiles(host, blueprint), ...routerFiles(host, blueprint)]
       : []),
-    ...(runsGate(host, blueprint) ? gateFiles(blueprint) : []),
+    ...(runsGate(host, blueprint) ? gateFiles(host, blueprint) : []),
     ...keepalivedFiles(host, blueprint),
     ...(spec.firewall === undefined ? [] : firewallFiles(host, blueprint)),
   ];

@@ -24,6 +24,7 @@ export const PATHS = {
   pgbouncerHba: `${CONFIG_DIR}/pgbouncer-hba.conf`,
   pgbouncerUsers: `${SECRETS_DIR}/pgbouncer-users.txt`,
   pgbouncerStop: `${CONFIG_DIR}/pgbouncer-stop.nft`,
+  drainScript: `${CONFIG_DIR}/drain.sh`,
   gate: `${CONFIG_DIR}/gate.env`,
   keepalived: `${CONFIG_DIR}/keepalived.conf`,
   virtualIpScript: `${CONFIG_DIR}/virtual-ip.sh`,

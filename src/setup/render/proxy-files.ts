@@ -1,8 +1,10 @@
 import { isIPv6 } from 'node:net';
 import { refusalRules } from '../../features/routing/gate/rules.ts';
 import { haproxyConfig } from '../../features/routing/haproxy/config.ts';
+import { checkSource } from '../../features/routing/haproxy/health.ts';
 import { authFileLine, pgbouncerConfig } from '../../features/routing/pgbouncer/config.ts';
-import { type Host, hostsWith, PORTS } from '../cluster-file/cluster-spec.ts';
+import { shellFile } from '../../system/shell-file.ts';
+import { type Host, hostsWith, PORTS, type ProxySpec } from '../cluster-file/cluster-spec.ts';
 import { secretLine } from './secrets.ts';
 import { type Blueprint, clientNetworks, runsGate } from './blueprint.ts';
 import { haproxyConnections, userLimit } from './connection-budget.ts';
@@ -14,6 +16,8 @@ export const HAPROXY_SOCKET = '/run/kornak-haproxy/admin.sock';
 export const PGBOUNCER_SOCKET_DIR = '/var/run/postgresql';
 const STATUS_SOCKET = '/run/kornak-haproxy/status.sock';
 const PGBOUNCER_STOP_S = 30;
+/** How long a health URL fails before its port closes. A cloud's balancer can need two checks, 5 s apart. */
+const DRAIN_S = { loadBalancer: 15, localProxy: 3 };
 
 export function haproxyFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const { spec, hosts } = blueprint;
@@ -32,6 +36,7 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
     statusSocket: runsGate(host, blueprint) ? STATUS_SOCKET : undefined,
     caFile: PATHS.authority,
     hasRouter: true,
+    health: { ...spec.proxy, address: host.address },
     site: spec.proxy.prefersLocalReads ? host.site : undefined,
   });
   // pg_hba.conf sees only the proxy's address, so the proxy has to check the client's.
@@ -39,7 +44,7 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
     ...clientNetworks(blueprint).map((network) => `acl allowed_client src ${network}`),
     'tcp-request connection reject unless allowed_client',
   ];
-  const restricted = config.replaceAll(/^frontend (?:write|read)$/gm, (title) => [title, ...rules].join('\n    '));
+  const restricted = config.replaceAll(/^frontend (?:write|read|health)$/gm, (title) => [title, ...rules].join('\n    '));
   const command = `/usr/sbin/haproxy -Ws -f ${PATHS.haproxy}`;
   return [
     { ...publicFile(PATHS.haproxy, `# ${GENERATED}\n${restricted}`), reloads: [UNITS.haproxy] },
@@ -111,12 +116,14 @@ export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly Manag
   ];
 }
 
-export function gateFiles({ spec: { proxy } }: Blueprint): readonly ManagedFile[] {
+export function gateFiles(host: Host, { spec: { proxy } }: Blueprint): readonly ManagedFile[] {
   const ports = `--write-port ${proxy.writePort} --read-port ${proxy.readPort} --pool-port ${proxy.poolPort}`;
   const options = `--socket ${STATUS_SOCKET} ${ports} --pause-file ${PATHS.pauseRecord}`;
   const table = 'kornak_pgbouncer_stop';
   const onStop = [
     '[Service]',
+    `ExecStartPre=-+/bin/bash ${PATHS.drainScript} end`,
+    `ExecStop=-+/bin/bash ${PATHS.drainScript} begin`,
     '# PgBouncer can accept clients while it stops, and then disconnects them. Send them to their next host instead.',
     `ExecStop=-+/usr/sbin/nft -f ${PATHS.pgbouncerStop}`,
     '# Time for the clients that have just connected.',
@@ -126,6 +133,17 @@ export function gateFiles({ spec: { proxy } }: Blueprint): readonly ManagedFile[
   return [
     { ...publicFile(PATHS.gate, `# ${GENERATED}\nGATE_OPTIONS="${options}"\n`), restarts: { units: [UNITS.gate] } },
     publicFile(PATHS.pgbouncerStop, `# ${GENERATED}\n${refusalRules(table, [proxy.poolPort], PGBOUNCER_STOP_S + 2)}`),
+    publicFile(PATHS.drainScript, drainScript(host, proxy)),
     dropIn(UNITS.pgbouncer, 'gate', onStop),
   ];
+}
+
+function drainScript({ address }: Host, { writePort, readPort, poolPort, loadBalancer }: ProxySpec): string {
+  const ip = isIPv6(address) ? 'ip6' : 'ip';
+  return shellFile('setup/render/drain.sh', {
+    CHECKS: `${ip} saddr ${checkSource(address)} ${ip} daddr ${address}`,
+    POOL_PORT: poolPort,
+    ALL_PORTS: [writePort, readPort, poolPort].join(', '),
+    WAIT_S: loadBalancer === undefined ? DRAIN_S.localProxy : DRAIN_S.loadBalancer,
+  });
 }

@@ -24,6 +24,9 @@ describe('the settings for an installed cluster', () => {
     ['', {}, /@([\d.]+:5000,?){3}\/app\?sslmode=verify-full/],
     [VIRTUAL_IP, { mode: 'read-only' }, /@10.0.0.100:6001\//],
     [VIRTUAL_IP, { mode: 'pooled', hostList: true }, /@([\d.]+:6432,?){3}\//],
+    ['proxy: {load_balancer: db.example, virtual_ip: 10.0.0.100}', { mode: 'pooled' }, /@db.example:6432\//],
+    [VIRTUAL_IP, { localProxy: true, mode: 'read-only' }, /@127.0.0.1:6001\/app\?sslmode=verify-full/],
+    ['', { localProxy: true, localPort: 7100, mode: 'pooled' }, /@127.0.0.1:7102\//],
     ['', { hosts: ['db.example', '[fd00::1]:7'] }, /@db.example:5000,\[fd00::1\]:7\//],
     ['proxy: {hosts: []}', {}, /@([\d.]+:5432,?){3}\/.*target_session_attrs=read-write/],
     ['databases: {a: {}, b: {owner: bob}}', { user: 'bob' }, /\/\/bob@.*\/b\?/],
@@ -35,6 +38,13 @@ describe('the settings for an installed cluster', () => {
   it.each(['node-postgres', 'postgres.js', 'jdbc'] as const)('warn that %s needs one address', (driver) => {
     expect(recipe('', { driver }).warnings).toEqual([expect.stringContaining('virtual IP')]);
     expect(recipe(VIRTUAL_IP, { driver }).warnings).toEqual([]);
+    expect(recipe('', { driver, localProxy: true }).warnings).toEqual([]);
+  });
+
+  it('give a local proxy every proxy host, the preferred ones first', () => {
+    const { haproxy } = recipe('', { localProxy: true, localPort: 7100, hosts: ['n3', '10.0.0.2'] });
+    expect(haproxy).toMatch(/bind 127.0.0.1:7102.*10.0.0.3:6432.*10.0.0.2:6432.*10.0.0.1:6432/s);
+    expect(() => recipe('', { localProxy: true, hosts: ['n4'] })).toThrow('not a proxy host');
   });
 
   it.each([
@@ -115,6 +125,8 @@ describe('kornakctl connect without setup', () => {
     [['--driver', 'node-postgres'], CTL_ERRORS.driverNeedsProxy.code],
     [['--host', 'proxy'], CTL_ERRORS.invalidProxy.code],
     [['--host', 'a&b:5000'], CTL_ERRORS.invalidProxy.code],
+    [['--local-proxy'], CTL_ERRORS.noHealthUrls.code],
+    [['--local-port', '65534'], 'from 1 to 65533'],
     [['--driver', 'odbc'], 'activerecord'],
     [['--pooled', '--read-only'], 'cannot be used with'],
     [['--user', ''], 'must not be empty'],

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Commits } from '../../../src/features/probe/commits.ts';
 import { type Endpoint, endpointsOf } from '../../../src/features/probe/endpoints.ts';
 import { type AttemptError, CODES } from '../../../src/features/probe/session.ts';
-import { blockingEndpoints, VIRTUAL_IP } from '../../../src/features/probe/status.ts';
+import { blockingEndpoints, LOAD_BALANCER, VIRTUAL_IP } from '../../../src/features/probe/status.ts';
 import { Tracker } from '../../../src/features/probe/tracker.ts';
 
 const timing = () => ({ intervalMs: 5_000, timeoutMs: 5_000 });
@@ -62,6 +62,17 @@ function healthy(): Run {
 test('while all work, a minute tries all twelve endpoints, and starts four backends on the primary', () => {
   const tried = healthy().pass(60_000);
   expect([tried.filter(({ kind }) => kind === 'write').length, new Set(tried).size]).toEqual([4, 12]);
+});
+
+test.each<[string, Fault, string]>([
+  ['alone', ({ host }) => host === LOAD_BALANCER && 'ECONNRESET', 'network'],
+  ['with every PgBouncer', ({ kind }) => kind === 'pool' && 'ECONNREFUSED', 'pgbouncer'],
+])('a load balancer that fails %s is critical', (_, fault, hop) => {
+  const installed = { ...SOURCES.installed, proxy: { ...proxy, loadBalancer: 'db.example' } };
+  const run = new Run({ ...SOURCES, installed });
+  run.pass(1_000);
+  run.pass(60_000, fault);
+  expect([run.hops, run.isCritical]).toEqual([[hop], true]);
 });
 
 test.each<[string, Fault, string, boolean]>([

@@ -1,12 +1,14 @@
 // Generates haproxy.cfg. The result finds the primary through the members' REST APIs, with or without a router.
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
+import { CLOSE_CONNECTING, sectionsText } from '../../../client/connect/haproxy-text.ts';
 import { type HostPort, hostPortText } from '../../../config/values/address.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { KEEPALIVES } from '../keepalives.ts';
 import { isHost, type RoutedMember } from '../members.ts';
 import { plainWord } from '../plain-word.ts';
+import { type HealthOptions, healthSections, rejectChecksRule } from './health.ts';
 
 export interface HaproxyOptions {
   readonly scope: string;
@@ -36,6 +38,8 @@ export interface HaproxyOptions {
   readonly clientCertFile?: string | undefined;
   /** A router marks a new primary as up at once, so servers that are down need no faster checks. */
   readonly hasRouter?: boolean | undefined;
+  /** Adds the health URLs. */
+  readonly health?: HealthOptions | undefined;
 }
 
 export const HAPROXY_DEFAULTS = {
@@ -61,8 +65,8 @@ export const CHECK_OPTIONS = 'inter 2s downinter 500ms fall 3 rise 1 on-marked-d
 export function haproxyConfig(options: HaproxyOptions): string {
   const header = `# HAProxy 2.6 or later for the Kornak cluster ${JSON.stringify(options.scope)}.`;
   const sections = [[header], globalSection(options), DEFAULTS_SECTION, ...frontends(options), ...backends(options)];
-  const indented = sections.map(([title, ...lines]) => [title, ...lines.map((line) => `    ${line}`)].join('\n'));
-  return `${indented.join('\n\n')}\n`;
+  const { health, bind = HAPROXY_DEFAULTS.bind } = options;
+  return sectionsText([...sections, ...(health === undefined ? [] : healthSections(health, bind))]);
 }
 
 /** HAProxy allows few characters in a name. The hash keeps names apart that differ only in other characters. */
@@ -130,10 +134,12 @@ function frontends(options: HaproxyOptions): readonly (readonly string[])[] {
   const { statsPort = HAPROXY_DEFAULTS.statsPort } = options;
   const repeated = [writePort, readPort, statsPort].find((port, index, all) => all.indexOf(port) !== index);
   if (repeated !== undefined) throw new Refusal(ROUTING_ERRORS.portRepeated({ port: repeated }));
+  const rejectChecks = options.health === undefined ? [] : [rejectChecksRule(options.health.address)];
   return [
     [
       'frontend write',
       bindLine({ host: bind, port: writePort }),
+      ...rejectChecks,
       '# While two servers count as up, one of them is not the primary. Wait briefly, then refuse the connection.',
       'tcp-request inspect-delay 500ms',
       `tcp-request content accept if { nbsrv(${BACKENDS.write}) le 1 }`,
@@ -143,6 +149,7 @@ function frontends(options: HaproxyOptions): readonly (readonly string[])[] {
     [
       'frontend read',
       bindLine({ host: bind, port: readPort }),
+      ...rejectChecks,
       ...(options.site === undefined ? [] : [`use_backend ${LOCAL_BACKEND} if { nbsrv(${LOCAL_BACKEND}) gt 0 }`]),
       `use_backend ${BACKENDS.write} if { nbsrv(${BACKENDS.read}) eq 0 }`,
       `default_backend ${BACKENDS.read}`,
@@ -163,18 +170,6 @@ function bindLine(address: HostPort): string {
   if (address.host === '*' || isHost(address.host)) return `bind ${hostPortText(address)}`;
   throw new Refusal(ROUTING_ERRORS.invalidHost({ value: address.host }));
 }
-
-/**
- * HAProxy 3.0.11's `shutdown-sessions` closes only the server's side of a session that is still connecting, and clears its
- * timeout. It closes the client's side too while a filter watches the client's data. See docs/adr/0049.
- */
-const CLOSE_CONNECTING = [
-  '# Without a filter, HAProxy 3.0 leaves connecting clients waiting when their server goes down. No session reaches this limit.',
-  '.if version_atleast(3.0) && version_before(3.2)',
-  'filter bwlim-in close-connecting default-limit 1g default-period 10ms',
-  'tcp-request content set-bandwidth-limit close-connecting',
-  '.endif',
-];
 
 function backends({ members, maxLagBytes, site }: HaproxyOptions): readonly (readonly string[])[] {
   const servers = members.map((member) => `server ${serverName(member.name)} ${serverArguments(member)}`);
