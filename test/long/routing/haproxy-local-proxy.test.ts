@@ -130,7 +130,6 @@ describe.skipIf(NEEDS_PROXIES[0] || findProgram('nft') === undefined || namespac
     const sessions = [open(WRITE), open(5001), open(POOL)];
     expect(await Promise.all(sessions.map(via))).toEqual(sessions.map(() => a.address));
     await network.setCable(a, false);
-    const t0 = performance.now(); sessions.forEach((s) => s.on('close', () => console.log('CLOSED', performance.now() - t0))); // TMP
     sessions[0]?.write(Buffer.alloc(32 * 2 ** 20));
     const late: Socket[] = [];
     while (late.length < 25) {
@@ -138,9 +137,9 @@ describe.skipIf(NEEDS_PROXIES[0] || findProgram('nft') === undefined || namespac
       late.at(-1)?.write('?');
       await sleep(40);
     }
-    await until('the sessions have ended', () => sessions.every(({ closed }) => closed), ANSWER_MS);
+    // HAProxy 2.6 only half-closes the session that is blocked in a write.
+    await until('the sessions have ended', () => sessions.every((each) => each.closed || each.readableEnded), ANSWER_MS);
     await until('no new client waits', () => late.every(({ closed, bytesRead }) => closed || bytesRead > 0), ANSWER_MS);
-    console.log('LATE', performance.now() - t0, late.map((s) => Number(s.bytesRead > 0)).join('')); // TMP
     expect(await via(open(POOL))).toBe(b.address);
   });
 
