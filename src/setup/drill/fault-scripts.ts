@@ -35,7 +35,7 @@ function expiringSet(name: string, type: string, elements: readonly (string | nu
 
 /** Root's connections to etcd are spared, because this host may hold the drill's record. None of the services uses etcd as root. */
 function trafficRules(spec: ClusterSpec, limitS: number): string {
-  const { virtualIp, writePort, readPort, poolPort } = spec.proxy;
+  const { virtualIp, loadBalancer, writePort, readPort, poolPort, healthPort } = spec.proxy;
   const endpoints = [
     ...spec.hosts.flatMap((host) => portsOf(host, spec).map(({ port }) => ({ address: host.address, port }))),
     ...(virtualIp === undefined ? [] : [writePort, readPort, poolPort].map((port) => ({ address: virtualIp, port }))),
@@ -54,6 +54,9 @@ function trafficRules(spec: ClusterSpec, limitS: number): string {
     sets.push(expiringSet('proxies', type, proxies, limitS));
     drops.push(`meta l4proto 112 @th,8,8 ${VIRTUAL_ROUTER_ID} ${ip} daddr @proxies drop`);
   }
+  // A balancer that forwards packets keeps its own address as their destination.
+  if (loadBalancer !== undefined)
+    sets.push(expiringSet('balanced', 'inet_service', [writePort, readPort, poolPort, healthPort], limitS));
   // Other programs may share an etcd that setup did not install.
   const etcdPorts = spec.existingEtcd?.hosts.map((text) => splitHostPort(text)?.port ?? PORTS.etcdClient);
   if (etcdPorts !== undefined) sets.push(expiringSet('etcd', 'inet_service', etcdPorts, limitS));
@@ -63,6 +66,7 @@ function trafficRules(spec: ClusterSpec, limitS: number): string {
     type filter hook input priority raw;
     iif lo accept
     tcp sport ${PORTS.etcdClient} tcp dport @spared accept
+    ${loadBalancer === undefined ? '' : 'tcp dport @balanced drop'}
     ${drops.join('\n')}
   }
   chain output {

@@ -23,8 +23,8 @@ describe.skipIf(namespacesMissing())('the network fault', () => {
   const reaches = async (from: NamespaceHost, target: string, prefix = ''): Promise<boolean> =>
     (await bash(from, `${prefix} timeout 1 bash -c ': </dev/tcp/${target}'`)).stderr.includes('refused');
 
-  async function isolate(limitS: number) {
-    const [program, ...args] = [...victim.enter, 'bash', '-ec', `exec 2>&1; ${isolationScript(SPEC, limitS)}`];
+  async function isolate(limitS: number, spec = SPEC) {
+    const [program, ...args] = [...victim.enter, 'bash', '-ec', `exec 2>&1; ${isolationScript(spec, limitS)}`];
     const child = spawn(program, args, { detached: true });
     onTestFinished(() => void child.stdin.end());
     expect(String(await once(child.stdout, 'data'))).toMatch(/^caused \d/);
@@ -59,6 +59,14 @@ describe.skipIf(namespacesMissing())('the network fault', () => {
     child.stdin.end();
     await once(child, 'exit');
     expect((await bash(victim, 'nft list ruleset')).stdout).toBe('');
+  });
+
+  it('blocks the checks of a load balancer that keeps its own address', async () => {
+    const child = await isolate(60, specOf([1, 2, 3], 'proxy: {load_balancer: db.example}'));
+    await until('other ports are open', () => reaches(peer, `${ADDRESS}/80`));
+    expect(await reaches(peer, `${ADDRESS}/5002`)).toBe(false);
+    child.stdin.end();
+    await once(child, 'exit');
   });
 
   it.each([
