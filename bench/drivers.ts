@@ -86,7 +86,13 @@ async function losePower(lab: DriverLab, node: InstalledNode, order: DriversOrde
   const replica = (await lab.cluster.members(node)).find(({ role }) => role === 'replica');
   await moveEtcdLeader(nodes, lab.cluster.at(replica?.name ?? 'replica'));
   const others = nodes.flatMap((each) => (each === node ? [] : ['--host', each.address]));
-  const hosts = { 'virtual IP': [], 'local proxy': isRouted ? await lab.startLocalProxy(node) : [], 'host list': list, 'host list and sysctl': list, 'surviving proxy': others };
+  const hosts = {
+    'virtual IP': [],
+    'local proxy': isRouted ? await lab.startLocalProxy(node) : [],
+    'host list': list,
+    'host list and sysctl': list,
+    'surviving proxy': others,
+  };
   const choiceOf = ({ driver, route }: Subject): ClientChoice => ({
     driver,
     flags: [...hosts[route], ...(isPooled ? ['--pooled'] : [])],

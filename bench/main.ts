@@ -199,7 +199,14 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
         isPeerAtOnce: values['peer-at-once'],
       });
   },
-  drivers: () => measureDrivers({ runs: count(values.runs ?? '3', '--runs'), isPooled: values.pooled, isRouted: values.routed, journal, say }),
+  drivers: () =>
+    measureDrivers({
+      runs: count(values.runs ?? '3', '--runs'),
+      isPooled: values.pooled,
+      isRouted: values.routed,
+      journal,
+      say,
+    }),
   power: () =>
     measurePowerLoss({
       products: products(),

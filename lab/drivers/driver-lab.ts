@@ -50,7 +50,7 @@ export class DriverLab {
     try {
       await runChecked([...cluster.otherApp.enter, 'sysctl', RETRIES_SYSCTL]);
       if (loadBalancer === undefined)
-      await until('the virtual IP answers', () => cluster.sql(cluster.url(VIRTUAL_IP, 5000), 'SELECT 1'));
+        await until('the virtual IP answers', () => cluster.sql(cluster.url(VIRTUAL_IP, 5000), 'SELECT 1'));
       await cluster.sql(cluster.url((await cluster.primary()).address, 5000), SCHEMA);
       return new DriverLab(cluster);
     } catch (error) {

@@ -57,7 +57,9 @@ export function endpointsOf({ settings, installed, leader, isStandbyCluster }: E
     if (installed?.proxy === undefined) return [];
     const { hosts, virtualIp, loadBalancer, [`${kind}Port` as const]: port } = installed.proxy;
     const all = [...hosts, { name: VIRTUAL_IP, address: virtualIp }, { name: LOAD_BALANCER, address: loadBalancer }];
-    return all.flatMap(({ name, address }) => address === undefined ? [] : endpoint(kind, name, { host: address, port }));
+    return all.flatMap(({ name, address }) =>
+      address === undefined ? [] : endpoint(kind, name, { host: address, port }),
+    );
   };
   const proxies = (isStandbyCluster ? (['read'] as const) : (['pool', 'write', 'read'] as const)).flatMap(
     (kind) => settings[kind]?.map((target) => endpoint(kind, target.host, target)) ?? installedOf(kind),

@@ -44,7 +44,9 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
     ...clientNetworks(blueprint).map((network) => `acl allowed_client src ${network}`),
     'tcp-request connection reject unless allowed_client',
   ];
-  const restricted = config.replaceAll(/^frontend (?:write|read|health)$/gm, (title) => [title, ...rules].join('\n    '));
+  const restricted = config.replaceAll(/^frontend (?:write|read|health)$/gm, (title) =>
+    [title, ...rules].join('\n    '),
+  );
   const command = `/usr/sbin/haproxy -Ws -f ${PATHS.haproxy}`;
   return [
     { ...publicFile(PATHS.haproxy, `# ${GENERATED}\n${restricted}`), reloads: [UNITS.haproxy] },

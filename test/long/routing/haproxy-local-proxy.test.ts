@@ -38,7 +38,9 @@ async function mockMember(host: string) {
     seen.connections += 1;
     client.on('error', () => undefined).on('data', () => client.write(String(client.remoteAddress)));
   });
-  const api = createHttpServer(({ url }, response) => response.writeHead(url?.startsWith('/primary') ? 200 : 503).end());
+  const api = createHttpServer(({ url }, response) =>
+    response.writeHead(url?.startsWith('/primary') ? 200 : 503).end(),
+  );
   return {
     name: 'member',
     seen,
@@ -53,7 +55,9 @@ async function setUp(ownAddress?: string) {
   const network = await Network.createReachable(workspace.name, 3);
   const [a, b, app] = network.hosts as [NamespaceHost, NamespaceHost, NamespaceHost];
   const member = await mockMember(a.address.replace(/\d+$/, '254'));
-  const spec = decode(`cluster: shop\nnodes: {a: ${a.address}, b: ${b.address}, c: ${app.address}}\nproxy: {hosts: [a, b]}`);
+  const spec = decode(
+    `cluster: shop\nnodes: {a: ${a.address}, b: ${b.address}, c: ${app.address}}\nproxy: {hosts: [a, b]}`,
+  );
   const startHost = async (host: NamespaceHost) => {
     const path = join(workspace.dir, host.address);
     if (ownAddress !== undefined) await runChecked([...host.enter, 'ip', 'addr', 'add', ownAddress, 'dev', 'lo']);
@@ -65,10 +69,14 @@ async function setUp(ownAddress?: string) {
     return { pool, haproxy: await startHaproxy(host, haproxyConfig(options), path) };
   };
   const reports = (wanted: string, { address } = a) =>
-    until(`the health URLs answer ${wanted}`, async () => {
-      const statuses = await Promise.all(WAYS_IN.map((way) => httpStatus(app, `http://${address}:5002/${way}`)));
-      return statuses.join(' ') === wanted;
-    }, 10_000);
+    until(
+      `the health URLs answer ${wanted}`,
+      async () => {
+        const statuses = await Promise.all(WAYS_IN.map((way) => httpStatus(app, `http://${address}:5002/${way}`)));
+        return statuses.join(' ') === wanted;
+      },
+      10_000,
+    );
   const [onA] = await Promise.all([startHost(a), startHost(b)]);
   for (const host of [a, b]) await reports('200 200 200', host);
 
@@ -80,83 +88,108 @@ async function setUp(ownAddress?: string) {
     return session.resume();
   };
   const leadsTo = ({ address }: NamespaceHost, port = WRITE) =>
-    until(`new connections go to ${address}`, async () => {
-      const session = open(port);
-      return (await withTimeout(via(session), 500).finally(() => session.destroy())) === address;
-    }, 15_000);
+    until(
+      `new connections go to ${address}`,
+      async () => {
+        const session = open(port);
+        return (await withTimeout(via(session), 500).finally(() => session.destroy())) === address;
+      },
+      15_000,
+    );
   await leadsTo(a);
   const nft = (rules: string) => runChecked([...a.enter, 'nft', rules]);
   return { network, a, b, app, member, spec, onA, reports, open, leadsTo, nft };
 }
 
-describe.skipIf(NEEDS_PROXIES[0] || findProgram('nft') === undefined || namespacesMissing())('with mock members', () => {
-  test.each([undefined, 'fd00::1'])('health URLs follow the ports, and spare PostgreSQL (address %s)', async (own) => {
-    const { a, app, member, onA, reports, nft } = await setUp(own);
-    const before = member.seen.connections;
-    await nft(refusalRules('gate', [WRITE, POOL], 60));
-    await reports('503 200 503');
-    onA.pool.signal('SIGKILL');
-    await nft(removalRules('gate'));
-    await reports('200 200 503');
-    expect(await httpStatus(app, `http://${a.address}:5002/`)).toBe(404);
-    expect(member.seen.connections).toBe(before);
-  });
+describe.skipIf(NEEDS_PROXIES[0] || findProgram('nft') === undefined || namespacesMissing())(
+  'with mock members',
+  () => {
+    test.each([undefined, 'fd00::1'])(
+      'health URLs follow the ports, and spare PostgreSQL (address %s)',
+      async (own) => {
+        const { a, app, member, onA, reports, nft } = await setUp(own);
+        const before = member.seen.connections;
+        await nft(refusalRules('gate', [WRITE, POOL], 60));
+        await reports('503 200 503');
+        onA.pool.signal('SIGKILL');
+        await nft(removalRules('gate'));
+        await reports('200 200 503');
+        expect(await httpStatus(app, `http://${a.address}:5002/`)).toBe(404);
+        expect(member.seen.connections).toBe(before);
+      },
+    );
 
-  test('a host that stops reports that first, and keeps its sessions', async () => {
-    const { a, b, spec, reports, open, leadsTo } = await setUp();
-    const files = gateFiles(spec.hosts[0] ?? expect.unreachable(), blueprintOf(spec));
-    const script = files.find(({ path }) => path === PATHS.drainScript)?.content;
-    const drain = (verb: string, state = 'running') =>
-      runChecked([...a.enter, 'bash', '-c', `systemctl() { echo ${state}; }; sleep() { :; }; MAINPID=1\n${script}`, 'drain', verb]);
-    const session = open(WRITE);
-    await via(session);
-    await drain('begin');
-    await reports('200 200 503');
-    await drain('begin', 'stopping');
-    await reports('503 503 503');
-    await leadsTo(b);
-    await leadsTo(b, POOL);
-    const direct = connect(WRITE, a.address);
-    expect([await via(session), await via(direct), await via(open(POOL))]).toEqual([a.address, a.address, b.address]);
-    direct.destroy();
-    await drain('end');
-    await leadsTo(a);
-    await sleep(2_000);
-    expect(await via(open(POOL))).toBe(b.address);
-  });
+    test('a host that stops reports that first, and keeps its sessions', async () => {
+      const { a, b, spec, reports, open, leadsTo } = await setUp();
+      const files = gateFiles(spec.hosts[0] ?? expect.unreachable(), blueprintOf(spec));
+      const script = files.find(({ path }) => path === PATHS.drainScript)?.content;
+      const drain = (verb: string, state = 'running') =>
+        runChecked([
+          ...a.enter,
+          'bash',
+          '-c',
+          `systemctl() { echo ${state}; }; sleep() { :; }; MAINPID=1\n${script}`,
+          'drain',
+          verb,
+        ]);
+      const session = open(WRITE);
+      await via(session);
+      await drain('begin');
+      await reports('200 200 503');
+      await drain('begin', 'stopping');
+      await reports('503 503 503');
+      await leadsTo(b);
+      await leadsTo(b, POOL);
+      const direct = connect(WRITE, a.address);
+      expect([await via(session), await via(direct), await via(open(POOL))]).toEqual([a.address, a.address, b.address]);
+      direct.destroy();
+      await drain('end');
+      await leadsTo(a);
+      await sleep(2_000);
+      expect(await via(open(POOL))).toBe(b.address);
+    });
 
-  test('the local proxy ends the sessions of a silent host, also those that are sending or connecting', async () => {
-    const { network, a, b, open } = await setUp();
-    const sessions = [open(WRITE), open(5001), open(POOL)];
-    expect(await Promise.all(sessions.map(via))).toEqual(sessions.map(() => a.address));
-    await network.setCable(a, false);
-    sessions[0]?.write(Buffer.alloc(32 * 2 ** 20));
-    const late: Socket[] = [];
-    while (late.length < 25) {
-      late.push(open(WRITE));
-      late.at(-1)?.write('?');
-      await sleep(40);
-    }
-    // HAProxy 2.6 only half-closes the session that is blocked in a write.
-    await until('the sessions have ended', () => sessions.every((each) => each.closed || each.readableEnded), ANSWER_MS);
-    await until('no new client waits', () => late.every(({ closed, bytesRead }) => closed || bytesRead > 0), ANSWER_MS);
-    expect(await via(open(POOL))).toBe(b.address);
-  });
+    test('the local proxy ends the sessions of a silent host, also those that are sending or connecting', async () => {
+      const { network, a, b, open } = await setUp();
+      const sessions = [open(WRITE), open(5001), open(POOL)];
+      expect(await Promise.all(sessions.map(via))).toEqual(sessions.map(() => a.address));
+      await network.setCable(a, false);
+      sessions[0]?.write(Buffer.alloc(32 * 2 ** 20));
+      const late: Socket[] = [];
+      while (late.length < 25) {
+        late.push(open(WRITE));
+        late.at(-1)?.write('?');
+        await sleep(40);
+      }
+      // HAProxy 2.6 only half-closes the session that is blocked in a write.
+      await until(
+        'the sessions have ended',
+        () => sessions.every((each) => each.closed || each.readableEnded),
+        ANSWER_MS,
+      );
+      await until(
+        'no new client waits',
+        () => late.every(({ closed, bytesRead }) => closed || bytesRead > 0),
+        ANSWER_MS,
+      );
+      expect(await via(open(POOL))).toBe(b.address);
+    });
 
-  test('the local proxy keeps sessions through a short outage, a closed port and a frozen HAProxy', async () => {
-    const { a, b, onA, open, leadsTo, nft } = await setUp();
-    const session = open(WRITE);
-    await via(session);
-    // Until its first check passes, one failure takes a server down.
-    await sleep(1_000);
-    await nft(`table inet outage { set ports { type inet_service; timeout 350ms; elements = { 5002 }; }
+    test('the local proxy keeps sessions through a short outage, a closed port and a frozen HAProxy', async () => {
+      const { a, b, onA, open, leadsTo, nft } = await setUp();
+      const session = open(WRITE);
+      await via(session);
+      // Until its first check passes, one failure takes a server down.
+      await sleep(1_000);
+      await nft(`table inet outage { set ports { type inet_service; timeout 350ms; elements = { 5002 }; }
       chain input { type filter hook input priority 0; tcp dport @ports drop; }; }`);
-    await nft(refusalRules('gate', [WRITE], 60));
-    expect(await via(open(WRITE))).toBe(b.address);
-    await nft(removalRules('gate'));
-    onA.haproxy.signal('SIGSTOP');
-    await leadsTo(b);
-    onA.haproxy.signal('SIGCONT');
-    expect(await via(session)).toBe(a.address);
-  });
-});
+      await nft(refusalRules('gate', [WRITE], 60));
+      expect(await via(open(WRITE))).toBe(b.address);
+      await nft(removalRules('gate'));
+      onA.haproxy.signal('SIGSTOP');
+      await leadsTo(b);
+      onA.haproxy.signal('SIGCONT');
+      expect(await via(session)).toBe(a.address);
+    });
+  },
+);

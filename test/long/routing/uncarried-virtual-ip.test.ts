@@ -19,10 +19,13 @@ test.skipIf(namespacesMissing()).each([
   onTestFinished(() => workspace.remove());
   const addresses = spec.hosts.map(({ address }) => address);
   const network = await Network.createRouted(workspace.name, addresses, floating);
-  for (const host of network.hosts.slice(0, holders)) await network.run(host, ['ip', 'addr', 'add', ADDRESS, 'dev', 'eth0']);
+  for (const host of network.hosts.slice(0, holders))
+    await network.run(host, ['ip', 'addr', 'add', ADDRESS, 'dev', 'eth0']);
   const shellFor = ({ address }: { readonly address: string }) => {
     const { enter } = network.hosts[addresses.indexOf(address)] ?? expect.unreachable();
-    return { run: async (input: string) => ({ kind: 'exited', ...(await run([...enter, 'bash', '-eu'], { input })) }) } as unknown as Shell;
+    return {
+      run: async (input: string) => ({ kind: 'exited', ...(await run([...enter, 'bash', '-eu'], { input })) }),
+    } as unknown as Shell;
   };
   expect((await virtualIpReachProblem(spec.hosts, { spec, shellFor }, 0))?.message).toEqual(expected);
 });

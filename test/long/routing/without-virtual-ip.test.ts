@@ -74,7 +74,8 @@ describe.skipIf(MISSING)('a cluster without a virtual IP', () => {
     const { endpoints } = await probe(node, '--repair');
     expect(endpoints.filter(({ host, state }) => host === LOAD_BALANCER && state === 'ok')).toHaveLength(3);
     balancer.signal('SIGKILL');
-    const failures = failuresOf(await probe(node).finally(startBalancer));
+    const failures = failuresOf(await probe(node));
+    await startBalancer();
     expect(failures.map(({ failure }) => failure.code)).toEqual([PROBE_ERRORS.balancerFailed.code]);
   });
 

@@ -20,7 +20,12 @@ test.each<[string, { stdout?: string; stderr?: string }, boolean, RegExp, boolea
     true,
     /enabled: false/,
   ],
-  ['the load balancer is not ready', printed({ ...pool, state: 'failing', failure: { ...failure, code: 'KN0585' } }), true, /does not work yet/],
+  [
+    'the load balancer is not ready',
+    printed({ ...pool, state: 'failing', failure: { ...failure, code: 'KN0585' } }),
+    true,
+    /does not work yet/,
+  ],
   ['a repair fails', { stderr: 'error KN0588: could not' }, false, /KN0588/],
   ['the node has an earlier release', { stderr: "unknown command 'probe'" }, true, /no endpoint was tried/],
 ])('the end of setup apply when %s', async (_, ...[output, isOk, text, isOneHost]) => {

@@ -14,12 +14,19 @@ export const connectCommand: CommandDefinition = (program, parts) => {
     .option('--database <name>', "the database (default: the user's, or postgres)", oneLine)
     .option('--ca-file <path>', "where the application's machine has the CA certificate", oneLine)
     .option('--host <host[:port]>', 'use this load balancer or proxy; repeat it, or use commas, for several', addHosts)
-    .addOption(new Option('--host-list', 'list the proxy hosts instead of the load balancer or virtual IP').conflicts('host'))
     .addOption(
-      new Option('--local-proxy', "print haproxy.cfg for the application's machine or, with --driver, the settings for it; --host names the hosts to prefer").conflicts('hostList'),
+      new Option('--host-list', 'list the proxy hosts instead of the load balancer or virtual IP').conflicts('host'),
     )
     .addOption(
-      new Option('--local-port <port>', "the first of the local proxy's three ports (default: the cluster's ports)").argParser(firstPort).implies({ localProxy: true }),
+      new Option(
+        '--local-proxy',
+        "print haproxy.cfg for the application's machine or, with --driver, the settings for it; --host names the hosts to prefer",
+      ).conflicts('hostList'),
+    )
+    .addOption(
+      new Option('--local-port <port>', "the first of the local proxy's three ports (default: the cluster's ports)")
+        .argParser(firstPort)
+        .implies({ localProxy: true }),
     )
     .option('--json', 'print a JSON object')
     .action(
