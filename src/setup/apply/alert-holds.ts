@@ -1,6 +1,6 @@
 // The alerts that each step of a plan holds back.
 import { type Hold, holdFor, HOLDS } from '../../core/operations/holds.ts';
-import type { Stage, Step } from '../plan/step.ts';
+import { type Stage, type Step, stepsOf } from '../plan/step.ts';
 import { UNITS } from '../render/layout.ts';
 
 /** The services whose restart raises alerts of their own. */
@@ -16,7 +16,7 @@ const PROXY_UNITS: ReadonlySet<string> = new Set([UNITS.haproxy, UNITS.pgbouncer
 
 /** `lane` has the steps of this stage that run in order with `step`. */
 export function holdAt(step: Step, lane: readonly Step[], stages: readonly Stage[]): Hold | undefined {
-  const all = stages.flatMap(({ steps }) => steps);
+  const all = stepsOf(stages);
   const begun = all.slice(0, all.indexOf(step) + 1);
   const restart = restartHold(step, lane);
   const alerts = begun.flatMap((each) => removalAlerts(each, lane.includes(each)));

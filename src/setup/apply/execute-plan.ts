@@ -1,6 +1,7 @@
 import assert from 'node:assert';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { settingLines } from '../../features/routing/pgbouncer/config.ts';
+import { type CommonAction, type Plan, type Stage, type Step, stepsOf } from '../plan/step.ts';
 import {
   accountScript,
   checkExtensions,
@@ -15,7 +16,6 @@ import {
   stopScript,
 } from './host-actions.ts';
 import { stepTitle } from '../plan/plan-text.ts';
-import type { CommonAction, Plan, Stage, Step } from '../plan/step.ts';
 import { script } from '../remote/script.ts';
 import { SERVICES } from '../remote/services.ts';
 import { watchdogScript } from '../render/agent-files.ts';
@@ -83,8 +83,8 @@ export async function executePlan(
   operation: SetupOperation,
 ): Promise<void> {
   const executors = { ...EXECUTORS, ...context.executors };
-  for (const { kind } of stages.flatMap(({ steps }) => steps)) assert(kind in executors, `no executor for ${kind}`);
-  const total = count?.total ?? stages.flatMap(({ steps }) => steps).length;
+  for (const { kind } of stepsOf(stages)) assert(kind in executors, `no executor for ${kind}`);
+  const total = count?.total ?? stepsOf(stages).length;
   const running = new Map<Step, string>();
   const failure = new AbortController();
   let finished = count?.finished ?? 0;

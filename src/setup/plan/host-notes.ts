@@ -3,7 +3,7 @@ import { isSameHost } from '../cluster-file/cluster-spec.ts';
 import { isRunning, type ObservedHost } from '../observe/facts.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import { sandbox } from '../render/unit-file.ts';
-import type { Stage } from './step.ts';
+import { type Stage, stepsOf } from './step.ts';
 
 export function* hostNotes(hosts: readonly ObservedHost[], stages: readonly Stage[]): Generator<string> {
   const names = (matches: (host: ObservedHost) => boolean): string =>
@@ -21,7 +21,7 @@ export function* hostNotes(hosts: readonly ObservedHost[], stages: readonly Stag
 }
 
 function awaitsSandbox(host: ObservedHost, unit: Unit, stages: readonly Stage[]): boolean {
-  const own = stages.flatMap(({ steps }) => steps).filter((step) => isSameHost(step.host, host));
+  const own = stepsOf(stages).filter((step) => isSameHost(step.host, host));
   const changes = own.flatMap((step) => (step.kind === 'files' ? step.changes : []));
   return (
     isRunning(host.facts, unit) &&

@@ -16,7 +16,7 @@ import { installActions } from './install-steps.ts';
 import { extensionActions, versionChange } from './major-upgrade.ts';
 import { accountActions } from './postgres-account.ts';
 import { siteNotes } from './site-notes.ts';
-import type { Plan, Stage, Step } from './step.ts';
+import { type Plan, type Stage, type Step, stepsOf } from './step.ts';
 import { checkOneHost, checkTransition, type Transition, transitionOf } from './transition.ts';
 
 export interface PlanInput {
@@ -272,7 +272,7 @@ class Planner {
     const [node] = this.#staying('database');
     if (node === undefined) return;
     // An earlier run may have been interrupted while a node was starting.
-    const started = this.#stages.flatMap(({ steps }) => steps).filter(({ kind }) => kind === 'waitMember');
+    const started = stepsOf(this.#stages).filter(({ kind }) => kind === 'waitMember');
     const waiting = this.#staying('database').filter(
       ({ host }) =>
         !started.some((step) => isSameHost(step.host, host)) &&

@@ -77,3 +77,7 @@ export interface Plan {
   /** What the user should know, or has to do. */
   readonly notes: readonly string[];
 }
+
+export function stepsOf(stages: readonly Stage[]): readonly Step[] {
+  return stages.flatMap(({ steps }) => steps);
+}

@@ -10,6 +10,7 @@ import { runFinalProbe } from '../apply/final-probe.ts';
 import { recorded } from '../apply/recorded.ts';
 import { type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
+import { stepsOf } from '../plan/step.ts';
 import { connectionLines, dashboardLines, disasterLines } from './connection-lines.ts';
 import { authorityNotes } from '../credentials/complete-secrets.ts';
 import { saveKnownHosts, saveSecrets, withAppliedFile } from '../credentials/directory.ts';
@@ -129,7 +130,7 @@ async function withPlan(
 }
 
 export function printPlan({ plan, summary, base }: Shown, { verbose }: ShowOptions, terminal: Terminal): void {
-  const count = plan.stages.flatMap(({ steps }) => steps).length;
+  const count = stepsOf(plan.stages).length;
   for (const line of [...planLines(plan, verbose === true), ...summaryLines(summary)]) terminal.out(line);
   terminal.out(
     count === 0

@@ -1,4 +1,4 @@
-// All that setup asks of the service manager, as shell commands for systemd.
+// Single commands for systemd, and the parser for the states of its units.
 import { shellQuote } from '../../system/shell-quote.ts';
 
 export interface ServiceState {
@@ -10,23 +10,15 @@ export interface ServiceState {
 }
 
 export const SERVICES = {
-  isPresent: 'test -d /run/systemd/system',
   rereadUnits: 'systemctl daemon-reload',
   enable: (unit: string) => `systemctl enable --quiet ${shellQuote(unit)}`,
   start: (unit: string) => `systemctl start ${shellQuote(unit)}`,
-  /** For etcd and the agent, which become ready only together with other hosts. */
-  startWithoutWaiting: (unit: string) => `systemctl start --no-block ${shellQuote(unit)}`,
-  restart: (unit: string) => `systemctl restart ${shellQuote(unit)}`,
-  reload: (unit: string) => `systemctl reload ${shellQuote(unit)}`,
   stop: (unit: string) => `systemctl stop ${shellQuote(unit)}`,
   disable: (unit: string) => `systemctl disable --quiet ${shellQuote(unit)}`,
   /** Prints `active`, `activating`, `failed` or another state. */
   activeState: (unit: string) => `systemctl show --property=ActiveState --value ${shellQuote(unit)}`,
   mainPid: (unit: string) => `systemctl show --property=MainPID --value ${shellQuote(unit)}`,
   lastLog: (unit: string) => `journalctl --no-pager --output=cat --lines=10 --unit=${shellQuote(unit)}`,
-  /** `parseServiceStates` reads its output. */
-  states: (units: readonly string[]) =>
-    `systemctl show --property=Id,ActiveState,UnitFileState ${units.map(shellQuote).join(' ')}`,
 } as const;
 
 export function parseServiceStates(output: string): ReadonlyMap<string, ServiceState> {

@@ -2,7 +2,7 @@
 import { download, restartScript } from '../apply/host-actions.ts';
 import { moveEtcdLeader } from '../apply/etcd-actions.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
-import type { StepRunner } from '../apply/step-runner.ts';
+import type { Executors, StepRunner } from '../apply/step-runner.ts';
 import { leaderOf } from '../observe/facts.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
 import { UNITS } from '../render/layout.ts';
@@ -18,9 +18,7 @@ const READY_MS = 300_000;
 const REBOOT_MS = 1_800_000;
 const LOGIN_MS = 15_000;
 
-export const UPDATE_EXECUTORS: {
-  readonly [Kind in UpdateAction['kind']]: (runner: StepRunner, action: ActionOf<Kind>) => Promise<unknown>;
-} = {
+export const UPDATE_EXECUTORS: Executors<UpdateAction> = {
   download: (runner, { packages }) => download(runner, packages),
   markReboot: (runner) => runner.change(`touch ${REBOOT_DUE}`),
   checkWithout,

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
+import { shellCommand } from '../../system/shell-quote.ts';
 import type { ApplyContext } from '../apply/step-runner.ts';
 import { accessing } from '../cluster-file/accessing.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
@@ -13,6 +13,7 @@ import { column, primarySql, type Servers, serversOf } from '../observe/node-acc
 import { accessProblem, answerOf, firstAnswer } from '../observe/observe.ts';
 import { tryCall, valueOf } from '../remote/call-host.ts';
 import { defineCall } from '../remote/call.ts';
+import { script } from '../remote/script.ts';
 import { SERVICES } from '../remote/services.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
@@ -63,7 +64,7 @@ export const READ_REPLICATION = defineCall({
 
 /** A host that does not answer counts as down. */
 export async function readHealth({ spec, fixed, shellFor }: UpdateContext): Promise<Health> {
-  const ask = (host: Host, script: string): Promise<string> => answerOf(shellFor(host), script);
+  const ask = (host: Host, command: string): Promise<string> => answerOf(shellFor(host), command);
   const nodes = hostsWith('database', spec.hosts);
   const servers = serversOf({ nodes, fixed });
   const [etcd, cluster, ...routed] = await Promise.all([
@@ -92,14 +93,8 @@ export function inactiveScript(units: readonly Unit[]): string {
 
 /** Prints the units that run an executable of these programs that is no longer the one on disk. */
 export function outdatedScript(programs: readonly Program[], fixed: FixedSettings): string {
-  const postmaster = `head -n 1 ${shellQuote(`${fixed['postgresql.data_dir']}/postmaster.pid`)}`;
-  const checks = programs.flatMap(({ name, units }) =>
-    units.map((unit) => {
-      const pid = name === 'postgresql' ? postmaster : SERVICES.mainPid(unit);
-      return `case $(readlink "/proc/$(${pid})/exe") in *' (deleted)') echo ${unit} ;; esac`;
-    }),
-  );
-  return [':', ...checks].join('\n');
+  const pairs = programs.flatMap(({ name, units }) => units.map((unit) => `${name}:${unit}`));
+  return script('update/outdated.sh', fixed['postgresql.data_dir'], ...pairs);
 }
 
 /** Refreshes apt's package lists, and changes nothing else. */
@@ -108,19 +103,13 @@ export async function readSoftware(
   programs: readonly Program[],
   context: UpdateContext,
 ): Promise<Software> {
-  const names = programs.flatMap(({ packages }) => packages);
-  const format = '${Package} ${Version} ${db:Status-Want} ${db:Status-Status}\\n';
-  const script = sectionsScript({
-    lists: 'apt-get -qq -o APT::Update::Error-Mode=any update >&2 && echo fresh',
-    ...(names.length > 0 && {
-      installed: shellCommand('dpkg-query', '-W', '-f', format, ...names),
-      policy: shellCommand('apt-cache', 'policy', ...names),
-    }),
+  const names = programs.flatMap((program) => program.packages);
+  const packages = script('update/packages.sh', REBOOT_DUE, ...names);
+  const services = sectionsScript({
     outdated: outdatedScript(programs, context.fixed),
     inactive: inactiveScript(Object.values(UNITS)),
-    reboot: `ls ${REBOOT_DUE}`,
   });
-  return parseSoftware(await outputOf(host, script, context, APT_MS));
+  return parseSoftware(await outputOf(host, `${packages}\n${services}`, context, APT_MS));
 }
 
 export function parseSoftware(output: string): Software {
@@ -154,15 +143,15 @@ export async function readPackageFile(path: string, host: Host, context: UpdateC
   const size = Number(bytes.toString('latin1', CONTROL.sizeAt, CONTROL.sizeEnd));
   const head = bytes.toString('base64', 0, CONTROL.start + size + 1);
   const show = shellCommand('dpkg-deb', '--showformat=${Package} ${Version} ${Architecture}', '--show');
-  const script = `file=$(mktemp); printf %s '${head}' | base64 -d >"$file"; ${show} "$file" || :; rm "$file"`;
-  const [name, version = '', architecture = ''] = (await outputOf(host, script, context, READ_MS)).split(' ');
+  const command = `file=$(mktemp); printf %s '${head}' | base64 -d >"$file"; ${show} "$file" || :; rm "$file"`;
+  const [name, version = '', architecture = ''] = (await outputOf(host, command, context, READ_MS)).split(' ');
   if (name !== KORNAK_PACKAGE)
     throw new Refusal(SETUP_ERRORS.badPackageFile({ path, reason: 'it is not a Debian package of Kornak' }));
   return { path, version, architecture };
 }
 
-async function outputOf(host: Host, script: string, { shellFor }: UpdateContext, timeoutMs: number): Promise<string> {
-  const result = await shellFor(host).run(script, timeoutMs);
+async function outputOf(host: Host, command: string, { shellFor }: UpdateContext, timeoutMs: number): Promise<string> {
+  const result = await shellFor(host).run(command, timeoutMs);
   if (result.kind !== 'exited') throw new Refusal(accessProblem(host, result));
   return result.stdout;
 }

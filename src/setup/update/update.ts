@@ -11,13 +11,13 @@ import { type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts
 import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import type { ObservedHost } from '../observe/facts.ts';
 import { type Observer, readFacts } from '../observe/observe.ts';
+import { type Plan, type Stage, stepsOf } from '../plan/step.ts';
 import { findPackageFile } from '../reconcile/package-file.ts';
 import { runDoctor } from '../reconcile/plan-and-apply.ts';
 import type { PlanFlags } from '../../ctl/plan-options.ts';
 import { runningVersion } from '../plan/major-upgrade.ts';
 import { planLines } from '../plan/plan-text.ts';
 import { identityProblems } from '../plan/preflight.ts';
-import type { Plan, Stage } from '../plan/step.ts';
 import { specOnHosts } from '../observe/rebuild-record.ts';
 import { withConnections } from '../remote/connections.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
@@ -110,7 +110,7 @@ async function preparePlan(
   const ownAddresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
   const health = await readHealth(context);
   const plan = planUpdate({ spec, hosts, programs, files, ownAddresses, reboot, allowDowntime, health });
-  const primary = plan.stages.flatMap(({ steps }) => steps).find(({ kind }) => kind === 'switchover')?.host;
+  const primary = stepsOf(plan.stages).find(({ kind }) => kind === 'switchover')?.host;
   return primary === undefined
     ? plan
     : { ...plan, notes: [...plan.notes, ...(await switchoverWarnings(primary, context))] };
@@ -158,7 +158,6 @@ export async function runUpdate(plan: Plan, base: UpdateContext, terminal: Termi
   const nodes = hostsWith('database', base.spec.hosts);
   const warn = (text: string): void => terminal.talk(`Warning: ${text}`);
   const context = { ...base, nodes, warn, executors: UPDATE_EXECUTORS, secrets: new Map<string, string>() };
-  const stepsOf = (stages: readonly Stage[]) => stages.flatMap(({ steps }) => steps);
   const holderFor = (stages: readonly Stage[]): Host | undefined =>
     nodes.find(({ name }) => !stepsOf(stages).some(({ kind, host }) => kind === 'reboot' && host.name === name));
   const parts = holderFor(plan.stages) ? [plan.stages] : [plan.stages.slice(0, -1), plan.stages.slice(-1)];
