@@ -7,22 +7,24 @@ import {
   VIRTUAL_IP_FILE,
   type VirtualIpRecord,
 } from '../../features/health/facts/virtual-ip.ts';
+import { shellFile } from '../../system/shell-file.ts';
+import { shellCommand } from '../../system/shell-quote.ts';
 import { type Host, hostsWith, isSameHost, type ProxySpec } from '../cluster-file/cluster-spec.ts';
 import { type Blueprint, networkOf } from './blueprint.ts';
 import { PATHS, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
 import { AFTER_NETWORK, cpuPriority, sandbox, unitFile } from './unit-file.ts';
-import { BUSY_S, connectedFunction, routeFunction } from './virtual-ip-checks.ts';
 
 const INTERFACES = `${RUN_DIR}/interfaces.conf`;
-const TABLE = 'inet kornak_virtual_ip';
+/** A proxy that answers within this time is busy, and has not failed. */
+const BUSY_S = 20;
 /** keepalived counts a check that takes longer as failed. Until then, the last result stays in effect. */
 const CHECK_S = 3 * BUSY_S;
 const HELPER = `/bin/bash ${PATHS.virtualIpScript}`;
 
-/** Prints the interface on whose network the address is, or nothing. `word` is a shell word. */
-export function interfaceScript(word: string): string {
-  return String.raw`ip -o route get ${word} | sed -n '/ via /d; /^[0-9a-f]*[.:]/s/.* dev \([^ ]*\).*/\1/p'`;
+/** Prints the interface on whose network the address is, or nothing. */
+export function interfaceScript(address: string): string {
+  return shellFile('setup/render/link-interface.sh') + shellCommand('link_interface', address);
 }
 
 export function keepalivedFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
@@ -109,42 +111,20 @@ ${peers.map((peer) => `        ${peer.address}`).join('\n')}
 }
 
 function helperScript(host: Host, peers: readonly Host[], address: string, proxy: ProxySpec): string {
-  return String.raw`# ${GENERATED}
-set -eu
-address=${address}
-
-${routeFunction(proxy, BUSY_S)}
-
-${connectedFunction(proxy, peers)}
-
-# Sessions on an address that has left would keep their transactions open.
-disconnect() { ss -HKtn src "[$address]" >/dev/null; }
-
-# keepalived leaves the address behind if it is killed.
-clean() {
-  ip address flush to ${networkOf({ address })}
-  nft delete table ${TABLE} 2>/dev/null || :
-}
-
-case $1 in
-  check) has_route ;;
-  connected) is_connected ;;
-  disconnect | clean) "$1" ;;
-  prepare)
-    clean
-    own=$(ip -o address show to ${host.address} | awk '{print $2; exit}')
-    virtual=$(${interfaceScript('$address')})
-    [ -n "$own" ] && [ -n "$virtual" ] || { echo "no interface has ${host.address}, or is on the network of $address" >&2; exit 1; }
-    printf '$HOST_INTERFACE=%s\n$VIRTUAL_INTERFACE=%s\n' "$own" "$virtual" >${INTERFACES}
-    ;;
-  # Reset the connections while the address is still here. Afterwards, a client that waits for an answer could not be reached.
-  release)
-    nft "add table ${TABLE}; add chain ${TABLE} input { type filter hook input priority filter + 20; }
-      add rule ${TABLE} input ${isIPv6(address) ? 'ip6' : 'ip'} daddr $address meta l4proto tcp reject with tcp reset" || :
-    disconnect
-    ;;
-esac
-`;
+  return shellFile('setup/render/virtual-ip.sh', {
+    ADDRESS: address,
+    NETWORK: networkOf({ address }),
+    FAMILY: isIPv6(address) ? 'ip6' : 'ip',
+    HOST_ADDRESS: host.address,
+    PEERS: peers.map((peer) => peer.address).join(' '),
+    PEERS_NEEDED: Math.ceil(peers.length / 2),
+    WRITE_PORT: proxy.writePort,
+    READ_PORT: proxy.readPort,
+    POOL_PORT: proxy.poolPort,
+    STATS_PORT: proxy.statsPort,
+    BUSY_SECONDS: BUSY_S,
+    INTERFACES_FILE: INTERFACES,
+  });
 }
 
 /** The description has the address, so that a new address restarts the unit. */

@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { shellFile } from '../../system/shell-file.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import type { ApplyContext } from '../apply/step-runner.ts';
 import { accessing } from '../cluster-file/accessing.ts';
@@ -18,7 +19,6 @@ import { SERVICES } from '../remote/services.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
-import { routeFunction } from '../render/virtual-ip-checks.ts';
 import { compareVersions, type PackageState, type Program } from './packages.ts';
 import type { Health } from './readiness.ts';
 
@@ -83,7 +83,8 @@ export async function readHealth({ spec, fixed, shellFor }: UpdateContext): Prom
 /** Prints something only on a proxy host that can take clients. */
 export function routedScript({ proxy }: ClusterSpec): string {
   const units = [UNITS.router, ...(proxy.virtualIp === undefined ? [] : [UNITS.keepalived])];
-  return `${routeFunction(proxy)}\n[ -z "$(${inactiveScript(units)})" ] && has_route && echo yes`;
+  const hasRoute = `has_route ${proxy.statsPort} ${proxy.poolPort} 2`;
+  return `${shellFile('setup/render/route.sh')}[ -z "$(${inactiveScript(units)})" ] && ${hasRoute} && echo yes`;
 }
 
 /** Prints those of the units that are not active. */
