@@ -41,8 +41,11 @@ async function run(program, args) {
 /** Exits with the program's exit code, even if it left handles open. */
 async function runBuilt(program, args) {
   const main = `dist/${program}/main.js`;
-  // oxlint-disable-next-line import/no-unassigned-import -- it configures the process
-  if (program !== 'cli' && program !== 'demo') require('./small-process.cjs');
+  if (program !== 'cli' && program !== 'demo') {
+    // oxlint-disable-next-line import/no-unassigned-import -- it configures the process
+    require('./small-process.cjs');
+    require('./process-name.cjs').nameProcess(`kornak-${nodePath.basename(program)}`);
+  }
   const problem = buildProblem(root) ?? (existsSync(nodePath.join(root, main)) ? undefined : `${main} is missing`);
   if (problem !== undefined) {
     console.error(`${problem}. Run this first: npm --prefix ${root} run build`);

@@ -125,7 +125,12 @@ function setupHost(root, outdir) {
 
 /** Agents of every release start the feature host at this path, also after the package has been replaced. */
 function featureHost(outdir) {
-  const text = "import '../../bin/small-process.cjs';\nawait import('./features-main.js');\n";
+  const text = [
+    "import '../../bin/small-process.cjs';",
+    "import names from '../../bin/process-name.cjs';",
+    "names.nameProcess('kornak-features');",
+    "await import('./features-main.js');\n",
+  ].join('\n');
   return { path: join(outdir, 'features.js'), text };
 }
 

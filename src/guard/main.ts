@@ -30,6 +30,7 @@ function main(dataDir: string, stateDir: string): void {
   // Leave the inherited working directory: it may be the data directory, or a file system that must be unmounted.
   process.chdir('/');
   raisePriority();
+  attempt(() => writeFileSync('/proc/thread-self/comm', 'kornak-guard'));
   const nowMs = openUptimeClock();
   const rehearse = (target: Parameters<typeof findKillTarget>[0]): void => void findKillTarget(target);
   const watch = new DeadlineWatch({

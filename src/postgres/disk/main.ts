@@ -33,6 +33,14 @@ function serveConcurrently(): void {
   process.stdin.on('end', exit);
 }
 
+function nameProcess(): void {
+  try {
+    writeFileSync('/proc/thread-self/comm', 'kornak-disk');
+  } catch {
+    // A sandbox may forbid it, and nothing depends on the name.
+  }
+}
+
 /** If the thread cannot start or fails, its channel stays silent, and the agent uses the other one. */
 function startSerialThread(): void {
   try {
@@ -57,6 +65,7 @@ async function serveSerially(): Promise<void> {
 // Missing files are routine here, and only the messages of errors are used.
 Error.stackTraceLimit = 0;
 if (isMainThread) {
+  nameProcess();
   serveConcurrently();
   // An agent of an older version may start this program after a package upgrade. It has no serial channel.
   if (process.env['SERIAL_CHANNEL'] !== undefined) startSerialThread();
