@@ -162,14 +162,14 @@ async function clients({ flags, file, ask }: Interview): Promise<JsonRecord> {
 }
 
 async function backup(interview: Interview): Promise<JsonRecord> {
-  const choices = 'the absolute path of a directory that all machines share, s3, azure, gcs, sftp or none';
+  const choices = 'the absolute path of a shared directory, or one of the words s3, azure, gcs, sftp, none';
   const answer = interview.flags.backup ?? (await interview.ask(`Backup repository (${choices})`));
   const repository = answer.startsWith('/') ? { path: answer } : await typed(answer, REPOSITORIES, choices, interview);
   return repository === undefined ? {} : { backup: { repository, passphrase: { secret: PASSPHRASE } } };
 }
 
 async function alerts(interview: Interview): Promise<JsonRecord> {
-  const choices = 'slack, telegram, smtp, webhook or none';
+  const choices = 'one of the words slack, telegram, smtp, webhook, none';
   const answer = interview.flags.alert ?? (await interview.ask(`Alert channel (${choices})`));
   const channel = await typed(answer, CHANNELS, choices, interview);
   return channel === undefined ? {} : { alerts: { channels: [channel] } };
