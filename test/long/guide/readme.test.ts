@@ -9,6 +9,7 @@ import { type Machine, SHARED } from '../../../lab/machines/machine.ts';
 import { MachineRoom, machinesMissing } from '../../../lab/machines/machines.ts';
 import { npmCache } from '../../../lab/machines/npm-cache.ts';
 import { LAB_NODE } from '../../../lab/machines/packages.ts';
+import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { findProgram } from '../../../src/local/process/launch.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
@@ -45,6 +46,8 @@ async function enter(ops: Machine, command: string, answers: readonly string[] =
   const shown = (stdout + stderr).replaceAll(/\r+\n/g, '\n');
   const outcome = `exit code ${code} after ${Math.round(performance.now() - startMs)} ms`;
   appendFileSync(TRANSCRIPT, `$ ${command}\n${shown}>>> ${outcome}\n\n`);
+  // As the README says. The test's time limit ends this.
+  if (code !== 0 && shown.includes(BACKUP_ERRORS.busy.code)) return enter(ops, command, answers);
   expect(code, `${command}\n${shown}`).toBe(0);
   return shown;
 }
