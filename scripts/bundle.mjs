@@ -118,7 +118,7 @@ function setupHost(root, outdir) {
     outfile: join(outdir, 'setup-host.cjs'),
     format: 'cjs',
     target: 'node20',
-    define: { 'import.meta': JSON.stringify({ dirname: installed, url: `file://${installed}/setup-host.cjs` }) },
+    define: { 'import.meta.dirname': `"${installed}"`, 'import.meta.url': `"file://${installed}/setup-host.cjs"` },
     plugins: [englishZod],
   });
 }

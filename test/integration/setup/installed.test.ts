@@ -43,6 +43,9 @@ describe.skipIf(installedMissing())('on the installed cluster', () => {
   beforeAll(async () => {
     cluster = await InstalledCluster.create('probe: { interval: 1 }');
     spec = await readClusterFile(join(cluster.dir, 'cluster.yml'));
+    // Setup looks for programs only in the system's directories.
+    const link = 'mount -t tmpfs bin /usr/local/sbin; ln -s $(command -v node kornakctl) /usr/local/sbin';
+    await Promise.all(cluster.nodes.map((node) => node.run(link)));
   });
   afterAll(() => cluster?.remove());
 

@@ -43,7 +43,8 @@ async function age(lab: SetupLab): Promise<void> {
     `CREATE TABLESPACE ssd LOCATION '/srv/ssd'; ALTER TABLE orders SET TABLESPACE ssd;
     CREATE DATABASE history ENCODING LATIN1 LOCALE 'C' TEMPLATE template0; ALTER DATABASE history SET default_transaction_read_only = on;
     ALTER DATABASE history SET role = app; REVOKE CONNECT ON DATABASE postgres FROM PUBLIC;
-    CREATE EXTENSION tsm_system_rows; UPDATE pg_proc SET probin = '$libdir/removed' WHERE proname = 'system_rows';
+    CREATE EXTENSION tsm_system_rows; ALTER EXTENSION tsm_system_rows DROP FUNCTION system_rows;
+    UPDATE pg_proc SET probin = '$libdir/removed' WHERE proname = 'system_rows';
     ALTER SYSTEM SET archive_cleanup_command = 'pg_archivecleanup /archive %r'; ALTER SYSTEM SET log_file_mode = '0640';
     SELECT pg_reload_conf();`,
   );

@@ -1,6 +1,6 @@
 // The real program and its launcher, on a host that has only Node.js, and a /run of its own.
 import { spawnSync } from 'node:child_process';
-import { readdirSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
 import { CREATE_ROLES, QUERY_SERVER } from '../../../src/setup/adopt/old-server.ts';
@@ -10,7 +10,9 @@ import { scratchDirectory } from '../../support/restores.ts';
 
 function aHost(mount = 'mount --bind "$0/run" /run') {
   const dir = scratchDirectory('run');
-  const shell = rootShell((command) => ['unshare', '--mount', 'sh', '-c', `${mount} && exec sh -c "$1"`, dir, command]);
+  const link = `mount -t tmpfs bin /usr/local/sbin && ln -s ${process.execPath} /usr/local/sbin/node`;
+  const start = `${mount} && ${link} && exec sh -c "$1"`;
+  const shell = rootShell((command) => ['unshare', '--mount', 'sh', '-c', start, dir, command]);
   const host = { name: 'n1', address: '10.0.0.1', roles: [] };
   const server = { dataDir: dir, stateDir: dir, version: 15, port: 1, systemId: '1', password: '' };
   return { dir, target: { host, shellFor: () => shell }, request: { ...server, query: '', statements: [] } };
@@ -49,4 +51,9 @@ describe.skipIf(spawnSync('unshare', ['--mount', 'true']).status !== 0)("setup's
     const { target, request } = aHost('mount -t tmpfs -o size=64k run /run');
     expect(JSON.stringify(await tryCall(target, QUERY_SERVER, request))).toMatch(/notStarted.*No space left.*KN0864/);
   });
+});
+
+test('the program needs no script of its build, which a host with another release would lack', () => {
+  const text = readFileSync(new URL('../../../dist/bundle/setup-host.cjs', import.meta.url), 'utf8');
+  expect(text.match(/function (shellFile|packageRoot)\b/g)).toBeNull();
 });
