@@ -48,7 +48,9 @@ async function enter(ops: Machine, command: string, answers: readonly string[] =
   appendFileSync(TRANSCRIPT, `$ ${command}\n${shown}>>> ${outcome}\n\n`);
   // As the README says. The test's time limit ends this.
   if (code !== 0 && shown.includes(BACKUP_ERRORS.busy.code)) return enter(ops, command, answers);
-  expect(code, `${command}\n${shown}`).toBe(0);
+  // Once the cluster exists, the later commands are worth running after a failure.
+  const check = /^npm | setup /.test(command) ? expect : expect.soft;
+  check(code, `${command}\n${shown}`).toBe(0);
   return shown;
 }
 
