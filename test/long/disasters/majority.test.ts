@@ -21,9 +21,8 @@ const POLL = { timeout: 45_000, interval: 1_000 };
 /** The problems that the machine's alerts see, and the outages that they have not resolved. */
 async function alertsOn(machine: Machine): Promise<readonly unknown[]> {
   const url = `https://${machine.address}:8008/kornak/alerts/report?fresh=true`;
-  const { findings, ledger } = REPORT.parse(
-    JSON.parse(await machine.run(`curl -fsS --cacert /etc/kornak/tls/ca.crt ${url}`)),
-  );
+  const login = '--cacert tls/ca.crt --user "kornak:$(cat secrets/restapi.password)"';
+  const { findings, ledger } = REPORT.parse(JSON.parse(await machine.run(`cd /etc/kornak; curl -fsS ${login} ${url}`)));
   return [...findings, ...ledger.incidents.filter((each) => isOutage(each) && isActive(each))];
 }
 
@@ -86,7 +85,7 @@ describe.skipIf(machinesMissing())("the loss of etcd's majority", { timeout: 600
   it('keeps a lost machine that returns alone from paging', async () => {
     const machine = disaster.lost[0] as Machine;
     await machine.boot();
-    await expect.poll(() => machine.run('grep -rh declared-lost /var/log/kornak'), POLL).toContain('200');
+    await expect.poll(() => machine.run('grep -rh declared-lost /var/log/kornak'), POLL).toContain(': 200');
     await expect.poll(() => alertsOn(machine), POLL).toEqual([]);
     expect((await machine.try('kornakctl doctor')).stdout).toContain('--returned');
     await machine.cut();
