@@ -15,7 +15,6 @@ import { type Ledger, mergeLedgers, pruned } from './ledger/ledger.ts';
 import { withQueued } from './ledger/queue.ts';
 import { withRemembered, withView } from './ledger/roster.ts';
 import { type Change, isContradicted, isDue, isOutage, pendingChanges, withChange } from './ledger/transitions.ts';
-import { LostNotices } from './lost-notices.ts';
 import { currentView, type Observation, Observer } from './observer.ts';
 import { Peers } from './peers.ts';
 import type { Report } from './report.ts';
@@ -30,7 +29,6 @@ export class Alerting {
   readonly context: FeatureContext<'alerts'>;
   readonly collector: Collector;
   readonly heartbeat: Heartbeat;
-  readonly lostNotices: LostNotices;
   readonly peers: Peers;
   readonly #file: LedgerFile;
   readonly #observer: Observer;
@@ -45,7 +43,6 @@ export class Alerting {
     this.context = context;
     this.collector = new Collector(context);
     this.heartbeat = new Heartbeat(context);
-    this.lostNotices = new LostNotices(context);
     this.#file = file;
     this.#observer = new Observer(context);
     this.peers = new Peers(
@@ -170,7 +167,7 @@ export class Alerting {
       ...parts,
       members,
       cluster: this.context.scope,
-      hasLostNotice: this.lostNotices.hasNotice,
+      lastView: this.context.cluster().view,
       nowMs: this.wallMs,
       limits: this.context.settings(),
     });

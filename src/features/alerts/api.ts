@@ -12,6 +12,5 @@ export const ALERTS_API = {
   test: endpoint('POST', '/test', TEST_RESPONSE),
   silence: endpoint('POST', '/silences', SILENCE_STATUS),
   endSilence: endpoint('DELETE', '/silences/:id', z.object({ id: z.string() })),
-  declaredLost: endpoint('POST', '/declared-lost', z.object({ is_accepted: z.boolean() })),
   forget: endpoint('POST', '/forget', z.object({ member: z.string() })),
 };

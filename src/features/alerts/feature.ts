@@ -22,7 +22,6 @@ const CALM_INTERVAL_MS = 2_000;
 const BUSY_INTERVAL_MS = 750;
 /** Readings are repeated this often while an alert is pending, so that a single one does not fire it. */
 const CONFIRM_MS = 5_000;
-const LOST_NOTICE_MS = 5_000;
 /** Requests reuse readings of this age, so that frequent polling costs little. */
 const FRESH_MS = 2_000;
 
@@ -52,7 +51,6 @@ export const alertsFeature: Feature<'alerts', Alerting> = {
         await pause(BUSY_INTERVAL_MS, deadlineIn(context.clock, BUSY_INTERVAL_MS, context.signal));
       } while (!context.signal.aborted);
     });
-    context.repeat(LOST_NOTICE_MS, () => alerting.lostNotices.send(alerting.ledger));
     context.onStop(() => file.save());
     return alerting;
   },
@@ -77,16 +75,6 @@ export const alertsFeature: Feature<'alerts', Alerting> = {
       handle: ({ body }, alerting) => silence(body, alerting),
     }),
     route({ ...ALERTS_API.endSilence, doc: 'Ends a silence.', handle: endSilence }),
-    route({
-      ...ALERTS_API.declaredLost,
-      doc: 'Reports to `member` that the cluster was recovered without it, so that it sends no alerts. Internal.',
-      body: z.object({ member: z.string(), system_id: z.string() }),
-      handle({ body }, { context, ledger, lostNotices }) {
-        const isAccepted = body.member === context.name && body.system_id === ledger.systemId;
-        if (isAccepted) lostNotices.receive();
-        return ok({ is_accepted: isAccepted });
-      },
-    }),
     forgetRoute({
       ...ALERTS_API.forget,
       doc: 'Stops expecting the removed `member` to return.',

@@ -27,6 +27,8 @@ export interface Snapshot {
   readonly members: readonly MemberSnapshot[];
   /** Undefined while etcd is unreachable. */
   readonly view?: ClusterView | undefined;
+  /** The last one that the observer has read, however old. */
+  readonly lastView?: ClusterView | undefined;
   /** Why the observer could not read etcd, if that counts as an outage. */
   readonly etcdError?: string | undefined;
   /** Without etcd, the last leader that a member saw. */
@@ -49,8 +51,6 @@ export interface Snapshot {
   /** `kornakctl setup` manages the cluster, and overwrites the files on its hosts. */
   readonly isFromSetup?: boolean | undefined;
   readonly hasSetupEtcd?: boolean | undefined;
-  /** A survivor of `setup recover` has just reported that the observer's machine was declared lost. */
-  readonly hasLostNotice?: boolean | undefined;
   readonly skipped?: readonly Skipped[] | undefined;
   /** Only the alerts observe continuously. */
   readonly history?: History | undefined;

@@ -1,4 +1,4 @@
-// Changes the WAL files of a machine whose PostgreSQL is running.
+// Changes the WAL files of a machine.
 import type { Machine } from '../../../lab/machines/machine.ts';
 import { lsnFromText } from '../../../src/core/model/lsn.ts';
 import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';

@@ -88,18 +88,23 @@ describe.skipIf(machinesMissing())("the loss of etcd's data", { timeout: 600_000
 
   it('reports the confirmed WAL that a damaged synchronous standby lacks, and continues from it', async () => {
     const standby = await machineWithRole(lab, 'Sync Standby');
-    await sqlOn(standby, 'SELECT pg_wal_replay_pause()');
+    // No page reaches the disk for a while after this, so a restart does not need the WAL that follows.
+    await sqlOn(standby, 'CHECKPOINT');
     await client.acknowledges();
     const end = await sqlOn(standby, 'SELECT pg_last_wal_receive_lsn()');
     const get = etcdctlOn([standby.address], 'get', '--print-value-only', '/service/shop/kornak/last');
     const confirmed = async () =>
       (JSON.parse(await standby.run(get)) as { confirmed?: { lsn: number } }).confirmed?.lsn;
     await expect.poll(confirmed, { timeout: 30_000, interval: 500 }).toBeGreaterThan(Number(lsnFromText(end)) + 64);
+    const { substitutions, lost } = await loseAllBut(lab, 'Sync Standby');
+    await standby.cut();
+    await standby.boot();
     await damageRecord(standby, end);
-    const { substitutions } = await loseAllBut(lab, 'Sync Standby');
     const output = await runSection(lab.room, 'Most machines are lost', substitutions);
     expect(output).toMatch(/What may be lost: The readable WAL .* had confirmed .* are lost/);
     expect(output).not.toContain('has every commit');
     await client.acknowledges();
+    await lost[0]?.boot();
+    expect((await lost[0]?.try('kornakctl doctor'))?.stdout).toContain('--returned');
   });
 });

@@ -82,15 +82,6 @@ describe.skipIf(machinesMissing())("the loss of etcd's majority", { timeout: 600
     for (const { address } of disaster.lost) expect(files).not.toContain(address);
   });
 
-  it('keeps a lost machine that returns alone from paging', async () => {
-    const machine = disaster.lost[0] as Machine;
-    await machine.boot();
-    await expect.poll(() => machine.run('grep -rh declared-lost /var/log/kornak'), POLL).toContain(': 200');
-    await expect.poll(() => alertsOn(machine), POLL).toEqual([]);
-    expect((await machine.try('kornakctl doctor')).stdout).toContain('--returned');
-    await machine.cut();
-  });
-
   it('stops the lost machines before they promote, and keeps the virtual IP', async () => {
     await Promise.all(disaster.lost.map((machine) => machine.boot()));
     await untilFenced(disaster);

@@ -21,15 +21,11 @@ test('doctor on a survivor does not advise starting a fenced member', () => {
 
 test.each([
   ['with the old etcd', returned],
-  ['alone', { ...snapshotAfter(CAUSES.member_isolated), view: undefined, hasLostNotice: true }],
+  ['and loses that etcd again', { ...snapshotAfter(CAUSES.member_isolated), view: undefined, lastView: returned.view }],
 ])("a machine that returns %s resolves its own page, and none of the survivors'", (_, snapshot) => {
   const { findings, covers } = verdictOf({ ...snapshot, history });
   expect(findings).toEqual([]);
   expect(covers({ alert: 'no_primary', member: '' })).toBe(true);
   expect(covers({ alert: 'member_isolated', member: 'c' })).toBe(true);
   expect(covers({ alert: 'no_sync_standby', member: '' })).toBe(false);
-});
-
-test('a notice hides nothing from a member that reaches a working etcd', () => {
-  expect(verdictOf({ ...snapshotAfter({ c: DEAD_MACHINE }), history, hasLostNotice: true }).findings).not.toEqual([]);
 });

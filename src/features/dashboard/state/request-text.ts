@@ -32,7 +32,6 @@ const REQUESTS = Object.entries({
   'POST /kornak/alerts/test': 'send a test notification',
   'POST /kornak/alerts/silences': 'silence an alert',
   'DELETE /kornak/alerts/silences/.+': 'end a silence',
-  'POST /kornak/alerts/declared-lost': 'report that this machine was declared lost',
   'POST /kornak/alerts/forget': 'forget a removed member',
   'POST /kornak/monitor/statements': 'set up pg_stat_statements',
   'POST /kornak/monitor/sessions/(.+)/cancel': 'cancel the query of session $1',

@@ -39,9 +39,9 @@ function returnCommands(names: readonly string[]): readonly string[] {
   return [recover, ctl('setup', 'apply', 'cluster.yml')];
 }
 
-/** Whether the snapshot is of the old cluster. Without its etcd, only a survivor's notice can show that. */
-export function isDeclaredLost({ view, hasLostNotice = false }: Snapshot): boolean {
-  return view === undefined ? hasLostNotice : view.restore?.value?.run?.kind === DISASTER_RECOVERY;
+/** Whether the snapshot is of the old cluster. Its etcd loses the quorum again when one of its machines is taken back. */
+export function isDeclaredLost({ view, lastView }: Snapshot): boolean {
+  return (view ?? lastView)?.restore?.value?.run?.kind === DISASTER_RECOVERY;
 }
 
 /**

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { LocalMember } from '../../feature.ts';
 import { fromDisk } from './from-disk.ts';
 
-const RECORD = z.object({ lost: z.array(z.object({ name: z.string(), address: z.string() })) });
+const RECORD = z.object({ lost: z.array(z.object({ name: z.string() })) });
 
 /** The machines that `setup recover` declared lost, from its record beside the member's file. Never rejects. */
 export async function fencedHosts(member: LocalMember): Promise<z.infer<typeof RECORD>['lost']> {
