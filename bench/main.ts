@@ -53,7 +53,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- list     [--peer patroni] [--runs N]
        npm run bench -- monitoring [--seconds S]
        npm run bench -- probe    [--seconds S] [--baseline CHECKOUT]
-       npm run bench -- memory   [--seconds S] [--baseline CHECKOUT]
+       npm run bench -- memory   [--seconds S] [--baseline CHECKOUT] [--plain]
        npm run bench -- clusters [--seconds S] [--sizes 1,10,50]
        npm run bench -- dashboard [--seconds S]
        npm run bench -- outage   [--runs N] [--seconds S]
@@ -73,6 +73,7 @@ report turns the journal into build/bench/report.md. --json FILE also writes the
 --pooled connects the clients through PgBouncer and HAProxy.
 --wal uses the large cluster, with that much WAL since the checkpoint. --lag leaves WAL for the standby to replay.
 --rejoin-runs N waits for the old primary only in the first N runs of a row. 0 never waits.
+memory also reports an idle node's CPU by program. --plain leaves out backups and the dashboard.
 crash-report prints the tables for all crash runs in the journal. Each run's merged logs are in traces/ beside it.
 KORNAK_TEST_DEBIAN=13 gives the installed cluster Debian 13's etcd and proxies.
 KORNAK_TEST_PATRONI names another Patroni program, with patronictl in the same directory.
@@ -91,6 +92,7 @@ const { positionals, values } = parseArgs({
     'peer-at-once': { type: 'boolean', default: false },
     'no-peer': { type: 'boolean', default: false },
     routed: { type: 'boolean', default: false },
+    plain: { type: 'boolean', default: false },
     busy: { type: 'boolean', default: false },
     pooled: { type: 'boolean', default: false },
     'peer-runs': { type: 'string' },
@@ -243,7 +245,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   list: () => measureList({ products: products(), runs, journal, say }),
   monitoring: () => measureMonitoring({ seconds, journal, say }),
   probe: () => measureProbe({ seconds, journal, say }, values.baseline),
-  memory: () => measureMemory({ seconds, journal, say }, values.baseline),
+  memory: () => measureMemory({ seconds, journal, say, baseline: values.baseline, isPlain: values.plain }),
   clusters: () => measureClusters({ seconds, sizes: sizes([1, 10, 50]), journal, say }),
   dashboard: () => measureDashboard({ seconds, journal, say }),
   outage: async () => {

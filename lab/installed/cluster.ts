@@ -33,6 +33,8 @@ export interface InstallOptions {
   readonly volumeMB?: number;
   /** Gives each node a subnet of its own, behind a router. A virtual IP works only if it is listed here. */
   readonly routed?: { readonly floating: readonly string[] } | undefined;
+  /** The secrets that the cluster file names. */
+  readonly secrets?: Readonly<Record<string, string>>;
 }
 
 interface ListedMember {
@@ -182,7 +184,8 @@ export class InstalledCluster {
     await this.#workspace.remove();
   }
 
-  async #install(more: string, checkout: string, { patroni, volumeMB, routed }: InstallOptions): Promise<void> {
+  async #install(more: string, checkout: string, options: InstallOptions): Promise<void> {
+    const { patroni, volumeMB, routed, secrets = {} } = options;
     const file = join(this.dir, 'cluster.yml');
     const lines = [
       'cluster: shop',
@@ -191,6 +194,10 @@ export class InstalledCluster {
       ...(routed === undefined ? [] : ['allowed_clients: [10.0.0.0/24]']),
     ];
     await writeFile(file, [...lines, more, ''].join('\n'));
+    for (const [name, text] of Object.entries(secrets)) {
+      await mkdir(join(this.dir, 'shop.secrets'), { recursive: true, mode: 0o700 });
+      await writeFile(join(this.dir, 'shop.secrets', name), text, { mode: 0o600 });
+    }
     await runChecked([join(checkout, 'bin/kornakctl'), 'setup', 'render', file, '--out', join(this.dir, 'out')]);
     const binDir = selectedDebian() === 13 ? join(await newerPrograms(13), 'bin') : undefined;
     await Promise.all(this.nodes.map((node) => node.install(checkout, binDir)));
