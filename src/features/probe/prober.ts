@@ -139,7 +139,9 @@ export class Prober {
 
   /** PgBouncer's open connections would hide a new pg_hba.conf, or a change of its role, for an hour. */
   #isPoolStale({ reloadedAt = 0, lookupRole }: Reading): boolean {
-    return this.#pooled === undefined || reloadedAt > this.#pooled.reloadedAt || lookupRole !== this.#pooled.lookupRole;
+    // Reconnecting discards the running attempts, which would delay the recorded end of a leader change's outage.
+    if (this.#pooled === undefined) return this.tracker.blocked() === undefined;
+    return reloadedAt > this.#pooled.reloadedAt || lookupRole !== this.#pooled.lookupRole;
   }
 
   async #reconnect(session: ProbeSession, { reloadedAt = 0, lookupRole = null }: Reading): Promise<void> {

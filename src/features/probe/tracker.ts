@@ -35,6 +35,8 @@ export interface Blocked {
 
 const NO_LOOKUP_ROLE = 'no-lookup-role';
 const RETRY_MS = 900;
+/** The proxies follow a new primary within moments. A slow retry would add to the recorded outage. */
+const NEW_PRIMARY = { forMs: 3_000, retryMs: 100 };
 /** An attempt that takes this long may be the first sign of an outage. */
 const SLOW_MS = 1_000;
 /** A login through PgBouncer starts no backend. While that works, the other ports take only every third turn. */
@@ -53,6 +55,7 @@ export class Tracker {
   #turnAtMs = -Infinity;
   #turns = 0;
   #sweptAtMs = -Infinity;
+  #primaryAtMs = -Infinity;
 
   /** `inherited` is what the previous prober reported. */
   constructor(timing: () => Timing, inherited: readonly EndpointStatus[] = []) {
@@ -94,6 +97,7 @@ export class Tracker {
 
   /** Failures from the time without a primary say nothing about the one that runs now, so they have to last again. */
   primaryStarted(nowMs: number): void {
+    this.#primaryAtMs = nowMs;
     for (const entry of this.#all) entry.streak &&= { sinceMs: nowMs, isConfirmed: false };
   }
 
@@ -119,8 +123,9 @@ export class Tracker {
     const postponed = this.#postpone(nowMs);
     const idle = this.#all.filter((entry) => !entry.isRunning && !isPaused(entry) && !postponed.includes(entry));
     const turn = this.#turn(idle, nowMs);
+    const retryMs = nowMs - this.#primaryAtMs < NEW_PRIMARY.forMs ? NEW_PRIMARY.retryMs : RETRY_MS;
     const isRetryDue = ({ streak, startedMs }: Tracked): boolean =>
-      streak !== undefined && nowMs - startedMs >= (streak.isConfirmed ? this.#timing().intervalMs : RETRY_MS);
+      streak !== undefined && nowMs - startedMs >= (streak.isConfirmed ? this.#timing().intervalMs : retryMs);
     const due = idle.filter((entry) => entry.isDue || turn.includes(entry) || isRetryDue(entry));
     for (const entry of due) Object.assign(entry, { isRunning: true, isDue: false, startedMs: nowMs });
     return due.map(({ endpoint }) => endpoint);
