@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { type ClientRequest, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import { Agent, request as httpsRequest } from 'node:https';
 import type { OnReadOpts } from 'node:net';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Redacted } from '../core/model/redacted.ts';
@@ -51,8 +51,11 @@ export interface ApiCall {
   readonly budgetMs: number;
   /** Overrides the client's `userAgent` for this call. */
   readonly userAgent?: string;
+  /** For periodic calls. A GET over TLS then uses a connection that an earlier one has left open. */
+  readonly reusesConnection?: boolean;
 }
 
+const IDLE_MS = 14_000;
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
 /** An operation can take minutes, but a live host accepts a connection at once. */
 export const CONNECT_MS = 5_000;
@@ -101,21 +104,34 @@ export function beginRequest(target: URL, options: ApiClientOptions, onread: OnR
     : httpRequest(target, settings);
 }
 
-function callOnce({ method, url, body, budgetMs, userAgent }: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
+/** By options object, so that new certificates get new connections. */
+const pools = new WeakMap<ApiClientOptions, Agent>();
+
+function poolOf(options: ApiClientOptions): Agent {
+  const pool = pools.get(options) ?? new Agent({ keepAlive: true, keepAliveMsecs: IDLE_MS, timeout: IDLE_MS, maxFreeSockets: 1, maxCachedSessions: 0 });
+  pools.set(options, pool);
+  return pool;
+}
+
+function callOnce(call: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
+  const { method, url, body, budgetMs, userAgent } = call;
   const target = httpUrlFrom(url);
   if (target === undefined) return Promise.resolve({ kind: 'unreachable', why: `${url} is not a valid REST API URL` });
   const bytes = body === undefined ? undefined : Buffer.from(compactJson(body), 'utf8');
   const isTls = target.protocol === 'https:';
   const settings = settingsOf(method, bytes?.length ?? 0, { ...options, ...(userAgent && { userAgent }) });
+  const agent = isTls && method === 'GET' && call.reusesConnection === true && poolOf(options);
+  const endS = process.uptime() + budgetMs / 1000;
   return new Promise((resolve) => {
-    const sent = isTls ? httpsRequest(target, { ...settings, ...trust(options) }) : httpRequest(target, settings);
+    const sent = isTls ? httpsRequest(target, { ...settings, agent, ...trust(options) }) : httpRequest(target, settings);
     let isUnsent = true;
+    let isWaiting = true;
     sent.on('socket', (socket) => {
-      socket.once(isTls ? 'secureConnect' : 'connect', () => {
-        isUnsent = false;
-      });
+      if (sent.reusedSocket) isUnsent = false;
+      else socket.once(isTls ? 'secureConnect' : 'connect', () => (isUnsent = false));
     });
     const cancel = afterReading(budgetMs, () => {
+      isWaiting = false;
       resolve({ kind: 'late', why: `no answer within ${Math.round(budgetMs / 1000)} seconds` });
       sent.destroy();
     });
@@ -123,10 +139,14 @@ function callOnce({ method, url, body, budgetMs, userAgent }: ApiCall, options: 
       if (isUnsent) sent.destroy(new Error(`no connection within ${CONNECT_MS / 1000} seconds`));
     });
     sent.on('response', (answer) => {
+      isWaiting = false;
       resolve(replyFrom(answer));
     });
     sent.on('error', (error) => {
-      resolve({ kind: 'unreachable', why: error.message === '' ? codeOf(error) : error.message, isUnsent });
+      // The member may have closed the idle connection, or have restarted. Only a new one shows whether it answers.
+      const leftMs = Math.max(0, 1000 * (endS - process.uptime()));
+      if (sent.reusedSocket && isWaiting) resolve(callOnce({ ...call, budgetMs: leftMs, reusesConnection: false }, options));
+      else resolve({ kind: 'unreachable', why: error.message === '' ? codeOf(error) : error.message, isUnsent });
     });
     sent.on('close', () => {
       cancel();

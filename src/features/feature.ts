@@ -77,7 +77,10 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   readonly member: LocalMember | undefined;
   /** Calls `listener` after the cluster, the member's status or the settings have changed, until the feature stops. */
   onChange(listener: () => void): void;
-  /** Runs `work` now, and again `intervalMs` after each run ends, until the feature stops. A failure is logged once while it repeats. */
+  /**
+   * Runs `work` now, and again within `intervalMs` after each run ends, until the feature stops. Work with the same
+   * interval shares one timer. A failure is logged once while it repeats.
+   */
   repeat(intervalMs: number, work: () => void | Promise<void>): void;
   /** Aborted when the feature stops. */
   readonly signal: AbortSignal;
@@ -144,6 +147,8 @@ export interface SqlOptions {
   readonly database?: string;
   /** Takes one of `max_wal_senders` instead of one of `max_connections`. Statements then cannot have parameters. */
   readonly asWalSender?: boolean;
+  /** For periodic readings, which share an open connection. They must change no setting, and use the default database and login. */
+  readonly reusesConnection?: boolean;
   /** Replaces the superuser's configured password. */
   readonly password?: Redacted<string>;
   readonly signal?: AbortSignal;

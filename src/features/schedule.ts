@@ -28,8 +28,16 @@ export interface ScheduleStep {
 const ATTEMPTS = 3;
 const RETRY_MS = 60_000;
 
+/** Schedulers ask twice a second, and croner builds several time zone formatters for each answer. */
+const nextRuns = new Map<string, Date | undefined>();
+const NEXT_RUNS_MAX = 64;
+
 export function nextRun({ cron, timeZone }: Schedule, after: Date): Date | undefined {
-  return cron === undefined ? undefined : (new Cron(cron, { timezone: timeZone }).nextRun(after) ?? undefined);
+  if (cron === undefined) return undefined;
+  const key = `${cron} ${timeZone} ${after.getTime()}`;
+  if (nextRuns.size > NEXT_RUNS_MAX) nextRuns.clear();
+  if (!nextRuns.has(key)) nextRuns.set(key, new Cron(cron, { timezone: timeZone }).nextRun(after) ?? undefined);
+  return nextRuns.get(key);
 }
 
 function handledRecord({ cron, timeZone }: Schedule, now: Date): ScheduleRecord {

@@ -15,7 +15,8 @@ const TCP_KEEPALIVE_MS = 3_000;
 const LIMITS = {
   headersTimeout: TRANSFER_MS,
   requestTimeout: TRANSFER_MS,
-  keepAliveTimeout: 5_000,
+  // Longer than the 10 s between a dashboard's samples.
+  keepAliveTimeout: 15_000,
   connectionsCheckingInterval: 1_000,
   // Load balancers omit the Host header.
   requireHostHeader: false,

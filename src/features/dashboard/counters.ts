@@ -81,7 +81,7 @@ export async function activityCounters(
   readDisks = () => diskFacts(member.config()),
 ): Promise<ActivityCounters> {
   const [{ sessions, ...counters }, disks] = await Promise.all([
-    member.sql({ timeoutMs: SQL_MS }, async (query) => {
+    member.sql({ timeoutMs: SQL_MS, reusesConnection: true }, async (query) => {
       const [version] = await query('show server_version_num');
       return selectRow<Row>(query, countersSql(Number(version?.['server_version_num'])));
     }),

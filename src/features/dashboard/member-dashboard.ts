@@ -148,7 +148,7 @@ function sourceOf(context: Context, counters: CounterReader): DashboardSource {
       const own = context.member?.config().restapi.apiUrl;
       return { ...context.member?.status()?.apiUrls, ...(own && { [context.name]: own }) };
     },
-    callApi: (call) => context.callApi(call),
+    callApi: (call) => context.callApi({ ...call, reusesConnection: true }),
     dcs: context.dcs,
     local: { counters, proxies: () => registeredProxies(context.keysOf('routing')) },
     logError: (error) =>

@@ -5,6 +5,7 @@ import { peerAccessOf } from '../../config/peer-access.ts';
 import { postgresqlOf, withShared } from '../../config/sources/with-shared.ts';
 import type { MemberSetup, MemberStatus, StateMessage } from '../../core/model/feature-messages.ts';
 import type { LocalMember, Query, SqlOptions } from '../feature.ts';
+import { KeptConnection } from './kept-connection.ts';
 import { sqlOn } from './run-sql.ts';
 
 export class AttachedMember implements LocalMember {
@@ -14,6 +15,7 @@ export class AttachedMember implements LocalMember {
   readonly binDir: string | undefined;
   readonly runAs: MemberSetup['runAs'];
   readonly reload: () => void;
+  readonly #kept = new KeptConnection();
   #config: LocalConfig;
   #access: ApiClientOptions;
   #state: StateMessage;
@@ -37,6 +39,7 @@ export class AttachedMember implements LocalMember {
   update(state: StateMessage): void {
     this.#state = state;
     if (state.setup === undefined) return;
+    this.#kept.close();
     this.#config = configOf(state.setup) ?? this.#config;
     this.#access = peerAccessOf(this.#config);
   }
@@ -59,7 +62,8 @@ export class AttachedMember implements LocalMember {
 
   sql<T>(options: SqlOptions, work: (query: Query) => Promise<T>): Promise<T> {
     const { database, superuser: login } = this.#config.postgresql;
-    return sqlOn({ ...this.#state.server, database, login }, 'features')(options, work);
+    const kept = options.reusesConnection === true ? this.#kept : undefined;
+    return sqlOn({ ...this.#state.server, database, login }, 'features', kept)(options, work);
   }
 }
 

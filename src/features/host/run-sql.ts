@@ -1,20 +1,22 @@
-import { literal, type SqlPlace, withConnection } from '../../postgres/sql/sql-connection.ts';
+import { literal, type SqlConnection, type SqlPlace, withConnection } from '../../postgres/sql/sql-connection.ts';
 import { deadlineIn } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import type { LocalMember } from '../feature.ts';
+import type { KeptConnection } from './kept-connection.ts';
 
-/** Each use opens a connection to `server`, and always closes it. */
-export function sqlOn(server: SqlPlace, purpose: string): LocalMember['sql'] {
+/** Without `kept`, each use opens a connection to `server`, and always closes it. */
+export function sqlOn(server: SqlPlace, purpose: string, kept?: KeptConnection): LocalMember['sql'] {
   return ({ timeoutMs, database = server.database, password = server.login.password, signal, asWalSender }, work) => {
     const login = { ...server.login, password };
     const place = { ...server, database, login, ...(asWalSender === true && { replication: 'database' as const }) };
     const deadline = deadlineIn(PROCESS_CLOCK, timeoutMs, signal);
-    return withConnection(place, purpose, deadline, async (connection) => {
+    const run = async (connection: SqlConnection) => {
       // The server then ends a statement that this side has given up on.
       await connection.query(`SET statement_timeout = ${literal(String(Math.ceil(timeoutMs)))}`, deadline);
       return work((text, values) =>
         connection.query(values === undefined ? text : { text, values: [...values] }, deadline),
       );
-    });
+    };
+    return kept?.use(place, deadline, run) ?? withConnection(place, purpose, deadline, run);
   };
 }

@@ -64,6 +64,8 @@ export class RunningFeature {
   /** The last failure of each piece of repeated work. */
   readonly #failures = new WeakMap<object, string>();
   readonly #operations: HostedOperations;
+  /** By interval. */
+  readonly #ticks = new Map<number, Promise<void>>();
   #state: unknown;
 
   constructor(feature: Feature, shared: Shared) {
@@ -170,8 +172,18 @@ export class RunningFeature {
     await Promise.resolve();
     while (!signal.aborted) {
       await this.#guarded(work);
-      await pause(intervalMs, deadlineIn(this.#shared.clock, intervalMs, signal));
+      await this.#nextTick(intervalMs);
     }
+  }
+
+  /** Joins the timer for this interval, or starts it. Waking the process costs more than most idle runs do. */
+  #nextTick(intervalMs: number): Promise<void> {
+    const running = this.#ticks.get(intervalMs);
+    if (running !== undefined) return running;
+    const deadline = deadlineIn(this.#shared.clock, intervalMs, this.#stopped.signal);
+    const tick = pause(intervalMs, deadline).then(() => void this.#ticks.delete(intervalMs));
+    this.#ticks.set(intervalMs, tick);
+    return tick;
   }
 
   async #guarded(work: () => void | Promise<void>): Promise<void> {

@@ -62,7 +62,8 @@ interface Row {
 }
 
 export async function readServerFacts(member: LocalMember): Promise<ServerFacts> {
-  const row = (await member.sql({ timeoutMs: SQL_MS }, (query) => query(FACTS)))[0] as unknown as Row;
+  const rows = await member.sql({ timeoutMs: SQL_MS, reusesConnection: true }, (query) => query(FACTS));
+  const row = rows[0] as unknown as Row;
   return {
     systemId: row.system_id,
     segmentBytes: BigInt(row.segment_bytes),

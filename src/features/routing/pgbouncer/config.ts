@@ -1,4 +1,5 @@
 // Generates pgbouncer.ini, its [databases] section, and the line for its authentication file.
+import { PROBE_NAME } from '../../../config/features/probe.ts';
 import type { HostPort } from '../../../config/values/address.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { Refusal } from '../../../system/refusal.ts';
@@ -81,7 +82,7 @@ export function pgbouncerConfig(options: PgbouncerOptions): string {
   return [
     `; PgBouncer ${prepares ? PREPARED_STATEMENTS_SINCE : '1.18'} or later for the Kornak cluster ${JSON.stringify(scope)}.\n`,
     databasesFile === undefined
-      ? databasesSection(upstream)
+      ? databasesSection(upstream) + probeDatabase(upstream)
       : `%include ${plainWord('databases file', databasesFile)}\n`,
     ...('max_user_connections' in settings ? LOOKUP_EXEMPTION : []),
     '[pgbouncer]',
@@ -95,6 +96,11 @@ export function pgbouncerConfig(options: PgbouncerOptions): string {
 export function databasesSection({ host, port }: HostPort): string {
   if (!isHost(host)) throw new Refusal(ROUTING_ERRORS.invalidHost({ value: host }));
   return `[databases]\npostgres = host=${host} port=${port}\n* = host=${host} port=${port}\n`;
+}
+
+/** The probe returns after server_idle_timeout. Without this entry, each attempt would cost the primary two logins. */
+function probeDatabase({ host, port }: HostPort): string {
+  return `${PROBE_NAME} = host=${host} port=${port} min_pool_size=1\n`;
 }
 
 /** PgBouncer needs this password in clear text to log in with SCRAM. It is also the password of the admin console. */
