@@ -12,7 +12,7 @@ import type { Sample } from '../../src/features/dashboard/protocol.ts';
 import { listen, type Listener } from '../../src/features/dashboard/server/listen.ts';
 import type { DoctorReport } from '../../src/features/monitor/doctor/report.ts';
 import type { QueryRow } from '../../src/features/monitor/stats/stats.ts';
-import type { Outage, ProbeStatus } from '../../src/features/probe/status.ts';
+import { type Outage, type ProbeStatus, VIRTUAL_IP } from '../../src/features/probe/status.ts';
 import type { RoutingStatus } from '../../src/features/routing/status.ts';
 import type { MockCluster } from './mock-cluster.ts';
 import { sessionList, sessionRow } from './session-rows.ts';
@@ -66,7 +66,12 @@ export function mockOutage(hours: number, seconds: number | undefined, cause: st
 export function probeResults(outages: readonly Outage[], hours = 48): ProbeStatus {
   return {
     prober: 'pg3',
-    endpoints: ['lb1', 'lb2'].map((host) => ({ kind: 'write', host, address: `${host}:5000`, state: 'ok' })),
+    endpoints: ['lb1', 'lb2', VIRTUAL_IP].map((host) => ({
+      kind: 'write',
+      host,
+      address: `${host}:5000`,
+      state: 'ok',
+    })),
     history: { version: 1, since: hoursAgo(hours), outages, gaps: [] },
   };
 }
@@ -204,11 +209,12 @@ export function withFeatures(cluster: MockCluster): MockCluster {
     duration_ms: 712_000,
   };
   cluster.events = failoverEvents(Date.now() - 2 * HOUR_MS);
+  const outage = mockOutage(2 + 2 / 3600, 2.3, 'the cluster had no primary');
   cluster.members.pg3.lagBytes = 183_000;
   Object.assign(cluster.routes, {
     'GET /kornak/alerts/status': () => NO_ALERTS,
     'GET /kornak/monitor/doctor': () => NO_FINDINGS,
-    'GET /kornak/probe/status': () => probeResults([mockOutage(2, 3, 'the cluster had no primary')]),
+    'GET /kornak/probe/status': () => probeResults([outage]),
     'GET /kornak/routing/status': (): RoutingStatus => ({
       proxies: ['lb1', 'lb2'].map((router) => ({
         kind: 'haproxy',
@@ -225,7 +231,12 @@ export function withFeatures(cluster: MockCluster): MockCluster {
       last_drill: drill,
       last_successful_drill: drill,
     }),
-    'GET /kornak/dashboard/status': () => ({ url: 'http://db.test:1/', login_required: true, problem: null }),
+    'GET /kornak/dashboard/status': () => ({
+      url: 'http://db.test:1/',
+      login_required: true,
+      problem: null,
+      virtual_ip: { address: '10.0.0.100', is_held: false },
+    }),
     'GET /kornak/dashboard/history': samples,
     'GET /kornak/dashboard/counters': () => ({ transactions: Date.now(), connections: 21 }),
     'GET /kornak/monitor/stats/queries': () => ({

@@ -6,6 +6,7 @@ import { routesOf } from '../route.ts';
 import { DASHBOARD_API } from './api.ts';
 import { type CounterReader, sharedCounters } from './counters.ts';
 import type { MemberDashboard } from './member-dashboard.ts';
+import { ownAddresses } from './shared-addresses.ts';
 import type { DashboardStatus } from './status.ts';
 
 interface State {
@@ -25,8 +26,9 @@ export const dashboardFeature: Feature<'dashboard', State> = {
   routes: [
     route({
       ...DASHBOARD_API.status,
-      doc: "The address of this member's dashboard, and why it is not served as configured.",
-      handle: (_, { dashboard }) => ok(dashboard?.status() ?? OFF),
+      doc: "The address of this member's dashboard, why it is not served as configured, and the virtual IP or load balancer.",
+      handle: async (_, { dashboard, context }) =>
+        ok({ ...(dashboard?.status() ?? OFF), ...(await ownAddresses(context.scope)) }),
     }),
     route({
       ...DASHBOARD_API.counters,

@@ -150,6 +150,14 @@ export interface ProxyHost {
   readonly proxies: readonly Proxy[];
 }
 
+/** An address that stands for all proxy hosts. */
+export interface SharedAddress {
+  readonly kind: 'virtualIp' | 'loadBalancer';
+  readonly address: string;
+  /** The members whose host has the virtual IP. */
+  readonly holders: readonly string[];
+}
+
 export interface Span {
   readonly from: number;
   readonly to: number;
@@ -183,6 +191,7 @@ export interface Reports {
   readonly findings: Report<readonly Issue[]>;
   readonly quorum: Report<Quorum>;
   readonly proxies: Report<readonly ProxyHost[]>;
+  readonly addresses: Report<readonly SharedAddress[]>;
   readonly backups: Report<Backups>;
   readonly availability: Report<Availability>;
 }
@@ -192,6 +201,8 @@ export interface Availability {
   readonly prober?: string | undefined;
   readonly endpoints: number;
   readonly working: number;
+  /** The same counts for the ports of each shared address. */
+  readonly shared: Readonly<Record<SharedAddress['kind'], { readonly endpoints: number; readonly working: number }>>;
   readonly history?: OutageHistory | undefined;
 }
 

@@ -8,6 +8,9 @@ export const DASHBOARD_STATUS = z.object({
   url: z.string().nullable(),
   /** False if no users are configured. */
   login_required: z.boolean(),
+  /** Both are absent unless setup has configured them, and before Kornak 0.5. */
+  virtual_ip: z.object({ address: z.string(), is_held: z.boolean() }).optional(),
+  load_balancer: z.string().optional(),
   /** Why the dashboard is not served as configured. */
   problem: z.object({ code: z.string(), message: z.string(), hint: z.string() }).nullable(),
 });

@@ -92,6 +92,33 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     await expect.poll(() => page.getByRole('region', { name: 'Outages' }).locator('tbody tr').count()).toBe(6);
   });
 
+  test("lead with the clients' outage, and label the agents' figure", async () => {
+    const { page } = await visit(withFeatures(new MockCluster()));
+    await page.getByRole('region', { name: 'Outages' }).getByText('2.3 s').waitFor();
+    for (const title of ['Overview', 'Events'] as const) {
+      await openPage(page, title);
+      await page.getByText(/^Clients could not write for about 2\.3 sFailure to promotion: 1\.9 s$/).waitFor();
+      await inspect(page, `figures-${title}`);
+    }
+  });
+
+  test('show the load balancer, and a virtual IP that several hosts have', async () => {
+    const cluster = withFeatures(new MockCluster());
+    cluster.routes['GET /kornak/dashboard/status'] = () => ({
+      url: null,
+      login_required: true,
+      problem: null,
+      load_balancer: 'shop-0123456789abcdef.balancer.eu-central-1.example.com',
+      virtual_ip: { address: '10.0.0.100', is_held: true },
+    });
+    const { page } = await visit(cluster);
+    for (const text of ['Load balancer', 'Not verified', 'On several hosts', '10.0.0.100 on pg1, pg2, pg3'])
+      await page.getByRole('list', { name: 'Addresses for clients' }).getByText(text).waitFor();
+    await inspect(page, 'addresses');
+    await page.setViewportSize(PHONE);
+    await inspect(page, 'addresses-phone');
+  });
+
   test('show the settings for the chosen driver, or why there are none', async () => {
     const { page } = await visit(new MockCluster());
     await openPage(page, 'Connect');

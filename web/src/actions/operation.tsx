@@ -22,7 +22,11 @@ export function OperationState({
   const { level, label, link } = STATES[state];
   const ms = state === 'running' ? now - startedAt : endedAt - startedAt;
   const time = state === 'running' && ms < 60_000 ? `${Math.max(0, Math.floor(ms / 1000))} s` : durationText(ms);
-  return <Status level={level}>{Number.isNaN(ms) ? label : `${label} ${link} ${time}`}</Status>;
+  return (
+    <Status level={level}>
+      {Number.isNaN(ms) ? label : `${label} ${link} ${time}${state === 'running' ? '' : ' (all steps)'}`}
+    </Status>
+  );
 }
 
 /** Shown on every page while an operation runs or needs an operator. */

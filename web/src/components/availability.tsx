@@ -5,7 +5,7 @@ import type { Availability, OutageHistory, Period, Report } from '../protocol.ts
 import { Card, Facts, Table, WhenLoaded } from './layout.tsx';
 import { Status } from './status.tsx';
 
-const COLUMNS = [{ title: 'Outage' }, { title: 'Duration' }, { title: 'Cause', class: 'cause' }];
+const COLUMNS = [{ title: 'Outage' }, { title: 'No writes for' }, { title: 'Cause', class: 'cause' }];
 const SHOWN_AT_FIRST = 5;
 
 interface HistoryProps {

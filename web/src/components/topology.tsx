@@ -2,24 +2,35 @@
 import type { ComponentChildren } from 'preact';
 import { sizeText } from '../../../src/core/model/units.ts';
 import { capitalized, clock } from '../format.ts';
-import type { Level, MemberRow, Overview, Proxy, ProxyHost } from '../protocol.ts';
+import type { Level, MemberRow, Overview, Proxy, ProxyHost, Report, Reports, SharedAddress } from '../protocol.ts';
 import { Icon, type IconName } from './icon.tsx';
 import { Status } from './status.tsx';
 
 const MODES = { sync: 'Synchronous', quorum: 'Quorum', async: 'Asynchronous' } as const;
+const ADDRESS_KINDS = { virtualIp: 'Virtual IP', loadBalancer: 'Load balancer' } as const;
 
 export function Topology({
   overview,
-  proxies,
+  reports,
 }: {
   readonly overview: Overview;
-  readonly proxies: readonly ProxyHost[];
+  readonly reports: Reports | undefined;
 }) {
+  const proxies = current(reports?.proxies) ?? [];
+  const addresses = current(reports?.addresses) ?? [];
+  const probed = current(reports?.availability)?.shared;
   const { members } = overview;
   const leader = members.find(({ name }) => name === overview.leader);
   const followers = members.filter((member) => member !== leader);
   return (
     <div class="topology" tabIndex={0} role="region" aria-label="Diagram of the cluster">
+      {addresses.length > 0 && (
+        <ul class="addresses" aria-label="Addresses for clients">
+          {addresses.map((each) => (
+            <AddressNode key={each.kind} {...each} {...probed?.[each.kind]} hasLeader={leader !== undefined} />
+          ))}
+        </ul>
+      )}
       {proxies.length > 0 && (
         <ul class="proxies" aria-label="Proxies">
           {proxies.map((host) => (
@@ -44,6 +55,41 @@ export function Topology({
       <Followers all={followers} members={followers.filter((member) => isRoot(member, followers))} />
     </div>
   );
+}
+
+function current<Value>(report: Report<Value> | undefined): Value | undefined {
+  return report?.state === 'ok' ? report.value : undefined;
+}
+
+interface AddressProps extends SharedAddress {
+  readonly endpoints?: number;
+  readonly working?: number;
+  readonly hasLeader: boolean;
+}
+
+function AddressNode(props: AddressProps) {
+  const { kind, address, holders } = props;
+  return (
+    <li>
+      <Node icon="proxy" name={ADDRESS_KINDS[kind]} {...addressState(props)}>
+        {address}
+        {holders.length > 0 && ` on ${holders.join(', ')}`}
+      </Node>
+    </li>
+  );
+}
+
+function addressState({
+  holders,
+  endpoints = 0,
+  working = 0,
+  hasLeader,
+}: AddressProps): Pick<NodeProps, 'level' | 'state'> {
+  if (holders.length > 1) return { level: 'critical', state: 'On several hosts' };
+  if (!hasLeader) return { level: 'critical', state: 'No writes' };
+  if (endpoints === 0) return { level: 'info', state: 'Not verified' };
+  if (working === endpoints) return { level: 'ok', state: 'Reachable' };
+  return { level: working === 0 ? 'critical' : 'warning', state: `${working} of ${endpoints} ports work` };
 }
 
 /** A proxy reports only where it points. Whether that leads anywhere is known from the members, and sooner. */
@@ -160,7 +206,7 @@ interface NodeProps {
   readonly icon: IconName;
   readonly name: string;
   readonly role?: string | undefined;
-  readonly level: Level;
+  readonly level: Level | 'info';
   readonly state: string;
   readonly children?: ComponentChildren;
 }

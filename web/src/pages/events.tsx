@@ -1,12 +1,12 @@
 import { useMemo, useState } from 'preact/hooks';
-import { durationText } from '../../../src/core/model/units.ts';
+import { ChangeFigures } from '../components/change-figures.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Card, Empty, Search, Segments } from '../components/layout.tsx';
 import { Prose } from '../components/prose.tsx';
 import { Loading } from '../components/status.tsx';
 import { changeTitle, Waterfall } from '../components/waterfall.tsx';
 import { ago, clock, dateTime, longDay, TIME_ZONE } from '../format.ts';
-import type { PageProps } from '../live.ts';
+import type { Live, PageProps } from '../live.ts';
 import type { LeaderChange, TimelineEntry } from '../protocol.ts';
 
 const isRequest = ({ kind }: TimelineEntry): boolean => kind.startsWith('request.');
@@ -21,7 +21,8 @@ const FILTER_NAMES = [
   ['requests', 'Audit'],
 ] as const;
 
-export function EventsPage({ live: { timeline, now } }: PageProps) {
+export function EventsPage({ live }: PageProps) {
+  const { timeline } = live;
   if (timeline === undefined) return <Loading />;
   return (
     <>
@@ -32,7 +33,7 @@ export function EventsPage({ live: { timeline, now } }: PageProps) {
           </Empty>
         )}
         {timeline.changes.map((change, index) => (
-          <Change key={change.at} change={change} now={now} isOpen={index === 0} />
+          <Change key={change.at} change={change} live={live} isOpen={index === 0} />
         ))}
       </Card>
       <Entries entries={timeline.entries} />
@@ -42,11 +43,11 @@ export function EventsPage({ live: { timeline, now } }: PageProps) {
 
 function Change({
   change,
-  now,
+  live,
   isOpen,
 }: {
   readonly change: LeaderChange;
-  readonly now: number;
+  readonly live: Live;
   readonly isOpen: boolean;
 }) {
   return (
@@ -56,9 +57,11 @@ function Change({
         <b>{changeTitle(change)}</b>
         {change.timeline !== undefined && <span class="tag">timeline {change.timeline}</span>}
         <span class="muted">
-          {dateTime(change.at)} · {ago(change.at, now)}
+          {dateTime(change.at)} · {ago(change.at, live.now)}
         </span>
-        <b class="end">{durationText(change.totalMs)}</b>
+        <span class="end">
+          <ChangeFigures change={change} live={live} />
+        </span>
       </summary>
       <Waterfall change={change} />
     </details>

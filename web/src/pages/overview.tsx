@@ -1,5 +1,6 @@
-import { durationText, sizeText } from '../../../src/core/model/units.ts';
+import { sizeText } from '../../../src/core/model/units.ts';
 import { AvailabilityCard } from '../components/availability.tsx';
+import { ChangeFigures } from '../components/change-figures.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Card, Table, WhenLoaded } from '../components/layout.tsx';
 import { Prose } from '../components/prose.tsx';
@@ -40,7 +41,7 @@ export function OverviewPage({ live, overview }: PageProps) {
     <>
       <Headline verdict={overview.verdict} live={live} />
       <Card title="Topology" aside={<ProxyNote report={proxies} />}>
-        <Topology overview={overview} proxies={proxies?.state === 'ok' ? (proxies.value ?? []) : []} />
+        <Topology overview={overview} reports={live.reports} />
       </Card>
       {hasIssues ? [issues, members] : [members, issues]}
       <AvailabilityCard report={availability} now={live.now} />
@@ -72,10 +73,10 @@ function Headline({
       {change && (
         <a class="last-change" href="#/events">
           <span>
-            <span class="muted">Last leader change, {ago(change.at, live.now)}</span>
-            <b>
-              {changeTitle(change)} in {durationText(change.totalMs)}
-            </b>
+            <span>
+              {changeTitle(change)}, {ago(change.at, live.now)}
+            </span>
+            <ChangeFigures change={change} live={live} />
           </span>
           <Icon name="chevron" />
         </a>

@@ -1,15 +1,24 @@
 // The client probe's results, as the overview shows them.
 import { availabilityOf } from '../../probe/history.ts';
-import type { Outage, ProbeHistory, ProbeStatus } from '../../probe/status.ts';
+import { LOAD_BALANCER, type Outage, type ProbeHistory, type ProbeStatus, VIRTUAL_IP } from '../../probe/status.ts';
 import type { Availability, Period } from '../protocol.ts';
 
 export function shownAvailability({ prober, endpoints, history }: ProbeStatus, nowMs: number): Availability {
+  // Some networks never let a node reach its own load balancer.
+  const used = endpoints.filter(({ state }) => state !== 'new');
   return {
     prober: prober ?? undefined,
-    endpoints: endpoints.length,
-    working: endpoints.filter(({ state }) => state === 'ok').length,
+    ...countsOf(endpoints),
+    shared: {
+      virtualIp: countsOf(used.filter(({ host }) => host === VIRTUAL_IP)),
+      loadBalancer: countsOf(used.filter(({ host }) => host === LOAD_BALANCER)),
+    },
     history: history && shownHistory(history, nowMs),
   };
+}
+
+function countsOf(endpoints: ProbeStatus['endpoints']): Pick<Availability, 'endpoints' | 'working'> {
+  return { endpoints: endpoints.length, working: endpoints.filter(({ state }) => state === 'ok').length };
 }
 
 function shownHistory(history: ProbeHistory, nowMs: number): Availability['history'] {

@@ -17,6 +17,7 @@ type Name = keyof Reports | 'peers';
 const INTERVAL_MS: Readonly<Record<Name, number>> = {
   alerts: 15_000,
   proxies: 10_000,
+  addresses: 10_000,
   availability: 10_000,
   sites: 15_000,
   quorum: 15_000,
@@ -38,6 +39,7 @@ export class ReportPoller {
     alerts: LOADING,
     findings: LOADING,
     proxies: LOADING,
+    addresses: LOADING,
     availability: LOADING,
     backups: LOADING,
     sites: LOADING,

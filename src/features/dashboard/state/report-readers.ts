@@ -16,6 +16,7 @@ import { requestStatus } from '../../probe/request.ts';
 import { ROUTING_API } from '../../routing/api.ts';
 import type { ProxyStatus } from '../../routing/status.ts';
 import type { Backups, Issue, Proxy, Reports, TimelineEntry } from '../protocol.ts';
+import { sharedAddresses } from '../shared-addresses.ts';
 import type { DashboardSource } from '../source.ts';
 import { shownAvailability } from './availability.ts';
 
@@ -65,6 +66,7 @@ export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } 
     const onHost = (host: string) => ({ host, proxies: proxies.filter(({ router }) => router === host).map(proxyOf) });
     return hosts.length === 0 ? undefined : hosts.map(onHost);
   },
+  addresses: sharedAddresses,
   async backups(source, member, events) {
     const status = await callFeature(source, member, BACKUP_API.status);
     return status.configured ? backupsOf(status, events, Date.now()) : undefined;

@@ -40,11 +40,15 @@ export async function inspectVirtualIp(): Promise<VirtualIpFacts | undefined> {
     address,
     hosts,
     error,
-    is_held: Object.values(networkInterfaces())
-      .flat()
-      .some((each) => each?.address === address),
+    is_held: hasAddress(address),
     is_keepalived_stopped: (await fromDisk('keepalived', () => exists(KEEPALIVED_DIR))) === false,
   };
+}
+
+export function hasAddress(address: string): boolean {
+  return Object.values(networkInterfaces())
+    .flat()
+    .some((each) => each?.address === address);
 }
 
 /** The time since setup wrote the address. Infinity if that is unknown. */
