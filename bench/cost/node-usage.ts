@@ -45,7 +45,11 @@ export async function readUsage(node: InstalledNode): Promise<NodeUsage> {
   const [ownPid, ...parts] = stdout.split('\n==> /proc/');
   if (parts.length === 0) throw new Error(`cannot read the processes of ${node.name}: ${stderr}`);
   const files = new Map(parts.map((part) => part.split(' <==\n', 2) as [string, string]));
-  const statOf = (pid: string): readonly string[] => files.get(`${pid}/stat`)?.replace(/^.*\) /, '').split(' ') ?? [];
+  const statOf = (pid: string): readonly string[] =>
+    files
+      .get(`${pid}/stat`)
+      ?.replace(/^.*\) /, '')
+      .split(' ') ?? [];
   const programOf = (pid: string | undefined): string => {
     if (pid === undefined) return 'other';
     const command = files.get(`${pid}/cmdline`)?.replaceAll('\0', ' ') ?? '';

@@ -108,7 +108,9 @@ export function beginRequest(target: URL, options: ApiClientOptions, onread: OnR
 const pools = new WeakMap<ApiClientOptions, Agent>();
 
 function poolOf(options: ApiClientOptions): Agent {
-  const pool = pools.get(options) ?? new Agent({ keepAlive: true, keepAliveMsecs: IDLE_MS, timeout: IDLE_MS, maxFreeSockets: 1, maxCachedSessions: 0 });
+  const pool =
+    pools.get(options) ??
+    new Agent({ keepAlive: true, keepAliveMsecs: IDLE_MS, timeout: IDLE_MS, maxFreeSockets: 1, maxCachedSessions: 0 });
   pools.set(options, pool);
   return pool;
 }
@@ -123,7 +125,9 @@ function callOnce(call: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
   const agent = isTls && method === 'GET' && call.reusesConnection === true && poolOf(options);
   const endS = process.uptime() + budgetMs / 1000;
   return new Promise((resolve) => {
-    const sent = isTls ? httpsRequest(target, { ...settings, agent, ...trust(options) }) : httpRequest(target, settings);
+    const sent = isTls
+      ? httpsRequest(target, { ...settings, agent, ...trust(options) })
+      : httpRequest(target, settings);
     let isUnsent = true;
     let isWaiting = true;
     sent.on('socket', (socket) => {
@@ -145,7 +149,8 @@ function callOnce(call: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
     sent.on('error', (error) => {
       // The member may have closed the idle connection, or have restarted. Only a new one shows whether it answers.
       const leftMs = Math.max(0, 1000 * (endS - process.uptime()));
-      if (sent.reusedSocket && isWaiting) resolve(callOnce({ ...call, budgetMs: leftMs, reusesConnection: false }, options));
+      if (sent.reusedSocket && isWaiting)
+        resolve(callOnce({ ...call, budgetMs: leftMs, reusesConnection: false }, options));
       else resolve({ kind: 'unreachable', why: error.message === '' ? codeOf(error) : error.message, isUnsent });
     });
     sent.on('close', () => {

@@ -191,3 +191,13 @@ test.each<[AttemptError['code'], string | undefined]>([
   }
   expect(commits.failing?.isConfirmed === true ? commits.failing.failure.hop : undefined).toBe(hop);
 });
+
+test('an outage ends at the first tick after the proxies have found a new primary', () => {
+  const run = healthy();
+  run.tracker.leaderChanged(run.nowMs);
+  run.tracker.primaryStarted(run.nowMs);
+  run.pass(500, ({ kind }) => kind !== 'direct' && 'ECONNRESET');
+  expect(run.tracker.blocked()).toBeDefined();
+  run.pass(500);
+  expect(run.tracker.blocked()).toBeUndefined();
+});

@@ -59,9 +59,11 @@ export class Gate {
 
   /** One round. Closed ports stay closed only while rounds continue. */
   async update(): Promise<void> {
-    const seen = await observe(this.#options);
-    const { haproxy } = seen;
     const { write, read } = this.#states;
+    // A pause matters only at the end of a grace period.
+    const hadRoutes = write.noRouteSinceMs === undefined && read.noRouteSinceMs === undefined;
+    const seen = await observe({ ...this.#options, ...(hadRoutes && { pauseFile: undefined }) });
+    const { haproxy } = seen;
     this.#states = { write: decidePort('write', write, seen), read: decidePort('read', read, seen) };
     const failure = await this.#apply(haproxy);
     const problem =

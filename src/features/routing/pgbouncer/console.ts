@@ -77,8 +77,13 @@ export class AdminConsole {
 
   /** The value of a numeric setting. */
   async setting(name: string): Promise<number | undefined> {
-    const row = (await this.query('SHOW CONFIG')).find(({ key }) => key === name);
-    return row && Number(row['value']);
+    return (await this.settings(name))[0];
+  }
+
+  /** The values of several, from one command. */
+  async settings(...names: readonly string[]): Promise<readonly (number | undefined)[]> {
+    const rows = await this.query('SHOW CONFIG');
+    return names.map((name) => rows.find(({ key }) => key === name)).map((row) => row && Number(row['value']));
   }
 
   close(): void {

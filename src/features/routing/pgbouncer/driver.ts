@@ -250,10 +250,10 @@ async function readDatabases(admin: AdminConsole): Promise<ReadonlyMap<string, s
 
 async function readQueue(admin: AdminConsole): Promise<Queue> {
   const pools = await admin.query('SHOW POOLS');
-  const timeout = await admin.setting('query_wait_timeout');
+  const [timeout, clientsMax] = await admin.settings('query_wait_timeout', 'max_client_conn');
   const clients = (await admin.query('SHOW LISTS')).find(({ list }) => list === 'used_clients')?.['items'];
   return {
-    ...clientUsage(Number(clients), Number(await admin.setting('max_client_conn'))),
+    ...clientUsage(Number(clients), Number(clientsMax)),
     waitTimeoutSeconds: timeout === undefined ? undefined : Math.ceil(timeout),
     waiting: pools.reduce((sum, pool) => sum + Number(pool['cl_waiting']), 0),
     longestWaitSeconds: pools.reduce((longest, pool) => Math.max(longest, Number(pool['maxwait'])), 0),

@@ -1,0 +1,53 @@
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { type ApiCall, apiClient } from '../../../src/api/client.ts';
+import { makeCertificates } from '../../support/certificates.ts';
+
+const certificates = makeCertificates();
+afterAll(() => certificates.remove());
+
+/** A server that answers with the client's port, after it has used up `faults`. */
+async function member() {
+  const faults: ('close' | 'hang')[] = [];
+  const tls = { cert: readFileSync(certificates.serverCert), key: readFileSync(certificates.serverKey) };
+  const server = createServer(tls, ({ socket }, response) => {
+    const fault = faults.shift();
+    if (fault === 'close') socket.destroy();
+    if (fault === undefined) response.end(String(socket.remotePort));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const callApi = apiClient({ caFile: certificates.ca });
+  const call = (more?: Partial<ApiCall>) =>
+    callApi({ method: 'GET', url, budgetMs: 5_000, reusesConnection: true, ...more });
+  return { faults, call, first: await call() };
+}
+
+test('only a GET that asks for it reuses a connection', async () => {
+  const { call, first } = await member();
+  expect(await call()).toEqual(first);
+  expect(await call({ method: 'POST' })).not.toEqual(first);
+  expect(await call({ reusesConnection: false })).not.toEqual(first);
+});
+
+test('a reused connection that closes is replaced once', async () => {
+  const { faults, call } = await member();
+  faults.push('close');
+  expect(await call()).toMatchObject({ kind: 'answered' });
+  await call();
+  faults.push('close', 'close');
+  expect(await call()).toMatchObject({ kind: 'unreachable' });
+});
+
+test('a reused connection that is silent is late, and is not used again', async () => {
+  const { faults, call, first } = await member();
+  faults.push('hang');
+  expect(await call({ budgetMs: 200 })).toMatchObject({ kind: 'late' });
+  const next = await call();
+  expect(next).toMatchObject({ kind: 'answered' });
+  expect(next).not.toEqual(first);
+});
