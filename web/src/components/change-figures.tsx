@@ -12,7 +12,7 @@ export function ChangeFigures({ change, live }: { readonly change: LeaderChange;
     <span class="change-figures">
       {clients !== undefined && <b>{clients}</b>}
       <span class="muted">
-        {change.kind === 'switchover' ? 'Preparation' : 'Failure'} to promotion: {durationText(change.totalMs)}
+        {change.kind === 'switchover' ? 'Start' : 'Failure'} to promotion: {durationText(change.totalMs)}
       </span>
     </span>
   );
