@@ -5,6 +5,8 @@ const { setFlagsFromString } = require('node:v8');
 setFlagsFromString('--semi-space-growth-factor=1');
 // By default, the old generation may reach four times its live size.
 setFlagsFromString('--heap-growing-percent=20');
+// Node.js 24 adds a second optimizing compiler, which spends time and memory on code that runs once a second.
+if (Number.parseInt(process.versions.node, 10) >= 24) setFlagsFromString('--no-maglev');
 
 // Without this global of Node.js 21, pg loads all of fetch to find out where it runs.
 globalThis.navigator ??= { userAgent: 'Node.js' };

@@ -45,6 +45,8 @@ export function keepalivedFiles(host: Host, blueprint: Blueprint): readonly Mana
     sandbox(UNITS.keepalived, [
       'CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW CAP_SETUID CAP_SETGID CAP_KILL',
       'RestrictAddressFamilies=AF_PACKET',
+      '# Each check would otherwise load a locale.',
+      'Environment=LC_ALL=C',
     ]),
   ];
 }
