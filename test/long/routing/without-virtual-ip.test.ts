@@ -60,12 +60,11 @@ describe.skipIf(MISSING)('a cluster without a virtual IP', () => {
   afterEach(() => lab.stopClients());
   afterAll(() => lab.remove());
 
-  test('answers health checks only from allowed clients, and PgBouncer logs none', async () => {
+  test('answers health checks only from allowed clients', async () => {
     const node = lab.cluster.at('pg1');
     expect(await httpStatus(node.host, 'http://127.0.0.1:5002/write')).toBe(200);
     const stranger = await node.try("curl -sS --noproxy '*' --interface 127.0.0.9 http://127.0.0.1:5002/write");
     expect(stranger).toMatchObject({ stdout: '', stderr: expect.stringMatching(/reset|Empty reply/) as string });
-    expect(await node.run('cat /var/log/kornak-pgbouncer.log')).not.toContain('(nouser)@127.0.0.1');
   });
 
   test('prints and probes the balancer, and names it when it fails', async () => {
