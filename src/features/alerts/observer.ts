@@ -90,8 +90,8 @@ export class Observer {
 
   /** Asks the known primary first. This member is asked over HTTP too, because its agent may hang while this process runs. */
   async #probe(members: readonly KnownMember[], asksAll: boolean): Promise<readonly MemberSnapshot[]> {
-    const callApi: FeatureContext['callApi'] = (call) => this.#context.callApi({ ...call, reusesConnection: true });
-    const atMs = this.#context.clock.bootMs();
+    const { callApi, clock } = this.#context;
+    const atMs = clock.bootMs();
     const known = this.#primary;
     if (!asksAll && known !== undefined && atMs - known.atMs < PROBE_INTERVAL_MS) return [known.probe];
     const ask = (some: readonly KnownMember[]): Promise<MemberSnapshot[]> =>

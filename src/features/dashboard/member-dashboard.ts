@@ -148,7 +148,8 @@ function sourceOf(context: Context, counters: CounterReader): DashboardSource {
       const own = context.member?.config().restapi.apiUrl;
       return { ...context.member?.status()?.apiUrls, ...(own && { [context.name]: own }) };
     },
-    callApi: (call) => context.callApi({ ...call, reusesConnection: true }),
+    // Only a new connection shows whether a member is reachable, so its status is not read through an open one.
+    callApi: (call) => context.callApi({ ...call, reusesConnection: call.url.includes('/kornak/') }),
     dcs: context.dcs,
     local: { counters, proxies: () => registeredProxies(context.keysOf('routing')) },
     logError: (error) =>

@@ -135,6 +135,17 @@ describe.for(installed)('statistics on PostgreSQL %i', (version) => {
     for (const view of STATS_VIEWS) expect(await collectStats(b, view, {})).toMatchObject({ view, member: 'b' });
   });
 
+  it.for(['kornak_probe', 'kornak_pgbouncer', 'shop'])(
+    'lists a query of %s only if that is an application',
+    async (role) => {
+      await primary.sql(`create role ${role}`, `set role ${role}; select now(); reset role`);
+      const isListed = async (all: boolean) =>
+        (await collectStats(a, 'queries', { all, limit: 200 })).rows.some(({ user }) => user === role);
+      expect(await isListed(true)).toBe(true);
+      expect(await isListed(false)).toBe(role === 'shop');
+    },
+  );
+
   it('reads an extension that was not updated after an upgrade', async () => {
     await primary.sql(
       'drop extension if exists pg_stat_statements',
