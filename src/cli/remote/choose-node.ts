@@ -30,6 +30,7 @@ interface Wish {
   readonly spec: ClusterSpec;
   readonly on: string | undefined;
   readonly version: string;
+  readonly mayChange: boolean;
 }
 
 /** Throws Refusal if no node is usable. */
@@ -39,7 +40,7 @@ export async function chooseNode(wish: Wish, shellFor: ShellFor, warn: (text: st
   const wanted = nodes.filter(({ name }) => name === (on ?? name));
   if (wanted.length === 0)
     throw new Refusal(REMOTE_ERRORS.unknownNode({ name: on ?? '', names: nodes.map(({ name }) => name).join(', ') }));
-  const answers = await survey(on === undefined ? spec.hosts : wanted, spec.name, shellFor);
+  const answers = await survey(on === undefined ? spec.hosts : wanted, wish, shellFor);
   const rank = ({ readsEtcd, hasAgent, version }: Answer): number =>
     4 * Number(readsEtcd) + 2 * Number(hasAgent) + Number(version === wish.version);
   const [chosen] = answers.filter(isUsable).toSorted((a, b) => rank(b) - rank(a));
@@ -54,11 +55,11 @@ function isUsable({ host, defect }: Answer): boolean {
   return defect === undefined && host.roles.includes('database');
 }
 
-async function survey(hosts: readonly Host[], cluster: string, shellFor: ShellFor): Promise<readonly Answer[]> {
+async function survey(hosts: readonly Host[], wish: Wish, shellFor: ShellFor): Promise<readonly Answer[]> {
   const answers = hosts.map((host): Answer => ({ host, defect: 'no answer in time' }));
   const script = nodeScript('cli/remote/survey.sh', PATHS.manifest, RECORD_PATH, PATHS.member);
   const asked = hosts.map(async (host, index) => {
-    answers[index] = answerOf(host, cluster, await shellFor(host).run(script, SURVEY_MS));
+    answers[index] = answerOf(host, wish.spec.name, await shellFor(host).run(script, SURVEY_MS));
   });
   const everyAnswer = Promise.all(asked);
   const graces = asked.map(async (answered) => {
@@ -67,7 +68,8 @@ async function survey(hosts: readonly Host[], cluster: string, shellFor: ShellFo
     await setTimeout(GRACE_MS, undefined, { ref: false });
     if (!withRecovery(answers).some(isUsable)) await everyAnswer;
   });
-  await Promise.race([everyAnswer, ...graces]);
+  // A change must not reach an abandoned etcd only because the survivor was slow.
+  await Promise.race([everyAnswer, ...(wish.mayChange ? [] : graces)]);
   return withRecovery(answers);
 }
 

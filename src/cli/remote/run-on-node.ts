@@ -43,7 +43,7 @@ export async function runOnNode(request: Request, terminal: Terminal): Promise<n
   const wish = { spec, on: request.globals.on, version: ownVersion() };
   return withConnections(spec.ssh, false, async (shellFor, controlDir) => {
     terminal.progress('connecting to the nodes');
-    const { host, version } = await chooseNode(wish, shellFor, warn);
+    const { host, version } = await chooseNode({ ...wish, mayChange: job.mayChange }, shellFor, warn);
     const options = sshOptions(spec.ssh, controlDir);
     const connection = { shell: shellFor(host), options, destination: host.sshHost ?? host.address };
     const run = { request, job, node: host.name, connection };

@@ -11,26 +11,17 @@ import { scramVerifier } from '../../postgres/sql/password-verifier.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { whyNotMember } from '../apply/cluster-actions.ts';
-import { disableStockScript, startScript } from '../apply/host-actions.ts';
+import { startScript } from '../apply/host-actions.ts';
 import type { Executors, StepRunner } from '../apply/step-runner.ts';
 import { type Host, hostLabel, hostsWith, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { kornakctl, READ_STATUS } from '../observe/live-cluster.ts';
-import { stockClusterUnit } from '../observe/stock-services.ts';
 import { type AdoptAction, KEPT, type OldNode } from '../plan/adopt-steps.ts';
 import { tryCall, valueOf } from '../remote/call-host.ts';
 import { printText } from '../remote/shell.ts';
 import { clientUrl, PATHS, stateDirOf, UNITS } from '../render/layout.ts';
 import { secretLine } from '../render/secrets.ts';
 import { INTERIM_MARK } from './convert-files.ts';
-import {
-  BEGIN_ADOPTION,
-  CHECK_NEEDS,
-  HAND_OVER,
-  MOVE_STOCK_CLUSTER,
-  RESTART_IN_PLACE,
-  RETIRE_OLD,
-  STOP_OLD_AGENT,
-} from './hand-over.ts';
+import { BEGIN_ADOPTION, CHECK_NEEDS, HAND_OVER, RESTART_IN_PLACE, RETIRE_OLD, STOP_OLD_AGENT } from './hand-over.ts';
 import { findPostmasters, inspectServer, textAt } from './inspect.ts';
 import { AWAIT_ARCHIVING, CREATE_ROLES, QUERY_SERVER, SWITCH_AND_RETURN, type Target } from './old-server.ts';
 
@@ -39,10 +30,6 @@ const SLOTS_MS = 600_000;
 const SLOTS_SQL = 'SELECT slot_name FROM pg_replication_slots WHERE NOT temporary';
 
 export const ADOPT_EXECUTORS: Executors<AdoptAction> = {
-  moveStockCluster: (runner) => {
-    const stopCommand = disableStockScript(stockClusterUnit(targetOf(runner).version));
-    return runner.call(MOVE_STOCK_CLUSTER, { ...targetOf(runner), stopCommand });
-  },
   checkNeeds: (runner, { needs }) => runner.call(CHECK_NEEDS, { ...needs, version: targetOf(runner).version }),
   beginAdoption: (runner, { record }) => runner.call(BEGIN_ADOPTION, { ...targetOf(runner), record }),
   checkEtcdIsFree,

@@ -4,19 +4,13 @@ import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { confLine, RECOVERY_MARK, recoveryLinesOf } from '../../postgres/conf/postgresql-conf.ts';
 import { exists, removeFile, replaceFile, syncDirectory } from '../../system/write-file.ts';
+import { keep } from '../apply/stock-cluster.ts';
 import { sha256 } from '../observe/host-facts.ts';
-import { KEPT, type OldNode } from '../plan/adopt-steps.ts';
+import type { OldNode } from '../plan/adopt-steps.ts';
 import type { Target } from './old-server.ts';
 
 /** In postgresql.conf until the new agent has written its own. */
 export const INTERIM_MARK = '# The settings from before the adoption.';
-
-/** Copies the first version of a file. */
-export async function keep(path: string): Promise<void> {
-  if (!(await exists(path)) || (await exists(path + KEPT))) return;
-  const mode = (await stat(path)).mode & 0o777;
-  await replaceFile({ path: path + KEPT, mode, owner: undefined }, await readFile(path));
-}
 
 export async function keepAndReplace(path: string, content: string | Uint8Array, mode: number): Promise<void> {
   await keep(path);

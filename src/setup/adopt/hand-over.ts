@@ -1,11 +1,12 @@
 // The calls that move a running server from its old service to Kornak. Each can be cut short anywhere, and run again.
-import { access, constants, mkdir, readdir, readFile, rename } from 'node:fs/promises';
+import { access, constants, mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { DYNAMIC_FILE, writeSharedConfig } from '../../postgres/conf/shared-config-file.ts';
 import type { Deadline } from '../../system/deadline.ts';
-import { exists, removeFile, replaceFile, syncDirectory } from '../../system/write-file.ts';
+import { exists, removeFile, replaceFile } from '../../system/write-file.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
+import { keep, unregister } from '../apply/stock-cluster.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import { column } from '../observe/node-access.ts';
 import {
@@ -20,25 +21,10 @@ import { defineCall } from '../remote/call.ts';
 import { asPostgres, runCommand } from '../remote/on-host.ts';
 import { SERVICES } from '../remote/services.ts';
 import { PATHS, UNIT_DIR, UNITS } from '../render/layout.ts';
-import { convertFiles, INTERIM_MARK, isSameFile, keep, keepAndReplace } from './convert-files.ts';
+import { convertFiles, INTERIM_MARK, isSameFile, keepAndReplace } from './convert-files.ts';
 import { serverSql, type Target } from './old-server.ts';
 
 const SETTINGS_SQL = 'SELECT ARRAY[name, setting] FROM pg_file_settings WHERE setting IS NOT NULL ORDER BY seqno';
-
-/** On a new node, the package's empty cluster is where the clone must go. `stopCommand` fails if it is in use. */
-export const MOVE_STOCK_CLUSTER = defineCall({
-  name: "move Debian's unused cluster",
-  changes: true,
-  async run({ dataDir, version, stopCommand }: Target & { readonly stopCommand: string }, { deadline }) {
-    const dir = `/etc/postgresql/${version}/main`;
-    if (!(await exists(`${dir}/postgresql.conf`)) || !(await exists(`${dir}/start.conf`))) return;
-    if ((await exists(PATHS.adoption)) || (await exists(`${dataDir}/${DYNAMIC_FILE}`)))
-      throw new Error("it holds a member's data");
-    await runCommand(stopCommand, deadline);
-    await unregister(`${version}/main`, deadline);
-    await asPostgres(() => rename(dataDir, dataDir + KEPT).then(() => syncDirectory(dirname(dataDir))));
-  },
-});
 
 export const CHECK_NEEDS = defineCall({
   name: 'check what the database needs',
@@ -137,13 +123,6 @@ export const RETIRE_OLD = defineCall({
     });
   },
 });
-
-/** Debian's tools know a cluster by its postgresql.conf. Without it, pg_dropcluster or a purge cannot delete data. */
-async function unregister(cluster: string, deadline: Deadline): Promise<void> {
-  const path = `/etc/postgresql/${cluster}/postgresql.conf`;
-  await asPostgres(() => keep(path).then(() => removeFile(path)));
-  await runCommand(SERVICES.rereadUnits, deadline);
-}
 
 /**
  * When a unit's main process exits, systemd runs its ExecStop, which would stop the server that Kornak has just

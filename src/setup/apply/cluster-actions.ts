@@ -20,7 +20,6 @@ import {
 } from '../observe/facts.ts';
 import { kornakctl, QUERY_PRIMARY, READ_STATUS, readStatus } from '../observe/live-cluster.ts';
 import { column, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
-import { tryCall } from '../remote/call-host.ts';
 import { defineCall } from '../remote/call.ts';
 import { runCommand } from '../remote/on-host.ts';
 import { SERVICES } from '../remote/services.ts';
@@ -38,8 +37,15 @@ const NOTICED_MS = 20_000;
 /** A shutdown checkpoint can take an hour. */
 export const STOP_MS = 3_800_000;
 
-async function readMembers(runner: StepRunner): Promise<readonly MemberState[]> {
-  return (await runner.call(READ_STATUS, {})).members;
+/** A reading that fails is only a reason to wait. */
+function untilMembers(
+  runner: StepRunner,
+  check: (members: readonly MemberState[]) => Promise<string | undefined> | string | undefined,
+): Promise<void> {
+  return runner.until(HANDOVER_MS, async () => {
+    const result = await runner.tryCall(READ_STATUS, {});
+    return result.kind === 'answered' ? (result.value.why ?? check(result.value.members)) : result.why;
+  });
 }
 
 /** A key outlives its server, so it counts only while that accepts connections. Until then, `progress` changes. */
@@ -61,7 +67,9 @@ export const READ_OWN_MEMBER = defineCall({
 /** Throws if the agent has exited. */
 export async function whyNotMember(runner: StepRunner): Promise<NotYet | undefined> {
   const request = { name: runner.host.name, dataDir: runner.context.fixed['postgresql.data_dir'] };
-  const { unit, member, progress } = await runner.call(READ_OWN_MEMBER, request);
+  const result = await runner.tryCall(READ_OWN_MEMBER, request);
+  if (result.kind !== 'answered') return result.why;
+  const { unit, member, progress } = result.value;
   if (unit === 'failed') await runner.fail('the agent has exited', UNITS.agent);
   if (member === undefined) return { why: 'it is not a running member', progress };
   const { state, replicationState = state } = member.data;
@@ -77,7 +85,7 @@ export function waitPrimary(runner: StepRunner): Promise<void> {
   const { host, context } = runner;
   const request = { ...serversOf({ ...context, nodes: [host] }), query: 'SELECT 1' };
   const check = async (): Promise<string | undefined> => {
-    const result = await tryCall({ ...context, host }, QUERY_PRIMARY, request);
+    const result = await runner.tryCall(QUERY_PRIMARY, request);
     return result.kind === 'answered' ? undefined : result.why;
   };
   return runner.until(PROMOTION_MS, check, UNITS.agent);
@@ -89,8 +97,7 @@ export function switchover(runner: StepRunner, candidates: readonly string[]): P
   const tried = new Set<string>();
   const keyOf = (member: MemberState): string => `${member.name} ${member.role}`;
   let last: { readonly why: string; readonly atMs: number } | undefined;
-  return runner.until(HANDOVER_MS, async () => {
-    const members = await readMembers(runner);
+  return untilMembers(runner, async (members) => {
     const leader = leaderOf(members);
     if (leader?.name !== name) return leader === undefined ? 'the cluster has no primary' : undefined;
     const serving = members.filter((member) => candidates.includes(member.name) && isServing(member));
@@ -115,8 +122,8 @@ export function switchover(runner: StepRunner, candidates: readonly string[]): P
 
 export async function leaveCluster(runner: StepRunner): Promise<void> {
   const { fixed } = runner.context;
-  await runner.until(HANDOVER_MS, async () => {
-    const leader = leaderOf(await readMembers(runner));
+  await untilMembers(runner, async (members) => {
+    const leader = leaderOf(members);
     if (leader?.name === runner.host.name) await runner.fail('it has become the primary since the plan was made');
     return leader === undefined ? 'no other node is the primary' : undefined;
   });
@@ -161,8 +168,7 @@ export const DROP_SLOTS = defineCall({
 export async function dropSlots(runner: StepRunner, names: readonly string[], slotsTtl: unknown): Promise<void> {
   const { spec } = runner.context;
   const expected = hostsWith('database', spec.hosts).map(({ name }) => name);
-  await runner.until(HANDOVER_MS, async () => {
-    const members = await readMembers(runner);
+  await untilMembers(runner, (members) => {
     const listed = members.find(({ name }) => names.includes(name));
     if (listed !== undefined) return `the member key of ${listed.name} has not expired`;
     const ready = members.filter(isReady).map(({ name }) => name);
@@ -191,10 +197,10 @@ export async function rollingRestart(runner: StepRunner, parameters: readonly st
   // A parameter may turn out to need no restart, so the wait for the members to notice it ends without an error.
   const endMs = performance.now() + (parameters.length === 0 ? 0 : NOTICED_MS);
   let members: readonly MemberState[] = [];
-  await runner.until(HANDOVER_MS, async () => {
-    members = await readMembers(runner);
+  await untilMembers(runner, (found) => {
+    members = found;
     const isNoticed = members.every(hasPendingRestart) || performance.now() > endMs;
-    if (members.length === 0) return 'etcd does not answer';
+    if (members.length === 0) return 'no member is running';
     return isNoticed ? undefined : 'waiting until the members have read the new settings';
   });
   if (!members.some(hasPendingRestart)) return;

@@ -26,6 +26,7 @@ import * as cluster from './cluster-actions.ts';
 import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
 import type { SetupOperation } from './recorded.ts';
 import { type ApplyContext, type Executors, StepRunner } from './step-runner.ts';
+import { moveStockCluster } from './stock-cluster.ts';
 
 interface PlanPart extends Plan {
   /** The steps of the entire plan, if these are only some of its stages. */
@@ -35,6 +36,7 @@ interface PlanPart extends Plan {
 const EXECUTORS: Executors<CommonAction> = {
   install: (runner, { packages, packageFile }) => install(runner, packages, packageFile),
   disableStock: (runner, { unit }) => runner.change(disableStockScript(unit)),
+  moveStockCluster: (runner, { path }) => moveStockCluster(runner, path),
   maskStock: (runner, { units }) => runner.change(maskStockScript(units)),
   createAccount: (runner, { uid, gid }) => runner.change(accountScript(uid, gid)),
   checkParameters,

@@ -8,7 +8,7 @@ import { shellQuote } from '../../system/shell-quote.ts';
 import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { stepTitle } from '../plan/plan-text.ts';
 import type { Action, Step } from '../plan/step.ts';
-import { tryCall } from '../remote/call-host.ts';
+import { type CallResult, tryCall } from '../remote/call-host.ts';
 import type { HostCall } from '../remote/call.ts';
 import type { ShellFor } from '../remote/connections.ts';
 import { SERVICES } from '../remote/services.ts';
@@ -79,14 +79,24 @@ export class StepRunner {
     return isOk ? stdout : this.fail(why, unit);
   }
 
+  /** Throws only if the connection is lost. */
+  async tryCall<Request, Response>(
+    call: HostCall<Request, Response>,
+    request: NoInfer<Request>,
+  ): Promise<CallResult<Response>> {
+    const { context, host } = this;
+    const result = await tryCall({ ...context, host }, call, request, { onProgress: context.report });
+    if (result.kind === 'notStarted' || result.kind === 'unknown') await this.try(':');
+    return result;
+  }
+
   /** Throws unless the host answers. An error with a code of its own keeps it. */
   async call<Request, Response>(
     call: HostCall<Request, Response>,
     request: NoInfer<Request>,
     unit?: string,
   ): Promise<Response> {
-    const { context, host } = this;
-    const result = await tryCall({ ...context, host }, call, request, { onProgress: context.report });
+    const result = await this.tryCall(call, request);
     if (result.kind === 'answered') return result.value;
     if (result.kind === 'unknown')
       throw new KornakError(SETUP_ERRORS.connectionLost({ ...this.#names(), detail: result.why }));

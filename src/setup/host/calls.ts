@@ -3,7 +3,6 @@ import {
   BEGIN_ADOPTION,
   CHECK_NEEDS,
   HAND_OVER,
-  MOVE_STOCK_CLUSTER,
   RESTART_IN_PLACE,
   RETIRE_OLD,
   STOP_OLD_AGENT,
@@ -12,6 +11,7 @@ import { AWAIT_ARCHIVING, CREATE_ROLES, QUERY_SERVER, SWITCH_AND_RETURN } from '
 import { CHANGE_ACCESS, PLAN_DATABASE, READ_ROLES } from '../apply/access-actions.ts';
 import { DROP_SLOTS, READ_OWN_MEMBER } from '../apply/cluster-actions.ts';
 import { BEGIN_RECORD, UPDATE_RECORD } from '../apply/recorded.ts';
+import { MOVE_STOCK_CLUSTER } from '../apply/stock-cluster.ts';
 import { WATCH_CLUSTER } from '../drill/watcher.ts';
 import { QUERY_PRIMARY, READ_CLUSTER, READ_STATUS } from '../observe/live-cluster.ts';
 import { READ_SWITCHOVER_WARNINGS } from '../observe/switchover-warnings.ts';
@@ -21,7 +21,6 @@ import type { HostCall } from '../remote/call.ts';
 import { READ_REPLICATION } from '../update/observe.ts';
 
 export const HOST_CALLS: readonly HostCall<never, unknown>[] = [
-  MOVE_STOCK_CLUSTER,
   CHECK_NEEDS,
   BEGIN_ADOPTION,
   STOP_OLD_AGENT,
@@ -39,6 +38,7 @@ export const HOST_CALLS: readonly HostCall<never, unknown>[] = [
   DROP_SLOTS,
   BEGIN_RECORD,
   UPDATE_RECORD,
+  MOVE_STOCK_CLUSTER,
   WATCH_CLUSTER,
   READ_STATUS,
   READ_CLUSTER,

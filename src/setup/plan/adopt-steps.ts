@@ -46,7 +46,6 @@ export interface Needs {
 }
 
 export type AdoptAction =
-  | { readonly kind: 'moveStockCluster'; readonly path: string }
   | { readonly kind: 'checkNeeds'; readonly needs: Needs }
   | { readonly kind: 'beginAdoption'; readonly record: AdoptionRecord }
   | { readonly kind: 'checkEtcdIsFree' }
@@ -71,7 +70,6 @@ export type AdoptAction =
 type Titles = { readonly [Kind in AdoptAction['kind']]: (action: AdoptAction & { readonly kind: Kind }) => string };
 
 export const ADOPT_TITLES: Titles = {
-  moveStockCluster: ({ path }) => `move Debian's unused cluster to ${path}${KEPT}`,
   checkNeeds: () => 'check its ICU version, and the libraries, files and directories that the database needs',
   beginAdoption: () => 'record the start of the adoption',
   checkEtcdIsFree: () => 'check that etcd has no cluster of this name',

@@ -6,7 +6,7 @@ import { isRecord } from '../../core/model/json-record.ts';
 import { isSecretPath, masked } from '../../core/settings/mask.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { unifiedDiff } from '../../client/unified-diff.ts';
-import { ADOPT_TITLES } from './adopt-steps.ts';
+import { ADOPT_TITLES, KEPT } from './adopt-steps.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { sha256 } from '../observe/host-facts.ts';
 import { RECOVER_TITLES } from './recover-steps.ts';
@@ -25,6 +25,7 @@ const TITLES: Titles = {
   install: ({ packages, packageFile }) =>
     `install ${[...packages, ...(packageFile === undefined ? [] : [basename(packageFile)])].join(', ')}`,
   disableStock: ({ unit }) => `stop and disable the unused ${unit}`,
+  moveStockCluster: ({ path }) => `move Debian's unused cluster to ${path}${KEPT}`,
   maskStock: ({ units }) => `mask ${units.join(', ')}; use ${units.map((unit) => `kornak-${unit}`).join(', ')} instead`,
   createAccount: ({ uid }) => `create the account postgres with the user ID ${uid}`,
   checkParameters: () => 'check the names in postgresql.parameters',

@@ -23,6 +23,7 @@ export type CommonAction =
   | RecoverAction
   | { readonly kind: 'install'; readonly packages: readonly string[]; readonly packageFile: string | undefined }
   | { readonly kind: 'disableStock'; readonly unit: string }
+  | { readonly kind: 'moveStockCluster'; readonly path: string }
   | { readonly kind: 'maskStock'; readonly units: readonly string[] }
   /** The user and the group postgres. Without `gid`, the group gets any free number. */
   | { readonly kind: 'createAccount'; readonly uid: number; readonly gid: number | undefined }

@@ -1,11 +1,20 @@
+import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
+import { ADOPT_EXECUTORS } from '../../../src/setup/adopt/actions.ts';
 import { READ_OWN_MEMBER, waitMember } from '../../../src/setup/apply/cluster-actions.ts';
+import { executePlan } from '../../../src/setup/apply/execute-plan.ts';
 import { checkParameters } from '../../../src/setup/apply/host-actions.ts';
+import { recorded } from '../../../src/setup/apply/recorded.ts';
 import { StepRunner } from '../../../src/setup/apply/step-runner.ts';
-import type { Shell } from '../../../src/setup/remote/shell.ts';
+import { MOVE_STOCK_CLUSTER } from '../../../src/setup/apply/stock-cluster.ts';
+import { stepsOf } from '../../../src/setup/plan/step.ts';
+import { REBUILD_EXECUTORS } from '../../../src/setup/rebuild/actions.ts';
+import { openProgram, type Shell } from '../../../src/setup/remote/shell.ts';
+import { UPDATE_EXECUTORS } from '../../../src/setup/update/actions.ts';
 import { member } from '../../support/core-builders.ts';
 import { answering, channelTo } from '../../support/host-calls.ts';
-import { blueprintOf, specOf } from './fixtures.ts';
+import { FakeTerminal } from '../ctl/a-session.ts';
+import { bareHosts, blueprintOf, planFor, specOf } from './fixtures.ts';
 
 const HOST = { name: 'n1', address: '10.0.0.1', roles: [] };
 
@@ -50,4 +59,42 @@ describe('the check of the parameters', () => {
   it('accepts known names in any letter case, and those of extensions', async () => {
     await expect(check('timezone: UTC, Shared_Buffers: 1GB, auto_explain.log_analyze: on')).resolves.toBeUndefined();
   });
+});
+
+it('goes on waiting after a reading has failed', async () => {
+  const call = answering(READ_OWN_MEMBER, () => Promise.reject(new Error('D-Bus timed out')));
+  const runner = runnerWith('', undefined, () => channelTo(call));
+  await expect(waitMember(runner)).rejects.toMatchObject({ name: 'AbortError' });
+});
+
+it('ends a wait when the connection is lost', async () => {
+  const runner = runnerWith('', undefined, () => openProgram(['false']));
+  runner.context.shellFor(HOST).run = () => Promise.resolve({ kind: 'disconnected', why: 'refused' });
+  await expect(waitMember(runner)).rejects.toMatchObject({ problem: { code: 'KN0841' } });
+});
+
+it("moves Debian's cluster away for a new node, also outside an adoption", async () => {
+  const dataDir = '/var/lib/postgresql/15/main';
+  const plain = specOf([1]);
+  const spec = { ...plain, postgres: { ...plain.postgres, dataDir } };
+  const steps = stepsOf(planFor(spec, bareHosts(spec)).stages).filter(({ kind }) => kind === 'moveStockCluster');
+  const plan = { stages: [{ title: '', isParallel: false, steps }], isComplete: true, notes: [] };
+  const move = vi.fn<typeof MOVE_STOCK_CLUSTER.run>();
+  const { context } = runnerWith('', spec, () => channelTo(answering(MOVE_STOCK_CLUSTER, move)));
+  await recorded(plan, undefined, context, (operation) => executePlan(plan, context, new FakeTerminal(), operation));
+  expect(move.mock.calls.map(([request]) => request)).toMatchObject([{ dataDir, version: 15 }]);
+});
+
+it.each([
+  ['adopt', Object.keys(ADOPT_EXECUTORS)],
+  ['rebuild', Object.keys(REBUILD_EXECUTORS)],
+  ['update', Object.keys(UPDATE_EXECUTORS)],
+  ['recover', ['setAside']],
+])('only %s plans the steps that only it can execute', (folder, kinds) => {
+  const root = new URL('../../../src/setup/', import.meta.url);
+  const planned = new RegExp(`(?<!readonly )kind: '(${kinds.join('|')})'`);
+  const files = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter(
+    (path) => path.endsWith('.ts') && planned.test(readFileSync(new URL(path, root), 'utf8')),
+  );
+  expect(new Set(files.map((path) => path.split('/')[0]))).toEqual(new Set([folder]));
 });
