@@ -120,7 +120,7 @@ export const SETUP_ERRORS = {
   portInUse: defineError({
     code: 'KN0816',
     message: 'port {port} on {host} is in use by {program}',
-    hint: 'stop that program; the ports of PostgreSQL and the proxies can also be changed in the cluster file',
+    hint: 'stop that program; the ports of PostgreSQL and the proxies can also be changed in the cluster file, such as proxy.health_port for 5002',
   }),
   stockInUse: defineError({
     code: 'KN0817',

@@ -34,7 +34,7 @@ export async function runFinalProbe(
   const failures = all.filter(({ failure }) => failure.code !== PROBE_ERRORS.balancerFailed.code);
   if (failures.length < all.length)
     terminal.talk(
-      'Warning: the load balancer does not work yet. When it shows healthy targets, run "kornakctl probe".',
+      'Warning: the load balancer does not work yet. When it shows healthy targets, run "kornakctl probe" on a node.',
     );
   // If the probe was admitted before, doctor reports the rejection as critical.
   const certain = failures.filter(

@@ -84,6 +84,8 @@ export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly Manag
     settings: {
       auth_type: 'hba',
       auth_hba_file: PATHS.pgbouncerHba,
+      // A burst of logins would fill the default queue of 128, and a full queue fails the health URL.
+      listen_backlog: 4096,
       ...(perUser !== undefined && { max_user_connections: perUser }),
       ...spec.proxy.pgbouncer,
     },

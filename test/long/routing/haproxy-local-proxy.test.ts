@@ -12,6 +12,7 @@ import { WAYS_IN } from '../../../src/client/connect/haproxy-text.ts';
 import { localProxyConfig } from '../../../src/client/connect/local-proxy.ts';
 import { refusalRules, removalRules } from '../../../src/features/routing/gate/rules.ts';
 import { haproxyConfig } from '../../../src/features/routing/haproxy/config.ts';
+import { readWorker } from '../../../src/features/routing/haproxy/runtime-socket.ts';
 import { findProgram } from '../../../src/local/process/launch.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
 import { until, withTimeout } from '../../../src/local/wait.ts';
@@ -24,6 +25,7 @@ import { listening } from './driver-rig.ts';
 
 const WRITE = 5000;
 const POOL = 6432;
+const CLIENTS = 50;
 const ANSWER_MS = 5_000;
 
 /** The mock answers every message with the address of the proxy host that delivered it. */
@@ -66,7 +68,11 @@ async function setUp(ownAddress?: string) {
     const pool = await startHaproxy(host, [relay, ...timeouts].join('\n'), `${path}-pool`);
     const health = { ...spec.proxy, address: ownAddress ?? host.address };
     const options = { scope: 'shop', members: [member], socket: `${path}.sock`, bind: ownAddress && '::', health };
-    return { pool, haproxy: await startHaproxy(host, haproxyConfig(options), path) };
+    return {
+      pool,
+      haproxy: await startHaproxy(host, haproxyConfig({ ...options, maxConnections: CLIENTS }), path),
+      socket: options.socket,
+    };
   };
   const reports = (wanted: string, { address } = a) =>
     until(
@@ -82,8 +88,8 @@ async function setUp(ownAddress?: string) {
 
   const local = localProxyConfig(endpointsOf({ spec }), {}).replaceAll('bind 127.0.0.1', `bind ${app.address}`);
   await startHaproxy(app, local, join(workspace.dir, 'local'));
-  const open = (port: number): Socket => {
-    const session = connect(port, app.address).on('error', () => undefined);
+  const open = (port: number, { address } = app): Socket => {
+    const session = connect(port, address).on('error', () => undefined);
     onTestFinished(() => void session.destroy());
     return session.resume();
   };
@@ -118,6 +124,21 @@ describe.skipIf(NEEDS_PROXIES[0] || findProgram('nft') === undefined || namespac
         expect(member.seen.connections).toBe(before);
       },
     );
+
+    test('a full HAProxy keeps its sessions and its health URLs, and reports its usage', async () => {
+      const { a, onA, reports, open } = await setUp();
+      const first = open(WRITE);
+      await via(first);
+      const others = Array.from({ length: 300 }, (_, index) => open(WRITE + (index % 2), a));
+      await until(
+        'the surplus is disconnected',
+        () => others.filter(({ closed }) => !closed).length < CLIENTS,
+        ANSWER_MS,
+      );
+      await reports('200 200 200');
+      expect(await via(first)).toBe(a.address);
+      expect((await readWorker(onA.socket)).usage).toEqual({ clientLimit: CLIENTS, clientsUsedPercent: 100 });
+    });
 
     test('a host that stops reports that first, and keeps its sessions', async () => {
       const { a, b, spec, reports, open, leadsTo } = await setUp();

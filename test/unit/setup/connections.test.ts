@@ -20,7 +20,7 @@ test.each([
   ['proxy: {pgbouncer: {max_client_conn: 9000}}', 9_000, 10_000],
   ['postgresql: {parameters: {max_connections: 3000}}', 6_000, 9_000],
 ])('both proxies are sized together: %s', (file, pooled, direct) => {
-  expect([limitOf('max_client_conn', file), limitOf('maxconn', file)]).toEqual([pooled, direct]);
+  expect([limitOf('max_client_conn', file), limitOf('setenv KORNAK_CLIENT_LIMIT', file)]).toEqual([pooled, direct]);
 });
 
 test('more clients need only a reload', () => {

@@ -8,7 +8,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { KEEPALIVES } from '../keepalives.ts';
 import { isHost, type RoutedMember } from '../members.ts';
 import { plainWord } from '../plain-word.ts';
-import { type HealthOptions, healthSections, rejectChecksRule } from './health.ts';
+import { frontendRules, type HealthOptions, healthSections, limitsWithReserve } from './health.ts';
 
 export interface HaproxyOptions {
   readonly scope: string;
@@ -85,9 +85,10 @@ function globalSection(options: HaproxyOptions): readonly string[] {
   const { socket = HAPROXY_DEFAULTS.socket, user = HAPROXY_DEFAULTS.user, socketGroup, statusSocket } = options;
   const group = socketGroup === undefined ? '' : ` group ${plainWord('socket group', socketGroup)}`;
   const checks = options.hasRouter === true ? CHECK_OPTIONS.replace(/ downinter \S+/, '') : CHECK_OPTIONS;
+  const clients = options.maxConnections ?? HAPROXY_DEFAULTS.maxConnections;
   return [
     'global',
-    `maxconn ${options.maxConnections ?? HAPROXY_DEFAULTS.maxConnections}`,
+    ...(options.health === undefined ? [`maxconn ${clients}`] : limitsWithReserve(clients)),
     ...(user === '' ? [] : [`user ${plainWord('user', user)}`, `group ${user}`]),
     `stats socket ${plainWord('socket', socket)} mode 660${group} level admin`,
     ...(statusSocket === undefined
@@ -134,12 +135,12 @@ function frontends(options: HaproxyOptions): readonly (readonly string[])[] {
   const { statsPort = HAPROXY_DEFAULTS.statsPort } = options;
   const repeated = [writePort, readPort, statsPort].find((port, index, all) => all.indexOf(port) !== index);
   if (repeated !== undefined) throw new Refusal(ROUTING_ERRORS.portRepeated({ port: repeated }));
-  const rejectChecks = options.health === undefined ? [] : [rejectChecksRule(options.health.address)];
+  const healthRules = options.health === undefined ? [] : frontendRules(options.health.address);
   return [
     [
       'frontend write',
       bindLine({ host: bind, port: writePort }),
-      ...rejectChecks,
+      ...healthRules,
       '# While two servers count as up, one of them is not the primary. Wait briefly, then refuse the connection.',
       'tcp-request inspect-delay 500ms',
       `tcp-request content accept if { nbsrv(${BACKENDS.write}) le 1 }`,
@@ -149,7 +150,7 @@ function frontends(options: HaproxyOptions): readonly (readonly string[])[] {
     [
       'frontend read',
       bindLine({ host: bind, port: readPort }),
-      ...rejectChecks,
+      ...healthRules,
       ...(options.site === undefined ? [] : [`use_backend ${LOCAL_BACKEND} if { nbsrv(${LOCAL_BACKEND}) gt 0 }`]),
       `use_backend ${BACKENDS.write} if { nbsrv(${BACKENDS.read}) eq 0 }`,
       `default_backend ${BACKENDS.read}`,

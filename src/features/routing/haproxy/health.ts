@@ -11,15 +11,29 @@ export interface HealthOptions extends ProxyPorts {
 }
 
 const BACKEND = 'own_ports';
+/** The connections beyond the clients' limit. At its global maxconn, HAProxy would not answer health checks either. */
+const RESERVE = 200;
+/** The router reads the clients' limit from this variable. */
+export const LIMIT_VARIABLE = 'KORNAK_CLIENT_LIMIT';
+
+/** The lines of the global section. */
+export function limitsWithReserve(clients: number): readonly string[] {
+  return [`maxconn ${clients + RESERVE}`, `setenv ${LIMIT_VARIABLE} ${clients}`];
+}
 
 /** No client reaches the host's own address from this one, so it identifies the handshakes. */
 export function checkSource(address: string): string {
   return isIPv6(address) ? '::1' : '127.0.0.1';
 }
 
-/** A frontend's rule that keeps the handshakes away from PostgreSQL. */
-export function rejectChecksRule(address: string): string {
-  return `tcp-request connection reject if { src ${checkSource(address)} } { dst ${address} }`;
+/** The rules of the write and read frontends. */
+export function frontendRules(address: string): readonly string[] {
+  return [
+    "# The health URLs' handshakes do not reach PostgreSQL, and clients leave some connections free for those URLs.",
+    `tcp-request connection reject if { src ${checkSource(address)} } { dst ${address} }`,
+    'tcp-request session set-var(sess.readers) fe_conn(read)',
+    `tcp-request session reject if { fe_conn(write),add(sess.readers) gt "$${LIMIT_VARIABLE}" }`,
+  ];
 }
 
 /** These sections go last, because they start with their own defaults. */

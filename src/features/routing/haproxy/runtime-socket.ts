@@ -5,6 +5,7 @@ import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { type ClientUsage, clientUsage } from '../driver.ts';
 import { OPTIONS_VARIABLE } from './config.ts';
+import { LIMIT_VARIABLE } from './health.ts';
 
 export interface Server {
   readonly backend: string;
@@ -57,14 +58,16 @@ export interface Worker {
 }
 
 export async function readWorker(socket: string): Promise<Worker> {
-  const [level = '', ...lines] = (await send(socket, 'show cli level; show info; show servers state')).split('\n');
+  const commands = `show cli level; show env ${LIMIT_VARIABLE}; show info; show servers state`;
+  const [level = '', ...lines] = (await send(socket, commands)).split('\n');
   // Checked on every read, so that the mistake shows before a failover depends on it.
   if (level !== 'admin')
     throw new KornakError(ROUTING_ERRORS.socketDenied({ socket, detail: `its level is "${level.slice(0, 80)}"` }));
   const info = (name: string): number => Number(lines.find((line) => line.startsWith(`${name}: `))?.split(' ')[1]);
+  const limit = Number(lines.find((line) => line.startsWith(`${LIMIT_VARIABLE}=`))?.split('=')[1]) || info('Maxconn');
   return {
     pid: info('Pid') || undefined,
-    usage: clientUsage(info('CurrConns'), info('Maxconn')),
+    usage: clientUsage(Math.min(info('CurrConns'), limit), limit),
     servers: serversIn(lines),
   };
 }
