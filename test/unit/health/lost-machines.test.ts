@@ -29,3 +29,10 @@ test.each([
   expect(covers({ alert: 'member_isolated', member: 'c' })).toBe(true);
   expect(covers({ alert: 'no_sync_standby', member: '' })).toBe(false);
 });
+
+test('doctor names --returned on a machine that has booted alone, where all of etcd times out', () => {
+  const late = { endpoint: { state: 'unreachable', is_late: true, error: 'did not answer' } } as const;
+  const more = { view: undefined, members: [], mayLackMembers: true, etcdError: 'timeout', hasSetupEtcd: true };
+  const { findings } = diagnose(snapshotAfter({ a: late, b: late, c: late, more }));
+  expect(findings.find(({ id }) => id === 'etcd-slow')?.fix).toContain('--returned');
+});

@@ -151,7 +151,7 @@ function withoutEtcd(isBrief: boolean, snapshot: Snapshot): readonly Symptom[] {
 }
 
 /** Most endpoints have only timed out, and neither etcd itself nor all agents confirm an outage. */
-function unconfirmedOutage({ cluster, etcd, members, etcdError }: Snapshot): Symptoms {
+function unconfirmedOutage({ cluster, etcd, members, etcdError, hasSetupEtcd }: Snapshot): Symptoms {
   const endpoints = etcd?.endpoints ?? [];
   const late = endpoints.filter((each) => each.is_late);
   const connected = members.filter((member) => member.etcdError === null);
@@ -159,7 +159,10 @@ function unconfirmedOutage({ cluster, etcd, members, etcdError }: Snapshot): Sym
   const isLate = 2 * late.length > endpoints.length && endpoints.every(({ state }) => state === 'unreachable');
   if (etcdError === undefined || isConfirmed || !isLate) return undefined;
   const evidence = [...endpoints.map(stateLine), ...connected.map(({ name }) => `${name} still reaches etcd`)];
-  return [{ summary: `etcd ${late[0]?.error}`, evidence, ...slowFix('the etcd hosts', cluster) }];
+  const slow = slowFix('the etcd hosts', cluster);
+  // On a machine that has booted without etcd's quorum, neither its etcd nor its agent answers.
+  const advice = hasSetupEtcd === true && members.length === 0 ? ` ${lostEtcdAdvice(true)}` : '';
+  return [{ summary: `etcd ${late[0]?.error}`, evidence, ...slow, fix: `${slow.fix}${advice}` }];
 }
 
 function outage(snapshot: Snapshot): Symptom {
