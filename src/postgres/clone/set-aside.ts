@@ -44,13 +44,6 @@ import { assertBelowLimit, earlierCopies, namesOf } from './earlier-copies.ts';
 
 type SetAside = Extract<Job, { kind: 'setAside' }>;
 
-type Place = Pick<PostgresOptions, 'dataDir' | 'stateDir' | 'runAs'>;
-
-interface MoveContext {
-  readonly options: Place;
-  readonly deadline: Deadline;
-}
-
 interface Plan {
   readonly suffix: string;
   readonly data: Relocation;
@@ -72,18 +65,6 @@ export async function setAside(context: JobContext, job: SetAside): Promise<JobF
     await clearDataDirectory(context, job);
   }
   return {};
-}
-
-/** Adds `suffix` to the data directory and its linked directories, and leaves empty ones. Never copies or deletes. */
-export async function renameAside(context: MoveContext, suffix: string): Promise<void> {
-  const { options } = context;
-  const plan = await planWith(options, options.dataDir, 'diverged', suffix);
-  const parts = [plan.data, ...plan.links];
-  const detail = 'it is a mount point, or its parent is not writable';
-  for (const { from, how } of parts)
-    if (how !== 'rename') throw new JobFailure(POSTGRES_ERRORS.moveFailed({ from, to: from + suffix, detail }));
-  await moveAll(context, plan, undefined);
-  for (const { from } of parts) await ensureDirectory(from, options.runAs);
 }
 
 /** Neither the marker nor any record describes these files, so they are moved aside or stay, but are never deleted. */
@@ -235,7 +216,12 @@ async function planFor(options: PostgresOptions, dataDir: string, work: KeptData
   return planWith(options, dataDir, work, suffix);
 }
 
-async function planWith(options: Place, dataDir: string, work: KeptData['work'], suffix: string): Promise<Plan> {
+async function planWith(
+  options: PostgresOptions,
+  dataDir: string,
+  work: KeptData['work'],
+  suffix: string,
+): Promise<Plan> {
   const planned = await planRelocation(options, dataDir, suffix);
   const data = work === 'clone' && planned.how !== 'rename' ? { ...planned, how: 'delete' as const } : planned;
   const links: Plan['links'][number][] = [];
@@ -249,7 +235,7 @@ async function planWith(options: Place, dataDir: string, work: KeptData['work'],
 
 /** The data directory moves last, so that it stays complete until everything else has succeeded. */
 async function moveAll(
-  context: MoveContext,
+  context: JobContext,
   { suffix, data, links }: Plan,
   record: DivergenceRecord | undefined,
 ): Promise<void> {

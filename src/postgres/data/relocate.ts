@@ -34,11 +34,7 @@ export function nameInStateDir({ stateDir }: Pick<PostgresOptions, 'stateDir'>, 
 }
 
 /** Changes nothing. Throws if the directory cannot be emptied at all. */
-export async function planRelocation(
-  options: Pick<PostgresOptions, 'stateDir'>,
-  from: string,
-  suffix: string,
-): Promise<Relocation> {
+export async function planRelocation(options: PostgresOptions, from: string, suffix: string): Promise<Relocation> {
   const mounts = await mountPoints();
   await assertNoMountInside(from);
   if (mountInTheWay(mounts, from) === undefined && (await isWritable(dirname(from))))

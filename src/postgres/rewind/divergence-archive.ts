@@ -14,7 +14,7 @@ const ASIDE_SUFFIX = /^\.[a-z]+-[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{6}(-[0-9]+)?$/;
 const ID = /^[0-9]{8}T[0-9]{6}(-[0-9]{1,3})?$/;
 
 /** Outside the data directory, so that it survives rewinds and clones. */
-export function archiveDir(options: Pick<PostgresOptions, 'stateDir'>): string {
+export function archiveDir(options: PostgresOptions): string {
   return join(options.stateDir, 'divergence');
 }
 
@@ -55,10 +55,7 @@ function isRecordOf(value: unknown, id: string): value is DivergenceRecord {
   );
 }
 
-export async function writeRecord(
-  options: Pick<PostgresOptions, 'stateDir' | 'runAs'>,
-  record: DivergenceRecord,
-): Promise<void> {
+export async function writeRecord(options: PostgresOptions, record: DivergenceRecord): Promise<void> {
   await ensureDirectory(options.stateDir, options.runAs);
   await ensureDirectory(archiveDir(options), options.runAs);
   const target = { path: pathOf(options, record.id), mode: 0o600, owner: options.runAs };
@@ -102,6 +99,6 @@ export function isOurs(options: PostgresOptions, path: string): boolean {
   );
 }
 
-function pathOf(options: Pick<PostgresOptions, 'stateDir'>, id: string): string {
+function pathOf(options: PostgresOptions, id: string): string {
   return join(archiveDir(options), `${id}.json`);
 }

@@ -5,18 +5,18 @@ import type { ReadableData, UnreadableData } from '../../core/explain/survivors.
 import { recordFromJson } from '../../core/layout/fields.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { type Lsn, LSN_ZERO, lsnFromText, maxLsn } from '../../core/model/lsn.ts';
-import { renameAside } from '../../postgres/clone/set-aside.ts';
 import { realPath } from '../../postgres/control/find-postmaster.ts';
 import { type ControlFile, readControlData } from '../../postgres/data/control-data.ts';
 import { isEmptyDirectory } from '../../postgres/data/data-directory.ts';
-import { filledLinks } from '../../postgres/data/linked-directories.ts';
+import { linksOf, relink, targetOf } from '../../postgres/data/linked-directories.ts';
+import { assertNoMountInside, beginRelocation } from '../../postgres/data/relocate.ts';
 import { unfinishedWork } from '../../postgres/data/unfinished-mark.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { readNewestTimeline } from '../../postgres/wal/recovery-end.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { mountPoints } from '../../system/mount-points.ts';
 import { askProgram } from '../../system/run-program.ts';
-import { readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
+import { ensureDirectory, readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
 import { type CallContext, defineCall } from '../remote/call.ts';
 import { stateDirOf } from '../render/layout.ts';
 
@@ -92,20 +92,39 @@ export const SET_DATA_ASIDE = defineCall({
   changes: true,
   async run(request: { readonly dataDir: string; readonly suffix: string; readonly uid: number }, { deadline }) {
     const { suffix, uid } = request;
-    const stateDir = realPath(stateDirOf(request.dataDir));
     const dataDir = realPath(request.dataDir);
-    const links = await filledLinks(dataDir);
-    const mounts = await mountPoints();
-    for (const path of [stateDir, dataDir, ...links, ...links.map(dirname)].map(realPath))
-      if (!(await isEmptyDirectory(path)) && (mounts.includes(path) || (await stat(path)).uid !== uid))
-        throw new Error(`${path} is a mount point, or does not belong to postgres; move its contents yourself`);
-    for (const path of [stateDir, dataDir]) {
-      if (await isEmptyDirectory(path)) continue;
-      const runAs = { user: 'postgres', uid, gid: (await stat(path)).gid };
+    const moves = await movesOf(dataDir, realPath(stateDirOf(request.dataDir)), suffix);
+    for (const { from, to, link } of moves)
+      for (const path of link ? [from, to, realPath(dirname(link))] : [from]) await assertMovable(path, uid);
+    for (const { from, to, link } of moves) {
+      const isMoved = link !== undefined && !(await isEmptyDirectory(to));
+      if (!isMoved && (await isEmptyDirectory(from))) continue;
+      const runAs = { user: 'postgres', uid, gid: (await stat(isMoved ? to : from)).gid };
       // The old database must not become a primary if somebody starts it.
-      if (path === dataDir)
-        await writeFileIfChanged({ path: join(path, 'standby.signal'), mode: 0o600, owner: runAs }, '');
-      await renameAside({ options: { dataDir: path, stateDir, runAs }, deadline }, suffix);
+      if (from === dataDir)
+        await writeFileIfChanged({ path: join(from, 'standby.signal'), mode: 0o600, owner: runAs }, '');
+      // The link changes first, so that a repeated call finds the destination.
+      if (link !== undefined) await relink(link, to);
+      if (!isMoved) await beginRelocation({ options: { runAs }, deadline }, { from, to, how: 'rename' }, []);
+      await ensureDirectory(from, runAs);
     }
   },
 });
+
+/** A linked pg_wal or tablespace moves too, because a clone needs its place. The data directory comes last. */
+async function movesOf(dataDir: string, stateDir: string, suffix: string) {
+  const moves: { readonly from: string; readonly to: string; readonly link?: string }[] = [];
+  for (const link of await linksOf(dataDir)) {
+    const target = realPath(await targetOf(link));
+    const from = target.replace(/\.before-recovery-\w+$/, '');
+    if (!from.startsWith(`${dataDir}/`)) moves.push({ link, from, to: from === target ? from + suffix : target });
+  }
+  return moves.concat([stateDir, dataDir].map((from) => ({ from, to: from + suffix })));
+}
+
+async function assertMovable(path: string, uid: number): Promise<void> {
+  if (await isEmptyDirectory(path)) return;
+  await assertNoMountInside(path);
+  if ((await mountPoints()).includes(path) || (await stat(path)).uid !== uid)
+    throw new Error(`${path} is a mount point, or does not belong to postgres; move its contents yourself`);
+}

@@ -94,7 +94,11 @@ async function recoverCluster(run: Run): Promise<void> {
   if (isStale && (await Promise.all([isDone(run), checkSilence(hosts, run)]))[0]) return finish(run);
   const total = stages.flatMap(({ steps }) => steps).length;
   await execute([shown.stop], run, { finished: 0, total });
-  const plan = planRecovery({ ...survey, nodes: await inspect() }, id);
+  // Only a running standby reports what it has received.
+  const running = survey.nodes.filter((node) => 'position' in node);
+  const receivedBy = new Map(running.map(({ name, received }) => [name, received]));
+  const nodes = (await inspect()).map((node) => ({ ...node, received: receivedBy.get(node.name) }));
+  const plan = planRecovery({ ...survey, nodes }, id);
   await confirmChange(shown, plan, run);
   await execute(plan.restart, run, { finished: shown.stop.steps.length, total });
   terminal.out(`Recovered ${run.spec.name} from the data of ${plan.leader.name}.`);

@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { chooseLeader, provenLoss, type ReadableData } from '../../../src/core/explain/survivors.ts';
 import { type Lsn, lsnFromText, lsnToText } from '../../../src/core/model/lsn.ts';
 import { until } from '../../../src/local/wait.ts';
+import { linksOf, relink } from '../../../src/postgres/data/linked-directories.ts';
 import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
 import { INSPECT_DATA, SET_DATA_ASIDE } from '../../../src/setup/recover/on-node.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
@@ -106,23 +107,30 @@ describe.each([13, 15, 19])('a survivor with PostgreSQL %i', { timeout: 60_000 }
   });
 });
 
-it("sets a returned machine's data aside with its tablespace, once, and only if postgres owns it", async () => {
-  const server = await LoneServer.start();
-  const { dataDir, dir } = server;
-  const { uid, gid } = fs.statSync(dataDir);
-  await server.sql(`CREATE TABLESPACE far LOCATION '${dir}/state'`);
-  await server.sql('CREATE TABLE t TABLESPACE far AS SELECT 7 AS value');
-  await server.pgCtl('stop');
-  const move = (suffix: string) => SET_DATA_ASIDE.run({ dataDir, suffix, uid }, context());
-  await expect(SET_DATA_ASIDE.run({ dataDir, suffix: '.no', uid: uid + 1 }, context())).rejects.toThrow('belong');
-  await move('.a');
-  await move('.b');
-  expect(fs.readdirSync(dir)).toEqual(['archive', 'data', 'data.a', 'log', 'state', 'state.a']);
-  for (const path of [dataDir, `${dir}/state`]) {
-    expect(fs.readdirSync(path)).toEqual([]);
-    expect(fs.statSync(path)).toMatchObject({ uid, gid });
-  }
-  fs.renameSync(`${dataDir}.a`, dataDir);
-  await server.pgCtl('start');
-  expect(await server.sql('SELECT value FROM t WHERE pg_is_in_recovery()')).toBe('7');
-}, 60_000);
+it.each([0, 1, 2])(
+  'sets data aside with its tablespace, once, after %i steps of an interrupted call',
+  async (steps) => {
+    const server = await LoneServer.start();
+    const { dataDir, dir } = server;
+    const { uid, gid } = fs.statSync(dataDir);
+    await server.sql(`CREATE TABLESPACE far LOCATION '${dir}/state'`);
+    await server.sql('CREATE TABLE t TABLESPACE far AS SELECT 7 AS value');
+    await server.pgCtl('stop');
+    const move = (suffix: string) => SET_DATA_ASIDE.run({ dataDir, suffix, uid }, context());
+    await expect(SET_DATA_ASIDE.run({ dataDir, suffix: '.no', uid: uid + 1 }, context())).rejects.toThrow('belong');
+    const kept = steps === 0 ? 'state.a' : 'state.before-recovery-1';
+    if (steps >= 1) for (const link of await linksOf(dataDir)) await relink(link, `${dir}/${kept}`);
+    if (steps >= 2) fs.renameSync(`${dir}/state`, `${dir}/${kept}`);
+    await move('.a');
+    await move('.b');
+    expect(fs.readdirSync(dir)).toEqual(['archive', 'data', 'data.a', 'log', 'state', kept]);
+    for (const path of [dataDir, `${dir}/state`]) {
+      expect(fs.readdirSync(path)).toEqual([]);
+      expect(fs.statSync(path)).toMatchObject({ uid, gid });
+    }
+    fs.renameSync(`${dataDir}.a`, dataDir);
+    await server.pgCtl('start');
+    expect(await server.sql('SELECT value FROM t WHERE pg_is_in_recovery()')).toBe('7');
+  },
+  60_000,
+);
