@@ -39,7 +39,9 @@ export function planSummary({ stages, isComplete }: Plan, input: SummaryInput): 
   if (!hasData && isComplete && observation.hosts.length === spec.hosts.length && spec.adopt === undefined)
     return [
       `Creates a new, empty cluster on ${spec.hosts.map(({ name }) => name).join(', ')}.`,
-      ...(spec.backup === undefined ? [] : ['To restore the data in the repository instead, add --from-backup.']),
+      ...(spec.backup === undefined
+        ? []
+        : ['To restore an earlier cluster from its backups instead, add --from-backup.']),
     ];
   const lines = [...originLines(input), ...changeLines(steps, input), ...serviceLines(steps, observation)];
   return lines.length > 0 ? lines : ['Updates files on the hosts.'];

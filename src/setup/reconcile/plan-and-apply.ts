@@ -152,6 +152,10 @@ export async function runDoctor(
     if (result.kind !== 'exited') throw new KornakError(accessProblem(node, result));
     if (result.code === 0 || !hasChanged || attempt === DOCTOR.attempts) {
       terminal.out(`\n${result.stdout.trimEnd()}`);
+      if (result.code !== 0)
+        terminal.out(
+          `Doctor ran on ${node.name}. Outside a node, add -c and the cluster file to its kornakctl commands.`,
+        );
       return result.code <= DOCTOR.warningExitCode;
     }
     await terminal.sleep(DOCTOR.pauseMs);

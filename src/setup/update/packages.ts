@@ -79,6 +79,11 @@ export function commonVersion(name: string, states: ReadonlyMap<string, PackageS
   return version;
 }
 
+/** Whether the host has, and can get from apt, only older versions. False if the update leaves the package alone. */
+export function needsFileFor(version: string, state: PackageState | undefined): boolean {
+  return state !== undefined && !state.isHeld && reachable(state).every((each) => compareVersions(each, version) < 0);
+}
+
 function reachable({ installed, available }: PackageState): readonly string[] {
   return [installed, ...available.filter((version) => compareVersions(version, installed) > 0)];
 }

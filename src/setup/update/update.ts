@@ -1,5 +1,6 @@
 // `kornakctl setup update`.
 import { networkInterfaces } from 'node:os';
+import { ownVersion } from '../../client/own-version.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
@@ -12,7 +13,7 @@ import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import type { ObservedHost } from '../observe/facts.ts';
 import { type Observer, readFacts } from '../observe/observe.ts';
 import { type Plan, type Stage, stepsOf } from '../plan/step.ts';
-import { findPackageFile } from '../reconcile/package-file.ts';
+import { buildIfMissing, findPackageFile } from '../reconcile/package-file.ts';
 import { runDoctor } from '../reconcile/plan-and-apply.ts';
 import type { PlanFlags } from '../../ctl/plan-options.ts';
 import { runningVersion } from '../plan/major-upgrade.ts';
@@ -25,7 +26,7 @@ import { PATHS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import { UPDATE_EXECUTORS } from './actions.ts';
 import { type PackageFile, readHealth, readPackageFile, readSoftware, type UpdateContext } from './observe.ts';
-import { compareVersions, programsOn, selectPrograms } from './packages.ts';
+import { compareVersions, needsFileFor, programsOn, selectPrograms } from './packages.ts';
 import { planUpdate, type UpdateHost, type UpdatePlan } from './plan.ts';
 import { switchoverWarnings } from '../observe/switchover-warnings.ts';
 
@@ -43,7 +44,7 @@ export async function update(file: string, options: UpdateOptions, terminal: Ter
     const { spec, hosts, fixed } = await readHosts({ spec: written, shellFor });
     const context = { spec, fixed, shellFor };
     terminal.progress('looking for new versions');
-    const plan = await preparePlan(hosts, { ...options, file }, context);
+    const plan = await preparePlan(hosts, { ...options, file }, context, terminal);
     for (const line of updateLines(plan)) terminal.out(line);
     if (plan.stages.length === 0 || options.dryRun === true) return 0;
     if (options.force !== true && !(await terminal.confirm(`Update ${spec.name}?`)))
@@ -95,6 +96,7 @@ async function preparePlan(
   seen: readonly ObservedHost[],
   request: Request,
   context: UpdateContext,
+  terminal: Terminal,
 ): Promise<UpdatePlan> {
   const { spec, fixed } = context;
   const { only, reboot = false, allowDowntime = false } = request;
@@ -106,6 +108,9 @@ async function preparePlan(
       software: await readSoftware(host, programsOn(host, programs, spec, major), context),
     })),
   );
+  for (const { facts, software } of hosts)
+    if (request.package === undefined && needsFileFor(ownVersion(), software.packages.get(KORNAK_PACKAGE)))
+      await buildIfMissing({ file: request.file }, facts.architecture, terminal);
   const files = await packageFiles(hosts, request, context);
   const ownAddresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
   const health = await readHealth(context);

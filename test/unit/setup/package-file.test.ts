@@ -8,6 +8,7 @@ import {
   packageName,
   type PackageOptions,
 } from '../../../src/setup/reconcile/package-file.ts';
+import { needsFileFor } from '../../../src/setup/update/packages.ts';
 
 const [OWN, OTHER, OTHER_CPU] = process.arch === 'x64' ? ['amd64', 'arm64', 'arm64'] : ['arm64', 'amd64', 'x64'];
 
@@ -43,6 +44,14 @@ test('another architecture is built from the newest archive for it', async () =>
   for (const path of [archive('24.9.0', OTHER_CPU), archive('24.11.0', OTHER_CPU), archive('24.12.0', process.arch)])
     writeFileSync(path, '');
   expect(await build()).toBe(`--fast --node ${archive('24.11.0', OTHER_CPU)}`);
+});
+
+test('an update needs a build only for an older Kornak that apt cannot replace', () => {
+  const old = { installed: '0.9.0', available: ['0.9.1'], isConfigured: true, isHeld: false };
+  expect(needsFileFor('0.10.0', old)).toBe(true);
+  for (const change of [{ installed: '0.10.0' }, { available: ['0.10.0'] }, { isHeld: true }])
+    expect(needsFileFor('0.10.0', { ...old, ...change })).toBe(false);
+  expect(needsFileFor('0.10.0', undefined)).toBe(false);
 });
 
 test('a failed build is reported with its cause, and an installed kornakctl builds none', async () => {
