@@ -64,7 +64,7 @@ async function change(member: TestMember, path: string, body: object = {}): Prom
   return ['POST', path, await until(`${path} ends`, finished, 90_000)];
 }
 
-test.skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0')).each(['0.2.0', '0.3.0', 'current'] as const)(
+test.skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0')).each(['0.2.0', '0.3.0', '0.4.0', 'current'] as const)(
   'the responses of version %s match the schemas',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
   async (version) => {

@@ -1,4 +1,4 @@
-// A restore that release 0.2.0 began is finished and undone by this version, beside a member that is not upgraded.
+// A restore that a release began is finished and undone by this version, beside a member that is not upgraded.
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,11 +7,12 @@ import { until } from '../../support/kornak-cluster.ts';
 import { ctl, now, orderCount, restore, scratchDirectory, withBaseBackup } from '../../support/restores.ts';
 import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
 
-test.skipIf(!historyHasRelease('0.2.0'))(
-  'a restore that 0.2.0 left with a stopped cluster can be completed and undone',
+test.skipIf(!historyHasRelease('0.2.0')).each(['0.2.0', '0.4.0'] as const)(
+  'a restore that %s left with a stopped cluster can be completed and undone',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
-  async () => {
-    const [release, gate] = [await buildRelease('0.2.0'), scratchDirectory()];
+  async (version) => {
+    const release = await buildRelease(version);
+    const gate = scratchDirectory();
     const hold = `[ "$1" = --archive ] && [ -e ${gate}/closed ] && : > ${gate}/reached && while [ -e ${gate}/closed ]; do sleep 0.1; done && exit 1`;
     writeFileSync(`${gate}/cp`, `#!/bin/sh\n${hold}\nexec /bin/cp "$@"\n`, { mode: 0o755 });
     const upgraded = new Set<string>();

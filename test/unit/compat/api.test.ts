@@ -1,9 +1,9 @@
 import { beforeAll, expect, test } from 'vitest';
 import { observeApi, type ObservedRequest } from './observe-api.ts';
-import { released } from './released.ts';
+import { LATER_RELEASES, released } from './released.ts';
 
 const before = released('api') as Record<string, ObservedRequest>;
-const added = [released('api', '0.2.0'), released('api', '0.3.0')] as Record<string, readonly string[]>[];
+const added = LATER_RELEASES.map((version) => released('api', version)) as Record<string, readonly string[]>[];
 let now: Record<string, ObservedRequest>;
 
 beforeAll(async () => {

@@ -11,13 +11,13 @@ import { matchRoute } from '../../../src/features/host/routes.ts';
 import { FEATURES } from '../../../src/features/registry.ts';
 import { OperationsRig } from '../../support/operations-rig.ts';
 import { observeSurface, type Surface } from './observe-surface.ts';
-import { released } from './released.ts';
+import { LATER_RELEASES, released } from './released.ts';
 
 const FILES = released('tasks', '0.2.0') as Record<string, string>;
 const surface = await observeSurface();
 
 test.each(['commands', 'routes', 'settings'] as const)('all released %s still exist', (part) => {
-  const before = (['0.2.0', '0.3.0'] as const).flatMap((version) => (released('surface', version) as Surface)[part]);
+  const before = LATER_RELEASES.flatMap((version) => (released('surface', version) as Surface)[part]);
   expect(before.filter((line) => !surface[part].includes(line))).toEqual([]);
 });
 
