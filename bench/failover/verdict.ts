@@ -1,5 +1,6 @@
 // Computes outage, loss and overlap from the clients' acknowledgements and the rows that survived.
 import { type LedgerEntry, longestGap } from '../../src/local/writer/ledger.ts';
+import { missingRows } from '../../src/local/writer/missing-rows.ts';
 
 export type Ack = Omit<LedgerEntry, 'sentMs'>;
 
@@ -52,7 +53,10 @@ export function judge({ acks, present, struckMs, oldLeader, thawedMs }: Story): 
     thawedMs === undefined ? [] : since.filter(({ member, atMs }) => member === oldLeader && atMs >= thawedMs);
   return {
     acknowledged: acks.length,
-    lost: acks.filter(({ id }) => !present.has(id)).length,
+    lost: missingRows(
+      acks.map(({ id }) => id),
+      present,
+    ).length,
     outageMs: gap.gapMs,
     effectiveOutageMs: longestGap(surviving, struckMs).gapMs,
     overlapMs: overlapMs(since, oldLeader),

@@ -13,6 +13,7 @@ import { shellCommand } from '../../src/system/shell-quote.ts';
 import { type ClientCommand, DriverClient } from './client.ts';
 import { buildClient } from './programs.ts';
 import { DriverWriter } from './writer.ts';
+import { missingRows } from '../../src/local/writer/missing-rows.ts';
 
 /** More compilers and interpreters at once would starve the cluster. */
 const STARTS_AT_ONCE = 3;
@@ -117,8 +118,7 @@ export class DriverLab {
   async lost(writers: readonly DriverWriter[], table = 'writes', on?: InstalledNode): Promise<readonly string[]> {
     const ids = writers.flatMap(({ acknowledged }) => acknowledged.map(({ id }) => id));
     const primary = on ?? (await this.cluster.primary());
-    const stored = new Set((await primary.sql(`SELECT id FROM ${table}`)).split('\n'));
-    return ids.filter((id) => !stored.has(id));
+    return missingRows(ids, (await primary.sql(`SELECT id FROM ${table}`)).split('\n'));
   }
 
   /** Gives `node` the primary and the virtual IP. Returns the flags for a host list that starts with it. */

@@ -2,6 +2,7 @@
 import type { Machine } from '../../lab/machines/machine.ts';
 import { LAB_NODE } from '../../lab/machines/packages.ts';
 import { until } from '../../src/local/wait.ts';
+import { missingRows } from '../../src/local/writer/missing-rows.ts';
 
 const PORTS = [6432, 6432, 6432, 5000];
 
@@ -61,7 +62,8 @@ export class ReconnectingClient {
     const sessions = async () => new Set((await read()).slice(before).map(([session]) => session)).size;
     await until('every session commits', async () => (await sessions()) === PORTS.length, 30_000);
     const commits = await read();
-    const present = new Set((await this.#sql('SELECT n FROM written')).split('\n'));
+    const ids = commits.map(([, n = '']) => n);
+    const lost = missingRows(ids, (await this.#sql('SELECT n FROM written')).split('\n'));
     const recent = commits.slice(this.#reported).toSorted((a, b) => Number(b[2]) - Number(a[2]));
     this.#reported = commits.length;
     const waits = [...new Set(PORTS)].map((port) => {
@@ -69,7 +71,7 @@ export class ReconnectingClient {
       return `${waitMs} ms on port ${port}, until ${time}`;
     });
     return {
-      lost: commits.map(([, n = '']) => n).filter((n) => !present.has(n)),
+      lost,
       summary: `${recent.length} commits; longest wait: ${waits.join('; ')}`,
     };
   }

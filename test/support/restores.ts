@@ -12,6 +12,7 @@ import { runChecked } from '../../src/local/process/run.ts';
 import { backupsReady } from './backups.ts';
 import { LONG_LEASE, ownCluster, startMembers, startWriter } from './cluster-fixtures.ts';
 import { type ClusterOptions, PASSWORDS, type TestCluster, type TestMember } from './kornak-cluster.ts';
+import { missingRows } from '../../src/local/writer/missing-rows.ts';
 
 /** A directory that PostgreSQL can write to, until the current test ends. */
 export function scratchDirectory(...subdirectories: readonly string[]): string {
@@ -132,6 +133,6 @@ export async function orderCount(member: Pick<TestMember, 'sql'>): Promise<numbe
 export async function expectStateAt(member: TestMember, { before, lastPossible }: Accident): Promise<void> {
   expect(await orderCount(member)).toBe(1000);
   const rows = new Set((await member.sql('select n from counted')).map(({ n }) => Number(n)));
-  expect(before.filter((id) => !rows.has(id))).toEqual([]);
+  expect(missingRows(before, rows)).toEqual([]);
   expect([...rows].filter((id) => id > lastPossible)).toEqual([]);
 }

@@ -3,6 +3,7 @@ import type { Machine } from '../../lab/machines/machine.ts';
 import { LAB_PACKAGE, machineAddress, MachineRoom, type RoomOptions } from '../../lab/machines/machines.ts';
 import type { RunResult } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
+import { missingRows } from '../../src/local/writer/missing-rows.ts';
 
 const IS_VERBOSE = process.env['KORNAK_TEST_VERBOSE'] !== undefined;
 
@@ -165,8 +166,7 @@ export class Client {
     const acknowledged = await this.#acknowledged();
     if (IS_VERBOSE)
       console.log(`${acknowledged.length} commits; sessions failed at: ${await this.#machine.run('xargs < failures')}`);
-    const present = new Set((await this.sql('SELECT n FROM counted')).split('\n'));
-    return acknowledged.filter((n) => !present.has(n));
+    return missingRows(acknowledged, (await this.sql('SELECT n FROM counted')).split('\n'));
   }
 
   async #acknowledged(): Promise<readonly string[]> {

@@ -3,7 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, escapeIdentifier } from 'pg';
 import { holdsWithin } from '../wait.ts';
 import { ClientLoop } from './client-loop.ts';
-import type { Ledger, LedgerEntry } from './ledger.ts';
+import type { IdRange, Ledger, LedgerEntry } from './ledger.ts';
+import { missingRows } from './missing-rows.ts';
 import { connectToPrimary, type Session, type SqlTarget } from './session.ts';
 
 export interface RowTable {
@@ -26,6 +27,18 @@ export interface RowWriterOptions {
 }
 
 const VERIFY_TIMEOUT_MS = 30_000;
+const VERIFY_BATCH = 10_000;
+
+/** Lists the ids in batches, because a demo that runs for days acknowledges millions. */
+function* batchesOf(ranges: readonly IdRange[]): Generator<readonly number[]> {
+  const batch: number[] = [];
+  for (const { from, to } of ranges)
+    for (let id = from; id <= to; id += 1) {
+      batch.push(id);
+      if (batch.length === VERIFY_BATCH) yield batch.splice(0);
+    }
+  yield batch;
+}
 
 export class RowWriter extends ClientLoop {
   readonly ledger: Ledger;
@@ -65,13 +78,15 @@ export class RowWriter extends ClientLoop {
     const session = await connectToPrimary(targets, signal, VERIFY_TIMEOUT_MS);
     if (session === undefined) throw new Error('cannot check for lost rows: no member accepts writes');
     try {
-      const { ranges } = this.ledger;
-      const { rows } = await session.client.query<{ id: string }>(
-        `select acked.id from unnest($1::bigint[], $2::bigint[]) as ranges(low, high), generate_series(low, high) as acked(id)
-         except select ${escapeIdentifier(table.column)} from ${escapeIdentifier(table.name)} order by 1`,
-        [ranges.map(({ from }) => from), ranges.map(({ to }) => to)],
-      );
-      return rows.map(({ id }) => Number(id));
+      const column = escapeIdentifier(table.column);
+      const text = `select ${column} as id from ${escapeIdentifier(table.name)} where ${column} = any($1::bigint[])`;
+      const lost: number[] = [];
+      for (const ids of batchesOf(this.ledger.ranges)) {
+        const { rows } = await session.client.query<{ id: string }>(text, [ids]);
+        const stored = rows.map(({ id }) => Number(id));
+        lost.push(...missingRows(ids, stored));
+      }
+      return lost.toSorted((a, b) => a - b);
     } finally {
       session.close();
     }

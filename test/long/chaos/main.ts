@@ -20,6 +20,7 @@ import { type RoundOrder, type RoundResult, runRound } from './round.ts';
 import { faultToText, scheduleOf } from './schedule.ts';
 import { Seeds } from './seeds.ts';
 import { CREATE_TABLE } from './writer.ts';
+import { violationLines } from './verdict.ts';
 
 const USAGE = `usage: npm run chaos -- [--mode on|quorum|off] [--rounds N | --minutes M | --seed S] [--from S] [--dry]
        npm run chaos -- --net [the same options] [--only FAULT] [--go-on]
@@ -127,6 +128,7 @@ async function runOne(cluster: Cluster, how: RoundOrder, state: SourceState): Pr
     const findings = { unequal: result.unequal.length, ...(await lateness(cluster.members, result)) };
     appendResult(state, { mode, net: false, only: undefined }, result, findings);
     process.stdout.write(`${roundToText(result)}\n`);
+    if (mode !== 'off') process.stdout.write(violationLines(result.lost, result.overlaps));
     const isGood = !isBroken(mode, result);
     if (!isGood || result.wholeMs > HEALTHY_MS_AIM) {
       const chain = await chainOf(cluster.members, result.healedAt);

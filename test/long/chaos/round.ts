@@ -9,6 +9,7 @@ import { faultToText, type PlannedFault, scheduleOf } from './schedule.ts';
 import { strike } from './strike.ts';
 import { longestSilence, type Overlap, overlapsOf } from './verdict.ts';
 import { MemberWriter } from './writer.ts';
+import { missingRows } from '../../../src/local/writer/missing-rows.ts';
 
 export interface RoundResult {
   readonly seed: number;
@@ -140,7 +141,10 @@ export async function runRound(cluster: Cluster, how: RoundOrder): Promise<Round
       seed,
       faults,
       acknowledged: all.length,
-      lost: all.filter(({ id }) => !held.has(id)).map(({ id }) => id),
+      lost: missingRows(
+        all.map(({ id }) => id),
+        held,
+      ),
       overlaps: overlapsOf(all, held),
       outageMs: longestSilence(all, beganMs, performance.now()).ms,
       healedAt,

@@ -1,4 +1,5 @@
 import type { Ack } from '../../../src/local/writer/ledger.ts';
+import { LOST_COMMIT, SECOND_PRIMARY } from '../../support/violations.ts';
 
 /** Two members that acknowledged an insert within the same time slice. */
 export interface Overlap {
@@ -24,6 +25,12 @@ export function overlapsOf(answers: readonly Ack[], held: ReadonlySet<number>): 
     overlaps.push({ first, second, isHeld });
   });
   return overlaps;
+}
+
+/** The lines that make a round in a synchronous mode block a release. */
+export function violationLines(lost: readonly unknown[], overlaps: readonly Overlap[]): string {
+  const hasConflict = overlaps.some(({ isHeld }) => !isHeld);
+  return (lost.length > 0 ? `${LOST_COMMIT}\n` : '') + (hasConflict ? `${SECOND_PRIMARY}\n` : '');
 }
 
 /** The longest time without any answer between two moments. */

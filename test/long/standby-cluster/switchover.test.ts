@@ -12,6 +12,7 @@ import { backupJson, backupsReady, backupStatus, HAS_PGBACKREST, useSmallSegment
 import { ownCluster, START_MS_MAX, startMembers } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { ctl } from '../../support/restores.ts';
+import { SECOND_PRIMARY } from '../../support/violations.ts';
 
 /** As in production, a list of hosts leads only to a primary. */
 const HOSTS = '127.0.0.1,127.0.0.1';
@@ -133,7 +134,7 @@ test.skipIf(!HAS_PGBACKREST)(
       );
       console.log(`killed at: ${phase || 'never'}; no writes for ${Math.round(gapMs)} ms`);
       await Promise.all([allStream(from), allStream(to)]);
-      expect(await from.findPrimary()).toBeUndefined();
+      expect(await from.findPrimary(), SECOND_PRIMARY).toBeUndefined();
       expect((await backupStatus(await to.primary())).archive).not.toBeNull();
       expect(await from.storeValue('kornak/features/backup/standby')).toBeDefined();
       [from, to] = [to, from];
@@ -142,7 +143,7 @@ test.skipIf(!HAS_PGBACKREST)(
     await load.stop();
     console.log(`${load.all.ledger.entries.length} commits`);
     expect(await load.all.lost()).toEqual([]);
-    expect(load.turns()).toBe(11);
+    expect(load.turns(), SECOND_PRIMARY).toBe(11);
     expect(await repairs()).toEqual([null, null, null, null]);
     const last = await east.primary();
     expect(await slotsOf(last)).toContain('west');
@@ -210,10 +211,10 @@ test(
     await load.all.acknowledges();
     await load.stop();
     expect(await load.all.lost()).toEqual([]);
-    expect(load.turns()).toBe(2);
+    expect(load.turns(), SECOND_PRIMARY).toBe(2);
     for (const member of [primary, standbyLeader]) member.start();
     await Promise.all([allStream(east), allStream(west)]);
-    expect(await east.findPrimary()).toBeUndefined();
+    expect(await east.findPrimary(), SECOND_PRIMARY).toBeUndefined();
 
     await writeFile(gate, '');
     await killAt('demoted', west, east);

@@ -4,6 +4,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { MemberAcks } from '../../support/member-acks.ts';
+import { missingRows } from '../../../src/local/writer/missing-rows.ts';
+import { SECOND_PRIMARY } from '../../support/violations.ts';
 
 const SUPERVISED = ['--supervise'];
 const LONG_LEASE_S = 40;
@@ -180,10 +182,11 @@ describe('a synchronous cluster of supervised agents', () => {
     const early = acks
       .filter((each) => each !== ofOld)
       .flatMap(({ times }) => times.filter(({ ackedMs }) => ackedMs <= lastMs));
-    expect(early).toEqual([]);
+    expect(early, SECOND_PRIMARY).toEqual([]);
     const rows = await next.sql('select id from acks');
     const there = new Set(rows.map((row) => Number(row['id'])));
-    expect(acks.flatMap(({ ids }) => ids).filter((each) => !there.has(each))).toEqual([]);
+    const acknowledged = acks.flatMap(({ ids }) => ids);
+    expect(missingRows(acknowledged, there)).toEqual([]);
     expect(isAlive(agentPid(old))).toBe(false);
     expect(await old.postgresPids()).toEqual([]);
     old.start(SUPERVISED);

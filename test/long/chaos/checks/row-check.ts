@@ -1,6 +1,7 @@
 // Checks that the survivor has every acknowledged row of a round, and no row whose deletion was acknowledged.
 import type { Ack } from '../../../../src/local/writer/ledger.ts';
 import { type Overlap, overlapsOf } from '../verdict.ts';
+import { missingRows } from '../../../../src/local/writer/missing-rows.ts';
 
 /** The responses that the clients of a round received. */
 export interface RowAnswers {
@@ -21,8 +22,9 @@ export interface RowFindings {
 /** `held`: the rows of the survivor. */
 export function checkRows({ inserted, deleted, doubtful }: RowAnswers, held: ReadonlySet<number>): RowFindings {
   const gone = new Set([...deleted, ...doubtful]);
+  const expected = inserted.map(({ id }) => id).filter((id) => !gone.has(id));
   return {
-    lost: inserted.filter(({ id }) => !held.has(id) && !gone.has(id)).map(({ id }) => id),
+    lost: missingRows(expected, held),
     resurrected: deleted.filter((id) => held.has(id)),
     // A row that was deleted later counts as present.
     overlaps: overlapsOf(inserted, new Set([...held, ...gone])),

@@ -18,6 +18,7 @@ import type { NetRoundOrder, NetRoundResult } from './net-result.ts';
 import { runNetRound } from './net-round.ts';
 import { wrongs } from './net-verdict.ts';
 import { netLimits, netRefused } from './rights.ts';
+import { violationLines } from '../verdict.ts';
 
 /** Logs are saved for longer outages, although most faults may cause them. */
 const SILENCE_MS_KEPT = 8_000;
@@ -84,6 +85,8 @@ class NetRun {
         ...(await lateness(arena.cluster.members, result)),
       });
       process.stdout.write(`${roundToText(result)}\n`);
+      const lost = [...result.lost, ...result.resurrected, ...result.lists, ...result.changedSince];
+      if (mode !== 'off') process.stdout.write(violationLines(lost, result.overlaps));
       const wrong = wrongs(mode, result);
       if (wrong.length > 0 || result.wholeMs > HEALTHY_MS_AIM) await this.#tell(arena, result, wrong);
       else if (result.outageMs > SILENCE_MS_KEPT) process.stdout.write(`  logs: ${await this.#keep(arena, seed)}\n`);

@@ -3,6 +3,7 @@ import { isSyncMode } from '../../../../lab/cluster/member-config.ts';
 import { SoakLedger } from '../ledger.ts';
 import { disturbancesOf, disturbanceToText } from './disturbances.ts';
 import { runCalm } from './run.ts';
+import { LOST_COMMIT } from '../../../support/violations.ts';
 
 const USAGE = `usage: npm run soak:calm -- [--mode on|quorum|off] [--minutes M] [--seed S] [--no-failsafe] [--dry]
 Three members, three etcd and a writer; the agents are an ordinary user's. Eight busy loops a core for 10 s at a time, an election
@@ -50,6 +51,7 @@ async function main(): Promise<number> {
       `${result.keyGone} lock reacquisitions, ${result.failsafe} failsafe activations; ` +
       `${result.acknowledged} acknowledged, ${lost} lost, longest gap ${(result.longestGapMs / 1000).toFixed(2)} s, load ${result.load.toFixed(1)}`,
   );
+  if (lost > 0) say(LOST_COMMIT);
   return falseFailovers === 0 && lost === 0 ? 0 : 1;
 }
 

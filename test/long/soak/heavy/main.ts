@@ -5,6 +5,7 @@ import { fill, keepLoaded } from '../../../../lab/writer/pgbench.ts';
 import { prepareCluster, type TestCluster } from '../../../support/kornak-cluster.ts';
 import { SoakLedger } from '../ledger.ts';
 import { type Act, ACTS } from './acts.ts';
+import { LOST_COMMIT } from '../../../support/violations.ts';
 
 const USAGE = `usage: npm run soak:heavy -- [--scale N] [--mode on|quorum] [--logs]
 A switchover, a crash, a dead node and a restart under pgbench, on a database of N times 15 MiB. A row is added to
@@ -62,6 +63,7 @@ async function holds(cluster: TestCluster): Promise<boolean> {
   const writer = new CountingWriter(cluster);
   const acts = await underLoad(cluster, writer);
   const lost = (await writer.lost()).length;
+  if (lost > 0) say(LOST_COMMIT);
   const clonedAgain = (await logsOf(cluster)).split('event=member.cloned').length - cluster.members.length;
   const [done] = await (await cluster.primary()).sql('select count(*)::int as transactions from pgbench_history');
   const result = { mode, scale, ...done, acknowledged: writer.acknowledged.length, lost, clonedAgain };
