@@ -1,8 +1,8 @@
 // Directories that are built from Debian's archive once, and kept between runs.
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { lstat, mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { lstat, mkdir, rm, symlink } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { runChecked } from '../../src/local/process/run.ts';
 
 const CACHE = '/var/tmp/kornak-lab-images';
@@ -48,4 +48,11 @@ export async function cached(name: string, script: string, env: Readonly<Record<
     timeoutMs: BUILD_MS,
   });
   return dir;
+}
+
+/** Gives a cached directory a name that does not change with its script. */
+export async function linkCached(dir: string, link: string): Promise<void> {
+  await mkdir(dirname(link), { recursive: true });
+  await rm(link, { force: true });
+  await symlink(dir, link);
 }

@@ -4,6 +4,9 @@ import { cached, downloadScript } from './cache.ts';
 const CODENAMES = { 13: 'trixie', 14: 'forky' } as const;
 export type NewerDebian = keyof typeof CODENAMES;
 
+/** Where `.ci/install --release` links Debian 14's programs. */
+export const NEWEST_PROGRAMS = '/opt/kornak-test/debian-14';
+
 /** Each program is bound to its own release's loader and libraries. A wrapper script would change its name in the process table. */
 const UNPACK = `: > status
 ${downloadScript('etcd-server etcd-client haproxy pgbouncer pgbackrest', '', '$PWD/status')}

@@ -1,7 +1,5 @@
 // PostgreSQL from other Debian suites, unpacked but not installed. Needs root, patchelf and a Debian mirror.
-import { mkdir, rm, symlink } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { cached, FIND_MIRROR } from './cache.ts';
+import { cached, FIND_MIRROR, linkCached } from './cache.ts';
 
 /**
  * Debian 13's PostgreSQL, as the target of upgrades from Debian 12's. Debian updates both together. conda-forge's builds
@@ -45,8 +43,5 @@ export function installNextPostgres(): Promise<void> {
 }
 
 async function install(major: number, suites: string, link: string): Promise<void> {
-  const dir = await cached(`postgresql-${major}`, UNPACK, { major: String(major), suites });
-  await mkdir(dirname(link), { recursive: true });
-  await rm(link, { force: true });
-  await symlink(dir, link);
+  await linkCached(await cached(`postgresql-${major}`, UNPACK, { major: String(major), suites }), link);
 }

@@ -14,7 +14,7 @@ async function programsDirectory(): Promise<string> {
   const given = process.env['KORNAK_TEST_PROGRAMS'];
   if (given !== undefined) return resolve(given);
   if (process.getuid?.() !== 0 || findProgram('patchelf') === undefined)
-    throw new Error('unpacking the newer programs needs root and patchelf; or set KORNAK_TEST_PROGRAMS to a directory');
+    throw new Error('unpacking the newer programs needs root and patchelf; "test:long --debian 12" runs without them');
   return join(await newerPrograms(selectedDebian() === 13 ? 13 : 14), 'bin');
 }
 

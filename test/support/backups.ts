@@ -10,6 +10,7 @@ import type { BackupListing, BackupResult, BackupStatus, DrillResult } from '../
 import { repositoryOf } from '../../lab/backup/repository.ts';
 import { argumentsOf, signalAll } from '../../src/local/process/processes.ts';
 import { type TestCluster, type TestMember, until } from './kornak-cluster.ts';
+import { NEWEST_PROGRAMS } from '../../lab/debian/newer-programs.ts';
 
 type CommandResult = Partial<
   BackupResult & DrillResult & BackupListing & { readonly code: string; readonly task: TaskRecord }
@@ -21,7 +22,8 @@ export function hasPgBackRest(program: string, needed: string): boolean {
 }
 
 export const HAS_PGBACKREST = hasPgBackRest('pgbackrest', '2.41');
-export const NEWEST_PGBACKREST = process.env['KORNAK_TEST_PGBACKREST'] ?? 'pgbackrest';
+export const NEWEST_PGBACKREST = process.env['KORNAK_TEST_PGBACKREST'] ?? `${NEWEST_PROGRAMS}/bin/pgbackrest`;
+export const HAS_NEWEST_PGBACKREST = hasPgBackRest(NEWEST_PGBACKREST, '2.55');
 
 export async function backupStatus(member: TestMember): Promise<BackupStatus> {
   return (await member.api('/kornak/backup/status')).json as unknown as BackupStatus;

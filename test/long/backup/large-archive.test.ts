@@ -12,7 +12,7 @@ import { runPgBackRest } from '../../../src/features/repository/pgbackrest/run.t
 import { settingsFor } from '../../../src/features/repository/settings.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import { planRestore } from '../../../src/features/restore/plan/plan.ts';
-import { HAS_PGBACKREST, NEWEST_PGBACKREST } from '../../support/backups.ts';
+import { HAS_NEWEST_PGBACKREST, HAS_PGBACKREST, NEWEST_PGBACKREST } from '../../support/backups.ts';
 import { archiveInto } from '../../support/lone-repository.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
 
@@ -34,7 +34,7 @@ async function onBucket(retention: object = {}) {
   return { server, bucket, run, host, deadline, settings, repository };
 }
 
-describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
+describe.skipIf(!HAS_PGBACKREST || !HAS_NEWEST_PGBACKREST)('with pgBackRest installed', () => {
   test('a restore lists only its own WAL, and a slow bucket is neither fatal nor called inaccessible', async () => {
     const { server, bucket, run, host, deadline, repository } = await onBucket();
     await run('backup');

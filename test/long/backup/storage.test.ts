@@ -22,7 +22,7 @@ import { hasServer, startAzurite, startEmptyGcs, startMinio, startSshd } from '.
 const [EMPTY, DENIED, WRONG_PASSPHRASE] = ['KN0124', 'KN0125', 'KN0122'];
 const soon = () => deadlineIn(realClock, 120_000);
 
-describe.each([...new Set(['pgbackrest', NEWEST_PGBACKREST])])('with %s', (program) => {
+describe.each(['pgbackrest', NEWEST_PGBACKREST])('with %s', (program) => {
   const sourcesOf = (repository: object, passphrase = 'a #b=c') => ({
     local: { kornak: { backup: { program, repository, passphrase } } },
     shared: {},
@@ -89,16 +89,18 @@ describe.each([...new Set(['pgbackrest', NEWEST_PGBACKREST])])('with %s', (progr
     test('restores', async () => expectRoundTrip({ azure: { ...(await startAzurite()).azure, prefix: 'shop/' } }));
   });
 
-  describe.skipIf(!hasServer('sshd') || !hasPgBackRest(program, '2.53'))('SFTP', () => {
-    test('access needs the right keys on both sides', async () => {
-      const { sftp, otherKey, otherHost } = await startSshd();
-      await expectCode(EMPTY, { sftp });
-      await expectCode(DENIED, { sftp: { ...sftp, key: otherKey } });
-      await expectCode(DENIED, { sftp: { ...sftp, known_hosts: otherHost } });
-    });
+  // Debian 12's pgBackRest has no SFTP.
+  if (program === NEWEST_PGBACKREST)
+    describe.skipIf(!hasServer('sshd') || !hasPgBackRest(program, '2.53'))('SFTP', () => {
+      test('access needs the right keys on both sides', async () => {
+        const { sftp, otherKey, otherHost } = await startSshd();
+        await expectCode(EMPTY, { sftp });
+        await expectCode(DENIED, { sftp: { ...sftp, key: otherKey } });
+        await expectCode(DENIED, { sftp: { ...sftp, known_hosts: otherHost } });
+      });
 
-    test('restores', async () => expectRoundTrip({ sftp: (await startSshd()).sftp }));
-  });
+      test('restores', async () => expectRoundTrip({ sftp: (await startSshd()).sftp }));
+    });
 
   test.skipIf(!hasPgBackRest(program, '2.41'))('GCS access uses the service key and the bucket', async () => {
     const { gcs } = await startEmptyGcs();

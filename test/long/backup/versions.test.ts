@@ -6,6 +6,7 @@ import {
   backupJson,
   backupsReady,
   backupStatus,
+  HAS_NEWEST_PGBACKREST,
   HAS_PGBACKREST,
   NEWEST_PGBACKREST,
   repositoryFiles,
@@ -23,7 +24,7 @@ async function start(pgBackRest: string, backup: Readonly<Record<string, unknown
   return { cluster, primary };
 }
 
-describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
+describe.skipIf(!HAS_PGBACKREST || !HAS_NEWEST_PGBACKREST)('with pgBackRest installed', () => {
   test('the retention applies although the oldest backup has page errors, and root can list the repository', async () => {
     const { cluster, primary } = await start(NEWEST_PGBACKREST, { retention: { diff: 1 } });
     await primary.sql('create table junk with (autovacuum_enabled = off) as select generate_series(1, 1000)');

@@ -29,7 +29,8 @@ const SCHEMA = `create extension pg_trgm; create extension unaccent; create exte
   create materialized view loud as select upper(icu) from t`;
 const NONE = { from: 15, to: 17, icu: [], libc: [], dictionaries: [], unaccent: [] };
 
-test.for([15, 18].filter((version) => !lacksVersion(version)))('on PostgreSQL %i', async (version) => {
+test.for([15, 18])('on PostgreSQL %i', async (version, { skip }) => {
+  skip(lacksVersion(version), 'it is not installed');
   const server = await LoneServer.start(version, undefined, { archive_mode: 'off', jit: 'off' });
   await server.sql("create database shop template template0 locale 'C'");
   await withQuery({ ...server.target, database: 'shop' }, async (query) => {

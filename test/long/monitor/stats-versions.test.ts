@@ -1,5 +1,5 @@
-// Every statistics view on every installed version of PostgreSQL, on a primary and on a standby.
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+// Every statistics view on every supported version of PostgreSQL, on a primary and on a standby.
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { LocalConfig } from '../../../src/config/local-config.ts';
 import type { LocalMember } from '../../../src/features/feature.ts';
 import { STATS_VIEWS, TABLE_SORTS } from '../../../src/features/monitor/choices.ts';
@@ -11,7 +11,7 @@ import { withConnection } from '../../../src/postgres/sql/sql-connection.ts';
 import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
-import { binDirOf } from '../../support/postgres-versions.ts';
+import { binDirOf, describeVersions, SUPPORTED_VERSIONS } from '../../support/postgres-versions.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const settings = {
@@ -36,9 +36,7 @@ function localMember({ options }: PostgresMember): LocalMember {
   return { sql, config: () => ({ name: options.memberName }) as LocalConfig } as LocalMember;
 }
 
-const installed = [13, 14, 15, 16, 17, 18, 19].filter((version) => binDirOf(version) !== undefined);
-
-describe.for(installed)('statistics on PostgreSQL %i', (version) => {
+describeVersions(SUPPORTED_VERSIONS, 'statistics on PostgreSQL %i', (version) => {
   const binDir = binDirOf(version) ?? '';
   let bench: PostgresBench;
   let primary: PostgresMember;

@@ -1,7 +1,7 @@
-// The facts about sessions, vacuum and collations on every installed version of PostgreSQL.
+// The facts about sessions, vacuum and collations on every supported version of PostgreSQL.
 import { link, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { flipBit } from '../../../lab/hardware/bit-flips.ts';
 import { withServerAnswer } from '../../../src/features/alerts/probe.ts';
 import { serverFacts } from '../../../src/features/health/facts/collect.ts';
@@ -11,16 +11,15 @@ import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { probe } from '../../support/alert-builders.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
-import { binDirOf } from '../../support/postgres-versions.ts';
+import { binDirOf, describeVersions, SUPPORTED_VERSIONS } from '../../support/postgres-versions.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const settings = {
   ...SETTINGS,
   parameters: { ...SETTINGS.parameters, max_prepared_transactions: '2', autovacuum: 'off' },
 };
-const installed = [13, 14, 15, 16, 17, 18, 19].filter((version) => binDirOf(version) !== undefined);
 
-describe.for(installed)('facts on PostgreSQL %i', (version) => {
+describeVersions(SUPPORTED_VERSIONS, 'facts on PostgreSQL %i', (version) => {
   let bench: PostgresBench;
   let server: PostgresMember;
 

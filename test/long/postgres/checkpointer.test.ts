@@ -1,14 +1,9 @@
-// The proof that commits wait for standbys, compared with what commits really do, on each installed PostgreSQL version.
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+// The proof that commits wait for standbys, compared with what commits really do, on each supported PostgreSQL version.
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { isInSpreadCheckpoint, startSpreadCheckpoint } from '../../../lab/busy/spread-checkpoint.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
-import { binDirOf } from '../../support/postgres-versions.ts';
+import { binDirOf, describeVersions, SUPPORTED_VERSIONS } from '../../support/postgres-versions.ts';
 import { eventually } from '../../support/real-clock.ts';
-
-const installed = [13, 14, 15, 16, 17, 18, 19].flatMap((version) => {
-  const binDir = binDirOf(version);
-  return binDir === undefined ? [] : [{ version, binDir }];
-});
 
 let a: PostgresMember;
 
@@ -48,11 +43,11 @@ async function stopCheckpointer(): Promise<void> {
   onTestFinished(() => void process.kill(pid, 'SIGCONT'));
 }
 
-describe.each(installed)('the checkpointer of PostgreSQL $version', ({ version, binDir }) => {
+describeVersions(SUPPORTED_VERSIONS, 'the checkpointer of PostgreSQL %i', (version) => {
   const bench = new PostgresBench();
 
   beforeAll(async () => {
-    a = await bench.member('a', { binDir });
+    a = await bench.member('a', { binDir: binDirOf(version) });
     await a.done({ kind: 'bootstrap', settings: SETTINGS });
     await a.done({ kind: 'startPrimary', settings: SETTINGS });
     await sql('CREATE TABLE t (n int)');
@@ -90,20 +85,22 @@ describe.each(installed)('the checkpointer of PostgreSQL $version', ({ version, 
     expect(await commitWaits()).toBe(false);
   });
 
-  test.runIf(version >= 14)('is proven to reload during a spread checkpoint', async () => {
-    await startSpreadCheckpoint(sql);
-    for (const names of ['b', undefined, 'c']) {
-      await proven(names);
-      expect(await commitWaits()).toBe(names !== undefined);
-    }
-    await eventually('the checkpoint continues', () => isInSpreadCheckpoint(sql));
-  });
+  if (version >= 14)
+    test('is proven to reload during a spread checkpoint', async () => {
+      await startSpreadCheckpoint(sql);
+      for (const names of ['b', undefined, 'c']) {
+        await proven(names);
+        expect(await commitWaits()).toBe(names !== undefined);
+      }
+      await eventually('the checkpoint continues', () => isInSpreadCheckpoint(sql));
+    });
 
-  test.runIf(version < 14)('is proven to reload once a spread checkpoint was hurried', async () => {
-    await startSpreadCheckpoint(sql);
-    await staysUnproven('b');
-    await a.done({ kind: 'checkpoint' });
-    await proven('b');
-    expect(await commitWaits()).toBe(true);
-  });
+  if (version < 14)
+    test('is proven to reload once a spread checkpoint was hurried', async () => {
+      await startSpreadCheckpoint(sql);
+      await staysUnproven('b');
+      await a.done({ kind: 'checkpoint' });
+      await proven('b');
+      expect(await commitWaits()).toBe(true);
+    });
 });

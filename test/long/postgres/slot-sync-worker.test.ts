@@ -4,7 +4,7 @@ import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { eventually } from '../../support/real-clock.ts';
 
-const binDir = binDirOf(18) ?? binDirOf(17);
+const binDir = binDirOf(18);
 const bench = new PostgresBench();
 afterAll(() => bench.close());
 

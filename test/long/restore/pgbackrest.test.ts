@@ -13,7 +13,7 @@ import { endInspection, inspect } from '../../../src/features/restore/inspect.ts
 import { survey } from '../../../src/features/restore/plan/survey.ts';
 import type { RestoreRequest } from '../../../src/features/restore/request.ts';
 import { settingsFor } from '../../../src/features/repository/settings.ts';
-import { HAS_PGBACKREST, NEWEST_PGBACKREST } from '../../support/backups.ts';
+import { HAS_NEWEST_PGBACKREST, HAS_PGBACKREST, NEWEST_PGBACKREST } from '../../support/backups.ts';
 import { archiveInto } from '../../support/lone-repository.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
 import { addTablespace, SHOP, startLoneShop } from '../../support/realistic-database.ts';
@@ -52,7 +52,9 @@ async function drill(host: Host, ...queries: readonly string[]) {
   return runDrill(operation as unknown as Operation, planDrill(await read(host), undefined));
 }
 
-describe.skipIf(!HAS_PGBACKREST).each([...new Set(['pgbackrest', NEWEST_PGBACKREST])])('with %s', (program) => {
+const hasBoth = HAS_PGBACKREST && HAS_NEWEST_PGBACKREST;
+
+describe.skipIf(!hasBoth).each(['pgbackrest', NEWEST_PGBACKREST])('with %s', (program) => {
   test('a backup with a bad page is restored, on a timeline that the cluster has left', async () => {
     const server = await LoneServer.start();
     await server.sql(`${ORDERS}; create table junk with (autovacuum_enabled = off) as select generate_series(1, 1000)`);

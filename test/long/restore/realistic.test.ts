@@ -1,6 +1,6 @@
 // Copies of the realistic database. A lone server is enough for that.
 import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { adoptConfiguration } from '../../../src/features/restore/copy/copy-files.ts';
 import { discardCopy } from '../../../src/features/restore/copy/prepare.ts';
 import type { Host } from '../../../src/features/copies/host.ts';
@@ -11,7 +11,7 @@ import { incomingCopy } from '../../../src/features/restore/run/incoming-copy.ts
 import type { LastSwitch } from '../../../src/features/restore/status.ts';
 import { segmentNamesIn } from '../../../src/features/restore/source/wal-directory.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
-import { binDirOf } from '../../support/postgres-versions.ts';
+import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
 import { addTablespace, contentsOf, extensionsOf, inShop, startLoneShop } from '../../support/realistic-database.ts';
 import { scratchDirectory } from '../../support/restores.ts';
 
@@ -33,7 +33,7 @@ function prepare(host: Host, first: Partial<CopyState>) {
   return incomingCopy(host, state).recover({ state: () => state, update, progress: () => undefined });
 }
 
-describe.each([15, 18].filter((version) => binDirOf(version) !== undefined))('PostgreSQL %i', (version) => {
+describeVersions([15, 18], 'PostgreSQL %i', (version) => {
   test('moments before and after a new tablespace are restored, with the libraries and without their workers', async () => {
     const disks = scratchDirectory('fast', 'brief');
     const server = await startLoneShop(version);

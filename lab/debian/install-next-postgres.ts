@@ -1,4 +1,0 @@
-// A program for .ci/install.
-import { installNextPostgres } from './postgresql.ts';
-
-await installNextPostgres();
