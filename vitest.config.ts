@@ -4,19 +4,8 @@ import type { VitestPluginContext } from 'vitest/node';
 import { LedgerReporter } from './scripts/tiers/ledger-reporter.mjs';
 
 /** Kornak, Patroni, libpq and etcd read settings from the environment. No test may see those of the developer's shell. */
-const SETTING_VARIABLE = /^(PATRONI|PG|ETCD|KORNAK_(?!TEST_|WITHOUT_RULE$))/;
+const SETTING_VARIABLE = /^(PATRONI|PG|ETCD|KORNAK_(?!TEST_))/;
 for (const name of Object.keys(process.env)) if (SETTING_VARIABLE.test(name)) Reflect.deleteProperty(process.env, name);
-
-/** For scripts/without-rules.mjs: the rule with this id never applies. */
-const withoutRule = process.env['KORNAK_WITHOUT_RULE'];
-const ruleRemoval = {
-  name: 'without-rule',
-  enforce: 'pre' as const,
-  transform: (code: string, id: string) =>
-    withoutRule !== undefined && /\/src\/core\/decide\/[\w-]+\/rules-/.test(id)
-      ? code.replace(new RegExp(`(\\{\\s*id: '${withoutRule}',[^{}]*?match: )[\\w.]+`), '$1() => undefined')
-      : undefined,
-};
 
 const DIST = join(import.meta.dirname, 'dist/');
 
@@ -39,17 +28,18 @@ const usesBuild = process.env['TEST_COMPILED_MODULES'] !== undefined;
 const ledger = {
   name: 'ledger',
   configureVitest({ vitest, project: { name } }: VitestPluginContext) {
-    if (name === 'long' && withoutRule === undefined && process.env['KORNAK_TEST_JOB'] === undefined)
+    if (name === 'long' && process.env['KORNAK_TEST_JOB'] === undefined)
       vitest.config.reporters.push(new LedgerReporter());
   },
 };
 
 /** One project per folder of test/. docs/develop/testing.md says which tier runs it. */
 const project = (name: string, timeoutMs: number, { isolate = true, retry = 0 } = {}) => ({
-  plugins: [usesBuild ? builtModules : ruleRemoval, ledger],
+  plugins: usesBuild ? [builtModules, ledger] : [ledger],
   test: {
     name,
     include: [`test/${name}/**/*.test.ts`],
+    setupFiles: name === 'long' || name === 'integration' ? ['test/support/report-lost-commits.ts'] : [],
     environment: 'node' as const,
     server: { deps: { external: usesBuild ? [DIST] : [] } },
     isolate,

@@ -61,7 +61,7 @@ async function launch([mode, ...given]) {
   if (mode === 'install') return;
   preparePackages(root);
   if (mode === 'start') await (await import('../bin/run-built.cjs')).runBuilt('demo', args);
-  if (mode === 'test') process.exitCode = await (await import('./verify.mjs')).verify('all');
+  if (mode === 'test') process.exitCode = await (await import('./verify.mjs')).verify('all', args);
 }
 
 try {

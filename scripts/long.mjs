@@ -1,7 +1,7 @@
 // Runs `npm run test:long`: the selected jobs within an optional time budget, or shows their recorded results.
 import { parseArgs } from 'node:util';
 import { git, readLedger, record, startOfRun } from './tiers/ledger.mjs';
-import { longJobs, releaseJobs } from './tiers/long-jobs.mjs';
+import { longJobs } from './tiers/long-jobs.mjs';
 import { printStatus, statusOf } from './tiers/status.mjs';
 import { program, resultFile, runStep, watchForInterrupt } from './tiers/step.mjs';
 import { labelOf, printSummary } from './tiers/summary.mjs';
@@ -10,18 +10,20 @@ const USAGE = `usage: npm run test:long -- [FILTER...] [OPTION...]
 
   FILTER          select only the jobs whose name contains one of these texts
   --except TEXT   leave out the jobs whose name contains TEXT; can be repeated
-  --release       select the release set, and run the jobs that have not passed on HEAD
+  --release       add "npm test", and run the jobs that have not passed on HEAD
   --since COMMIT  run the jobs that have not passed on COMMIT or later
   --allow-dirty   also count results of code with changes that HEAD lacks
-  --workers N     run up to N jobs at a time, with their output in build/results
+  --swap          exchange the jobs of Debian 12's and Debian 13's programs
+  --debian 12|13  use only that set of programs, and leave out the jobs that need the other
+  --workers N     run up to N jobs at a time, with their output only in build/results
   --minutes N     stop after N minutes and list the jobs that did not finish
-  --status        print each job's recorded result; exit with 1 unless all have passed
+  --status        print the recorded results; exit with 1 unless all have passed and nothing blocks a release
   --list          print the names of the selected jobs`;
 
 const ofType = (type, ...names) => Object.fromEntries(names.map((name) => [name, { type }]));
 const OPTIONS = {
-  ...ofType('string', 'since', 'workers', 'minutes'),
-  ...ofType('boolean', 'release', 'allow-dirty', 'status', 'list', 'help'),
+  ...ofType('string', 'since', 'workers', 'minutes', 'debian'),
+  ...ofType('boolean', 'release', 'swap', 'allow-dirty', 'status', 'list', 'help'),
   except: { type: 'string', multiple: true, default: [] },
 };
 
@@ -37,6 +39,14 @@ function selectJobs(all, filters, except) {
   return jobs;
 }
 
+function versionChoice({ swap, debian }) {
+  if (debian === undefined) return { swap };
+  if (!['12', '13'].includes(debian)) throw new Error(`--debian must be 12 or 13, not "${debian}"`);
+  if (swap) throw new Error('--swap cannot be combined with --debian');
+  console.error(`warning: only Debian ${debian}'s programs are selected; a release needs both sets`);
+  return { debian: Number(debian) };
+}
+
 function parseOptions(args) {
   const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
   const { minutes = 'Infinity', workers = '1', since, release } = values;
@@ -46,7 +56,7 @@ function parseOptions(args) {
     throw new Error(`--since must be a commit in the history of HEAD, not "${since}"`);
   return {
     ...values,
-    jobs: selectJobs(release ? releaseJobs() : longJobs(), positionals, values.except),
+    jobs: selectJobs(longJobs({ release, ...versionChoice(values) }), positionals, values.except),
     budgetMs: Number(minutes) * 60_000,
     workers: Number(workers),
     allowDirty: values['allow-dirty'],
@@ -65,19 +75,20 @@ function queueOf(options) {
   return options.jobs.toSorted((a, b) => history.lastIndexOf(a.name) - history.lastIndexOf(b.name));
 }
 
-async function runJob(job, { start, endMs, isLogged }) {
-  const logFile = isLogged ? resultFile(job, 'log') : undefined;
+async function runJob(job, { start, endMs, isQuiet }) {
+  const logFile = resultFile(job, 'log');
   console.log(`── ${job.name}`);
   const started = new Date().toISOString();
   const limitMs = performance.now() + JOB_MS_MAX;
   const env = { ...job.env, KORNAK_TEST_JOB: job.name };
-  const outcome = await runStep({ ...job, env, logFile }, Math.min(endMs, limitMs));
-  // Running out of budget is not a failure. Reaching the limit for one job is.
-  const result = { ...outcome, isUnfinished: outcome.wasStopped && performance.now() < limitMs };
+  const outcome = await runStep({ ...job, env, logFile, showsLog: !isQuiet }, Math.min(endMs, limitMs));
+  // Running out of budget is not a failure, unless the job had already found a violation. Reaching its own limit is.
+  const isUnfinished = outcome.wasStopped && performance.now() < limitMs && outcome.violations.length === 0;
+  const result = { ...outcome, isUnfinished };
   const now = startOfRun();
   const dirty = start.dirty || now.dirty || now.commit !== start.commit;
   if (!job.recordsItself) record({ ...start, started, dirty }, result);
-  if (isLogged && !result.isUnfinished) console.log(`${labelOf(outcome)} ${job.name}: ${logFile}`);
+  if (isQuiet && !result.isUnfinished) console.log(`${labelOf(outcome)} ${job.name}: ${logFile}`);
   return result;
 }
 
@@ -93,17 +104,18 @@ async function runJobs(jobs, { budgetMs, workers }) {
   const isOver = () => isInterrupted() || performance.now() >= endMs || results.some((it) => it.isUnfinished);
   const work = async (queue) => {
     while (queue.length > 0 && !isOver())
-      results.push(await runJob(queue.shift(), { start, endMs, isLogged: workers > 1 }));
+      results.push(await runJob(queue.shift(), { start, endMs, isQuiet: workers > 1 }));
   };
   const parallel = jobs.filter(({ runsAlone }) => workers > 1 && !runsAlone);
   const serial = jobs.filter((job) => !parallel.includes(job));
   await Promise.all(Array.from({ length: workers }, () => work(parallel)));
   await work(serial);
   const finished = results.filter(({ isUnfinished }) => !isUnfinished);
-  const failed = printSummary(finished, {
+  const lists = {
     'Stopped before it finished': results.filter(({ isUnfinished }) => isUnfinished).map(({ name }) => name),
     'Not started': [...parallel, ...serial].map(({ name }) => name),
-  });
+  };
+  const failed = printSummary(finished, { lists });
   return failed === 0 && finished.every(({ skipped }) => skipped === 0) && !isInterrupted();
 }
 

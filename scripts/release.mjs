@@ -6,12 +6,14 @@ import { parseArgs } from 'node:util';
 import { RUNTIME_MANIFEST } from './package/node-runtime.mjs';
 import { writePortableArchive } from './package/portable-archive.mjs';
 import { sbomOf } from './package/sbom.mjs';
+import { openViolations, violationText } from './tiers/failures.mjs';
 
 const USAGE = `usage: npm run release -- [OPTION...]
 
   --node ARCHIVE  take Node.js and the architecture from an archive of nodejs.org, instead of conda-forge
   --arch ARCH     build for amd64 or arm64, instead of this machine's architecture
-  --tag TAG       fail unless TAG is "v" and the version, and CHANGELOG.md has a date for that version
+  --tag TAG       fail unless TAG is "v" and the version, CHANGELOG.md has a date for that version,
+                  and every lost commit or second primary that a test recorded is fixed
   --allow-dirty   build although there are uncommitted changes
   --fast          compress the Debian package less`;
 
@@ -36,6 +38,8 @@ function checkSources({ tag, 'allow-dirty': allowDirty }) {
     const heading = /^## .*/m.exec(readFileSync(join(root, 'CHANGELOG.md'), 'utf8'))?.[0] ?? '';
     if (/^## (\S+) \(\d{4}-\d\d-\d\d\)$/.exec(heading)?.[1] !== version)
       throw new Error(`CHANGELOG.md begins with "${heading}"; change that to "## ${version} (YYYY-MM-DD)"`);
+    const violations = openViolations().map(violationText);
+    if (violations.length > 0) throw new Error(['the release is blocked by:', ...violations].join('\n  '));
   }
   if (!allowDirty && output('git', ['status', '--porcelain', '--untracked-files=normal']) !== '')
     throw new Error('there are uncommitted changes; commit them, or use --allow-dirty for a trial build');

@@ -35,8 +35,8 @@ const plans = {
   ],
 };
 
-/** Returns the exit code. */
-export async function verify(plan) {
+/** Returns the exit code. With --plain-total in `args`, the last line does not count the skipped tests. */
+export async function verify(plan, args) {
   const start = startOfRun();
   const startedMs = performance.now();
   const deadlineMs = startedMs + RUN_MS_MAX;
@@ -51,9 +51,13 @@ export async function verify(plan) {
     const sum = (key) => outcomes.reduce((total, outcome) => total + outcome[key], 0);
     const counts = { passed: sum('passed'), failed: sum('failed'), skipped: sum('skipped') };
     const seconds = (performance.now() - startedMs) / 1000;
-    record(start, { name: 'npm-test', ...counts, seconds, isUnfinished: isInterrupted() });
+    const log = outcomes.flatMap((it) => (it.failed > 0 ? [`── ${it.name} failed\n${it.log}\n`] : [])).join('');
+    const violations = outcomes.flatMap((outcome) => outcome.violations);
+    record(start, { name: 'npm-test', ...counts, seconds, log, violations, isUnfinished: isInterrupted() });
   }
-  return printSummary(outcomes) === 0 && !isInterrupted() ? 0 : 1;
+  const failed = printSummary(outcomes, { isPlainTotal: args.includes('--plain-total') });
+  return failed === 0 && !isInterrupted() ? 0 : 1;
 }
 
-if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) process.exitCode = await verify(process.argv[2]);
+if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href)
+  process.exitCode = await verify(process.argv[2], process.argv.slice(3));

@@ -1,4 +1,4 @@
-# Builds the release files and runs the release set. It publishes nothing: see docs/develop/releasing.md.
+# Builds the release files and runs every test. It publishes nothing: see docs/develop/releasing.md.
 name: Release
 
 on:
@@ -12,7 +12,7 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 360
     container:
       image: node:20-bookworm
       # As in test.yml. The lab's images in /var/tmp are overlay layers, so they need a volume too.
@@ -35,10 +35,10 @@ jobs:
         env:
           TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
         run: npm run release -- ${TAG:+--tag "$TAG"}
-      - name: Run the release set
+      - name: Run every test
         env:
           KORNAK_TEST_RELEASE: build/release
-        run: npm run test:long -- --release --workers 2 --minutes 200
+        run: npm run test:long -- --release --workers 2 --minutes 310
       - uses: actions/upload-artifact@v5
         with:
           name: release

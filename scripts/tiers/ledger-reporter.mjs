@@ -1,13 +1,23 @@
 // A vitest reporter that records each file of test/long in the ledger. `npm run test:long` records its jobs itself.
 import { join, relative } from 'node:path';
 import { record, startOfRun } from './ledger.mjs';
-import { root } from './step.mjs';
+import { root, violationsIn } from './step.mjs';
+import { nameWithSet } from './version-sets.mjs';
 
 const isLong = ({ project }) => project.name === 'long';
 
 function jobOf(file) {
   const name = relative(join(root, 'test/long'), file).replace(/\.test\.ts$/, '');
-  return process.env.KORNAK_TEST_DEBIAN === '13' ? `debian-13/${name}` : name;
+  return nameWithSet(name, Number(process.env.KORNAK_TEST_DEBIAN));
+}
+
+const errorText = ({ message, stack, diff }) => [message, diff, stack].filter(Boolean).join('\n');
+
+/** The errors of a file's hooks and tests. */
+function logOf(module) {
+  const ofHooks = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors().map(errorText));
+  const failed = [...module.children.allTests('failed')];
+  return [...ofHooks, ...failed.flatMap((test) => [test.fullName, ...test.result().errors.map(errorText)])].join('\n');
 }
 
 export class LedgerReporter {
@@ -28,6 +38,7 @@ export class LedgerReporter {
     if (!isLong(module)) return;
     const count = (state) => [...module.children.allTests(state)].length;
     const skipped = count('skipped') + count('pending');
+    const log = logOf(module);
     const result = {
       name: jobOf(module.moduleId),
       passed: count('passed'),
@@ -36,6 +47,8 @@ export class LedgerReporter {
       skipped,
       isPartial: skipped > 0 && this.#filteredFiles.includes(module.moduleId),
       seconds: module.diagnostic().duration / 1000,
+      log,
+      violations: violationsIn(log),
     };
     this.#results.push({ file: module.moduleId, ...result });
     record(this.#start, result);
@@ -45,6 +58,6 @@ export class LedgerReporter {
   onTestRunEnd(_modules, errors) {
     for (const result of this.#results)
       if (result.failed === 0 && errors.some((error) => (error.VITEST_TEST_PATH ?? result.file) === result.file))
-        record(this.#start, { ...result, failed: 1 });
+        record(this.#start, { ...result, failed: 1, log: errors.map(errorText).join('\n') });
   }
 }

@@ -1,6 +1,7 @@
 // The record of test results: one line of JSON for each run of a job. All worktrees of a clone share it.
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { resultsDir, root } from './step.mjs';
 
@@ -15,6 +16,9 @@ export function git(...args) {
 
 const ledgerFile = () => resolve(root, git('rev-parse', '--git-common-dir') ?? resultsDir, 'kornak-test-results.jsonl');
 
+/** Where a failed run's log is kept. It outlives later runs, and the worktree. */
+export const keptLogOf = ({ id }) => join(dirname(ledgerFile()), 'kornak-test-failures', `${id}.log`);
+
 /** Call this before the job starts, because the checkout can change while it runs. */
 export function startOfRun() {
   return {
@@ -24,7 +28,8 @@ export function startOfRun() {
   };
 }
 
-function outcomeOf({ passed, failed, skipped, isPartial, isUnfinished }) {
+function outcomeOf({ passed, failed, skipped, isPartial, isUnfinished, violations }) {
+  if (violations.length > 0) return 'failed';
   if (isUnfinished) return 'stopped';
   if (failed > 0) return 'failed';
   if (isPartial) return 'partial';
@@ -35,12 +40,17 @@ function outcomeOf({ passed, failed, skipped, isPartial, isUnfinished }) {
 export function record(start, result) {
   const { name: job, passed, failed, skipped, isPartial: partial = false } = result;
   const counts = { passed, failed, skipped, seconds: Math.round(result.seconds) };
-  const entry = { version: VERSION, job, ...start, partial, outcome: outcomeOf(result), ...counts };
+  const outcome = outcomeOf(result);
+  const failure = outcome === 'failed' ? { id: randomUUID().slice(0, 8), violations: result.violations } : undefined;
+  const entry = { version: VERSION, job, ...start, partial, outcome, ...counts, ...failure };
   const file = ledgerFile();
   try {
     mkdirSync(dirname(file), { recursive: true });
     // The newline comes first, so that a line that a full disk cut short does not damage the next one.
     appendFileSync(file, `\n${JSON.stringify(entry)}`);
+    if (failure === undefined) return;
+    mkdirSync(dirname(keptLogOf(failure)), { recursive: true });
+    writeFileSync(keptLogOf(failure), result.log);
   } catch (error) {
     console.error(`warning: cannot record the result of ${job}: ${error.message}`);
   }

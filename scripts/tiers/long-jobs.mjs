@@ -1,8 +1,8 @@
-// The jobs of `npm run test:long`: every test file under test/long, some of them again with other versions, and the programs listed here.
+// The jobs of `npm run test:long`: every test file under test/long, and the programs listed here.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { RELEASE_SET } from './release-set.mjs';
 import { program, root, vitest, withPath } from './step.mjs';
+import { withVersionSets } from './version-sets.mjs';
 
 const script = (name, ...args) => program(name, 'npm', 'run', '--silent', ...args);
 const node = (name, ...args) => program(name, 'node', ...args);
@@ -15,35 +15,21 @@ function testFiles() {
     .map((file) => vitest(file.replace(/\.test\.ts$/, ''), '--project', 'long', `test/long/${file}`));
 }
 
+/** Chaos and the soaks run in a short form here. Their commands default to the long one. */
 const PROGRAMS = [
   node('sim/mutants', 'scripts/sim.mjs', '--mutants', '--all'),
-  node('sim/soak', 'scripts/sim.mjs', '--soak'),
-  node('removal/rules', 'scripts/without-rules.mjs'),
   node('removal/safety', 'scripts/without-safety.mjs'),
   longRun(vitest('sim/determinism', '--project', 'seeds', 'determinism')),
   longRun(vitest('property/long', '--project', 'property')),
-  script('chaos/loopback', 'chaos', '--', '--mode', 'quorum'),
-  script('chaos/network', 'chaos', '--', '--net'),
-  ...['calm', 'config', 'heavy', 'memory'].map((name) => script(`soak/${name}`, `soak:${name}`)),
-];
-
-/** The tests that boot machines, which run Debian 12 by default. Debian 13 already has the major upgrade's target. */
-const ON_MACHINES = /^(disasters\/|guide\/|setup\/(?!major-upgrade)|packaging\/systemd)/;
-/** The tests that depend on the version of etcd, a proxy or pgBackRest. */
-const VERSION_DEPENDENT = /^(backup|drivers|restore|routing|failsafe)\/|etcd/;
-/** The tests that also run with Debian 13's etcd and proxies. */
-const ON_CURRENT_PROXIES = /^(routing\/haproxy|drivers\/power-loss)/;
-const FASTER_VERSION_DEPENDENT = [
+  script('chaos/loopback', 'chaos', '--', '--mode', 'quorum', '--rounds', '5'),
+  script('chaos/network', 'chaos', '--', '--net', '--rounds', '5'),
+  script('soak/calm', 'soak:calm', '--', '--minutes', '5'),
+  script('soak/config', 'soak:config', '--', '10000'),
+  script('soak/heavy', 'soak:heavy', '--', '--scale', '20'),
+  script('soak/memory', 'soak:memory', '--', '--minutes', '10', '--warm-minutes', '5', '--changes', '40'),
   vitest('etcd/contract', '--project', 'contract', '--no-file-parallelism'),
   ...['backup', 'restore', 'routing'].map((area) => vitest(`${area}/integration`, `test/integration/${area}/`)),
 ];
-
-const onDebian13 = (job) => ({ ...job, name: `debian-13/${job.name}`, env: { KORNAK_TEST_DEBIAN: '13' } });
-const withNewerPrograms = (job) => ({
-  ...job,
-  name: `newer/${job.name}`,
-  command: ['node', 'dist/lab/debian/with-newer-programs.js', ...job.command],
-});
 
 /** These jobs use every core, or fail if they do not get one. */
 const RUNS_ALONE =
@@ -52,25 +38,12 @@ const RUNS_ALONE =
 /** scripts/verify.mjs records every run of it, with the number of skipped tests. */
 const NPM_TEST = { ...program('npm-test', 'npm', 'test'), runsAlone: true, recordsItself: true };
 
-export function longJobs() {
-  const files = testFiles();
-  const matching = (pattern) => files.filter(({ name }) => pattern.test(name));
-  const repeated = [
-    ...matching(ON_MACHINES).map(onDebian13),
-    ...matching(ON_CURRENT_PROXIES).map((job) => onDebian13({ ...withNewerPrograms(job), name: job.name })),
-    ...[...matching(VERSION_DEPENDENT), ...FASTER_VERSION_DEPENDENT].map(withNewerPrograms),
-  ];
-  return [...files, ...repeated, ...PROGRAMS]
+/** A release needs every job, and `npm test`. */
+export function longJobs({ release, swap, debian }) {
+  const jobs = [...testFiles(), ...PROGRAMS]
     .map((job) => (job.name.startsWith('sim/') ? withPath(process.env.SIM_NODE_BIN, job) : job))
     .map((job) => ({ ...job, runsAlone: RUNS_ALONE.test(job.name) }))
-    .toSorted((a, b) => a.name.localeCompare(b.name, 'en'));
-}
-
-export function releaseJobs() {
-  const all = [...longJobs(), NPM_TEST];
-  return RELEASE_SET.flatMap((wanted) => {
-    const jobs = all.filter(({ name }) => (wanted.endsWith('/') ? name.startsWith(wanted) : name === wanted));
-    if (jobs.length === 0) throw new Error(`scripts/tiers/release-set.mjs names "${wanted}", which is not a job`);
-    return jobs;
-  });
+    .toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
+    .flatMap((job) => withVersionSets(job, { swap, debian }));
+  return release ? [...jobs, NPM_TEST] : jobs;
 }

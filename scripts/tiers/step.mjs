@@ -1,4 +1,5 @@
-// Runs one step of a test tier and counts its results. A step is `{ name, command, env?, isVitest?, logFile? }`.
+// Runs one step of a test tier and counts its results.
+// A step is `{ name, command, env?, isVitest?, logFile?, showsLog? }`.
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { delimiter, join, relative } from 'node:path';
@@ -32,6 +33,18 @@ function environmentOf({ env, path }) {
   return { ...process.env, ...env, PATH: directories.filter(Boolean).join(delimiter) };
 }
 
+/** Prints a log until its process has ended. With a pipe, a leftover server could keep the step from ending. */
+function showLog(file, pid) {
+  const tail = spawn('tail', ['-n', '+1', '-f', '-s', '0.1', `--pid=${pid}`, file], { stdio: ['ignore', 1, 2] });
+  tail.on('error', (error) => console.error(`cannot show ${file}: ${error.message}`));
+  return new Promise((resolve) => tail.on('close', resolve));
+}
+
+/** Finds the reports of test/support/violations.ts in a log or an error message. */
+export function violationsIn(text) {
+  return [...new Set(text.match(/(?<=SAFETY VIOLATION \()[a-z ]+(?=\))/g))];
+}
+
 /** The command gets its own process group, so that the deadline and Ctrl-C also stop its children. */
 function execute([file, ...args], step, deadlineMs) {
   return new Promise((resolve) => {
@@ -39,6 +52,7 @@ function execute([file, ...args], step, deadlineMs) {
     const env = environmentOf(step);
     const child = spawn(file, args, { cwd: root, env, stdio: ['ignore', output, output], detached: true });
     if (output !== 'inherit') closeSync(output);
+    const shown = step.showsLog && child.pid !== undefined ? showLog(step.logFile, child.pid) : Promise.resolve();
     let wasStopped = false;
     let killTimer;
     const stop = (signal) => {
@@ -52,7 +66,7 @@ function execute([file, ...args], step, deadlineMs) {
       clearTimeout(deadlineTimer);
       clearTimeout(killTimer);
       process.off('SIGINT', stop).off('SIGTERM', stop);
-      resolve({ succeeded: status === 0 && !wasStopped, wasStopped });
+      resolve(shown.then(() => ({ succeeded: status === 0 && !wasStopped, wasStopped })));
     };
     child.on('error', (error) => {
       console.error(`cannot run ${file}: ${error.message}`);
@@ -60,6 +74,13 @@ function execute([file, ...args], step, deadlineMs) {
     });
     child.on('exit', finish);
   });
+}
+
+function errorsOf({ name, message, assertionResults }) {
+  const ofTests = assertionResults
+    .filter(({ status }) => status === 'failed')
+    .flatMap(({ fullName, failureMessages }) => [`${name}: ${fullName}`, ...failureMessages]);
+  return message ? [name, message, ...ofTests] : ofTests;
 }
 
 function countTests(reportFile, succeeded) {
@@ -75,6 +96,8 @@ function countTests(reportFile, succeeded) {
     failed: succeeded ? 0 : Math.max(1, report.numFailedTests),
     skipped: report.numPendingTests,
     failures: titlesOf(({ status }) => status === 'failed'),
+    skips: titlesOf(({ status }) => status === 'skipped' || status === 'pending'),
+    errors: report.testResults.flatMap(errorsOf).join('\n'),
     // vitest keeps the errors of earlier attempts on a test that passed in the end.
     retried: titlesOf(({ status, failureMessages }) => status === 'passed' && failureMessages.length > 0),
   };
@@ -94,7 +117,9 @@ export async function runStep(step, deadlineMs) {
     ? countTests(reportFile, succeeded)
     : { passed: Number(succeeded), failed: Number(!succeeded) };
   const seconds = (performance.now() - startedMs) / 1000;
-  return { name: step.name, skipped: 0, failures: [], retried: [], ...counts, wasStopped, seconds };
+  const log = succeeded || step.logFile === undefined ? (counts.errors ?? '') : readFileSync(step.logFile, 'utf8');
+  const defaults = { skipped: 0, failures: [], skips: [], retried: [] };
+  return { name: step.name, ...defaults, ...counts, log, violations: violationsIn(log), wasStopped, seconds };
 }
 
 /** Returns a function that tells whether SIGINT or SIGTERM has arrived since this call. */

@@ -1,16 +1,20 @@
 // Prints the summary at the end of a test tier.
 
-function printList(heading, items) {
+export function printList(heading, items) {
   if (items.length > 0) console.log([`${heading}:`, ...items].join('\n  '));
 }
+
+const SKIP_HINT = `To run the skipped tests, work as root, and install their programs with ".ci/install" (for the long tier,
+".ci/install --release"). See "Optional programs" in docs/develop/testing.md.`;
 
 export const labelOf = ({ failed, skipped }) => (failed > 0 ? 'FAILED ' : skipped > 0 ? 'SKIPPED' : 'ok     ');
 
 /**
  * Prints one line per step, the tests that need attention, and any further `lists` (heading to items).
- * The last line is always `N passed, N failed`. Returns the number of failures.
+ * The last line is `N passed, N failed`, with `, N skipped` if any were, unless `isPlainTotal`.
+ * Returns the number of failures.
  */
-export function printSummary(outcomes, lists = {}) {
+export function printSummary(outcomes, { lists = {}, isPlainTotal = false } = {}) {
   const width = Math.max(0, ...outcomes.map(({ name }) => name.length));
   console.log('');
   for (const { name, passed, failed, skipped, wasStopped, seconds } of outcomes) {
@@ -20,9 +24,13 @@ export function printSummary(outcomes, lists = {}) {
   }
   const all = (key) => outcomes.flatMap((outcome) => outcome[key]);
   printList('Failed', all('failures'));
+  printList('Safety violations, which block a release', all('violations'));
   printList('Passed only on retry', all('retried'));
   for (const [heading, items] of Object.entries(lists)) printList(heading, items);
   const sum = (key) => all(key).reduce((total, count) => total + count, 0);
-  console.log(`${sum('passed')} passed, ${sum('failed')} failed`);
+  printList(`Skipped (${sum('skipped')})`, all('skips'));
+  if (sum('skipped') > 0) console.log(SKIP_HINT);
+  const skips = sum('skipped') > 0 && !isPlainTotal ? `, ${sum('skipped')} skipped` : '';
+  console.log(`${sum('passed')} passed, ${sum('failed')} failed${skips}`);
   return sum('failed');
 }

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, chmodSync, cpSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { SECOND_PRIMARY } from '../support/violations.ts';
 import { repository } from './scratch-repo.ts';
 import { buildScratchPackage, type Outcome, type ScratchPackage } from './scratch-package.ts';
 
@@ -12,11 +13,17 @@ import { readFileSync, writeFileSync } from 'node:fs';
 const args = process.argv.slice(2);
 const [name, result] = Object.entries(JSON.parse(readFileSync('results.json', 'utf8'))).find(([key]) => args.includes(key));
 if (process.env.PATH.includes('/other:')) console.log('other PATH: ' + name);
+console.log(process.env.FAKE_OUTPUT ?? '');
 if (result === 'crash') process.exit(1);
 if (result === 'hang') await new Promise((resolve) => setTimeout(resolve, 60_000));
 const report = { numPassedTests: result[0], numFailedTests: result[1], numPendingTests: result[2] ?? 0, testResults: [] };
 writeFileSync(args.find((arg) => arg.startsWith('--outputFile.json=')).split('=')[1], JSON.stringify(report));
 process.exitCode = result[1] === 0 ? 0 : 1;
+`;
+
+const FAKE_WRAPPER = `import { spawnSync } from 'node:child_process';
+console.log('programs of Debian ' + process.env.KORNAK_TEST_DEBIAN);
+process.exitCode = spawnSync(process.argv[2], process.argv.slice(3), { stdio: 'inherit' }).status;
 `;
 
 type Results = Readonly<Record<string, readonly [passed: number, failed: number, skipped?: number] | 'crash' | 'hang'>>;
@@ -26,6 +33,7 @@ let scratch: ScratchPackage;
 beforeEach(() => {
   scratch = buildScratchPackage(['scripts']);
   scratch.write('scripts/build.mjs', '');
+  scratch.write('dist/lab/debian/with-newer-programs.js', FAKE_WRAPPER);
   scratch.write('vitest.mjs', FAKE_VITEST);
   chmodSync(join(scratch.root, 'vitest.mjs'), 0o755);
   scratch.write('node_modules/.bin/.keep', '');
@@ -53,6 +61,15 @@ describe('npm run check', () => {
     const outcome = check({ unit: [40, 0], sim: [2, 0] });
     expect(closing(outcome)).toEqual({ status: 0, last: '46 passed, 0 failed' });
     expect(outcome.stdout.match(/^\d+ passed, \d+ failed$/gm)).toHaveLength(1);
+  });
+
+  test('counts skipped tests in the last line, except for CI, and says how to run them', () => {
+    const results = { unit: [40, 0, 3], sim: [2, 0] } as const;
+    const outcome = check(results);
+    expect(closing(outcome)).toEqual({ status: 0, last: '46 passed, 0 failed, 3 skipped' });
+    expect(outcome.stdout).toContain('.ci/install');
+    const plain = run('verify.mjs', ['check', '--plain-total'], results);
+    expect(closing(plain)).toEqual({ status: 0, last: '46 passed, 0 failed' });
   });
 
   test('continues after a failure and exits with 1', () => {
@@ -86,7 +103,8 @@ printSummary([await runStep({ name: 'sample', command, isVitest: true }, 60_000)
 });
 
 const [A, B] = ['test/long/sample/a.test.ts', 'test/long/sample/b.test.ts'];
-const long = (args: readonly string[], results: Results = {}): Outcome => run('long.mjs', args, results);
+const long = (args: readonly string[], results: Results = {}): Outcome =>
+  run('long.mjs', ['--debian', '12', ...args], results);
 
 describe('npm run test:long', () => {
   beforeEach(() => {
@@ -97,9 +115,25 @@ describe('npm run test:long', () => {
     expect(long(['--list', 'sample', 'mutants']).stdout).toBe('sample/a\nsample/b\nsim/mutants\n');
   });
 
-  test('repeats setup tests on Debian 13, and routing tests with newer programs', () => {
-    for (const area of ['setup', 'routing']) scratch.write(`test/long/${area}/one.test.ts`, '');
-    expect(long(['--list', '/one']).stdout).toBe('debian-13/setup/one\nnewer/routing/one\nrouting/one\nsetup/one\n');
+  test('gives each job one set of programs, which --swap exchanges and new jobs do not change', () => {
+    const list = (...args: string[]): string[] =>
+      run('long.mjs', ['--list', ...args], {})
+        .stdout.trim()
+        .split('\n');
+    for (let number = 1; number <= 9; number += 1) scratch.write(`test/long/sync/old${number}.test.ts`, '');
+    const before = list('/old');
+    expect(before).toHaveLength(9);
+    const both = [...list('/old', '--debian', '12'), ...list('/old', '--debian', '13')];
+    expect([...before, ...list('/old', '--swap')].toSorted()).toEqual(both.toSorted());
+    scratch.write('test/long/drivers/power-loss.test.ts', '');
+    expect(list('/old')).toEqual(before);
+    expect(list('power-loss', '--swap')).toEqual(['drivers/power-loss', 'debian-13/drivers/power-loss']);
+  });
+
+  test("runs a job with Debian 13's programs only if its name says so", () => {
+    expect(long(['sample/a'], { [A]: [1, 0] }).stdout).not.toContain('programs of');
+    const { stdout } = long(['sample/a', '--debian', '13'], { [A]: [1, 0] });
+    expect(stdout).toContain('── debian-13/sample/a\nprograms of Debian 13\n');
   });
 
   test('runs every matching job and exits with 1 if one fails', () => {
@@ -130,18 +164,19 @@ describe('npm run test:long', () => {
     [['--workers', '0'], '--workers must be an integer from 1 to 99, not "0"'],
     [['--since', 'nothing'], '--since must be a commit in the history of HEAD'],
     [['sample', '--except', 'sample'], '--except leaves no job'],
-    [['--release'], 'which is not a job'],
+    [['--debian', '11'], '--debian must be 12 or 13'],
+    [['--swap'], '--swap cannot be combined with --debian'],
     [['--hours', '1'], "Unknown option '--hours'"],
   ])('rejects %j', (args, message) => {
     expect(long(args)).toMatchObject({ status: 2, stderr: expect.stringContaining(message) as string });
   });
 });
 
-test('every job of the release set exists', () => {
-  expect(scratch.run(join(repository, 'scripts/long.mjs'), ['--release', '--list'])).toMatchObject({
-    status: 0,
-    stderr: '',
-  });
+test("a release needs every job and npm test, and most jobs that can have Debian 13's programs get them", () => {
+  const list = (...args: string[]) => scratch.run(join(repository, 'scripts/long.mjs'), ['--list', ...args]).stdout;
+  const onDebian13 = (...args: string[]): number => list(...args).match(/^debian-13\//gm)?.length ?? 0;
+  expect(list('--release')).toBe(`${list()}npm-test\n`);
+  expect(onDebian13()).toBeGreaterThan(onDebian13('--debian', '13') / 2);
 });
 
 describe('the ledger', () => {
@@ -151,7 +186,7 @@ describe('the ledger', () => {
     it,
   ]);
   const git = (...args: string[]) => execFileSync('git', [...SETTINGS, ...args], { cwd: scratch.root, stdio: 'pipe' });
-  const status = (...args: string[]): Outcome => long(['--release', '--status', ...args]);
+  const status = (...args: string[]): Outcome => long(['sample', '--release', '--status', ...args]);
   const ledgerFile = (): string => join(scratch.root, '.git/kornak-test-results.jsonl');
 
   function commit(file: string, text = ''): void {
@@ -162,26 +197,25 @@ describe('the ledger', () => {
 
   beforeEach(() => {
     for (const file of [A, B]) scratch.write(file, '');
-    scratch.write('scripts/tiers/release-set.mjs', "export const RELEASE_SET = ['sample/'];");
     git('init');
     commit('.gitignore', '/*.json\nbuild\nnode_modules');
   });
 
-  test('does not count a skip as a pass, and the release set continues with that job', () => {
+  test('does not count a skip as a pass, and --release continues with that job', () => {
     expect(long(['sample'], { ...PASSING, [B]: [3, 0, 1] }).status).toBe(1);
     expect(closing(status())).toEqual({ status: 1, last: 'Jobs: 1 passed, 0 failed, 1 skipped, 0 not run' });
     appendFileSync(ledgerFile(), '\n{"version":1,"jo');
-    const rest = long(['--release'], PASSING);
+    const rest = long(['sample', '--release'], PASSING);
     expect([rest.status, rest.stdout.match(/^── .*$/gm)]).toEqual([0, ['── sample/b']]);
   });
 
   test('counts an earlier pass only with --since, in every worktree, and until the job fails', () => {
-    long(['--release'], PASSING);
+    long(['sample', '--release'], PASSING);
     commit('later');
     expect(status().stdout).toMatch(/^sample\/a +not run +passed +\w{8} +1 behind +1\/1 /m);
     git('worktree', 'add', 'build/other');
     const other = join(scratch.root, 'build/other/scripts/long.mjs');
-    expect(scratch.run(other, ['--release', '--status', '--since', 'HEAD~']).status).toBe(0);
+    expect(scratch.run(other, ['sample', '--debian', '12', '--status', '--since', 'HEAD~']).status).toBe(0);
     long(['sample/a'], { [A]: [0, 1] });
     expect(status('--since', 'HEAD~').stdout).toMatch(/^sample\/a +failed /m);
   });
@@ -196,18 +230,68 @@ describe('the ledger', () => {
     expect(status('--allow-dirty').status).toBe(0);
   });
 
-  test('has the runs of plain vitest, and tells a selection of tests from a complete file', () => {
-    vi.stubEnv('KORNAK_TEST_JOB', undefined);
-    cpSync(join(repository, 'vitest.config.ts'), join(scratch.root, 'vitest.config.ts'));
+  test('keeps a failure and its log after a later pass, also with the other set of programs', () => {
+    vi.stubEnv('FAKE_OUTPUT', 'first attempt');
+    expect(long(['sample/a'], { [A]: [0, 1] }).stdout).toContain('first attempt');
+    vi.stubEnv('FAKE_OUTPUT', 'second attempt');
+    const later = long(['sample', '--release'], PASSING);
+    expect(later.status).toBe(0);
+    const log = /^ {2}sample\/a on .*: (.+)$/m.exec(later.stdout)?.[1] ?? '';
+    expect(readFileSync(log, 'utf8')).toBe('first attempt\n');
+    expect(status('--debian', '13')).toMatchObject({ status: 1, stdout: expect.stringContaining(log) as string });
+  });
+
+  test('blocks a release after a violation, until a commit names it and the job passes with that commit', () => {
+    vi.stubEnv('FAKE_OUTPUT', SECOND_PRIMARY);
+    expect(long(['sample/a', '--minutes', '0.05'], { [A]: 'hang' }).status).toBe(1);
+    vi.stubEnv('FAKE_OUTPUT', '');
+    commit('CHANGELOG.md', '## 1.2.3 (2026-01-31)');
+    const blocked = long(['sample', '--release'], PASSING);
+    expect(blocked.status).toBe(1);
+    expect(blocked.stdout).toContain('A release is blocked by:\n  second primary in sample/a');
+    scratch.write('package.json', '{ "version": "1.2.3" }');
+    expect(scratch.run(join(scratch.root, 'scripts/release.mjs'), ['--tag', 'v1.2.3']).stderr).toContain('is blocked');
+
+    git('commit', '--allow-empty', '-m', 'Fix it', '-m', /Fixes-violation: \w+/.exec(blocked.stdout)?.[0] ?? '');
+    expect(status('--since', 'HEAD~').stdout).toMatch(/^sample\/a +not run /m);
+    expect(long(['sample', '--since', 'HEAD~'], PASSING).status).toBe(0);
+  });
+
+  /** Returns a function that runs the scratch package's long tests with this repository's vitest and its settings. */
+  function realVitest(): (...args: string[]) => Outcome {
+    for (const name of ['KORNAK_TEST_JOB', 'KORNAK_TEST_DEBIAN']) vi.stubEnv(name, undefined);
+    const support = ['test/support/report-lost-commits.ts', 'test/support/violations.ts'];
+    for (const file of ['vitest.config.ts', 'src/local/writer/missing-rows.ts', ...support])
+      cpSync(join(repository, file), join(scratch.root, file));
     symlinkSync(join(repository, 'node_modules/vitest'), join(scratch.root, 'node_modules/vitest'));
+    const program = join(repository, 'node_modules/vitest/vitest.mjs');
+    scratch.write('vitest.mjs', `#!/usr/bin/env node\nawait import(${JSON.stringify(program)});`);
+    const flags = ['--project=long', '--globals', '--reporter=dot'];
+    return (...args) => scratch.run(program, ['run', ...flags, ...args], { cwd: scratch.root });
+  }
+
+  test('reports a lost commit for a test that finds rows missing and fails, but not for one that allows it', () => {
+    const vitest = realVitest();
+    const expecting = (lost: string): string => `import { expect, test } from 'vitest';
+import { missingRows } from '../../../src/local/writer/missing-rows.ts';
+test('rows', () => expect(missingRows([1, 2], [1])).toEqual(${lost}));
+test('something else', () => expect(1).toBe(2));`;
+    commit(A, expecting('[]'));
+    commit(B, expecting('[2]'));
+    vitest();
+    long(['sample']);
+    expect(status().stdout.match(/(?<=lost commit in )\S+/g)).toEqual(['sample/a', 'sample/a']);
+  });
+
+  test('has the runs of plain vitest, and tells a selection of tests from a complete file', () => {
+    const vitest = realVitest();
     commit(A, "test('one', () => {}); test('two', () => {});");
     commit(
       B,
       "test('one', () => new Promise((done) => { Promise.reject(new Error('stray')); setTimeout(done, 10); }));",
     );
-    const vitest = join(repository, 'node_modules/vitest/vitest.mjs');
-    for (const args of [[], [A, '-t', 'one']])
-      scratch.run(vitest, ['run', '--project=long', '--globals', '--reporter=dot', ...args], { cwd: scratch.root });
+    vitest();
+    vitest(A, '-t', 'one');
     expect(readFileSync(ledgerFile(), 'utf8')).toMatch(/"outcome":"partial".*$/);
     expect(status().stdout).toMatch(/^sample\/a +passed .* 2\/2 .*\nsample\/b +failed /m);
   });

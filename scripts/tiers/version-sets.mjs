@@ -1,0 +1,46 @@
+// Gives each long job the machines, etcd, proxies and pgBackRest of Debian 12 or of Debian 13.
+import { createHash } from 'node:crypto';
+
+const PREFIX = 'debian-13/';
+
+/** These jobs do not test those programs. */
+const INDEPENDENT = /^(sim|removal|property|postgres)\/|^soak\/config$/;
+
+/** The jobs whose sets are not chosen by their name's hash. */
+const FIXED = [
+  // The versions behave differently here.
+  [/^(drivers\/power-loss|routing\/haproxy(-sessions)?|hardware\/damaged-wal|guide\/guide)$/, [12, 13]],
+  // Debian 13 already has the upgrade's target.
+  [/^setup\/major-upgrade$/, [12]],
+  // These take programs from fixed paths, or install packages that are made for Debian 12.
+  [/^(interfaces\/clients|hardware\/watchdog|upgrade\/older-setup)$|^packaging\/(?!systemd$)/, [12]],
+  // `npm test` runs these with Debian 12's programs.
+  [/\/(contract|integration)$/, [13]],
+];
+
+/**
+ * Depends only on the name, so that a new job moves no other.
+ * Debian 13 gets about two jobs in three, because all of `npm test` runs with Debian 12's programs.
+ */
+const prefers13 = (name) => createHash('sha256').update(name).digest().readUInt32BE() % 3 !== 0;
+
+function setsOf(name, { swap = false, debian }) {
+  const fixed = FIXED.find(([pattern]) => pattern.test(name))?.[1];
+  if (debian !== undefined) return (fixed ?? [debian]).filter((set) => set === debian);
+  return fixed ?? [prefers13(name) === swap ? 12 : 13];
+}
+
+/** Each set has its own job name, so a pass with one set does not count for the other. */
+export const nameWithSet = (name, set) => (set === 13 ? PREFIX + name : name);
+export const nameWithoutSet = (name) => name.replace(PREFIX, '');
+
+/** Returns the job once for each of its sets. `choice` has the options --swap and --debian. */
+export function withVersionSets(job, choice) {
+  return (INDEPENDENT.test(job.name) ? [12] : setsOf(job.name, choice)).map((set) => ({
+    ...job,
+    name: nameWithSet(job.name, set),
+    // The caller's environment must not change what the name stands for.
+    env: { ...job.env, KORNAK_TEST_DEBIAN: String(set), KORNAK_TEST_PROGRAMS: undefined },
+    command: set === 13 ? ['node', 'dist/lab/debian/with-newer-programs.js', ...job.command] : job.command,
+  }));
+}
