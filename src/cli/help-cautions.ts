@@ -10,13 +10,15 @@ interface Caution {
 const SAVED_WAL = `A former primary saves up to 1 GiB of the WAL that it discards, for you to read: see
   "kornakctl divergence list".`;
 
-const INTERRUPTED_COMMIT = `With --allow-unreplicated, a commit that no standby has confirmed becomes visible, and a
-  failover can lose it.`;
+const INTERRUPTED_COMMIT = `If you confirm the warning or pass --allow-unreplicated, a commit that no standby has
+  confirmed becomes visible, and a failover can lose it.`;
+
+const TAKEN_ARCHIVE = `With --take-over-archive, this cluster's retention also deletes the source's backups.`;
 
 export const CAUTIONS: Readonly<Record<string, Caution>> = {
   restore: {
     loss: `A restore stops the cluster, and discards every commit after the target. To recover one table while the
-      cluster runs, use --inspect instead.`,
+      cluster runs, use --inspect instead. ${TAKEN_ARCHIVE}`,
     wayBack: `--undo brings the old data back, and discards the commits made since the restore. After --overwrite
       there is no old copy: restore again from the backups, with --timeline for a later target.`,
   },
@@ -28,7 +30,8 @@ export const CAUTIONS: Readonly<Record<string, Caution>> = {
   reinit: {
     loss: `The replica's data is replaced, including any commits that only this member has.`,
     wayBack: `The old data stays in DATA_DIR.diverged-TIME, unless --remove-data or a remove_data_directory_on_* setting
-      deletes it, or a replica method with keep_data overwrites it.`,
+      deletes it, or a replica method with keep_data overwrites it. If the directory cannot be renamed, as with a mount
+      point, the data moves to the state directory, or may be deleted if it is too large for that.`,
   },
   'divergence discard': {
     loss: 'The saved WAL and data may be the only copy of commits that the cluster lost in a failover.',
@@ -40,8 +43,9 @@ export const CAUTIONS: Readonly<Record<string, Caution>> = {
   },
   'promote-cluster': {
     loss: `Commits that this cluster has not received from its source are lost. The source is not stopped, so both may
-      accept writes. While the source works, use "kornakctl switchover --to-cluster".`,
-    wayBack: '"kornakctl demote-cluster" follows the source again, and discards the commits made since the promotion.',
+      accept writes. While the source works, use "kornakctl switchover --to-cluster". ${TAKEN_ARCHIVE}`,
+    wayBack: `"kornakctl demote-cluster --host SOURCE" follows the source again, and discards the commits made since
+      the promotion.`,
   },
   'demote-cluster': {
     loss: 'The cluster stops accepting writes, and discards the commits that its new source does not have.',
