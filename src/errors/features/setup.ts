@@ -65,6 +65,11 @@ export const SETUP_ERRORS = {
     message: '{host} trusts another certificate authority than ca.crt in {dir}',
     hint: 'copy the secrets directory from where the cluster was set up; if that is lost, move this one away, and setup recovers what the hosts have',
   }),
+  otherPassphrase: defineError({
+    code: 'KN0867',
+    message: 'the file {name} in the secrets directory differs from the backup passphrase that the hosts use',
+    hint: 'move that file away and try again; setup then recovers the passphrase from the hosts',
+  }),
   passwordsDiffer: defineError({
     code: 'KN0806',
     message: '{path} differs between the nodes',

@@ -78,6 +78,14 @@ describe('hosts that keep no cluster file', () => {
   );
 });
 
+it("a new secrets directory never replaces the hosts' backup passphrase", async () => {
+  const { hosts } = await installed(FEATURES);
+  const recover = (name: string, value: string) => recoverSecrets(new Map([[name, value]]), decode(FEATURES), hosts);
+  expect(() => recover('p', 'generated again\n')).toThrow('differs from the backup passphrase');
+  expect(recover('p', 'https://hush.test/p\r\n').has('ca.crt')).toBe(true);
+  expect(recover('k', 'a new key').get('p')).toBe(NAMED.get('p'));
+});
+
 describe("without the CA's key", () => {
   it('refuses only what needs a certificate', async () => {
     const [seen, spec] = [await installed(PLAIN), decode(`${PLAIN}proxy: {names: [new.test]}`)];
