@@ -71,7 +71,6 @@ test('arguments arrive unchanged, and neither they nor the password are on the c
 
 test.each([
   ['is down', () => remove('pg1')],
-  ['does not answer', () => write('pg1/silent')],
   ['cannot read etcd', () => write('pg1/isolated')],
   ['has no running agent', () => write('pg1/stopped')],
   ['has an older release', () => write('pg1/version', 'kornakctl version 0.2.0')],
@@ -79,6 +78,16 @@ test.each([
   ['was left out by a recovery', () => write('pg3/recovery.json', '{"id": "a", "lost": [{"address": "192.0.2.1"}]}')],
 ])('the first node is passed over if it %s', { timeout: 18_000 }, async (_name, cause) => {
   cause();
+  expect(await run('ctl pause')).toMatchObject({ code: 0, stdout: 'pg2\n' });
+});
+
+test('a command that only reads does not wait for a silent node', { timeout: 18_000 }, async () => {
+  write('pg1/silent');
+  expect(await run('ctl list')).toMatchObject({ code: 0, stdout: 'pg2\n' });
+});
+
+test('a change runs on the next node once the wait for a silent one has ended', { timeout: 90_000 }, async () => {
+  write('pg1/silent');
   expect(await run('ctl pause')).toMatchObject({ code: 0, stdout: 'pg2\n' });
 });
 

@@ -36,7 +36,7 @@ test.each([
   ['Unpacking haproxy (2.6) ...\r\nSetting up haproxy (2.6) ...\r\nCreated symlink\r\n', 'Setting up haproxy'],
 ])('setup reports what apt is doing: %j', async (input, expected) => {
   const run: Shell['run'] = async (script) => {
-    const isStatus = script.startsWith('sed ');
+    const isStatus = script.includes('set -- status');
     if (!isStatus) await new Promise((resolve) => setTimeout(resolve, 4_000));
     const stdout = isStatus
       ? execFileSync('sh', ['-c', script.replace(/\/var\/log\/\S+/, '')], { input, encoding: 'utf8' })
