@@ -20,8 +20,8 @@ describe.skipIf(namespacesMissing())('the network fault', () => {
   let peer: NamespaceHost;
   const bash = (host: NamespaceHost, script: string) => network.run(host, ['bash', '-ec', script]);
   /** Nothing listens, so a packet that arrives is answered with a reset. */
-  const reaches = async (from: NamespaceHost, target: string, prefix = ''): Promise<boolean> =>
-    (await bash(from, `${prefix} timeout 1 bash -c ': </dev/tcp/${target}'`)).stderr.includes('refused');
+  const reaches = async (from: NamespaceHost, target: string, prefix = '', limitS = 1): Promise<boolean> =>
+    (await bash(from, `${prefix} timeout ${limitS} bash -c ': </dev/tcp/${target}'`)).stderr.includes('refused');
 
   async function isolate(limitS: number, spec = SPEC) {
     const [program, ...args] = [...victim.enter, 'bash', '-ec', `exec 2>&1; ${isolationScript(spec, limitS)}`];
@@ -42,11 +42,12 @@ describe.skipIf(namespacesMissing())('the network fault', () => {
 
   it("blocks only the cluster's ports and address, until its input ends", async () => {
     const child = await isolate(60);
+    // On a busy machine, starting bash can take more than a second.
     const open = [
-      reaches(peer, '10.0.0.1/22'),
-      reaches(peer, '10.0.0.1/5433'),
-      reaches(victim, '10.0.0.1/5432'),
-      reaches(victim, '10.0.0.2/2379'),
+      reaches(peer, '10.0.0.1/22', '', 15),
+      reaches(peer, '10.0.0.1/5433', '', 15),
+      reaches(victim, '10.0.0.1/5432', '', 15),
+      reaches(victim, '10.0.0.2/2379', '', 15),
     ];
     const closed = [
       reaches(peer, '10.0.0.1/5432'),
