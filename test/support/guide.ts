@@ -9,11 +9,12 @@ import { join } from 'node:path';
  * - `exit N`: the exit code, instead of 0
  * - `repeat`: repeat each command until it prints what is shown
  * - `healthy`: first wait until all members stream and one is synchronous
+ * - `no-crash`: first wait until `doctor` no longer reports a recent crash
  * - `interrupt`: end the command with Ctrl-C
  * - `next-version`: the nodes' apt repository must have the next major version of PostgreSQL
  * - `skip REASON`: do not run it
  */
-const OPTIONS = ['append', 'exit', 'repeat', 'healthy', 'interrupt', 'next-version', 'skip'] as const;
+const OPTIONS = ['append', 'exit', 'repeat', 'healthy', 'no-crash', 'interrupt', 'next-version', 'skip'] as const;
 type Options = Readonly<Partial<Record<(typeof OPTIONS)[number], string>>>;
 
 export interface GuideStep {

@@ -46,6 +46,10 @@ describe.skipIf(machinesMissing())('the guide', { timeout: 600_000 }, () => {
 
   async function runStep(step: GuideStep): Promise<Outcome> {
     if (step.options.healthy !== undefined) await lab.waitUntilHealthy();
+    if (step.options['no-crash'] !== undefined) {
+      const doctor = { host: 'pg1', command: 'kornakctl doctor', input: '', shown: [], options: {} };
+      await holdsWithin(async () => !(await lab.run(doctor)).output.includes('postgres-crashed'), 330_000);
+    }
     let outcome = await lab.run(step);
     if (step.options.repeat !== undefined && problems(step, outcome).length > 0)
       await holdsWithin(async () => problems(step, (outcome = await lab.run(step))).length === 0, REPEAT_MS);
