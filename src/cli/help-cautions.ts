@@ -44,7 +44,7 @@ export const CAUTIONS: Readonly<Record<string, Caution>> = {
   'promote-cluster': {
     loss: `Commits that this cluster has not received from its source are lost. The source is not stopped, so both may
       accept writes. While the source works, use "kornakctl switchover --to-cluster". ${TAKEN_ARCHIVE}`,
-    wayBack: `"kornakctl demote-cluster --host SOURCE" follows the source again, and discards the commits made since
+    wayBack: `"kornakctl demote-cluster --host" follows the source again, and discards the commits made since
       the promotion.`,
   },
   'demote-cluster': {
