@@ -10,7 +10,7 @@ for (const name of Object.keys(process.env)) if (SETTING_VARIABLE.test(name)) Re
 const DIST = join(import.meta.dirname, 'dist/');
 
 /**
- * For scripts/verify.mjs, which has just built dist/: tests import the compiled modules, and Node.js loads them itself.
+ * For the tiers' runners, which have just built dist/: tests import the compiled modules, and Node.js loads them itself.
  * Transforming src/ again and running it in vitest's module runner takes longer than the unit tests do.
  */
 const builtModules = {

@@ -2,7 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { pathToFileURL } from 'node:url';
 import { record, startOfRun } from './tiers/ledger.mjs';
-import { program, runStep, vitest, watchForInterrupt, withPath } from './tiers/step.mjs';
+import { onBuild, program, runStep, vitest, watchForInterrupt, withPath } from './tiers/step.mjs';
 import { printSummary } from './tiers/summary.mjs';
 
 /** Stops a run that hangs. A slow machine should stay well below this. */
@@ -10,8 +10,6 @@ const RUN_MS_MAX = 40 * 60_000;
 
 const script = (name) => program(name, 'npm', 'run', '--silent', name);
 const project = (name, ...args) => vitest(name, '--project', name, ...args);
-/** Only for steps after `types`, which builds dist/. See vitest.config.ts. */
-const onBuild = (step) => ({ ...step, env: { TEST_COMPILED_MODULES: '1' } });
 const simulation = (name) => withPath(process.env.SIM_NODE_BIN, onBuild(project(name)));
 
 /** A plan is a list of groups. The steps of a group run in parallel. */

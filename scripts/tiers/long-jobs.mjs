@@ -1,7 +1,7 @@
 // The jobs of `npm run test:long`: every test file under test/long, and the programs listed here.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { program, root, vitest, withPath } from './step.mjs';
+import { onBuild, program, root, vitest, withPath } from './step.mjs';
 import { withVersionSets } from './version-sets.mjs';
 
 const script = (name, ...args) => program(name, 'npm', 'run', '--silent', ...args);
@@ -41,6 +41,7 @@ const NPM_TEST = { ...program('npm-test', 'npm', 'test'), runsAlone: true, recor
 /** A release needs every job, and `npm test`. */
 export function longJobs({ release, swap, debian }) {
   const jobs = [...testFiles(), ...PROGRAMS]
+    .map((job) => (job.isVitest ? onBuild(job) : job))
     .map((job) => (job.name.startsWith('sim/') ? withPath(process.env.SIM_NODE_BIN, job) : job))
     .map((job) => ({ ...job, runsAlone: RUNS_ALONE.test(job.name) }))
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en'))

@@ -17,6 +17,9 @@ export const program = (name, ...command) => ({ name, command });
 /** A step that runs vitest and counts its tests. */
 export const vitest = (name, ...args) => ({ name, command: ['vitest', 'run', ...args], isVitest: true });
 
+/** Makes vitest import the compiled modules, so dist/ must have been built before. See vitest.config.ts. */
+export const onBuild = (step) => ({ ...step, env: { ...step.env, TEST_COMPILED_MODULES: '1' } });
+
 /** Runs the step with the programs in `directory` first on PATH, if a directory is given. */
 export const withPath = (directory, step) => (directory ? { ...step, path: directory } : step);
 
