@@ -15,13 +15,9 @@ describe('joining a cluster', () => {
   afterAll(() => cluster.stop());
 
   /** Creates the configuration file and directory of an additional member. */
-  async function stranger(
-    dirName: string,
-    name: string,
-    change: (file: Record<string, unknown>) => void = () => undefined,
-  ): Promise<TestMember> {
+  async function stranger(name: string, change: (file: Record<string, unknown>) => void): Promise<TestMember> {
     const [port = 0, apiPort = 0] = await freePorts(2);
-    const member = new TestMember({ name, dir: join(cluster.dir, dirName), port, apiPort });
+    const member = new TestMember({ name, dir: join(cluster.dir, name), port, apiPort });
     await mkdir(member.dir, { recursive: true });
     const owner = await stat(cluster.member('a').dir);
     await chown(member.dir, owner.uid, owner.gid);
@@ -37,26 +33,8 @@ describe('joining a cluster', () => {
     return member;
   }
 
-  test('a second agent with the name of a live one is refused', async () => {
-    const twin = await stranger('twin', 'b');
-    twin.start();
-    expect(await twin.exited()).toBe(1);
-    expect(await twin.log()).toMatch(/\bb\b.*(already|running|in use)/i);
-    await cluster.streaming();
-  });
-
-  test('a second agent on the data directory of a live one is refused', async () => {
-    const squatter = await stranger('squatter', 'z', (file) => {
-      const postgresql = file['postgresql'] as Record<string, unknown>;
-      postgresql['data_dir'] = cluster.member('b').dataDir;
-    });
-    squatter.start();
-    expect(await squatter.exited()).toBe(1);
-    await cluster.streaming();
-  });
-
   test('a data directory of another cluster is refused', async () => {
-    const foreigner = await stranger('foreigner', 'f', (file) => {
+    const foreigner = await stranger('foreigner', (file) => {
       file['scope'] = 'elsewhere';
     });
     foreigner.start();

@@ -3,7 +3,8 @@ import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster, type TestCluster, until } from '../../support/kornak-cluster.ts';
 import { sleep } from '../../support/real-clock.ts';
 
-const OUTAGE_MS = 20_000;
+/** Twice the leader lease. */
+const OUTAGE_MS = 12_000;
 
 describe('three etcd members, without failsafe mode', () => {
   let cluster: TestCluster;

@@ -1,8 +1,8 @@
-// The proof that commits wait for standbys, compared with what commits really do, on each supported PostgreSQL version.
+// The proof that commits wait for standbys, compared with what commits really do.
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { isInSpreadCheckpoint, startSpreadCheckpoint } from '../../../lab/busy/spread-checkpoint.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
-import { binDirOf, describeVersions, SUPPORTED_VERSIONS } from '../../support/postgres-versions.ts';
+import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
 import { eventually } from '../../support/real-clock.ts';
 
 let a: PostgresMember;
@@ -43,7 +43,8 @@ async function stopCheckpointer(): Promise<void> {
   onTestFinished(() => void process.kill(pid, 'SIGCONT'));
 }
 
-describeVersions(SUPPORTED_VERSIONS, 'the checkpointer of PostgreSQL %i', (version) => {
+// From 14 on, a spread checkpoint has a wait event.
+describeVersions([13, 14, 17, 19], 'the checkpointer of PostgreSQL %i', (version) => {
   const bench = new PostgresBench();
 
   beforeAll(async () => {

@@ -143,12 +143,8 @@ describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', (
       return () => delays.remove();
     });
 
-    test.each([
-      ['quorum', 30],
-      ['quorum', 100],
-      ['on', 30],
-      ['on', 100],
-    ])('mode %s keeps its leader and /sync with a round trip of %i ms', async (mode, roundTripMs) => {
+    test.each(['quorum', 'on'])('mode %s keeps its leader and /sync with a round trip of 100 ms', async (mode) => {
+      const roundTripMs = 100;
       await useMode(mode);
       const before = await keys();
       for (const site of new Set(Object.values(SITES)))

@@ -1,7 +1,7 @@
 // Priority-based synchronous replication in a real cluster: scenarios B1 to B5, B8 and S1 to S3.
-import { beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { ownCluster, shareCluster, startWriter } from '../../support/cluster-fixtures.ts';
-import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { answers, historyText, patchConfig, retag, settled, syncKey, waitsFor } from '../../support/sync-cluster.ts';
 
 const PLACEHOLDER = '__patroni_strict_sync_replica_placeholder__';
@@ -41,7 +41,9 @@ async function stableStandby(): Promise<TestMember> {
 }
 
 describe('synchronous replication by priority, as members join', () => {
-  beforeEach(async () => startLeader(await ownCluster(OPTIONS)));
+  // These tests build on each other.
+  beforeAll(async () => startLeader(await prepareCluster(OPTIONS)));
+  afterAll(() => cluster.stop());
 
   test('B1: a single leader is in /sync without standbys, and strict mode sets the placeholder', async () => {
     await settled(cluster, zero, { voters: [], quorum: 0, names: '' });
@@ -60,9 +62,6 @@ describe('synchronous replication by priority, as members join', () => {
   });
 
   test('S2: the standby with the higher priority is chosen', async () => {
-    await retag(one, { sync_priority: 0 });
-    one.start();
-    await answers(one, '/async', 200);
     await retag(one, { sync_priority: 1 });
     await settled(cluster, zero, { voters: ['pg1'], quorum: 0, names: 'pg1' });
     await retag(two, { sync_priority: 2 });
