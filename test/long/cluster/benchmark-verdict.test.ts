@@ -4,6 +4,7 @@ import { FAULTS } from '../../../bench/failover/faults.ts';
 import { once } from '../../../bench/failover/once.ts';
 import { namespacesMissing } from '../../../lab/network/namespaces.ts';
 import { until } from '../../../src/local/wait.ts';
+import { LOST_COMMIT } from '../../support/violations.ts';
 
 test.skipIf(namespacesMissing() !== undefined).for(FAULTS.filter(({ id }) => id === 'leader-cut-off'))(
   'the benchmark counts rows on the new primary, although the replaced one still runs and is asked first',
@@ -25,7 +26,7 @@ test.skipIf(namespacesMissing() !== undefined).for(FAULTS.filter(({ id }) => id 
     await reconnected;
 
     const [row] = await (await cluster.healthy()).sql('select count(*) from bench');
-    expect(Number(row?.['count'])).toBeGreaterThanOrEqual(acknowledged);
-    expect(lost).toBe(0);
+    expect(Number(row?.['count']), LOST_COMMIT).toBeGreaterThanOrEqual(acknowledged);
+    expect(lost, LOST_COMMIT).toBe(0);
   },
 );

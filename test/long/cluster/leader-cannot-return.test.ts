@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { until } from '../../support/kornak-cluster.ts';
+import { LOST_COMMIT, SECOND_PRIMARY } from '../../support/violations.ts';
 
 test('a standby replaces a leader whose agent stopped in maintenance mode, and the old primary acknowledges nothing more', async () => {
   const dcs = { synchronous_mode: true, loop_wait: 2, kornak: { leader_ttl: 8 } };
@@ -20,7 +21,7 @@ test('a standby replaces a leader whose agent stopped in maintenance mode, and t
   await replica.api('/config', { method: 'PATCH', body: { pause: null } });
 
   expect(await cluster.primary(60_000, leader)).toBe(replica);
-  expect(await replica.sql('SELECT n FROM kept')).toEqual([{ n: 1 }]);
+  expect(await replica.sql('SELECT n FROM kept'), LOST_COMMIT).toEqual([{ n: 1 }]);
   const client = leader.client(60_000);
   client.on('error', () => undefined);
   onTestFinished(() => client.end());
@@ -33,7 +34,7 @@ test('a standby replaces a leader whose agent stopped in maintenance mode, and t
   await until('the commit waits for a standby', async () => (await leader.sql(waiting)).length === 1);
 
   leader.start();
-  expect(await commit).toBe('failed');
+  expect(await commit, SECOND_PRIMARY).toBe('failed');
 });
 
 test('a replica whose agent was restarted replaces a crashed primary that cannot start', async () => {

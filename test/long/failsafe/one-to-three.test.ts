@@ -7,6 +7,7 @@ import { decides } from '../../support/decisions.ts';
 import { PASSWORDS, prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { sleep } from '../../support/real-clock.ts';
 import { slotsOf, upstreamOf } from '../../support/slots-of.ts';
+import { SECOND_PRIMARY } from '../../support/violations.ts';
 
 /** Longer than the default leader lease in failsafe mode. */
 const OUTAGE_MS = 7_000;
@@ -77,7 +78,7 @@ describe('failsafe mode from one member to three', () => {
     await a.killNode();
     b.start();
     expect(await decides(b, 'V47', 60_000)).toContain('not in /failsafe (a), so it cannot become the leader');
-    expect(await b.sql('select pg_is_in_recovery() as reads')).toEqual([{ reads: true }]);
+    expect(await b.sql('select pg_is_in_recovery() as reads'), SECOND_PRIMARY).toEqual([{ reads: true }]);
     expect(await cluster.storeDump()).not.toContain(`/service/${cluster.scope}/leader `);
   });
 

@@ -4,6 +4,7 @@ import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { decides } from '../../support/decisions.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { pgCtl } from '../../support/pg-ctl.ts';
+import { SECOND_PRIMARY } from '../../support/violations.ts';
 
 const SCOPE = 'demo';
 
@@ -230,6 +231,7 @@ describe('a synchronous cluster of three', () => {
       /ERROR.*synchronous_commit = local.*start the agent of/.test((await candidate?.log()) ?? ''),
     );
     expect((await before.sql('select not pg_is_in_recovery() as writes'))[0]).toEqual({ writes: true });
+    expect((await cluster.findPrimary(before))?.name, SECOND_PRIMARY).toBeUndefined();
     await before.killPostgres();
     leader = await cluster.primary(60_000, before);
     expect(leader).toBe(candidate);

@@ -5,6 +5,9 @@ import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { PLACEHOLDER } from '../../../src/postgres/wal/history-file.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, sleep } from '../../support/real-clock.ts';
+import { SECOND_PRIMARY } from '../../support/violations.ts';
+
+const IN_RECOVERY = 'SELECT pg_is_in_recovery() AS standby';
 
 describe('promotion', () => {
   const bench = new PostgresBench();
@@ -45,14 +48,14 @@ describe('promotion', () => {
     expect(code).toBe(POSTGRES_ERRORS.leadershipUnconfirmed.code);
     expect(existsSync(join(b.options.dataDir, 'promote'))).toBe(false);
     expect(readdirSync(join(b.options.dataDir, 'pg_wal')).filter((name) => name.endsWith('.history'))).toEqual([]);
-    expect((await b.standbyStatus()).kind).toBe('standby');
+    expect(await b.sql(IN_RECOVERY), SECOND_PRIMARY).toEqual([{ standby: true }]);
   });
 
   test('a leadership check that times out counts as a refusal', async () => {
     const never = new Promise<boolean>(() => {});
     const { code } = await b.problem(promote(1), { mayPromote: () => never, withinMs: 1_500 });
     expect(code).toBe(POSTGRES_ERRORS.leadershipUnconfirmed.code);
-    expect((await b.standbyStatus()).kind).toBe('standby');
+    expect(await b.sql(IN_RECOVERY), SECOND_PRIMARY).toEqual([{ standby: true }]);
   });
 
   test('the new timeline is above the claimed one, and a replica follows it', async () => {
@@ -122,7 +125,7 @@ describe('a promotion that times out', () => {
     await sleep(3_000);
     expect((await b.observe()).postmaster).toBeUndefined();
     await b.done({ kind: 'startStandby', follow: undefined, settings: SETTINGS });
-    expect(await b.standbyStatus()).toMatchObject({ kind: 'standby' });
+    expect(await b.sql(IN_RECOVERY), SECOND_PRIMARY).toEqual([{ standby: true }]);
   });
 
   test('kills the server even if the promote file still exists, because it may have been read', async () => {

@@ -6,6 +6,7 @@ import { apiClient } from '../../../src/api/client.ts';
 import { LONG_LEASE, ownCluster, startMembers, startPair } from '../../support/cluster-fixtures.ts';
 import { decides } from '../../support/decisions.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
+import { LOST_COMMIT } from '../../support/violations.ts';
 
 /** In failsafe mode, new agents would join an election one by one, each a lease after its start. */
 const DCS = {
@@ -48,7 +49,7 @@ test('a switchover to a blocked replica is refused with the reason, and a manual
 
   await leader.api('/failover', { method: 'POST', body: { candidate: replica.name } });
   await cluster.primary(20_000, leader);
-  expect(await replica.sql('DELETE FROM orders RETURNING id')).toEqual([{ id: 1 }]);
+  expect(await replica.sql('DELETE FROM orders RETURNING id'), LOST_COMMIT).toEqual([{ id: 1 }]);
   expect(await replica.log()).toContain('terminated session');
 });
 
@@ -120,5 +121,5 @@ test('a synchronous standby with a hole is not promoted when the primary dies', 
   await until('replay has reached the hole', async () => (await replica.sql(retries)).length > 0);
   await leader.killNode();
   await expect.poll(() => replica.log(), { timeout: 45_000, interval: 500 }).toContain('KN8317');
-  expect(await replica.sql('SELECT pg_is_in_recovery() AS standby')).toEqual([{ standby: true }]);
+  expect(await replica.sql('SELECT pg_is_in_recovery() AS standby'), LOST_COMMIT).toEqual([{ standby: true }]);
 });

@@ -4,6 +4,7 @@ import { readKey } from '../../../lab/etcd/queries.ts';
 import { argumentsOf } from '../../../src/local/process/processes.ts';
 import { LONG_LEASE, shareCluster, startMembers, startWriter } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { SECOND_PRIMARY } from '../../support/violations.ts';
 
 let cluster: TestCluster;
 
@@ -90,7 +91,7 @@ test('a running recovery is killed once the standby has caught up', async () => 
   expect(await cluster.storeValue('leader')).toBe(primary.name);
   for (const pid of replays) process.kill(pid, 'SIGCONT');
   await until('the lock is released', async () => (await cluster.storeValue('leader')) !== primary.name);
-  expect(await primary.postgresPids()).not.toContain(recovery);
+  expect(await primary.postgresPids(), SECOND_PRIMARY).not.toContain(recovery);
   await writer.acknowledges();
   expect((await cluster.healthy(120_000)).name).not.toBe(primary.name);
   expect(await writer.lost()).toEqual([]);

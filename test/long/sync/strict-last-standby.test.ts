@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { settled } from '../../support/sync-cluster.ts';
+import { LOST_COMMIT } from '../../support/violations.ts';
 
 test('strict mode keeps a standby that was shut down, promotes it later, and gives its place to the former leader', async () => {
   const dcs = { loop_wait: 2, synchronous_mode: true, synchronous_mode_strict: true, kornak: LONG_LEASE };
@@ -24,7 +25,7 @@ test('strict mode keeps a standby that was shut down, promotes it later, and giv
   second.start();
   expect(await cluster.primary(60_000)).toBe(second);
   await settled(cluster, second, { voters: [first.name], quorum: 0, names: first.name });
-  expect(await second.sql('select n from acknowledged')).toEqual([{ n: 1 }]);
+  expect(await second.sql('select n from acknowledged'), LOST_COMMIT).toEqual([{ n: 1 }]);
 
   first.start();
   await cluster.streaming();

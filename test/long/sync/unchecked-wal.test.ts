@@ -7,6 +7,7 @@ import { flipBit, writeWalRecord } from '../../../lab/hardware/bit-flips.ts';
 import { DEBIAN_BIN_DIR } from '../../../src/local/cluster/product.ts';
 import { LONG_LEASE, ownCluster, startMembers, startWriter } from '../../support/cluster-fixtures.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
+import { LOST_COMMIT } from '../../support/violations.ts';
 
 function programsWithBrokenWaldump(): string {
   const dir = mkdtempSync(join(tmpdir(), 'kornak-bin-'));
@@ -35,7 +36,7 @@ test('a synchronous standby takes over; without one, the primary recovers and re
   await flipBit(first, place);
   await crashBackend(first);
   const second = await cluster.primary(30_000, first);
-  expect(await second.sql('select count(*)::int as rows from later')).toEqual([{ rows: 500 }]);
+  expect(await second.sql('select count(*)::int as rows from later'), LOST_COMMIT).toEqual([{ rows: 500 }]);
   await cluster.healthy(60_000);
   expect(await first.log()).toMatch(/KN8326.*rule=K55.*KN8320/s);
 
