@@ -19,9 +19,9 @@ const AS_OWNER = userInfo().uid === 0 ? ['setpriv', '--reuid=postgres', '--regid
 
 /** Creates a data directory as a backup tool would, without an agent. */
 async function restoreBackup(from: TestMember, to: TestMember): Promise<void> {
-  const source = `host=127.0.0.1 port=${from.port} user=replicator password=${PASSWORDS.replication}`;
+  const source = `host=127.0.0.1 port=${from.port} user=replicator`;
   const [program, ...args] = [...AS_OWNER, BASEBACKUP, '-D', to.dataDir, '-d', source, '-X', 'stream', '-c', 'fast'];
-  await promisify(execFile)(program, args, { cwd: '/' });
+  await promisify(execFile)(program, args, { cwd: '/', env: { ...process.env, PGPASSWORD: PASSWORDS.replication } });
 }
 
 const reportsFailsafe = (member: TestMember, isActive = true): Promise<unknown> =>
