@@ -18,6 +18,11 @@ export interface MemberRow {
   readonly State: string;
 }
 
+export interface Installation {
+  readonly lab: SetupLab;
+  readonly client: Client;
+}
+
 /** pg1 has the address 10.0.0.11. */
 export function addressOf(node: number): string {
   return machineAddress(`pg${node}`);
@@ -32,7 +37,7 @@ export async function installCluster(
   file = clusterFile([1, 2, 3]),
   count = 3,
   options: SetupLabOptions = {},
-): Promise<{ readonly lab: SetupLab; readonly client: Client; readonly output: string }> {
+): Promise<Installation & { readonly output: string }> {
   const lab = await SetupLab.create(count, options);
   try {
     const output = await lab.apply(file);

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
-describe.skipIf(machinesMissing())('hosts that are not ready', () => {
+describe.skipIf(machinesMissing())('hosts that are not ready', { timeout: 600_000 }, () => {
   let lab: SetupLab;
 
   beforeAll(async () => {
@@ -53,5 +53,17 @@ describe.skipIf(machinesMissing())('hosts that are not ready', () => {
     expect(errors).toMatch(/KN0821: .* on pg2 .* another PostgreSQL cluster/);
     expect(errors).toMatch(/KN0820: pg1 .* cannot reach pg3 .* 2380/);
     expect(await lab.node(1).run('pg_lsclusters -h')).toContain('online');
+  });
+
+  it('names an existing etcd that is down, uses it once it runs, and connects clients directly if there are no proxies', async () => {
+    const file = clusterFile([3], 'etcd: {existing: {hosts: [10.0.0.5], protocol: http}}\nproxy: {hosts: []}');
+    expect((await lab.plan(file)).stderr).toMatch(/KN0829: pg3/);
+    const settings = 'ETCD_LISTEN_CLIENT_URLS=http://10.0.0.5:2379\nETCD_ADVERTISE_CLIENT_URLS=http://10.0.0.5:2379\n';
+    await lab.operator.run('cat > /etc/default/etcd; systemctl start etcd', settings);
+
+    const client = lab.client(await lab.apply(file));
+
+    expect(await client.sql('SELECT inet_server_port()')).toBe('5432');
+    expect(await lab.node(3).run('ls /etc/kornak')).not.toMatch(/etcd|haproxy/);
   });
 });

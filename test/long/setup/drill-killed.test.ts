@@ -6,7 +6,7 @@ import { DRILL, drill, lastDrill, leftovers } from '../../support/drill.ts';
 import { addressOf, type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
 
 const FILE = clusterFile([1, 2], `etcd: {hosts: {${[1, 2, 3].map((n) => `pg${n}: ${addressOf(n)}`).join(', ')}}}\n`);
-const PATIENCE = { timeout: 60_000, interval: 500 };
+const PATIENCE = { timeout: 60_000, interval: 2_000 };
 /** Every fault changes what this prints on its host. */
 const SIGNS = 'pgrep -f "bin/postgres[ ]-D"; systemctl show --property=MainPID kornak; nft list tables | grep drill';
 

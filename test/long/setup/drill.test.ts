@@ -1,4 +1,4 @@
-// `setup drill` on one cluster with a virtual IP: a complete drill, and then planted mistakes.
+// `setup drill` on one cluster with a virtual IP: a complete drill, and then planted mistakes. At the end, its CA expires.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -6,10 +6,12 @@ import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { drill, lastDrill, leftovers } from '../../support/drill.ts';
 import { type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
+import { describeExpiredCa } from './cases/expired-ca.ts';
 
 const RESULTS = join(PACKAGE_ROOT, 'build/results');
 const NODES = [1, 2, 3];
 const ADDRESS = '10.0.0.100';
+const FILE = clusterFile(NODES, `proxy: {virtual_ip: ${ADDRESS}}\nfirewall: true`);
 const PATIENCE = { timeout: 45_000, interval: 500 };
 const OBJECTS = 'SELECT count(*) FROM pg_class';
 
@@ -21,7 +23,7 @@ describe.skipIf(machinesMissing())('a fire drill', { timeout: 600_000 }, () => {
     (await onAll(`ip address show to ${ADDRESS}`)).flatMap((text, at) => (text === '' ? [] : [at + 1]));
 
   beforeAll(async () => {
-    ({ lab, client } = await installCluster(clusterFile(NODES, `proxy: {virtual_ip: ${ADDRESS}}\nfirewall: true`)));
+    ({ lab, client } = await installCluster(FILE));
   });
   afterAll(() => lab.remove());
 
@@ -75,6 +77,10 @@ describe.skipIf(machinesMissing())('a fire drill', { timeout: 600_000 }, () => {
     );
     await expect.poll(holders, PATIENCE).toEqual(NODES);
     const { code, stderr } = await drill(lab, '--force');
+    await onAll('nft delete table inet mistake');
     expect([code, stderr]).toEqual([1, expect.stringMatching(/KN2802.*virtual IP[^]*allow VRRP/)]);
+    await expect.poll(holders, PATIENCE).toHaveLength(1);
   });
+
+  describeExpiredCa(() => ({ lab, client }), FILE);
 });

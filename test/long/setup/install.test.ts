@@ -1,31 +1,33 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+// One bare machine becomes a cluster, which is then operated over SSH. The tests build on each other.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
-import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
+import { type Client, installCluster, type SetupLab } from '../../support/setup-lab.ts';
+import { APPLICATION_FILE, describeApplication } from './cases/application.ts';
 
-describe('kornakctl setup', { timeout: 1_200_000 }, () => {
-  it('turns a bare machine into a cluster that takes writes over TLS, has nothing to change, and is operated over SSH', async ({
-    skip,
-  }) => {
-    const missing = machinesMissing();
-    if (missing !== undefined) skip(missing);
-    const lab = await SetupLab.create(1, { bare: ['pg1'] });
-    onTestFinished(() => lab.remove());
-    const file = clusterFile([1]);
+describe.skipIf(machinesMissing())('a cluster on a bare machine', () => {
+  let lab: SetupLab;
+  let client: Client;
 
-    const client = lab.client(await lab.apply(file));
+  beforeAll(async () => {
+    ({ lab, client } = await installCluster(APPLICATION_FILE, 1, { bare: ['pg1'] }));
+  });
+  afterAll(() => lab.remove());
 
+  it('takes writes over TLS', async () => {
     expect(client.url).toContain('sslmode=verify-full');
     expect(await client.sql('CREATE TABLE t AS SELECT 1 AS n; SELECT n FROM t')).toBe('1');
-    expect(await lab.plan(file)).toMatchObject({ code: 0, stdout: 'Nothing to change.\n' });
-    await expectCommands(lab);
-    await expectFiles(lab);
-    await expectTerminal(lab);
-    await expectEndings(lab);
   });
+
+  it('runs commands from the control machine', () => expectCommands(lab));
+  it('reads and writes files on the control machine', () => expectFiles(lab));
+  it('prompts in a terminal, and hides passwords', () => expectTerminal(lab));
+  it('ends commands that are interrupted or cut off', () => expectEndings(lab));
+
+  describeApplication(() => ({ lab, client }));
 });
 
 const CTL = 'kornakctl -c cluster.yml';
-const QUERY = `PGUSER=app PGPASSWORD=$(cat shop.secrets/users/app.password) ${CTL} query`;
+const QUERY = `PGUSER=shop PGPASSWORD=$(cat shop.secrets/users/shop.password) ${CTL} query`;
 
 /** Runs a script on the operator's machine. `await TEXT FILE` in it waits for that text. */
 async function expectRun({ operator }: SetupLab, script: string, stdout: RegExp, code = 0): Promise<void> {
@@ -63,10 +65,10 @@ async function expectTerminal(lab: SetupLab): Promise<void> {
       script -qefc 'exec ${CTL} ${command}' screen`;
   await expectRun(lab, typing('reload shop', 'y/N', String.raw`'y\n'`), /Reload request received/);
   await expectRun(lab, typing('list -W', 'Leader', String.raw`'\003'`), /Leader/, 130);
-  const password = String.raw`'%s\n' "$(cat shop.secrets/users/app.password)"`;
+  const password = String.raw`'%s\n' "$(cat shop.secrets/users/shop.password)"`;
   for (const pipe of ['', '| cat']) {
-    const query = `query -U app --password -c "select 6 * 7 as answer" ${pipe}`;
-    const script = `${typing(query, 'Password:', password)}; ! grep -Ff shop.secrets/users/app.password screen`;
+    const query = `query -U shop --password -c "select 6 * 7 as answer" ${pipe}`;
+    const script = `${typing(query, 'Password:', password)}; ! grep -Ff shop.secrets/users/shop.password screen`;
     await expectRun(lab, script, /answer\s+42/);
   }
 }
