@@ -1,8 +1,9 @@
-// Which sessions the installed proxies keep, and which they end. The primary never changes.
+// The installed cluster while its primary never changes: mainly which sessions the proxies keep, and which they end.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { filterPackets } from '../../../lab/faults/packet-filter.ts';
 import { InstalledCluster, installedMissing } from '../../../lab/installed/cluster.ts';
+import { etcdLeader, moveEtcdLeader } from '../../../lab/installed/etcd.ts';
 import type { InstalledNode } from '../../../lab/installed/node.ts';
 import type { RunResult } from '../../../src/local/process/run.ts';
 import { until } from '../../../src/local/wait.ts';
@@ -36,6 +37,18 @@ describe.skipIf(installedMissing())('sessions through the installed proxies', ()
     );
   });
   afterAll(() => cluster.remove());
+
+  // This comes first, because the agent moves the leadership after a healthy minute, and then not for ten minutes.
+  test("etcd's leadership moves from the primary's machine to the asynchronous replica's", async () => {
+    const identity = () => primary.sql('SELECT pg_postmaster_start_time(), pg_is_in_recovery()');
+    const before = await identity();
+    await moveEtcdLeader(cluster.nodes, primary);
+    const log = () => primary.run('grep -rh leadership /var/log');
+    await expect.poll(log, { timeout: 200_000, interval: 1_000 }).toContain("moved etcd's leadership");
+    const leader = await until('etcd has a leader', () => etcdLeader(cluster.nodes));
+    expect((await cluster.members(primary)).find(({ name }) => name === leader.name)?.role).toBe('replica');
+    expect(await identity()).toBe(before);
+  });
 
   test('the agent, the guard and etcd have CPU priority, and PostgreSQL does not', async () => {
     const nice = (selection: string) => primary.run(`ps -o nice= ${selection} | sort -u`).then(Number);
