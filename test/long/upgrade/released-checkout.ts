@@ -1,7 +1,7 @@
-// Builds a release from the git history into build/, once.
+// Builds a release from the git history once, for all of this user's checkouts.
 import { execFile, spawnSync } from 'node:child_process';
-import { mkdir } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { lstat, mkdir } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
 const COMMITS = {
@@ -15,6 +15,7 @@ type Release = keyof typeof COMMITS;
 
 export const BUILD_TIMEOUT_MS = 600_000;
 
+const CACHE = `/var/tmp/kornak-lab-releases-${process.getuid?.()}`;
 const repository = resolve(import.meta.dirname, '../../..');
 
 /** False in a shallow clone, in a source archive, and without git. */
@@ -24,8 +25,10 @@ export function historyHasRelease(version: Release): boolean {
 
 /** Returns the path of the built checkout. The first call needs an npm registry. */
 export async function buildRelease(version: Release): Promise<string> {
-  const checkout = join(repository, 'build', `release-${COMMITS[version].slice(0, 7)}`);
-  await mkdir(dirname(checkout), { recursive: true });
+  const checkout = join(CACHE, `release-${COMMITS[version].slice(0, 7)}`);
+  await mkdir(CACHE, { recursive: true, mode: 0o755 });
+  // Any user can create it, and the tests run what is in it.
+  if ((await lstat(CACHE)).uid !== process.getuid?.()) throw new Error(`${CACHE} belongs to another user; delete it`);
   const script = `[ ! -e "$0/dist/.built" ] || exit 0
     rm -rf "$0"; mkdir "$0"; git archive "$1" | tar --extract --directory "$0"; cd "$0"
     npm ci --prefix "$0" --include=dev --ignore-scripts
