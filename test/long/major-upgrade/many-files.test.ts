@@ -6,11 +6,11 @@ import { clusterOn, flagsFor, lacksVersion, upgrade, versionOf } from '../../sup
 
 const FILES = 300_000;
 
-test.skipIf(lacksVersion(15, 17))(
+test.skipIf(lacksVersion(16, 17))(
   'many files are linked and removed in bounded memory',
   { timeout: 300_000 },
   async () => {
-    const cluster = await clusterOn(15, { members: ['a', 'b'], dcs: { synchronous_mode: true } });
+    const cluster = await clusterOn(16, { members: ['a', 'b'], dcs: { synchronous_mode: true } });
     const { leader, replica } = await startPair(cluster);
     // The replica links the files of these two early, and must drop those links again.
     await leader.sql('create unlogged table cache (n int primary key)');

@@ -9,11 +9,11 @@ import { shopCluster } from '../../support/realistic-database.ts';
 import { ctl, scratchDirectory } from '../../support/restores.ts';
 import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
 
-test.skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0'))(
-  'an upgraded leader undoes the restores of release 0.2.0, and works with its replica and its kornakctl',
+test.skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0')).each(['0.2.0', '0.4.0'] as const)(
+  'an upgraded leader undoes the restores of release %s, and works with its replica and its kornakctl',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
-  async () => {
-    const release = await buildRelease('0.2.0');
+  async (version) => {
+    const release = await buildRelease(version);
     const gate = gatedPgBackRest(scratchDirectory(), 'restore', 'waits');
     const upgraded = new Set<string>();
     const cluster = await shopCluster({

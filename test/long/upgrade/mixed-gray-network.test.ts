@@ -8,11 +8,11 @@ import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-ch
 
 const LARGE_RECORD = `set synchronous_commit = local; select pg_logical_emit_message(true, 'test', repeat('x', 20000))`;
 
-test.skipIf(hardwareMissing() !== undefined || !historyHasRelease('0.3.0'))(
-  'a leader replaces a stalled standby of release 0.3.0, and resigns in favor of one',
+test.skipIf(hardwareMissing() !== undefined || !historyHasRelease('0.3.0')).each(['0.3.0', '0.4.0'] as const)(
+  'a leader replaces a stalled standby of release %s, and resigns in favor of one',
   { timeout: BUILD_TIMEOUT_MS + 240_000 },
-  async () => {
-    const released = kornakAt(await buildRelease('0.3.0'));
+  async (version) => {
+    const released = kornakAt(await buildRelease(version));
     const cluster = await ownCluster({
       ...HARDWARE_OPTIONS,
       dcs: { synchronous_mode: true },
@@ -44,7 +44,8 @@ test.skipIf(hardwareMissing() !== undefined || !historyHasRelease('0.3.0'))(
     expect(await cluster.primary(40_000, primary)).toBe(second);
     await writer.acknowledges();
     expect(await writer.lost()).toEqual([]);
-    // The release reports a setting that it does not know, but must not repeat that.
-    expect((await second.log()).match(/WARNING.*replace_slow_standby/g)).toHaveLength(1);
+    // Release 0.3.0 reports a setting that it does not know, but must not repeat that.
+    const warnings = (await second.log()).match(/WARNING.*replace_slow_standby/g) ?? [];
+    expect(warnings).toHaveLength(version === '0.3.0' ? 1 : 0);
   },
 );
