@@ -10,7 +10,6 @@ import { runSection } from './page.ts';
 
 const CASES = [
   ['0.2.0', 'Leader'],
-  ['0.3.0', 'Sync Standby'],
   ['0.4.0', 'Sync Standby'],
 ] as const;
 

@@ -1,28 +1,22 @@
 // A table is dropped, and then the first of two repositories is lost, while an application writes.
 import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SHARED } from '../../../lab/machines/machine.ts';
-import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { beforeAll, expect, it } from 'vitest';
 import { until } from '../../../src/local/wait.ts';
-import { addressOf, type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
-import { archiveNow, asSuperuser, installShop, PORTS, SHOP } from './application.ts';
+import { addressOf, type Client, type SetupLab } from '../../support/setup-lab.ts';
+import { archiveNow, asSuperuser, type InstalledShop, PORTS } from './application.ts';
 import { runSection } from './page.ts';
 
 const RESTORE_PAGE = new URL('../../../docs/backup/restore.md', import.meta.url);
-const SECOND = `  second: {repository: {path: ${SHARED}/offsite}, encrypt: false, schedule: {full: 'off', diff: 'off'}}\n`;
 
-describe.skipIf(machinesMissing())('a cluster with two repositories', { timeout: 400_000 }, () => {
+export function lostRepositoryCases(installed: () => InstalledShop): void {
   let lab: SetupLab;
   let client: Client;
   const loseFirst = (): Promise<string> => lab.operator.run('until rm -rf /mnt/backups/*; do :; done');
 
   beforeAll(async () => {
-    lab = await SetupLab.create(3);
-    await lab.operator.run(`mkdir ${SHARED}/offsite`);
-    client = await installShop(lab, clusterFile([1, 2, 3], SHOP + SECOND));
+    ({ lab, client } = installed());
     await lab.node(1).run('kornakctl backup create; kornakctl backup create --repo second');
-  }, 600_000);
-  afterAll(() => lab.remove());
+  });
 
   it("brings back a dropped table with the manual's commands", async () => {
     await client.sql(
@@ -37,7 +31,7 @@ describe.skipIf(machinesMissing())('a cluster with two repositories', { timeout:
       .join('\n')
       .replace('SOCKET_DIR', socketDir)
       .replace('PRIMARY', addressOf(await lab.leader(1)));
-    const password = await lab.operator.run('cat shop.secrets/users/shop.password');
+    const password = await lab.operator.run('cat /etc/shop/shop.password');
     await lab.node(2).run(`export PGPASSWORD=$(cat)\n${script}`, password);
     expect(await client.sql('INSERT INTO orders DEFAULT VALUES; SELECT count(*) FROM orders')).toBe('501');
   });
@@ -60,4 +54,4 @@ describe.skipIf(machinesMissing())('a cluster with two repositories', { timeout:
     expect(await client.lost()).toEqual([]);
     for (const port of PORTS) expect(await client.onPort(port).sql('SELECT 1')).toBe('1');
   });
-});
+}

@@ -1,26 +1,21 @@
 // The operator's machine is lost with the cluster file and the secrets, while an application writes.
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { beforeAll, expect, it } from 'vitest';
 import { until } from '../../../src/local/wait.ts';
-import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
-import { installShop, LOCAL_APPLICATION, PASSPHRASE, PORTS, SHOP } from './application.ts';
+import { type Client, clusterFile, type SetupLab } from '../../support/setup-lab.ts';
+import { type InstalledShop, LOCAL_APPLICATION, PASSPHRASE, PORTS } from './application.ts';
 import { runSection } from './page.ts';
 
-const FILE = clusterFile([1, 2, 3], `${SHOP}firewall: true # since the audit\n`);
-
-describe.skipIf(machinesMissing())('the cluster file and the secrets are lost', { timeout: 600_000 }, () => {
+export function lostSecretsCases(installed: () => InstalledShop, file: string): void {
   let lab: SetupLab;
   let client: Client;
 
   beforeAll(async () => {
-    lab = await SetupLab.create(3);
-    client = await installShop(lab, FILE);
+    ({ lab, client } = installed());
     await lab.operator.run('rm -r shop.secrets');
-  }, 600_000);
-  afterAll(() => lab.remove());
+  });
 
   it('plans with only the file', async () => {
-    const { stdout, stderr } = await lab.plan(FILE);
+    const { stdout, stderr } = await lab.plan(file);
     expect(stdout, stderr).toContain('Nothing to change.');
     expect(stderr).toContain('setup replace-ca');
   });
@@ -28,7 +23,7 @@ describe.skipIf(machinesMissing())('the cluster file and the secrets are lost', 
   it('takes the cluster over without a failed commit or a changed password', async () => {
     await lab.operator.run('rm cluster.yml');
     await runSection(lab.room, 'The cluster file and the secrets are lost', LOCAL_APPLICATION);
-    expect(await lab.operator.run('cat cluster.yml shop.secrets/passphrase')).toBe(FILE + PASSPHRASE);
+    expect(await lab.operator.run('cat cluster.yml shop.secrets/passphrase')).toBe(file + PASSPHRASE);
     await lab.operator.run(
       'test ! -e shop.secrets/users; cp shop.secrets/ca.crt /etc/shop/new; mv /etc/shop/{new,ca.crt}',
     );
@@ -50,7 +45,7 @@ describe.skipIf(machinesMissing())('the cluster file and the secrets are lost', 
     const plan = await lab.operator.run('mkdir other; cd other; cat > old.yml; kornakctl setup plan old.yml', older);
     const summary = plan.slice(plan.indexOf('Summary:'));
     expect(summary).toMatch(/a different file was applied from elsewhere on \d{4}-/);
-    expect(summary).toContain('Removes: BACKUPS AND WAL ARCHIVING, the firewall');
+    expect(summary).toContain('Removes: BACKUPS AND WAL ARCHIVING, alerts, the firewall');
     expect(summary).toMatch(/already pending on .*, for max_files_per_process/);
   });
-});
+}
