@@ -7,6 +7,7 @@ import { repack } from '../../../lab/machines/packages.ts';
 import { run } from '../../../src/local/process/run.ts';
 import { until } from '../../../src/local/wait.ts';
 import { buildPackage, hasPrograms } from './build-package.ts';
+import { packageFileCases } from './debian-package.ts';
 
 const DATA = '/var/lib/postgresql/shop';
 const CONFIG = `scope: shop
@@ -27,7 +28,7 @@ postgresql:
     unix_socket_directories: /var/run/postgresql
 `;
 
-describe.skipIf(machinesMissing() ?? !hasPrograms('micromamba'))('the package under systemd', () => {
+describe.skipIf(machinesMissing() ?? !hasPrograms('lintian', 'micromamba'))('the package under systemd', () => {
   let room: MachineRoom;
   let machine: Machine;
   let packageFile: string;
@@ -120,4 +121,6 @@ describe.skipIf(machinesMissing() ?? !hasPrograms('micromamba'))('the package un
     expect(await machine.run('ls /etc/kornak')).toBe('kornak.yml');
     expect(await machine.run('find /usr/bin /lib/systemd/system -name "patroni*"')).toBe('');
   });
+
+  describe('the package file', () => packageFileCases(() => ({ room, packageFile })));
 });

@@ -1,12 +1,12 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { SHARED } from '../../../lab/machines/machine.ts';
-import { MachineRoom, machinesMissing } from '../../../lab/machines/machines.ts';
+import type { MachineRoom } from '../../../lab/machines/machines.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
-import { buildPackage, hasPrograms } from './build-package.ts';
 
 const timeout = 900_000;
 
-describe.skipIf(machinesMissing() ?? !hasPrograms('lintian', 'micromamba'))('the Debian package', { timeout }, () => {
+/** Checks the package file, which must be in the room's shared directory. These cases wipe pg1. */
+export function packageFileCases(built: () => { readonly room: MachineRoom; readonly packageFile: string }): void {
   let room: MachineRoom;
   let packageFile: string;
 
@@ -16,13 +16,11 @@ describe.skipIf(machinesMissing() ?? !hasPrograms('lintian', 'micromamba'))('the
   }
 
   beforeAll(async () => {
-    room = await MachineRoom.create(['pg1']);
-    packageFile = await buildPackage(room.sharedDir, '0.1.0');
+    ({ room, packageFile } = built());
     await runChecked(['env', '--chdir', room.sharedDir, 'apt-get', 'download', 'patroni']);
-  }, timeout);
-  afterAll(() => room.remove());
+  });
 
-  test('has no lintian errors', async () => {
+  test('has no lintian errors', { timeout }, async () => {
     const lines = (await runChecked(['lintian', '--fail-on', 'none', packageFile], { timeoutMs: timeout })).split('\n');
     expect(lines.filter((line) => line.startsWith('E:'))).toEqual([]);
   });
@@ -51,4 +49,4 @@ describe.skipIf(machinesMissing() ?? !hasPrograms('lintian', 'micromamba'))('the
       '0',
     ]);
   });
-});
+}
