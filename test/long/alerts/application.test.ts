@@ -26,7 +26,8 @@ import { Doctor } from '../../support/doctor.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { startHttpReceiver } from '../../support/receivers.ts';
 
-const WITHIN_MS = 30_000;
+/** The agents compare collations only every 30 s. */
+const WITHIN_MS = 60_000;
 const http = await startHttpReceiver();
 const alerts = quickAlerts(http, {
   delay: 1,
@@ -239,16 +240,10 @@ describe.skipIf(!HAS_PGBACKREST || missingProxies().length > 0)('a cluster with 
     await expectAllResolved();
   });
 
-  test('a second primary without an agent, and a router that is gone', async () => {
+  test('a router that is gone', async () => {
     await proxies.router.kill();
-    await primary.ctl('pause', '--wait');
-    replica.signal('SIGTERM');
-    await replica.exited();
-    await replica.sql('select pg_promote()');
-    await expectFiring({ multiple_primaries: /a and b/, proxy_offline: /no longer being updated/ });
-    await replica.killPostgres('SIGQUIT');
-    replica.start();
+    await expectFiring({ proxy_offline: /no longer being updated/ });
     await proxies.router.start();
-    await until('both are resolved', () => !('multiple_primaries' in firing() || 'proxy_offline' in firing()));
+    await expectAllResolved();
   });
 });

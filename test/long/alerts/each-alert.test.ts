@@ -203,16 +203,26 @@ test('sync_degraded and member_down, which ends when the member returns or is fo
   for (const alert of [second, await degraded]) if (alert !== undefined) await expectResolved(http, alert);
 });
 
-test('multiple_primaries', async () => {
+test('multiple_primaries, while the second one has no agent and after that has returned', async () => {
   const firing = nextFiring(http, 'multiple_primaries');
   await cluster.ctl('pause', '--wait');
+  replica.signal('SIGTERM');
+  await replica.exited();
   await replica.sql('select pg_promote()');
+  const names = [primary.name, replica.name].toSorted().join(' and ');
   expect(await firing).toMatchObject({
     severity: 'critical',
-    summary: expect.stringContaining(`run as primaries; ${primary.name} holds the leader lock`) as string,
+    summary: expect.stringContaining(`${names} run as primaries; ${primary.name} holds the leader lock`) as string,
     runbook: 'kornakctl alerts runbook multiple_primaries',
   });
+  replica.start();
+  await until('its agent reports a primary', async () =>
+    (await replica.api('/patroni')).text.includes('"role": "primary"'),
+  );
   await expectCheck(2, 'more than one primary');
+  expect(http.notifications()).not.toContainEqual(
+    expect.objectContaining({ id: (await firing).id, status: 'resolved' }),
+  );
   await cluster.ctl('resume');
   await expectResolved(http, await firing);
 });

@@ -83,25 +83,21 @@ async function restartReplica(prefix: readonly string[]): Promise<void> {
 }
 
 describe('leadership', () => {
-  it('names two primaries', async () => {
+  it('names a second primary, while its agent is dead and after it has returned', async () => {
     await ctl('pause', '--wait');
     await doctor.finds('maintenance-mode');
-    await replica.sql('select pg_promote()');
-    const finding = await doctor.finds('multiple-primaries');
-    expect(finding.evidence).toContainEqual(expect.stringMatching(`^${replica.name} .* does not hold the leader lock`));
-    await doctor.follow(finding);
-    await doctor.findsNothing();
-  });
-
-  it('names a second primary whose agent is dead', async () => {
-    await ctl('pause', '--wait');
     await replica.killAgent();
     await doctor.finds('member-unreachable');
     await replica.sql('select pg_promote()');
     await doctor.finds('member-missing');
     const finding = await doctor.finds('multiple-primaries', /its agent does not answer/);
     replica.start();
-    await doctor.follow(finding);
+    const managed = await doctor.finds(
+      'multiple-primaries',
+      new RegExp(`^${replica.name} is a primary on timeline .* does not hold the leader lock`, 'm'),
+    );
+    expect(finding.commands).toEqual([expect.stringMatching(/^systemctl start /), ...managed.commands]);
+    await doctor.follow(managed);
     await doctor.findsNothing();
   });
 
