@@ -5,14 +5,16 @@ import { DASHBOARD_STATUS } from '../../../src/features/dashboard/status.ts';
 import type { Stats } from '../../../src/features/monitor/stats/stats.ts';
 import { launch } from '../../../src/local/process/launch.ts';
 import { until } from '../../../src/local/wait.ts';
-import { ProbedCluster } from '../probe/probed-cluster.ts';
+import { PAGER, ProbedCluster } from '../probe/probed-cluster.ts';
 
 const ADDRESS = '10.0.0.100';
 const CURL = 'curl -sSf --cacert /etc/kornak/tls/ca.crt -u "kornak:$(cat /etc/kornak/secrets/restapi.password)"';
 const INSERT = 'INSERT INTO visits DEFAULT VALUES';
+/** Five logins in each 15 s, for longer than a failure needs to be confirmed and to fire. */
+const LOGINS_UNTIL_PAGE = 10;
 
 describe.skipIf(installedMissing())('an installed cluster', () => {
-  const probed = new ProbedCluster(`proxy: { virtual_ip: ${ADDRESS} }\nalerts: { enabled: true }`);
+  const probed = new ProbedCluster(`proxy: { virtual_ip: ${ADDRESS} }\nalerts: { ${PAGER} }`);
 
   test('names its processes, and keeps their command lines', async () => {
     const names = await probed.cluster.at('pg1').run("ps -o comm= $(pgrep -f '^[^ ]*node .*checkout') | sort -u");
@@ -38,7 +40,7 @@ describe.skipIf(installedMissing())('an installed cluster', () => {
     }
   });
 
-  test("records a switchover's outage at the time when a client could not write", async () => {
+  test("records a switchover's outage at the time when a client could not write, and pages nobody", async () => {
     const { cluster } = probed;
     const url = cluster.url(ADDRESS, 5000);
     await cluster.sql(url, 'CREATE TABLE visits (at timestamptz DEFAULT now())');
@@ -51,8 +53,10 @@ describe.skipIf(installedMissing())('an installed cluster', () => {
       await until('the client writes', async () => (await cluster.sql(url, newer)) === 't');
     };
     await writes();
+    await probed.prober();
     await cluster.at('pg1').run('kornakctl switchover --force');
     await writes();
+    writer.signal('SIGKILL');
     const { history } = await probed.statusWhen('the outage has ended', (status) => {
       const last = status.history?.outages.at(-1);
       return last?.planned !== undefined && last.ended_at !== null;
@@ -62,6 +66,9 @@ describe.skipIf(installedMissing())('an installed cluster', () => {
       'SELECT lag(at) OVER (ORDER BY at), at FROM visits ORDER BY at - lag(at) OVER (ORDER BY at) DESC NULLS LAST LIMIT 1';
     console.info(`probe: ${from}|${to}\nclient: ${await cluster.sql(url, longest)}`);
     expect(await cluster.sql(url, `SELECT (lag, at) OVERLAPS ('${from}', '${to}') FROM (${longest}) gap`)).toBe('t');
+    await probed.logins(LOGINS_UNTIL_PAGE);
+    expect((await probed.allWork()).history?.outages.at(-1)).toMatchObject({ planned: 'switchover' });
+    expect(probed.pages()).toEqual([]);
   });
 
   test("lists only the application's queries, unless asked for all", async () => {

@@ -7,8 +7,6 @@ import { until } from '../../../src/local/wait.ts';
 import { PAGER, ProbedCluster } from './probed-cluster.ts';
 
 const SATURATION_MS = 1000 * Number(process.env['KORNAK_TEST_SATURATION_SECONDS'] ?? 45);
-/** Five logins in each 15 s, for longer than a failure needs to be confirmed and to fire. */
-const LOGINS_UNTIL_PAGE = 10;
 
 describe.skipIf(installedMissing())('nobody is paged', { timeout: 300_000 + SATURATION_MS }, () => {
   const probed = new ProbedCluster(`proxy: { virtual_ip: 10.0.0.100 }\nalerts: { ${PAGER} }`);
@@ -17,17 +15,6 @@ describe.skipIf(installedMissing())('nobody is paged', { timeout: 300_000 + SATU
   test('by the installation, although the pager works', async () => {
     await probed.cluster.at('pg1').run('kornakctl alerts test');
     expect(probed.pages().map(({ status }) => status)).toContain('test');
-    expect(fired()).toEqual([]);
-  });
-
-  test('by a switchover, which the history shows as planned', async () => {
-    const before = await probed.cluster.primary();
-    await probed.prober();
-    const standby = await before.sql("SELECT application_name FROM pg_stat_replication WHERE sync_state = 'sync'");
-    await before.run(`kornakctl switchover --force --candidate ${standby}`);
-    expect((await probed.cluster.healthy()).name).toBe(standby);
-    await probed.logins(LOGINS_UNTIL_PAGE);
-    expect((await probed.allWork()).history?.outages.at(-1)).toMatchObject({ planned: 'switchover' });
     expect(fired()).toEqual([]);
   });
 
