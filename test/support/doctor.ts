@@ -1,4 +1,5 @@
 // Runs doctor on a real cluster, and follows its advice as an operator would.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { DoctorReport, Finding } from '../../src/features/monitor/doctor/report.ts';
 import { KORNAK } from '../../src/local/cluster/product.ts';
@@ -10,6 +11,8 @@ export const API_LOGIN = { username: 'operator', password: 'ap1-s3cret' };
 export const WITH_API_LOGIN = { restapi: { authentication: API_LOGIN } };
 
 const WITHIN_MS = 45_000;
+/** Each run starts kornakctl and inspects every member, which would slow down the change that a test waits for. */
+const PAUSE_MS = 1_000;
 const EXIT_CODES = { ok: 0, warning: 1, critical: 2 };
 
 export class Doctor {
@@ -61,8 +64,13 @@ export class Doctor {
 
   async #until<T>(what: string, pick: (report: DoctorReport) => T | undefined): Promise<T> {
     let last: DoctorReport | undefined;
+    const ask = async (): Promise<T | undefined> => {
+      if (last !== undefined) await sleep(PAUSE_MS);
+      last = await this.report();
+      return pick(last);
+    };
     try {
-      return await until(what, async () => pick((last = await this.report())), WITHIN_MS);
+      return await until(what, ask, WITHIN_MS);
     } catch (error) {
       throw new Error(`${String(error)}\nlast report: ${JSON.stringify(last, null, 2)}`, { cause: error });
     }

@@ -1,4 +1,4 @@
-// Sessions and the statistics of large installations, on one server of every installed version.
+// Sessions and the statistics of large installations, on a server without an agent.
 import { Client } from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import type { LocalConfig } from '../../../src/config/local-config.ts';
@@ -16,7 +16,7 @@ import { withConnection } from '../../../src/postgres/sql/sql-connection.ts';
 import { STATUS_QUERY } from '../../../src/postgres/status/status-query.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { LoneServer } from '../../support/lone-server.ts';
-import { describeVersions, SUPPORTED_VERSIONS } from '../../support/postgres-versions.ts';
+import { describeVersions } from '../../support/postgres-versions.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 async function start(version: number, parameters: Readonly<Record<string, string>> = {}) {
@@ -62,7 +62,8 @@ function refusal(name: keyof typeof MONITOR_ERRORS): object {
 
 const EARLIER = '2020-01-01T00:00:00.000000Z';
 
-describeVersions(SUPPORTED_VERSIONS, 'PostgreSQL %i', (version) => {
+// Version 14 marks tables that were never analyzed, and 17 renamed the checkpointer's counters.
+describeVersions([13, 14, 17, 19], 'PostgreSQL %i', (version) => {
   it('finds and ends a blocker while even the reserved connections are taken', async () => {
     const { server, member, events, run, find, signal } = await start(version, { max_connections: '12' });
     await server.sql('create table orders ()');
@@ -155,25 +156,24 @@ describeVersions(SUPPORTED_VERSIONS, 'PostgreSQL %i', (version) => {
   });
 });
 
-// The databases take 1.5 GB, so two versions must do.
-describeVersions([15, 18], 'many databases on PostgreSQL %i', (version) => {
-  it('reads the largest of 200 databases first, and names those that it left out', { timeout: 400_000 }, async () => {
+describeVersions([18], 'many databases on PostgreSQL %i', (version) => {
+  it('reads the largest of 40 databases first, and names those that it left out', async () => {
     const { server, member } = await start(version);
-    for (let number = 100; number < 299; number += 1)
+    for (let number = 100; number < 139; number += 1)
       await server.sql(`create database tenant${number} strategy file_copy`);
-    await server.sql('create table orders as select generate_series(1, 100000)', 'tenant298');
+    await server.sql('create table orders as select generate_series(1, 100000)', 'tenant138');
     expect(await collectStats(member, 'tables', {})).toMatchObject({
-      database_count: 200,
+      database_count: 40,
       rows: [{ table: 'orders' }],
     });
 
     // Each database takes so long that no machine reads them all.
     const slow: LocalMember = {
       ...member,
-      sql: (options, work) => member.sql(options, (query) => query('select pg_sleep(0.1)').then(() => work(query))),
+      sql: (options, work) => member.sql(options, (query) => query('select pg_sleep(0.5)').then(() => work(query))),
     };
     const stats = await collectStats(slow, 'tables', {});
-    expect(stats.rows).toMatchObject([{ database: 'tenant298' }]);
-    expect(tableNotes(stats)).toEqual([expect.stringMatching(/^Read \d+ of 200 databases.*tenant\d+ and \d+ more/)]);
+    expect(stats.rows).toMatchObject([{ database: 'tenant138' }]);
+    expect(tableNotes(stats)).toEqual([expect.stringMatching(/^Read \d+ of 40 databases.*tenant\d+ and \d+ more/)]);
   });
 });

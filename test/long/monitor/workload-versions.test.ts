@@ -1,4 +1,4 @@
-// The facts about sessions, vacuum and collations on every supported version of PostgreSQL.
+// The facts about sessions, vacuum and collations, on the versions of PostgreSQL that differ in them.
 import { link, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -11,7 +11,7 @@ import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { probe } from '../../support/alert-builders.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
-import { binDirOf, describeVersions, SUPPORTED_VERSIONS } from '../../support/postgres-versions.ts';
+import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const settings = {
@@ -19,7 +19,8 @@ const settings = {
   parameters: { ...SETTINGS.parameters, max_prepared_transactions: '2', autovacuum: 'off' },
 };
 
-describeVersions(SUPPORTED_VERSIONS, 'facts on PostgreSQL %i', (version) => {
+// Version 15 records a database's collation version, and 18 is the last with a limit on multixact members.
+describeVersions([13, 15, 18, 19], 'facts on PostgreSQL %i', (version) => {
   let bench: PostgresBench;
   let server: PostgresMember;
 
