@@ -57,6 +57,11 @@ export interface BackedUp {
 
 const ORDERS = 'create table orders as select generate_series(1, 1000) as id';
 
+/** In synchronous mode, the default lease is long already, and a failover does not wait for it. */
+function withLongLease(dcs: Settings = {}): Settings {
+  return dcs['synchronous_mode'] === true ? dcs : { kornak: LONG_LEASE, ...dcs };
+}
+
 /** A cluster that archives and is backed up as in the PostgreSQL manual, without pgBackRest. */
 export async function withBaseBackup(options: ClusterOptions = {}, ...setUp: readonly string[]): Promise<BackedUp> {
   const dir = scratchDirectory('archive', 'space', 'later');
@@ -65,7 +70,7 @@ export async function withBaseBackup(options: ClusterOptions = {}, ...setUp: rea
     members: ['a', 'b'],
     ...options,
     parameters,
-    dcs: { ...LONG_LEASE, ...options.dcs },
+    dcs: withLongLease(options.dcs),
   });
   const [leader] = await startMembers(cluster);
   for (const statement of [ORDERS, ...setUp]) await leader.sql(statement.replaceAll('DIR', dir));
@@ -82,7 +87,7 @@ export async function takeBaseBackup(leader: TestMember, dir: string, ...flags: 
 
 /** A cluster with one backup in a pgBackRest repository. */
 export async function withRepository(options: ClusterOptions = {}, backup: Settings = {}): Promise<BackedUp> {
-  const cluster = await ownCluster({ members: ['a', 'b'], ...options, dcs: { ...LONG_LEASE, ...options.dcs } });
+  const cluster = await ownCluster({ members: ['a', 'b'], ...options, dcs: withLongLease(options.dcs) });
   await bootstrapWithBackups(cluster, { prefer_replica: false, ...backup });
   const [leader] = await startMembers(cluster);
   await leader.sql(ORDERS);

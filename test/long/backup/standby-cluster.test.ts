@@ -1,6 +1,7 @@
 // A standby cluster whose backup settings name its source's stanza.
 import { describe, expect, test } from 'vitest';
 import { bootstrapWithBackups, repositoryOf } from '../../../lab/backup/repository.ts';
+import { alertsStatus } from '../../support/alert-cluster.ts';
 import {
   backupJson,
   backupsReady,
@@ -42,9 +43,10 @@ describe.skipIf(!HAS_PGBACKREST)('a promoted standby cluster', () => {
     await writeSegments(standby, 2);
     await until(
       'the alert fires',
-      async () => (await standby.ctl('alerts', 'list', '--json')).stdout.includes('archive_held'),
+      async () => (await alertsStatus(standby)).alerts.some(({ alert }) => alert === 'archive_held'),
       90_000,
     );
+    expect((await standby.ctl('alerts', 'list', '--json')).stdout).toContain('archive_held');
     for (const command of ['create', 'expire'])
       expect(await backupJson(standby, command)).toMatchObject({ code: 'KN0113' });
     await ctl(standby, 'edit-config', '--force', '-s', 'kornak.backup.stanza=own');

@@ -22,7 +22,7 @@ import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from '../upgrade/re
 const WAIT_MS = 60_000;
 
 async function start(repository: object, options: ClusterOptions = {}) {
-  const cluster = await ownCluster({ members: ['a', 'b'], dcs: LONG_LEASE, ...options });
+  const cluster = await ownCluster({ members: ['a', 'b'], dcs: { kornak: LONG_LEASE }, ...options });
   await useSmallSegments(cluster);
   await bootstrapWithBackups(cluster, { backlog_max: '12MB', clone_replicas: true, drill: { amcheck: false } });
   const second = {

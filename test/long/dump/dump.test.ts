@@ -33,7 +33,7 @@ async function sqlIn({ target }: TestMember, database: string, statement: string
 
 async function withShop(dump: object, members = ['a']) {
   const dir = scratchDirectory();
-  const cluster = await ownCluster({ members, dcs: { ...LONG_LEASE, kornak: { dump: { path: dir, ...dump } } } });
+  const cluster = await ownCluster({ members, dcs: { kornak: { ...LONG_LEASE, dump: { path: dir, ...dump } } } });
   const [leader] = await startMembers(cluster);
   await leader.sql('create role clerk');
   await leader.sql(`create database "${SHOP}" template template0 encoding 'LATIN1' locale 'C'`);
@@ -116,7 +116,7 @@ test('restores plain SQL dumps, and refuses damaged ones without leaving anythin
 test('the schedule follows the leader, and retention keeps the newest dumps', async () => {
   const { cluster, leader, dir } = await withShop({ schedule: '*/2 * * * * *', retention: 2 }, ['a', 'b']);
   const [replica = leader] = cluster.others(leader);
-  const dumps = async () => (JSON.parse(await ctl(leader, 'dump', 'list', '--json')) as { dumps: Dump[] }).dumps;
+  const dumps = async () => (await leader.api('/kornak/dump/dumps')).json['dumps'] as readonly Dump[];
   await until('the leader has taken a dump', async () => (await dumps()).length > 0);
   await until('no dump is running', async () =>
     (await cluster.storeValue('kornak/features/dump/schedules/dump'))?.includes('"attempts":0'),
@@ -131,4 +131,6 @@ test('the schedule follows the leader, and retention keeps the newest dumps', as
     120_000,
   );
   expect(readdirSync(`${dir}/demo`).length).toBeLessThanOrEqual(3);
+  const listed = JSON.parse(await ctl(leader, 'dump', 'list', '--json')) as { dumps: Dump[] };
+  expect(new Set(listed.dumps.map(({ member }) => member))).toEqual(new Set([replica.name]));
 });

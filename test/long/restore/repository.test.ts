@@ -44,7 +44,7 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
     const fresh = await ownCluster({
       scope: 'fresh',
       members: ['x', 'y'],
-      dcs: { ...LONG_LEASE, kornak: { backup } },
+      dcs: { kornak: { ...LONG_LEASE, backup } },
       more,
     });
     const [leader] = await startMembers(fresh);
