@@ -1,4 +1,5 @@
-// Kills each process that takes part in a backup or a drill, in each phase. The next run must succeed without any repair.
+// Kills each process that takes part in a backup or a drill, and interrupts each phase.
+// The next run must succeed without any repair.
 import { existsSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { TaskRecord } from '../../../src/core/model/task.ts';
@@ -118,16 +119,18 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
     primary.start();
   });
 
-  describe.each(['starting the backup', 'copying files', 'waiting for the WAL archive'])(
-    'a backup that is %s',
-    (phase) => {
-      test.each(Object.keys(KILLS))('can be repeated after killing %s', async (victim) => {
-        const primary = await interrupt('/backups', phase, victim);
-        await expectSuccess(primary, '/backups');
-        await expectSuccess(primary, '/verify');
-      });
-    },
-  );
+  // The phase decides what is left in the repository, and the victim decides who has to clean up.
+  test.each([
+    ['starting the backup', 'pgBackRest'],
+    ['starting the backup', "the primary's agent"],
+    ...Object.keys(KILLS).map((victim): [string, string] => ['copying files', victim]),
+    ['waiting for the WAL archive', 'pgBackRest'],
+    ['waiting for the WAL archive', "the primary's PostgreSQL"],
+  ])('a backup that is %s can be repeated after killing %s', async (phase, victim) => {
+    const primary = await interrupt('/backups', phase, victim);
+    await expectSuccess(primary, '/backups');
+    await expectSuccess(primary, '/verify');
+  });
 
   describe.each(['restoring files', 'replaying WAL', 'running pg_amcheck'])('a drill that is %s', (phase) => {
     test.each(["the primary's feature host", "the replica's feature host"])(

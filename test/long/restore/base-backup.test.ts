@@ -42,7 +42,7 @@ test('restores to the moment before a DROP TABLE across a failover, and can be u
   for (const member of cluster.members) expect(await orderCount(member)).toBe('no table');
 });
 
-test('stops at each kind of target, and an inspection leaves the cluster alone', async () => {
+test('an inspection stops at each kind of target, leaves the cluster alone, and is reported by doctor', async () => {
   const { leader, source, dir } = await withBaseBackup({ members: ['a'] });
   const one = async (statement: string): Promise<string> => String((await leader.sql(statement))[0]?.['value']);
   await leader.sql('delete from orders where id > 900');
@@ -73,10 +73,12 @@ test('stops at each kind of target, and an inspection leaves the cluster alone',
   expect(await one('select pg_postmaster_start_time()::text as value')).toBe(started);
   expect(readdirSync(`${dir}/archive`).filter((name) => !name.startsWith('00000001'))).toEqual([]);
   expect(readdirSync(leader.dir).filter((name) => name.includes('inspect'))).toEqual([]);
+
+  await expectDoctorRemovesCopy(leader, source);
 });
 
-test('doctor reports a forgotten inspection copy, and its fix deletes the copy', async () => {
-  const { leader, source } = await withBaseBackup({ members: ['a'] });
+/** doctor reports a forgotten inspection copy, and its fix deletes the copy. */
+async function expectDoctorRemovesCopy(leader: TestMember, source: readonly string[]): Promise<void> {
   const doctor = new Doctor(leader.file);
   const { data_dir: dir } = (await restore(leader, '--inspect', '--latest', ...source)).result;
 
@@ -86,7 +88,7 @@ test('doctor reports a forgotten inspection copy, and its fix deletes the copy',
 
   await doctor.findsNo('inspection-copy');
   expect(existsSync(dir)).toBe(false);
-});
+}
 
 test('bad input is refused, and leaves the cluster running on its data', async () => {
   const { cluster, leader, source, dir } = await withBaseBackup({ members: ['a'] });

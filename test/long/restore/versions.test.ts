@@ -40,6 +40,11 @@ describe.each([13, 14, 15, 16, 17, 18, 19])('PostgreSQL %i', (version) => {
     expect(await countAt(LATEST)).toBe('0');
     await expect(countAt({ kind: 'xid', value: '999999' })).rejects.toMatchObject({ problem: { code: 'KN0231' } });
   });
+});
+
+// PostgreSQL 16 changed how pg_hba.conf includes files.
+describe.each([13, 16, 19])('PostgreSQL %i', (version) => {
+  const isMissing = binDirOf(version) === undefined;
 
   test.skipIf(isMissing)("an inspected copy admits only those whom the member's pg_hba.conf admits", async () => {
     const server = await LoneServer.start(version);

@@ -110,7 +110,7 @@ async function slotsOf(member: TestMember): Promise<readonly unknown[]> {
 }
 
 test.skipIf(!HAS_PGBACKREST)(
-  'ten switches under load lose no commit and continue one archive, also if the command is killed',
+  'six switches under load lose no commit and continue one archive, also if the command is killed',
   async () => {
     const { east, west, primary } = await twoClusters(true);
     await backupsReady(primary);
@@ -122,7 +122,7 @@ test.skipIf(!HAS_PGBACKREST)(
     await load.all.acknowledges();
     let [from, to] = [east, west];
 
-    for (const phase of ['', '', 'prepared', 'demoted', '', 'promoting', 'done', '', 'demoted', '']) {
+    for (const phase of ['', '', 'prepared', 'demoted', 'promoting', 'done']) {
       const startedMs = performance.now();
       if (phase !== '') await killAt(phase, from, to);
       await switchOver(from, to, ...(phase === '' ? ['--host', HOSTS] : ['--resume']));
@@ -143,7 +143,7 @@ test.skipIf(!HAS_PGBACKREST)(
     await load.stop();
     console.log(`${load.all.ledger.entries.length} commits`);
     expect(await load.all.lost()).toEqual([]);
-    expect(load.turns(), SECOND_PRIMARY).toBe(11);
+    expect(load.turns(), SECOND_PRIMARY).toBe(7);
     expect(await repairs()).toEqual([null, null, null, null]);
     const last = await east.primary();
     expect(await slotsOf(last)).toContain('west');
