@@ -9,25 +9,53 @@ import { ETCD_SECRETS, SECRETS_DIR } from '../render/layout.ts';
 import { passwordsOnHosts } from './complete-secrets.ts';
 import { secretLine, type Secrets } from '../render/secrets.ts';
 
-/** Adds nothing to a directory that has a CA. `spec` gives the secrets their names. Throws Refusal. */
-export function recoverSecrets(stored: Secrets, spec: ClusterSpec, hosts: readonly LeavingHost[]): Secrets {
+/**
+ * Adds only backup passphrases to a directory that has a CA. `spec` gives the secrets their names, and `next` is the
+ * file that replaces it. Throws Refusal.
+ */
+export function recoverSecrets(
+  stored: Secrets,
+  spec: ClusterSpec,
+  hosts: readonly LeavingHost[],
+  next = spec,
+): Secrets {
+  const kept = withPassphrases(stored, spec, hosts, next);
   const [bundle, ...others] = new Set(hosts.flatMap(({ facts }) => trustedBy(facts) ?? []));
-  if (stored.has('ca.crt') || bundle === undefined) return stored;
+  if (stored.has('ca.crt') || bundle === undefined) return kept;
   // The hosts differ if a replacement of the CA was interrupted.
   const all = new Set([bundle, ...others].flatMap(certificatesIn).map(String));
   const trusted = others.length === 0 ? bundle : [...all].join('');
-  const named = namedSecrets(spec, hosts);
-  assertSamePassphrases(spec, stored, named);
-  return new Map([['ca.crt', trusted], ...passwordsOnHosts(hosts), ...named, ...stored]);
+  return new Map([['ca.crt', trusted], ...passwordsOnHosts(hosts), ...namedSecrets(spec, hosts), ...kept]);
 }
 
-/** A repeated `setup init` generates a new passphrase, while the hosts may have the only copy of the real one. */
-function assertSamePassphrases({ backup = {} }: ClusterSpec, stored: Secrets, onHosts: Secrets): void {
+/** Adds the hosts' backup passphrases, which may be the only copies. Throws Refusal if a stored one differs. */
+function withPassphrases(
+  stored: Secrets,
+  spec: ClusterSpec,
+  hosts: readonly LeavingHost[],
+  next: ClusterSpec,
+): Secrets {
+  const secrets = new Map(stored);
+  for (const [setting, name] of passphraseNames(spec)) {
+    const used = hosts.map((host) => secretLine(namedSecrets(spec, [host]), name));
+    // An interrupted apply may already have given some hosts the next one.
+    const wanted = secretLine(stored, passphraseNames(next).get(setting) ?? name);
+    const old = used.find((value) => value !== '' && value !== wanted);
+    if (old === undefined) continue;
+    if (!stored.has(name)) secrets.set(name, `${old}\n`);
+    else if (secretLine(stored, name) !== old) throw new Refusal(SETUP_ERRORS.otherPassphrase({ name }));
+  }
+  return secrets;
+}
+
+/** The secret's name for each passphrase setting. */
+function passphraseNames({ backup = {} }: ClusterSpec): ReadonlyMap<string, string> {
+  const names = new Map<string, string>();
   withSecrets(backup, (name, path) => {
-    const differs = stored.has(name) && onHosts.has(name) && secretLine(stored, name) !== secretLine(onHosts, name);
-    if (path.at(-1) === 'passphrase' && differs) throw new Refusal(SETUP_ERRORS.otherPassphrase({ name }));
+    if (path.at(-1) === 'passphrase') names.set(path.join('.'), name);
     return name;
   });
+  return names;
 }
 
 /** The values of the file's `{secret: NAME}` references. */

@@ -155,7 +155,7 @@ async function baseOf(
   const existingUsers = catalog
     ? Object.keys(catalog.roles)
     : previous.users.flatMap(({ name }) => (isOld ? name : []));
-  const recovered = recoverSecrets(stored, previous, seen);
+  const recovered = recoverSecrets(stored, previous, seen, spec);
   const secrets = await completeSecrets({ spec, dir, stored: recovered, hosts, existingUsers, now: new Date() });
   const nodes = observation.hosts.filter(({ roles }) => roles.includes('database')).map(({ facts }) => facts.hardware);
   const versions = new Map(hosts.map((host) => [host.name, programVersions(host, probes.get(host.address))]));

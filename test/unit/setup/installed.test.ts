@@ -86,6 +86,27 @@ it("a new secrets directory never replaces the hosts' backup passphrase", async 
   expect(recover('k', 'a new key').get('p')).toBe(NAMED.get('p'));
 });
 
+describe('the backup passphrase in a complete secrets directory', () => {
+  const spec = decode(FEATURES);
+  const renamed = FEATURES.replace('{secret: p}', '{secret: hook}');
+  const directory = () => new Map([...NAMED, ['ca.crt', 'the CA']]);
+
+  it.each([FEATURES, renamed, PLAIN])('is refused if edited, and recovered if missing (%#)', async (next) => {
+    const { hosts } = await installed(FEATURES);
+    const stored = directory().set('p', 'edited\n');
+    expect(() => recoverSecrets(stored, spec, hosts, decode(next))).toThrow('differs from the backup passphrase');
+    stored.delete('p');
+    expect(recoverSecrets(stored, spec, hosts, decode(next))).toEqual(directory());
+  });
+
+  it.each([0, 1, 3])('can be replaced by one with a new name, which %i hosts already have', async (count) => {
+    const before = await installed(FEATURES);
+    const after = await installed(renamed);
+    const hosts = [...after.hosts.slice(0, count), ...before.hosts.slice(count)];
+    expect(recoverSecrets(directory(), spec, hosts, decode(renamed))).toEqual(directory());
+  });
+});
+
 describe("without the CA's key", () => {
   it('refuses only what needs a certificate', async () => {
     const [seen, spec] = [await installed(PLAIN), decode(`${PLAIN}proxy: {names: [new.test]}`)];
