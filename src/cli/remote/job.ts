@@ -91,10 +91,12 @@ function inputOf(request: Request): Job['input'] {
   const { name, command, options } = request;
   const lacks = (flag: string): boolean =>
     command.options.some(({ long }) => long === flag) && !hasOption(request, flag);
-  if (hasOption(request, '--password') || (lacks('--password-file') && lacks('--password-stdin'))) return 'password';
+  const passwordFile = options.findLast(({ flag }) => flag === '--password-file')?.value;
+  if (hasOption(request, '--password', '--password-stdin') || passwordFile === '-') return 'password';
+  if (lacks('--password-file') && lacks('--password-stdin')) return 'password';
   const namesStdin = [...options.map(({ value }) => value), ...command.args].includes('-');
   const mayPrompt = lacks('--force') || name === 'remove';
-  return namesStdin || mayPrompt || hasOption(request, '--password-stdin') ? 'text' : 'nothing';
+  return namesStdin || mayPrompt ? 'text' : 'nothing';
 }
 
 function environmentOf(name: string): readonly string[] {

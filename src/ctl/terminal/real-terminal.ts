@@ -1,6 +1,7 @@
 import { createInterface, type Interface } from 'node:readline';
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
+import { isatty } from 'node:tty';
 import colours from 'picocolors';
 import { decodeText } from '../../config/yaml/decode-text.ts';
 import { ProgressLine } from '../output/progress-line.ts';
@@ -28,6 +29,10 @@ export class RealTerminal implements Terminal {
     });
     // Likewise if the terminal is gone. There is nowhere left to report that.
     process.stderr.on('error', () => undefined);
+  }
+
+  get isInputTerminal(): boolean {
+    return isatty(0);
   }
 
   get isOutputClosed(): boolean {

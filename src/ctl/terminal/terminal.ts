@@ -6,6 +6,8 @@ export interface Terminal {
   readonly isOutputClosed: boolean;
   /** stdout is a terminal, and not a pipe or a file. */
   readonly isOutputTerminal: boolean;
+  /** stdin is a terminal, which echoes what `read` gets from it. */
+  readonly isInputTerminal: boolean;
   out(line: string): void;
   /** Prints a table that shows the user what the command acts on. `--json` omits it. */
   table(text: string): void;

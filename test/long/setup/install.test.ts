@@ -71,6 +71,8 @@ async function expectTerminal(lab: SetupLab): Promise<void> {
     const script = `${typing(query, 'Password:', password)}; ! grep -Ff shop.secrets/users/shop.password screen`;
     await expectRun(lab, script, /answer\s+42/);
   }
+  const create = typing('user create ann --force --password-stdin', 'Password for ann', password);
+  await expectRun(lab, `${create} && ! grep -Ff shop.secrets/users/shop.password screen`, /Password for ann/);
 }
 
 async function expectEndings(lab: SetupLab): Promise<void> {

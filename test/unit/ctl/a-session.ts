@@ -32,6 +32,7 @@ export class FakeTerminal implements Terminal {
   cleared = 0;
   isOutputClosed = false;
   isOutputTerminal = true;
+  isInputTerminal = false;
   /** Ends an endless command. */
   sleepsLeft = 1_000;
   nowMs = new Date(2026, 10, 23, 6, 38, 49, 683).getTime();

@@ -96,7 +96,8 @@ test.each([
   ['restart shop', 'text'],
   ['remove shop', 'text'],
   ['edit-config --force --apply -', 'text'],
-  ['user create ann --force --password-stdin', 'text'],
+  ['user create ann --force --password-stdin', 'password'],
+  ['user create ann --force --password-file -', 'password'],
   ['user create ann --force', 'password'],
 ])('"%s" reads %s from standard input', async (line, input) => {
   expect(await jobOf(line)).toMatchObject({ input });

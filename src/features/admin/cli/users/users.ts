@@ -150,6 +150,7 @@ function passwordSource({ passwordFile, passwordStdin }: PasswordFlags): string 
 
 async function readPassword(name: string, flags: PasswordFlags, { terminal }: Session): Promise<string> {
   const source = passwordSource(flags);
+  if (source === '-' && terminal.isInputTerminal) return terminal.askSecret(`Password for ${oneLine(name)}`);
   // The confirmation cannot be read from standard input after the password.
   const isAnswerable = source !== '-' || flags.force === true || flags.dryRun === true;
   if (source !== undefined && isAnswerable) return secretFromText(await terminal.read(source));
