@@ -10,13 +10,14 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { processesIn } from '../../../src/local/process/processes.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import { endArchivingAtExit } from '../../../src/postgres/wal/last-archiving.ts';
-import { allProcesses, title } from '../../../src/system/process-table.ts';
+import { allProcesses, childrenOf, title } from '../../../src/system/process-table.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { eventually } from '../../support/real-clock.ts';
@@ -112,6 +113,25 @@ describe('stopping a server', () => {
     const stop = { kind: 'stop', mode: 'fast', checkpointFirst: true, why: 'test' } as const;
     const { shutdownLsn } = await a.done(stop);
     expect(await a.done(stop)).toEqual({ shutdownLsn, timeline: 1 });
+  });
+
+  test('a client that connects during the shutdown and sends nothing does not delay it', async () => {
+    if ((await a.observe()).postmaster === undefined) await start();
+    const postmaster = await postmasterOf(a);
+    const pidFile = join(a.options.dataDir, 'postmaster.pid');
+    const checkpointers = childrenOf(postmaster, (text) => text.includes('checkpointer'));
+    for (const { pid } of checkpointers) process.kill(pid, 'SIGSTOP');
+    process.kill(postmaster.pid, 'SIGINT');
+    await eventually('the shutdown has begun', () => readFileSync(pidFile, 'utf8').includes('stopping'));
+    const client = connect(a.options.port, '127.0.0.1');
+    onTestFinished(() => void client.destroy());
+    const isUnnamed = (text: string): boolean => text === title(postmaster.pid);
+    await eventually('the client has a process', () => childrenOf(postmaster, isUnnamed).length > 0);
+    for (const { pid } of checkpointers) process.kill(pid, 'SIGCONT');
+
+    await a.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' }, { withinMs: 15_000 });
+
+    expect(existsSync(pidFile), 'only a killed server leaves its pid file').toBe(false);
   });
 
   test('a consumer of a logical slot that confirms nothing does not keep the shutdown from being clean', async () => {
