@@ -13,7 +13,7 @@ let replica: TestMember;
 // With mmap, the shared memory is in the member's own data directory.
 const options = {
   members: ['a', 'b'],
-  dcs: { ...LONG_LEASE, synchronous_mode: true },
+  dcs: { kornak: LONG_LEASE, synchronous_mode: true },
   parameters: { dynamic_shared_memory_type: 'mmap' },
 };
 shareCluster(busyOptions(options), async (prepared) => {
