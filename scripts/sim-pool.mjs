@@ -20,7 +20,9 @@ export const load = (file) => import(pathToFileURL(resolve(root, 'dist/sim', fil
 /** A tick scheduled from a promise runs after the microtask queue is empty. */
 export const atRest = (callback) => void Promise.resolve().then(() => process.nextTick(callback));
 
+/** A tier's runner has already built dist/, from which other tests are loading modules. */
 export async function build() {
+  if (process.env.TEST_COMPILED_MODULES !== undefined) return;
   const tsc = resolve(root, 'node_modules/typescript/bin/tsc');
   const { status } = spawnSync(process.execPath, [tsc, '-b', resolve(root, 'sim')], { stdio: ['ignore', 2, 2] });
   if (status !== 0) process.exit(1);

@@ -6,14 +6,12 @@
 //   --soak [--hours H]     hours of simulated time, recorded in a ledger
 //   --json                 machine-readable output
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { catchMutants } from './sim-mutants.mjs';
 import { atRest, build, load, pool } from './sim-pool.mjs';
 
 const root = resolve(import.meta.dirname, '..');
-const MUTANT_SEEDS_MAX = 500;
-/** The seed that last caught each mutant. If it no longer does, other seeds are tried. */
-const CAUGHT_BY = resolve(root, 'scripts/mutant-seeds.json');
+const PROGRESS_SEEDS = 50;
 
 async function manySeeds(from, count, { mutant, isSoak }) {
   const { summarize } = await load('summary.js');
@@ -21,59 +19,17 @@ async function manySeeds(from, count, { mutant, isSoak }) {
   let seed = from;
   await pool(
     () => (seed < from + count ? { seed: seed++, mutant, isControl: true, isSoak } : undefined),
-    (_job, result) => results.push(result),
+    (_job, result) => {
+      results.push(result);
+      // Print at once, because the run may be stopped.
+      if (result.violation !== undefined) console.error(`seed ${result.seed}: ${result.violation.text}`);
+      if (results.length % PROGRESS_SEEDS === 0) console.error(`${results.length} of ${count} seeds`);
+    },
   );
   return summarize(results.toSorted((a, b) => a.seed - b.seed));
 }
 
-const caughtBy = () => JSON.parse(readFileSync(CAUGHT_BY, 'utf8'));
-
-function remember(rows) {
-  const found = rows.filter(({ caught }) => caught !== undefined).map(({ name, caught }) => [name, caught.seed]);
-  writeFileSync(CAUGHT_BY, `${JSON.stringify({ ...caughtBy(), ...Object.fromEntries(found) }, null, 2)}\n`);
-}
-
-function seedsFrom(first = 1) {
-  return [...new Set([first, ...Array.from({ length: MUTANT_SEEDS_MAX }, (_, at) => at + 1)])];
-}
-
-async function allMutants(only, isWhole) {
-  const { MUTANTS } = await load('mutant/mutants.js');
-  const isMeant = ({ name, isSlow }) => (only === undefined ? isWhole || isSlow !== true : name === only);
-  const first = caughtBy();
-  const rows = MUTANTS.filter(isMeant).map(({ name, without }) => ({ name, without, tried: 0, caught: undefined }));
-  const seeds = new Map(rows.map((row) => [row, seedsFrom(first[row.name])]));
-  const asked = new Set();
-  const isOpen = (row) => row.caught === undefined && seeds.get(row).length > 0;
-  await pool(
-    () => {
-      // Try the first seed of every mutant before any second seed, which is rarely needed.
-      const row = rows.find((each) => !asked.has(each)) ?? rows.find(isOpen);
-      if (row !== undefined) {
-        asked.add(row);
-        return { seed: seeds.get(row).shift(), mutant: row.name };
-      }
-      // A seed that catches a mutant must pass without the mutation.
-      const caught = rows.find((each) => each.caught !== undefined && each.control === undefined);
-      if (caught !== undefined) caught.control = 'asked';
-      return caught && { seed: caught.caught.seed, mutant: caught.name, isControl: true };
-    },
-    (job, result) => {
-      const row = rows.find(({ name }) => name === job.mutant);
-      if (job.isControl) {
-        row.control = result.violation?.text ?? 'clean';
-        return;
-      }
-      row.tried += 1;
-      if (result.violation !== undefined)
-        row.caught ??= { seed: result.seed, text: result.violation.text, invariant: result.violation.invariant };
-    },
-  );
-  return rows;
-}
-
 function printSummary(summary, seconds) {
-  for (const { seed, text } of summary.violations) console.log(`seed ${seed}: ${text}`);
   const figures = Object.entries(summary.perRun).map(([name, value]) => `${name} ${value.toFixed(1)}`);
   console.log(
     `faults: ${Object.entries(summary.faults)
@@ -94,12 +50,9 @@ function printSummary(summary, seconds) {
   console.log(`${summary.runs} runs, ${summary.violations.length} violations, ${seconds.toFixed(1)} s`);
 }
 
-function printMutants(rows) {
-  for (const { name, tried, caught, control } of rows) {
-    const how = caught === undefined ? 'ESCAPED' : `seed ${String(caught.seed).padEnd(4)} ${caught.text.slice(0, 110)}`;
-    if (caught !== undefined && control !== 'clean') console.log(`${name}: also without the mutation: ${control}`);
-    console.log(`${name.padEnd(28)} ${String(tried).padStart(4)} tried  ${how}`);
-  }
+function refuse(message) {
+  console.error(message);
+  return false;
 }
 
 async function main(args) {
@@ -115,16 +68,22 @@ async function main(args) {
   }
   await build();
   const startedMs = performance.now();
+  const { MUTANTS } = await load('mutant/mutants.js');
+  for (const name of ['--mutants', '--mutant', '--options-of'].map(value))
+    if (name !== undefined && !MUTANTS.some((mutant) => mutant.name === name))
+      return refuse(`there is no mutant "${name}"; scripts/mutant-seeds.json has the names`);
+  for (const flag of ['--seed', '--seeds', '--from'])
+    if (args.includes(flag) && !/^[1-9]\d*$/.test(value(flag))) return refuse(`${flag} needs a positive integer`);
   if (args.includes('--mutants')) {
-    const rows = await allMutants(value('--mutants'), args.includes('--all'));
-    if (args.includes('--remember')) remember(rows);
-    if (args.includes('--json')) console.log(JSON.stringify(rows));
-    else printMutants(rows);
-    return rows.every(({ caught, control }) => caught !== undefined && control === 'clean');
+    const only = value('--mutants');
+    const isMeant = ({ name, isSlow }) => (only === undefined ? args.includes('--all') || !isSlow : name === only);
+    const rows = await catchMutants(MUTANTS.filter(isMeant), { remembers: args.includes('--remember') });
+    const proven = rows.filter(({ control }) => control === 'clean').length;
+    console.log(args.includes('--json') ? JSON.stringify(rows) : `${proven} of ${rows.length} mutants caught`);
+    return proven === rows.length;
   }
   if (value('--seed') !== undefined) {
     const { simulate } = await load('run.js');
-    const { MUTANTS } = await load('mutant/mutants.js');
     const mutant = MUTANTS.find(({ name }) => name === value('--mutant'));
     const result = await simulate({
       seed: Number(value('--seed')),

@@ -1,5 +1,5 @@
 import { Convergence } from './check/convergence.ts';
-import type { Violation } from './check/violation.ts';
+import { reportOf, type Violation } from './check/violation.ts';
 import { watchHangs } from './check/hang-watch.ts';
 import { Cluster } from './cluster/cluster.ts';
 import { primaryCrashes } from './fault/primary-crashes.ts';
@@ -255,5 +255,5 @@ function describe(
   violation: Violation,
   atMs: number,
 ): { readonly invariant: string; readonly text: string; readonly atMs: number } {
-  return { invariant: violation.invariant, text: violation.message, atMs };
+  return { invariant: violation.invariant, text: reportOf(violation), atMs };
 }

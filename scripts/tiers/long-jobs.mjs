@@ -17,8 +17,8 @@ function testFiles() {
 
 /** Chaos and the soaks run in a short form here. Their commands default to the long one. */
 const PROGRAMS = [
-  node('sim/mutants', 'scripts/sim.mjs', '--mutants', '--all'),
-  node('removal/safety', 'scripts/without-safety.mjs'),
+  onBuild(node('sim/mutants', 'scripts/sim.mjs', '--mutants', '--all')),
+  onBuild(node('removal/safety', 'scripts/without-safety.mjs')),
   longRun(vitest('sim/determinism', '--project', 'seeds', 'determinism')),
   longRun(vitest('property/long', '--project', 'property')),
   script('chaos/loopback', 'chaos', '--', '--mode', 'quorum', '--rounds', '5'),
@@ -35,6 +35,10 @@ const PROGRAMS = [
 const RUNS_ALONE =
   /^(sim|removal|property|chaos|soak|busy)\/|^(alerts\/busy|probe\/quiet|guard\/hardship|interfaces\/rest-load|hardware\/watchdog)$/;
 
+/** These tests only compute, so their duration depends on their share of a core. The job's own limit ends a hang. */
+const ONLY_COMPUTES = /^(sim|removal|property)\//;
+const withoutTimeout = (job) => ({ ...job, command: [...job.command, '--testTimeout=0'] });
+
 /** scripts/verify.mjs records every run of it, with the number of skipped tests. */
 const NPM_TEST = { ...program('npm-test', 'npm', 'test'), runsAlone: true, recordsItself: true };
 
@@ -42,6 +46,7 @@ const NPM_TEST = { ...program('npm-test', 'npm', 'test'), runsAlone: true, recor
 export function longJobs({ release, swap, debian }) {
   const jobs = [...testFiles(), ...PROGRAMS]
     .map((job) => (job.isVitest ? onBuild(job) : job))
+    .map((job) => (job.isVitest && ONLY_COMPUTES.test(job.name) ? withoutTimeout(job) : job))
     .map((job) => (job.name.startsWith('sim/') ? withPath(process.env.SIM_NODE_BIN, job) : job))
     .map((job) => ({ ...job, runsAlone: RUNS_ALONE.test(job.name) }))
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en'))

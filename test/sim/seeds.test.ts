@@ -2,6 +2,6 @@
 import { expect, test } from 'vitest';
 import { simulateSeeds } from '../support/simulate-seeds.ts';
 
-test('seed 1 breaks no invariant', () => {
-  expect(simulateSeeds(1, 1)).toMatchObject({ runs: 1, violations: [], undecided: [] });
+test('seed 1 breaks no invariant', async () => {
+  expect(await simulateSeeds(1, 1)).toMatchObject({ runs: 1, violations: [], undecided: [] });
 });

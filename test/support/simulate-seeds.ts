@@ -1,12 +1,15 @@
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { expect } from 'vitest';
+import type { Summary } from '../../sim/summary.ts';
 
-/** Runs the compiled simulation, which is faster than the modules that vitest loads, and returns its summary. */
-export function simulateSeeds(first: number, count: number): unknown {
-  const script = join(import.meta.dirname, '../../scripts/sim.mjs');
-  const args = [script, '--from', String(first), '--seeds', String(count), '--json'];
-  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', maxBuffer: 1e8, timeout: 230_000 });
-  expect(stdout, stderr).not.toBe('');
-  return JSON.parse(stdout);
+const SCRIPT = join(import.meta.dirname, '../../scripts/sim.mjs');
+
+/** Runs the compiled simulation on all cores, and returns its summary. Violations are printed as they are found. */
+export async function simulateSeeds(first: number, count: number, ...flags: string[]): Promise<Summary> {
+  const args = [SCRIPT, '--from', String(first), '--seeds', String(count), '--json', ...flags];
+  const output = await text(spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] }).stdout);
+  expect(output, 'the output of the simulation').not.toBe('');
+  return JSON.parse(output) as Summary;
 }

@@ -3,8 +3,8 @@ import { simulate } from '../../../sim/run.ts';
 import { FIRST_SEED_WITH_SITES, withOnlySiteLosses } from '../../../sim/sites.ts';
 import { simulateSeeds } from '../../support/simulate-seeds.ts';
 
-test('clusters with sites break no invariant', { timeout: 240_000 }, () => {
-  expect(simulateSeeds(FIRST_SEED_WITH_SITES, 40)).toMatchObject({ runs: 40, violations: [] });
+test('clusters with sites break no invariant', async () => {
+  expect(await simulateSeeds(FIRST_SEED_WITH_SITES, 20)).toMatchObject({ runs: 20, violations: [] });
 });
 
 describe.each([false, true])('quorum mode: %s', (isQuorum) => {

@@ -1,34 +1,20 @@
 // Each seed simulates ten minutes of faults followed by recovery. Safety is checked at every step, and the seeds must
 // cover enough faults and rules to be meaningful.
-import { execFile } from 'node:child_process';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { RULES } from '../../../src/core/decide/rules.ts';
 import { PAUSED_PROGRAMS } from '../../../sim/fault/program-pauses.ts';
 import type { Summary } from '../../../sim/summary.ts';
+import { simulateSeeds } from '../../support/simulate-seeds.ts';
 import { NEVER_SIMULATED, SELDOM_SIMULATED } from './never-simulated.ts';
 
-const root = join(import.meta.dirname, '../../..');
 const SEEDS = 500;
-const RUN_MS_MAX = 900_000;
-
-/** Runs on all cores in a separate process. After a violation it exits with 1 but still prints the summary. */
-async function runSeeds(): Promise<Summary> {
-  const args = [join(root, 'scripts/sim.mjs'), '--seeds', String(SEEDS), '--json'];
-  const run = promisify(execFile)(process.execPath, args, { maxBuffer: 1e8 });
-  const stdout = await run.then(
-    (ended) => ended.stdout,
-    (error: { stdout?: string }) => error.stdout ?? '',
-  );
-  return JSON.parse(stdout) as Summary;
-}
+const NO_TIMEOUT = 0;
 
 describe(`${SEEDS} seeds`, () => {
   let summary: Summary;
   beforeAll(async () => {
-    summary = await runSeeds();
-  }, RUN_MS_MAX);
+    summary = await simulateSeeds(1, SEEDS);
+  }, NO_TIMEOUT);
 
   test('break no invariant, and every cluster is healthy after its faults', () => {
     expect(summary.runs).toBe(SEEDS);
@@ -63,7 +49,7 @@ describe(`${SEEDS} seeds`, () => {
 
   test('make every rule decide at least once', () => {
     const silent = RULES.map(({ id }) => id).filter((id) => summary.rules[id] === undefined);
-    expect(silent.filter((id) => !NEVER_SIMULATED.has(id) && !SELDOM_SIMULATED.has(id))).toEqual([]);
+    expect.soft(silent.filter((id) => !NEVER_SIMULATED.has(id) && !SELDOM_SIMULATED.has(id))).toEqual([]);
     // A rule that the seeds do reach must be removed from the exceptions.
     expect([...NEVER_SIMULATED.keys()].filter((id) => summary.rules[id] !== undefined)).toEqual([]);
   });

@@ -6,7 +6,6 @@ import type { Options } from '../../../sim/options.ts';
 import { simulate } from '../../../sim/run.ts';
 
 const SEEDS = 6;
-const MS_MAX = 120_000;
 
 const withWatchdog: Mutant = {
   ...guardOff,
@@ -19,7 +18,7 @@ const withWatchdog: Mutant = {
   }),
 };
 
-test('the watchdog alone upholds the same invariants as the guard', { timeout: MS_MAX }, async () => {
+test('the watchdog alone upholds the same invariants as the guard', async () => {
   let resets = 0;
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const { violation, trace } = await simulate({ seed, mutant: withWatchdog, isTraced: true });
