@@ -60,7 +60,7 @@ describe.skipIf(!canRun)('the arm64 package', { timeout }, () => {
     await until('the socket exists', () => existsSync(socket));
     const cluster = await ownCluster({
       members: ['a', 'b'],
-      dcs: { ...LONG_LEASE, synchronous_mode: true },
+      dcs: { kornak: LONG_LEASE, synchronous_mode: true },
       command:
         () =>
         (...args) => ['env', `NOTIFY_SOCKET=${socket}`, node, join(home, 'bin/kornak'), ...args],
