@@ -1,0 +1,36 @@
+// A repository that times out is KN0136, but a member with an older release reports it as KN0120.
+import { expect, test } from 'vitest';
+import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
+import { emptyStatus } from '../../../src/features/backup/report.ts';
+import { keyOf } from '../../../src/features/health/verdict.ts';
+import { healthyView, verdictFor } from '../../support/alert-builders.ts';
+
+const failure = { repository: '/backups', detail: 'timeout' };
+const PROBLEMS = {
+  nothing: null,
+  KN0107: BACKUP_ERRORS.restartPending({ member: 'a', scope: 'shop' }),
+  KN0120: BACKUP_ERRORS.repositoryUnreachable(failure),
+  KN0136: BACKUP_ERRORS.repositorySlow(failure),
+};
+
+test.each([
+  ['KN0120', 'KN0120', false],
+  ['KN0120', 'KN0136', false],
+  ['KN0136', 'KN0120', false],
+  ['KN0136', 'KN0136', false],
+  ['nothing', 'KN0120', true],
+  ['nothing', 'KN0136', true],
+  ['KN0107', 'KN0120', true],
+  ['KN0107', 'KN0136', true],
+] as const)('the primary reports %s and a replica %s: member_cannot_archive is %s', (ofPrimary, ofReplica, fires) => {
+  const members = [
+    { name: 'a', problem: PROBLEMS[ofPrimary] },
+    { name: 'b', problem: PROBLEMS[ofReplica] },
+  ];
+  const { findings } = verdictFor({
+    view: healthyView(),
+    backup: { ...emptyStatus('a'), members },
+    backupsOnForMs: 1e6,
+  });
+  expect(findings.map(keyOf).includes('member_cannot_archive/b')).toBe(fires);
+});
