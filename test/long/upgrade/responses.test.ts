@@ -1,4 +1,4 @@
-// What real members of each version answer on the feature routes. The responses are saved in build/results, to serve as fixtures.
+// What real members answer on the feature routes. The responses are saved in build/results, as a release's fixture.
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -12,7 +12,6 @@ import { mismatchesOf, type RecordedResponse } from '../../support/feature-respo
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
 import { shopCluster } from '../../support/realistic-database.ts';
 import { scratchDirectory } from '../../support/restores.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
 
 const target = { kind: 'latest' };
 const CHANGES: readonly (readonly [path: string, body?: object])[] = [
@@ -64,42 +63,34 @@ async function change(member: TestMember, path: string, body: object = {}): Prom
   return ['POST', path, await until(`${path} ends`, finished, 90_000)];
 }
 
-test.skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0')).each(['0.2.0', '0.3.0', '0.4.0', 'current'] as const)(
-  'the responses of version %s match the schemas',
-  { timeout: BUILD_TIMEOUT_MS + 300_000 },
-  async (version) => {
-    const root = version === 'current' ? PACKAGE_ROOT : await buildRelease(version);
-    const alerts = { enabled: true, disk_used_percent: 1 };
-    const parameters = { shared_preload_libraries: 'pg_stat_statements' };
-    const cluster = await shopCluster({
-      ...(await dashboardCluster({ alerts, dump: { path: scratchDirectory() } })),
-      members: ['pg1', 'pg2'],
-      dcs: { synchronous_mode: true, kornak: LONG_LEASE, postgresql: { use_pg_rewind: true, parameters } },
-      command:
-        () =>
-        (...args) => [process.execPath, join(root, 'bin/kornak'), ...args],
-    });
-    const { leader, replica } = await startPair(cluster);
-    await leader.sql('create table notes as select 1 as id');
-    await backupsReady(leader);
-    for (const client of [leader.client(300_000), leader.client(300_000)]) {
-      client.on('error', () => undefined);
-      onTestFinished(() => client.end());
-      await client.connect();
-      // The second one waits until the restore ends it.
-      client.query('begin; update notes set id = 2').catch(() => undefined);
-    }
-    const responses = [...(await read(replica))];
-    for (const [path, body] of CHANGES) responses.push(await change(leader, path, body));
-    responses.push(...(await read(leader)));
-    await leader.api('/kornak/restore/inspection', { method: 'DELETE' });
-    responses.push(await change(leader, 'restore/start', { target }));
-    responses.push(['GET', 'restore/status', (await leader.api('/kornak/restore/status')).json]);
+test.skipIf(!HAS_PGBACKREST)('the responses match the schemas', { timeout: 300_000 }, async () => {
+  const alerts = { enabled: true, disk_used_percent: 1 };
+  const parameters = { shared_preload_libraries: 'pg_stat_statements' };
+  const cluster = await shopCluster({
+    ...(await dashboardCluster({ alerts, dump: { path: scratchDirectory() } })),
+    members: ['pg1', 'pg2'],
+    dcs: { synchronous_mode: true, kornak: LONG_LEASE, postgresql: { use_pg_rewind: true, parameters } },
+  });
+  const { leader, replica } = await startPair(cluster);
+  await leader.sql('create table notes as select 1 as id');
+  await backupsReady(leader);
+  for (const client of [leader.client(300_000), leader.client(300_000)]) {
+    client.on('error', () => undefined);
+    onTestFinished(() => client.end());
+    await client.connect();
+    // The second one waits until the restore ends it.
+    client.query('begin; update notes set id = 2').catch(() => undefined);
+  }
+  const responses = [...(await read(replica))];
+  for (const [path, body] of CHANGES) responses.push(await change(leader, path, body));
+  responses.push(...(await read(leader)));
+  await leader.api('/kornak/restore/inspection', { method: 'DELETE' });
+  responses.push(await change(leader, 'restore/start', { target }));
+  responses.push(['GET', 'restore/status', (await leader.api('/kornak/restore/status')).json]);
 
-    await mkdir(join(PACKAGE_ROOT, 'build/results'), { recursive: true });
-    const lines = new Set(responses.map((response) => JSON.stringify(response)));
-    await writeFile(join(PACKAGE_ROOT, `build/results/responses-${version}.jsonl`), `${[...lines].join('\n')}\n`);
-    expect(responses.length).toBeGreaterThan(60);
-    expect(await mismatchesOf(responses)).toEqual([]);
-  },
-);
+  await mkdir(join(PACKAGE_ROOT, 'build/results'), { recursive: true });
+  const lines = new Set(responses.map((response) => JSON.stringify(response)));
+  await writeFile(join(PACKAGE_ROOT, 'build/results/responses.jsonl'), `${[...lines].join('\n')}\n`);
+  expect(responses.length).toBeGreaterThan(60);
+  expect(await mismatchesOf(responses)).toEqual([]);
+});

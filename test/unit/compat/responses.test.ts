@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { mismatchesOf, type RecordedResponse } from '../../support/feature-responses.ts';
+import { LATER_RELEASES } from './released.ts';
 
-test.each(['0.2.0', '0.3.0'])(
+test.each(LATER_RELEASES)(
   'the schemas of the feature routes accept the responses of release %s',
   async (version) => {
     const text = readFileSync(new URL(`../../fixtures/release-${version}/responses.jsonl`, import.meta.url), 'utf8');
