@@ -16,6 +16,7 @@ export async function installedByRelease(version: Parameters<typeof installRelea
   const expectVersion = async (wanted: string) =>
     expect(await onAll('kornak --version')).toEqual(NODES.map(() => `kornak ${wanted}`));
   await installRelease(lab, version);
+  await lab.operator.run('mkdir /mnt/backups/first /mnt/backups/second');
   const client = lab.client(await lab.apply(file));
   await client.startWriting();
   await expectVersion(version);

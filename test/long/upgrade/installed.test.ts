@@ -1,10 +1,15 @@
 // The upgrade of hosts that the previous release installed.
 import { expect, test } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { createRecords } from './installed-records.ts';
 import { installedByRelease } from './installed-by-release.ts';
 import { BUILD_TIMEOUT_MS, historyHasRelease } from './released-checkout.ts';
 
-const SECTIONS = 'firewall: true\nproxy: {virtual_ip: 10.0.0.100}\nbackup: {repository: {path: /mnt/backups}}';
+const SECTIONS = `firewall: true
+proxy: {virtual_ip: 10.0.0.100}
+backup:
+  repository: {path: /mnt/backups/first}
+  second: {repository: {path: /mnt/backups/second}, encrypt: false, schedule: {full: 'off', diff: 'off'}}`;
 const POSTMASTER = 'head -n 3 /var/lib/postgresql/*/shop/postmaster.pid';
 const CHECK_ARCHIVE =
   'cd /; runuser -u postgres -- sh /var/lib/postgresql/*/shop.kornak/features/backup/pgbackrest check';
@@ -16,6 +21,8 @@ test
   { timeout: BUILD_TIMEOUT_MS + 900_000 },
   async ({ steps }) => {
     const { lab, ...cluster } = await installedByRelease('0.4.0', SECTIONS);
+    // The order of the steps has no bearing on the records, so one case checks them.
+    const expectRecords = steps[0] === 'update' ? await createRecords(lab) : undefined;
     for (const step of steps) {
       const postmasters = await cluster.onAll(POSTMASTER);
       await cluster[step]();
@@ -24,6 +31,7 @@ test
       expect.soft(kept, step).toEqual(step === 'apply' ? postmasters : []);
     }
     expect.soft(await lab.node(await lab.leader(1)).try(CHECK_ARCHIVE)).toMatchObject({ code: 0 });
+    await expectRecords?.();
     expect(await cluster.lostInFailover()).toEqual([]);
   },
 );
