@@ -13,7 +13,8 @@ const PARAMETERS = {
   archive_timeout: -5,
 };
 
-test.for([12, 13, 14, 16, 17, 18, 19])(
+// The oldest and the newest version, and those that add or remove one of the parameters.
+test.for([12, 13, 16, 17, 19])(
   'PostgreSQL %d is configured, streams, hands over, fails over and stops',
   async (version, { skip, onTestFinished }) => {
     const binDir = binDirOf(version);
