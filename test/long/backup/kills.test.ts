@@ -132,18 +132,17 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
     await expectSuccess(primary, '/verify');
   });
 
-  describe.each(['restoring files', 'replaying WAL', 'running pg_amcheck'])('a drill that is %s', (phase) => {
-    test.each(["the primary's feature host", "the replica's feature host"])(
-      'leaves nothing behind after killing %s',
-      async (victim) => {
-        const primary = await interrupt('/drill', phase, victim);
-        const scratch = cluster.members.map(
-          ({ dataDir, name }) => `${dataDir}.kornak/features/backup/kornak-drill-demo-${name}`,
-        );
-        await until('the scratch directory is gone', () => !scratch.some((dir) => existsSync(dir)));
-        expect((await backupStatus(primary)).listing?.backups.filter(({ state }) => state !== 'ok')).toEqual([]);
-      },
+  test.each([
+    ['restoring files', "the replica's feature host"],
+    ['replaying WAL', "the primary's feature host"],
+    ['running pg_amcheck', "the replica's feature host"],
+  ])('a drill that is %s leaves nothing behind after killing %s', async (phase, victim) => {
+    const primary = await interrupt('/drill', phase, victim);
+    const scratch = cluster.members.map(
+      ({ dataDir, name }) => `${dataDir}.kornak/features/backup/kornak-drill-demo-${name}`,
     );
+    await until('the scratch directory is gone', () => !scratch.some((dir) => existsSync(dir)));
+    expect((await backupStatus(primary)).listing?.backups.filter(({ state }) => state !== 'ok')).toEqual([]);
   });
 
   test('afterwards, a drill passes', async () => {

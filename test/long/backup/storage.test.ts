@@ -66,27 +66,22 @@ describe.each(['pgbackrest', NEWEST_PGBACKREST])('with %s', (program) => {
   describe.skipIf(!hasServer('minio') || !hasPgBackRest(program, '2.41'))('S3', () => {
     const bucket = hasPgBackRest(program, '2.58') ? 'backups.example.com' : 'backups';
 
-    test('access needs the session token', async () => {
+    test(`needs the session token, and restores from bucket ${bucket} with a KMS key`, async () => {
       const { s3, session } = await startMinio(bucket);
       await expectCode(EMPTY, { s3: { ...s3, ...session } });
       await expectCode(DENIED, { s3: { ...s3, ...session, token: undefined } });
-    });
-
-    test(`restores from bucket ${bucket}, with a session token and a KMS key`, async () => {
-      const { s3, session } = await startMinio(bucket);
       await expectRoundTrip({ s3: { ...s3, ...session, kms_key_id: 'backups' } });
     });
   });
 
   describe.skipIf(!hasServer('azurite') || !hasPgBackRest(program, '2.41'))('Azure', () => {
-    test('access needs the account key or a signature', async () => {
+    test('needs the account key or a signature, and restores', async () => {
       const { azure, sas } = await startAzurite();
       await expectCode(EMPTY, { azure });
       await expectCode(EMPTY, { azure: { ...azure, key_type: 'sas', key: `?${sas}` } });
       await expectCode(DENIED, { azure: { ...azure, key: 'AAAA' } });
+      await expectRoundTrip({ azure: { ...azure, prefix: 'shop/' } });
     });
-
-    test('restores', async () => expectRoundTrip({ azure: { ...(await startAzurite()).azure, prefix: 'shop/' } }));
   });
 
   // Debian 12's pgBackRest has no SFTP.

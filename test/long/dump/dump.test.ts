@@ -114,7 +114,7 @@ test('restores plain SQL dumps, and refuses damaged ones without leaving anythin
 });
 
 test('the schedule follows the leader, and retention keeps the newest dumps', async () => {
-  const { cluster, leader, dir } = await withShop({ schedule: '*/2 * * * * *', retention: 2 }, ['a', 'b']);
+  const { cluster, leader, dir } = await withShop({ schedule: '*/5 * * * * *', retention: 2 }, ['a', 'b']);
   const [replica = leader] = cluster.others(leader);
   const dumps = async () => (await leader.api('/kornak/dump/dumps')).json['dumps'] as readonly Dump[];
   await until('the leader has taken a dump', async () => (await dumps()).length > 0);

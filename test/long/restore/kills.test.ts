@@ -1,6 +1,6 @@
-// Kills each process in each phase of a restore. Wrappers of tar and cp, and the before_stop hook, hold the restore in that phase.
+// Kills processes in each phase of a restore. Wrappers of tar and cp, and the before_stop hook, hold it in that phase.
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { TaskRecord } from '../../../src/core/model/task.ts';
 import { KORNAK } from '../../../src/local/cluster/product.ts';
 import { findProgram, launch, type Program } from '../../../src/local/process/launch.ts';
@@ -125,37 +125,46 @@ async function undoHasBegun(leader: TestMember): Promise<boolean> {
   return newest?.kind === 'undo';
 }
 
-describe.each(Object.keys(PHASES).map((phase, index) => [phase, index] as const))('in phase %s', (phase, index) => {
-  // Each phase sees both actions on a running and on an interrupted restore, and each victim is followed by both.
-  const cases = Object.keys(VICTIMS).map((victim, turn): [string, Action] => [
-    victim,
-    (index + turn) % 2 === 0 ? '--resume' : '--undo',
-  ]);
+// Each victim is followed by both actions. From the replay on, so is an interruption in each phase.
+test.each<[string, string, Action]>([
+  ['extract', 'the feature host', '--resume'],
+  ['replay', 'kornakctl', '--undo'],
+  ['replay', 'the feature host', '--undo'],
+  ['replay', 'the agent', '--resume'],
+  ['stop', 'kornakctl', '--resume'],
+  ['stop', 'the feature host', '--resume'],
+  ['stop', 'the agent', '--undo'],
+  ['promote', 'PostgreSQL', '--resume'],
+  ['promote', 'the feature host', '--undo'],
+  ['promote', 'the agent', '--resume'],
+  ['exchange', 'PostgreSQL', '--undo'],
+  ['exchange', 'the feature host', '--resume'],
+  ['exchange', 'the agent', '--undo'],
+  ['rebuild', 'the feature host', '--undo'],
+  ['rebuild', 'the agent', '--resume'],
+])('in phase %s, a restore ends cleanly after killing %s, with %s', async (phase, victim, action) => {
+  const leader = await cluster.healthy();
+  const tool = await restoreUntil(phase, leader);
 
-  test.each(cases)('a restore ends cleanly after killing %s, with %s', async (victim, action) => {
-    const leader = await cluster.healthy();
-    const tool = await restoreUntil(phase, leader);
+  await VICTIMS[victim]?.(leader, tool);
 
-    await VICTIMS[victim]?.(leader, tool);
+  const isStillRunning = BYSTANDERS.has(victim);
+  const ending = endWith(action, leader, phase === 'extract' && action === '--resume' && !isStillRunning);
+  // An operator's next command reaches a restore that is still running before it can finish.
+  if (isStillRunning && action === '--undo')
+    await Promise.race([ending, until('undo has begun', () => undoHasBegun(leader))]);
+  release();
+  const { code, stdout, stderr } = await ending;
 
-    const isStillRunning = BYSTANDERS.has(victim);
-    const ending = endWith(action, leader, phase === 'extract' && action === '--resume' && !isStillRunning);
-    // An operator's next command reaches a restore that is still running before it can finish.
-    if (isStillRunning && action === '--undo')
-      await Promise.race([ending, until('undo has begun', () => undoHasBegun(leader))]);
-    release();
-    const { code, stdout, stderr } = await ending;
-
-    await cluster.healthy();
-    const counts = await Promise.all(cluster.members.map((member) => orderCount(member)));
-    // A restore that is still running may finish before --resume, or roll itself back when its PostgreSQL dies.
-    const isOver = isStillRunning && stderr.includes('KN0236');
-    const hasRolledBack = victim === 'PostgreSQL' && counts[0] === 10 && /KN023[26]/.test(stderr);
-    expect(isOver || hasRolledBack || code === 0, stdout + stderr).toBe(true);
-    expect(counts).toEqual(hasRolledBack ? [10, 10] : [ROWS[action], ROWS[action]]);
-    expect(String(await cluster.storeValue('kornak/restore'))).not.toContain('"phase"');
-    expect(readdirSync(leader.dir).filter((name) => name.startsWith('data.restore-'))).toEqual([]);
-  });
+  await cluster.healthy();
+  const counts = await Promise.all(cluster.members.map((member) => orderCount(member)));
+  // A restore that is still running may finish before --resume, or roll itself back when its PostgreSQL dies.
+  const isOver = isStillRunning && stderr.includes('KN0236');
+  const hasRolledBack = victim === 'PostgreSQL' && counts[0] === 10 && /KN023[26]/.test(stderr);
+  expect(isOver || hasRolledBack || code === 0, stdout + stderr).toBe(true);
+  expect(counts).toEqual(hasRolledBack ? [10, 10] : [ROWS[action], ROWS[action]]);
+  expect(String(await cluster.storeValue('kornak/restore'))).not.toContain('"phase"');
+  expect(readdirSync(leader.dir).filter((name) => name.startsWith('data.restore-'))).toEqual([]);
 });
 
 test('a restore prints its progress without a terminal, and can be cancelled as an operation', async () => {

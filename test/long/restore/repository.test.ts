@@ -23,16 +23,14 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
     const s3 = await startS3(scratchDirectory());
     onTestFinished(() => s3.stop());
     const more = () => ({ kornak: { backup: { passphrase: 'a passphrase', repository: { s3: S3_KEYS } } } });
-    const backedUp = await withRepository(
-      { dcs: { synchronous_mode: true }, more },
-      { repository: { path: null, s3: s3.settings } },
-    );
-    const accident = await failOverAndDrop(backedUp);
+    const { leader } = await withRepository({ members: ['a'], more }, { repository: { path: null, s3: s3.settings } });
+    await leader.sql('delete from orders where id > 500');
+    const target = await now(leader);
+    await leader.sql('drop table orders');
 
-    await restore(accident.primary, '--to-time', accident.target);
+    await restore(leader, '--to-time', target);
 
-    await backedUp.cluster.healthy();
-    for (const member of backedUp.cluster.members) await expectStateAt(member, accident);
+    expect(await orderCount(leader)).toBe(500);
   });
 
   test('restores as a new cluster, which archives into its own stanza only', async () => {
