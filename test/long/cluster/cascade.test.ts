@@ -1,5 +1,6 @@
 // n2 streams from n1, which retains no WAL. The leader retains plenty.
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { LONG_LEASE } from '../../support/cluster-fixtures.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { upstreamOf } from '../../support/slots-of.ts';
 
@@ -9,7 +10,7 @@ let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await prepareCluster({
     members: ['n0', 'n1', 'n2'],
-    dcs: { postgresql: { use_slots: false, parameters: { wal_keep_size: '1GB' } } },
+    dcs: { kornak: LONG_LEASE, postgresql: { use_slots: false, parameters: { wal_keep_size: '1GB' } } },
     more: (name) => ({ tags: name === 'n2' ? { replicatefrom: 'n1' } : {} }),
   });
   cluster.members[0]?.start();

@@ -1,5 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { LONG_LEASE } from '../../support/cluster-fixtures.ts';
 import { PASSWORDS, prepareCluster, TestMember, type TestCluster, until } from '../../support/kornak-cluster.ts';
 import { freePorts } from '../../../src/local/network/ports.ts';
 import { mkdir, chown, stat } from 'node:fs/promises';
@@ -8,7 +9,7 @@ import { join } from 'node:path';
 describe('joining a cluster', () => {
   let cluster: TestCluster;
   beforeAll(async () => {
-    cluster = await prepareCluster({ members: ['a', 'b'], seed: false });
+    cluster = await prepareCluster({ members: ['a', 'b'], seed: false, dcs: { kornak: LONG_LEASE } });
     cluster.startAll();
     await cluster.streaming();
   });

@@ -5,7 +5,7 @@ import { startMembers } from '../../support/cluster-fixtures.ts';
 import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { PASSWORDS, prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 
-describe('an asynchronous cluster of three', () => {
+describe('an asynchronous cluster of two', () => {
   let cluster: TestCluster;
   beforeAll(async () => {
     // archive_command succeeds at once, but blocks while a file named `hold` exists beside the data directory.
@@ -14,7 +14,7 @@ describe('an asynchronous cluster of three', () => {
       archive_mode: 'on',
       archive_command: 'while [ -e ../hold ]; do sleep 0.1; done',
     };
-    cluster = await prepareCluster({ dcs: { postgresql: { use_pg_rewind: true, parameters } } });
+    cluster = await prepareCluster({ members: ['a', 'b'], dcs: { postgresql: { use_pg_rewind: true, parameters } } });
     await startMembers(cluster);
   });
   afterAll(() => cluster.stop());

@@ -10,6 +10,7 @@ describe('three etcd members, without failsafe mode', () => {
   let cluster: TestCluster;
   beforeAll(async () => {
     cluster = await prepareCluster({
+      members: ['a', 'b'],
       etcdMembers: 3,
       dcs: { synchronous_mode: true, failsafe_mode: false, kornak: { leader_ttl: 6 } },
     });

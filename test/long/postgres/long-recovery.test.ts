@@ -6,6 +6,7 @@ import { ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { decides } from '../../support/decisions.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { sleep } from '../../support/real-clock.ts';
+import { LOST_COMMIT } from '../../support/violations.ts';
 
 const SEGMENTS = 30;
 const ROWS = 80_000;
@@ -70,6 +71,7 @@ test('a long recovery is shown, is awaited for a bounded time, and continues und
     await until('the next segment is replayed', () => title(startup.pid) !== before);
   }
   expect(isAlive(startup)).toBe(true);
+  expect(await replica.sql('SELECT count(*)::int AS n FROM t'), LOST_COMMIT).toEqual([{ n: SEGMENTS * ROWS }]);
   release();
   await cluster.streaming();
   expect(await leader.sql('SELECT count(*)::int AS n FROM t')).toEqual([{ n: SEGMENTS * ROWS }]);

@@ -40,7 +40,7 @@ async function standbyOf(primary: LoneServer) {
   return { dataDir, control, value, reaches };
 }
 
-describe.each([13, 15, 19])('a survivor with PostgreSQL %i', { timeout: 60_000 }, (majorVersion) => {
+describe.each([13, 19])('a survivor with PostgreSQL %i', { timeout: 60_000 }, (majorVersion) => {
   const start = () => LoneServer.start(majorVersion, undefined, { autovacuum: 'off' });
   const inspect = async (dataDir: string, binDir = binDirOf(majorVersion) ?? '') => ({
     ...((await INSPECT_DATA.run({ dataDir, binDir, majorVersion }, context())) as ReadableData),

@@ -119,18 +119,23 @@ describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', (
   describe.each(['on', 'quorum'])('with synchronous_mode %s', (mode) => {
     beforeAll(() => useMode(mode));
 
-    test.for([
+    const losses = [
       { site: 'north', has: 'the witness', primaryIn: 'east' },
       { site: 'west', has: 'the standby', primaryIn: 'east' },
       { site: 'east', has: 'the primary and a replica', primaryIn: 'west' },
       { site: 'east', has: 'both standbys', primaryIn: 'west' },
       { site: 'west', has: 'the primary', primaryIn: 'east' },
-    ])("survives the loss of $site, which has $has and etcd's leader", async ({ site, primaryIn }, { annotate }) => {
-      const gapMs = await cutOff(site);
-      await annotate(`writes stopped for ${Math.round(gapMs)} ms`);
-      expect(await protectedSite()).toBe(primaryIn);
-      expect(await lost()).toEqual([]);
-    });
+    ];
+    // The witness has no PostgreSQL, so its loss is the same in both modes.
+    test.for(losses.filter(({ site }) => mode === 'on' || site !== 'north'))(
+      "survives the loss of $site, which has $has and etcd's leader",
+      async ({ site, primaryIn }, { annotate }) => {
+        const gapMs = await cutOff(site);
+        await annotate(`writes stopped for ${Math.round(gapMs)} ms`);
+        expect(await protectedSite()).toBe(primaryIn);
+        expect(await lost()).toEqual([]);
+      },
+    );
   });
 
   describe('at a distance', () => {

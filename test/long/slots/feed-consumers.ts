@@ -8,7 +8,7 @@ import { AS_POSTGRES, findServerOwner, giveTo } from '../../../src/local/process
 import { runChecked } from '../../../src/local/process/run.ts';
 import { until } from '../../../src/local/wait.ts';
 
-const WRITE_EVERY_MS = 100;
+const WRITE_EVERY_MS = 250;
 
 export class FeedConsumers {
   readonly acknowledged: number[] = [];

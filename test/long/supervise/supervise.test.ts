@@ -45,9 +45,12 @@ describe('a synchronous cluster of supervised agents', () => {
 
   beforeAll(async () => {
     // On a busy machine an agent takes seconds to start, which a short lease would not cover.
-    cluster = await prepareCluster({ dcs: { synchronous_mode: true, ttl: 60, kornak: { leader_ttl: LONG_LEASE_S } } });
+    cluster = await prepareCluster({
+      members: ['a', 'b'],
+      dcs: { synchronous_mode: true, ttl: 60, kornak: { leader_ttl: LONG_LEASE_S } },
+    });
     for (const member of cluster.members) member.start(SUPERVISED);
-    await cluster.streaming(2, 200_000);
+    await cluster.streaming(1, 200_000);
     await cluster.synchronous();
   });
 

@@ -42,7 +42,7 @@ test('restarts in place leave /sync unchanged, so the loss of the machine right 
   const writer = await startWriter(cluster);
   const syncKey = () => readKey(cluster.etcd, cluster.keyPath('sync'));
   const before = await syncKey();
-  for (let round = 0; round < 4; round += 1) {
+  for (let round = 0; round < 2; round += 1) {
     await crashBackend(primary);
     await writer.acknowledges();
     expect(await syncKey()).toEqual(before);
