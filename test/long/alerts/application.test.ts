@@ -70,7 +70,7 @@ async function expectFiring(expected: Partial<Record<ConditionName, RegExp>>): P
 
 async function expectAllResolved(): Promise<void> {
   await holdsWithin(() => Object.keys(firing()).length === 0, WITHIN_MS);
-  expect(firing()).toEqual({});
+  expect(firing(), JSON.stringify((await alertsStatus(primary)).alerts)).toEqual({});
 }
 
 async function expectDoctor(...ids: readonly string[]): Promise<void> {
@@ -228,6 +228,9 @@ describe.skipIf(!HAS_PGBACKREST || missingProxies().length > 0)('a cluster with 
       backupJson(primary, 'verify'),
       replica.api('/restart', { method: 'POST', body: {} }),
     ]);
+    // The primary has replaced the damaged backup by itself, with one that may contain the damaged page.
+    await cluster.streaming(1);
+    expect(await backupJson(primary, 'create')).toMatchObject({ ok: true });
     await expectAllResolved();
   });
 
