@@ -31,6 +31,7 @@ const WITHIN_MS = 60_000;
 const http = await startHttpReceiver();
 const alerts = quickAlerts(http, {
   delay: 1,
+  collect_interval: 2,
   lock_queue_age: 2,
   idle_transaction: 3,
   long_transaction: 5,

@@ -41,6 +41,8 @@ export function shareBusyCluster(http: HttpReceiver, onStart: (cluster: TestClus
 
 /** Waits until nothing is left that could still fire. `check` makes every member take new readings. */
 export async function settled(cluster: TestCluster): Promise<void> {
+  // This wait is much cheaper than one that starts kornakctl each time.
+  await Promise.all(cluster.members.map(quiet));
   await until(
     'check reports OK',
     async () => {

@@ -18,6 +18,7 @@ afterAll(() => http.close());
 const alerts = quickAlerts(http, {
   heartbeat_url: `${http.url}/heartbeat`,
   heartbeat_interval: 1,
+  collect_interval: 3,
   failover_window: 15,
   replica_lag: '1MB',
   slot_retention: '20MB',

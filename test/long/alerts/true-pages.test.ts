@@ -45,7 +45,7 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
     const file = await replica.sql('show hba_file');
     await replica.run(`echo nonsense >> ${file}`);
     const check = async () => (await primary.try('kornakctl check')).stdout;
-    await expect.poll(check, { timeout: 20_000 }).toMatch(/^CRITICAL.*pg_hba/);
+    await expect.poll(check, { timeout: 20_000, interval: 1_000 }).toMatch(/^CRITICAL.*pg_hba/);
     expect((await inbox.receives('hba_invalid')).summary).toContain(replica.name);
     await replica.run(`sed -i /^nonsense/d ${file}`);
     await inbox.receives('hba_invalid', { status: 'resolved' });
@@ -72,7 +72,10 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
     await onAll("sed -i 's/verify_peers: true/verify_peers: false/' /etc/kornak/kornak.yml");
     await primary.run('kornakctl reload shop --force');
     await expect
-      .poll(async () => (await cluster.api(primary, '/cluster')).match(/pg\d\.test/g), { timeout: 20_000 })
+      .poll(async () => (await cluster.api(primary, '/cluster')).match(/pg\d\.test/g), {
+        timeout: 20_000,
+        interval: 1_000,
+      })
       .toHaveLength(3);
     await onAll('kornakctl -k check || :; kornakctl -k alerts list');
     // The machines have no name server.

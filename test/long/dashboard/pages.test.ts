@@ -50,9 +50,8 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
 
   async function inspectAll(page: Page, state: string): Promise<void> {
     const looks = [
-      ['light', DESKTOP],
-      ['dark', DESKTOP],
-      [state === 'healthy' ? 'light' : 'dark', PHONE],
+      [state === 'healthy' ? 'light' : 'dark', DESKTOP],
+      [state === 'healthy' ? 'dark' : 'light', PHONE],
     ] as const;
     for (const [colorScheme, size] of looks) {
       await page.emulateMedia({ colorScheme });

@@ -296,16 +296,19 @@ describe('security', () => {
     await doctor.findsNothing();
   });
 
-  it.for([
-    ['hba-trust', 'host all app 10.1.0.0/16 trust'],
-    ['hba-world-open', 'host all app 0.0.0.0/0 scram-sha-256'],
-  ] as const)('names %s', async ([id, line]) => {
+  it('names a trusted network, and a rule that is open to the world', async () => {
+    const lines = ['host all app 10.1.0.0/16 trust', 'host all app 0.0.0.0/0 scram-sha-256'];
     const { postgresql } = JSON.parse(await readFile(replica.file, 'utf8')) as { postgresql: { pg_hba: string[] } };
-    const restore = await change(replica, { postgresql: { pg_hba: [...postgresql.pg_hba, line] } });
-    const finding = await doctor.finds(id, /host all app/);
-    expect(finding.fix).toContain(replica.file);
+    const restore = await change(replica, { postgresql: { pg_hba: [...postgresql.pg_hba, ...lines] } });
+    const findings = [
+      await doctor.finds('hba-trust', /host all app/),
+      await doctor.finds('hba-world-open', /host all app/),
+    ];
     await restore();
-    await doctor.follow(finding);
+    for (const finding of findings) {
+      expect(finding.fix).toContain(replica.file);
+      await doctor.follow(finding);
+    }
     await doctor.findsNothing();
   });
 
