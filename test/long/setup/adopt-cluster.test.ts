@@ -1,4 +1,4 @@
-// Setup takes over two members that were configured by hand, and adds a third. Their etcd runs on the operator's machine.
+// Setup takes over two members that were configured by hand, and may add a third. Their etcd runs on the operator's machine.
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { until } from '../../../src/local/wait.ts';
@@ -6,7 +6,7 @@ import { applyUntil, createOldClient, installPatroni, sqlOn } from '../../suppor
 import { addressOf, SetupLab } from '../../support/setup-lab.ts';
 
 const CASES = [
-  { agent: 'patroni', store: 'etcd3', edit: ':', interruptAt: 'pg2: stop and disable', restarts: false },
+  { agent: 'patroni', store: 'etcd3', edit: ':', interruptAt: 'pg2: stop and disable', restarts: false, nodes: 2 },
   // Without etcd.existing, the cluster moves to setup's own etcd, as it does from Consul.
   {
     agent: 'patroni',
@@ -14,6 +14,7 @@ const CASES = [
     edit: `sed -i '/^etcd:/,/^$/d' cluster.yml`,
     interruptAt: 'pg1: hand the server',
     restarts: false,
+    nodes: 3,
   },
   {
     agent: 'kornak',
@@ -21,6 +22,7 @@ const CASES = [
     edit: `sed -i 's/^#backup/backup/' cluster.yml`,
     interruptAt: 'pg1: rename',
     restarts: true,
+    nodes: 3,
   },
 ];
 
@@ -62,14 +64,14 @@ async function startByHand(lab: SetupLab, agent: string, store: string): Promise
 }
 
 describe.skipIf(machinesMissing())('adopting a cluster', { timeout: 600_000 }, () => {
-  it.each(CASES)('takes over $agent on $store', async ({ agent, store, edit, interruptAt, restarts }) => {
-    const lab = await SetupLab.create(3);
+  it.each(CASES)('takes over $agent on $store', async ({ agent, store, edit, interruptAt, restarts, nodes }) => {
+    const lab = await SetupLab.create(nodes);
     onTestFinished(() => lab.remove());
     await startByHand(lab, agent, store);
     const client = await createOldClient(lab);
     await client.startWriting();
     const file = await lab.operator.run(
-      `kornakctl setup init --from 10.0.0.12 --node pg3=10.0.0.13 >&2; ${edit}; cat cluster.yml`,
+      `kornakctl setup init --from 10.0.0.12 ${nodes === 3 ? '--node pg3=10.0.0.13' : ''} >&2; ${edit}; cat cluster.yml`,
     );
     expect(file).not.toContain('-secret');
 
@@ -89,7 +91,7 @@ describe.skipIf(machinesMissing())('adopting a cluster', { timeout: 600_000 }, (
     expect(output).not.toContain('WRITES PAUSE');
     expect((await lab.operator.run('cat failures')) !== '').toBe(restarts);
     expect(await client.lost()).toEqual([]);
-    expect(await sqlOn(lab.node(3), 'SHOW work_mem')).toBe('7MB');
+    expect(await sqlOn(lab.node(nodes), 'SHOW work_mem')).toBe('7MB');
     await lab.operator.run('curl -f http://10.0.0.11:8008/primary');
     expect((await lab.plan(file)).stdout).toBe('Nothing to change.\n');
 

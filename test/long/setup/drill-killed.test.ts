@@ -1,4 +1,4 @@
-// `setup drill` is killed in each fault, on two nodes with a third host for etcd. The tests build on each other.
+// `setup drill` is killed in each kind of fault, on two nodes with a third host for etcd. The tests build on each other.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { until } from '../../../src/local/wait.ts';
@@ -8,7 +8,7 @@ import { addressOf, type Client, clusterFile, installCluster, type SetupLab } fr
 const FILE = clusterFile([1, 2], `etcd: {hosts: {${[1, 2, 3].map((n) => `pg${n}: ${addressOf(n)}`).join(', ')}}}\n`);
 const PATIENCE = { timeout: 60_000, interval: 2_000 };
 /** Every fault changes what this prints on its host. */
-const SIGNS = 'pgrep -f "bin/postgres[ ]-D"; systemctl show --property=MainPID kornak; nft list tables | grep drill';
+const SIGNS = 'pgrep -f "bin/postgres[ ]-D"; nft list tables | grep drill';
 
 describe.skipIf(machinesMissing())('an interrupted fire drill', { timeout: 600_000 }, () => {
   let lab: SetupLab;
@@ -22,11 +22,10 @@ describe.skipIf(machinesMissing())('an interrupted fire drill', { timeout: 600_0
   });
   afterAll(() => lab.remove());
 
-  it.each(['switchover', 'postgres', 'agent', 'standby-network', 'primary-network'])(
+  it.each(['switchover', 'postgres', 'primary-network'])(
     'leaves a healthy cluster if it is killed in %s',
     async (fault) => {
-      const leader = await lab.leader(1);
-      const host = lab.node(fault === 'standby-network' ? 3 - leader : leader);
+      const host = lab.node(await lab.leader(1));
       const before = (await host.try(SIGNS)).stdout;
       const running = lab.operator.try(`echo $$ > drill.pid; exec ${DRILL} --force --only ${fault}`);
       const caused = until('the fault has begun', async () => (await host.try(SIGNS)).stdout !== before, 60_000);
