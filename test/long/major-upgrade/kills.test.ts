@@ -18,6 +18,11 @@ import {
 import { ctl } from '../../support/restores.ts';
 
 const PHASES = ['preparing', 'stopping', 'running pg_upgrade', 'creating', 'linking', 'committing', 'starting'];
+/** A phase is left out if the member's journal is the same as in a neighboring one. */
+const AGENT_PHASES = {
+  primary: PHASES.filter((phase) => phase !== 'creating'),
+  replica: ['stopping', 'linking', 'committing', 'starting'],
+};
 
 async function started(version: number) {
   const cluster = await clusterOn(version, { members: ['a', 'b'], dcs: { synchronous_mode: true } });
@@ -49,7 +54,7 @@ describe.skipIf(lacksVersion(13, 14, 16, 17, 18))('in each phase', { timeout: 90
     let version = 13;
     const { cluster, settledVersion, ...members } = await started(version);
     const { primary } = members;
-    for (const phase of PHASES) {
+    for (const phase of AGENT_PHASES[role]) {
       // Debian's 15 can be too recent for the builds of the later versions.
       const next = version === 14 ? 16 : version + 1;
       const reached = await watchPhases(primary);

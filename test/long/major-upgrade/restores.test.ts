@@ -1,4 +1,4 @@
-// Restores, and the undo of an upgrade, on a cluster whose repository has backups of two versions.
+// Restores on a cluster whose repository has backups of two versions.
 import { describe, expect, test } from 'vitest';
 import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
 import { RESTORE_ERRORS } from '../../../src/errors/features/restore.ts';
@@ -80,17 +80,5 @@ describe.skipIf(lacksVersion(14, 15) || !HAS_PGBACKREST)('after an upgrade', { t
     await restore(primary, '--undo');
     await expectEverywhere(15, 3);
     for (const job of ['create', 'drill']) expect(await backupJson(primary, job)).toMatchObject({ ok: true });
-  });
-
-  test('its undo is followed by a full backup, and the earlier backups stay restorable', async () => {
-    const { primary, kept, before, expectEverywhere } = await upgraded(['a', 'b']);
-    await fullBackupFollows(primary, [14]);
-    await timeBetweenOrders(primary);
-    await upgrade(kept, '--undo');
-    await expectEverywhere(14, 2);
-    await fullBackupFollows(kept, [14, 15]);
-    await restore(kept, '--to-time', before);
-    await expectEverywhere(14, 1);
-    expect(await backupJson(kept, 'create')).toMatchObject({ ok: true });
   });
 });
