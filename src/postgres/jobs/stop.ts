@@ -7,7 +7,7 @@ import { JobFailure, reasonOf } from '../job-failure.ts';
 import { killServer, signal } from '../control/kill-server.ts';
 import { isOnlyArchiving } from '../wal/last-archiving.ts';
 import { endLogicalSenders, logicalSenders } from '../slots/logical-senders.ts';
-import { isAlive } from '../../system/process-table.ts';
+import { childrenOf, isAlive, isSameProcess, title } from '../../system/process-table.ts';
 import { checkpointUntilShort } from './checkpoint.ts';
 import { archiveEnd } from '../wal/archive-ready.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
@@ -26,6 +26,7 @@ const KILL_MS = 1_000;
 const CONSUMERS_MS = 1_000;
 /** The same where the slots may not outlive the stop, as when the cluster is demoted or upgraded. */
 const LAST_CONSUMERS_MS = 10_000;
+const NAMED_PROCESSES_MAX = 10;
 
 /** Stops the server by the deadline, with SIGKILL if necessary. */
 export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
@@ -103,6 +104,10 @@ async function waitOrKill(context: JobContext, postmaster: PostmasterId, job: St
   if (await endsOrIsLeft(context, postmaster, job, atMost(patient, job.patience?.totalMs ?? Infinity))) return;
   if (deadline.signal.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelledDuringShutdown());
   context.progress('killing PostgreSQL');
+  const remaining = childrenOf(postmaster, () => true)
+    .slice(0, NAMED_PROCESSES_MAX)
+    .map(({ pid }) => title(pid));
+  if (remaining.length > 0) options.note?.(`processes that have not stopped include: ${remaining.join('; ')}`);
   options.note?.(`PostgreSQL in ${options.dataDir} did not stop in time; sending SIGKILL`, 'WARNING');
   if (await killServer(options.dataDir, postmaster, deadlineIn(deadline.clock, KILL_MS))) return;
   throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir: options.dataDir }));
@@ -117,15 +122,29 @@ async function endsOrIsLeft(
 ): Promise<boolean> {
   const hasEnded = (): true | undefined => (isAlive(postmaster) ? undefined : true);
   const work = new CheckpointWork(patient.clock, postmaster);
+  let silent: readonly PostmasterId[] = [];
   while (!isOver(patient) && work.idleMs() < (job.patience?.idleMs ?? Infinity)) {
     if ((await poll(hasEnded, POLL_MS, atMost(patient, ARCHIVER_EVERY_MS))) === true) return true;
     wakeStartup(postmaster);
+    silent = endSilentClients(postmaster, silent);
     if (job.leavesArchiver !== true || !(await isOnlyArchiving(context, postmaster))) continue;
     context.options.note?.('PostgreSQL has shut down; its archiver continues in the background');
     context.postmaster.leave(postmaster);
     return true;
   }
   return !isAlive(postmaster);
+}
+
+/**
+ * Returns the processes that wait for a client's first message, and ends those that already did `before`. They still
+ * have the postmaster's title. If such a client connected while the server was starting or stopping, PostgreSQL 17 and
+ * older would wait for it until `authentication_timeout`.
+ */
+function endSilentClients(postmaster: PostmasterId, before: readonly PostmasterId[]): readonly PostmasterId[] {
+  const inherited = title(postmaster.pid);
+  const silent = childrenOf(postmaster, (text) => text !== '' && text === inherited);
+  for (const child of silent) if (before.some((each) => isSameProcess(each, child))) signal(child.pid, 'SIGTERM');
+  return silent;
 }
 
 /** The end of the WAL is known only after a clean shutdown of a primary. */
