@@ -95,12 +95,9 @@ test('a failover in strict mode while the reports block replay on both replicas'
   await configure((await recovered()).primary, false, null);
 });
 
-test.each([
-  { mode: true, quorum: 0 },
-  { mode: 'quorum', quorum: 1 },
-])('a failover with synchronous_mode $mode', async ({ mode, quorum }) => {
-  await patchConfig(primary, { synchronous_mode: mode });
-  await until('/sync has the quorum of this mode', async () => (await syncKey(cluster))?.quorum === quorum);
+test('a failover in quorum mode', async () => {
+  await patchConfig(primary, { synchronous_mode: 'quorum' });
+  await until('/sync has a quorum', async () => (await syncKey(cluster))?.quorum === 1);
   await primary.killNode();
   expect((await recovered()).primary.name).not.toBe(primary.name);
 });

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
 import { type BytePlace, flipBit, writeWalRecord } from '../../../lab/hardware/bit-flips.ts';
 import { hardwareMissing } from '../../../lab/hardware/hardware.ts';
+import { selectedDebian } from '../../../lab/machines/images.ts';
 import { startWriter } from '../../support/cluster-fixtures.ts';
 import { type HardwareCluster, shareHardware } from '../../support/hardware-cluster.ts';
 
@@ -40,7 +41,10 @@ async function expectEverywhere(table: string, members: readonly TestMember[]): 
     await expect.poll(() => valueOf(member, `select count(*) from ${table}`), { timeout: 15_000 }).toBe('500');
 }
 
-describe.skipIf(hardwareMissing() !== undefined).each(['on', 'quorum'] as const)('damaged WAL in mode %s', (mode) => {
+/** The tier runs this file with both sets of programs. */
+const mode = selectedDebian() === 13 ? 'quorum' : 'on';
+
+describe.skipIf(hardwareMissing() !== undefined)(`damaged WAL in mode ${mode}`, () => {
   const healthy = shareHardware(mode, { loop_wait: 1 });
 
   test('an intact primary restarts in place after the crash of a backend', async () => {

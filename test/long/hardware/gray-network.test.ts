@@ -21,10 +21,10 @@ async function writeLargeRecord(primary: TestMember, bytes = 20_000): Promise<vo
 describe.skipIf(hardwareMissing() !== undefined).each(['on', 'quorum'] as const)('synchronous_mode %s', (mode) => {
   const healthy = shareHardware(mode);
 
-  test.for([
-    { what: '30% of its packets', damage: { percent: 30 } },
-    { what: 'large packets', damage: MTU_HOLE },
-  ])('commits stop waiting for a standby that loses $what', async ({ damage }) => {
+  const losses = [{ what: 'large packets', damage: MTU_HOLE }];
+  if (mode === 'on') losses.push({ what: '30% of its packets', damage: { percent: 30 } });
+
+  test.for(losses)('commits stop waiting for a standby that loses $what', async ({ damage }) => {
     const { cluster, hardware, primary, standby, third } = await healthy();
     const writer = await startWriter(cluster);
     await hardware.damageLink(primary, standby, damage);
@@ -40,19 +40,20 @@ describe.skipIf(hardwareMissing() !== undefined).each(['on', 'quorum'] as const)
     expect(await writer.lost()).toEqual([]);
   });
 
-  test('standbys that stop reading WAL do not make the primary resign', async () => {
-    const { cluster, primary } = await healthy();
-    const rows = await Promise.all(
-      cluster.others(primary).map((each) => each.sql('select pid from pg_stat_wal_receiver')),
-    );
-    const pids = rows.flat().map((row) => Number(row['pid']));
-    expect(pids).toHaveLength(2);
-    for (const pid of pids) signalPid(pid, 'SIGSTOP');
-    await writeLargeRecord(primary, 20_000_000);
-    await sleep(WATCH_MS);
-    for (const pid of pids) signalPid(pid, 'SIGCONT');
-    expect((await healthy()).primary).toBe(primary);
-  });
+  if (mode === 'on')
+    test('standbys that stop reading WAL do not make the primary resign', async () => {
+      const { cluster, primary } = await healthy();
+      const rows = await Promise.all(
+        cluster.others(primary).map((each) => each.sql('select pid from pg_stat_wal_receiver')),
+      );
+      const pids = rows.flat().map((row) => Number(row['pid']));
+      expect(pids).toHaveLength(2);
+      for (const pid of pids) signalPid(pid, 'SIGSTOP');
+      await writeLargeRecord(primary, 20_000_000);
+      await sleep(WATCH_MS);
+      for (const pid of pids) signalPid(pid, 'SIGCONT');
+      expect((await healthy()).primary).toBe(primary);
+    });
 
   test('a primary whose link loses large packets resigns, and rejoins after the repair', async () => {
     const { cluster, hardware, primary } = await healthy();

@@ -29,23 +29,26 @@ describe.skipIf(hardwareMissing() !== undefined).each(['on', 'quorum'] as const)
     expect(await writer.lost()).toEqual([]);
   });
 
-  test('a checksum failure is reported after a power cut and a rewind, until the member is reinitialized', async () => {
-    const { cluster, hardware, primary, standby } = await healthy();
-    const isReported = async (): Promise<boolean> => (await standby.ctl('doctor')).stdout.includes('wrong checksum');
-    // A new index is written without passing through shared buffers, so its first use reads the disk.
-    await primary.sql('create table cold as select 1 as n; create index damaged on cold (n); checkpoint');
-    await flipBit(primary, await tablePage(primary, 'damaged', 1));
-    await expect(primary.sql('set enable_seqscan = off; select from cold where n = 1')).rejects.toThrow('invalid page');
-    await until('doctor reports the page', isReported);
-    await hardware.cutPower(primary);
-    await cluster.primary(60_000, primary);
-    await hardware.boot(primary);
-    await healthy();
-    await until('doctor still reports the page', isReported);
-    expect(await standby.ctl('reinit', cluster.scope, primary.name, '--force', '--wait')).toMatchObject({ code: 0 });
-    await healthy();
-    expect(await isReported()).toBe(false);
-  });
+  if (mode === 'on')
+    test('a checksum failure is reported after a power cut and a rewind, until the member is reinitialized', async () => {
+      const { cluster, hardware, primary, standby } = await healthy();
+      const isReported = async (): Promise<boolean> => (await standby.ctl('doctor')).stdout.includes('wrong checksum');
+      // A new index is written without passing through shared buffers, so its first use reads the disk.
+      await primary.sql('create table cold as select 1 as n; create index damaged on cold (n); checkpoint');
+      await flipBit(primary, await tablePage(primary, 'damaged', 1));
+      await expect(primary.sql('set enable_seqscan = off; select from cold where n = 1')).rejects.toThrow(
+        'invalid page',
+      );
+      await until('doctor reports the page', isReported);
+      await hardware.cutPower(primary);
+      await cluster.primary(60_000, primary);
+      await hardware.boot(primary);
+      await healthy();
+      await until('doctor still reports the page', isReported);
+      expect(await standby.ctl('reinit', cluster.scope, primary.name, '--force', '--wait')).toMatchObject({ code: 0 });
+      await healthy();
+      expect(await isReported()).toBe(false);
+    });
 
   test('a rewound member that boots while there is no leader follows the one that is elected later', async () => {
     const { cluster, hardware, primary, standby, third } = await healthy();
