@@ -1,10 +1,11 @@
 // A memory cgroup for a test. Above its limit, the kernel's OOM killer chooses among its processes.
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from './real-clock.ts';
 
-const ROOT = '/sys/fs/cgroup/memory';
+const IS_V2 = existsSync('/sys/fs/cgroup/cgroup.controllers');
+const ROOT = IS_V2 ? '/sys/fs/cgroup' : '/sys/fs/cgroup/memory';
 const MIB = 1024 * 1024;
 const EAT = 'const held = []; for (;;) held.push(Buffer.alloc(4 * 1024 * 1024, 1));';
 
@@ -14,7 +15,14 @@ export class MemoryGroup {
   constructor(limitMiB: number) {
     this.#dir = join(ROOT, `kornak-${process.pid}-${performance.now().toFixed(0)}`);
     mkdirSync(this.#dir);
-    writeFileSync(join(this.#dir, 'memory.limit_in_bytes'), String(limitMiB * MIB));
+    try {
+      writeFileSync(join(this.#dir, IS_V2 ? 'memory.max' : 'memory.limit_in_bytes'), String(limitMiB * MIB));
+      const swap = join(this.#dir, 'memory.swap.max');
+      if (existsSync(swap)) writeFileSync(swap, '0');
+    } catch (error) {
+      rmdirSync(this.#dir);
+      throw error;
+    }
   }
 
   /** What to put before a command so that it, and what it starts, runs under the limit. */
@@ -41,7 +49,7 @@ export async function memoryGroupsRefused(): Promise<string | undefined> {
   try {
     group = new MemoryGroup(128);
   } catch (error) {
-    return `no memory cgroup (version 1) can be made: ${String(error).split('\n')[0]}`;
+    return `no memory cgroup can be made: ${String(error).split('\n')[0]}`;
   }
   try {
     const [shell, ...rest] = [...group.command, process.execPath, '-e', EAT];

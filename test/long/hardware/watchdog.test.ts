@@ -10,7 +10,8 @@ import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
 import { holdsWithin } from '../../../src/local/wait.ts';
 
-const [LEASE_SECONDS, TIMEOUT_SECONDS] = [45, 40];
+const LEASE_SECONDS = 45;
+const TIMEOUT_SECONDS = 40;
 const CONFIG = {
   scope: 'guest',
   name: 'a',
@@ -27,6 +28,7 @@ const CONFIG = {
     authentication: { superuser: { username: 'postgres' }, replication: { username: 'postgres' } },
   },
 };
+const AS_SERVICE = 'choom -n -900 -- setpriv --reuid=postgres --regid=postgres --clear-groups';
 const DEVICE = '/sys/class/watchdog/watchdog0';
 const IS_PRIMARY = '/busybox wget -q -O /dev/null http://127.0.0.1:8008/primary 2> /dev/null';
 
@@ -38,7 +40,7 @@ describe.skipIf(guestMissing())('a real watchdog driver', { timeout: 600_000 }, 
     guest.run(`timeout 180 sh -c 'until ${condition}; do sleep 2; done' || { tail -n 40 /tmp/*.log; false; }`);
 
   async function lead(): Promise<void> {
-    await guest.run(`setpriv --reuid=postgres --regid=postgres --clear-groups kornak /member/kornak.yml >> /tmp/agent.log 2>&1 &
+    await guest.run(`${AS_SERVICE} kornak /member/kornak.yml >> /tmp/agent.log 2>&1 &
       echo $! > /tmp/agent.pid`);
     await waitFor(`[ -e /proc/$(cat /tmp/agent.pid)/exe ] || exit; ${IS_PRIMARY}`);
   }
@@ -66,6 +68,13 @@ describe.skipIf(guestMissing())('a real watchdog driver', { timeout: 600_000 }, 
   test('is armed by the leader, and kept alive for longer than its timeout', async () => {
     expect(await guest.run(`cat ${DEVICE}/state ${DEVICE}/timeout`)).toBe(`active\n${TIMEOUT_SECONDS}`);
     expect(await guest.run(`sleep ${LEASE_SECONDS}; ${IS_PRIMARY}; cat ${DEVICE}/state`)).toBe('active');
+  });
+
+  // A container may not be allowed to lower the score, but the guest has its own kernel.
+  test('protects the agent from the out-of-memory killer, but not PostgreSQL', async () => {
+    expect(await guest.run('cat /proc/$(cat /tmp/agent.pid)/oom_score_adj')).toBe('-900');
+    const scores = 'p=$(head -n 1 /member/data/postmaster.pid); ps -o oomadj= --pid $p --ppid $p | sort -u';
+    expect(await guest.run(scores)).toBe('0');
   });
 
   test('is disarmed by a clean stop', async () => {
