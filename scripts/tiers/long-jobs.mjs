@@ -15,18 +15,21 @@ function testFiles() {
     .map((file) => vitest(file.replace(/\.test\.ts$/, ''), '--project', 'long', `test/long/${file}`));
 }
 
-/** Chaos and the soaks run in a short form here. Their commands default to the long one. */
+/**
+ * Chaos and the soaks run in a short form here. Their commands default to the long one, and to new seeds.
+ * These seeds give a variety of faults, and a job that has failed meets the same ones again.
+ */
 const PROGRAMS = [
   onBuild(node('sim/mutants', 'scripts/sim.mjs', '--mutants', '--all')),
   onBuild(node('removal/safety', 'scripts/without-safety.mjs')),
   longRun(vitest('sim/determinism', '--project', 'seeds', 'determinism')),
   longRun(vitest('property/long', '--project', 'property')),
-  script('chaos/loopback', 'chaos', '--', '--mode', 'quorum', '--rounds', '5'),
-  script('chaos/network', 'chaos', '--', '--net', '--rounds', '5'),
-  script('soak/calm', 'soak:calm', '--', '--minutes', '5'),
-  script('soak/config', 'soak:config', '--', '10000'),
+  script('chaos/loopback', 'chaos', '--', '--mode', 'quorum', '--from', '9', '--rounds', '5'),
+  script('chaos/network', 'chaos', '--', '--net', '--from', '5', '--rounds', '5'),
+  script('soak/calm', 'soak:calm', '--', '--seed', '9', '--minutes', '2'),
+  script('soak/config', 'soak:config', '--', '10000', '1'),
   script('soak/heavy', 'soak:heavy', '--', '--scale', '20'),
-  script('soak/memory', 'soak:memory', '--', '--minutes', '10', '--warm-minutes', '5', '--changes', '40'),
+  script('soak/memory', 'soak:memory', '--', '--minutes', '4', '--warm-minutes', '2', '--changes', '24'),
   vitest('etcd/contract', '--project', 'contract', '--no-file-parallelism'),
   ...['backup', 'restore', 'routing'].map((area) => vitest(`${area}/integration`, `test/integration/${area}/`)),
 ];

@@ -1,6 +1,8 @@
 import { parseArgs } from 'node:util';
 import { type Cluster, prepareCluster } from '../../../lab/cluster/cluster.ts';
 import { isSyncMode, type SyncMode, syncModeSettings } from '../../../lab/cluster/member-config.ts';
+import { MISSING_ROWS } from '../../../src/local/writer/missing-rows.ts';
+import { LOST_COMMIT } from '../../support/violations.ts';
 import {
   appendFailure,
   appendResult,
@@ -182,6 +184,8 @@ async function main(): Promise<number> {
     }
     return 0;
   }
+  // Report a loss at once, because a later check of the round may time out.
+  if (which.mode !== 'off') MISSING_ROWS.subscribe(() => process.stdout.write(`${LOST_COMMIT}\n`));
   const isGood = which.net
     ? await runNet({ which, seeds, state, goesOn: values['go-on'] })
     : await runAll(which.mode, seeds, state);

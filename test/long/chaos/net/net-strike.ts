@@ -1,6 +1,6 @@
 import { raftLeader } from '../../../../lab/etcd/queries.ts';
 import { starveCpu } from '../../../../lab/faults/cpu-load.ts';
-import { canFakeTime, type Machine, removeFakeTimeFiles } from '../../../../lab/faults/machine.ts';
+import { type Machine, removeFakeTimeFiles } from '../../../../lab/faults/machine.ts';
 import { clearPacketFaults, filterPackets, type Manner } from '../../../../lab/faults/packet-filter.ts';
 import { signalPid } from '../../../../src/local/process/processes.ts';
 import { withTimeout } from '../../../../src/local/wait.ts';
@@ -199,13 +199,13 @@ export async function strikeNet(arena: Arena, fault: NetFault): Promise<Struck> 
 export async function prepareFor({ machines, delays }: Arena, faults: readonly NetFault[]): Promise<void> {
   const kinds = new Set(faults.map(({ kind }) => kind));
   if (kinds.has('delay')) await delays.install();
-  if (kinds.has('clock-jump') && canFakeTime()) await restartAgents(machines, true);
+  if (kinds.has('clock-jump')) await restartAgents(machines, true);
 }
 
 export async function tidyUpAfter({ machines, delays }: Arena, faults: readonly NetFault[]): Promise<void> {
   const kinds = new Set(faults.map(({ kind }) => kind));
   if (kinds.has('delay')) await delays.remove();
-  if (kinds.has('clock-jump') && canFakeTime()) await restartAgents(machines, false);
+  if (kinds.has('clock-jump')) await restartAgents(machines, false);
 }
 
 /** Restarts the agents one at a time, within their leases, so PostgreSQL keeps running. */

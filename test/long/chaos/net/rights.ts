@@ -12,17 +12,15 @@ export function netRefused(): string | undefined {
   const absent = PROGRAMS.filter((name) => !succeeds('which', name));
   if (absent.length > 0) return `not installed: ${absent.join(', ')}`;
   if (!succeeds('id', 'postgres')) return 'there is no account postgres for the agents to run as';
+  if (!canFakeTime()) return 'not installed: libfaketime';
   return namespacesMissing() ?? loopDisksRefused();
 }
 
-/** Faults that are simulated differently or skipped on this machine. */
+/** Faults that are simulated differently on this machine. */
 export function netLimits(): readonly string[] {
-  return [
-    ...(cgroupRoot() === undefined
-      ? ['cgroups cannot be made: hosts freeze by a signal to each of their processes']
-      : []),
-    ...(canFakeTime() ? [] : ['libfaketime is not installed (package faketime): clock-jump does nothing']),
-  ];
+  return cgroupRoot() === undefined
+    ? ['cgroups cannot be made: hosts freeze by a signal to each of their processes']
+    : [];
 }
 
 function succeeds(program: string, ...args: readonly string[]): boolean {

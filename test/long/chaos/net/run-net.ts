@@ -33,12 +33,12 @@ export interface NetOrder {
   readonly goesOn: boolean;
 }
 
-/** Returns whether every round passed. Prints a message and runs nothing if hosts cannot be simulated. */
+/** Returns whether every round passed. It fails if hosts cannot be simulated. */
 export async function runNet(order: NetOrder): Promise<boolean> {
   const refused = netRefused();
   if (refused !== undefined) {
-    process.stdout.write(`skipped: cannot simulate separate hosts: ${refused}\n`);
-    return true;
+    process.stdout.write(`error: cannot simulate separate hosts: ${refused}\n`);
+    return false;
   }
   for (const limit of netLimits()) process.stdout.write(`note: ${limit}\n`);
   let isGood = true;

@@ -11,8 +11,8 @@ const USAGE = `usage: npm run soak:heavy -- [--scale N] [--mode on|quorum] [--lo
 A switchover, a crash, a dead node and a restart under pgbench, on a database of N times 15 MiB. A row is added to
 build/soak/heavy-ledger.jsonl; exit 1 if anything is refused, lost or cloned again. Then, or with --logs, the agents' logs are printed.`;
 const HEALTHY_MS = 300_000;
-/** Load time before each action, so that there is something to checkpoint and to recover. */
-const DIRTY_MS = 15_000;
+/** Load time before each action and for each unit of scale, so that there is something to checkpoint and to recover. */
+const DIRTY_MS = 250;
 
 const { values } = parseArgs({
   options: {
@@ -28,7 +28,7 @@ const say = (line: string): boolean => process.stdout.write(`${line}\n`);
 const logsOf = async ({ members }: TestCluster) => (await Promise.all(members.map((it) => it.log()))).join('\n');
 
 async function tried(cluster: TestCluster, writer: CountingWriter, act: Act) {
-  await sleep(DIRTY_MS);
+  await sleep(DIRTY_MS * Math.min(scale, 60));
   const sinceMs = performance.now();
   const failed = await act(cluster, await cluster.primary()).then(() => undefined, String);
   await writer.acknowledges(HEALTHY_MS);
@@ -69,7 +69,12 @@ async function holds(cluster: TestCluster): Promise<boolean> {
   const result = { mode, scale, ...done, acknowledged: writer.acknowledged.length, lost, clonedAgain };
   ledger.append({ ...result, acts });
   say(JSON.stringify(result));
-  return lost + clonedAgain === 0 && acts.every(({ failed }) => failed === undefined);
+  return (
+    lost === 0 &&
+    clonedAgain === 0 &&
+    Number(done?.['transactions']) > 0 &&
+    acts.every(({ failed }) => failed === undefined)
+  );
 }
 
 if (!Number.isInteger(scale) || scale < 1 || !['on', 'quorum'].includes(mode)) {

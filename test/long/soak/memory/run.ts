@@ -68,32 +68,36 @@ async function whole(cluster: TestCluster, mode: MemoryOrder['mode']): Promise<T
 
 export async function runMemory(order: MemoryOrder): Promise<MemoryResult> {
   const cluster = await startCluster(order);
+  const clients = new ApiClients(cluster.members);
   try {
-    return await worn(cluster, order);
+    return await worn(cluster, clients, order);
   } catch (error) {
     order.say(await cluster.lastWords());
     throw error;
   } finally {
+    await clients.stop();
     await cluster.stop();
   }
 }
 
-async function worn(cluster: TestCluster, order: MemoryOrder): Promise<MemoryResult> {
+async function worn(cluster: TestCluster, clients: ApiClients, order: MemoryOrder): Promise<MemoryResult> {
   const { mode, say, signal, minutes } = order;
   const wait = (ms: number): Promise<unknown> => sleep(Math.max(0, ms), undefined, { signal }).catch(() => undefined);
   const first = await whole(cluster, mode);
   await wait(SETTLE_MS);
   const start = await holdings(cluster);
   sayAll(say, 'start', start);
-  const clients = new ApiClients(cluster.members);
   clients.start(order.clients);
   const beganMs = performance.now();
   let changes = 0;
+  let attempts = 0;
   const wear = async (untilMinutes: number, share: number): Promise<void> => {
     while (!signal.aborted && changes < share) {
       await wait(beganMs + (changes * minutes * MINUTE_MS) / order.changes - performance.now());
       if (signal.aborted) return;
-      if (await changeRoles(cluster, mode, changes)) changes += 1;
+      if (await changeRoles(cluster, mode, attempts)) changes += 1;
+      attempts += 1;
+      if (attempts > (changes + 1) * HAND_TRIES) throw new Error(`${attempts} attempts made ${changes} role changes`);
     }
     await wait(beganMs + untilMinutes * MINUTE_MS - performance.now());
   };
