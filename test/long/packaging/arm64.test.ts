@@ -1,6 +1,6 @@
 // The arm64 package under QEMU's user-mode emulation. PostgreSQL, etcd and the kernel are this machine's.
 import { spawn } from 'node:child_process';
-import { chmodSync, existsSync, mkdtempSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -11,6 +11,7 @@ import { LONG_LEASE, ownCluster, START_MS_MAX, startPair, startWriter } from '..
 import { until } from '../../support/kornak-cluster.ts';
 import { hasPrograms } from './build-package.ts';
 
+const PACKAGE = 'kornak_0.1.0_arm64.deb';
 const QEMU = 'qemu-aarch64-static';
 /** Debian's Node.js with its libraries, and its program in an archive with the official layout. */
 const UNPACK_NODE = `: > status
@@ -41,7 +42,7 @@ describe.skipIf(!canRun)('the arm64 package', { timeout }, () => {
     const system = await cached('arm64-node', UNPACK_NODE, { codename: 'forky' });
     const build = [process.execPath, join(PACKAGE_ROOT, 'scripts/package.mjs'), '--fast', '--version', '0.1.0'];
     await runChecked([...build, '--node', join(system, 'node.tar'), '--out', dir], { timeoutMs: timeout });
-    await runChecked(['dpkg-deb', '--extract', join(dir, 'kornak_0.1.0_arm64.deb'), dir]);
+    await runChecked(['dpkg-deb', '--extract', join(dir, PACKAGE), dir]);
     home = join(dir, 'usr/lib/kornak');
     // The kernel is not set up to start arm64 programs, so the agent's children go through this wrapper too.
     node = join(dir, 'node');
@@ -50,6 +51,11 @@ describe.skipIf(!canRun)('the arm64 package', { timeout }, () => {
     writeFileSync(node, `#!/bin/sh\nexec ${emulated} "$@"\n`, { mode: 0o755 });
   }, timeout);
   afterAll(() => rmSync(dir, { recursive: true }));
+
+  test("has the archive's architecture, and only its native module", async () => {
+    expect(await runChecked(['dpkg-deb', '-f', join(dir, PACKAGE), 'Architecture'])).toBe('arm64\n');
+    expect(readdirSync(join(home, 'node_modules/@koromix'))).toEqual(['koffi-linux-arm64']);
+  });
 
   test('fails over without losing a commit, tells systemd, and lets the old primary rejoin', async () => {
     const socket = join(dir, 'notify');

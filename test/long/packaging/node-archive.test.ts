@@ -28,13 +28,10 @@ async function unpackedFrom(name: string) {
   return { run, file, home: join(dir, 'root/usr/lib/kornak') };
 }
 
-test.each([
-  ['x64', 'amd64'],
-  ['arm64', 'arm64'],
-])('an archive for %s gives a package for %s', { timeout }, async (cpu, architecture) => {
-  const { run, file, home } = await unpackedFrom(`node-v24.11.0-linux-${cpu}`);
-  expect(await run('dpkg-deb', '-f', file, 'Architecture')).toBe(architecture);
-  expect(readdirSync(join(home, 'node_modules/@koromix'))).toEqual([`koffi-linux-${cpu}`]);
+test('an archive for x64 gives a package for amd64', { timeout }, async () => {
+  const { run, file, home } = await unpackedFrom('node-v24.11.0-linux-x64');
+  expect(await run('dpkg-deb', '-f', file, 'Architecture')).toBe('amd64');
+  expect(readdirSync(join(home, 'node_modules/@koromix'))).toEqual(['koffi-linux-x64']);
   expect(await run(join(home, 'node/bin/kornak-node'), join(home, 'bin/kornak'), '--version')).toMatch(/^kornak \d/);
 });
 

@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Machine, SHARED } from '../../../lab/machines/machine.ts';
 import { MachineRoom, machinesMissing } from '../../../lab/machines/machines.ts';
 import { repack } from '../../../lab/machines/packages.ts';
-import { run } from '../../../src/local/process/run.ts';
 import { until } from '../../../src/local/wait.ts';
 import { buildPackage, hasPrograms } from './build-package.ts';
 import { packageFileCases } from './debian-package.ts';
@@ -64,11 +63,9 @@ describe.skipIf(machinesMissing() ?? !hasPrograms('lintian', 'micromamba'))('the
       .toBe('primary in shop, running, timeline 1, holds the leader lock');
   });
 
-  test('protects the agent from the out-of-memory killer, but not PostgreSQL', async ({ skip }) => {
-    if ((await run(['choom', '--adjust=-900', 'true'])).code !== 0) skip('lowering a score needs CAP_SYS_RESOURCE');
-    const server = await postmaster();
-    expect(await machine.run(`cat /proc/${await show('MainPID')}/oom_score_adj`)).toBe('-900');
-    expect(await machine.run(`ps -o oomadj= --pid ${server} --ppid ${server} | sort -u`)).toBe('0');
+  // A container may be unable to lower a score, so hardware/watchdog checks the processes' scores in its guest.
+  test('asks systemd to protect the agent from the out-of-memory killer', async () => {
+    expect(await show('OOMScoreAdjust')).toBe('-900');
   });
 
   test('gives the agent CPU priority, but not PostgreSQL', async () => {
