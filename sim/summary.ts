@@ -29,6 +29,8 @@ export interface Summary {
   readonly situations: Readonly<Record<string, number>>;
   /** The `situation: rule` pairs that are missing from the decision table. */
   readonly undecided: readonly string[];
+  /** The first seed that reaches each rule and each of those pairs. */
+  readonly firstSeeds: Readonly<Record<string, number>>;
 }
 
 export function summarize(results: readonly RunResult[]): Summary {
@@ -58,6 +60,11 @@ export function summarize(results: readonly RunResult[]): Summary {
     rules: totals(results.map((each) => each.rules)),
     situations: totals(results.map((each) => each.situations)),
     undecided: [...new Set(results.flatMap((each) => [...each.undecided]))].toSorted(),
+    firstSeeds: Object.fromEntries(
+      results
+        .toReversed()
+        .flatMap(({ seed, rules, undecided }) => [...rules.keys(), ...undecided].map((key) => [key, seed] as const)),
+    ),
   };
 }
 

@@ -3,5 +3,6 @@ import { expect, test } from 'vitest';
 import { simulateSeeds } from '../support/simulate-seeds.ts';
 
 test('seed 1 breaks no invariant', async () => {
-  expect(await simulateSeeds(1, 1)).toMatchObject({ runs: 1, violations: [], undecided: [] });
+  const summary = await simulateSeeds(1, 1);
+  expect(summary, JSON.stringify(summary.violations)).toMatchObject({ runs: 1, violations: [], undecided: [] });
 });

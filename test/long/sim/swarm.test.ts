@@ -14,6 +14,7 @@ describe(`${SEEDS} seeds`, () => {
   let summary: Summary;
   beforeAll(async () => {
     summary = await simulateSeeds(1, SEEDS);
+    process.stdout.write(`first seeds: ${JSON.stringify(summary.firstSeeds)}\n`);
   }, NO_TIMEOUT);
 
   test('break no invariant, and every cluster is healthy after its faults', () => {
