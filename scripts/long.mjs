@@ -1,6 +1,6 @@
 // Runs `npm run test:long`: the selected jobs within an optional time budget, or shows their recorded results.
 import { parseArgs } from 'node:util';
-import { git, readLedger, record, startOfRun } from './tiers/ledger.mjs';
+import { endOfRun, git, readLedger, record, startOfRun } from './tiers/ledger.mjs';
 import { longJobs } from './tiers/long-jobs.mjs';
 import { printStatus, statusOf } from './tiers/status.mjs';
 import { program, resultFile, runStep, watchForInterrupt } from './tiers/step.mjs';
@@ -82,12 +82,11 @@ async function runJob(job, { start, endMs, isQuiet }) {
   const limitMs = performance.now() + JOB_MS_MAX;
   const env = { ...job.env, KORNAK_TEST_JOB: job.name };
   const outcome = await runStep({ ...job, env, logFile, showsLog: !isQuiet }, Math.min(endMs, limitMs));
-  // Running out of budget is not a failure, unless the job had already found a violation. Reaching its own limit is.
-  const isUnfinished = outcome.wasStopped && performance.now() < limitMs && outcome.violations.length === 0;
+  // Running out of budget is not a failure, unless the job had already failed. Reaching its own limit is.
+  const hadFailed = outcome.failedBeforeStop || outcome.violations.length > 0;
+  const isUnfinished = outcome.wasStopped && performance.now() < limitMs && !hadFailed;
   const result = { ...outcome, isUnfinished };
-  const now = startOfRun();
-  const dirty = start.dirty || now.dirty || now.commit !== start.commit;
-  if (!job.recordsItself) record({ ...start, started, dirty }, result);
+  if (!job.recordsItself) record(endOfRun({ ...start, started }), result);
   if (isQuiet && !result.isUnfinished) console.log(`${labelOf(outcome)} ${job.name}: ${logFile}`);
   return result;
 }
@@ -116,7 +115,7 @@ async function runJobs(jobs, { budgetMs, workers }) {
     'Not started': [...parallel, ...serial].map(({ name }) => name),
   };
   const failed = printSummary(finished, { lists });
-  return failed === 0 && finished.every(({ skipped }) => skipped === 0) && !isInterrupted();
+  return failed === 0 && finished.every(({ passed, skipped }) => passed > 0 && skipped === 0) && !isInterrupted();
 }
 
 async function runAndReport(options) {

@@ -1,7 +1,7 @@
 // Runs `npm run check` and `npm test`. Every step runs even if an earlier one failed.
 import { availableParallelism } from 'node:os';
 import { pathToFileURL } from 'node:url';
-import { record, startOfRun } from './tiers/ledger.mjs';
+import { endOfRun, record, startOfRun } from './tiers/ledger.mjs';
 import { onBuild, program, runStep, vitest, watchForInterrupt, withPath } from './tiers/step.mjs';
 import { printSummary } from './tiers/summary.mjs';
 
@@ -51,7 +51,9 @@ export async function verify(plan, args) {
     const seconds = (performance.now() - startedMs) / 1000;
     const log = outcomes.flatMap((it) => (it.failed > 0 ? [`── ${it.name} failed\n${it.log}\n`] : [])).join('');
     const violations = outcomes.flatMap((outcome) => outcome.violations);
-    record(start, { name: 'npm-test', ...counts, seconds, log, violations, isUnfinished: isInterrupted() });
+    const retried = outcomes.flatMap((outcome) => outcome.retried);
+    const isUnfinished = isInterrupted() && outcomes.every((it) => it.failed === 0 || it.wasStopped);
+    record(endOfRun(start), { name: 'npm-test', ...counts, seconds, log, violations, retried, isUnfinished });
   }
   const failed = printSummary(outcomes, { isPlainTotal: args.includes('--plain-total') });
   return failed === 0 && !isInterrupted() ? 0 : 1;

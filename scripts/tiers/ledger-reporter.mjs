@@ -56,8 +56,11 @@ export class LedgerReporter {
 
   /** An error outside any test fails its file, or every file if its origin is unknown. */
   onTestRunEnd(_modules, errors) {
-    for (const result of this.#results)
-      if (result.failed === 0 && errors.some((error) => (error.VITEST_TEST_PATH ?? result.file) === result.file))
-        record(this.#start, { ...result, failed: 1, log: errors.map(errorText).join('\n') });
+    for (const result of this.#results) {
+      const own = errors.filter((error) => (error.VITEST_TEST_PATH ?? result.file) === result.file);
+      const log = own.map(errorText).join('\n');
+      if (own.length > 0)
+        record(this.#start, { ...result, failed: result.failed + 1, log, violations: violationsIn(log) });
+    }
   }
 }

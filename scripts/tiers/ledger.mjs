@@ -28,8 +28,14 @@ export function startOfRun() {
   };
 }
 
-function outcomeOf({ passed, failed, skipped, isPartial, isUnfinished, violations }) {
-  if (violations.length > 0) return 'failed';
+/** Marks a run as dirty if the checkout has changed since its start. */
+export function endOfRun(start) {
+  const now = startOfRun();
+  return { ...start, dirty: start.dirty || now.dirty || now.commit !== start.commit };
+}
+
+function outcomeOf({ passed, failed, skipped, isPartial, isUnfinished, failedBeforeStop, violations }) {
+  if (violations.length > 0 || failedBeforeStop) return 'failed';
   if (isUnfinished) return 'stopped';
   if (failed > 0) return 'failed';
   if (isPartial) return 'partial';
@@ -42,7 +48,8 @@ export function record(start, result) {
   const counts = { passed, failed, skipped, seconds: Math.round(result.seconds) };
   const outcome = outcomeOf(result);
   const failure = outcome === 'failed' ? { id: randomUUID().slice(0, 8), violations: result.violations } : undefined;
-  const entry = { version: VERSION, job, ...start, partial, outcome, ...counts, ...failure };
+  const retried = result.retried?.length > 0 ? result.retried : undefined;
+  const entry = { version: VERSION, job, ...start, partial, outcome, ...counts, retried, ...failure };
   const file = ledgerFile();
   try {
     mkdirSync(dirname(file), { recursive: true });

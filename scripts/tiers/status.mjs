@@ -62,6 +62,8 @@ export function printStatus(statuses) {
   for (const line of lines) console.log(line.trimEnd());
   const failures = new Set(statuses.flatMap((status) => status.failures));
   printList('Failed runs, including those of jobs that passed later', [...failures].map(failureText));
+  const retried = statuses.flatMap(({ entry }) => entry?.retried ?? []);
+  printList('Passed only on retry', retried);
   const violations = openViolations();
   printList('A release is blocked by', violations.map(violationText));
   const count = (wanted) => statuses.filter(({ state }) => state === wanted).length;

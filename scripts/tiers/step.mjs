@@ -1,13 +1,15 @@
 // Runs one step of a test tier and counts its results.
 // A step is `{ name, command, env?, isVitest?, logFile?, showsLog? }`.
 import { spawn } from 'node:child_process';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { delimiter, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { stripVTControlCharacters } from 'node:util';
 
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 export const resultsDir = join(root, 'build/results');
 const KILL_GRACE_MS = 20_000;
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
 export const resultFile = ({ name }, extension) => join(resultsDir, `${name.replaceAll(/\W+/g, '-')}.${extension}`);
 
@@ -48,6 +50,11 @@ export function violationsIn(text) {
   return [...new Set(text.match(/(?<=SAFETY VIOLATION \()[a-z ]+(?=\))/g))];
 }
 
+const readLog = ({ logFile }) => (logFile === undefined ? '' : readFileSync(logFile, 'utf8'));
+
+/** A stopped vitest writes no report, but its log marks each test that has failed. */
+const logsFailedTest = (step) => step.isVitest === true && /^ × /m.test(stripVTControlCharacters(readLog(step)));
+
 /** The command gets its own process group, so that the deadline and Ctrl-C also stop its children. */
 function execute([file, ...args], step, deadlineMs) {
   return new Promise((resolve) => {
@@ -57,19 +64,21 @@ function execute([file, ...args], step, deadlineMs) {
     if (output !== 'inherit') closeSync(output);
     const shown = step.showsLog && child.pid !== undefined ? showLog(step.logFile, child.pid) : Promise.resolve();
     let wasStopped = false;
+    let failedBeforeStop = false;
     let killTimer;
     const stop = (signal) => {
+      if (!wasStopped) failedBeforeStop = logsFailedTest(step);
       wasStopped = true;
       signalGroup(child, signal);
       killTimer ??= setTimeout(() => signalGroup(child, 'SIGKILL'), KILL_GRACE_MS);
     };
     const deadlineTimer = setTimeout(stop, Math.max(0, deadlineMs - performance.now()), 'SIGTERM');
-    process.on('SIGINT', stop).on('SIGTERM', stop);
+    for (const signal of STOP_SIGNALS) process.on(signal, stop);
     const finish = (status) => {
       clearTimeout(deadlineTimer);
       clearTimeout(killTimer);
-      process.off('SIGINT', stop).off('SIGTERM', stop);
-      resolve(shown.then(() => ({ succeeded: status === 0 && !wasStopped, wasStopped })));
+      for (const signal of STOP_SIGNALS) process.off(signal, stop);
+      resolve(shown.then(() => ({ succeeded: status === 0 && !wasStopped, wasStopped, failedBeforeStop })));
     };
     child.on('error', (error) => {
       console.error(`cannot run ${file}: ${error.message}`);
@@ -86,9 +95,18 @@ function errorsOf({ name, message, assertionResults }) {
   return message ? [name, message, ...ofTests] : ofTests;
 }
 
+/** Returns undefined if vitest ended before it had written the entire report. */
+function readReport(file) {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8'));
+  } catch {
+    return undefined;
+  }
+}
+
 function countTests(reportFile, succeeded) {
-  if (!existsSync(reportFile)) return { passed: 0, failed: 1 };
-  const report = JSON.parse(readFileSync(reportFile, 'utf8'));
+  const report = readReport(reportFile);
+  if (report === undefined) return { passed: 0, failed: 1 };
   const titlesOf = (matches) =>
     report.testResults.flatMap(({ name, assertionResults }) =>
       assertionResults.filter(matches).map(({ fullName }) => `${relative(root, name)}: ${fullName}`),
@@ -96,10 +114,10 @@ function countTests(reportFile, succeeded) {
   return {
     passed: report.numPassedTests,
     // A file that cannot be loaded, or an error outside any test, fails the run without failing a test.
-    failed: succeeded ? 0 : Math.max(1, report.numFailedTests),
-    skipped: report.numPendingTests,
+    failed: Math.max(Number(!succeeded), report.numFailedTests),
+    skipped: report.numPendingTests + (report.numTodoTests ?? 0),
     failures: titlesOf(({ status }) => status === 'failed'),
-    skips: titlesOf(({ status }) => status === 'skipped' || status === 'pending'),
+    skips: titlesOf(({ status }) => ['skipped', 'pending', 'todo'].includes(status)),
     errors: report.testResults.flatMap(errorsOf).join('\n'),
     // vitest keeps the errors of earlier attempts on a test that passed in the end.
     retried: titlesOf(({ status, failureMessages }) => status === 'passed' && failureMessages.length > 0),
@@ -115,19 +133,22 @@ export async function runStep(step, deadlineMs) {
   // The verbose reporter prints each test as it ends, so the log of a stopped job shows how far it got.
   const style = step.logFile === undefined ? 'default' : 'verbose';
   const reporters = step.isVitest ? [`--reporter=${style}`, '--reporter=json', `--outputFile.json=${reportFile}`] : [];
-  const { succeeded, wasStopped } = await execute([...step.command, ...reporters], step, deadlineMs);
+  const { succeeded, ...stop } = await execute([...step.command, ...reporters], step, deadlineMs);
   const counts = step.isVitest
     ? countTests(reportFile, succeeded)
     : { passed: Number(succeeded), failed: Number(!succeeded) };
   const seconds = (performance.now() - startedMs) / 1000;
-  const log = succeeded || step.logFile === undefined ? (counts.errors ?? '') : readFileSync(step.logFile, 'utf8');
+  const log = step.logFile === undefined ? (counts.errors ?? '') : readLog(step);
+  const violations = violationsIn(log);
+  // A reported violation fails the step whatever its exit code.
+  const failed = Math.max(counts.failed, Number(violations.length > 0));
   const defaults = { skipped: 0, failures: [], skips: [], retried: [] };
-  return { name: step.name, ...defaults, ...counts, log, violations: violationsIn(log), wasStopped, seconds };
+  return { name: step.name, ...defaults, ...counts, ...stop, failed, log, violations, seconds };
 }
 
-/** Returns a function that tells whether SIGINT or SIGTERM has arrived since this call. */
+/** Returns a function that tells whether a signal to stop has arrived since this call. */
 export function watchForInterrupt() {
   let isInterrupted = false;
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (isInterrupted = true));
+  for (const signal of STOP_SIGNALS) process.on(signal, () => (isInterrupted = true));
   return () => isInterrupted;
 }

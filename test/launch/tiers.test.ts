@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, chmodSync, cpSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { reportOf, Violation } from '../../sim/check/violation.ts';
 import { SECOND_PRIMARY } from '../support/violations.ts';
 import { repository } from './scratch-repo.ts';
 import { buildScratchPackage, type Outcome, type ScratchPackage } from './scratch-package.ts';
@@ -255,6 +256,21 @@ describe('the ledger', () => {
     git('commit', '--allow-empty', '-m', 'Fix it', '-m', /Fixes-violation: \w+/.exec(blocked.stdout)?.[0] ?? '');
     expect(status('--since', 'HEAD~').stdout).toMatch(/^sample\/a +not run /m);
     expect(long(['sample', '--since', 'HEAD~'], PASSING).status).toBe(0);
+  });
+
+  test('records a test that had failed before its job was stopped', () => {
+    vi.stubEnv('FAKE_OUTPUT', ` × |long| ${A} > one 5ms`);
+    expect(long(['sample/a', '--minutes', '0.05'], { [A]: 'hang' }).status).toBe(1);
+    expect(status().stdout).toMatch(/^sample\/a +failed /m);
+  });
+
+  test.each([
+    ['I1', 'second primary'],
+    ['I2', 'lost commit'],
+  ])('blocks a release after the simulation has broken %s, even if the job exits with 0', (invariant, kind) => {
+    vi.stubEnv('FAKE_OUTPUT', reportOf(new Violation(invariant, 'broken')));
+    expect(long(['sample/a'], PASSING).status).toBe(1);
+    expect(status().stdout).toContain(`A release is blocked by:\n  ${kind} in sample/a`);
   });
 
   /** Returns a function that runs the scratch package's long tests with this repository's vitest and its settings. */
