@@ -277,7 +277,8 @@ describe('the ledger', () => {
   function realVitest(): (...args: string[]) => Outcome {
     for (const name of ['KORNAK_TEST_JOB', 'KORNAK_TEST_DEBIAN']) vi.stubEnv(name, undefined);
     const support = ['test/support/report-lost-commits.ts', 'test/support/violations.ts'];
-    for (const file of ['vitest.config.ts', 'src/local/writer/missing-rows.ts', ...support])
+    const missingRows = ['src/local/writer/missing-rows.ts', 'dist/local/writer/missing-rows.js'];
+    for (const file of ['vitest.config.ts', ...missingRows, ...support])
       cpSync(join(repository, file), join(scratch.root, file));
     symlinkSync(join(repository, 'node_modules/vitest'), join(scratch.root, 'node_modules/vitest'));
     const program = join(repository, 'node_modules/vitest/vitest.mjs');
