@@ -1,6 +1,7 @@
 // Reads the commands of docs/guide.md, and compares what they print with what the guide shows.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
  * A comment such as `<!-- test: repeat, exit 1 -->` before a code block says how its commands run:
@@ -92,4 +93,18 @@ export function missingLines(shown: readonly string[], output: string): readonly
     if (index >= 0) unused.splice(index, 1);
     return index < 0;
   });
+}
+
+/** Repeats a command, with pauses, until its outcome is accepted or the time is up. Returns the last outcome. */
+export async function repeatCommand<T>(
+  run: () => Promise<T>,
+  accepts: (outcome: T) => boolean,
+  withinMs: number,
+): Promise<T> {
+  const deadlineMs = performance.now() + withinMs;
+  for (;;) {
+    const outcome = await run();
+    if (accepts(outcome) || performance.now() >= deadlineMs) return outcome;
+    await sleep(withinMs / 30);
+  }
 }

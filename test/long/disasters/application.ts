@@ -13,11 +13,6 @@ backup:
 /** For the page's command that gives ca.crt to the application. */
 export const LOCAL_APPLICATION = { 'app:/etc/shop': '/etc/shop' };
 
-export interface InstalledShop {
-  readonly lab: SetupLab;
-  readonly client: Client;
-}
-
 /** Applies the file, and returns the application, which has begun to write. */
 export async function installShop(lab: SetupLab, file: string): Promise<Client> {
   const { operator } = lab;

@@ -2,14 +2,14 @@
 import { beforeAll, expect, it } from 'vitest';
 import { until } from '../../../src/local/wait.ts';
 import { missingRows } from '../../../src/local/writer/missing-rows.ts';
-import type { Client, SetupLab } from '../../support/setup-lab.ts';
-import { archiveNow, asSuperuser, type InstalledShop, PORTS } from './application.ts';
+import type { Client, Installation, SetupLab } from '../../support/setup-lab.ts';
+import { archiveNow, asSuperuser, PORTS } from './application.ts';
 import { runSection } from './page.ts';
 
 const NODES = [1, 2, 3];
 const BACKUP_INFO = 'md5sum /mnt/backups/backup/shop/backup.info';
 
-export function lostEverythingCases(installed: () => InstalledShop): void {
+export function lostEverythingCases(installed: () => Installation): void {
   let lab: SetupLab;
   let client: Client;
   let archived: readonly string[];

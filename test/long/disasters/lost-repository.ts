@@ -2,13 +2,13 @@
 import { readFile } from 'node:fs/promises';
 import { beforeAll, expect, it } from 'vitest';
 import { until } from '../../../src/local/wait.ts';
-import { addressOf, type Client, type SetupLab } from '../../support/setup-lab.ts';
-import { archiveNow, asSuperuser, type InstalledShop, PORTS } from './application.ts';
+import { addressOf, type Client, type Installation, type SetupLab } from '../../support/setup-lab.ts';
+import { archiveNow, asSuperuser, PORTS } from './application.ts';
 import { runSection } from './page.ts';
 
 const RESTORE_PAGE = new URL('../../../docs/backup/restore.md', import.meta.url);
 
-export function lostRepositoryCases(installed: () => InstalledShop): void {
+export function lostRepositoryCases(installed: () => Installation): void {
   let lab: SetupLab;
   let client: Client;
   const loseFirst = (): Promise<string> => lab.operator.run('until rm -rf /mnt/backups/*; do :; done');

@@ -1,11 +1,11 @@
 // The operator's machine is lost with the cluster file and the secrets, while an application writes.
 import { beforeAll, expect, it } from 'vitest';
 import { until } from '../../../src/local/wait.ts';
-import { type Client, clusterFile, type SetupLab } from '../../support/setup-lab.ts';
-import { type InstalledShop, LOCAL_APPLICATION, PASSPHRASE, PORTS } from './application.ts';
+import { type Client, clusterFile, type Installation, type SetupLab } from '../../support/setup-lab.ts';
+import { LOCAL_APPLICATION, PASSPHRASE, PORTS } from './application.ts';
 import { runSection } from './page.ts';
 
-export function lostSecretsCases(installed: () => InstalledShop, file: string): void {
+export function lostSecretsCases(installed: () => Installation, file: string): void {
   let lab: SetupLab;
   let client: Client;
 

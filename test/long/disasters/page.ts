@@ -4,8 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import { LAB_PACKAGE, type MachineRoom } from '../../../lab/machines/machines.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
-import { holdsWithin } from '../../../src/local/wait.ts';
-import { type GuideStep, guideSteps, missingLines, QUESTION } from '../../support/guide.ts';
+import { type GuideStep, guideSteps, missingLines, QUESTION, repeatCommand } from '../../support/guide.ts';
 
 const PAGE = join(PACKAGE_ROOT, 'docs/incidents/disasters.md');
 const TRANSCRIPT = join(PACKAGE_ROOT, 'build/results/disasters.txt');
@@ -38,9 +37,11 @@ export async function runSection(room: MachineRoom, heading: string, substitutio
 
 /** Fails unless the command has the page's exit code and prints the page's lines. */
 export async function runStep(room: MachineRoom, step: GuideStep): Promise<string> {
-  let outcome = await attempt(room, step);
-  if (step.options.repeat !== undefined && outcome.problems.length > 0)
-    await holdsWithin(async () => (outcome = await attempt(room, step)).problems.length === 0, REPEAT_MS);
+  const outcome = await repeatCommand(
+    () => attempt(room, step),
+    ({ problems }) => step.options.repeat === undefined || problems.length === 0,
+    REPEAT_MS,
+  );
   expect(outcome.problems, `${step.command}\n${outcome.output}`).toEqual([]);
   return outcome.output;
 }

@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import { SHARED } from '../../../lab/machines/machine.ts';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
-import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
-import { type InstalledShop, installShop, SHOP } from './application.ts';
+import { type Client, clusterFile, type Installation, SetupLab } from '../../support/setup-lab.ts';
+import { installShop, SHOP } from './application.ts';
 import { lostEverythingCases } from './lost-everything.ts';
 import { lostRepositoryCases } from './lost-repository.ts';
 import { lostSecretsCases } from './lost-secrets.ts';
@@ -18,7 +18,7 @@ const FILE = clusterFile([1, 2, 3], SHOP + MORE);
 describe.skipIf(machinesMissing())('a cluster with two repositories', { timeout: 600_000 }, () => {
   let lab: SetupLab;
   let client: Client;
-  const installed = (): InstalledShop => ({ lab, client });
+  const installed = (): Installation => ({ lab, client });
 
   beforeAll(async () => {
     lab = await SetupLab.create(3);

@@ -6,8 +6,7 @@ import { NEXT_POSTGRES } from '../../../lab/debian/postgresql.ts';
 import { RELEASES, selectedDebian } from '../../../lab/machines/images.ts';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
-import { holdsWithin } from '../../../src/local/wait.ts';
-import { type GuideStep, guideSteps, missingLines, readGuide } from '../../support/guide.ts';
+import { type GuideStep, guideSteps, missingLines, readGuide, repeatCommand } from '../../support/guide.ts';
 import { GuideLab, type Outcome } from './guide-lab.ts';
 
 const TRANSCRIPT = join(PACKAGE_ROOT, 'build/results/guide.txt');
@@ -48,12 +47,17 @@ describe.skipIf(machinesMissing())('the guide', { timeout: 600_000 }, () => {
     if (step.options.healthy !== undefined) await lab.waitUntilHealthy();
     if (step.options['no-crash'] !== undefined) {
       const doctor = { host: 'pg1', command: 'kornakctl doctor', input: '', shown: [], options: {} };
-      await holdsWithin(async () => !(await lab.run(doctor)).output.includes('postgres-crashed'), 330_000);
+      await repeatCommand(
+        () => lab.run(doctor),
+        ({ output }) => !output.includes('postgres-crashed'),
+        330_000,
+      );
     }
-    let outcome = await lab.run(step);
-    if (step.options.repeat !== undefined && problems(step, outcome).length > 0)
-      await holdsWithin(async () => problems(step, (outcome = await lab.run(step))).length === 0, REPEAT_MS);
-    return outcome;
+    return repeatCommand(
+      () => lab.run(step),
+      (outcome) => step.options.repeat === undefined || problems(step, outcome).length === 0,
+      REPEAT_MS,
+    );
   }
 
   const runnable = STEPS.filter(({ options }) => options.skip === undefined);
