@@ -16,10 +16,6 @@ section addresses
 ip -o address | awk '{sub("/.*", "", $4); print $4}'
 section packages
 dpkg-query -W -f='${db:Status-Status} ${Package} ${Version}\n' | awk '$1 == "installed" {print $2, $3}'
-section listeners
-ss -Hltnp
-section services
-echo "$units" | xargs systemctl show --property=Id,ActiveState,UnitFileState
 section watchdogs
 find /dev -maxdepth 1 -name 'watchdog*' -user postgres
 section users
@@ -62,6 +58,9 @@ section repository
   timeout -s KILL 5 runuser -u postgres -- \
     test -w "$repository/archive" -o ! -e "$repository/archive" -a -w "$repository" && echo writable
 
+section services
+echo "$units" | xargs systemctl show --property=Id,ActiveState,UnitFileState
+
 section dataDirs
 recorded=$(sed -n 's/.*"postgresql.data_dir": "\([^"]*\)".*/\1/p' /etc/kornak/setup.json)
 for dir in /var/lib/postgresql/*/"$cluster" "$data_dir" "$recorded"; do
@@ -70,6 +69,10 @@ for dir in /var/lib/postgresql/*/"$cluster" "$data_dir" "$recorded"; do
   system_id=$(od -An -tu8 -N8 "$dir/global/pg_control" | xargs)
   echo "$dir|$system_id|$(cat "/proc/${pid:-0}/comm")|$(head -c 2 "$dir/PG_VERSION")"
 done
+
+# Right after the services and servers, so that one that stops meanwhile does not look like a foreign program.
+section listeners
+ss -Hltnp
 
 section parameters
 newest=$(compgen -G "/usr/lib/postgresql/$version/bin/postgres" | sort -V | tail -n 1)

@@ -155,7 +155,8 @@ function* portProblems(host: ObservedHost, spec: ClusterSpec, fixed: FixedSettin
   const isServerUp = facts.dataDirs.some(({ path, isRunning: isUp }) => path === fixed['postgresql.data_dir'] && isUp);
   for (const { service, port } of portsOf(host, spec)) {
     const [unit = '', pattern = /^postgres/] = LISTENERS[service] ?? [];
-    const isOurs = facts.manifest !== undefined && (service === 'postgresql' ? isServerUp : isRunning(facts, unit));
+    const isUnitUp = isRunning(facts, unit) || facts.services.get(unit)?.isStopping === true;
+    const isOurs = facts.manifest !== undefined && (service === 'postgresql' ? isServerUp : isUnitUp);
     const isStock = rivals.some((rival) => rival.isRunning && rival.ports.includes(port));
     const other = facts.listeners.find(
       (each) => each.port === port && !isStock && !(isOurs && pattern.test(each.program)),

@@ -4,6 +4,7 @@ import { shellQuote } from '../../system/shell-quote.ts';
 export interface ServiceState {
   /** Also while it is starting. */
   readonly isRunning: boolean;
+  readonly isStopping?: boolean;
   readonly isEnabled: boolean;
   /** It has no unit file. */
   readonly isMissing?: boolean;
@@ -27,6 +28,7 @@ export function parseServiceStates(output: string): ReadonlyMap<string, ServiceS
       /^Id=(.*)$/m.exec(block)?.[1] ?? '',
       {
         isRunning: /^ActiveState=(active|activating|reloading)$/m.test(block),
+        isStopping: /^ActiveState=deactivating$/m.test(block),
         isEnabled: /^UnitFileState=enabled$/m.test(block),
         isMissing: !/^UnitFileState=./m.test(block),
       },

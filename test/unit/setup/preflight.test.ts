@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { HostFacts, HostProbe, Observation } from '../../../src/setup/observe/facts.ts';
 import { identityProblems, postgresVersion, preflightProblems } from '../../../src/setup/plan/preflight.ts';
+import { parseServiceStates } from '../../../src/setup/remote/services.ts';
 import { fixedSettings } from '../../../src/setup/render/blueprint.ts';
 import { bareHosts, running, specOf, withFacts } from './fixtures.ts';
 
@@ -28,6 +29,16 @@ describe('the checks before a plan', () => {
     ];
     expect(problems(bareHosts(SPEC))).toEqual([]);
     expect(problems(withFacts(running(SPEC), 'n2', { listeners }))).toEqual([]);
+  });
+
+  it.each([
+    ['deactivating', false],
+    ['inactive', true],
+  ])("with the agent's unit %s, take its port as foreign: %s", (state, isForeign) => {
+    const services = parseServiceStates(`Id=kornak.service\nActiveState=${state}\nUnitFileState=enabled`);
+    const listeners = [{ port: 8008, program: 'kornak-agent' }];
+    const found = problems(withFacts(running(SPEC), 'n2', { services, listeners }));
+    expect(found.some((text) => text.startsWith('KN0816'))).toBe(isForeign);
   });
 
   it.each<[string, Partial<HostFacts>]>([
