@@ -26,6 +26,8 @@ export interface ControlData {
   readonly redoLsn: Lsn;
   /** The end of the shutdown checkpoint record, read from the WAL; undefined if there is none or it cannot be read. */
   readonly checkpointEndLsn?: Lsn | undefined;
+  /** The start of the record before the shutdown checkpoint, under the same conditions. */
+  readonly beforeCheckpointLsn?: Lsn | undefined;
   readonly minRecoveryEndLsn: Lsn;
   readonly minRecoveryEndTimeline: number;
   /** Data checksums or wal_log_hints, without which pg_rewind refuses. */

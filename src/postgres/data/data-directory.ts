@@ -10,7 +10,7 @@ import { isForeignEntry } from '../disk/look.ts';
 import type { DirectoryFacts } from '../disk/protocol.ts';
 import { type PostgresOptions, programIn } from '../options.ts';
 import { keptFrom, unfinishedFrom } from './unfinished-mark.ts';
-import { recordEnd } from '../wal/wal-segments.ts';
+import { previousRecord, recordEnd } from '../wal/wal-segments.ts';
 import { exists } from '../../system/write-file.ts';
 
 const FILE_CLOCK_TICK_MS = 50;
@@ -90,15 +90,19 @@ export class DataDirectoryReader {
   }
 }
 
-/** Adds the end of the last record, which is known only after a clean shutdown of a primary. */
+/** Adds the positions around the last record, which is known only after a clean shutdown of a primary. */
 async function withCheckpointEnd(
   file: ControlFile | string,
   { dataDir }: PostgresOptions,
 ): Promise<ControlFile | string> {
   if (typeof file === 'string' || file.control.state !== 'shut down') return file;
   const { checkpointTimeline, checkpointLsn } = file.control;
-  const checkpointEndLsn = await recordEnd(join(dataDir, 'pg_wal'), checkpointTimeline, checkpointLsn);
-  return { ...file, control: { ...file.control, checkpointEndLsn } };
+  const walDir = join(dataDir, 'pg_wal');
+  const [checkpointEndLsn, beforeCheckpointLsn] = await Promise.all([
+    recordEnd(walDir, checkpointTimeline, checkpointLsn),
+    previousRecord(walDir, checkpointTimeline, checkpointLsn),
+  ]);
+  return { ...file, control: { ...file.control, checkpointEndLsn, beforeCheckpointLsn } };
 }
 
 export async function isEmptyDirectory(path: string): Promise<boolean> {

@@ -56,26 +56,43 @@ const SHORT_HEADER_BYTES = 24n;
 const LONG_HEADER_BYTES = 40n;
 const ALIGNMENT = 8n;
 
-/**
- * The end of the record at a position, computed from its length field, because pg_waldump's output differs between
- * versions. Returns undefined if the record cannot be read.
- */
-export async function recordEnd(walDir: string, timeline: number, at: Lsn): Promise<Lsn | undefined> {
+/** Reads the 8 bytes at `offset` in a record's header. Records are aligned, so these never cross a page. */
+async function headerBytes(
+  walDir: string,
+  record: WalPosition,
+  offset: 0n | 8n,
+): Promise<{ readonly buffer: Buffer; readonly segmentBytes: bigint } | undefined> {
   try {
     const segmentBytes = await segmentSize(walDir);
     if (segmentBytes === undefined) return undefined;
-    const file = await open(join(walDir, segmentName(timeline, at, segmentBytes)), 'r');
+    const at = nextRecordAt(lsn(record.lsn + offset), segmentBytes);
+    const file = await open(join(walDir, segmentName(record.timeline, at, segmentBytes)), 'r');
     try {
-      // XLogRecord begins with its total length, which never crosses a page.
-      const { buffer } = await file.read({ buffer: Buffer.alloc(4), position: Number(at % segmentBytes) });
-      const bytes = BigInt(buffer.readUInt32LE(0));
-      return bytes === 0n ? undefined : endOf(at, bytes, segmentBytes);
+      const { buffer } = await file.read({ buffer: Buffer.alloc(8), position: Number(at % segmentBytes) });
+      return { buffer, segmentBytes };
     } finally {
       await file.close();
     }
   } catch {
     return undefined;
   }
+}
+
+/**
+ * The end of the record at a position, computed from its length field, because pg_waldump's output differs between
+ * versions. Returns undefined if the record cannot be read.
+ */
+export async function recordEnd(walDir: string, timeline: number, at: Lsn): Promise<Lsn | undefined> {
+  const header = await headerBytes(walDir, { timeline, lsn: at }, 0n);
+  if (header === undefined) return undefined;
+  const bytes = BigInt(header.buffer.readUInt32LE(0));
+  return bytes === 0n ? undefined : endOf(at, bytes, header.segmentBytes);
+}
+
+/** The start of the record before the one at a position. Returns undefined if the link to it cannot be read. */
+export async function previousRecord(walDir: string, timeline: number, at: Lsn): Promise<Lsn | undefined> {
+  const previous = (await headerBytes(walDir, { timeline, lsn: at }, 8n))?.buffer.readBigUInt64LE(0) ?? 0n;
+  return previous > 0n && previous < at ? lsn(previous) : undefined;
 }
 
 /** Whether the record after `replayed` should be complete on disk. Undefined if no WAL follows, or pg_wal cannot be listed. */

@@ -149,6 +149,15 @@ describe.for(MAJOR_VERSIONS.map(({ major }) => major))('the WAL of PostgreSQL %i
     expect(await verdicts()).toEqual([false, false, true, true]);
   });
 
+  check('shows after a crash recovery where it had ended', async () => {
+    await member.done({ kind: 'recoverCrash' });
+    const { data } = await member.observe();
+    const end = data.kind === 'cluster' ? data.control.beforeCheckpointLsn : undefined;
+    expect(end).toBeGreaterThanOrEqual(ends.last);
+    expect(end).toBeLessThan(ends.last + 10n * PAGE_BYTES);
+    await rm(join(member.options.dataDir, 'standby.signal'));
+  });
+
   check('continues after a record that a crash abandoned', async () => {
     await member.done({ kind: 'startPrimary', settings });
     await member.sql('SELECT pg_switch_wal()');

@@ -225,11 +225,15 @@ describe('a crashed primary whose WAL cannot be checked', () => {
   test('finds a loss from the end of its crash recovery', () => {
     const recovered = observation({
       cluster: clusterWith({ leader: leaderKey('b') }),
-      postgres: down({ state: 'shut down', checkpointLsn: at(1_200) }),
+      postgres: down({ state: 'shut down', checkpointLsn: at(2 ** 24 + 40), beforeCheckpointLsn: at(1_200) }),
       ended: { ...ended, job: { kind: 'recoverCrash' }, outcome: { kind: 'done', facts: {} } },
     });
     const lossWith = (lsn: number) => decide(recovered, { ...failed().memory, flushed: on1(lsn) }).memory.walLoss;
     expect([lossWith(1_000), lossWith(2_000)]).toEqual([undefined, { end: on1(1_200), flushed: on1(2_000) }]);
+
+    const history = { value: [{ ...on1(2 ** 24), reason: '' }], revision: 11 };
+    const forked = { ...recovered, cluster: seen(clusterWith({ leader: leaderKey('b'), history }), NOW_MS) };
+    expect(decide(forked, failed().memory).memory.walLoss).toEqual({ end: on1(1_200), flushed: on1(2 ** 24) });
   });
 });
 

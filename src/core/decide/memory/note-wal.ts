@@ -75,11 +75,15 @@ function crashedWalNow(
   return hasRun && (!isStandby || crashedWal.isRecovered === true) ? undefined : crashedWal;
 }
 
-/** Stands in for a check that failed: crash recovery writes its checkpoints where the readable WAL ends. */
+/**
+ * Stands in for a check that failed: crash recovery writes a few records where the readable WAL ends. The last of them
+ * switches to a new segment, so the shutdown checkpoint itself can be a whole segment further.
+ */
 function endAfterRecovery(mem: Memory, { postgres: { data }, ended }: Observation): Memory['crashedWal'] {
   if (ended?.job.kind !== 'recoverCrash' || !hasWalCheckFailed(mem) || data.kind !== 'cluster') return undefined;
-  const { state, checkpointTimeline, checkpointLsn } = data.control;
-  return state === 'shut down' ? { timeline: checkpointTimeline, lsn: checkpointLsn, isRecovered: true } : undefined;
+  const { state, checkpointTimeline, checkpointLsn, beforeCheckpointLsn } = data.control;
+  const lsn = beforeCheckpointLsn ?? checkpointLsn;
+  return state === 'shut down' ? { timeline: checkpointTimeline, lsn, isRecovered: true } : undefined;
 }
 
 function noteRunning(mem: Memory, sql: SqlStatus, obs: Observation): Memory {
@@ -108,7 +112,18 @@ function lossOf(mem: Memory, obs: Observation): WalLoss | undefined {
   const view = known(obs.cluster);
   if (crashedWal === undefined) return walLoss ?? (view && lossOfRestartedLeader(mem, obs, view));
   const recorded = view === undefined ? [] : recordedPositions(view, obs.self.name);
-  return provenLoss(crashedWal, [mem.flushed, walLoss?.flushed, ...recorded, ...standbyPositions(mem, obs)]);
+  const positions = [mem.flushed, walLoss?.flushed, ...recorded, ...standbyPositions(mem, obs)];
+  return provenLoss(crashedWal, positions) ?? lossBeforeFork(crashedWal, view);
+}
+
+/** Other positions on a page boundary may be inside a record. A fork never is, and lies there after a WAL switch. */
+function lossBeforeFork(
+  { timeline, lsn, nextEndLsn }: ReadableWal,
+  view: ClusterView | undefined,
+): WalLoss | undefined {
+  const fork = view?.history.value?.find((entry) => entry.timeline === timeline);
+  if (nextEndLsn !== undefined || fork === undefined || fork.lsn <= lsn) return undefined;
+  return { end: { timeline, lsn }, flushed: { timeline, lsn: fork.lsn } };
 }
 
 /** Only this member wrote WAL on its timeline, so it has flushed every position that is known on that timeline. */
