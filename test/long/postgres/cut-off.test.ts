@@ -29,12 +29,17 @@ describe('stopping the WAL receiver', () => {
     await b.streams();
   };
 
-  test('a streaming receiver exits, and its exit is reported', async () => {
+  test('the exit of a receiver is reported if no job has stopped it', async () => {
     await b.standbyStatus();
     b.changes.length = 0;
+    for (const { pid } of await receivers()) process.kill(pid, 'SIGTERM');
+    await eventually('the exit is reported', () => b.changes.includes('the WAL receiver exited'));
+    await b.streams();
+  });
+
+  test('a streaming receiver exits, and stays away', async () => {
     await b.done(cutOff);
     expect(await receivers()).toEqual([]);
-    await eventually('the exit is reported', () => b.changes.includes('the WAL receiver exited'));
     await a.sql('INSERT INTO t VALUES (0)');
     await sleep(1_200); // Longer than wal_retrieve_retry_interval: it would be back by now.
     expect(await receivers()).toEqual([]);
