@@ -66,9 +66,9 @@ describe('the lifecycle of a primary and its replica', () => {
 
   test('a restarted agent adopts the server and notices its exit', async () => {
     b.restartAgent();
-    expect((await b.observe()).postmaster).toBeDefined();
+    const { pid } = (await b.observe()).postmaster ?? expect.unreachable();
     b.changes.length = 0;
-    await b.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
+    process.kill(pid, 'SIGINT');
     await eventually('the exit is reported', () => b.changes.includes('the postmaster exited'));
     expect((await b.observe()).data).toMatchObject({ kind: 'cluster', control: { state: 'shut down in recovery' } });
   });
