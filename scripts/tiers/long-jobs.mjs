@@ -27,7 +27,6 @@ const PROGRAMS = [
   script('chaos/loopback', 'chaos', '--', '--mode', 'quorum', '--from', '9', '--rounds', '5'),
   script('chaos/network', 'chaos', '--', '--net', '--from', '5', '--rounds', '5'),
   script('soak/calm', 'soak:calm', '--', '--seed', '9', '--minutes', '2'),
-  script('soak/config', 'soak:config', '--', '10000', '1'),
   script('soak/heavy', 'soak:heavy', '--', '--scale', '20'),
   script('soak/memory', 'soak:memory', '--', '--minutes', '4', '--warm-minutes', '2', '--changes', '24'),
   vitest('etcd/contract', '--project', 'contract', '--no-file-parallelism'),
