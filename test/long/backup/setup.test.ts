@@ -119,7 +119,7 @@ describe.skipIf(!HAS_PGBACKREST)('a cluster of one', () => {
     await editLocal({ drill: { sql: ['select true', { database: 'template1', sql: 'select 1 = 2' }] } });
     await until('the drill fails', async () => (await backupJson(primary, 'drill')).code === 'KN0164');
     await editLocal({ drill: null });
-    await primary.sql(`copy (select) to program 'mkdir ${primary.dir}/space'`);
+    await primary.sql(`copy (select where false) to program 'mkdir ${primary.dir}/space'`);
     await primary.sql(`create tablespace space location '${primary.dir}/space'`);
     await primary.sql('create table spaced tablespace space as select 1 as n');
     expect(await backupJson(primary, 'drill')).toMatchObject({ ok: true });
