@@ -76,6 +76,17 @@ describe('a running leader', () => {
     expect(kinds(decide(leading(FAILSAFE, 6_000, { cluster: { sync } }), memory(SERVING)))).toContain('deleteSync');
   });
 
+  test('keeps waiting for its standbys until /sync is deleted (seed 186)', () => {
+    const failed = leading(FAILSAFE, 30_000, { cluster: { sync }, undone: 'moveKey' });
+    const waiting = decide(failed, memory({ ...SERVING, appliedConfig: 0 }));
+    expect(kinds(waiting)).not.toContain('applySettings');
+    const moved = decide(leading(FAILSAFE, 6_000, { cluster: { sync } }), waiting.memory);
+    expect(moved.plan.steps.slice(0, 2)).toMatchObject([
+      { kind: 'deleteSync' },
+      { kind: 'applySettings', callback: { action: 'on_reload' } },
+    ]);
+  });
+
   test('moves to a longer lease once etcd turns out to have slow elections', () => {
     expect(movedTo(leading(FAILSAFE, 6_000, { etcdMinimumLeaseMs: 8_000 }))).toBe(17_000);
     expect(movedTo(leading(FAILSAFE, 17_000, { etcdMinimumLeaseMs: undefined }))).toBeUndefined();

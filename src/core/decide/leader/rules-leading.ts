@@ -52,8 +52,15 @@ function historyTask({ ctx, held, primary }: Leading): Task | undefined {
   };
 }
 
+/** Without /sync only the lease detects a dead leader, so it is shortened before synchronous mode ends. */
+function awaitsShortLease(ctx: Context): boolean {
+  return ctx.config.synchronousMode === 'off' && isLeaseOutdated(ctx);
+}
+
 function settingsTask({ ctx, primary }: Leading): Task | undefined {
   if (!hasNewSettings(ctx)) return undefined;
+  // The new settings would end the wait for standbys that /sync still allows to replace this primary.
+  if (awaitsShortLease(ctx) && ctx.view?.sync.value.leader !== undefined) return undefined;
   const isManaged = ctx.config.synchronousMode !== 'off' || ctx.config.standbyCluster !== undefined;
   const syncNames = primary.sync.names === '' || !isManaged ? undefined : primary.sync.names;
   return {
@@ -74,8 +81,7 @@ function syncUnlessDemoted(leadership: Leading): Task | undefined {
   const { ctx } = leadership;
   // Standbys have no member key until their agents start, and /sync in the old store must stay true for an abort.
   if (isMigrating(ctx.view)) return undefined;
-  // Without /sync only the lease detects a dead leader, so it is shortened first.
-  if (ctx.config.synchronousMode === 'off' && isLeaseOutdated(ctx)) return undefined;
+  if (awaitsShortLease(ctx)) return undefined;
   return ctx.config.standbyCluster === undefined ? syncTask(leadership) : undefined;
 }
 
