@@ -26,7 +26,7 @@ test.skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0')).each(['0.2.0', '0.4.
     const { leader, replica } = await startPair(cluster);
     const oldCtl = (...args: readonly string[]) =>
       run([process.execPath, join(release, 'bin/kornakctl'), '-c', leader.file, ...args]);
-    const operations = async (): Promise<unknown> => JSON.parse((await leader.ctl('operations', '--json')).stdout);
+    const operations = async () => JSON.parse((await leader.ctl('operations', '--json')).stdout) as { state: string }[];
     const tasks = async (): Promise<unknown> => JSON.parse((await leader.api('/kornak/backup/tasks')).text);
 
     // The current kornakctl drives the old agents through one complete restore, and into a second one.
@@ -38,7 +38,9 @@ test.skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0')).each(['0.2.0', '0.4.
     gate.close();
     const unfinished = oldCtl('restore', '--latest', '--force');
     await until('the second restore reads the backup', gate.isReached, 60_000);
-    expect(await operations()).toMatchObject([{ kind: 'restore', member: leader.name, state: 'running' }]);
+    expect((await operations()).filter(({ state }) => state !== 'succeeded')).toMatchObject([
+      { kind: 'restore', member: leader.name, state: 'running' },
+    ]);
 
     const oldTasks = await tasks();
     leader.signal('SIGUSR2');
