@@ -51,7 +51,13 @@ test.skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0')).each(['0.2.0', '0.4.
     gate.open();
     await backupsReady(leader);
     expect(await tasks()).toEqual(expect.arrayContaining(oldTasks as unknown[]));
-    expect(await backupJson(leader, 'expire')).toMatchObject({ ok: false, error: expect.stringContaining('restore') });
+    // An interrupted restore that has not stopped the cluster blocks nothing. Without a record, it counts as running.
+    const hasRecord = version !== '0.2.0';
+    const restore = expect.objectContaining({ kind: 'restore', state: hasRecord ? 'interrupted' : 'running' });
+    await expect.poll(operations, { timeout: 30_000, interval: 1_000 }).toContainEqual(restore);
+    expect(await backupJson(leader, 'expire')).toMatchObject(
+      hasRecord ? { ok: true, expired: [] } : { ok: false, error: expect.stringContaining('restore') },
+    );
 
     expect(await oldCtl('restore', '--undo', '--force')).toMatchObject({ code: 0 });
     expect(await leader.sql('select id from notes')).toHaveLength(2);
