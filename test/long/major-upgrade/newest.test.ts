@@ -101,7 +101,8 @@ describe.skipIf(lacksVersion(18) || process.getuid?.() !== 0)('PostgreSQL 19', {
 
     await upgrade(kept, '--undo');
     await hasOneBackup(kept, [18, 19]);
-    await cluster.healthy();
+    expect(await versionOf(cluster)).toBe(18);
+    await haveOrders(cluster, 2);
     await restore(kept, '--to-time', before);
     await haveOrders(cluster, 1);
 
