@@ -1,4 +1,4 @@
-import { readdir, rm } from 'node:fs/promises';
+import { appendFile, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ownCluster, startPair } from '../../support/cluster-fixtures.ts';
@@ -37,19 +37,26 @@ test('a standby replaces a leader whose agent stopped in maintenance mode, and t
   expect(await commit, SECOND_PRIMARY).toBe('failed');
 });
 
-test('a replica whose agent was restarted replaces a crashed primary that cannot start', async () => {
+async function removeWal(dataDir: string): Promise<void> {
+  const walDir = join(dataDir, 'pg_wal');
+  for (const name of await readdir(walDir)) if (/^[0-9A-F]{24}$/.test(name)) await rm(join(walDir, name));
+}
+
+const breakSettings = (dataDir: string) => appendFile(join(dataDir, 'postgresql.auto.conf'), 'this is no setting\n');
+
+test.each([
+  ['cannot start', breakSettings, 'start failed'],
+  ['has lost its WAL', removeWal, '"lost"'],
+])('a replica whose agent was restarted replaces a crashed primary that %s', async (_, damage, state) => {
   const cluster = await ownCluster({ members: ['a', 'b'], dcs: { loop_wait: 2, kornak: { leader_ttl: 8 } } });
   const { leader, replica } = await startPair(cluster);
   replica.signal('SIGTERM');
   await replica.exited();
-  // Without its WAL, crash recovery fails.
-  const walDir = join(leader.dataDir, 'pg_wal');
-  for (const name of await readdir(walDir)) if (/^[0-9A-F]{24}$/.test(name)) await rm(join(walDir, name));
+  await damage(leader.dataDir);
   await leader.killPostgres();
-  await until(
-    'the start has failed',
-    async () => (await cluster.storeValue(`members/${leader.name}`))?.includes('start failed') === true,
-  );
+  await expect
+    .poll(() => cluster.storeValue(`members/${leader.name}`), { timeout: 30_000, interval: 250 })
+    .toContain(state);
   expect((await cluster.ctl('list')).stdout).toContain('has no primary');
 
   replica.start();
