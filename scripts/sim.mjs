@@ -1,6 +1,6 @@
 // Runs the simulation. Exits with 1 if an invariant was violated or a mutant was not caught.
 //   --seed N [--trace]     one seed
-//   --seeds N [--from M]   many seeds on all cores; --options-of MUTANT uses that mutant's options
+//   --seeds N [--from M]   many seeds on all cores; --options-of MUTANT uses that mutant's options, and --also A,B adds seeds
 //   --mutants [NAME]       removes each safety mechanism and runs seeds until one catches it; --all includes the mutants that
 //                          need many seeds, and --remember saves the seeds to try first next time
 //   --soak [--hours H]     hours of simulated time, recorded in a ledger
@@ -13,17 +13,18 @@ import { atRest, build, load, pool } from './sim-pool.mjs';
 const root = resolve(import.meta.dirname, '..');
 const PROGRESS_SEEDS = 50;
 
-async function manySeeds(from, count, { mutant, isSoak }) {
+async function manySeeds(from, count, { also, mutant, isSoak }) {
   const { summarize } = await load('summary.js');
   const results = [];
-  let seed = from;
+  const seeds = new Set([...Array.from({ length: count }, (_, at) => from + at), ...also]);
+  const jobs = [...seeds].map((seed) => ({ seed, mutant, isControl: true, isSoak }));
   await pool(
-    () => (seed < from + count ? { seed: seed++, mutant, isControl: true, isSoak } : undefined),
+    () => jobs.shift(),
     (_job, result) => {
       results.push(result);
       // Print at once, because the run may be stopped.
       if (result.violation !== undefined) console.error(`seed ${result.seed}: ${result.violation.text}`);
-      if (results.length % PROGRESS_SEEDS === 0) console.error(`${results.length} of ${count} seeds`);
+      if (results.length % PROGRESS_SEEDS === 0) console.error(`${results.length} of ${seeds.size} seeds`);
     },
   );
   return summarize(results.toSorted((a, b) => a.seed - b.seed));
@@ -74,6 +75,7 @@ async function main(args) {
       return refuse(`there is no mutant "${name}"; scripts/mutant-seeds.json has the names`);
   for (const flag of ['--seed', '--seeds', '--from'])
     if (args.includes(flag) && !/^[1-9]\d*$/.test(value(flag))) return refuse(`${flag} needs a positive integer`);
+  if (args.includes('--also') && !/^\d+(,\d+)*$/.test(value('--also'))) return refuse('--also needs seeds, as in 7,12');
   if (args.includes('--mutants')) {
     const only = value('--mutants');
     const isMeant = ({ name, isSlow }) => (only === undefined ? args.includes('--all') || !isSlow : name === only);
@@ -107,6 +109,7 @@ async function main(args) {
     return result.violation === undefined;
   }
   const summary = await manySeeds(Number(value('--from') ?? 1), Number(value('--seeds') ?? 500), {
+    also: value('--also')?.split(',').map(Number) ?? [],
     mutant: value('--options-of'),
     isSoak: args.includes('--long'),
   });

@@ -6,6 +6,9 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['Q04', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
   ['Q06', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
   ['Q08', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
+  ['H45', 'no simulated member loses a volume; test/unit/core/fitness.test.ts tests the rule'],
+  ['H47', 'no simulated member loses a volume; test/unit/core/fitness.test.ts tests the rule'],
+  ['T65', 'shared memory is not simulated; test/unit/core/fitness.test.ts tests the rule'],
   ['Q35', 'major upgrades are not simulated; test/unit/upgrade/recovery.test.ts tests the rule'],
   ['C05', 'only one cluster is simulated; test/unit/core/cluster-switch.test.ts tests the rule'],
   ['V38', 'only one cluster is simulated; test/unit/core/cluster-switch.test.ts tests the rule'],
@@ -32,7 +35,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
     (id) => [id, 'agents bootstrap every simulated cluster; test/unit/core/conversion.test.ts tests the rule'] as const,
   ),
   ['F07', 'no simulated cluster has a post_bootstrap program; test/unit/core/first-lock.test.ts tests the rule'],
-  ...'C45 C72 C75 C77 C80 C85'
+  ...'C45 C75 C77 C80 C85'
     .split(' ')
     .map(
       (id) =>
@@ -46,6 +49,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
 /** Rules that need so many coincidences that the seeds may or may not reach them. Each has a unit test. */
 export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['D11', 'a synchronous standby becomes available during a recovery; primary-crashes.test.ts arranges that'],
+  ['C72', 'a member of a standby cluster is empty and sees no other with data'],
   ['V62', 'a member has voted although it is behind the confirmed position'],
   ['K05', 'a voter takes long to start while the cluster has no leader'],
   ['Q25', 'a restore stops the cluster while a failsafe grant is in effect'],

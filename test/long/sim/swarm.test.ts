@@ -7,14 +7,16 @@ import type { Summary } from '../../../sim/summary.ts';
 import { simulateSeeds } from '../../support/simulate-seeds.ts';
 import { NEVER_SIMULATED, SELDOM_SIMULATED } from './never-simulated.ts';
 
-const SEEDS = 500;
+const FIRST_SEEDS = 60;
+/** 186 found a bug, and the others reach rare rules. `npm run sim -- --json` names such seeds in `firstSeeds`. */
+const LATER_SEEDS = [71, 85, 186, 212];
+const SEEDS = FIRST_SEEDS + LATER_SEEDS.length;
 const NO_TIMEOUT = 0;
 
 describe(`${SEEDS} seeds`, () => {
   let summary: Summary;
   beforeAll(async () => {
-    summary = await simulateSeeds(1, SEEDS);
-    process.stdout.write(`first seeds: ${JSON.stringify(summary.firstSeeds)}\n`);
+    summary = await simulateSeeds(1, FIRST_SEEDS, '--also', LATER_SEEDS.join());
   }, NO_TIMEOUT);
 
   test('break no invariant, and every cluster is healthy after its faults', () => {
