@@ -56,6 +56,50 @@ function refuse(message) {
   return false;
 }
 
+function argumentProblem(args, value, mutants) {
+  for (const name of ['--mutants', '--mutant', '--options-of'].map(value))
+    if (name !== undefined && !mutants.some((mutant) => mutant.name === name))
+      return `there is no mutant "${name}"; scripts/mutant-seeds.json has the names`;
+  for (const flag of ['--seed', '--seeds', '--from'])
+    if (args.includes(flag) && !/^[1-9]\d*$/.test(value(flag))) return `${flag} needs a positive integer`;
+  if (args.includes('--also') && !/^\d+(,\d+)*$/.test(value('--also'))) return '--also needs seeds, as in 7,12';
+  return undefined;
+}
+
+async function runMutants(args, value, mutants) {
+  const only = value('--mutants');
+  const isMeant = ({ name, isSlow }) => (only === undefined ? args.includes('--all') || !isSlow : name === only);
+  const rows = await catchMutants(mutants.filter(isMeant), { remembers: args.includes('--remember') });
+  const proven = rows.filter(({ control }) => control === 'clean').length;
+  console.log(args.includes('--json') ? JSON.stringify(rows) : `${proven} of ${rows.length} mutants caught`);
+  return proven === rows.length;
+}
+
+async function runSeed(args, value, mutants) {
+  const { simulate } = await load('run.js');
+  const mutant = mutants.find(({ name }) => name === value('--mutant'));
+  const result = await simulate({
+    seed: Number(value('--seed')),
+    isTraced: args.includes('--trace'),
+    isControl: args.includes('--control'),
+    isSoak: args.includes('--long'),
+    atRest,
+    mutant,
+  });
+  for (const line of result.trace) console.log(line);
+  console.log(
+    JSON.stringify({
+      ...result,
+      faults: [...result.faults],
+      rules: [...result.rules],
+      standstills: [...result.standstills],
+      situations: undefined,
+      trace: undefined,
+    }),
+  );
+  return result.violation === undefined;
+}
+
 async function main(args) {
   const value = (flag) => {
     const at = args.indexOf(flag);
@@ -70,44 +114,10 @@ async function main(args) {
   await build();
   const startedMs = performance.now();
   const { MUTANTS } = await load('mutant/mutants.js');
-  for (const name of ['--mutants', '--mutant', '--options-of'].map(value))
-    if (name !== undefined && !MUTANTS.some((mutant) => mutant.name === name))
-      return refuse(`there is no mutant "${name}"; scripts/mutant-seeds.json has the names`);
-  for (const flag of ['--seed', '--seeds', '--from'])
-    if (args.includes(flag) && !/^[1-9]\d*$/.test(value(flag))) return refuse(`${flag} needs a positive integer`);
-  if (args.includes('--also') && !/^\d+(,\d+)*$/.test(value('--also'))) return refuse('--also needs seeds, as in 7,12');
-  if (args.includes('--mutants')) {
-    const only = value('--mutants');
-    const isMeant = ({ name, isSlow }) => (only === undefined ? args.includes('--all') || !isSlow : name === only);
-    const rows = await catchMutants(MUTANTS.filter(isMeant), { remembers: args.includes('--remember') });
-    const proven = rows.filter(({ control }) => control === 'clean').length;
-    console.log(args.includes('--json') ? JSON.stringify(rows) : `${proven} of ${rows.length} mutants caught`);
-    return proven === rows.length;
-  }
-  if (value('--seed') !== undefined) {
-    const { simulate } = await load('run.js');
-    const mutant = MUTANTS.find(({ name }) => name === value('--mutant'));
-    const result = await simulate({
-      seed: Number(value('--seed')),
-      isTraced: args.includes('--trace'),
-      isControl: args.includes('--control'),
-      isSoak: args.includes('--long'),
-      atRest,
-      mutant,
-    });
-    for (const line of result.trace) console.log(line);
-    console.log(
-      JSON.stringify({
-        ...result,
-        faults: [...result.faults],
-        rules: [...result.rules],
-        standstills: [...result.standstills],
-        situations: undefined,
-        trace: undefined,
-      }),
-    );
-    return result.violation === undefined;
-  }
+  const problem = argumentProblem(args, value, MUTANTS);
+  if (problem !== undefined) return refuse(problem);
+  if (args.includes('--mutants')) return runMutants(args, value, MUTANTS);
+  if (value('--seed') !== undefined) return runSeed(args, value, MUTANTS);
   const summary = await manySeeds(Number(value('--from') ?? 1), Number(value('--seeds') ?? 500), {
     also: value('--also')?.split(',').map(Number) ?? [],
     mutant: value('--options-of'),
