@@ -43,7 +43,9 @@ async function setUp() {
   const [host = expect.unreachable()] = network.hosts;
   const outside = host.address.replace(/\d+$/, '254');
   const truth = { role: '/primary' };
-  const api = createHttpServer(({ url }, response) => response.writeHead(url === truth.role ? 200 : 503).end());
+  const api = createHttpServer(({ url }, response) =>
+    response.writeHead(url?.split('?')[0] === truth.role ? 200 : 503).end(),
+  );
   const apiPort = await listening(api, outside);
   const postgres = createServer((client) => client.on('error', () => undefined).pipe(client));
   const echo = await listening(postgres, outside);
