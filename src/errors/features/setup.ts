@@ -68,7 +68,7 @@ export const SETUP_ERRORS = {
   otherPassphrase: defineError({
     code: 'KN0867',
     message: 'the file {name} in the secrets directory differs from the backup passphrase that the hosts use',
-    hint: 'move that file away, and setup recovers it from the hosts; give another passphrase a new secret name',
+    hint: 'move that file away and apply the unchanged cluster file, which recovers the passphrase from the hosts; then give another passphrase a new secret name',
   }),
   passwordsDiffer: defineError({
     code: 'KN0806',

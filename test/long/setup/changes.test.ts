@@ -63,6 +63,19 @@ describe.skipIf(machinesMissing())('two nodes, and a host for etcd and the proxi
     expect(await lab.node(1).try('kornakctl backup create')).toMatchObject({ code: 0 });
   });
 
+  it('refuses an edited passphrase, and recovers the right one once that file is moved away', async () => {
+    await lab.operator.run('echo edited > shop.secrets/passphrase');
+    const { code, stderr } = await lab.tryApply(clusterFile([1, 2], SECOND));
+    expect(code).toBe(1);
+    expect(stderr).toContain('KN0867');
+
+    await lab.operator.run('mv shop.secrets/passphrase edited-passphrase');
+    await lab.apply(clusterFile([1, 2], SECOND));
+
+    expect(await lab.operator.run('cat shop.secrets/passphrase')).toBe('not in the plan');
+    expect(await lab.node(1).run('kornakctl backup list')).toContain('full');
+  });
+
   it('issues certificates for a new name, and has the servers load them', async () => {
     const output = await lab.apply(clusterFile([1, 2], THIRD));
 
