@@ -304,6 +304,11 @@ export const REPLICATION_ERRORS = {
     message: 'could not check the WAL after a crash: {detail}',
     hint: 'make sure that pg_waldump runs on this member, and check the storage of pg_wal; unless a synchronous standby takes over, recovery runs without the check, and drops any commits after a damaged record',
   }),
+  receiverLibrary: defineError({
+    code: 'KN8327',
+    message: 'PostgreSQL cannot load its WAL receiver: {detail}',
+    hint: 'after a package update, PostgreSQL needs a restart, which the agent tries once outside maintenance mode; if that does not help, reinstall PostgreSQL and libpq, and restart the member',
+  }),
 
   // Repair and slots
   divergenceHeld: defineError({

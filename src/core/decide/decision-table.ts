@@ -31,7 +31,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       held: rules('Y85 Y86 U30 C25 L20 L30 L32 L35 L40 L50'),
       named: rules('L10'),
       other: rules(
-        'G40 M20 V02 V10 V20 V25 V26 V30 V35 V37 V38 V40 V47 V60 V62 V72 V76 V78 V80 V85 R15 R18 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90',
+        'G40 M20 V02 V10 V20 V25 V26 V30 V35 V37 V38 V40 V47 V60 V62 V72 V76 V78 V80 V85 R15 R18 R20 R22 R30 R40 R57 R60 M35 M37 M38 M40 M50 R80 R82 R50 R55 R90',
       ),
       nobody: rules(
         'G20 G30 G40 V02 V05 V08 V09 V10 V20 V22 V25 V26 V28 V30 V35 V37 V38 V40 V45 V47 V48 V50 V55 V60 V62 V65 V70 V72 V76 V78 V80 V85',
@@ -97,9 +97,9 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('Y89 F20'),
     },
     standby: {
-      held: rules('U30 G20 G30 G40 B20 C15 P05 S30 S35 M20 C30 C40 C45 C50 M37 M40 M50 C60 C70 C90'),
+      held: rules('U30 G20 G30 G40 B20 C15 P05 S30 S35 M20 C30 C40 C45 C50 M37 M38 M40 M50 C60 C70 C90'),
       named: rules('L10'),
-      other: rules('G40 M20 R20 R22 R30 R40 R57 R60 M35 M37 M40 M50 R80 R82 R50 R55 R90'),
+      other: rules('G40 M20 R20 R22 R30 R40 R57 R60 M35 M37 M38 M40 M50 R80 R82 R50 R55 R90'),
       nobody: rules('G20 G30 G40 V02 V10 V20 V30 V35 V37 V40 V45 V47 V48 V50 V55 V60 V62 V65 V70 V76 V78 V80 V85'),
       unknown: rules('U25 U30'),
     },

@@ -97,7 +97,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   // This member is a standby leader or a replica: choose the upstream and apply settings.
   'C30', 'C40', 'C45', 'C50', 'R15', 'R18', 'R20', 'R22', 'R30', 'R40', 'R57', 'R60',
   // Diagnose why replication is down before restarting the WAL receiver.
-  'M35', 'M37', 'M40', 'M50', 'C60', 'C70', 'C90', 'R80', 'R82',
+  'M35', 'M37', 'M38', 'M40', 'M50', 'C60', 'C70', 'C90', 'R80', 'R82',
   // Routine work of a replica.
   'R50', 'R55', 'R90', 'Z90',
 ];

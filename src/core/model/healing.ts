@@ -30,6 +30,8 @@ export type ServerTroubleKind =
   | 'diverged'
   /** This server has more WAL than the upstream on the same timeline. */
   | 'ahead'
+  /** The server cannot load its WAL receiver, usually because an update has replaced that library. */
+  | 'receiverLibrary'
   | 'credentials'
   | 'slotMissing'
   | 'slotBusy'

@@ -7,6 +7,7 @@ const ERRORS: Readonly<Record<ServerTroubleKind, (values: { readonly detail: str
   walDamaged: REPLICATION_ERRORS.walDamaged,
   diverged: REPLICATION_ERRORS.diverged,
   ahead: REPLICATION_ERRORS.aheadOfUpstream,
+  receiverLibrary: REPLICATION_ERRORS.receiverLibrary,
   credentials: REPLICATION_ERRORS.replicationLoginRefused,
   slotMissing: REPLICATION_ERRORS.slotMissing,
   noSpace: REPLICATION_ERRORS.noSpace,

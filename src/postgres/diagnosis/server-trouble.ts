@@ -21,6 +21,8 @@ const PATTERNS: readonly (readonly [ServerTroubleKind, RegExp])[] = [
   ['diverged', /requested starting point .* is not in this server's history/],
   ['ahead', /is ahead of the WAL flush position of this server/],
   ['foreign', /database system identifier differs between/],
+  // The file name is the same in every language.
+  ['receiverLibrary', /\/libpqwalreceiver\.so\b/],
   ['credentials', /password authentication failed|no password supplied|no pg_hba\.conf entry/],
   ['credentials', /could not connect to the primary server.*role ".*" does not exist/],
   ['credentials', /must be superuser or replication role|permission denied to start WAL sender/],

@@ -24,6 +24,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['K10', 'no simulated primary recovers by itself; test/unit/core/damaged-wal.test.ts tests the rule'],
   ['V22', 'simulated damage shows only at a start or a promotion; test/unit/core/damaged-wal.test.ts tests the rule'],
   ['M37', 'simulated damage shows only at a start or a promotion; test/unit/core/healing.test.ts tests the rule'],
+  ['M38', 'libraries are not simulated; test/long/cluster/updated-programs.test.ts tests the rule'],
   ['R57', 'nobody pauses replay in a simulated PostgreSQL; a unit test of the rules does'],
   ['Y30', 'the guard deadline passes before the leader key expires, so this needs a manually deleted key'],
   [

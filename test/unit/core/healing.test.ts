@@ -7,7 +7,7 @@ import type { Job, RunningJob } from '../../../src/core/model/job.ts';
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
 import type { Observation, PeerStatus } from '../../../src/core/model/observation.ts';
-import { type Seen, seen } from '../../../src/core/model/seen.ts';
+import { type Seen, seen, unknown } from '../../../src/core/model/seen.ts';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import {
   at,
@@ -19,6 +19,7 @@ import {
   memory,
   NOW_MS,
   observation,
+  peerStatus,
   postgres,
   primary,
   standby,
@@ -769,6 +770,44 @@ describe('damaged WAL on a standby', () => {
   test('leads to a new clone only if replay stops at the same position again', () => {
     expect(ruled({ postgres: damaged }, { ...idle, refetchedLsn: at(1000) }).memory.reclone?.cause).toBe('broken');
     expect(ruled({ postgres: damaged }, { ...idle, refetchedLsn: at(950) }).rule).toBe('M37');
+  });
+});
+
+describe('a standby that cannot load its WAL receiver', () => {
+  const serving = peerStatus({ role: 'primary' });
+  const unloadable = {
+    postgres: cut({ trouble: { kind: 'receiverLibrary', text: 'undefined symbol' } }),
+    peers: new Map([['b', seen(serving, NOW_MS)]]),
+  };
+
+  test('is restarted, also while it is in /sync', () => {
+    const cluster = ledByB({ sync: { value: syncOf('b', ['a']), revision: 30 } });
+    const { rule, job, events } = ruled({ ...unloadable, cluster }, idle);
+    expect([rule, job?.kind, events[0]?.code]).toEqual(['M38', 'stop', 'KN8327']);
+  });
+
+  test.each([
+    ['does not answer', unknown('refused')],
+    ['is stopping', seen({ ...serving, state: 'stopping' }, NOW_MS)],
+    ['last answered when the stream ended', seen(serving, LONG_AGO)],
+  ])('stays up for an election if the leader %s', (_, answer) => {
+    const { job, events } = ruled({ ...unloadable, peers: new Map([['b', answer]]) }, idle);
+    expect([job, events[0]?.code]).toEqual([undefined, 'KN8327']);
+  });
+
+  test('is not restarted again until it has streamed, and is never cloned', () => {
+    const again = ruled(unloadable, { ...ruled(unloadable, idle).memory, ...idle });
+    expect([again.job, again.memory.reclone]).toEqual([undefined, undefined]);
+    const receiver = { status: 'streaming', upstream, slot: 'a', timeline: 2 };
+    const streamed = ruled(
+      { postgres: standby({ upstream, timeline: 2, receiver, receiverRuns: true }) },
+      again.memory,
+    );
+    expect(ruled(unloadable, { ...streamed.memory, ...idle }).rule).toBe('M38');
+  });
+
+  test('is not restarted in maintenance mode', () => {
+    expect(ruled({ ...unloadable, cluster: ledByB({ config: configKey({ pause: true }) }) }, idle).job).toBeUndefined();
   });
 });
 

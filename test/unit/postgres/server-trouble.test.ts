@@ -37,6 +37,10 @@ describe('classifying log messages about replication and startup', () => {
       'FATAL:  could not connect to the primary server: connection to server at "127.0.0.1", port 5432 failed: FATAL:  password authentication failed for user "replicator"',
     ],
     ['slotMissing', 'FATAL:  could not start WAL streaming: ERROR:  replication slot "a" does not exist'],
+    [
+      'receiverLibrary',
+      'FATAL:  could not load library "/usr/lib/postgresql/15/lib/libpqwalreceiver.so": /usr/lib/postgresql/15/lib/libpqwalreceiver.so: undefined symbol: WalRcvIdentifySystemLsn',
+    ],
     ['slotBusy', 'FATAL:  could not start WAL streaming: ERROR:  replication slot "a" is active for PID 77'],
     [
       'unreachable',

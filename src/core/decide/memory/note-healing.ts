@@ -11,7 +11,7 @@ import { LIMITS } from '../limits.ts';
 
 type HealingFacts = Pick<
   Memory,
-  'healing' | 'reclone' | 'recorded' | 'asideRefused' | 'notStreamingSinceMs' | 'progress'
+  'healing' | 'reclone' | 'recorded' | 'asideRefused' | 'notStreamingSinceMs' | 'progress' | 'restartedForLibrary'
 >;
 
 const HEALTHY: HealingFacts = {
@@ -21,6 +21,7 @@ const HEALTHY: HealingFacts = {
   asideRefused: undefined,
   notStreamingSinceMs: undefined,
   progress: undefined,
+  restartedForLibrary: false,
 };
 
 /** Tracks a standby's progress. A primary, or a standby that streams and replays, is healthy, which resets its repair state. */

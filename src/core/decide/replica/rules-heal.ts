@@ -2,6 +2,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { type Detour, lacksSpace, type ServerTrouble } from '../../model/healing.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
+import type { Memory } from '../../model/memory.ts';
 import type { ReplayStall } from '../../model/readiness.ts';
 import { judgeDivergence, localEndOf } from '../../recovery/divergence.ts';
 import { troubleProblem } from '../../recovery/trouble.ts';
@@ -225,12 +226,37 @@ function refetchWal(ctx: Context): Ruling | undefined {
   if (ctx.paused || it.forMs < LIMITS.reportMs) return undefined;
   const problem = troubleProblem(trouble);
   if (isVoter(ctx) && ctx.held === undefined) return leaveSyncForRepair(ctx, problem.message);
+  return restartStandby(ctx, problem, 'fetch damaged WAL again', { refetchedLsn: it.standby.replayedLsn });
+}
+
+/**
+ * Each new WAL receiver loads its library from disk, and that of a newer minor version may not fit the running server.
+ * The restart keeps all WAL, so the member stays in /sync. Commits may be waiting for it.
+ */
+function restartForLibrary(ctx: Context): Ruling | undefined {
+  const { trouble } = ctx.obs.postgres;
+  if (trouble?.kind !== 'receiverLibrary' || notStreaming(ctx) === undefined) return undefined;
+  if (ctx.paused || ctx.mem.restartedForLibrary || !hasLeaderOutlivedStream(ctx)) return undefined;
+  return restartStandby(ctx, troubleProblem(trouble), 'load its WAL receiver', { restartedForLibrary: true });
+}
+
+/** The stream also ends when the leader fails. A restart would then delay the election, which needs no WAL receiver. */
+function hasLeaderOutlivedStream({ leader, held, obs, mem, nowMs }: Context): boolean {
+  if (held !== undefined) return true;
+  const answer = leader && obs.peers.get(leader.name);
+  if (answer?.kind !== 'seen' || answer.value.state !== 'running') return false;
+  // An idle leader may take that long to notice that its server is gone.
+  return answer.atMs > (mem.notStreamingSinceMs ?? nowMs) + LIMITS.primaryQuietMs;
+}
+
+/** Only stops the server. The rules for a stopped member start it again. */
+function restartStandby(ctx: Context, problem: Problem, purpose: string, noted: Partial<Memory>): Ruling {
   const { memory, events } = healing(ctx, 'stream', 1, problem);
-  const why = 'restarting PostgreSQL to fetch damaged WAL again';
+  const why = `restarting PostgreSQL to ${purpose}`;
   return {
     why,
     steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)],
-    memory: { ...memory, refetchedLsn: it.standby.replayedLsn, notStreamingSinceMs: ctx.nowMs, progress: undefined },
+    memory: { ...memory, ...noted, notStreamingSinceMs: ctx.nowMs, progress: undefined },
     events,
     wakeInMs: LIMITS.paceMs,
   };
@@ -296,6 +322,7 @@ export const HEAL_RULES: readonly Rule[] = [
   { id: 'M30', title: 'stop a standby that cannot finish starting', match: stopStarting },
   { id: 'M35', title: 'stream from the leader when a cascading upstream lacks the WAL', match: makeDetour },
   { id: 'M37', title: 'restart a standby whose received WAL is damaged', match: refetchWal },
+  { id: 'M38', title: 'restart a standby that cannot load its WAL receiver', match: restartForLibrary },
   { id: 'M40', title: 'reinitialize a replica whose missing WAL is not available anywhere', match: leaveForClone },
   { id: 'M50', title: 'report why replication is down', match: reportProblem },
 ];

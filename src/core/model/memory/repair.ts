@@ -25,6 +25,8 @@ export interface RepairMemory {
   readonly reclone: Reclone | undefined;
   /** The replay position at which PostgreSQL was last restarted to fetch damaged WAL again. */
   readonly refetchedLsn: Lsn | undefined;
+  /** Since this member last streamed, PostgreSQL has been restarted to load its WAL receiver. */
+  readonly restartedForLibrary: boolean;
   readonly detour: Detour | undefined;
   /** The divergence record of the current repair, written before any data is discarded. */
   readonly recorded: Recorded | undefined;
@@ -45,6 +47,7 @@ export const INITIAL_REPAIR_MEMORY: RepairMemory = {
   healing: undefined,
   reclone: undefined,
   refetchedLsn: undefined,
+  restartedForLibrary: false,
   detour: undefined,
   recorded: undefined,
   asideRefused: undefined,
