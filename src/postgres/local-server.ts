@@ -330,7 +330,7 @@ export class LocalServer implements Postgres {
       sql.kind === 'seen' && (sql.value.kind === 'primary' || sql.value.receiver?.status === 'streaming');
     if (!isHealthy) {
       this.#stalls.consider(observed, this.#reader.waitsForWal);
-      return this.#stalls.orLogged(await this.#trouble.look(deadline));
+      return this.#stalls.orLogged(await this.#trouble.lookAt(observed.postmaster?.pid, deadline));
     }
     this.#stalls.forget();
     await this.#trouble.forget(deadline, this.#logs);

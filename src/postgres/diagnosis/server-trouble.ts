@@ -72,6 +72,7 @@ export class TroubleReader {
   readonly #collected = new LogTail();
   #translations: Translations | undefined;
   #last: ServerTrouble | undefined;
+  #postmasterPid: number | undefined;
 
   constructor(
     { stateDir, dataDir }: Pick<PostgresOptions, 'stateDir' | 'dataDir'>,
@@ -85,6 +86,14 @@ export class TroubleReader {
   /** The last problem in the log. Returns the previous result if the disk does not respond in time. */
   async look(deadline: Deadline): Promise<ServerTrouble | undefined> {
     await this.#looks.run(() => this.#readOn(), deadline);
+    return this.#last;
+  }
+
+  /** Like `look`, but a library error ends with its postmaster. A new one that has it too keeps logging it. */
+  async lookAt(postmasterPid: number | undefined, deadline: Deadline): Promise<ServerTrouble | undefined> {
+    await this.look(deadline);
+    if (postmasterPid !== this.#postmasterPid && this.#last?.kind === 'receiverLibrary') this.#last = undefined;
+    this.#postmasterPid = postmasterPid;
     return this.#last;
   }
 

@@ -774,6 +774,7 @@ describe('damaged WAL on a standby', () => {
 });
 
 describe('a standby that cannot load its WAL receiver', () => {
+  const ended = { ...idle, notStreamingSinceMs: NOW_MS - 20_000 };
   const serving = peerStatus({ role: 'primary' });
   const unloadable = {
     postgres: cut({ trouble: { kind: 'receiverLibrary', text: 'undefined symbol' } }),
@@ -782,32 +783,43 @@ describe('a standby that cannot load its WAL receiver', () => {
 
   test('is restarted, also while it is in /sync', () => {
     const cluster = ledByB({ sync: { value: syncOf('b', ['a']), revision: 30 } });
-    const { rule, job, events } = ruled({ ...unloadable, cluster }, idle);
+    const { rule, job, events } = ruled({ ...unloadable, cluster }, ended);
     expect([rule, job?.kind, events[0]?.code]).toEqual(['M38', 'stop', 'KN8327']);
   });
 
   test.each([
     ['does not answer', unknown('refused')],
     ['is stopping', seen({ ...serving, state: 'stopping' }, NOW_MS)],
-    ['last answered when the stream ended', seen(serving, LONG_AGO)],
+    ['last answered when the stream ended', seen(serving, ended.notStreamingSinceMs)],
   ])('stays up for an election if the leader %s', (_, answer) => {
-    const { job, events } = ruled({ ...unloadable, peers: new Map([['b', answer]]) }, idle);
+    const { job, events } = ruled({ ...unloadable, peers: new Map([['b', answer]]) }, ended);
     expect([job, events[0]?.code]).toEqual([undefined, 'KN8327']);
   });
 
+  test('is restarted without an answer once the leader has kept its lock for longer than ttl', () => {
+    expect(ruled({ ...unloadable, peers: new Map() }, idle).rule).toBe('M38');
+  });
+
+  test('is not restarted while it cannot read WAL that it has acknowledged', () => {
+    const { sql } = standby({ upstream, timeline: 2, hasUnreadableWal: true });
+    expect(ruled({ ...unloadable, postgres: { ...unloadable.postgres, sql } }, ended).job).toBeUndefined();
+  });
+
   test('is not restarted again until it has streamed, and is never cloned', () => {
-    const again = ruled(unloadable, { ...ruled(unloadable, idle).memory, ...idle });
+    const again = ruled(unloadable, { ...ruled(unloadable, ended).memory, ...ended });
     expect([again.job, again.memory.reclone]).toEqual([undefined, undefined]);
     const receiver = { status: 'streaming', upstream, slot: 'a', timeline: 2 };
     const streamed = ruled(
       { postgres: standby({ upstream, timeline: 2, receiver, receiverRuns: true }) },
       again.memory,
     );
-    expect(ruled(unloadable, { ...streamed.memory, ...idle }).rule).toBe('M38');
+    expect(ruled(unloadable, { ...streamed.memory, ...ended }).rule).toBe('M38');
   });
 
   test('is not restarted in maintenance mode', () => {
-    expect(ruled({ ...unloadable, cluster: ledByB({ config: configKey({ pause: true }) }) }, idle).job).toBeUndefined();
+    expect(
+      ruled({ ...unloadable, cluster: ledByB({ config: configKey({ pause: true }) }) }, ended).job,
+    ).toBeUndefined();
   });
 });
 

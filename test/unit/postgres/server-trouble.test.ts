@@ -132,6 +132,23 @@ test('a log that hangs does not delay an observation, and the last diagnosis is 
   expect(await reader.lookAgain(deadlineIn(realClock, 100))).toMatchObject({ kind: 'broken' });
 });
 
+test('a library error ends with a restart, unless the new server logs it too', async () => {
+  const stateDir = mkdtempSync(join(tmpdir(), 'kornak-log-'));
+  onTestFinished(() => rmSync(stateDir, { recursive: true }));
+  const reader = new TroubleReader({ stateDir, dataDir: stateDir }, () => undefined);
+  const kindAfterError = async (pid: number) => {
+    appendFileSync(
+      join(stateDir, 'postgres.log'),
+      `${stamp}FATAL:  could not load library "/lib/libpqwalreceiver.so"\n`,
+    );
+    return (await reader.lookAt(pid, deadlineIn(realClock, 5_000)))?.kind;
+  };
+  await kindAfterError(1);
+  expect(await kindAfterError(1)).toBe('receiverLibrary');
+  expect(await kindAfterError(2)).toBeUndefined();
+  expect(await kindAfterError(2)).toBe('receiverLibrary');
+});
+
 test('a known log size discards the messages before it, and no later one', async () => {
   const stateDir = mkdtempSync(join(tmpdir(), 'kornak-log-'));
   onTestFinished(() => rmSync(stateDir, { recursive: true }));

@@ -236,17 +236,21 @@ function refetchWal(ctx: Context): Ruling | undefined {
 function restartForLibrary(ctx: Context): Ruling | undefined {
   const { trouble } = ctx.obs.postgres;
   if (trouble?.kind !== 'receiverLibrary' || notStreaming(ctx) === undefined) return undefined;
+  // Damaged WAL also ends a stream. M37 then restarts the server, after it has left /sync.
+  if (ctx.standby?.hasUnreadableWal === true) return undefined;
   if (ctx.paused || ctx.mem.restartedForLibrary || !hasLeaderOutlivedStream(ctx)) return undefined;
   return restartStandby(ctx, troubleProblem(trouble), 'load its WAL receiver', { restartedForLibrary: true });
 }
 
 /** The stream also ends when the leader fails. A restart would then delay the election, which needs no WAL receiver. */
-function hasLeaderOutlivedStream({ leader, held, obs, mem, nowMs }: Context): boolean {
-  if (held !== undefined) return true;
+function hasLeaderOutlivedStream({ leader, held, obs, mem, nowMs, config }: Context): boolean {
+  const endedMs = mem.notStreamingSinceMs ?? nowMs;
+  // A dead leader's lock does not outlast ttl.
+  if (held !== undefined || nowMs - endedMs > config.ttlMs + LIMITS.reportMs) return true;
   const answer = leader && obs.peers.get(leader.name);
   if (answer?.kind !== 'seen' || answer.value.state !== 'running') return false;
   // An idle leader may take that long to notice that its server is gone.
-  return answer.atMs > (mem.notStreamingSinceMs ?? nowMs) + LIMITS.primaryQuietMs;
+  return answer.atMs > endedMs + LIMITS.primaryQuietMs;
 }
 
 /** Only stops the server. The rules for a stopped member start it again. */
