@@ -32,6 +32,8 @@ test.skipIf(!HAS_PGBACKREST)("the tablespace is replaced, and the member's unarc
     initialize,
     leader: leaderKey('b'),
     members: [member('b', { role: 'primary', timeline: 2 })],
+    // The real stopForOverwrite writes this.
+    restore: { value: { run: { member: 'a', overwrites: true } }, revision: 2 } as never,
   });
   const lone = server.restoreHost();
   const host = {

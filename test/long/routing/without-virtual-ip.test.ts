@@ -64,7 +64,11 @@ describe.skipIf(MISSING)('a cluster without a virtual IP', () => {
     const node = lab.cluster.at('pg1');
     expect(await httpStatus(node.host, 'http://127.0.0.1:5002/write')).toBe(200);
     const stranger = await node.try("curl -sS --noproxy '*' --interface 127.0.0.9 http://127.0.0.1:5002/write");
-    expect(stranger).toMatchObject({ stdout: '', stderr: expect.stringMatching(/reset|Empty reply/) as string });
+    // If the reset arrives early, curl reports that it could not connect.
+    expect(stranger).toMatchObject({
+      stdout: '',
+      stderr: expect.stringMatching(/reset|Empty reply|Failed to connect/) as string,
+    });
   });
 
   test('prints and probes the balancer, and names it when it fails', async () => {

@@ -7,8 +7,8 @@ import { addressOf, type Client, clusterFile, installCluster, type SetupLab } fr
 
 const FILE = clusterFile([1, 2], `etcd: {hosts: {${[1, 2, 3].map((n) => `pg${n}: ${addressOf(n)}`).join(', ')}}}\n`);
 const PATIENCE = { timeout: 60_000, interval: 2_000 };
-/** Every fault changes what this prints on its host. */
-const SIGNS = 'pgrep -f "bin/postgres[ ]-D"; nft list tables | grep drill';
+/** Every fault changes what this prints on its host. A new backend briefly has the postmaster's command line. */
+const SIGNS = 'pgrep --oldest -f "bin/postgres[ ]-D"; nft list tables | grep drill';
 
 describe.skipIf(machinesMissing())('an interrupted fire drill', { timeout: 600_000 }, () => {
   let lab: SetupLab;
