@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { endOfRun, git, readLedger, record, startOfRun } from './tiers/ledger.mjs';
 import { longJobs } from './tiers/long-jobs.mjs';
 import { printStatus, statusOf } from './tiers/status.mjs';
-import { program, resultFile, runStep, watchForInterrupt } from './tiers/step.mjs';
+import { atLowestPriority, program, resultFile, runStep, watchForInterrupt } from './tiers/step.mjs';
 import { labelOf, printSummary } from './tiers/summary.mjs';
 
 const USAGE = `usage: npm run test:long -- [FILTER...] [OPTION...]
@@ -15,7 +15,7 @@ const USAGE = `usage: npm run test:long -- [FILTER...] [OPTION...]
   --allow-dirty   also count results of code with changes that HEAD lacks
   --swap          exchange the jobs of Debian 12's and Debian 13's programs
   --debian 12|13  use only that set of programs, and leave out the jobs that need the other
-  --workers N     run up to N jobs at a time, with their output only in build/results
+  --workers N     run up to N jobs at a time; above 1, a simulation runs beside them and output goes to build/results
   --minutes N     stop after N minutes and list the jobs that did not finish
   --status        print the recorded results; exit with 1 unless all have passed and nothing blocks a release
   --list          print the names of the selected jobs`;
@@ -75,6 +75,16 @@ function queueOf(options) {
   return options.jobs.toSorted((a, b) => history.lastIndexOf(a.name) - history.lastIndexOf(b.name));
 }
 
+/** The serial jobs start when the other two queues have ended. */
+function splitQueue(jobs, workers) {
+  if (workers === 1) return { parallel: [], background: [], serial: [...jobs] };
+  return {
+    parallel: jobs.filter((job) => !job.runsAlone && !job.runsInBackground),
+    background: jobs.filter((job) => job.runsInBackground).map(atLowestPriority),
+    serial: jobs.filter((job) => job.runsAlone),
+  };
+}
+
 async function runJob(job, { start, endMs, isQuiet }) {
   const logFile = resultFile(job, 'log');
   console.log(`── ${job.name}`);
@@ -105,14 +115,13 @@ async function runJobs(jobs, { budgetMs, workers }) {
     while (queue.length > 0 && !isOver())
       results.push(await runJob(queue.shift(), { start, endMs, isQuiet: workers > 1 }));
   };
-  const parallel = jobs.filter(({ runsAlone }) => workers > 1 && !runsAlone);
-  const serial = jobs.filter((job) => !parallel.includes(job));
-  await Promise.all(Array.from({ length: workers }, () => work(parallel)));
+  const { parallel, background, serial } = splitQueue(jobs, workers);
+  await Promise.all([...Array.from({ length: workers }, () => work(parallel)), work(background)]);
   await work(serial);
   const finished = results.filter(({ isUnfinished }) => !isUnfinished);
   const lists = {
     'Stopped before it finished': results.filter(({ isUnfinished }) => isUnfinished).map(({ name }) => name),
-    'Not started': [...parallel, ...serial].map(({ name }) => name),
+    'Not started': [...parallel, ...background, ...serial].map(({ name }) => name),
   };
   const failed = printSummary(finished, { lists });
   return failed === 0 && finished.every(({ passed, skipped }) => passed > 0 && skipped === 0) && !isInterrupted();

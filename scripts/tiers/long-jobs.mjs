@@ -35,7 +35,10 @@ const PROGRAMS = [
 
 /** These jobs use every core, or fail if they do not get one. */
 const RUNS_ALONE =
-  /^(sim|removal|property|chaos|soak|busy)\/|^(alerts\/busy|probe\/quiet|guard\/hardship|interfaces\/rest-load|hardware\/watchdog)$/;
+  /^(removal|property|chaos|soak|busy)\/|^(alerts\/busy|probe\/quiet|guard\/hardship|interfaces\/rest-load|hardware\/watchdog)$/;
+
+/** The simulations have their own clock, so they can wait for a core while other jobs run. */
+const isSimulation = ({ name }) => name.startsWith('sim/');
 
 /** These tests only compute, so their duration depends on their share of a core. The job's own limit ends a hang. */
 const ONLY_COMPUTES = /^(sim|removal|property)\//;
@@ -49,8 +52,8 @@ export function longJobs({ release, swap, debian }) {
   const jobs = [...testFiles(), ...PROGRAMS]
     .map((job) => (job.isVitest ? onBuild(job) : job))
     .map((job) => (job.isVitest && ONLY_COMPUTES.test(job.name) ? withoutTimeout(job) : job))
-    .map((job) => (job.name.startsWith('sim/') ? withPath(process.env.SIM_NODE_BIN, job) : job))
-    .map((job) => ({ ...job, runsAlone: RUNS_ALONE.test(job.name) }))
+    .map((job) => (isSimulation(job) ? withPath(process.env.SIM_NODE_BIN, job) : job))
+    .map((job) => ({ ...job, runsAlone: RUNS_ALONE.test(job.name), runsInBackground: isSimulation(job) }))
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
     .flatMap((job) => withVersionSets(job, { swap, debian }));
   return release ? [...jobs, NPM_TEST] : jobs;

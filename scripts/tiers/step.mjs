@@ -25,6 +25,12 @@ export const onBuild = (step) => ({ ...step, env: { ...step.env, TEST_COMPILED_M
 /** Runs the step with the programs in `directory` first on PATH, if a directory is given. */
 export const withPath = (directory, step) => (directory ? { ...step, path: directory } : step);
 
+/** Each step is a session. With autogroups, Linux shares the CPU between sessions before it looks at `nice`. */
+const LOWEST_PRIORITY = '[ ! -w /proc/self/autogroup ] || echo 19 >/proc/self/autogroup; exec nice -n 19 "$@"';
+
+/** Runs the step on the CPU time that other steps leave. */
+export const atLowestPriority = (step) => ({ ...step, command: ['sh', '-c', LOWEST_PRIORITY, 'sh', ...step.command] });
+
 function signalGroup(child, signal) {
   try {
     process.kill(-child.pid, signal);

@@ -1,6 +1,7 @@
 // The runners behind `npm run check` and `npm run test:long`, in a scratch package with a stand-in for vitest.
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, chmodSync, cpSync, readFileSync, symlinkSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { reportOf, Violation } from '../../sim/check/violation.ts';
@@ -11,10 +12,12 @@ import { buildScratchPackage, type Outcome, type ScratchPackage } from './scratc
 /** Looks up its project or file in results.json, and reports that many passed, failed and skipped tests, crashes or hangs. */
 const FAKE_VITEST = `#!/usr/bin/env node
 import { readFileSync, writeFileSync } from 'node:fs';
+import { getPriority } from 'node:os';
 const args = process.argv.slice(2);
 const [name, result] = Object.entries(JSON.parse(readFileSync('results.json', 'utf8'))).find(([key]) => args.includes(key));
 if (process.env.PATH.includes('/other:')) console.log('other PATH: ' + name);
 console.log(process.env.FAKE_OUTPUT ?? '');
+if (process.env.FAKE_PRINTS_PRIORITY) console.log('priority ' + getPriority());
 if (result === 'crash') process.exit(1);
 if (result === 'hang') await new Promise((resolve) => setTimeout(resolve, 60_000));
 const report = { numPassedTests: result[0], numFailedTests: result[1], numPendingTests: result[2] ?? 0, testResults: [] };
@@ -157,6 +160,25 @@ describe('npm run test:long', () => {
     });
     expect(stdout.match(/^── .*$/gm)).toEqual(['── sample/a', '── sample/b']);
     expect(stdout).toContain('Not started:\n  chaos/network\n');
+  });
+
+  test('starts one simulation at a time beside the workers', () => {
+    const simulations = ['test/long/sim/sample-c.test.ts', 'test/long/sim/sample-d.test.ts'];
+    for (const file of simulations) scratch.write(file, '');
+    const hanging = Object.fromEntries([A, B, ...simulations].map((file) => [file, 'hang' as const]));
+    const { stdout } = long(['sample', '--workers', '2', '--minutes', '0.01'], hanging);
+    expect(stdout.match(/^── .*$/gm)).toEqual(['── sample/a', '── sample/b', '── sim/sample-c']);
+    expect(stdout).toContain('Not started:\n  sim/sample-d\n');
+  });
+
+  test('gives only a simulation the lowest priority, and counts its failures', () => {
+    vi.stubEnv('FAKE_PRINTS_PRIORITY', '1');
+    const simulation = 'test/long/sim/sample.test.ts';
+    scratch.write(simulation, '');
+    const outcome = long(['sample', '--workers', '2'], { [A]: [1, 0], [B]: [1, 0], [simulation]: [0, 1] });
+    const logOf = (job: string) => readFileSync(join(scratch.root, `build/results/${job}.log`), 'utf8').trim();
+    expect([logOf('sim-sample'), logOf('sample-a')]).toEqual(['priority 19', `priority ${getPriority()}`]);
+    expect(closing(outcome)).toEqual({ status: 1, last: '2 passed, 1 failed' });
   });
 
   test.each([
