@@ -15,7 +15,7 @@ const USAGE = `usage: npm run test:long -- [FILTER...] [OPTION...]
   --allow-dirty   also count results of code with changes that HEAD lacks
   --swap          exchange the jobs of Debian 12's and Debian 13's programs
   --debian 12|13  use only that set of programs, and leave out the jobs that need the other
-  --workers N     run up to N jobs at a time; above 1, a simulation runs beside them and output goes to build/results
+  --workers N     if N is 2 or more, run N jobs and one simulation at a time, with output only in build/results
   --minutes N     stop after N minutes and list the jobs that did not finish
   --status        print the recorded results; exit with 1 unless all have passed and nothing blocks a release
   --list          print the names of the selected jobs`;

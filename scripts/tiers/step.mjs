@@ -25,8 +25,13 @@ export const onBuild = (step) => ({ ...step, env: { ...step.env, TEST_COMPILED_M
 /** Runs the step with the programs in `directory` first on PATH, if a directory is given. */
 export const withPath = (directory, step) => (directory ? { ...step, path: directory } : step);
 
-/** Each step is a session. With autogroups, Linux shares the CPU between sessions before it looks at `nice`. */
-const LOWEST_PRIORITY = '[ ! -w /proc/self/autogroup ] || echo 19 >/proc/self/autogroup; exec nice -n 19 "$@"';
+/**
+ * Each step runs in its own session. With autogroups, Linux shares the CPU between sessions before it looks at `nice`.
+ * It refuses an unprivileged change to an autogroup within 100 ms of any other.
+ */
+const LOWEST_PRIORITY = `group=/proc/self/autogroup
+if [ -w $group ]; then echo 19 >$group || { sleep 0.2; echo 19 >$group; }; fi
+exec nice -n 19 "$@"`;
 
 /** Runs the step on the CPU time that other steps leave. */
 export const atLowestPriority = (step) => ({ ...step, command: ['sh', '-c', LOWEST_PRIORITY, 'sh', ...step.command] });

@@ -1,6 +1,6 @@
 // The runners behind `npm run check` and `npm run test:long`, in a scratch package with a stand-in for vitest.
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, chmodSync, cpSync, readFileSync, symlinkSync } from 'node:fs';
+import { appendFileSync, chmodSync, cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -11,13 +11,16 @@ import { buildScratchPackage, type Outcome, type ScratchPackage } from './scratc
 
 /** Looks up its project or file in results.json, and reports that many passed, failed and skipped tests, crashes or hangs. */
 const FAKE_VITEST = `#!/usr/bin/env node
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 const args = process.argv.slice(2);
 const [name, result] = Object.entries(JSON.parse(readFileSync('results.json', 'utf8'))).find(([key]) => args.includes(key));
 if (process.env.PATH.includes('/other:')) console.log('other PATH: ' + name);
 console.log(process.env.FAKE_OUTPUT ?? '');
-if (process.env.FAKE_PRINTS_PRIORITY) console.log('priority ' + getPriority());
+if (process.env.FAKE_PRINTS_PRIORITY) {
+  console.log('priority ' + getPriority());
+  if (existsSync('/proc/self/autogroup')) console.log(readFileSync('/proc/self/autogroup', 'utf8'));
+}
 if (result === 'crash') process.exit(1);
 if (result === 'hang') await new Promise((resolve) => setTimeout(resolve, 60_000));
 const report = { numPassedTests: result[0], numFailedTests: result[1], numPendingTests: result[2] ?? 0, testResults: [] };
@@ -176,8 +179,10 @@ describe('npm run test:long', () => {
     const simulation = 'test/long/sim/sample.test.ts';
     scratch.write(simulation, '');
     const outcome = long(['sample', '--workers', '2'], { [A]: [1, 0], [B]: [1, 0], [simulation]: [0, 1] });
-    const logOf = (job: string) => readFileSync(join(scratch.root, `build/results/${job}.log`), 'utf8').trim();
-    expect([logOf('sim-sample'), logOf('sample-a')]).toEqual(['priority 19', `priority ${getPriority()}`]);
+    const logOf = (job: string) => readFileSync(join(scratch.root, `build/results/${job}.log`), 'utf8');
+    expect(logOf('sample-a')).toContain(`priority ${getPriority()}\n`);
+    expect(logOf('sim-sample')).toContain('priority 19\n');
+    expect(logOf('sim-sample').includes('nice 19')).toBe(existsSync('/proc/self/autogroup'));
     expect(closing(outcome)).toEqual({ status: 1, last: '2 passed, 1 failed' });
   });
 
