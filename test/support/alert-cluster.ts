@@ -37,14 +37,15 @@ export async function alertsStatus(member: TestMember): Promise<AlertsStatus> {
   return (await member.api('/kornak/alerts/status')).json as unknown as AlertsStatus;
 }
 
-/** Waits until no alert is firing, pending or waiting for delivery. */
-export async function quiet(member: TestMember): Promise<void> {
+/** Waits until no alert is firing, pending or waiting for delivery. A member knows only its own pending alerts. */
+export async function quiet(...members: readonly TestMember[]): Promise<void> {
   await until(
     'no alert is active',
     async () => {
-      const { alerts, pending, channels } = await alertsStatus(member);
-      if (alerts.length + pending.length > 0) throw new Error(JSON.stringify({ alerts, pending }));
-      return channels.every(({ queued }) => queued === 0);
+      const statuses = await Promise.all(members.map(alertsStatus));
+      for (const { alerts, pending } of statuses)
+        if (alerts.length + pending.length > 0) throw new Error(JSON.stringify({ alerts, pending }));
+      return statuses.flatMap(({ channels }) => channels).every(({ queued }) => queued === 0);
     },
     WITHIN_MS,
   );

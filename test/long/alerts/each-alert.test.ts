@@ -55,7 +55,7 @@ beforeEach(async () => {
   primary = await cluster.healthy();
   [replica = primary] = cluster.others(primary);
   await cluster.synchronous();
-  await quiet(primary);
+  await quiet(...cluster.members);
   http.requests.length = 0;
 });
 
