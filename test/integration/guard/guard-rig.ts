@@ -71,15 +71,18 @@ export class GuardRig {
 
   /**
    * A fake postmaster: a shell named postgres in the data directory, with children there and elsewhere. It runs `before`, then
-   * waits for them.
+   * waits for them. Resolves when the children exist.
    */
-  startTree(children = 3, before = ':'): PostmasterId {
+  async startTree(children = 3, before = ':'): Promise<PostmasterId> {
     const server = join(this.#root, 'postgres');
     const sleeper = join(this.#root, 'postgres-child');
     copyFileSync(realpathSync('/bin/sh'), server);
     copyFileSync(realpathSync('/bin/sleep'), sleeper);
     const inside = `setsid ${sleeper} 600 & `.repeat(children);
-    return this.#start(server, ['-c', `${inside} (cd / && exec sleep 600) & ${before}; wait`], this.dataDir);
+    const script = `${inside} (cd / && exec sleep 600) & ${before}; wait`;
+    const postmaster = this.#start(server, ['-c', script], this.dataDir);
+    await until(() => this.working() >= children + 2 || undefined);
+    return postmaster;
   }
 
   /** Another process in the data directory, outside any tree. Call it after `startTree`. */

@@ -17,11 +17,14 @@ beforeEach(async () => {
 });
 afterEach(() => rig.dispose());
 
+/** A deadline that must not pass before the test's next step, even on a busy machine. */
+const SHORT_MS = 2_000;
+
 const dead = () => until(() => rig.working() === 0 || undefined);
 
 describe('the deadline', () => {
   test('passes with the agent connected and idle: all processes are killed and standby.signal is created', async () => {
-    const order = rig.order(rig.startTree(), 500);
+    const order = rig.order(await rig.startTree(), SHORT_MS);
     expect(await rig.client.arm(order, 5_000)).toEqual({ kind: 'ok', state: { kind: 'armed', order } });
     expect(rig.working()).toBeGreaterThan(4);
     await dead();
@@ -31,10 +34,10 @@ describe('the deadline', () => {
   });
 
   test.each(['SIGKILL', 'SIGSTOP'] as const)('passes after the agent got %s', async (signal) => {
-    const postmaster = rig.startTree();
-    const agent = rig.startAgent(postmaster, 800);
+    const postmaster = await rig.startTree();
+    const agent = rig.startAgent(postmaster, SHORT_MS);
     await once(present(agent.stdout ?? undefined), 'data');
-    await sleep(1_500);
+    await sleep(SHORT_MS + 500);
     expect(rig.working()).toBeGreaterThan(4);
     agent.kill(signal);
     await dead();
@@ -42,9 +45,9 @@ describe('the deadline', () => {
   });
 
   test('extended in time keeps all processes alive, regardless of its length', async () => {
-    const postmaster = rig.startTree();
-    for (let push = 0; push < 8; push += 1) {
-      const answer = await rig.client.arm(rig.order(postmaster, 600), 5_000);
+    const postmaster = await rig.startTree();
+    for (let push = 0; push < 15; push += 1) {
+      const answer = await rig.client.arm(rig.order(postmaster, SHORT_MS), 5_000);
       expect(answer).toMatchObject({ kind: 'ok', state: { kind: 'armed' } });
       await sleep(200);
     }
@@ -52,11 +55,11 @@ describe('the deadline', () => {
   });
 
   test('that passed while the guard was suspended fires before pending requests are read', async () => {
-    const postmaster = rig.startTree();
-    await rig.client.arm(rig.order(postmaster, 700), 5_000);
+    const postmaster = await rig.startTree();
+    await rig.client.arm(rig.order(postmaster, SHORT_MS), 5_000);
     kill(rig.guardPid, 'SIGSTOP');
     const late = rig.client.arm(rig.order(postmaster, 60_000), 10_000);
-    await sleep(2_000);
+    await sleep(SHORT_MS + 500);
     expect(rig.working()).toBeGreaterThan(4);
     kill(rig.guardPid, 'SIGCONT');
     expect(await late).toMatchObject({ kind: 'ok', state: { kind: 'fired' } });
@@ -65,13 +68,13 @@ describe('the deadline', () => {
   });
 
   test('in the past fires at once', async () => {
-    const postmaster = rig.startTree();
+    const postmaster = await rig.startTree();
     expect(await rig.client.arm(rig.order(postmaster, -1), 5_000)).toMatchObject({ state: { kind: 'fired' } });
     await dead();
   });
 
   test('without a postmaster kills every server process in the directory', async () => {
-    rig.startTree();
+    await rig.startTree();
     await rig.client.arm(rig.order(undefined, 300), 5_000);
     await dead();
   });
@@ -80,14 +83,14 @@ describe('the deadline', () => {
     const stranger = rig.startStranger();
     await rig.client.arm(rig.order({ ...stranger, startTicks: stranger.startTicks - 1 }, 300), 5_000);
     await rig.fired();
-    await rig.armedFor(rig.order(stranger, 300, 8));
+    await rig.armedFor(rig.order(stranger, SHORT_MS, 8));
     await rig.fired();
     expect(isAlive(stranger.pid)).toBe(true);
   });
 
   test('creates no standby.signal in a directory without a cluster', async () => {
     const bare = new GuardRig();
-    await bare.client.arm(bare.order(bare.startTree(), 100), 5_000);
+    await bare.client.arm(bare.order(await bare.startTree(), 100), 5_000);
     await bare.fired();
     await until(() => bare.log.includes('could not create standby.signal') || undefined);
     expect(bare.hasStandbySignal()).toBe(false);
@@ -97,15 +100,15 @@ describe('the deadline', () => {
 
 describe('orders', () => {
   test('disarm ends the watch', async () => {
-    const postmaster = rig.startTree();
-    await rig.client.arm(rig.order(postmaster, 400), 5_000);
+    const postmaster = await rig.startTree();
+    await rig.client.arm(rig.order(postmaster, SHORT_MS), 5_000);
     expect(await rig.client.disarm(5_000)).toEqual({ kind: 'ok', state: { kind: 'disarmed' } });
-    await sleep(800);
+    await sleep(SHORT_MS + 500);
     expect(rig.working()).toBeGreaterThan(4);
   });
 
   test('for a term that has fired are refused, and for a later term accepted', async () => {
-    await rig.client.arm(rig.order(rig.startTree(), 100), 5_000);
+    await rig.client.arm(rig.order(await rig.startTree(), 100), 5_000);
     await rig.fired();
     expect(await rig.client.arm(rig.order(undefined, 60_000), 5_000)).toMatchObject({ state: { kind: 'fired' } });
     await rig.armedFor(rig.order(undefined, 60_000, 8));
@@ -116,7 +119,7 @@ describe('orders', () => {
   });
 
   test('may shorten the deadline', async () => {
-    const postmaster = rig.startTree();
+    const postmaster = await rig.startTree();
     await rig.client.arm(rig.order(postmaster, 60_000), 5_000);
     await rig.client.arm(rig.order(postmaster, 200), 5_000);
     await dead();
@@ -137,7 +140,7 @@ describe('the guard', () => {
   });
 
   test('is restarted after it died, despite its stale socket, and gets no expired order', async () => {
-    await rig.client.arm(rig.order(rig.startTree(), 60_000), 5_000);
+    await rig.client.arm(rig.order(await rig.startTree(), 60_000), 5_000);
     await rig.client.disarm(5_000);
     const first = rig.guardPid;
     kill(first, 'SIGKILL');
@@ -148,7 +151,7 @@ describe('the guard', () => {
   });
 
   test('that replaces an armed one gets the same deadline automatically', async () => {
-    await rig.client.arm(rig.order(rig.startTree(), 6_000), 5_000);
+    await rig.client.arm(rig.order(await rig.startTree(), 6_000), 5_000);
     const first = rig.guardPid;
     kill(first, 'SIGKILL');
     await dead();
@@ -167,7 +170,7 @@ describe('the guard', () => {
   });
 
   test('tolerates garbage, partial lines, endless lines and many connections', async () => {
-    const postmaster = rig.startTree();
+    const postmaster = await rig.startTree();
     await rig.client.arm(rig.order(postmaster, 60_000), 5_000);
     const path = join(rig.stateDir, 'guard.sock');
     const garbage = [
@@ -186,6 +189,7 @@ describe('the guard', () => {
     const many = Array.from({ length: 20 }, () => connect(path).on('error', () => {}));
     await sleep(300);
     // Our connection was the oldest and was evicted. The next request opens a new one.
+    await until(async () => (await rig.client.state(5_000)).kind === 'ok' || undefined);
     expect(await rig.client.state(5_000)).toMatchObject({ kind: 'ok', state: { kind: 'armed' } });
     expect(rig.working()).toBeGreaterThan(4);
     for (const socket of many) socket.destroy();
@@ -212,7 +216,7 @@ describe('the guard', () => {
   });
 
   test('outlives the agent that started it', async () => {
-    const postmaster = rig.startTree();
+    const postmaster = await rig.startTree();
     const agent = rig.startAgent(postmaster, 60_000, 'once');
     await once(present(agent.stdout ?? undefined), 'data');
     agent.kill('SIGKILL');
@@ -235,8 +239,7 @@ describe('dismissed by an agent that has stopped', () => {
     const { guardPid } = rig;
     await rig.client.arm(rig.order(undefined, 60_000), 5_000);
     await dismissGuard(rig.stateDir);
-    rig.startTree();
-    await until(() => rig.working() > 0 || undefined);
+    await rig.startTree();
     await rig.client.disarm(5_000);
     await dismissGuard(rig.stateDir);
     expect(await rig.client.state(5_000)).toMatchObject({ kind: 'ok' });

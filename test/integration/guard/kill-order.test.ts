@@ -14,8 +14,7 @@ afterEach(async () => {
 });
 
 test('the postmaster is stopped before any process is killed, so it cannot fork unnoticed', async () => {
-  const postmaster = rig.startTree();
-  await until(() => rig.working() > 3 || undefined);
+  const postmaster = await rig.startTree();
   const sent = vi.spyOn(process, 'kill');
   killRound({ dataDir: rig.dataDir, postmaster });
   expect(sent.mock.calls[0]).toEqual([postmaster.pid, 'SIGSTOP']);
@@ -29,8 +28,8 @@ test('a process that reused the pid gets no signal, not even SIGSTOP', () => {
   expect(sent.mock.calls).toEqual([]);
 });
 
-test('another server in this directory that reused the pid is killed, but not treated as the postmaster', () => {
-  const other = rig.startTree(0);
+test('another server in this directory that reused the pid is killed, but not treated as the postmaster', async () => {
+  const other = await rig.startTree(0);
   const sent = vi.spyOn(process, 'kill');
   killRound({ dataDir: rig.dataDir, postmaster: { ...other, startTicks: other.startTicks - 1 } });
   expect(sent.mock.calls).toContainEqual([other.pid, 'SIGKILL']);
@@ -38,7 +37,7 @@ test('another server in this directory that reused the pid is killed, but not tr
 });
 
 test('a process that appears during the first round is killed in the next', async () => {
-  const order = rig.order(rig.startTree(), 50);
+  const order = rig.order(await rig.startTree(), 50);
   const late: number[] = [];
   const watch = new DeadlineWatch({
     dataDir: rig.dataDir,

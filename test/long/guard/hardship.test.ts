@@ -1,6 +1,6 @@
 // The guard under stress: exhausted memory, suspended processes and a stalled disk. Also checks its own memory use.
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { LoopDisk, loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
@@ -22,7 +22,7 @@ for (const why of [noDisks, noLimits]) if (why !== undefined) process.stderr.wri
 
 describe('memory', () => {
   test('the guard still fences after the agent runs out of heap', async () => {
-    const agent = rig.startAgent(rig.startTree(), 2_000, 'fill-heap');
+    const agent = rig.startAgent(await rig.startTree(), 2_000, 'fill-heap');
     const ended = once(agent, 'exit');
     await rig.armed();
     expect((await ended)[1]).toBe('SIGABRT');
@@ -34,7 +34,7 @@ describe('memory', () => {
     `the kernel out of memory kills the agent, not the guard (${noLimits ?? ''})`,
     async () => {
       const group = new MemoryGroup(160);
-      const agent = rig.startAgent(rig.startTree(), 2_000, 'fill-memory', group.command);
+      const agent = rig.startAgent(await rig.startTree(), 2_000, 'fill-memory', group.command);
       const ended = once(agent, 'exit');
       await rig.armed();
       const guard = rig.guardPid;
@@ -49,7 +49,7 @@ describe('memory', () => {
   );
 
   test("the guard's memory does not grow with requests", async () => {
-    const postmaster = rig.startTree();
+    const postmaster = await rig.startTree();
     await rig.client.state(20_000);
     for (let push = 0; push < 500; push += 1) await rig.client.arm(rig.order(postmaster, 60_000), 5_000);
     const rollup = readFileSync(`/proc/${rig.guardPid}/smaps_rollup`, 'utf8');
@@ -65,7 +65,7 @@ describe('agent and guard are suspended past the deadline, then resumed', () => 
   test.each(['agent', 'guard'] as const)(
     'the %s first: the guard fences before it accepts a new order',
     async (first) => {
-      const agent = rig.startAgent(rig.startTree(), 1_500);
+      const agent = rig.startAgent(await rig.startTree(), 1_500);
       await rig.armed();
       const pids = { agent: present(agent.pid), guard: rig.guardPid };
       for (const pid of Object.values(pids)) kill(pid, 'SIGSTOP');
@@ -87,13 +87,14 @@ describe.skipIf(noDisks !== undefined)(`a process in state D (${noDisks ?? 'on a
     const disk = new LoopDisk(`${rig.dataDir}.img`, rig.dataDir, 'root', { sizeMiB: 32 });
     try {
       rig.holdsCluster();
-      const postmaster = rig.startTree(
-        1,
-        `echo > ${join(rig.dataDir, 'ready')}; sleep 0.5; echo > ${join(rig.dataDir, 'stuck')}`,
-      );
-      await until(() => rig.working() > 1 || undefined);
       await rig.client.state(20_000);
+      const frozen = join(rig.stateDir, 'frozen');
+      const postmaster = await rig.startTree(
+        1,
+        `until [ -e ${frozen} ]; do sleep 0.1; done; echo > ${join(rig.dataDir, 'stuck')}`,
+      );
       await disk.freeze();
+      writeFileSync(frozen, '');
       await until(() => stateOf(postmaster.pid) === 'D' || undefined);
       const order = rig.order(postmaster, 200);
       await rig.client.arm(order, 5_000);
