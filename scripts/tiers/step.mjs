@@ -9,6 +9,7 @@ import { stripVTControlCharacters } from 'node:util';
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 export const resultsDir = join(root, 'build/results');
 const KILL_GRACE_MS = 20_000;
+const CAUSE_LENGTH_MAX = 300;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
 export const resultFile = ({ name }, extension) => join(resultsDir, `${name.replaceAll(/\W+/g, '-')}.${extension}`);
@@ -115,19 +116,26 @@ function readReport(file) {
   }
 }
 
+/** The first line of an error, and its innermost frame in a test file. A CI service may keep only the end of the output. */
+function causeOf({ failureMessages: [error = ''] }) {
+  const [message] = error.split('\n');
+  const place = /[\w.-]+\.test\.ts:\d+/.exec(error)?.[0];
+  return `\n    ${message.slice(0, CAUSE_LENGTH_MAX)}${place === undefined ? '' : ` (${place})`}`;
+}
+
 function countTests(reportFile, succeeded) {
   const report = readReport(reportFile);
   if (report === undefined) return { passed: 0, failed: 1 };
-  const titlesOf = (matches) =>
+  const titlesOf = (matches, detailOf = () => '') =>
     report.testResults.flatMap(({ name, assertionResults }) =>
-      assertionResults.filter(matches).map(({ fullName }) => `${relative(root, name)}: ${fullName}`),
+      assertionResults.filter(matches).map((test) => `${relative(root, name)}: ${test.fullName}${detailOf(test)}`),
     );
   return {
     passed: report.numPassedTests,
     // A file that cannot be loaded, or an error outside any test, fails the run without failing a test.
     failed: Math.max(Number(!succeeded), report.numFailedTests),
     skipped: report.numPendingTests + (report.numTodoTests ?? 0),
-    failures: titlesOf(({ status }) => status === 'failed'),
+    failures: titlesOf(({ status }) => status === 'failed', causeOf),
     skips: titlesOf(({ status }) => ['skipped', 'pending', 'todo'].includes(status)),
     errors: report.testResults.flatMap(errorsOf).join('\n'),
     // vitest keeps the errors of earlier attempts on a test that passed in the end.

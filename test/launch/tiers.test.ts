@@ -93,11 +93,12 @@ describe('npm run check', () => {
   });
 });
 
-test('the summary names a test that real vitest passed only on its retry', () => {
+test('the summary of real vitest says why a test failed, and names one that passed only on its retry', () => {
   const flaky = `let attempts = 0;
 test('steady', () => {});
+test('broken', () => expect(1).toBe(4));
 test('flaky', { retry: 1 }, () => expect(++attempts).toBe(2));`;
-  scratch.write('sample.test.mjs', flaky);
+  scratch.write('sample.test.ts', flaky);
   scratch.write(
     'main.mjs',
     `import { runStep } from './scripts/tiers/step.mjs';
@@ -106,7 +107,8 @@ const command = [process.execPath, process.argv[2], 'run', '--globals'];
 printSummary([await runStep({ name: 'sample', command, isVitest: true }, 60_000)]);`,
   );
   const { stdout } = scratch.run(join(scratch.root, 'main.mjs'), [join(repository, 'node_modules/vitest/vitest.mjs')]);
-  expect(stdout).toContain('Passed only on retry:\n  sample.test.mjs: flaky\n2 passed, 0 failed\n');
+  expect(stdout).toContain('Passed only on retry:\n  sample.test.ts: flaky\n2 passed, 1 failed\n');
+  expect(stdout).toMatch(/Failed:\n.*: broken\n.*expected 1 to be 4.* \(sample.test.ts:3\)\n/);
 });
 
 const [A, B] = ['test/long/sample/a.test.ts', 'test/long/sample/b.test.ts'];
