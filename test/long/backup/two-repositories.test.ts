@@ -1,5 +1,5 @@
 // A cluster with two repositories, one of which hangs or is lost.
-import { chmodSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { bootstrapWithBackups, repositoryOf } from '../../../lab/backup/repository.ts';
@@ -89,6 +89,14 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', { timeout: 600_000
       await statusWhen(leader, 'it is suspended', ({ problems }) => problems.some(({ code }) => code === 'KN0133'));
       await until('no WAL waits', () => backlog(leader) === 0, WAIT_MS);
       await ctl(leader, 'switchover', '--candidate', replica.name, '--force');
+      // As if the promotion had come before the replica copied the suspension.
+      await cluster.healthy();
+      const dir = `${replica.dataDir}.kornak/features/backup/second`;
+      const isDue = () => {
+        rmSync(`${dir}/archive-suspended`, { force: true });
+        return existsSync(`${dir}/archive-suspension-due`);
+      };
+      await until('the new primary has learned of the suspension', isDue, WAIT_MS);
       await writeSegments(replica, 2);
       await until('no WAL waits on the new primary', () => backlog(replica) === 0, WAIT_MS);
 

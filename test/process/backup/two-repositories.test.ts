@@ -4,10 +4,11 @@ import { existsSync, readdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { standbyMarkerOf } from '../../../src/config/features/backup-commands.ts';
 import type { JsonRecord } from '../../../src/core/model/json-record.ts';
-import { isSuspended, shareSuspension } from '../../../src/features/backup/archive/suspension.ts';
+import { isSuspended, resumeArchiving, shareSuspension } from '../../../src/features/backup/archive/suspension.ts';
 import { Setup } from '../../../src/features/backup/member/setup.ts';
 import { startOnRequest } from '../../../src/features/backup/operations/start.ts';
-import { putRecord } from '../../../src/features/backup/records.ts';
+import { changeState, putRecord } from '../../../src/features/backup/records.ts';
+import { within } from '../../../src/system/deadline.ts';
 import { segment, segments } from '../../unit/backup/a-catalog.ts';
 import { ScriptedMember } from './a-member.ts';
 
@@ -47,6 +48,62 @@ test.each([
   for (const setup of [pair.first, pair.second]) await shareSuspension(setup, false);
   expect([isSuspended(pair[bad]), isSuspended(pair[good])]).toEqual([true, false]);
   expect(pair[bad].state.suspension?.first_missing).toBe(segment(1, 1));
+});
+
+/** The former primary suspended the second repository, and this member was promoted before it had copied that. */
+async function aPromotedPair() {
+  const pair = await aPair();
+  const suspension = { since: '2024-01-01T00:00:00.000Z', first_missing: segment(1, 1) };
+  await changeState(pair.second.context.keys, pair.second.id, { suspension });
+  await shareSuspension(pair.second, false);
+  return pair;
+}
+
+test('a new primary keeps no WAL for a repository that the former one suspended', async () => {
+  const { first, second, archive } = await aPromotedPair();
+  fail(second);
+  expect([archive(1), stored(first), isMarked(second)]).toEqual([0, 1, true]);
+});
+
+test('a new primary gives up no WAL if only the suspended repository works, or neither', async () => {
+  const { first, second, archive } = await aPromotedPair();
+  fail(first);
+  expect([archive(1), stored(second)]).toEqual([1, 1]);
+  const other = await aPromotedPair();
+  for (const setup of [other.first, other.second]) fail(setup);
+  expect([other.archive(9), isMarked(other.second)]).toEqual([1, false]);
+});
+
+test.each([
+  ['this member', resumeArchiving],
+  [
+    'another member',
+    async (setup: Setup) => {
+      await changeState(setup.context.keys, setup.id, { suspension: undefined });
+      await shareSuspension(setup, true);
+    },
+  ],
+])('a repository may fall behind again after %s has ended its suspension', async (_, end) => {
+  const { second, archive } = await aPromotedPair();
+  await end(second);
+  fail(second);
+  expect([archive(3), isMarked(second)]).toEqual([1, false]);
+});
+
+test('a slow etcd write during a resumption does not suspend the repository again', async () => {
+  const { second, archive } = await aPromotedPair();
+  const { keys } = second.context;
+  const update = keys.update.bind(keys);
+  let sharing = Promise.resolve();
+  keys.update = async (key, change) => {
+    sharing = shareSuspension(second, false);
+    await within(sharing, second.deadline(300));
+    await update(key, change);
+  };
+  await resumeArchiving(second);
+  await sharing;
+  fail(second);
+  expect([isSuspended(second), archive(3), isMarked(second)]).toEqual([false, 1, false]);
 });
 
 test('WAL that no repository has is never given up', async () => {

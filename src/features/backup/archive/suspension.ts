@@ -3,10 +3,11 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { locationOf } from '../../../config/features/backup-repository.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { Deadline } from '../../../system/deadline.ts';
-import { readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
-import { SUSPENDED } from '../member/pair-scripts.ts';
+import { exists, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+import { SUSPENDED, SUSPENSION_DUE } from '../member/pair-scripts.ts';
 import type { Setup } from '../member/setup.ts';
 import { IMPATIENT, readInfo } from '../../repository/pgbackrest/catalog.ts';
 import type { Repository } from '../../repository/pgbackrest/repository.ts';
@@ -14,6 +15,7 @@ import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState } from '../records.ts';
 
 const WRITE_TEST = 'kornak-write-test';
+const CHANGE_MS = 60_000;
 
 export function suspensionProblem({ state: { suspension }, context, isPaired }: Setup): Problem | undefined {
   if (!isPaired || suspension === undefined || suspension.resumed_at !== undefined) return undefined;
@@ -30,16 +32,34 @@ export function needsFullBackup(setup: Setup): boolean {
   return setup.state.suspension !== undefined && !isSuspended(setup);
 }
 
+async function inTurn(setup: Setup, change: () => Promise<void>): Promise<void> {
+  if ((await setup.suspensionChanges.run(change, setup.deadline(CHANGE_MS))) !== undefined) return;
+  const detail = `the suspension files in ${setup.context.dir} could not be updated in time`;
+  throw new KornakError(BACKUP_ERRORS.notReady({ member: setup.context.name, detail }));
+}
+
 /** The primary copies the file to etcd, and the replicas copy it back, so that a suspension outlasts a failover. */
-export async function shareSuspension(setup: Setup, isInRecovery: boolean): Promise<void> {
-  const { context, id } = setup;
+export function shareSuspension(setup: Setup, isInRecovery: boolean): Promise<void> {
+  return inTurn(setup, () => share(setup, isInRecovery));
+}
+
+async function share(setup: Setup, isInRecovery: boolean): Promise<void> {
+  const { context } = setup;
   const path = join(context.dir, SUSPENDED);
   if (!context.cluster().isCurrent) return;
   if (isSuspended(setup)) {
     if (isInRecovery) await setup.put(SUSPENDED, `${setup.state.suspension?.first_missing}\n`);
+    // It was promoted before it had the file. Only archive_command can stop a hanging upload before it releases the WAL.
+    else if (!(await exists(path))) await setup.put(SUSPENSION_DUE, '');
     return;
   }
-  if (isInRecovery || !setup.isPaired) return void (await removeFile(path));
+  await removeFile(join(context.dir, SUSPENSION_DUE));
+  if (isInRecovery || !setup.isPaired) await removeFile(path);
+  else await recordSuspension(setup, path);
+}
+
+async function recordSuspension(setup: Setup, path: string): Promise<void> {
+  const { context, id } = setup;
   const text = await readIfPresent(path);
   if (text === undefined || !setup.isPrimary) return;
   // The file is empty if the disk was full.
@@ -64,9 +84,13 @@ export async function assertWritable(repository: Repository, deadline: Deadline)
   await runPgBackRest(repository, { command: 'repo-rm', args: [IMPATIENT, stored], deadline });
 }
 
-export async function resumeArchiving({ context, id, state: { suspension } }: Setup): Promise<void> {
+export function resumeArchiving(setup: Setup): Promise<void> {
+  return inTurn(setup, () => resume(setup));
+}
+
+async function resume({ context, id, state: { suspension } }: Setup): Promise<void> {
   if (suspension === undefined) return;
-  await removeFile(join(context.dir, SUSPENDED));
+  for (const name of [SUSPENSION_DUE, SUSPENDED]) await removeFile(join(context.dir, name));
   await changeState(context.keys, id, { suspension: { ...suspension, resumed_at: new Date().toISOString() } });
   const text = `resumed archiving to ${locationOf(context.settings())}; a full backup follows`;
   context.publish({

@@ -30,7 +30,8 @@ limit_backlog() {
   is_done "$1" "$2" && return
   scan "$2"
   [ "$stored" -gt 0 ] && [ ! -f "$2/archive-suspended" ] && size=$(stat -c %s "$wal/$segment") || return
-  [ $((stored * size)) -gt "$limit" ] || [ $((stored * size)) -gt $(($(stat -f -c '%a * %S' "$wal"))) ] || return
+  [ -f "$1/archive-suspension-due" ] || [ $((stored * size)) -gt "$limit" ] ||
+    [ $((stored * size)) -gt $(($(stat -f -c '%a * %S' "$wal"))) ] || return
   sh "$1/pgbackrest" stop-archiver
   mkdir -p "$1" && echo "$name" >"$1/archive-suspended"
   echo "kornak: suspended archiving to the $3 repository at $name, because $stored segments waited only for it" >&2

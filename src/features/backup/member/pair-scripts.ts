@@ -5,6 +5,9 @@ import { shellFile } from '../../../system/shell-file.ts';
 /** Exists while a repository receives no WAL. It holds the name of the first file that was left out. */
 export const SUSPENDED = 'archive-suspended';
 
+/** An empty file that makes archive_command suspend a repository as soon as it lacks a segment that the other one has. */
+export const SUSPENSION_DUE = 'archive-suspension-due';
+
 /** A repository must be suspended before archive_queue_max drops WAL for both. */
 export function backlogLimit({ backlogMaxBytes, queueMaxBytes }: BackupSettings): number {
   return Math.min(

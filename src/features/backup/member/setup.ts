@@ -18,6 +18,7 @@ import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { defaultPassword, withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
 import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
+import { OneAtATime } from '../../../system/one-at-a-time.ts';
 import { runProgram } from '../../../system/run-program.ts';
 import { ensureDirectory, exists, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
@@ -43,6 +44,8 @@ export class Setup {
   /** The context of the whole feature. */
   readonly feature: BackupContext;
   readonly member: LocalMember;
+  /** A suspension's files and its record in etcd change together. */
+  readonly suspensionChanges = new OneAtATime();
   #outcome: Promise<Repository> | undefined;
   #last: { readonly settings: BackupSettings; readonly server: string; readonly atMs: number } | undefined;
   /** Why the files could not be written. Earlier files stay, so archiving continues with them. */
