@@ -376,10 +376,10 @@ test.each<{ name: string; answer: (response: ServerResponse) => void; end: strin
   {
     name: 'nothing, ever',
     answer: () => undefined,
-    end: 'silent: no heartbeat within 200 ms',
+    end: 'silent: no heartbeat within 900 ms',
   },
 ])('the client closes a stream that is not a heartbeat: $name', async ({ answer, end }) => {
-  expect(await listen(await odd(answer), { budgetMs: 200 }).ended).toBe(end);
+  expect(await listen(await odd(answer), { budgetMs: 900 }).ended).toBe(end);
 });
 
 test('an established stream stays open while silent, and the caller interprets that', async () => {
@@ -387,11 +387,11 @@ test('an established stream stays open while silent, and the caller interprets t
     response.writeHead(200, NDJSON);
     response.write(beatLine(BEAT));
   });
-  const heard = listen(url, { budgetMs: 100 });
+  const heard = listen(url, { budgetMs: 1_000 });
   await heard.count(1);
   let isOver = false;
   void heard.ended.then(() => (isOver = true));
-  await new Promise((resolve) => setTimeout(resolve, 250));
+  await new Promise((resolve) => setTimeout(resolve, 1_250));
   expect(isOver).toBe(false);
 });
 

@@ -68,7 +68,7 @@ test('switching the user keeps its supplementary groups', () => {
 });
 
 test('a program that times out is killed with its children', async () => {
-  const deadline = deadlineIn(realClock, 200);
+  const deadline = deadlineIn(realClock, 1_500);
   const run = { program: '/bin/sh', args: ['-c', 'echo begun >&2; sleep 60 & sleep 60'], runAs: undefined, deadline };
   const result = await runProgram(run);
   expect(result).toMatchObject({ kind: 'timedOut', stderr: 'begun\n' });

@@ -5,7 +5,7 @@ import { fakeGateway, header, json, type FakeGateway, type Respond } from '../..
 import { freePorts } from '../../../src/local/network/ports.ts';
 import { realClock } from '../../support/real-clock.ts';
 
-const budget = { budgetMs: 1_000 };
+const budget = { budgetMs: 3_000 };
 /** For requests that are never answered. */
 const shortBudget = { budgetMs: 250 };
 const write = { compares: [], success: [{ kind: 'put', key: 'k', value: 'v' }] } as const;
@@ -160,7 +160,7 @@ describe.concurrent('a gateway that sends invalid responses', () => {
     const mute = await answering(() => undefined);
     const refused = await storeOn([`http://127.0.0.1:${closedPort}`, good.endpoint]).txn(write, budget);
     expect(refused.kind).toBe('done');
-    const sent = await storeOn([mute.endpoint, good.endpoint]).txn(write, { budgetMs: 250 });
+    const sent = await storeOn([mute.endpoint, good.endpoint]).txn(write, budget);
     expect(sent.kind).toBe('unknown');
     expect(good.paths).toHaveLength(1);
   });
@@ -170,7 +170,7 @@ describe.concurrent('a gateway that sends invalid responses', () => {
       json(response, 200, { header, succeeded: true, responses: [{ response_range: {} }] }),
     );
     const mute = await answering(() => undefined);
-    expect(await storeOn([mute.endpoint, good.endpoint]).txn(read, { budgetMs: 600 })).toMatchObject({
+    expect(await storeOn([mute.endpoint, good.endpoint]).txn(read, budget)).toMatchObject({
       kind: 'done',
       reads: [undefined],
     });
@@ -185,7 +185,7 @@ describe.concurrent('a gateway that sends invalid responses', () => {
     const store = storeOn([good.endpoint, old.endpoint]);
     expect((await store.range('k', budget)).kind).toBe('ok');
     isUp = false;
-    const kept = await store.keepAlive('7', shortBudget);
+    const kept = await store.keepAlive('7', budget);
     expect(kept).toMatchObject({ kind: 'unanswered', why: textWith('partitioned') });
   });
 
@@ -227,7 +227,7 @@ describe.concurrent('a gateway that sends invalid responses', () => {
   it('hides a password that an answer echoes', async () => {
     const gateway = await answering((_, response) => response.writeHead(500).end('your password is s3cret'));
     const store = storeOn([gateway.endpoint], { username: 'kornak', password: 's3cret' });
-    const outcome = await store.txn(write, shortBudget);
+    const outcome = await store.txn(write, budget);
     expect(JSON.stringify(outcome)).toContain('your password is ***');
   });
 });

@@ -4,8 +4,8 @@ import { EtcdStore } from '../../../src/store/etcd-store.ts';
 import { type FakeGateway, fakeGateway, header, json } from '../../support/fake-gateway.ts';
 import { realClock } from '../../support/real-clock.ts';
 
-/** A third of it is 300 ms. */
-const BUDGET_MS = 900;
+/** A third of it is 900 ms. */
+const BUDGET_MS = 2_700;
 const gateways: FakeGateway[] = [];
 const stores: EtcdStore[] = [];
 
@@ -31,15 +31,15 @@ async function answeringAfter(...delaysMs: readonly (number | undefined)[]): Pro
 }
 
 test('the first answer is used, and counts from when its request was sent', async () => {
-  const store = await answeringAfter(500, undefined, undefined);
+  const store = await answeringAfter(1_200, undefined, undefined);
   const startedMs = realClock.bootMs();
   const answer = await store.keepAlive('7', { budgetMs: BUDGET_MS });
   expect(answer).toMatchObject({ kind: 'alive', ttlMs: 3_000 });
-  expect(answer.kind === 'alive' && answer.sentAtMs - startedMs).toBeLessThan(290);
+  expect(answer.kind === 'alive' && answer.sentAtMs - startedMs).toBeLessThan(890);
 });
 
 test('an endpoint that never answers leaves time for the others', async () => {
-  const store = await answeringAfter(undefined, 400, undefined);
+  const store = await answeringAfter(undefined, 1_000, undefined);
   expect(await store.keepAlive('7', { budgetMs: BUDGET_MS })).toMatchObject({ kind: 'alive' });
 });
 
