@@ -42,7 +42,7 @@ export function shareBusyCluster(http: HttpReceiver, onStart: (cluster: TestClus
 /** Waits until nothing is left that could still fire. `check` makes every member take new readings. */
 export async function settled(cluster: TestCluster): Promise<void> {
   // This wait is much cheaper than one that starts kornakctl each time.
-  await Promise.all(cluster.members.map(quiet));
+  await quiet(...cluster.members);
   await until(
     'check reports OK',
     async () => {
@@ -52,7 +52,7 @@ export async function settled(cluster: TestCluster): Promise<void> {
     },
     WITHIN_MS,
   );
-  await Promise.all(cluster.members.map(quiet));
+  await quiet(...cluster.members);
 }
 
 /** Waits until the load runs, a standby could take over, and no alert is left. */
