@@ -25,16 +25,21 @@ scan() {
   next=
 }
 
-# Suspends repository $1 if too much WAL waits only for it. That takes another repository, $2, which has stored this WAL.
+# Suspends repository $1 if too much WAL waits only for it, or if the agent has found it suspended in etcd.
+# That takes another repository, $2, which has stored this WAL.
 limit_backlog() {
   is_done "$1" "$2" && return
   scan "$2"
   [ "$stored" -gt 0 ] && [ ! -f "$2/archive-suspended" ] && size=$(stat -c %s "$wal/$segment") || return
-  [ -f "$1/archive-suspension-due" ] || [ $((stored * size)) -gt "$limit" ] ||
-    [ $((stored * size)) -gt $(($(stat -f -c '%a * %S' "$wal"))) ] || return
+  if [ -f "$1/archive-suspension-due" ]; then
+    reason="the cluster had already suspended it"
+  else
+    [ $((stored * size)) -gt "$limit" ] || [ $((stored * size)) -gt $(($(stat -f -c '%a * %S' "$wal"))) ] || return
+    reason="$stored segments waited only for it"
+  fi
   sh "$1/pgbackrest" stop-archiver
   mkdir -p "$1" && echo "$name" >"$1/archive-suspended"
-  echo "kornak: suspended archiving to the $3 repository at $name, because $stored segments waited only for it" >&2
+  echo "kornak: suspended archiving to the $3 repository at $name, because $reason" >&2
 }
 
 # Fails if repository $1 has failed, or has nothing to do. Exit code 82 means that the upload continues in the background.
