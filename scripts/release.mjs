@@ -3,9 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { writeAptRepository } from './package/apt-repository.mjs';
+import { checksumList } from './package/checksum.mjs';
 import { RUNTIME_MANIFEST } from './package/node-runtime.mjs';
 import { writePortableArchive } from './package/portable-archive.mjs';
 import { sbomOf } from './package/sbom.mjs';
+import { signerFor } from './package/signing.mjs';
 import { openViolations, violationText } from './tiers/failures.mjs';
 
 const USAGE = `usage: npm run release -- [OPTION...]
@@ -14,6 +17,8 @@ const USAGE = `usage: npm run release -- [OPTION...]
   --arch ARCH     build for amd64 or arm64, instead of this machine's architecture
   --tag TAG       fail unless TAG is "v" and the version, CHANGELOG.md has a date for that version,
                   and every lost commit or second primary that a test recorded is fixed
+  --sign-key KEY  also write an apt repository, and sign it and the checksums with this key of your GnuPG keyring
+  --include DIR   with --sign-key: also offer the .deb files below DIR, such as earlier releases or the other architecture
   --allow-dirty   build although there are uncommitted changes
   --fast          compress the Debian package less`;
 
@@ -21,6 +26,8 @@ const OPTIONS = {
   node: { type: 'string' },
   arch: { type: 'string' },
   tag: { type: 'string' },
+  'sign-key': { type: 'string' },
+  include: { type: 'string', multiple: true },
   'allow-dirty': { type: 'boolean' },
   fast: { type: 'boolean' },
   help: { type: 'boolean' },
@@ -30,7 +37,7 @@ const root = resolve(import.meta.dirname, '..');
 const out = join(root, 'build/release');
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
-const output = (program, args, cwd = root) => execFileSync(program, args, { cwd, encoding: 'utf8' });
+const output = (program, args) => execFileSync(program, args, { cwd: root, encoding: 'utf8' });
 
 function checkSources({ tag, 'allow-dirty': allowDirty }) {
   if (tag !== undefined) {
@@ -56,12 +63,35 @@ function buildFiles(files, unpacked, { node = 'conda-forge', arch, fast }) {
   writePortableArchive(unpacked, `${stem}.tar.gz`, process.env.SOURCE_DATE_EPOCH);
   // Building the Debian package has brought dist/ up to date.
   output('npm', ['pack', '--ignore-scripts', '--loglevel=warn', '--pack-destination', files]);
-  writeFileSync(join(files, 'SHA256SUMS'), output('sha256sum', readdirSync(files).toSorted(), files));
+  writeFileSync(join(files, 'SHA256SUMS'), checksumList(files, readdirSync(files).toSorted()));
+}
+
+function packagesBelow(dir) {
+  if (`${dir}/`.startsWith(`${out}/`)) throw new Error(`the build replaces ${out}; move it elsewhere to include it`);
+  const names = readdirSync(dir, { recursive: true }).filter((name) => name.endsWith('.deb'));
+  if (names.length === 0) throw new Error(`${dir} has no .deb file`);
+  return names.toSorted().map((name) => join(dir, name));
+}
+
+/** Checks the key and the directories. The returned function signs the built files, and says what it did. */
+function prepareSigning({ 'sign-key': key, include = [] }) {
+  if (key === undefined) {
+    if (include.length > 0) throw new Error('--include needs --sign-key');
+    return () => 'Nothing is signed, and there is no apt repository. For those, add --sign-key KEY.';
+  }
+  const included = include.flatMap((dir) => packagesBelow(resolve(process.env.INIT_CWD ?? '.', dir)));
+  const signer = signerFor(key);
+  return (files) => {
+    writeFileSync(join(files, 'SHA256SUMS.asc'), signer.detachedSignature(readFileSync(join(files, 'SHA256SUMS'))));
+    writeAptRepository(join(files, 'apt'), [...included, ...packagesBelow(files)], signer);
+    return `Signed with the key ${signer.fingerprint}.`;
+  };
 }
 
 /** A failed build leaves no build/release, so that old or incomplete files cannot be published by mistake. */
 function release(options) {
   checkSources(options);
+  const sign = prepareSigning(options);
   process.umask(0o022);
   process.env.SOURCE_DATE_EPOCH ||= output('git', ['log', '-1', '--no-show-signature', '--format=%ct']).trim();
   rmSync(out, { recursive: true, force: true });
@@ -69,6 +99,7 @@ function release(options) {
   const stage = mkdtempSync(join(root, 'build/stage-'));
   try {
     buildFiles(join(stage, 'files'), join(stage, 'unpacked'), options);
+    console.log(sign(join(stage, 'files')));
     renameSync(join(stage, 'files'), out);
   } finally {
     rmSync(stage, { recursive: true, force: true });
