@@ -1,4 +1,4 @@
-// `npm run docs:config`: writes the schemas and references of both configuration files from the setting declarations. `--check` only compares.
+// Generates the schemas and references of both configuration files from the setting declarations.
 import { readFileSync } from 'node:fs';
 import { VARIABLES } from '../src/config/sources/environment-variables.ts';
 import { DYNAMIC_CATALOG, LOCAL_CATALOG } from '../src/config/settings/catalog.ts';
@@ -11,7 +11,7 @@ import {
 } from '../src/core/settings/controlled-parameters.ts';
 import { clusterJsonSchema } from '../src/setup/cluster-file/json-schema.ts';
 import { clusterFilePage } from './docs-cluster-file.mjs';
-import { at, table, writeOrCheck } from './generated.mjs';
+import { at, table } from './generated.mjs';
 
 const versions = Object.entries(JSON.parse(readFileSync(at('scripts/patroni-versions.json'), 'utf8')));
 const SINCE = new Map(versions.flatMap(([version, keys]) => keys.map((key) => [key, version])));
@@ -63,7 +63,7 @@ function page() {
   return `# Configuration reference
 
 The settings of a member, and of the cluster in etcd. Setup derives them from [the cluster file](cluster-file.md). [Changing the configuration](../operate/configuration.md) explains how settings are merged, tested and reloaded.
-\`npm run docs:config\` generates this page. Patroni versions come from its release notes up to 4.1.1, and \`?\` means that those do not say.
+\`npm run generate\` generates this page. Patroni versions come from its release notes up to 4.1.1, and \`?\` means that those do not say.
 
 For completion in an editor, start a file with \`# yaml-language-server: $schema=PATH/config.schema.json\`. The schema is in the package's top directory.
 
@@ -101,9 +101,9 @@ ${table(['variable', 'key', 'read as'], variables)}
 `;
 }
 
-writeOrCheck('docs:config', {
+export const CONFIG_FILES = {
   'config.schema.json': `${JSON.stringify(configJsonSchema(), null, 2)}\n`,
   'cluster.schema.json': `${JSON.stringify(clusterJsonSchema(), null, 2)}\n`,
   'docs/reference/config.md': page(),
   'docs/reference/cluster-file.md': clusterFilePage(),
-});
+};

@@ -1,11 +1,6 @@
-// `npm run docs:decisions`: writes docs/explain/decisions.md from the rules and the table of decisions. `--check` only compares.
-import { readFileSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
-
-const root = resolve(import.meta.dirname, '..');
-const page = resolve(root, 'docs/explain/decisions.md');
-const load = (file) => import(pathToFileURL(resolve(root, 'src/core/decide', file)).href);
+// Generates docs/explain/decisions.md from the rules and the table of decisions.
+import { ANYWHERE, DECISION_TABLE } from '../src/core/decide/decision-table.ts';
+import { RULES } from '../src/core/decide/rules.ts';
 
 const SERVERS = {
   primary: 'PostgreSQL is a primary',
@@ -26,13 +21,13 @@ const LEADS = {
   unknown: 'etcd is unreachable',
 };
 
-function text({ RULES }, { ANYWHERE, DECISION_TABLE }) {
+function page() {
   const lines = [
     '# Which rule decides',
     '',
     'Rules are evaluated in the order of the first list, and the first match decides. The second list shows the rules that can apply in',
     'each situation. `kornakctl explain` names the rule behind the last decision.',
-    '`npm run docs:decisions` generates this page.',
+    '`npm run generate` generates this page.',
     '',
     '## The rules in their order',
     '',
@@ -51,9 +46,4 @@ function text({ RULES }, { ANYWHERE, DECISION_TABLE }) {
   return `${lines.join('\n')}\n`;
 }
 
-const wanted = text(await load('rules.ts'), await load('decision-table.ts'));
-if (!process.argv.includes('--check')) writeFileSync(page, wanted);
-else if (readFileSync(page, 'utf8') !== wanted) {
-  console.error('docs/explain/decisions.md is out of date; run npm run docs:decisions');
-  process.exit(1);
-}
+export const DECISION_FILES = { 'docs/explain/decisions.md': page() };

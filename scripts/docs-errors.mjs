@@ -1,7 +1,7 @@
-// `npm run docs:errors`: writes docs/reference/errors.md from the error catalog. `--check` only compares.
+// Generates docs/reference/errors.md from the error catalog.
 import { ERROR_AREAS } from '../src/errors/catalog.ts';
 import { SETUP_HINTS } from '../src/errors/setup-hints.ts';
-import { table, writeOrCheck } from './generated.mjs';
+import { table } from './generated.mjs';
 
 const cell = (text) =>
   text
@@ -32,7 +32,7 @@ const INTRO = `# Error codes
 Every error has a stable code. It appears in the output of \`kornakctl\` and \`kornak\`, as \`code\` in the log, and as a field in
 Kornak's own JSON. Scripts should test the code, because the wording can change. Words in capitals stand for values.
 A host that \`kornakctl setup\` manages prints the hint that follows "With setup".
-\`npm run docs:errors\` generates this page.
+\`npm run generate\` generates this page.
 `;
 
-writeOrCheck('docs:errors', { 'docs/reference/errors.md': [INTRO, ...ERROR_AREAS.map(section)].join('\n') });
+export const ERROR_FILES = { 'docs/reference/errors.md': [INTRO, ...ERROR_AREAS.map(section)].join('\n') };

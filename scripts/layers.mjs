@@ -1,4 +1,4 @@
-// What may import what. `npm run docs:layers` derives the lint rules, the project references and the manual's table from this file.
+// What may import what. `npm run generate` derives the lint rules, the project references and the manual's table from this file.
 const BASE = ['errors', 'core', 'ports'];
 const ADAPTERS = [...BASE, 'system', 'store', 'postgres', 'config', 'api', 'client'];
 /** Time, randomness and I/O are inputs. */

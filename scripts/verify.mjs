@@ -14,7 +14,7 @@ const simulation = (name) => withPath(process.env.SIM_NODE_BIN, onBuild(project(
 
 /** A plan is a list of groups. The steps of a group run in parallel. */
 const check = [
-  [script('types'), script('lint'), script('format:check'), script('wording')],
+  [script('types'), script('lint'), script('format:check'), script('wording'), script('generate:check')],
   [
     // vitest would use one worker on two cores, and many unit tests wait for sockets or child processes.
     onBuild(

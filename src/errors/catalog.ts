@@ -1,4 +1,4 @@
-// Every error that a user can meet. `npm run docs:errors` writes docs/reference/errors.md from this list.
+// Every error that a user can meet. `npm run generate` writes docs/reference/errors.md from this list.
 import { AGENT_ERRORS } from './agent.ts';
 import { API_ERRORS } from './api.ts';
 import { CLUSTER_SWITCH_ERRORS } from './cluster-switch.ts';

@@ -1,4 +1,4 @@
-// The metrics of all features, with their help texts. `npm run docs:interfaces` lists them in docs/reference/metrics.md.
+// The metrics of all features, with their help texts. `npm run generate` lists them in docs/reference/metrics.md.
 import type { FeatureMetric } from './feature.ts';
 
 const ALERT = {

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -17,15 +16,10 @@ afterEach(() => {
   repo.remove();
 });
 
-test('the table lists every folder, and the files derived from it are up to date', () => {
+test('the table lists every folder', () => {
   const features = readdirSync(join(repository, 'src/features')).filter((name) => !name.includes('.'));
   expect(new Set(layers())).toEqual(new Set(Object.keys(LAYERS)));
   expect(new Set(features)).toEqual(new Set(FEATURE_LEVELS.flat()));
-  const check = spawnSync(process.execPath, ['scripts/docs-layers.mjs', '--check'], {
-    cwd: repository,
-    encoding: 'utf8',
-  });
-  expect(check).toMatchObject({ status: 0, stderr: '' });
 });
 
 test.each([

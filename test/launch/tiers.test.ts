@@ -53,7 +53,14 @@ afterEach(() => {
 });
 
 function run(script: string, args: readonly string[], results: Results, lint = 'true'): Outcome {
-  const scripts = { build: 'true', types: 'true', lint, 'format:check': 'true', wording: 'true' };
+  const scripts = {
+    build: 'true',
+    types: 'true',
+    lint,
+    'format:check': 'true',
+    wording: 'true',
+    'generate:check': 'true',
+  };
   scratch.write('package.json', JSON.stringify({ type: 'module', scripts }));
   scratch.write('results.json', JSON.stringify(results));
   return scratch.run(join(scratch.root, 'scripts', script), args);
@@ -66,25 +73,25 @@ describe('npm run check', () => {
 
   test('adds up the tests and the other steps, and prints the total once, as the last line', () => {
     const outcome = check({ unit: [40, 0], sim: [2, 0] });
-    expect(closing(outcome)).toEqual({ status: 0, last: '46 passed, 0 failed' });
+    expect(closing(outcome)).toEqual({ status: 0, last: '47 passed, 0 failed' });
     expect(outcome.stdout.match(/^\d+ passed, \d+ failed$/gm)).toHaveLength(1);
   });
 
   test('counts skipped tests in the last line, except for CI, and says how to run them', () => {
     const results = { unit: [40, 0, 3], sim: [2, 0] } as const;
     const outcome = check(results);
-    expect(closing(outcome)).toEqual({ status: 0, last: '46 passed, 0 failed, 3 skipped' });
+    expect(closing(outcome)).toEqual({ status: 0, last: '47 passed, 0 failed, 3 skipped' });
     expect(outcome.stdout).toContain('.ci/install');
     const plain = run('verify.mjs', ['check', '--plain-total'], results);
-    expect(closing(plain)).toEqual({ status: 0, last: '46 passed, 0 failed' });
+    expect(closing(plain)).toEqual({ status: 0, last: '47 passed, 0 failed' });
   });
 
   test('continues after a failure and exits with 1', () => {
-    expect(closing(check({ unit: [40, 3], sim: [2, 0] }, 'false'))).toEqual({ status: 1, last: '45 passed, 4 failed' });
+    expect(closing(check({ unit: [40, 3], sim: [2, 0] }, 'false'))).toEqual({ status: 1, last: '46 passed, 4 failed' });
   });
 
   test('counts a vitest run that exits without a report as a failure', () => {
-    expect(closing(check({ unit: 'crash', sim: [2, 0] }))).toEqual({ status: 1, last: '6 passed, 1 failed' });
+    expect(closing(check({ unit: 'crash', sim: [2, 0] }))).toEqual({ status: 1, last: '7 passed, 1 failed' });
   });
 
   test('uses SIM_NODE_BIN for the simulation only', () => {

@@ -1,5 +1,5 @@
 // The top level of a member's file. To add a setting, add an entry to its section's table in this folder and run
-// `npm run docs:config`. The entry's name becomes a field of that section in LocalConfig.
+// `npm run generate`. The entry's name becomes a field of that section in LocalConfig.
 import { refuse, warn } from '../report.ts';
 import { kind, type Place, section, type ValuesOf } from '../settings/declaration.ts';
 import { parseText, text } from '../settings/kinds.ts';
