@@ -8,6 +8,7 @@ import type { GroupAccess } from '../../features/admin/roles/plan-database.ts';
 import type { Workload } from '../../features/admin/tune/propose.ts';
 import type { AdoptSpec } from './adopt-section.ts';
 import type { ExtensionSpec } from './extensions.ts';
+import type { MaintenanceWindow } from './updates-section.ts';
 
 export const ROLES = ['database', 'etcd', 'proxy'] as const;
 export type Role = (typeof ROLES)[number];
@@ -132,6 +133,7 @@ export interface ClusterSpec {
   readonly alerts: JsonRecord | undefined;
   readonly probe: JsonRecord | undefined;
   readonly checksums: JsonRecord | undefined;
+  readonly window: MaintenanceWindow | undefined;
   readonly dashboard: DashboardSpec | undefined;
   /** If undefined, certificates last as long as their CA. */
   readonly certificateDays: number | undefined;

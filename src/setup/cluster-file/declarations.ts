@@ -23,6 +23,7 @@ import {
   TLS_SECTION,
   WATCHDOG_SECTION,
 } from './service-sections.ts';
+import { UPDATES_SECTION } from './updates-section.ts';
 import {
   type Collection,
   decodeNamed,
@@ -288,6 +289,7 @@ export const CLUSTER_FILE = plainSection({
   alerts: featureSection(ALERTS_SETTINGS, "As kornak.alerts in a member's file. Write each secret as {secret: NAME}."),
   checksums: featureSection(CHECKSUMS_SETTINGS, "As kornak.checksums in a member's file."),
   probe: featureSection(PROBE_SETTINGS, "As kornak.probe in a member's file, except that enabled is true by default."),
+  updates: UPDATES_SECTION,
   dashboard: DASHBOARD_SECTION,
   tls: TLS_SECTION,
   watchdog: WATCHDOG_SECTION,

@@ -29,6 +29,7 @@ import { checkFeatureSection } from './feature-sections.ts';
 import { hbaDefect, hbaRules } from './hba-line.ts';
 import { assignRoles } from './host-roles.ts';
 import { checkRepositories } from './repositories.ts';
+import { windowOf } from './updates-section.ts';
 import { secretNameIn } from './value-kinds.ts';
 
 const HEALTH_PORT = 5002;
@@ -163,6 +164,7 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     probe: file.probe,
     checksums: file.checksums,
     deadPeers: file.deadPeers,
+    window: windowOf(file.updates),
     dashboard,
     certificateDays: file.tls.certificateDays,
     watchdog,
