@@ -106,7 +106,7 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
 }
 
 /** Features only read the cluster's keys. The dashboard acts for an operator, so it can make the same requests as kornakctl. */
-interface ClusterAccess extends Record<FeatureName, DcsReader & Pick<Dcs, 'operations'>> {
+interface ClusterAccess extends Record<FeatureName, DcsReader & Pick<Dcs, 'operations' | 'writeConfig'>> {
   readonly dashboard: Dcs;
 }
 

@@ -25,12 +25,13 @@ function withPlanOptions(command: Command): Command {
     )
     .option('--from-backup', 'restore the cluster from its repository onto new machines; by default as a rehearsal')
     .option('--to-time <time>', 'with --from-backup: the time to restore (default: the end of the archive)')
+    .option('--repo-time <time>', 'with --from-backup: read a bucket with versioning as it was at this time')
     .option('--take-over-archive', 'with --from-backup: confirm that the original is lost, and take its place')
     .option('--verbose', 'also show the contents of new files')
     .hook('preAction', () => {
-      const { fromBackup, toTime, takeOverArchive, local } = command.opts<Flags>();
-      if (!fromBackup && (toTime ?? takeOverArchive) !== undefined)
-        command.error('error: --to-time and --take-over-archive need --from-backup', { exitCode: 2 });
+      const { fromBackup, toTime, repoTime, takeOverArchive, local } = command.opts<Flags>();
+      if (!fromBackup && (toTime ?? repoTime ?? takeOverArchive) !== undefined)
+        command.error('error: --repo-time, --to-time and --take-over-archive need --from-backup', { exitCode: 2 });
       if (fromBackup && local !== undefined)
         command.error('error: --from-backup cannot be used with --local', { exitCode: 2 });
     });

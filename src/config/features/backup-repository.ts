@@ -229,18 +229,47 @@ export function storageTypesOf(storage: Storage): readonly (keyof Storage)[] {
   return types.length === 0 && storage.s3.endpoint !== undefined ? ['s3'] : types;
 }
 
-export function prefixOf({ prefix }: { readonly prefix: string }): string {
-  return `/${prefix.split('/').filter(Boolean).join('/')}`;
+/** Only these kinds of storage can keep the earlier versions of a file. */
+export const BUCKET_TYPES: readonly string[] = ['s3', 'azure', 'gcs'];
+
+export function isBucket({ repository }: { readonly repository: Storage }): boolean {
+  return storageTypesOf(repository).some((type) => BUCKET_TYPES.includes(type));
+}
+
+/** Such as restored-20240116T120000Z. */
+export function subdirectoryAt(time: Date): string {
+  return `restored-${time.toISOString().replaceAll(/[-:]|\.\d+/g, '')}`;
+}
+
+/** Undefined unless the name has the form of `subdirectoryAt`. */
+export function subdirectoryTimeMs(name = ''): number | undefined {
+  const iso = name.replace(/^restored-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ)$/, '$1-$2-$3:$4:$5');
+  return iso === name ? undefined : Date.parse(iso) || undefined;
+}
+
+/** Adds, replaces or removes the subdirectory at the end of a path or a URL. */
+export function withSubdirectory(path: string, subdirectory: string | undefined): string {
+  const top = path.replace(/\/(restored-\d{8}T\d{6}Z)?$/, '');
+  return subdirectory === undefined ? top || '/' : `${top}/${subdirectory}`;
+}
+
+export function prefixOf({ prefix }: { readonly prefix: string }, subdirectory?: string): string {
+  const path = `/${prefix.split('/').filter(Boolean).join('/')}`;
+  return subdirectory === undefined ? path : withSubdirectory(path, subdirectory);
 }
 
 /** The repository as users read it. */
-export function locationOf({ repository: it }: { readonly repository: Storage }): string {
+export function locationOf(settings: {
+  readonly repository: Storage;
+  readonly subdirectory?: string | undefined;
+}): string {
+  const { repository: it, subdirectory } = settings;
   const [type = 's3'] = storageTypesOf(it);
   if (type === 'path') return it.path ?? '';
   const urls = {
-    s3: `s3://${it.s3.bucket ?? ''}${prefixOf(it.s3)}`,
-    azure: `azure://${it.azure.account ?? ''}/${it.azure.container ?? ''}${prefixOf(it.azure)}`,
-    gcs: `gs://${it.gcs.bucket ?? ''}${prefixOf(it.gcs)}`,
+    s3: `s3://${it.s3.bucket ?? ''}${prefixOf(it.s3, subdirectory)}`,
+    azure: `azure://${it.azure.account ?? ''}/${it.azure.container ?? ''}${prefixOf(it.azure, subdirectory)}`,
+    gcs: `gs://${it.gcs.bucket ?? ''}${prefixOf(it.gcs, subdirectory)}`,
     sftp: `sftp://${it.sftp.host ?? ''}${it.sftp.port === 22 ? '' : `:${it.sftp.port}`}${it.sftp.path ?? ''}`,
   };
   return urls[type].replace(/\/$/, '');

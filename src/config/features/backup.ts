@@ -3,7 +3,14 @@ import { integerFromText } from '../../core/settings/quantity.ts';
 import { refuse } from '../report.ts';
 import { InvalidValue, kind, plainSection, section, type ValuesOf } from '../settings/declaration.ts';
 import { duration, flag, integer, oneLineSecret, oneOf, parseText, text } from '../settings/kinds.ts';
-import { fullPath, locationOf, repositorySection, type Storage, storageTypesOf } from './backup-repository.ts';
+import {
+  fullPath,
+  locationOf,
+  repositorySection,
+  type Storage,
+  storageTypesOf,
+  subdirectoryTimeMs,
+} from './backup-repository.ts';
 import { cronExpression, timeZone } from './schedule-kinds.ts';
 
 const size = kind({ types: ['integer', 'text'], unit: 'bytes' }, (value) => {
@@ -17,6 +24,12 @@ const stanza = kind({ types: ['text'] }, (value) => {
   const name = parseText(value);
   if (!/^\w[\w-]*$/.test(name) || name === 'global')
     throw new InvalidValue('must consist of letters, digits, _ and -, and must not be global');
+  return name;
+});
+
+const subdirectory = kind({ types: ['text'] }, (value) => {
+  const name = parseText(value);
+  if (subdirectoryTimeMs(name) === undefined) throw new InvalidValue('must look like restored-20240116T120000Z');
   return name;
 });
 
@@ -101,6 +114,12 @@ const perRepository = (env: string) => ({
     description: 'Passphrase that encrypts the repository. It cannot be changed later.',
   }),
   passphraseFile: fullPath({ key: 'passphrase_file', description: 'File that holds the passphrase.' }),
+  subdirectory: subdirectory({
+    key: 'subdirectory',
+    example: 'subdirectory: restored-20240116T120000Z',
+    description:
+      "Directory below a bucket's prefix that has the repository. A restore with `--repo-time` sets it in /config; do not set it in a file.",
+  }),
   schedule: SCHEDULE({ key: 'schedule', default: {}, description: 'Cron expressions for automatic runs.' }),
   retention: RETENTION({ key: 'retention', default: {}, description: 'Which backups are kept, with their WAL.' }),
 });
@@ -198,7 +217,8 @@ const BACKUP = {
 export const BACKUP_SETTINGS = section(BACKUP, {
   finish: (values, { path, report }): BackupSettings => {
     const [first, second] = [values, values.second].map(
-      (each) => `${locationOf(each)} ${each.repository.s3.endpoint?.host} ${each.repository.s3.endpoint?.port}`,
+      (each) =>
+        `${locationOf({ repository: each.repository })} ${each.repository.s3.endpoint?.host} ${each.repository.s3.endpoint?.port}`,
     );
     if (hasRepository(values) && first === second)
       refuse(report, 'invalidValue', {

@@ -1,6 +1,9 @@
 // KN01xx: physical backups.
 import { defineError } from '../problem.ts';
 
+const NEWER_PGBACKREST =
+  'install pgBackRest from apt.postgresql.org on every node, and run the command again; the backups are not affected';
+
 export const BACKUP_ERRORS = {
   // Setup.
   notConfigured: defineError({
@@ -96,7 +99,7 @@ export const BACKUP_ERRORS = {
     code: 'KN0122',
     message:
       'cannot read the backup repository {repository}: the passphrase does not match, or its info files are damaged',
-    hint: 'give every member the passphrase with which the repository was created, or none if it is not encrypted',
+    hint: 'give every member the passphrase with which the repository was created, or none if it is not encrypted; if files in a bucket with versioning were overwritten, --repo-time reads the earlier ones',
   }),
   otherCluster: defineError({
     code: 'KN0123',
@@ -106,7 +109,7 @@ export const BACKUP_ERRORS = {
   noStanza: defineError({
     code: 'KN0124',
     message: 'the backup repository {repository} has no stanza {stanza}',
-    hint: 'check that all members mount the same storage there; if its backups are lost, run "kornakctl backup create --start-over"',
+    hint: 'check that all members mount the same storage there; a bucket with versioning still has deleted backups, which "kornakctl backup list" and "kornakctl restore" read with --repo-time TIME; if you need no restore, run "kornakctl backup create --start-over"',
   }),
   accessDenied: defineError({
     code: 'KN0125',
@@ -168,6 +171,29 @@ export const BACKUP_ERRORS = {
     code: 'KN0136',
     message: 'the backup repository {repository} did not answer in time: {detail}',
     hint: 'it is slow or hangs; check the load of the storage and of the network, and try again',
+  }),
+
+  // Earlier versions in a bucket.
+  repoTimeUnusable: defineError({
+    code: 'KN0170',
+    message: 'cannot use --repo-time: {reason}',
+    hint: 'it takes a past time, and needs an S3, Azure or GCS repository with versioning',
+  }),
+  cannotReadVersions: defineError({
+    code: 'KN0171',
+    message:
+      'pgBackRest {found} cannot read the earlier versions in a bucket; that needs 2.54 or later, and 2.60 for a large database in S3',
+    hint: NEWER_PGBACKREST,
+  }),
+  tooManyVersions: defineError({
+    code: 'KN0172',
+    message: 'this pgBackRest cannot list more than 1,000 object versions in one directory of {repository}; 2.60 can',
+    hint: NEWER_PGBACKREST,
+  }),
+  noStanzaThen: defineError({
+    code: 'KN0173',
+    message: 'the backup repository {repository} had no stanza {stanza}',
+    hint: 'give --repo-time a time after the first backup and before the deletion; the bucket must have had versioning then',
   }),
 
   // Operations.

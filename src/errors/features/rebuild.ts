@@ -25,12 +25,12 @@ export const REBUILD_ERRORS = {
   emptyRepository: defineError({
     code: 'KN2712',
     message: 'the repository {repository} has no backups',
-    hint: 'check its address in the cluster file; a directory must be mounted on every node',
+    hint: 'check its address in the cluster file; a directory must be mounted on every node; if a bucket with versioning was emptied, add --repo-time with a time just before that',
   }),
   otherRepository: defineError({
     code: 'KN2713',
     message: 'the repository {repository} has the backups of {found}, not of {cluster}',
-    hint: 'check its address; cluster and any backup.stanza in the file must be those of the lost cluster',
+    hint: 'check its address; cluster and any backup.stanza in the file must be those of the lost cluster; if its backups were deleted from a bucket with versioning, add --repo-time',
   }),
   otherVersion: defineError({
     code: 'KN2714',

@@ -42,6 +42,7 @@ const backupCommand: CommandDefinition = (program, parts) => {
     subcommand('list', 'List the backups and the time ranges that can be restored; needs no running cluster'),
   )
     .addOption(repoOption('both'))
+    .option('--repo-time <time>', 'read a bucket with versioning as it was at this time, before backups were deleted')
     .option('--repository <dir>', 'read this directory instead of asking the cluster')
     .option('--stanza <name>', "stanza in that directory; the default is the cluster's name")
     .option('--json', 'print a JSON object')

@@ -2,6 +2,7 @@
 import { type BackupSettings, hasRepository } from '../../config/features/backup.ts';
 import { featureSettingsOf, type FeatureSources } from '../../config/features/feature-settings.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { Refusal } from '../../system/refusal.ts';
 
@@ -26,7 +27,13 @@ const LOCATION = new Set([
 export function settingsFor({ local, shared }: FeatureSources, other?: JsonRecord): BackupSettings {
   if (other === undefined) return decoded(local, shared);
   const theirs = decoded({}, other);
-  const settings = hasRepository(theirs) ? decoded(withoutLocation(local), other) : decoded(local, shared);
+  const backup = {
+    subdirectory: theirs.subdirectory ?? null,
+    second: { subdirectory: theirs.second.subdirectory ?? null },
+  };
+  const settings = hasRepository(theirs)
+    ? decoded(withoutLocation(local), other)
+    : decoded(local, mergePatch(shared, { kornak: { backup } }).value);
   return { ...settings, stanza: theirs.stanza };
 }
 

@@ -14,6 +14,7 @@ const restoreCommand: CommandDefinition = (program, parts) => {
     .option('--timeline <number>', 'timeline to follow; the default is the current one')
     .option('--backup <label>', 'backup to start from; the default is the newest one before the target')
     .option('--repo <name>', 'use only the first or the second repository; the default is whichever has the target')
+    .option('--repo-time <time>', 'read a bucket with versioning as it was at this time, before backups were deleted')
     .option('--from-cluster <name>', "restore another cluster's backup into this cluster")
     .option('--take-over-archive', 'confirm that the original cluster is lost, and continue its archive')
     .option('--from-basebackup <dir>', 'restore a backup made with pg_basebackup')

@@ -7,6 +7,7 @@ import type { Problem } from '../../errors/problem.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 import type { Move } from '../copies/exchange.ts';
 import type { Host } from '../copies/host.ts';
+import type { ArchiveMove } from './archive-move.ts';
 import type { RestoreRequest } from './request.ts';
 import type { Inspection, LastSwitch } from './status.ts';
 
@@ -30,6 +31,7 @@ export interface Extracted {
   readonly hasFallback: boolean;
   /** The original may keep running. Absent in journals of version 0.2.0. */
   readonly isSeparate?: boolean;
+  readonly archiveMoves?: readonly ArchiveMove[] | undefined;
   /** If replay passes this position, an earlier restore has discarded the target. */
   readonly discarded?: { readonly beyond: string; readonly problem: Problem } | undefined;
 }

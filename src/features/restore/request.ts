@@ -23,6 +23,8 @@ export interface RestoreRequest {
   readonly backup?: string | undefined;
   /** Restore only from this one of two repositories. */
   readonly repo?: RepositoryName | undefined;
+  /** Read buckets as they were at this time, which is ISO 8601 in UTC. */
+  readonly repo_time?: string | undefined;
   /** The cluster whose backup it is, if that is not this one. */
   readonly from_cluster?: string | undefined;
   /** The cluster that wrote the archive is gone for good, so this one may archive there. */
@@ -65,6 +67,10 @@ export const RESTORE_REQUEST: z.ZodType<RestoreRequest> = z
     timeline: z.int('must be a positive number').min(1).max(0x3fff_ffff).optional(),
     backup: TEXT.optional(),
     repo: z.enum(REPOSITORY_NAMES, 'must be first or second').optional(),
+    repo_time: z
+      .string()
+      .refine(...TARGET_CHECKS.time)
+      .optional(),
     from_cluster: TEXT.optional(),
     take_over_archive: z.boolean().optional(),
     from_basebackup: PATH.optional(),
@@ -91,8 +97,8 @@ export function checkedRequest(fields: JsonRecord): RestoreRequest {
 function conflictIn(request: RestoreRequest): string | undefined {
   const isBaseBackup = request.from_basebackup !== undefined;
   if (isBaseBackup !== (request.wal_archive !== undefined)) return '--from-basebackup and --wal-archive go together';
-  const choice = (['backup', 'repo'] as const).find((field) => request[field] !== undefined);
-  if (isBaseBackup && choice !== undefined) return `--${choice} does not apply to --from-basebackup`;
+  const choice = (['backup', 'repo', 'repo_time'] as const).find((field) => request[field] !== undefined);
+  if (isBaseBackup && choice !== undefined) return `--${choice.replace('_', '-')} does not apply to --from-basebackup`;
   if (request.port !== undefined && request.inspect !== true) return '--port needs --inspect';
   if (request.overwrite === true && request.inspect === true) return '--overwrite does not apply to --inspect';
   const hasSides = !['name', 'latest'].includes(request.target.kind);

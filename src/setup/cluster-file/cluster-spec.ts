@@ -101,6 +101,8 @@ export interface Rebuild {
   readonly isRehearsal: boolean;
   /** Undefined for the end of the archive. */
   readonly time?: { readonly typed: string; readonly utc: string } | undefined;
+  /** Buckets are read as they were then. */
+  readonly repoTime?: Rebuild['time'];
   /** The repository had the cluster file and /config. */
   readonly hasSavedSettings: boolean;
   readonly isRestored: boolean;

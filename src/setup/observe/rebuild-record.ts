@@ -10,10 +10,12 @@ import { type ObservedHost, ownFile, ownSystemId } from './facts.ts';
 import { PATHS } from '../render/layout.ts';
 import { mapAt, pathsOf, withoutPaths } from '../cluster-file/setting-paths.ts';
 
+const TIME = z.object({ typed: z.string(), utc: z.string() }).optional();
 const RECORD: z.ZodType<Rebuild> = z.object({
   version: z.literal(1),
   isRehearsal: z.boolean(),
-  time: z.object({ typed: z.string(), utc: z.string() }).optional(),
+  time: TIME,
+  repoTime: TIME,
   hasSavedSettings: z.boolean(),
   isRestored: z.boolean(),
 });
@@ -48,9 +50,10 @@ export function rebuildOn(hosts: readonly ObservedHost[]): Rebuild | undefined {
   return records.find(({ isRestored }) => isRestored) ?? records[0];
 }
 
-export function flagsOf({ isRehearsal, time }: Rebuild): string {
+export function flagsOf({ isRehearsal, time, repoTime }: Rebuild): string {
   const target = time === undefined ? '' : ` --to-time ${shellCommand(time.utc)}`;
-  return `--from-backup${target}${isRehearsal ? '' : ' --take-over-archive'}`;
+  const versions = repoTime === undefined ? '' : ` --repo-time ${shellCommand(repoTime.utc)}`;
+  return `--from-backup${target}${versions}${isRehearsal ? '' : ' --take-over-archive'}`;
 }
 
 /** For any command but the rebuild. Throws Refusal while that is unfinished, because the nodes would start with incomplete data or none. */

@@ -85,9 +85,10 @@ async function restore(runner: StepRunner, flags: readonly string[]): Promise<Ou
 }
 
 function startFlags({ host, context }: StepRunner): readonly string[] {
-  const { time, isRehearsal } = context.spec.rebuild ?? {};
+  const { time, repoTime, isRehearsal } = context.spec.rebuild ?? {};
   const target = time === undefined ? ['--latest'] : ['--to-time', time.utc];
-  return [...target, '--member', host.name, ...(isRehearsal === false ? ['--take-over-archive'] : [])];
+  const versions = repoTime === undefined ? [] : ['--repo-time', repoTime.utc];
+  return [...target, ...versions, '--member', host.name, ...(isRehearsal === false ? ['--take-over-archive'] : [])];
 }
 
 function failWith(runner: StepRunner, output: string, why: string): Promise<never> {

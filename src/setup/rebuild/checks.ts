@@ -46,7 +46,8 @@ export async function earlierRun(
 
 /** "10 minutes ago" keeps the meaning that it had in the first run. */
 function isSameRequest(a: Rebuild, b: Rebuild): boolean {
-  return a.isRehearsal === b.isRehearsal && (a.time?.typed === b.time?.typed || a.time?.utc === b.time?.utc);
+  const isSame = (key: 'time' | 'repoTime'): boolean => a[key]?.typed === b[key]?.typed || a[key]?.utc === b[key]?.utc;
+  return a.isRehearsal === b.isRehearsal && isSame('time') && isSame('repoTime');
 }
 
 export function checkVersion({ majorVersion: found }: Source, spec: ClusterSpec): void {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { Client } from '../../client/client.ts';
 import { namedCluster } from '../../client/read-cluster.ts';
+import { isBucket } from '../../config/features/backup-repository.ts';
 import { type BackupSettings, repositoriesOf } from '../../config/features/backup.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { unfinishedRestore } from '../../core/model/restore.ts';
@@ -16,6 +17,7 @@ import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { decodeSettings, type SavedSettings } from '../../features/backup/saved-settings.ts';
 import { archiveOf } from '../../features/repository/pgbackrest/archive.ts';
+import { locateInBucket } from '../../features/repository/pgbackrest/bucket-history.ts';
 import { readInfo } from '../../features/repository/pgbackrest/catalog.ts';
 import { stanzaOf } from '../../features/repository/pgbackrest/config.ts';
 import { type Repository, writeRepository } from '../../features/repository/pgbackrest/repository.ts';
@@ -38,7 +40,12 @@ import { defineCall } from '../remote/call.ts';
 const READ_MS = 240_000;
 const OR_REMOVE = 'if one of the two repositories is lost, take it out of the file';
 const MAP = z.record(z.string(), z.unknown());
-const SOURCE_REQUEST = z.object({ cluster: z.string(), backup: MAP, time: z.string().optional() });
+const SOURCE_REQUEST = z.object({
+  cluster: z.string(),
+  backup: MAP,
+  time: z.string().optional(),
+  repoTime: z.string().optional(),
+});
 /** With `config`, it writes /config unless a restore has begun. `mustBeNew`: no agent of this rebuild has run yet. */
 const STATE_REQUEST = z.object({ config: MAP.optional(), mustBeNew: z.boolean().optional() });
 
@@ -98,14 +105,18 @@ export function answer(terminal: Terminal, work: (request: unknown) => Promise<o
 
 /** Only reads. Throws Refusal if a repository is unreadable, or the target is out of reach. */
 export async function describeSource(request: unknown): Promise<Source> {
-  const { cluster, backup, time } = SOURCE_REQUEST.parse(request);
+  const { cluster, backup, time, repoTime } = SOURCE_REQUEST.parse(request);
   const target: Target = time === undefined ? { kind: 'latest', value: '' } : { kind: 'time', value: time };
   const settings = settingsFor({ local: { kornak: { backup } }, shared: {} });
   const all = repositoriesOf(settings.readOnly ?? settings);
-  const results = await Promise.all(all.map(([, each]) => read(each, cluster, target))).catch((error: unknown) => {
-    if (!(error instanceof KornakError) || all.length === 1) throw error;
-    throw new Refusal({ ...error.problem, hint: `${error.problem.hint}; ${OR_REMOVE}` });
-  });
+  if (repoTime !== undefined && !all.some(([, each]) => isBucket(each)))
+    throw new Refusal(BACKUP_ERRORS.repoTimeUnusable({ reason: 'the repository is not a bucket' }));
+  const results = await Promise.all(all.map(([, each]) => read(each, cluster, target, repoTime))).catch(
+    (error: unknown) => {
+      if (!(error instanceof KornakError) || all.length === 1) throw error;
+      throw new Refusal({ ...error.problem, hint: `${error.problem.hint}; ${OR_REMOVE}` });
+    },
+  );
   const [found, problems] = [results.filter((each) => 'catalog' in each), results.filter((each) => 'code' in each)];
   if (found[0] === undefined) throw new Refusal(problems[0] ?? REBUILD_ERRORS.noRepository());
   const ids = [...new Set(found.map(({ catalog }) => catalog.systemId))];
@@ -145,16 +156,22 @@ async function readWal(repository: Repository, target: Target, deadline: Deadlin
 }
 
 /** Returns a problem if the repository has nothing of this cluster. */
-async function read(settings: BackupSettings, cluster: string, target: Target): Promise<Reading | Problem> {
+async function read(
+  settings: BackupSettings,
+  cluster: string,
+  target: Target,
+  repoTime: string | undefined,
+): Promise<Reading | Problem> {
   const [dir, deadline] = [await mkdtemp(join(tmpdir(), 'kornak-rebuild-')), deadlineIn(PROCESS_CLOCK, READ_MS)];
   try {
-    const repository = await writeRepository(
+    const configured = await writeRepository(
       { settings, stanza: stanzaOf(settings, cluster), dir },
       undefined,
       deadline,
     );
+    assertSupports(await checkProgram(configured, undefined, deadline), settings.repository);
+    const repository = await locateInBucket(configured, repoTime, deadline);
     const { location, stanza } = repository;
-    assertSupports(await checkProgram(repository, undefined, deadline), settings.repository);
     const catalog = await readWal(repository, target, deadline).catch((error: unknown) => {
       if (!(error instanceof KornakError) || error.problem.code !== BACKUP_ERRORS.noStanza.code) throw error;
     });

@@ -71,6 +71,10 @@ export function planRebuild({ observation, base, packageFile }: PlanInput, sourc
 
 export function rebuildSummary({ name, hosts, rebuild }: ClusterSpec, source: Source | undefined): readonly string[] {
   const target = rebuild?.time === undefined ? 'the end of the archive' : utcText(rebuild.time.utc);
+  const use =
+    rebuild?.repoTime === undefined
+      ? 'writes to it, and expires its backups'
+      : 'writes to a new subdirectory of the bucket';
   const what = `${name} on ${hosts.map((host) => host.name).join(', ')}, up to ${target}`;
   return [
     ...(source === undefined
@@ -82,7 +86,7 @@ export function rebuildSummary({ name, hosts, rebuild }: ClusterSpec, source: So
         ]),
     'Then creates any databases and users of the file that the backup lacks.',
     rebuild?.isRehearsal === false
-      ? 'TAKES OVER THE ARCHIVE: this cluster writes to it, and expires its backups. The original must never run again.'
+      ? `TAKES OVER THE ARCHIVE: this cluster ${use}. The original must never run again.`
       : 'REHEARSAL: it only reads the repository, and can never replace the original. For that, add --take-over-archive.',
   ];
 }

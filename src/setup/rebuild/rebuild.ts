@@ -39,6 +39,7 @@ import { checkRetention, completeFile, savedIn } from './settings.ts';
 
 export interface RebuildOptions extends ApplyOptions {
   readonly toTime?: string;
+  readonly repoTime?: string;
   readonly takeOverArchive?: boolean;
   /** For `setup plan`. */
   readonly isDryRun?: boolean;
@@ -55,12 +56,14 @@ interface Run extends Observer {
 const COMPLETED = '# Completed from the backup repository by "kornakctl setup apply --from-backup".';
 
 export async function rebuild(options: RebuildOptions, terminal: Terminal): Promise<number> {
-  const [spec, typed] = [await readClusterFile(options.file), options.toTime];
+  const spec = await readClusterFile(options.file);
   if (spec.backup === undefined) throw new Refusal(REBUILD_ERRORS.noRepository());
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
-  const time = typed === undefined ? undefined : { typed, utc: parseTypedTime(typed, terminal.now(), timeZone) };
+  const [time, repoTime] = [options.toTime, options.repoTime].map((typed) =>
+    typed === undefined ? undefined : { typed, utc: parseTypedTime(typed, terminal.now(), timeZone) },
+  );
   const isRehearsal = options.takeOverArchive !== true;
-  const wanted: Rebuild = { version: 1, isRehearsal, time, hasSavedSettings: false, isRestored: false };
+  const wanted: Rebuild = { version: 1, isRehearsal, time, repoTime, hasSavedSettings: false, isRestored: false };
   const secrets = await readSecrets(secretsDirOf(options.file, spec.name));
   return withConnections(spec.ssh, false, async (shellFor) => {
     const hosts = await readHosts(spec.hosts, { spec, shellFor }, terminal);
@@ -100,7 +103,7 @@ async function prepareFromRepository(record: Rebuild, run: Run): Promise<Prepare
   const host = restoringNode(hosts);
   if (!(await installReader(host, run))) return undefined;
   terminal.progress(`reading the repository on ${host.name}`);
-  const read = await tryCall({ host, shellFor }, READ_SOURCE, { cluster: spec.name, backup, time: record.time?.utc });
+  const read = await tryCall({ host, shellFor }, READ_SOURCE, { cluster: spec.name, backup, ...timesOf(record) });
   if (read.kind !== 'answered') {
     const unexplained = REBUILD_ERRORS.nodeFailed({ host: hostLabel(host), work: READ_SOURCE.name, detail: read.why });
     throw new Refusal(read.problem.code === SETUP_ERRORS.callFailed.code ? unexplained : read.problem);
@@ -124,6 +127,10 @@ async function prepareFromRepository(record: Rebuild, run: Run): Promise<Prepare
     summary: [...prepared.summary, ...warnings],
     plan: { ...prepared.plan, notes: [...notes, ...prepared.plan.notes, ...caNotes] },
   };
+}
+
+function timesOf({ time, repoTime }: Rebuild): Record<'time' | 'repoTime', string | undefined> {
+  return { time: time?.utc, repoTime: repoTime?.utc };
 }
 
 async function prepare(record: Rebuild, source: Source | undefined, run: Run): Promise<Prepared> {

@@ -44,7 +44,7 @@ type Candidate = readonly [Path, unknown];
 /** These are completed key by key, in this order because a later one may depend on an earlier one. */
 const MERGED = ['postgresql', 'databases', 'users', 'proxy', 'backup'];
 const PER_REPOSITORY = ['schedule', 'retention', 'drill'];
-const REPOSITORY_ACCESS = ['repository', 'stanza', 'encrypt', 'passphrase', 'passphrase_file'];
+const REPOSITORY_ACCESS = ['repository', 'subdirectory', 'stanza', 'encrypt', 'passphrase', 'passphrase_file'];
 const NEVER_TAKEN = pathsOf(
   'cluster',
   'nodes',

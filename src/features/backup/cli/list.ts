@@ -17,13 +17,14 @@ import type { BackupListing } from '../../repository/status.ts';
 import { localReaders, type Readers } from './local-listing.ts';
 import { failureJson, reportingFailure } from '../../../ctl/output/json-failure.ts';
 import { leaderOf } from './shared.ts';
-import { timeToText } from '../../../ctl/typed-time.ts';
+import { parseTypedTime, timeToText } from '../../../ctl/typed-time.ts';
 
 export interface ListFlags {
   readonly cluster?: string | undefined;
   readonly repo?: RepositoryName;
   readonly repository?: string;
   readonly stanza?: string;
+  readonly repoTime?: string;
   readonly format?: Format;
   readonly json?: true;
 }
@@ -42,9 +43,10 @@ const COLUMNS = [
 export function list(flags: ListFlags, options: GlobalOptions, parts: ProgramParts): Promise<number> {
   const { terminal } = parts;
   return reportingFailure(terminal, flags.json === true, async () => {
-    const isLocal = flags.repository !== undefined || flags.stanza !== undefined;
+    const time = repoTimeOf(flags, terminal);
+    const isLocal = [flags.repository, flags.stanza, time].some((value) => value !== undefined);
     const { first, second } = isLocal
-      ? await localReaders(flags, options.configFile)
+      ? await localReaders({ ...flags, time }, options.configFile)
       : await readers(flags, options, parts);
     if (flags.repo === undefined && second !== undefined) return listBoth([first, second], flags, parts);
     const listing = await (flags.repo === 'second' ? second : first)?.();
@@ -52,6 +54,11 @@ export function list(flags: ListFlags, options: GlobalOptions, parts: ProgramPar
     terminal.out(listingText(listing, flags));
     return 0;
   });
+}
+
+function repoTimeOf({ repoTime }: ListFlags, terminal: ProgramParts['terminal']): string | undefined {
+  const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
+  return repoTime === undefined ? undefined : parseTypedTime(repoTime, terminal.now(), timeZone);
 }
 
 function listingText(listing: BackupListing, flags: ListFlags): string {

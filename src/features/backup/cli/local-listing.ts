@@ -24,6 +24,7 @@ import { coverageOf } from '../../repository/coverage.ts';
 import { listingOf } from '../archive/listing.ts';
 import { SECOND } from '../member/scripts.ts';
 import { readCatalog } from '../../repository/archive-scanner.ts';
+import { locateInBucket } from '../../repository/pgbackrest/bucket-history.ts';
 import { READING_MS } from '../../repository/pgbackrest/catalog.ts';
 import { stanzaOf } from '../../repository/pgbackrest/config.ts';
 import { type Repository, writeRepository, writtenRepository } from '../../repository/pgbackrest/repository.ts';
@@ -35,6 +36,8 @@ interface Wanted {
   readonly repo?: RepositoryName;
   readonly repository?: string;
   readonly stanza?: string;
+  /** Read a bucket as it was then. */
+  readonly time?: string | undefined;
 }
 
 type Reader = () => Promise<BackupListing>;
@@ -69,7 +72,7 @@ function configuredReaders(settings: BackupSettings, stanza: string, wanted: Wan
   const reader =
     (each: BackupSettings): Reader =>
     () =>
-      readWith(each, stanza);
+      readWith(each, stanza, wanted);
   // With --repository, --repo only chooses the passphrase.
   const isSecondAlone = wanted.repository !== undefined && wanted.repo === 'second';
   return {
@@ -78,13 +81,13 @@ function configuredReaders(settings: BackupSettings, stanza: string, wanted: Wan
   };
 }
 
-async function readWith(settings: BackupSettings, stanza: string): Promise<BackupListing> {
+async function readWith(settings: BackupSettings, stanza: string, wanted: Wanted): Promise<BackupListing> {
   const dir = await mkdtemp(join(tmpdir(), 'kornak-backup-'));
   try {
     const deadline = deadlineIn(PROCESS_CLOCK, READ_MS);
     const repository = await writeRepository({ settings, stanza, dir }, undefined, deadline);
     assertSupports(await checkProgram(repository, undefined, deadline), settings.repository);
-    return await listingFrom(repository);
+    return await listingFrom(repository, wanted.time);
   } finally {
     await rm(dir, { recursive: true, force: true });
   }
@@ -113,7 +116,7 @@ function settingsOf(document: ConfigDocument, { repo, repository, stanza }: Want
 async function generatedReaders(
   document: ConfigDocument,
   program: string,
-  { stanza }: Wanted,
+  { stanza, time }: Wanted,
 ): Promise<Readers | undefined> {
   const dataDir = textAt(document, ['postgresql', 'data_dir']);
   const stateDir = textAt(document, ['kornak', 'state_dir']) ?? (dataDir && `${resolve(dataDir)}.kornak`);
@@ -124,7 +127,10 @@ async function generatedReaders(
     return (
       written &&
       (async () =>
-        listingFrom({ ...written, stanza: stanza ?? written.stanza, program, dir, runAs: await accountOwning(home) }))
+        listingFrom(
+          { ...written, stanza: stanza ?? written.stanza, program, dir, runAs: await accountOwning(home) },
+          time,
+        ))
     );
   };
   const [first, second] = [await readerOf(home), await readerOf(join(home, SECOND))];
@@ -137,11 +143,14 @@ async function accountOwning(dir: string): Promise<SystemAccount | undefined> {
   return process.getuid?.() === 0 && uid !== 0 ? { user: String(uid), uid, gid } : undefined;
 }
 
-async function listingFrom(found: Repository): Promise<BackupListing> {
+async function listingFrom(found: Repository, time: string | undefined): Promise<BackupListing> {
   const deadline = deadlineIn(PROCESS_CLOCK, READ_MS);
   // Root is refused because it could leave files that nobody else can read. Listing writes none.
   const refusesRoot = isAtLeast(await checkProgram(found, undefined, deadline), '2.59');
-  const repository = { ...found, options: refusesRoot ? ['--allow-root'] : [] };
+  const configured = { ...found, options: refusesRoot ? ['--allow-root'] : [] };
+  const repository = await locateInBucket(configured, time, deadline);
+  if (time !== undefined && repository === configured)
+    throw new Refusal(BACKUP_ERRORS.repoTimeUnusable({ reason: `${found.location} is not a bucket` }));
   const catalog = await readCatalog(repository, deadlineIn(PROCESS_CLOCK, READING_MS));
   return listingOf(repository, catalog, coverageOf(catalog));
 }

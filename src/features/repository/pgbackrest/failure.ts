@@ -11,6 +11,7 @@ const NO_ACCESS =
 /** The service has accepted the connection, and has not answered within `--io-timeout`. */
 export const SILENCE = /timeout after \d+ms waiting for read from '[^' ]+:\d+'/;
 const DENIED = /HTTP request failed with 40[0134]|public key authentication failed|known hosts failure/;
+const UNPAGED_VERSIONS = /'NextContinuationToken':0 in node 'ListVersionsResult'/;
 const DAMAGED =
   /ChecksumError|CryptoError|FormatError|FileMissingError|checksum|zst error|zlib|lz4 error|unable to (flush|open missing file)|unexpected eof/;
 
@@ -35,7 +36,8 @@ export function problemFromOutput(
 ): Problem {
   const detail = detailOf(output);
   if (NO_SPACE.test(output) && command !== 'restore') return BACKUP_ERRORS.repositoryFull({ repository, detail });
-  if (UNREADABLE_INFO.test(output)) return BACKUP_ERRORS.wrongPassphrase({ repository });
+  const unreadable = parsingProblem(repository, output);
+  if (unreadable !== undefined) return unreadable;
   if (/do(es)? not match (the database|stanza)|is this the correct stanza/.test(output))
     return BACKUP_ERRORS.otherCluster({ repository, stanza, detail });
   if (/unable to acquire lock/.test(output)) return BACKUP_ERRORS.busy({ detail });
@@ -44,6 +46,12 @@ export function problemFromOutput(
   if (NO_ACCESS.test(output) || command === 'info') return accessProblem(repository, output);
   if (['restore', 'verify'].includes(command) && DAMAGED.test(output)) return BACKUP_ERRORS.corrupt({ detail });
   return BACKUP_ERRORS.failed({ command, detail });
+}
+
+/** pgBackRest reports both as a FormatError. */
+function parsingProblem(repository: string, output: string): Problem | undefined {
+  if (UNPAGED_VERSIONS.test(output)) return BACKUP_ERRORS.tooManyVersions({ repository });
+  return UNREADABLE_INFO.test(output) ? BACKUP_ERRORS.wrongPassphrase({ repository }) : undefined;
 }
 
 function accessProblem(repository: string, output: string): Problem {

@@ -1,6 +1,6 @@
 // Writes a pgBackRest configuration to a private directory. The user's own files in /etc are never read or changed.
 import { join } from 'node:path';
-import { locationOf } from '../../../config/features/backup-repository.ts';
+import { BUCKET_TYPES, locationOf } from '../../../config/features/backup-repository.ts';
 import { recordFromJson } from '../../../core/layout/fields.ts';
 import { Redacted } from '../../../core/model/redacted.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
@@ -79,9 +79,18 @@ export async function writtenRepository(
       env: Object.fromEntries(variables.map(([name, value]) => [name, String(value)])),
     };
   // Kornak 0.3 wrote only the configuration.
-  const option = (name: string): string | undefined => new RegExp(`^repo1-${name}=(.*)$`, 'm').exec(text)?.[1];
-  const [bucket, path = ''] = [option('s3-bucket'), option('path')];
+  const [bucket, path = ''] = [optionIn(text, 's3-bucket'), optionIn(text, 'path')];
   return { stanza, location: bucket === undefined ? path : `s3://${bucket}${path.replace(/\/$/, '')}` };
+}
+
+/** The path inside the bucket, according to the configuration in `dir`. Undefined for other storage. */
+export async function writtenBucketPath(dir: string): Promise<string | undefined> {
+  const text = (await readIfPresent(configFiles(dir).config)) ?? '';
+  return BUCKET_TYPES.includes(optionIn(text, 'type') ?? '') ? optionIn(text, 'path') : undefined;
+}
+
+function optionIn(config: string, name: string): string | undefined {
+  return new RegExp(`^repo1-${name}=(.*)$`, 'm').exec(config)?.[1];
 }
 
 /** As arguments of `env`. */

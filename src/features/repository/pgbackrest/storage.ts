@@ -34,15 +34,16 @@ export class MissingSetting extends KornakError {
 
 interface Input extends Storage {
   readonly dir: string;
+  readonly subdirectory: string | undefined;
   readonly env: Readonly<NodeJS.ProcessEnv>;
   /** These throw if the value is missing. */
   readonly setting: <Value>(value: Value | undefined, key: string) => Value;
   readonly secret: <Value>(value: Value | undefined, key: string) => Value;
 }
 
-function objectStore(store: Storage['s3' | 'azure' | 'gcs']): Options {
+function objectStore(store: Storage['s3' | 'azure' | 'gcs'], subdirectory: string | undefined): Options {
   return {
-    path: prefixOf(store),
+    path: prefixOf(store, subdirectory),
     'storage-ca-file': store.caFile,
     'storage-verify-tls': store.verifiesTls ? undefined : 'n',
   };
@@ -85,7 +86,7 @@ const STORAGES: Readonly<Record<keyof Storage, (input: Input) => StorageConfig>>
     const { host, port } = setting(s3.endpoint, 'endpoint');
     const options = {
       type: 's3',
-      ...objectStore(s3),
+      ...objectStore(s3, input.subdirectory),
       's3-bucket': setting(s3.bucket, 'bucket'),
       's3-endpoint': host,
       'storage-port': port,
@@ -96,14 +97,14 @@ const STORAGES: Readonly<Record<keyof Storage, (input: Input) => StorageConfig>>
     };
     return { options, ...s3Credentials(input) };
   },
-  azure({ azure, setting, secret }) {
+  azure({ azure, subdirectory, setting, secret }) {
     const account = setting(azure.account, 'account');
     // The portal shows the endpoint with the account, which pgBackRest adds itself.
     const host = azure.endpoint.host.replace(`${account}.blob.`, 'blob.');
     return {
       options: {
         type: 'azure',
-        ...objectStore(azure),
+        ...objectStore(azure, subdirectory),
         'azure-account': account,
         'azure-container': setting(azure.container, 'container'),
         'azure-endpoint': host,
@@ -120,7 +121,7 @@ const STORAGES: Readonly<Record<keyof Storage, (input: Input) => StorageConfig>>
     return {
       options: {
         type: 'gcs',
-        ...objectStore(gcs),
+        ...objectStore(gcs, input.subdirectory),
         'gcs-bucket': gcs.bucket,
         // This driver ignores storage-port.
         'gcs-endpoint': port === 443 ? host : `${host}:${port}`,
@@ -156,6 +157,7 @@ export function storageConfig(settings: BackupSettings, dir: string, env: Input[
   const section = settings.isFromSecond ? 'second.' : '';
   const storage = STORAGES[type]({
     ...settings.repository,
+    subdirectory: settings.subdirectory,
     dir,
     env,
     setting: (value, key) => required(value, `${section}repository.${type}.${key}`, "/config or the member's file"),

@@ -13,6 +13,7 @@ export interface RestoreFlags {
   readonly timeline?: string;
   readonly backup?: string;
   readonly repo?: string;
+  readonly repoTime?: string;
   readonly fromCluster?: string;
   readonly takeOverArchive?: boolean;
   readonly fromBasebackup?: string;
@@ -74,6 +75,7 @@ export function requestOf(flags: RestoreFlags, now: Date, localZone: string): Re
     timeline: numberOf(flags.timeline),
     backup: flags.backup,
     repo: flags.repo,
+    repo_time: flags.repoTime && parseTypedTime(flags.repoTime, now, localZone),
     from_cluster: flags.fromCluster,
     take_over_archive: flags.takeOverArchive,
     from_basebackup: flags.fromBasebackup && resolve(flags.fromBasebackup),

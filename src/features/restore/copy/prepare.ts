@@ -178,6 +178,7 @@ async function extractedFrom(found: Survey, request: RestoreRequest, dir: string
     hasGap: route.gap !== undefined,
     hasFallback,
     isSeparate,
+    archiveMoves: source.archiveMoves,
     ...(request.timeline === undefined &&
       discarded?.ifBeyond !== undefined && {
         discarded: { beyond: lsnToText(discarded.ifBeyond), problem: discarded.problem },

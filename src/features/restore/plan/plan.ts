@@ -100,14 +100,13 @@ function discardedBytes(found: Survey, target: Target): number | null {
 }
 
 async function notesOf(host: Host, found: Survey, request: RestoreRequest): Promise<readonly string[]> {
-  const { route, hasFallback, takesOverArchive, discarded } = found;
+  const { route, hasFallback, discarded } = found;
   const hasWalLink = (await linksIn(host.dataDir)).some(({ name }) => name === 'pg_wal');
   const losesWalLink = request.inspect !== true && hasWalLink && (await walHomeOf(host.dataDir)) === undefined;
   return [
     ...(found.source.notes ?? []),
     ...spaceNotes(host, found, request),
-    takesOverArchive &&
-      "This cluster will continue the original's archive, and expire its backups. The original must never run again.",
+    ...archiveNotes(found, request),
     route.backup.hasPageErrors === true &&
       'This backup has pages with invalid checksums. Run pg_amcheck after the restore.',
     registrationWarning(host, request, found.origin),
@@ -118,6 +117,16 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
     ...(request.inspect === true ? [] : await sideEffectNotes(host, found)),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',
   ].filter((note) => typeof note === 'string');
+}
+
+function archiveNotes({ source, takesOverArchive }: Survey, request: RestoreRequest): readonly (string | false)[] {
+  const startsEmpty = request.repo_time !== undefined && (source.archiveMoves ?? []).length > 0;
+  return [
+    takesOverArchive &&
+      "This cluster will continue the original's archive, and expire its backups. The original must never run again.",
+    startsEmpty &&
+      'The cluster will archive into a new subdirectory of the bucket. Run "kornakctl backup create" after the restore.',
+  ];
 }
 
 function uncheckedNote(found: Survey, { target }: RestoreRequest): string | undefined {

@@ -6,6 +6,7 @@ import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { parked, whyNotRenamable } from '../../copies/places.ts';
 import type { Host } from '../../copies/host.ts';
+import { assertMovable } from '../archive-move.ts';
 import type { RestoreRequest } from '../request.ts';
 import { baseBackupSource } from '../source/base-backup.ts';
 import { ownStanzaOf, repositorySource } from '../source/repository.ts';
@@ -132,6 +133,7 @@ async function openSource(host: Host, request: RestoreRequest, origin: ClusterVi
     dir === undefined ? await repositorySource(host, cluster, origin, request) : baseBackupSource(host, dir, archive);
   if (cluster !== scope && request.inspect !== true && source.isOwnArchive)
     throw new Refusal(RESTORE_ERRORS.sharedArchive({ cluster: scope, source: cluster }));
+  assertMovable(host, source.archiveMoves);
   return source;
 }
 

@@ -14,6 +14,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { applyMove, planExchange, revertMove } from '../../copies/exchange.ts';
+import { moveArchives } from '../archive-move.ts';
 import { leaderPositionIn } from '../copy/kept-data.ts';
 import { parked, removeParked } from '../../copies/places.ts';
 import { type Host, readView } from '../../copies/host.ts';
@@ -187,6 +188,7 @@ export class Run {
     this.#stop.assertOwned(view);
     this.#operation.progress({ phase: 'exchanging the data directory' });
     await this.#stop.awaitLocalStop();
+    await moveArchives(host, this.#journal.extracted);
     for (const [index, move] of [...exchange.moves.entries()].slice(exchange.done)) {
       await applyMove(move, host.member.runAs);
       await this.#update({ exchange: { ...exchange, done: index + 1 } });

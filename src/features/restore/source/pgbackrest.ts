@@ -51,7 +51,7 @@ export function restoreCommandFor(repository: Repository, dataDir: string, prefe
   const variables = assignments({ ...repository.env, ...writerMark(dataDir) });
   const words = ['env', ...variables, repository.program, ...configArguments(repository), `--pg1-path=${dataDir}`];
   const get = (...args: readonly string[]): string =>
-    `${[...words, ...args].map(commandQuote).join(' ')} archive-get %f "%p"`;
+    `${[...words, ...(repository.options ?? []), ...args].map(commandQuote).join(' ')} archive-get %f "%p"`;
   const single = get('--no-archive-async');
   const command =
     prefetch === undefined

@@ -1,6 +1,6 @@
 // The pgBackRest repositories of this cluster, or of another one.
 import { join } from 'node:path';
-import { locationOf } from '../../../config/features/backup-repository.ts';
+import { isBucket, locationOf } from '../../../config/features/backup-repository.ts';
 import { type BackupSettings, repositoriesOf, type RepositoryName } from '../../../config/features/backup.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
@@ -14,6 +14,7 @@ import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { timelineOf } from '../../repository/archive-index.ts';
 import { segmentBytesOf } from '../../repository/coverage.ts';
 import { archiveOf } from '../../repository/pgbackrest/archive.ts';
+import { type LocatedRepository, locateInBucket } from '../../repository/pgbackrest/bucket-history.ts';
 import { readBackup, readInfo, READING_MS } from '../../repository/pgbackrest/catalog.ts';
 import { stanzaOf } from '../../repository/pgbackrest/config.ts';
 import type { Backup, StanzaInfo } from '../../repository/pgbackrest/info.ts';
@@ -22,6 +23,7 @@ import { assertSupports, checkProgram } from '../../repository/pgbackrest/run.ts
 import { type ArchiveGap, type BackupStatus, STATUS_ENDPOINT } from '../../repository/status.ts';
 import { spoolIn } from '../../copies/places.ts';
 import { BULK_MS, type Host, within } from '../../copies/host.ts';
+import { archiveMovesFor } from '../archive-move.ts';
 import type { Catalog } from '../plan/catalog.ts';
 import type { RestoreRequest } from '../request.ts';
 import { NeededWal, type WalReading } from './needed-wal.ts';
@@ -40,6 +42,8 @@ interface Wanted {
   readonly name: RepositoryName;
   readonly settings: BackupSettings;
   readonly isPaired: boolean;
+  /** etcd does not know the cluster, so the settings may lack the subdirectory that it last used. */
+  readonly isLost?: boolean;
 }
 
 interface Readable {
@@ -71,17 +75,24 @@ export async function repositorySource(
   origin: ClusterView,
   request: Partial<RestoreRequest>,
 ): Promise<BackupSource> {
-  const all = repositoriesFor(host, cluster, origin.config.raw);
+  const isLost = origin.initialize.value === undefined;
+  const all = repositoriesFor(host, cluster, origin.config.raw).map((each) => ({ ...each, isLost }));
   const named = all.find(({ name }) => name === (request.repo ?? 'first'));
   if (named === undefined) throw new Refusal(BACKUP_ERRORS[all.length === 0 ? 'notConfigured' : 'noSecond']());
+  assertHasVersions(all, request);
   const other = all.find((each) => each !== named);
   if (other === undefined) return singleSource(host, named, request);
   const isOwnArchive = all.some((each) => isOwn(host, each));
   if (request.repo === undefined)
     return { ...(await eitherSource(host, all, request, origin.initialize.value)), isOwnArchive };
   const source = { ...(await singleSource(host, named, request)), isOwnArchive };
-  const found = request.inspect === true ? undefined : await probe(host, other, request);
+  const found = request.inspect === true ? undefined : await probe(host, other, { ...request, repo_time: undefined });
   return found !== undefined && 'source' in found ? withTimelinesOf(source, found.source) : source;
+}
+
+function assertHasVersions(all: readonly Wanted[], { repo, repo_time: time }: Partial<RestoreRequest>): void {
+  if (time !== undefined && !all.some(({ name, settings }) => name === (repo ?? name) && isBucket(settings)))
+    throw new Refusal(BACKUP_ERRORS.repoTimeUnusable({ reason: 'the repository is not a bucket' }));
 }
 
 async function eitherSource(
@@ -108,8 +119,7 @@ async function eitherSource(
       hint: joined('hint'),
     });
   }
-  if (other !== undefined)
-    return combinedSource(one.source, other.source, chainIn(host, request.inspect === true ? 'inspect' : 'restore'));
+  if (other !== undefined) return combinedSource(one.source, other.source, chainIn(host, purposeOf(request)));
   if (request.target?.kind === 'latest' && request.inspect !== true) assertNothingHidden(probes, one.name);
   return { ...one.source, notes: probes.filter((each) => each !== one).map(skippedNote) };
 }
@@ -138,6 +148,10 @@ async function probe(host: Host, wanted: Wanted, request: Partial<RestoreRequest
   }
 }
 
+function purposeOf({ inspect }: Partial<RestoreRequest>): string {
+  return inspect === true ? 'inspect' : 'restore';
+}
+
 function chainIn({ context, member }: Host, purpose: string): Chain {
   return async (commands) => {
     const path = join(context.dir, `${purpose}-wal`);
@@ -164,15 +178,21 @@ async function singleSource(
 ): Promise<BackupSource & { readonly repository: Repository }> {
   const { binaries } = host;
   const { name, isPaired } = wanted;
-  const repository = await openRepository(host, wanted);
-  const version = await checkProgram(repository, binaries.majorVersion, within(host, READ_MS));
+  const configured = await openRepository(host, wanted);
+  const version = await checkProgram(configured, binaries.majorVersion, within(host, READ_MS));
   assertSupports(version, wanted.settings.repository);
+  const isSearched = isBucket(wanted.settings) && (request.repo_time !== undefined || wanted.isLost === true);
+  const repository: LocatedRepository = isSearched
+    ? await locateInBucket(configured, request.repo_time, within(host, READ_MS))
+    : configured;
+  const isOwnArchive = isOwn(host, wanted);
   const spoolOf = (dataDir: string): string => join(spoolIn(dataDir), name === 'first' ? '' : name);
   let opened: OpenArchive | undefined;
   return {
     repository,
-    description: `${descriptionOf(wanted)}${isPaired ? ` (${name} repository)` : ''}`,
-    isOwnArchive: isOwn(host, wanted),
+    description: `stanza ${repository.stanza} in ${repository.location}${isPaired ? ` (${name} repository)` : ''}`,
+    isOwnArchive,
+    archiveMoves: isSearched && isOwnArchive ? archiveMovesFor(wanted.settings, repository.subdirectory, request) : [],
     async catalog(timeline) {
       opened ??= await openArchive(host, wanted, repository, request);
       return catalogFrom(await opened.wal.read(timeline, within(host, READING_MS)), opened.status);
@@ -183,8 +203,12 @@ async function singleSource(
     },
     extract: ({ label }, to) =>
       restoreFiles({ ...repository, version }, label, to, within({ ...host, signal: to.signal }, BULK_MS)),
-    restoreCommand: (dataDir, until) =>
-      restoreCommandFor(repository, dataDir, until === undefined ? undefined : { until, spoolDir: spoolOf(dataDir) }),
+    restoreCommand(dataDir, until) {
+      const prefetch = until === undefined ? undefined : { until, spoolDir: spoolOf(dataDir) };
+      const command = restoreCommandFor(repository, dataDir, prefetch);
+      // The further options could make the command longer than PostgreSQL allows.
+      return isSearched ? chainIn(host, `${purposeOf(request)}-${name}`)([command]) : command;
+    },
   };
 }
 
@@ -201,7 +225,8 @@ async function openArchive(
 ): Promise<OpenArchive> {
   const [stanza, both] = await Promise.all([
     readInfo(repository, within(host, READ_MS)),
-    cluster === host.context.scope ? backupStatus(host) : undefined,
+    // What the cluster knows of damage and gaps is about the present files.
+    cluster === host.context.scope && request.repo_time === undefined ? backupStatus(host) : undefined,
   ]);
   const info = databaseFor(stanza, request);
   const own = name === 'first' ? both : both?.second;

@@ -1,3 +1,4 @@
+import type { ArchiveMove } from '../archive-move.ts';
 import type { Catalog, CatalogBackup, Tablespace } from '../plan/catalog.ts';
 
 /** Where the files of a backup go. The directories exist and are empty. */
@@ -14,6 +15,8 @@ export interface BackupSource {
   readonly description: string;
   /** This cluster is configured to archive its own WAL here. */
   readonly isOwnArchive: boolean;
+  /** Where the cluster must archive once it has this source's data. */
+  readonly archiveMoves?: readonly ArchiveMove[];
   /** Why a repository is left out. */
   readonly notes?: readonly string[];
   /** Without `timeline`, it may list only enough WAL to show which timeline is the newest. */
