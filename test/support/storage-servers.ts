@@ -82,7 +82,12 @@ export async function startMinio(bucket = 'backups') {
   );
   const field = (name: string): string => new RegExp(`<${name}>([^<]+)`).exec(xml)?.[1] ?? '';
   const session = { key: field('AccessKeyId'), key_secret: field('SecretAccessKey'), token: field('SessionToken') };
-  return { s3: { ...settings, bucket, ...keys }, session, signal: (signal: NodeJS.Signals) => child.kill(signal) };
+  return {
+    s3: { ...settings, bucket, ...keys },
+    session,
+    request,
+    signal: (signal: NodeJS.Signals) => child.kill(signal),
+  };
 }
 
 export async function startAzurite() {

@@ -1,4 +1,4 @@
-// Runs the commands of one section of docs/incidents/disasters.md. Its code blocks have the form that test/support/guide.ts describes.
+// Runs the commands of one section of a page, by default Disasters. Its code blocks have the form that test/support/guide.ts describes.
 import { appendFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
@@ -6,7 +6,7 @@ import { LAB_PACKAGE, type MachineRoom } from '../../../lab/machines/machines.ts
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { type GuideStep, guideSteps, missingLines, QUESTION, repeatCommand } from '../../support/guide.ts';
 
-const PAGE = join(PACKAGE_ROOT, 'docs/incidents/disasters.md');
+const PAGE = 'docs/incidents/disasters.md';
 const TRANSCRIPT = join(PACKAGE_ROOT, 'build/results/disasters.txt');
 const REPEAT_MS = 45_000;
 
@@ -14,8 +14,8 @@ const REPEAT_MS = 45_000;
 export type Substitutions = Readonly<Record<string, string>>;
 
 /** The commands from `heading` to the next heading of any level. */
-export function sectionSteps(heading: string, substitutions: Substitutions = {}): readonly GuideStep[] {
-  const sections = readFileSync(PAGE, 'utf8').split(/^#{2,} /m);
+export function sectionSteps(heading: string, substitutions: Substitutions = {}, page = PAGE): readonly GuideStep[] {
+  const sections = readFileSync(join(PACKAGE_ROOT, page), 'utf8').split(/^#{2,} /m);
   const text = sections.find((section) => section.startsWith(`${heading}\n`)) ?? '';
   const examples = Object.keys(substitutions).map((example) => example.replaceAll(/\W/g, String.raw`\$&`));
   const steps = guideSteps(text.replaceAll(new RegExp(examples.join('|'), 'g'), (found) => substitutions[found] ?? ''));
@@ -24,14 +24,19 @@ export function sectionSteps(heading: string, substitutions: Substitutions = {})
 }
 
 /** Returns all that the commands printed. Kornak's package is beside the cluster file, as after the installation. */
-export async function runSection(room: MachineRoom, heading: string, substitutions?: Substitutions): Promise<string> {
+export async function runSection(
+  room: MachineRoom,
+  heading: string,
+  substitutions?: Substitutions,
+  page = PAGE,
+): Promise<string> {
   await room
     .at('ops')
     .run(
       `ln -sf ${LAB_PACKAGE} "$(dpkg-deb -W --showformat='kornak_\${Version}_\${Architecture}.deb' ${LAB_PACKAGE})"`,
     );
   let output = '';
-  for (const step of sectionSteps(heading, substitutions)) output += await runStep(room, step);
+  for (const step of sectionSteps(heading, substitutions, page)) output += await runStep(room, step);
   return output;
 }
 
