@@ -176,7 +176,17 @@ export const SETUP_ERRORS = {
   packageUnavailable: defineError({
     code: 'KN0825',
     message: '{host} needs the package {name}, but {detail}',
-    hint: 'add an apt repository that has it (apt.postgresql.org has every PostgreSQL version and most extensions), or use etcd.existing or another postgresql.version',
+    hint: 'for every PostgreSQL version and most extensions, set apt.postgresql to true in the cluster file; otherwise add an apt repository that has it, or use etcd.existing',
+  }),
+  aptListsStale: defineError({
+    code: 'KN0868',
+    message: '{host} cannot refresh its package lists: {detail}',
+    hint: 'run "apt-get update" there, and correct its sources, its DNS or its route to the mirror',
+  }),
+  aptSourceUnusable: defineError({
+    code: 'KN0869',
+    message: "{host} cannot use a repository in the cluster file's apt section: {detail}",
+    hint: 'check the URL and the key, and remove other entries for that repository from /etc/apt; to go on without it, remove it from the cluster file',
   }),
   extensionMissing: defineError({
     code: 'KN0898',
@@ -212,7 +222,7 @@ export const SETUP_ERRORS = {
   programTooOld: defineError({
     code: 'KN0870',
     message: '{host} needs {name} {oldest} or later{purpose}, but has only {found}',
-    hint: 'install a newer version there (apt.postgresql.org has pgBackRest and PgBouncer), or {alternative}',
+    hint: 'install a newer version there (for pgBackRest and PgBouncer, set apt.postgresql to true in the cluster file), or {alternative}',
   }),
   virtualIpInUse: defineError({
     code: 'KN0871',

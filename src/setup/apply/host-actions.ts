@@ -18,7 +18,8 @@ import type { ManagedFile } from '../render/managed-file.ts';
 import { SYSCTL_FILE } from '../render/sysctl-file.ts';
 import type { StepRunner } from './step-runner.ts';
 
-const INSTALL_MS = 1_800_000;
+/** Includes up to 25 minutes of waiting for cloud-init and apt's locks. */
+const INSTALL_MS = 3_000_000;
 const UPLOADED = '/var/cache/kornak-setup.deb';
 const APT_REPORT_MS = 3_000;
 
@@ -119,7 +120,7 @@ export function filesScript(changes: readonly FileChange[], pending: readonly st
 }
 
 export function writeScript({ path, content, owner, mode }: ManagedFile): string {
-  const tempDir = path.startsWith(UNIT_DIR) ? UNIT_DIR : CONFIG_DIR;
+  const tempDir = [UNIT_DIR, '/etc/apt'].find((dir) => path.startsWith(dir)) ?? CONFIG_DIR;
   return script('apply/write-file.sh', path, owner, mode.toString(8), tempDir, Buffer.from(content).toString('base64'));
 }
 

@@ -7,6 +7,7 @@ import type { WatchdogMode } from '../../core/model/watchdog.ts';
 import type { GroupAccess } from '../../features/admin/roles/plan-database.ts';
 import type { Workload } from '../../features/admin/tune/propose.ts';
 import type { AdoptSpec } from './adopt-section.ts';
+import type { AptSpec } from './apt-section.ts';
 import type { ExtensionSpec } from './extensions.ts';
 import type { MaintenanceWindow } from './updates-section.ts';
 
@@ -143,7 +144,11 @@ export interface ClusterSpec {
     | { readonly mode: WatchdogMode; readonly device: string; readonly safetyMarginS: number }
     | undefined;
   readonly log: JsonRecord | undefined;
-  readonly firewall: { readonly admins: readonly string[] } | undefined;
+  readonly apt: AptSpec;
+  /** Without `publicPorts`, the ports of other programs are not filtered. */
+  readonly firewall:
+    | { readonly admins: readonly string[]; readonly publicPorts?: readonly number[] | undefined }
+    | undefined;
   readonly ssh: SshSettings;
 }
 

@@ -13,6 +13,7 @@ import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
 import { isHost } from '../../features/routing/members.ts';
 import { PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
 import { ADOPT_SECTION } from './adopt-section.ts';
+import { APT_SECTION } from './apt-section.ts';
 import { CLIENTS_MAX } from './cluster-spec.ts';
 import { DATABASES_SECTION, USERS_SECTION } from './database-sections.ts';
 import { nodeTags } from './node-tags.ts';
@@ -214,6 +215,12 @@ const PROXY = plainSection({
   }),
 });
 
+function parsePort(value: unknown): number {
+  const number = /^\d+$/.test(String(value)) ? Number(value) : 0;
+  if (number < 1 || number > 65_535) throw new InvalidValue('must be a port from 1 to 65535');
+  return number;
+}
+
 const FIREWALL = plainSection({
   isEnabled: flag({ key: 'enabled', default: true, description: "Restrict the cluster's ports with nftables." }),
   admins: listOf(parseNetwork)({
@@ -221,6 +228,13 @@ const FIREWALL = plainSection({
     default: [],
     description: 'Networks that may also reach the dashboard, the REST API and etcd.',
   }),
+  publicPorts: keepingEmpty(
+    listOf(parsePort)({
+      key: 'public_ports',
+      description:
+        "The TCP ports of other programs that public addresses may reach. [] leaves only SSH. Without this key, only the cluster's ports are filtered.",
+    }),
+  ),
 });
 
 const DEAD_PEERS = plainSection({
@@ -291,6 +305,7 @@ export const CLUSTER_FILE = plainSection({
   probe: featureSection(PROBE_SETTINGS, "As kornak.probe in a member's file, except that enabled is true by default."),
   updates: UPDATES_SECTION,
   dashboard: DASHBOARD_SECTION,
+  apt: APT_SECTION,
   tls: TLS_SECTION,
   watchdog: WATCHDOG_SECTION,
   log: LOG_SECTION,

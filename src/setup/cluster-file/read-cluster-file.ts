@@ -157,6 +157,7 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     name,
     hosts,
     adopt: file.adopt,
+    apt: file.apt,
     pauseToleranceMs: file.pauseToleranceMs,
     proxy: { ...proxy, healthPort: proxy.healthPort ?? defaultHealthPort(file) },
     backup,

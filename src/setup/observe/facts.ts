@@ -48,7 +48,7 @@ export interface Accounts {
 }
 
 export interface HostFacts {
-  readonly os: { readonly id: string; readonly version: string; readonly name: string };
+  readonly os: { readonly id: string; readonly version: string; readonly name: string; readonly codename?: string };
   readonly hasSystemd: boolean;
   readonly architecture: string;
   readonly addresses: readonly string[];
@@ -72,6 +72,8 @@ export interface HostFacts {
   readonly hasEtcdData: boolean;
   /** The kernel lacks rules of the firewall's file, or has others, whatever the state of its unit. */
   readonly hasFirewallDrift?: boolean;
+  /** Why the kernel lacks PgBouncer's source filter, although the host has its file. */
+  readonly poolFilterFault?: 'missing' | 'unsupported' | undefined;
   readonly accounts?: Accounts;
   /** The watchdog devices that belong to postgres. */
   readonly watchdogs?: readonly string[];
@@ -89,6 +91,10 @@ export interface HostProbe {
   readonly blocked: readonly { readonly address: string; readonly port: number; readonly mustListen: boolean }[];
   /** The version that apt would install, for each missing package. Undefined if apt cannot get its package lists. */
   readonly candidates: ReadonlyMap<string, string> | undefined;
+  /** Why apt could not refresh the lists of the host's own repositories. */
+  readonly listsError?: string | undefined;
+  /** The same for the repositories in the cluster file. */
+  readonly sourcesError?: string | undefined;
 }
 
 export interface ObservedHost extends Host {

@@ -7,7 +7,7 @@ shift 5
 
 section os
 # shellcheck source=/dev/null
-(. /etc/os-release && printf '%s\n' "$ID" "${VERSION_ID:-0}" "$PRETTY_NAME")
+(. /etc/os-release && printf '%s\n' "$ID" "${VERSION_ID:-0}" "$PRETTY_NAME" "${VERSION_CODENAME:-}")
 section systemd
 [ -d /run/systemd/system ] && echo yes
 section architecture
@@ -43,15 +43,19 @@ device=$(df --output=source "$dir" | tail -n 1)
 [[ $device = /dev/[xv]*d* ]] || lsblk -dno ROTA "$device" | xargs
 
 section files
-find /etc/kornak /etc/systemd/system/{kornak-*.service,*.service.d/kornak-*.conf} \
-  /etc/apt/apt.conf.d/60kornak /etc/sysctl.d/60-kornak.conf \
+find /etc/kornak /etc/systemd/system/{kornak-*.service,*.{service,socket}.d/kornak-*.conf} \
+  /etc/apt/apt.conf.d/60kornak /etc/apt/sources.list.d/kornak-setup.sources /etc/sysctl.d/60-kornak.conf \
   -type f -size -512k -printf '%u %m %p\n' | while read -r owner mode path; do
   echo "$owner $mode :$(dd status=none iflag=nofollow if="$path" | base64 -w0) $path"
 done
 
 section firewallDrift
 rules=/etc/kornak/firewall.nft
-[ -e $rules ] && [ "$(nft list table inet kornak | grep -c dport)" != "$(grep -c dport $rules)" ] && echo yes
+[ -e $rules ] && [ "$(nft list table inet kornak | grep -c 'dport [0-9]')" != "$(grep -c dport $rules)" ] && echo yes
+section poolFilter
+if [ -e /etc/kornak/pgbouncer-clients.nft ] && [[ $(nft list table inet kornak_pgbouncer) != *dport* ]]; then
+  nft --check -f /etc/kornak/pgbouncer-clients.nft && echo missing || echo unsupported
+fi
 
 section repository
 # A share can hang.

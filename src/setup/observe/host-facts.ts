@@ -38,7 +38,7 @@ export function parseFacts(output: string): HostFacts {
   const section = parseSections(output);
   const lines = (name: string): readonly string[] => linesOf(section(name));
   const pairs = (name: string) => new Map(lines(name).map((line) => line.split(/\s/, 2) as [string, string]));
-  const [id = 'unknown', version = '', name = 'an unknown system'] = lines('os');
+  const [id = 'unknown', version = '', name = 'an unknown system', codename = ''] = lines('os');
   const files = new Map(lines('files').map(parseFile));
   const services = parseServiceStates(section('services'));
   const listeners = lines('listeners').map((line) => ({
@@ -46,7 +46,7 @@ export function parseFacts(output: string): HostFacts {
     program: /users:\(\("([^"]+)"/.exec(line)?.[1] ?? 'another program',
   }));
   return {
-    os: { id, version, name },
+    os: { id, version, name, codename },
     hasSystemd: section('systemd') === 'yes',
     architecture: section('architecture'),
     addresses: lines('addresses'),
@@ -62,6 +62,7 @@ export function parseFacts(output: string): HostFacts {
     pending: lines('pending'),
     dataDirs: lines('dataDirs').map(parseDataDir),
     hasFirewallDrift: section('firewallDrift') === 'yes',
+    poolFilterFault: (['missing', 'unsupported'] as const).find((fault) => fault === section('poolFilter')),
     watchdogs: lines('watchdogs'),
     extensionFiles: lines('extensionFiles'),
     accounts: parseAccounts(lines),

@@ -1,9 +1,8 @@
 #!/bin/bash
-# Tries connections, and prints what apt would install. It changes nothing.
-# Usage: probe.sh 'ADDRESS/PORT...' [PACKAGE...]
+# Tries connections.
+# Usage: probe.sh 'ADDRESS/PORT...'
 source ../remote/sections.sh
 endpoints=$1
-shift
 
 section connections
 for endpoint in $endpoints; do
@@ -14,16 +13,3 @@ for endpoint in $endpoints; do
   fi &
 done
 wait
-
-section candidates
-[ $# -gt 0 ] || exit 0
-lists=/var/lib/apt/lists options=()
-# A new machine may have no package lists. They then go to a temporary directory.
-if ! compgen -G "$lists/*_Packages*" >/dev/null; then
-  lists=$(mktemp -d) || exit
-  trap 'rm -r "$lists"' EXIT
-  chmod 755 "$lists"
-  options=(-o "Dir::State::Lists=$lists" -o "Dir::Cache=$lists")
-  timeout 45 apt-get -qq "${options[@]}" -o APT::Update::Error-Mode=any update >&2 || exit
-fi
-compgen -G "$lists/*_Packages*" && apt-cache "${options[@]}" policy "$@"

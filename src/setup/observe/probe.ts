@@ -10,6 +10,16 @@ import { type HostProbe, isRunning, type ObservedHost } from './facts.ts';
 import { linesOf, parseSections } from './host-facts.ts';
 
 const PROBE_MS = 60_000;
+/** More than the sum of the limits in apt-candidates.sh. */
+const APT_MS = 600_000;
+
+export interface AptQuery {
+  readonly packages: readonly string[];
+  /** The sources that setup will have written by the time it installs them. */
+  readonly sources: string | undefined;
+  /** The packages that those sources need, and that the host lacks. */
+  readonly prerequisites: readonly string[];
+}
 
 type Target = HostProbe['blocked'][number];
 
@@ -39,17 +49,16 @@ export function neededPorts(source: Host, hosts: readonly ObservedHost[], spec: 
 }
 
 /** A refused connection proves that packets get through. */
-export async function probeHost(
-  shell: Shell,
-  ports: HostProbe['blocked'],
-  packages: readonly string[],
-): Promise<ProbeResult> {
+export async function probeHost(shell: Shell, ports: HostProbe['blocked'], apt?: AptQuery): Promise<ProbeResult> {
   const sentMs = Date.now();
   // From bash itself, because the implementations of date disagree about fractions of a second.
   const clock = await shell.run('echo "$EPOCHREALTIME"', PROBE_MS);
   const receivedMs = Date.now();
   if (clock.kind !== 'exited') return clock;
-  const result = await shell.run(script('observe/probe.sh', ports.map(endpointOf).join(' '), ...packages), PROBE_MS);
+  const connect = script('observe/probe.sh', ports.map(endpointOf).join(' '));
+  const result = await (apt === undefined
+    ? shell.run(connect, PROBE_MS)
+    : shell.run(`${connect}\n${candidatesScript(apt)}`, APT_MS));
   if (result.kind !== 'exited') return result;
   const section = parseSections(result.stdout);
   const candidates = section('candidates').matchAll(/^(\S+):\n.*\n +Candidate: ([^(\s]+)$/gm);
@@ -63,5 +72,18 @@ export async function probeHost(
       section('candidates') === ''
         ? undefined
         : new Map([...candidates].map(([, name = '', version = '']) => [name, version])),
+    listsError: firstAptError(section('listsError')),
+    sourcesError: firstAptError(section('sourcesError')),
   };
+}
+
+function candidatesScript({ sources = '', prerequisites, packages }: AptQuery): string {
+  return script('observe/apt-candidates.sh', sources, prerequisites.join(' '), ...packages);
+}
+
+/** A URL in the host's own sources may contain a login. */
+function firstAptError(output: string): string | undefined {
+  return linesOf(output)[0]
+    ?.replace(/^[EW]: /, '')
+    .replaceAll(/(?<=:\/\/)[^\s/]*@/g, '');
 }

@@ -1,4 +1,5 @@
 // The versions of the programs that setup installs, and the oldest ones that work.
+import { ownVersion } from '../../client/own-version.ts';
 import { versionFacts } from '../../core/model/major-versions.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
@@ -7,7 +8,7 @@ import { versionNeededBy } from '../../features/repository/pgbackrest/storage.ts
 import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { repositoriesIn } from '../cluster-file/repositories.ts';
 import { type HostProbe, isRunning, type LeavingHost, type ObservedHost, ownData } from './facts.ts';
-import { packagesOf } from '../render/host-setup.ts';
+import { KORNAK_PACKAGE, packagesOf } from '../render/host-setup.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
 
 interface Requirement {
@@ -40,6 +41,14 @@ export function programVersions({ facts }: LeavingHost, probe: HostProbe | undef
   const running = outdatedPgbouncer(facts);
   if (running !== undefined) packages.push(['pgbouncer', running]);
   return new Map(packages.map(([name, version]) => [name, upstreamVersion(version)]));
+}
+
+/** A Kornak older than this one may not read the files that it writes. A repository that fails is reported by another check. */
+export function getsKornakFromApt({ apt }: ClusterSpec, probe: HostProbe | undefined): boolean {
+  if (apt.kornak === undefined) return false;
+  const offered = probe?.candidates?.get(KORNAK_PACKAGE);
+  if (offered === undefined) return probe?.sourcesError !== undefined;
+  return isAtLeast(upstreamVersion(offered), upstreamVersion(ownVersion()));
 }
 
 /** A program that the cluster already uses is no reason to refuse a change, which may be a repair. */

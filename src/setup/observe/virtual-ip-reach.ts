@@ -25,7 +25,7 @@ export async function virtualIpReachProblem(
     const held = await shellFor(host).run(`ip -o address show to ${address}`, ANSWER_MS);
     if (held.kind !== 'exited') throw new KornakError(accessProblem(host, held));
     if (held.stdout.trim() !== '') return 'holds';
-    const probe = await probeHost(shellFor(host), [{ address, port, mustListen: false }], []);
+    const probe = await probeHost(shellFor(host), [{ address, port, mustListen: false }]);
     if (!('blocked' in probe)) throw new KornakError(accessProblem(host, probe));
     return probe.blocked.length === 0 ? 'reaches' : 'blocked';
   };

@@ -33,6 +33,7 @@ export class HostModel {
     this.#enabled = new Set(services.filter(([, state]) => state.isEnabled).map(([unit]) => unit));
     this.#pending = new Set(facts.pending);
     if (facts.hasFirewallDrift === true) this.#pending.add(`${UNITS.firewall}.reload`);
+    if (facts.poolFilterFault === 'missing') this.#pending.add(`${UNITS.pgbouncer}.reload`);
     this.#owned = facts.manifest === undefined ? [] : [PATHS.manifest, ...facts.manifest.files];
   }
 

@@ -17,6 +17,12 @@ export function* hostNotes(hosts: readonly ObservedHost[], stages: readonly Stag
       .join(', ');
   const exposed = names(({ facts }) => facts.hasFirewallDrift === true && isRunning(facts, UNITS.firewall));
   if (exposed !== '') yield `Another program had removed or changed the firewall rules on ${exposed}.`;
+  const [removed, unsupported] = ['missing', 'unsupported'].map((fault) =>
+    names(({ facts }) => facts.poolFilterFault === fault && isRunning(facts, UNITS.pgbouncer)),
+  );
+  if (removed !== '') yield `PgBouncer's source filter was not loaded on ${removed}.`;
+  if (unsupported !== '')
+    yield `nftables does not work on ${unsupported}, so clients outside allowed_clients can make PgBouncer look up users. Restrict its port with another firewall.`;
   const older = names(hasOlderKornak);
   if (older !== '')
     yield `Kornak on ${older} is older than ${ownVersion()}, and lacks the newer protections. Run "kornakctl setup update", and apply the file again.`;

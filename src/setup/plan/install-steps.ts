@@ -7,6 +7,7 @@ import { REPLACEMENTS, STOCK_UNITS, stockClusterUnit } from '../observe/stock-se
 import { portsOf } from '../render/firewall-files.ts';
 import { KORNAK_PACKAGE, packagesOf } from '../render/host-setup.ts';
 import { defaultDataDir, PATHS, UNITS } from '../render/layout.ts';
+import { sourceActions } from './source-steps.ts';
 import type { Action } from './step.ts';
 
 export function missingPackages(host: ObservedHost, spec: ClusterSpec, version: number): readonly string[] {
@@ -35,6 +36,7 @@ export function moveStockActions(
   return isUnused || isComing ? [{ kind: 'moveStockCluster', path }] : [];
 }
 
+/** Without `packageFile`, a host that lacks Kornak gets it from apt. */
 export function installActions(
   host: ObservedHost,
   spec: ClusterSpec,
@@ -54,13 +56,14 @@ export function installActions(
   ]);
   const install: Action = {
     kind: 'install',
-    packages: missing.filter((name) => name !== KORNAK_PACKAGE),
+    packages: missing.filter((name) => name !== KORNAK_PACKAGE || packageFile === undefined),
     packageFile: missing.includes(KORNAK_PACKAGE) ? packageFile : undefined,
   };
   const { dataDir, parameters } = spec.postgres;
   const needsCheck = missing.includes(`postgresql-${version}`) && Object.keys(parameters).length > 0;
   const isNewNode = host.roles.includes('database') && !isRunning(host.facts, UNITS.agent);
   return [
+    ...sourceActions(host, spec),
     ...(missing.length === 0 ? [] : [install]),
     ...[...stock].map((unit) => ({ kind: 'disableStock', unit }) as const),
     ...maskActions(host, spec, stock),

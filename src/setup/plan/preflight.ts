@@ -21,6 +21,7 @@ import type { FixedSettings } from '../render/manifest.ts';
 import { missingPackages, moveStockActions, rivalServices } from './install-steps.ts';
 import { hasMissedUpgrade, runningVersion, versionChangeProblems } from './major-upgrade.ts';
 import { accountProblems } from './postgres-account.ts';
+import { sourceProblem } from './source-steps.ts';
 import { versionProblems } from '../observe/versions.ts';
 
 const GIB = 2 ** 30;
@@ -113,7 +114,7 @@ export function preflightProblems(preflight: Preflight): readonly Problem[] {
     ...spaceProblems(host, preflight),
     ...dataProblems(host, preflight),
     ...etcdDataProblems(host, observation),
-    ...packageProblems(host, preflight),
+    ...aptProblems(host, preflight),
     ...versionProblems(host, preflight.probes.get(host.address), spec, fixed['postgresql.version']),
     ...networkProblems(host, preflight),
   ]);
@@ -212,8 +213,23 @@ function clusterSystemId({ hosts, leaving, cluster }: Observation): string | und
   return ordered.map(({ facts }) => ownSystemId(facts)).find((id) => id !== undefined);
 }
 
-function* packageProblems(host: ObservedHost, { spec, fixed, probes }: Preflight): Generator<Problem> {
-  const { candidates } = probes.get(host.address) ?? {};
+/** If apt could not read a repository, that explains the packages that it lacks. */
+function aptProblems(host: ObservedHost, preflight: Preflight): readonly Problem[] {
+  const probe = preflight.probes.get(host.address);
+  const unusable = sourceProblem(host, preflight.spec, probe);
+  if (unusable !== undefined) return [unusable];
+  const detail = probe?.listsError ?? probe?.sourcesError;
+  const candidates = probe?.candidates ?? (detail === undefined ? undefined : new Map<string, string>());
+  const problems = [...packageProblems(host, preflight, candidates)];
+  if (detail === undefined || problems.length === 0) return problems;
+  return [SETUP_ERRORS.aptListsStale({ host: hostLabel(host), detail }), ...problems.slice(0, 1)];
+}
+
+function* packageProblems(
+  host: ObservedHost,
+  { spec, fixed }: Preflight,
+  candidates: HostProbe['candidates'],
+): Generator<Problem> {
   const label = hostLabel(host);
   for (const name of missingPackages(host, spec, fixed['postgresql.version']))
     if (name !== KORNAK_PACKAGE && candidates?.has(name) === false)

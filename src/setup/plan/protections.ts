@@ -2,6 +2,7 @@
 import { WAIT_SERVER } from '../../features/routing/haproxy/login-wait.ts';
 import { APT_CONFIG } from '../render/apt-files.ts';
 import { PATHS } from '../render/layout.ts';
+import { POOL_FILTER } from '../render/pool-filter.ts';
 import { SYSCTL_FILE } from '../render/sysctl-file.ts';
 import type { Step } from './step.ts';
 
@@ -15,6 +16,7 @@ const PROTECTIONS = [
   ["the release of dead machines' locks", PATHS.member, '\n  locks:\n    end_sessions: true\n'],
   ['a shorter timeout for all TCP connections (net.ipv4.tcp_retries2)', SYSCTL_FILE, 'tcp_retries2'],
   ['logins that wait during a failover', PATHS.haproxy, WAIT_SERVER],
+  ["PgBouncer's source filter", POOL_FILTER, 'dport'],
 ] as const;
 
 /** The protections that a step turns on. Installing a new host does not count. */

@@ -154,7 +154,12 @@ function itemsOf(spec: ClusterSpec): readonly Item[] {
       ...named('the dashboard name', hostNames),
       { name: 'dashboard.port', value: port },
     ]),
-    ...feature('the firewall', spec.firewall, ({ admins }) => named('admin access from', admins)),
+    ...feature('the firewall', spec.firewall, ({ admins, publicPorts }) => [
+      ...named('admin access from', admins),
+      ...(publicPorts === undefined ? [] : [{ name: "the filter for other programs' ports", value: publicPorts }]),
+    ]),
+    ...feature(`the apt repository ${spec.apt.postgresql}`, spec.apt.postgresql),
+    ...feature("Kornak's apt repository", spec.apt.kornak, (section) => settingsIn('apt.kornak', section)),
     ...feature('the watchdog', watchdog?.mode !== 'off' && watchdog, (value) => [{ name: 'watchdog', value }]),
     ...feature('the client probe', probe?.['enabled'] !== false, () => settingsIn('probe', probe)),
     ...feature(CHECKSUM_PASSES, spec.checksums?.['enabled'] !== false, () => settingsIn('checksums', spec.checksums)),

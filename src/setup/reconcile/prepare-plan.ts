@@ -24,10 +24,11 @@ import { missingPackages } from '../plan/install-steps.ts';
 import { extensionPackages } from '../plan/major-upgrade.ts';
 import { makePlan, type PlanInput } from '../plan/make-plan.ts';
 import { identityProblems, postgresVersion, type Preflight, preflightProblems } from '../plan/preflight.ts';
+import { aptQuery } from '../plan/source-steps.ts';
 import type { Plan } from '../plan/step.ts';
 import { planSummary } from '../plan/summary.ts';
 import { transitionOf } from '../plan/transition.ts';
-import { programVersions } from '../observe/versions.ts';
+import { getsKornakFromApt, programVersions } from '../observe/versions.ts';
 import { checkRecovery, withFence } from '../recover/fence.ts';
 import { specDuring, specOnHosts } from '../observe/rebuild-record.ts';
 import { fixedSettings } from '../render/blueprint.ts';
@@ -113,7 +114,9 @@ export async function preparePlan(options: PlanOptions, given: Observer, termina
     : await observeAdoption(seen, observer, fixed, secretLine(stored, 'superuser.password'));
   const observation = adoption === undefined ? seen : adoptedView(seen, adoption, fixed);
   const version = fixed['postgresql.version'];
-  const lacking = observation.hosts.find((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE));
+  const lacking = observation.hosts
+    .filter((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE))
+    .find((host) => options.package !== undefined || !getsKornakFromApt(spec, probes.get(host.address)));
   const found = lacking && (await packageToCopy(lacking, options, terminal));
   refuse(
     [
@@ -181,7 +184,7 @@ async function probeOf(
   { spec, shellFor }: Observer,
 ): Promise<readonly [string, HostProbe] | Problem> {
   const packages = [...missingPackages(host, spec, version), ...extensionPackages(host, version)];
-  const result = await probeHost(shellFor(host), neededPorts(host, hosts, spec), packages);
+  const result = await probeHost(shellFor(host), neededPorts(host, hosts, spec), aptQuery(host, spec, packages));
   return 'kind' in result ? accessProblem(host, result) : [host.address, result];
 }
 

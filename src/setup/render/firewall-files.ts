@@ -1,13 +1,27 @@
 import { BACKUP_SETTINGS } from '../../config/features/backup.ts';
 import { PROBE_RULES } from '../../system/firewall-probe.ts';
+import { shellFile } from '../../system/shell-file.ts';
 import { type ClusterSpec, type Host, PORTS, type Role } from '../cluster-file/cluster-spec.ts';
 import { hbaRules } from '../cluster-file/hba-line.ts';
 import { firewallText } from '../../features/admin/firewall/formats.ts';
 import { firewallRules, type Service } from '../../features/admin/firewall/rules.ts';
 import type { Blueprint } from './blueprint.ts';
-import { PATHS, UNITS } from './layout.ts';
+import { CONFIG_DIR, PATHS, type Unit, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
 import { dropIn, unitFile } from './unit-file.ts';
+
+const CLOSE_PORTS = `${CONFIG_DIR}/close-ports.sh`;
+
+/** Private, shared (as in Tailscale) and link-local addresses. */
+const PRIVATE_NETWORKS = [
+  '10.0.0.0/8',
+  '172.16.0.0/12',
+  '192.168.0.0/16',
+  '100.64.0.0/10',
+  '169.254.0.0/16',
+  'fc00::/7',
+  'fe80::/10',
+];
 
 export interface ServicePort {
   readonly service: Service;
@@ -39,7 +53,8 @@ export function portsOf({ roles }: Host, { postgres, proxy, backup, dashboard }:
   return roles.flatMap((role) => byRole[role]);
 }
 
-export function firewallFiles(host: Host, { spec, hosts }: Blueprint): readonly ManagedFile[] {
+export function firewallFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
+  const { spec, hosts } = blueprint;
   const rules = firewallRules({
     hosts: hosts.map((each) => ({
       name: each.name,
@@ -62,15 +77,52 @@ export function firewallFiles(host: Host, { spec, hosts }: Blueprint): readonly 
     `ExecReload=${load}`,
     'ExecStop=-/usr/sbin/nft delete table inet kornak',
   ];
-  const restore = `-/bin/sh -c '! systemctl --quiet is-active ${UNITS.firewall} || ${load}'`;
   const order = ['After=nftables.service', `Before=${UNITS.etcd} ${UNITS.agent} ${UNITS.haproxy} ${UNITS.pgbouncer}`];
   return [
-    { ...publicFile(PATHS.firewall, `# ${GENERATED}\n${text.join('')}${PROBE_RULES}`), reloads: [UNITS.firewall] },
+    {
+      ...publicFile(PATHS.firewall, `# ${GENERATED}\n${text.join('')}${PROBE_RULES}${publicPortRules(blueprint)}`),
+      reloads: [UNITS.firewall],
+    },
     unitFile(UNITS.firewall, 'Firewall rules for Kornak', service, order),
-    dropIn('nftables.service', 'firewall', [
-      '[Service]',
-      '# This service flushes all tables when it starts, reloads or stops. The gate restores its own table.',
-      ...['ExecStartPost', 'ExecReload', 'ExecStopPost'].map((key) => `${key}=${restore}`),
-    ]),
+    restoreAfterFlush('firewall', UNITS.firewall, load),
+    ...(spec.firewall?.publicPorts === undefined ? [] : closePortsFiles()),
+  ];
+}
+
+/** A drop-in that makes nftables.service run `load` while `unit` is active. */
+export function restoreAfterFlush(name: string, unit: Unit, load: string): ManagedFile {
+  const restore = `-/bin/sh -c '! systemctl --quiet is-active ${unit} || ${load}'`;
+  return dropIn('nftables.service', name, [
+    '[Service]',
+    '# This service flushes all tables when it starts, reloads or stops. The gate restores its own table.',
+    ...['ExecStartPost', 'ExecReload', 'ExecStopPost'].map((key) => `${key}=${restore}`),
+  ]);
+}
+
+/**
+ * Sends new connections from public addresses to a chain that close-ports.sh fills. The rules keep no state, because a full
+ * connection tracking table would drop the applications' packets.
+ */
+function publicPortRules({ spec: { firewall }, hosts }: Blueprint): string {
+  if (firewall?.publicPorts === undefined) return '';
+  const trusted = new Set([...PRIVATE_NETWORKS, ...hosts.map(({ address }) => address), ...firewall.admins]);
+  const rules = [
+    ...[...trusted].map((source) => `${source.includes(':') ? 'ip6' : 'ip'} saddr ${source} accept`),
+    ...firewall.publicPorts.map((port) => `tcp dport ${port} accept`),
+    'tcp flags & (syn | ack) == syn jump other_ports',
+  ];
+  return `add chain inet kornak other_ports\n${rules.map((rule) => `add rule inet kornak input ${rule}\n`).join('')}`;
+}
+
+/** Drop-ins apply in the order of their names, so these commands follow those that load the table. */
+function closePortsFiles(): readonly ManagedFile[] {
+  const close = `/bin/bash ${CLOSE_PORTS}`;
+  const onChange = (command: string) => ['[Service]', `ExecStartPost=${command}`, `ExecReload=${command}`];
+  return [
+    { ...publicFile(CLOSE_PORTS, shellFile('setup/render/close-ports.sh')), reloads: [UNITS.firewall] },
+    dropIn(UNITS.firewall, 'ports', onChange(close)),
+    dropIn('nftables.service', 'ports', [...onChange(`-${close}`), `ExecStopPost=-${close}`]),
+    dropIn('ssh.service', 'ports', onChange(`-${close}`)),
+    dropIn('ssh.socket', 'ports', ['[Socket]', `ExecStartPost=-${close}`]),
   ];
 }

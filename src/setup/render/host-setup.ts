@@ -46,8 +46,8 @@ export function packagesOf({ roles }: Host, spec: ClusterSpec, version: number):
       KORNAK_PACKAGE,
       'haproxy',
       'pgbouncer',
-      ...(spec.proxy.hasGate ? ['nftables'] : []),
-      ...(spec.proxy.virtualIp === undefined ? [] : ['keepalived', 'nftables']),
+      'nftables',
+      ...(spec.proxy.virtualIp === undefined ? [] : ['keepalived']),
     ],
   };
   return [...new Set([...roles.flatMap((role) => byRole[role]), ...(spec.firewall === undefined ? [] : ['nftables'])])];

@@ -11,6 +11,7 @@ import { type Blueprint, clientNetworks, runsGate } from './blueprint.ts';
 import { haproxyConnections, pooledDatabases, userLimit } from './connection-budget.ts';
 import { PATHS, TLS_DIR, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, privateFile, publicFile } from './managed-file.ts';
+import { poolFilterFiles } from './pool-filter.ts';
 import { dropIn, KEEP_RUNNING, sandbox, unitFile } from './unit-file.ts';
 
 export const HAPROXY_SOCKET = '/run/kornak-haproxy/admin.sock';
@@ -112,6 +113,7 @@ export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly Manag
       reloads,
       restarts: { units: reloads, part: /^listen_port.*/m },
     },
+    ...poolFilterFiles(blueprint),
     sandbox(UNITS.pgbouncer, ['MemoryDenyWriteExecute=yes', 'ReadWritePaths=/run/postgresql']),
     unitFile(UNITS.pgbouncer, 'PgBouncer for Kornak', [
       'Type=notify',

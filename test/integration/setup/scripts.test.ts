@@ -114,12 +114,9 @@ describe.skipIf(process.getuid?.() !== 0)('a script', () => {
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
     const ports = [true, false].map((mustListen) => ({ address: '127.0.0.1', port, mustListen }));
-    const whileOpen = await probeHost(localShell(), ports, []);
+    const whileOpen = await probeHost(localShell(), ports);
     await once(server.close(), 'close');
-    expect([whileOpen, await probeHost(localShell(), ports, [])]).toMatchObject([
-      { blocked: [] },
-      { blocked: [ports[0]] },
-    ]);
+    expect([whileOpen, await probeHost(localShell(), ports)]).toMatchObject([{ blocked: [] }, { blocked: [ports[0]] }]);
   });
 
   it.skipIf(findProgram('pgbouncer') === undefined).each([

@@ -17,7 +17,6 @@ function withGateUnit(state: string, after = WITH) {
 describe('the gate in a plan', () => {
   it('is added to a running host without a restart, after HAProxy has its socket', () => {
     expect(titlesOf(planFor(WITH, withGateUnit('UnitFileState=disabled')), /install|service/)).toEqual([
-      'n1: install nftables',
       'n1: reload kornak-haproxy.service',
       'n1: reload kornak-router.service',
       'n1: enable and start kornak-gate.service',
