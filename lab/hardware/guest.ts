@@ -12,10 +12,13 @@ import { cached } from '../debian/cache.ts';
 
 const ANSWER_MS = 240_000;
 
-/** Numbers the modules in the order in which they must be loaded. */
-const UNPACK_KERNEL = String.raw`image=$(apt-cache show --no-all-versions linux-image-amd64 | sed -n 's/^Depends:.*\(linux-image-[^ ,]*\).*/\1/p')
+/** Unpacks Debian's kernel and BusyBox into ./root. */
+export const UNPACK_KERNEL_PACKAGES = String.raw`image=$(apt-cache show --no-all-versions linux-image-amd64 | sed -n 's/^Depends:.*\(linux-image-[^ ,]*\).*/\1/p')
 apt-get -qq -o APT::Sandbox::User=root download busybox-static "$image"
-for file in *.deb; do dpkg-deb --extract "$file" root; done
+for file in *.deb; do dpkg-deb --extract "$file" root; done`;
+
+/** Numbers the modules in the order in which they must be loaded. */
+const UNPACK_KERNEL = String.raw`${UNPACK_KERNEL_PACKAGES}
 cp root/boot/vmlinuz-* result/kernel
 mkdir -p result/root/modules
 cp "$(find root -type f -path '*/bin/busybox')" result/root

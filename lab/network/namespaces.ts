@@ -37,6 +37,7 @@ export class Network {
   /** In a routed network, the addresses that the hosts may announce. */
   #floating: readonly string[] | undefined;
   #slowSwitch: SlowSwitch | undefined;
+  #hasPublicLinks = false;
 
   private constructor(name: string, hosts: readonly NamespaceHost[]) {
     this.#name = name;
@@ -66,6 +67,15 @@ export class Network {
       await ip('-n', router, 'addr', 'add', `${gateway}/24`, 'dev', 'br0');
     network.#floating = floating;
     for (const host of network.hosts) await network.#route(host);
+    return network;
+  }
+
+  /** Like `create`, but each host also has eth1, with its `publicAddressOf`, on a second isolated switch. */
+  static async createWithPublic(name: string, addresses: readonly string[]): Promise<Network> {
+    const network = await Network.create(name, addresses);
+    network.#hasPublicLinks = true;
+    await ip('-n', network.#switch, 'link', 'add', 'br1', 'up', 'type', 'bridge');
+    for (const host of network.hosts) await network.#connectPublic(host);
     return network;
   }
 
@@ -102,7 +112,8 @@ export class Network {
 
   /** Unplugs a host at the switch, or plugs it in. Its packets are lost silently. */
   async setCable(host: Host, isPlugged: boolean): Promise<void> {
-    await ip('-n', this.#switch, 'link', 'set', this.#portOf(host), isPlugged ? 'up' : 'down');
+    for (const port of this.#portsOf(host))
+      await ip('-n', this.#switch, 'link', 'set', port, isPlugged ? 'up' : 'down');
   }
 
   /** Changes all links of a slow network. */
@@ -127,7 +138,7 @@ export class Network {
 
   /** Like a reboot, ends a host's processes and drops its sockets, firewall rules and added addresses. For isolated networks. */
   async reset(host: NamespaceHost): Promise<void> {
-    await ip('-n', this.#switch, 'link', 'del', this.#portOf(host));
+    for (const port of this.#portsOf(host)) await ip('-n', this.#switch, 'link', 'del', port);
     await host.group.reset();
     await ip('netns', 'del', host.namespace);
     await this.#connect(host);
@@ -178,6 +189,17 @@ export class Network {
     await ip('-n', namespace, 'addr', 'add', `${address}/24`, 'dev', 'eth0');
     await ip('-n', namespace, 'link', 'set', 'eth0', 'address', this.#macOf(host), 'up');
     await this.#route(host);
+    await this.#connectPublic(host);
+  }
+
+  async #connectPublic(host: NamespaceHost): Promise<void> {
+    const [, port] = this.#portsOf(host);
+    if (port === undefined) return;
+    const { namespace, address } = host;
+    await ip('link', 'add', 'eth1', 'netns', namespace, 'type', 'veth', 'peer', 'name', port, 'netns', this.#switch);
+    await ip('-n', this.#switch, 'link', 'set', port, 'master', 'br1', 'up');
+    await ip('-n', namespace, 'addr', 'add', `${publicAddressOf(address)}/24`, 'dev', 'eth1');
+    await ip('-n', namespace, 'link', 'set', 'eth1', 'address', this.#macOf(host).replace('02', '06'), 'up');
   }
 
   async #route(host: NamespaceHost): Promise<void> {
@@ -202,6 +224,11 @@ export class Network {
     return `02:00:00:00:00:${(this.hosts.indexOf(host) + 1).toString(16)}`;
   }
 
+  #portsOf(host: Host): readonly string[] {
+    const port = this.#portOf(host);
+    return this.#hasPublicLinks ? [port, `${port}-public`] : [port];
+  }
+
   #portOf(host: Host): string {
     return `p${this.hosts.findIndex((each) => each === host)}`;
   }
@@ -219,6 +246,11 @@ export async function removeNetwork(name: string): Promise<void> {
     await run(['ip', '-n', namespace, 'link', 'del', 'lab']);
     await ip('netns', 'del', namespace);
   }
+}
+
+/** 203.0.113.11 for 10.0.0.11. That network is reserved for documentation. */
+export function publicAddressOf(address: string): string {
+  return address.replace(/^.*\./, '203.0.113.');
 }
 
 function gatewayOf(address: string): string {
