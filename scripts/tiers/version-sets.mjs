@@ -17,6 +17,8 @@ const FIXED = [
   [/^setup\/major-upgrade$/, [12]],
   // These take programs from fixed paths, or install packages that are made for Debian 12.
   [/^(interfaces\/clients|hardware\/watchdog|import\/installed|upgrade\/older-setup)$|^packaging\/(?!systemd$)/, [12]],
+  // The guest boots the kernel of Debian 12.
+  [/^setup\/small-machine$/, [12]],
   // This one preloads the libfaketime of Debian 12.
   [/^years\//, [12]],
   // `npm test` runs these with Debian 12's programs.
