@@ -317,6 +317,8 @@ async function listen(api: ApiServer, { restapi }: LocalConfig): Promise<void> {
   } catch (error) {
     const { host, port } = restapi.listen;
     const detail = reasonOf(error);
+    if ((error as NodeJS.ErrnoException).code === 'EADDRNOTAVAIL')
+      throw new Refusal(AGENT_ERRORS.addressGone({ host }));
     const isSocketError =
       error instanceof Error && 'syscall' in error && (error.syscall === 'listen' || error.syscall === 'getaddrinfo');
     throw new Refusal(

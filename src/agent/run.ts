@@ -7,6 +7,7 @@ import { READ_AT_START } from '../config/settings/catalog.ts';
 import { postgresqlOf } from '../config/sources/with-shared.ts';
 import { readSharedConfig } from '../postgres/conf/shared-config-file.ts';
 import type { AgentLog } from './log/agent-log.ts';
+import { awaitDataVolume, recordDataVolume } from './data-volume.ts';
 import { live } from './life.ts';
 import { logFinding } from './log/log-problem.ts';
 import { LiveConfig } from './settings/live-config.ts';
@@ -27,6 +28,7 @@ type Started = Pick<InitialState, 'store' | 'clock' | 'log' | 'handOver'>;
 export async function run(paths: readonly string[], loaded: LoadedConfig, started: Started): Promise<number> {
   const { config, findings } = loaded;
   const { store, log } = started;
+  await awaitDataVolume(config, log);
   const kept = await readSharedConfig({ ...config.postgresql, stateDir: stateDirOf(config) }).catch(() => undefined);
   const initialConfig = kept ?? config.bootstrap?.dcs ?? {};
   // A restarted agent may have a lease to renew, so it waits for etcd here only for settings that are read once at startup.
@@ -45,6 +47,8 @@ export async function run(paths: readonly string[], loaded: LoadedConfig, starte
   );
   for (const found of [...findings, ...place.warnings]) logFinding(log, found);
   for (const text of inEffect.outcome.warnings) log.log('WARNING', text);
+  // Not awaited: its disk may be stalled.
+  void recordDataVolume(place, log);
   noteOldNode(log);
   const who = `member ${config.name} of ${config.scope}, data directory ${place.dataDir}`;
   log.log('INFO', `kornak ${ownVersion()}: ${who}`);

@@ -46,7 +46,7 @@ export function chooseStateDir(configured: string, dataDir: string, env: Readonl
   return all.find((path) => existsSync(path)) ?? all.find((path) => canCreate(path)) ?? configured;
 }
 
-function canCreate(path: string): boolean {
+export function canCreate(path: string): boolean {
   const parent = dirname(path);
   return attempt(() => lstatSync(parent)) === undefined ? canCreate(parent) : isWritable(parent);
 }

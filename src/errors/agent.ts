@@ -105,6 +105,21 @@ export const AGENT_ERRORS = {
     message: '{name} would use the same replication slot as member {other}: {slot}',
     hint: 'choose a "name" that differs by more than case, "-", "." and "_"; if {other} is the former name of this member, wait until its key expires',
   }),
+  dataVolumeMissing: defineError({
+    code: 'KN1117',
+    message: 'waiting for the volume with {dataDir}: {mountPoint} is not mounted',
+    hint: 'mount it or an empty replacement, and add it to /etc/fstab; the agent continues by itself. If you removed the mount point on purpose, delete {path}',
+  }),
+  dataDirMissing: defineError({
+    code: 'KN1118',
+    message: 'waiting for the data directory {dataDir}: it does not exist, and this user cannot create it',
+    hint: "mount its volume; for a new member or disk, give this user write access to the directory's parent. The agent continues by itself",
+  }),
+  addressGone: defineError({
+    code: 'KN1119',
+    message: 'the REST API cannot listen on {host}: this machine does not have that address',
+    hint: 'if its address has changed, correct listen and connect_address under restapi and postgresql, and pg_hba on all members',
+  }),
   apiListenFailed: defineError({
     code: 'KN1114',
     message: 'the REST API cannot listen on {address}: {detail}',

@@ -70,9 +70,12 @@ export const SETUP_HINTS: Readonly<Record<ErrorCode, string>> = {
   KN1103: "check that the data volume is mounted, and that postgres can write to the directory's parent",
   KN1105: 'stop that agent first; "systemctl status {pid}" shows what started it',
   KN1111: inFile('correct the login under etcd.existing'),
+  KN1119: `if its address has changed, ${inFile('write the new one')}; see "Changing machines" in the manual`,
   KN1112: 'stop the other one, which may run on a copy of this machine',
   ...each('stop the other program; "ss -ltnp" names it', 'KN1114', 'KN5105'),
   ...each(inFile('remove any line that rejects this login from postgresql.pg_hba'), 'KN1110', 'KN5010', 'KN5012'),
+  KN5129:
+    'if the machine has less memory than before, run "kornakctl tune --apply"; if the cluster file states shared_buffers or huge_pages, correct that too',
   KN5011: "copy /etc/kornak/secrets/{section}.password from the leader to this member, and reload the member's agent",
   KN8304: `compare /etc/kornak/secrets/replication.password with the leader's, or ${inFile('correct postgresql.pg_hba')}`,
   ...each(`fix the watchdog, or ${inFile('set watchdog.mode to automatic')}`, 'KN1109', 'KN7008', 'KN8008', 'KN8105'),

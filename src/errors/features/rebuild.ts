@@ -63,6 +63,11 @@ export const REBUILD_ERRORS = {
     message: 'the retention in the cluster file would keep only {kept} of the {count} full backups in {repository}',
     hint: 'raise {key} in the file; you can lower it after the rebuild',
   }),
+  readOnlyFile: defineError({
+    code: 'KN2723',
+    message: 'cannot take over the archive: the cluster file has backup.read_only, so it describes a copy',
+    hint: "leave out --take-over-archive; to replace a lost original, use the original's file",
+  }),
   etcdHasCluster: defineError({
     code: 'KN2718',
     message: 'etcd already has a cluster named {cluster}',

@@ -165,7 +165,7 @@ export const SETUP_ERRORS = {
   fixedSetting: defineError({
     code: 'KN0824',
     message: '{key} is {current} on {host}, and setup cannot change it to {wanted}',
-    hint: 'restore the old value; to get the new one, create another cluster and move the data',
+    hint: 'restore the old value; to get the new one, create another cluster and move the data; for another disk, keep the path, as in "Changing machines" in the manual',
   }),
   versionChange: defineError({
     code: 'KN0879',
@@ -264,7 +264,7 @@ export const SETUP_ERRORS = {
   stillRunning: defineError({
     code: 'KN0834',
     message: 'cannot remove {host}: setup cannot log in to it, but it is still a member of the cluster',
-    hint: 'restore SSH access, or switch the machine off and wait until "kornakctl list" no longer shows it',
+    hint: 'restore SSH access, or switch the machine off and wait until "kornakctl list" no longer shows it; if it has a new address, reboot it and wait likewise',
   }),
   paused: defineError({
     code: 'KN0835',

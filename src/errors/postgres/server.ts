@@ -22,6 +22,11 @@ export const SERVER_ERRORS = {
     message: 'PostgreSQL did not start. {log}',
     hint: 'fix the cause shown in the quoted log',
   }),
+  notEnoughMemory: defineError({
+    code: 'KN5129',
+    message: 'PostgreSQL did not start: its settings need more shared memory than this machine can provide. {log}',
+    hint: 'if the machine has less memory than before, run "kornakctl tune --apply"; otherwise check shared_buffers and huge_pages',
+  }),
   addressInUse: defineError({
     code: 'KN5105',
     message: 'PostgreSQL did not start: another server listens on {address}. {log}',

@@ -116,13 +116,14 @@ async function prepareFor(
   const keepsData = method !== 'basebackup' && method.keepsData === true;
   if (!keepsData || (await isMarkOutdated(options))) await releaseKeptData(context, from);
   const dirs = (await isEmptyDirectory(options.dataDir)) ? await assertCloneFits(context, from) : [];
+  // This fails on a bare mount point. A marker would then condemn the data that appears when the volume is mounted.
+  await (method === 'basebackup' ? createDataDirectory(options) : leaveDataDirectoryToProgram(options));
   if (keepsData) {
     if ((await keptData(options)) === undefined) await markKept(options, { work: 'clone' });
   } else {
     if (from !== undefined) await noteTablespaces(context, from);
     await markUnfinished(options, 'clone');
   }
-  await (method === 'basebackup' ? createDataDirectory(options) : leaveDataDirectoryToProgram(options));
   return dirs;
 }
 

@@ -105,6 +105,8 @@ async function connectionRefusal(context: JobContext, started: StartedServer): P
 
 async function startFailure(context: JobContext, started: StartedServer): Promise<JobFailure> {
   const log = await startupLog(context.options.dataDir, started);
+  if (/could not map anonymous shared memory/.test(log))
+    return new JobFailure(POSTGRES_ERRORS.notEnoughMemory({ log }));
   const { listenAddresses, port } = context.options;
   const isInUse = /could not bind|already in use/i.test(log);
   return new JobFailure(

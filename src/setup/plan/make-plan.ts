@@ -181,8 +181,11 @@ class Planner {
       this.#etcd === undefined || (facts.hasEtcdData && this.#etcd.member(host)?.isLearner === false);
     const etcd = this.#staying('etcd').filter((model) => isMember(model) && !model.isRunning(UNITS.etcd));
     const isEtcdComplete = this.#staying('etcd').every(isMember);
+    // A node with a new address cannot stream until the others admit it.
+    const isAdmitted = ({ host, facts }: HostModel): boolean =>
+      ownSystemId(facts) !== undefined && !this.#transition.leaveFirst.some(({ name }) => name === host.name);
     const nodes = this.#staying('database').filter(
-      (model) => (isLive ? ownSystemId(model.facts) !== undefined : isEtcdComplete) && !model.isRunning(UNITS.agent),
+      (model) => (isLive ? isAdmitted(model) : isEtcdComplete) && !model.isRunning(UNITS.agent),
     );
     for (const { host } of etcd) this.#etcd?.started(host);
     const start = (model: HostModel, units: readonly Unit[]): readonly Step[] => {
@@ -321,7 +324,8 @@ class Planner {
         (model) => model.host.address === host.address && model.facts.hasEtcdData,
       );
       this.#serial(`Remove ${host.name}`, isReused ? [] : (this.#etcd?.remove(host) ?? []));
-      if (!this.#final.hosts.some(({ address }) => address === host.address))
+      const hasMoved = this.#models.some(({ facts }) => facts.manifest?.host === host.name);
+      if (!hasMoved && !this.#final.hosts.some(({ address }) => address === host.address))
         this.#notes.push(
           `${hostLabel(host)} is unreachable or no longer set up, and is left as it is. Do not let its services start again.`,
         );

@@ -35,7 +35,7 @@ import { REBUILD_EXECUTORS } from './actions.ts';
 import { checkOriginalIsGone, checkSpace, checkVersion, earlierRun } from './checks.ts';
 import { READ_SOURCE, type Source } from './on-node.ts';
 import { planRebuild, rebuildSummary, restoringNode } from './plan.ts';
-import { checkRetention, completeFile, savedIn } from './settings.ts';
+import { checkRetention, completeFile, describesCopy, savedIn } from './settings.ts';
 
 export interface RebuildOptions extends ApplyOptions {
   readonly toTime?: string;
@@ -63,6 +63,7 @@ export async function rebuild(options: RebuildOptions, terminal: Terminal): Prom
     typed === undefined ? undefined : { typed, utc: parseTypedTime(typed, terminal.now(), timeZone) },
   );
   const isRehearsal = options.takeOverArchive !== true;
+  if (!isRehearsal && describesCopy(mapOf(spec))) throw new Refusal(REBUILD_ERRORS.readOnlyFile());
   const wanted: Rebuild = { version: 1, isRehearsal, time, repoTime, hasSavedSettings: false, isRestored: false };
   const secrets = await readSecrets(secretsDirOf(options.file, spec.name));
   return withConnections(spec.ssh, false, async (shellFor) => {

@@ -2,6 +2,7 @@
 import { DEFAULT_FULL_BACKUPS } from '../../config/features/backup.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { siteNames } from '../../core/model/sites.ts';
+import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { HIDDEN } from '../../core/settings/mask.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
@@ -52,6 +53,8 @@ const NEVER_TAKEN = pathsOf(
   'postgresql.version',
   ...[...PER_REPOSITORY, ...REPOSITORY_ACCESS, 'second'].map((key) => `backup.${key}`),
 );
+/** A copy's file must stay harmless even if it is applied to new machines without --from-backup. */
+const NOT_FOR_COPIES = [...pathsOf('alerts', 'proxy.virtual_ip', 'proxy.load_balancer'), ...OUTWARD_SETTINGS];
 const OF_OLD_MACHINES = new Set(['etcd', 'proxy.hosts']);
 const NOT_CARRIED_OVER = pathsOf(
   'pause',
@@ -64,13 +67,17 @@ export function savedIn({ repositories }: Source): SavedSettings | undefined {
   return repositories.map(({ saved }) => saved).find(Boolean);
 }
 
+export function describesCopy(file: JsonRecord): boolean {
+  return booleanFromWord(valueAt(file, ['backup', 'read_only'])) === true;
+}
+
 /** A setting that cannot be taken over is left out, so that it does not hold up the restore. */
 export function completeFile(given: JsonRecord, source: Source, secrets: Secrets): Completed {
   const old = savedIn(source)?.file ?? {};
   const [added, leftOut]: [string[], string[]] = [[], []];
   let file = given;
   for (const [path, value] of [
-    ...sectionsOf(old),
+    ...sectionsOf(withoutPaths(old, describesCopy(given) ? NOT_FOR_COPIES : [])),
     ...source.repositories.flatMap((each) => policiesOf(each, 'file')),
   ]) {
     if (value === undefined || valueAt(file, path) !== undefined) continue;
