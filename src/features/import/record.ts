@@ -3,7 +3,6 @@
 import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Query } from '../feature.ts';
-import { selectRow } from '../query.ts';
 import type { ImportRequest, ImportStatus } from './api.ts';
 import { HAS_IMPORTS, RECORD_SCHEMA, TABLE } from './record-table.ts';
 import type { Signature } from './source/signature.ts';
@@ -17,8 +16,8 @@ export interface ImportRecord extends Staging {
   /** It has the password only if the import follows the source. */
   readonly request: ImportRequest;
   readonly signature: Signature;
-  /** The timeline on which the copy was last found equal to the source. A promotion may have lost rows since. */
-  readonly comparedOn?: string | undefined;
+  /** The timeline and the subscription's worker when the copy was last found equal to the source. */
+  readonly comparedOn?: { readonly timeline: string; readonly workerStart: string } | undefined;
   /** Set while the source may be read-only because of us: the statement that reverts that. */
   readonly undoReadOnly?: string | undefined;
   /** What the finish took from the source: its WAL up to `lsn`, and these checksums of the unpublished tables. */
@@ -99,11 +98,4 @@ export function inPhase(
 ): ImportRecord {
   if (record !== undefined && phases.includes(record.phase)) return record;
   throw wrongPhase(database, record === undefined ? 'does not exist' : `is in the phase "${record.phase}"`);
-}
-
-/** With the system identifier, because a major upgrade starts again at timeline 1. */
-export async function currentTimeline(query: Query): Promise<string> {
-  const select =
-    "select system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8) as id from pg_control_system()";
-  return (await selectRow<{ id: string }>(query, select)).id;
 }

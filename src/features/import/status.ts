@@ -3,9 +3,10 @@ import { atMost } from '../../system/deadline.ts';
 import type { Query } from '../feature.ts';
 import { errorText, selectRows } from '../query.ts';
 import type { ImportStatus } from './api.ts';
+import { currentStream, needsComparison } from './follow/continuity.ts';
 import { isDetached } from './follow/subscribe.ts';
 import { ifAny } from './lists.ts';
-import { currentTimeline, type ImportRecord, isCommandRunning, readRecords } from './record.ts';
+import { type ImportRecord, isCommandRunning, readRecords } from './record.ts';
 import { atSource } from './source/session.ts';
 import { changedObjects } from './source/signature.ts';
 import { sourceText } from './source/url.ts';
@@ -36,10 +37,9 @@ export async function readStatuses(
   query: Query,
   { deadline }: Pick<Primary, 'deadline'>,
 ): Promise<readonly ImportStatus[]> {
-  const timeline = await currentTimeline(query);
   const statuses: Promise<ImportStatus>[] = [];
   for (const record of await readRecords(query)) {
-    const { database, phase, request, comparedOn } = record;
+    const { database, phase, request, name } = record;
     const isRunning = await isCommandRunning(query, database);
     const isCopy = await isDetached(query, record);
     const local = isCopy ? 'it belongs to the cluster that this one was restored from' : INTERRUPTED[phase];
@@ -51,7 +51,7 @@ export async function readStatuses(
       database,
       phase,
       source: sourceText(request),
-      needs_comparison: phase === 'following' && comparedOn !== timeline,
+      needs_comparison: phase === 'following' && needsComparison(record, await currentStream(query, name)),
     };
     statuses.push(
       reading

@@ -1,8 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
 import { featureHostPid } from '../../../lab/cluster/many-files.ts';
 import { HOSTED } from '../../../lab/import/hosted-database.ts';
 import { run } from '../../../src/local/process/run.ts';
+import { backupJson, backupsReady, NEWEST_PGBACKREST } from '../../support/backups.ts';
 import { LONG_LEASE, ownCluster, startMembers, startPair } from '../../support/cluster-fixtures.ts';
 import { LEFTOVERS, startHosted, startOrders } from '../../support/imports.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
@@ -86,15 +88,18 @@ describeVersions([17], 'PostgreSQL %i', (version) => {
     ).not.toContain('p@ss');
   });
 
-  test('a switchover keeps the import, and rows that an asynchronous failover loses block the finish', async () => {
+  test('a backup and a switchover keep the import, and rows that an asynchronous failover loses block the finish', async () => {
     const cluster = await ownCluster({ seed: false, members: ['a', 'b'], dcs: { maximum_lag_on_failover: 2 ** 30 } });
     for (const member of cluster.members) await member.edit({ postgresql: { bin_dir: binDirOf(version) } });
+    await bootstrapWithBackups(cluster, { program: NEWEST_PGBACKREST });
     const [{ leader, replica }, hosted] = await Promise.all([startPair(cluster), startHosted(15)]);
     const url = hosted.url.replace('@', `:${encodeURIComponent(HOSTED.password)}@`);
     const choices = ['--locale=C.UTF-8', '--exclude-schema=Odd.schema', '--exclude-extension=pg_buffercache'];
     expect(await succeeds(kornakctl(leader, 'import', '--from', url, '--follow', ...choices, '--force'))).toMatch(
       /C\.UTF-8.*extension pg_buffercache.*schema Odd/s,
     );
+    await backupsReady(leader);
+    expect(await backupJson(leader, 'create')).toMatchObject({ ok: true });
     await succeeds(kornakctl(leader, 'switchover', '--candidate', replica.name, '--force'));
     await cluster.healthy(WAIT_MS);
     await hosted.sql('insert into orders default values');

@@ -97,6 +97,21 @@ describeVersions([17], 'faults on PostgreSQL %i', (version) => {
     await hosted.sql(INSERT);
   });
 
+  test('changes that another reader took from the slot block the finish', async () => {
+    const { hosted, server, target, staging, status } = await following(15, version);
+    await server.sql(`alter subscription ${staging} disable`, staging);
+    const isActive = 'select active as value from pg_replication_slots';
+    await until('the slot is free', async () => (await hosted.sql(isActive)) === 'false');
+    await hosted.sql(INSERT);
+    await hosted.sql(`select pg_replication_slot_advance('${staging}', pg_current_wal_lsn())`);
+    await server.sql(`alter subscription ${staging} enable`, staging);
+    await until('the subscription runs', async () => (await hosted.sql(isActive)) === 'true');
+
+    expect(await status()).toMatchObject({ needs_comparison: true });
+    await expect(finishImport(target, SHOP)).rejects.toMatchObject(refusedWith(ERRORS.differs, 'public.orders'));
+    await hosted.sql(INSERT);
+  });
+
   test('a failed finish returns the source to service, and the cleanup reports late writes', async () => {
     const { hosted, server, as, target, orders, staging, leftovers } = await following(15, version);
     await hosted.asProvider('create role stranger login');

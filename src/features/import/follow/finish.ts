@@ -13,7 +13,6 @@ import { supervised } from '../copy/supervise.ts';
 import { type Copy, copyRows, holdSnapshot } from '../copy/tables.ts';
 import { namesText } from '../lists.ts';
 import {
-  currentTimeline,
   deleteRecord,
   type ImportRecord,
   inPhase,
@@ -30,9 +29,12 @@ import { renameStaging, tidyAfterRename } from '../staging/rename.ts';
 import { asOwner, openLoader } from '../staging/staging.ts';
 import { importProblem } from '../start.ts';
 import { asSuperuser, forCleanUp, type Target } from '../target.ts';
+import { currentStream, needsComparison } from './continuity.ts';
 import { catchUp, compareLive } from './marker.ts';
 import { assertWritesCanStop, changeDefault, changesAfter, lockSource, readOnlyStatements } from './source-writes.ts';
 import { awaitIdleSlot, isDetached } from './subscribe.ts';
+
+type Verified = Pick<ImportResult, 'compared'> & Pick<ImportRecord, 'comparedOn'>;
 
 const LAST_MARKER_MS = 20_000;
 const SURVEY_MS = 300_000;
@@ -60,20 +62,25 @@ async function followAgain(copy: Copy): Promise<void> {
   await asOwner(copy, copy.loader, (here) => forceRowSecurity(here, copy.survey, false));
 }
 
+/** Catches up first, which shows that the worker still has its connection. */
+async function liveStream(copy: Copy, source: Query): Promise<ImportRecord['comparedOn']> {
+  await catchUp(copy, source);
+  return asSuperuser(copy, (query) => currentStream(query, copy.loader.name));
+}
+
 /** A difference stays on record, so that the finish compares again. */
-async function compareAndRecord(copy: Copy, record: ImportRecord): Promise<ImportResult['compared']> {
-  const comparedOn = await asSuperuser(copy, currentTimeline);
-  await atSource(copy, copy.request, (source) => catchUp(copy, source));
+async function compareAndRecord(copy: Copy, record: ImportRecord): Promise<Verified> {
+  const comparedOn = await atSource(copy, copy.request, (source) => liveStream(copy, source));
   await saveRecord(copy, { ...record, comparedOn: undefined });
   const { summary } = await compareLive(copy);
   await saveRecord(copy, { ...record, comparedOn });
-  return summary;
+  return { compared: summary, comparedOn };
 }
 
 export function compareImport(target: Target, { database }: StepRequest): Promise<ImportResult> {
   return withRecord(target, database, async (found) => {
     const record = inPhase(found, database, 'following');
-    const compared = await supervised(await resume(target, record), (copy) => compareAndRecord(copy, record));
+    const { compared } = await supervised(await resume(target, record), (copy) => compareAndRecord(copy, record));
     return { database, outcome: 'compared', compared, notes: [] };
   });
 }
@@ -126,11 +133,9 @@ async function prepare(target: Target, record: ImportRecord, control: Query) {
   const { locale } = await readDestination(target, record.database);
   const copy = await resume(target, record);
   await assertWritesCanStop(control);
-  const comparedOn = await asSuperuser(copy, currentTimeline);
-  const compared =
-    comparedOn === record.comparedOn
-      ? undefined
-      : await supervised(copy, (current) => compareAndRecord(current, record));
+  const { compared, comparedOn }: Verified = needsComparison(record, await liveStream(copy, control))
+    ? await supervised(copy, (current) => compareAndRecord(current, record))
+    : { comparedOn: record.comparedOn };
   // Dropping the empty database waits for a checkpoint, which is short after this one.
   if (locale !== null) await asSuperuser(copy, (query) => query('CHECKPOINT'));
   await awaitStandby(copy, record.database);

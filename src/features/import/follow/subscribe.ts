@@ -8,15 +8,17 @@ import type { Query } from '../../feature.ts';
 import { selectRow } from '../../query.ts';
 import { type Copied, copyDatabase } from '../copy/first-copy.ts';
 import type { Copy } from '../copy/tables.ts';
-import { currentTimeline, type ImportRecord, saveRecord } from '../record.ts';
+import { type ImportRecord, saveRecord } from '../record.ts';
 import { atSource } from '../source/session.ts';
 import { sourcePlace } from '../source/url.ts';
 import { asOwner } from '../staging/staging.ts';
 import { asSuperuser, conninfoOf, type Primary } from '../target.ts';
+import { currentStream } from './continuity.ts';
 import { createMarkerSql } from './marker.ts';
 
 const OPEN_TRANSACTIONS_MS = 600_000;
 const RELEASE_MS = 30_000;
+const WORKER_START_MS = 30_000;
 const TRIAL_COMMITS = 100;
 
 /** The slot is temporary until the copy is complete, so a copy that is interrupted in any way retains no WAL at the source. */
@@ -46,7 +48,10 @@ export function copyAndSubscribe(copy: Copy, record: ImportRecord): Promise<Copi
     const rates = ratesNote(sourceRate, await commitRate(copy));
     await sender(`select pg_copy_logical_replication_slot('${name}_copy', '${name}', false)`);
     await asSuperuser(copy, (query) => subscribe(query, record), name);
-    await saveRecord(copy, { ...record, phase: 'following', comparedOn: await asSuperuser(copy, currentTimeline) });
+    const comparedOn = await asSuperuser(copy, (query) =>
+      poll(() => currentStream(query, name), 20, atMost(copy.deadline, WORKER_START_MS)),
+    );
+    await saveRecord(copy, { ...record, phase: 'following', comparedOn });
     return { compared, notes: [...notes, rates] };
   };
   return atSource(copy, copy.request, work, 'database');

@@ -1,0 +1,26 @@
+// Tells whether the subscription may have missed changes since the copy was last found equal to the source.
+import type { Query } from '../../feature.ts';
+import { selectRows } from '../../query.ts';
+import type { ImportRecord } from '../record.ts';
+
+type Stream = ImportRecord['comparedOn'];
+
+/** The timeline has the system identifier, because a major upgrade starts again at timeline 1. */
+const STREAM = `
+  select system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8) as timeline,
+    extract(epoch from backend_start)::text as "workerStart"
+  from pg_stat_subscription join pg_stat_activity using (pid), pg_control_system() where subname = $1`;
+
+/** Undefined while the subscription has no worker. */
+export async function currentStream(query: Query, subscription: string): Promise<Stream> {
+  return (await selectRows<NonNullable<Stream>>(query, STREAM, [subscription]))[0];
+}
+
+/**
+ * A promotion can lose applied rows. And a worker lasts as long as its connection: between two workers, a copy of this cluster can
+ * take changes from the slot. A finish stops the worker itself, but only once the source is read-only.
+ */
+export function needsComparison({ phase, comparedOn }: ImportRecord, stream: Stream): boolean {
+  if (stream === undefined || stream.timeline !== comparedOn?.timeline) return true;
+  return phase !== 'finishing' && stream.workerStart !== comparedOn.workerStart;
+}
