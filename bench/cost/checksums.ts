@@ -1,79 +1,79 @@
-// Measures what a checksum pass at the default rate costs pgbench. Short passes and rests alternate during one run on one member.
+// Measures what a checksum pass at the default rate costs pgbench. The feature host is stopped and continued in turn during one
+// pass. Short periods cancel the machine's drift, which is larger than the cost.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { featureHostPid } from '../../lab/cluster/many-files.ts';
 import { fill } from '../../lab/writer/pgbench.ts';
 import type { Member } from '../../src/local/cluster/member.ts';
 import { PRODUCTS } from '../../src/local/cluster/product.ts';
-import { argumentsOf } from '../../src/local/process/processes.ts';
+import { until } from '../../src/local/wait.ts';
 import { BenchCluster } from '../cluster.ts';
 import { startPgbench } from '../pgbench.ts';
 import type { MonitoringOrder } from './monitoring.ts';
-import { cpuMs } from './process-cost.ts';
 
-interface Sample {
-  readonly atMs: number;
-  readonly isReading: boolean;
-  readonly transactions: number;
-  readonly hostCpuMs: number;
+/** Transactions a second in two consecutive periods. */
+interface Pair {
+  readonly stopped: number;
+  readonly reading: number;
 }
 
-interface Period {
-  readonly isReading: boolean;
-  readonly tps: number;
-  readonly hostPercent: number;
-}
-
-const SCALE = 5;
-const SAMPLE_MS = 250;
+/** Gives the pass enough to read for the whole run. */
+const SECONDS_PER_SCALE = 3;
+const PERIOD_MS = 1_100;
+const PAIRS_MIN = 10;
 
 export async function measureChecksums({ seconds, journal, say }: MonitoringOrder): Promise<void> {
-  const dcs = { kornak: { checksums: { interval: 6 } } };
-  const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'off', members: 1, etcdMembers: 1, dcs });
+  const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'off', members: 1, etcdMembers: 1 });
   try {
     cluster.startAll();
     const primary = await cluster.ready();
-    await fill(cluster, SCALE);
-    await sleep(1_000);
-    await primary.sql('checkpoint');
-    const load = startPgbench(primary.target, seconds + 1, ['--client=8', '--jobs=2']);
-    const [periods] = await Promise.all([periodsOf(primary, seconds), load.result]);
-    // Comparing a pass with the rests before and after it cancels a drift.
-    const costs = periods.flatMap(({ isReading, tps }, at) => {
-      const [before, after] = [periods[at - 1], periods[at + 1]];
-      return isReading && before && after ? [100 * (1 - tps / mean([before.tps, after.tps]))] : [];
-    });
-    if (costs.length < 2) throw new Error('fewer than two passes were measured: use --seconds 300');
+    await fill(cluster, Math.ceil(seconds / SECONDS_PER_SCALE));
+    await primary.sql('checkpoint', [], 120_000);
+    await primary.api('/config', { method: 'PATCH', body: { kornak: { checksums: { interval: 6 } } } });
+    const status = async () => (await primary.api('/kornak/checksums/status')).json;
+    await until('a pass runs', async () => typeof (await status())['reading'] === 'string', 60_000);
+    const load = startPgbench(primary.target, seconds + 3, ['--client=8', '--jobs=2']);
+    const [pairs] = await Promise.all([pairsOf(primary, seconds), load.result]);
+    if (pairs.length < PAIRS_MIN) throw new Error('the run was too short: use --seconds 150');
+    const last = await status();
+    if (typeof last['reading'] !== 'string' || JSON.stringify(last).includes('verified_ms'))
+      throw new Error('the pass did not last for the whole run');
+    const tps = mean(pairs.map(({ stopped }) => stopped));
+    const costs = pairs.map(({ stopped, reading }) => (100 * (stopped - reading)) / tps);
     const costPercent = mean(costs);
     const standardError = Math.sqrt(mean(costs.map((cost) => (cost - costPercent) ** 2)) / (costs.length - 1));
-    journal.add('checksums', PRODUCTS.kornak, { seconds, costPercent, standardError, periods });
-    for (const { isReading, tps, hostPercent } of periods)
-      say(`${isReading ? 'pass' : 'rest'}: ${tps.toFixed(0)} tps, feature host ${hostPercent.toFixed(1)} % of a core`);
-    say(
-      `${costs.length} passes cost ${costPercent.toFixed(1)} %, with a standard error of ${standardError.toFixed(1)}`,
-    );
+    journal.add('checksums', PRODUCTS.kornak, { seconds, costPercent, standardError, pairs });
+    say(`${pairs.length} pairs of periods, with ${tps.toFixed(0)} tps while the pass is stopped`);
+    say(`the pass costs ${costPercent.toFixed(1)} %, with a standard error of ${standardError.toFixed(1)}`);
   } finally {
     await cluster.stop();
   }
 }
 
-/** The complete passes and rests within that time. */
-async function periodsOf(member: Member, seconds: number): Promise<readonly Period[]> {
-  const host = member.processes().jobs.find(({ pid }) => argumentsOf(pid).some((word) => word.endsWith('features.js')));
-  if (host === undefined) throw new Error('the feature host is not running');
-  const changes: Sample[] = [];
-  for (const endMs = performance.now() + seconds * 1_000; performance.now() < endMs; await sleep(SAMPLE_MS)) {
-    const isReading = typeof (await member.api('/kornak/checksums/status')).json['reading'] === 'string';
-    if (isReading === changes.at(-1)?.isReading) continue;
-    const [row] = await member.sql("select txid_current() as xid, date_part('epoch', clock_timestamp()) * 1000 as ms");
-    const hostCpuMs = await cpuMs(host.pid, false);
-    changes.push({ atMs: Number(row?.['ms']), transactions: Number(row?.['xid']), isReading, hostCpuMs });
+async function pairsOf(member: Member, seconds: number): Promise<readonly Pair[]> {
+  const pid = featureHostPid(member);
+  const client = member.client(30_000);
+  await client.connect();
+  const sample = async (): Promise<{ readonly xid: number; readonly atMs: number }> => {
+    const { rows } = await client.query<{ xid: string }>('select txid_snapshot_xmax(txid_current_snapshot()) as xid');
+    return { xid: Number(rows[0]?.xid), atMs: performance.now() };
+  };
+  const tpsAfter = async (signal: NodeJS.Signals): Promise<number> => {
+    const start = await sample();
+    process.kill(pid, signal);
+    await sleep(PERIOD_MS);
+    const end = await sample();
+    return (1_000 * (end.xid - start.xid)) / (end.atMs - start.atMs);
+  };
+  const pairs: Pair[] = [];
+  try {
+    for (const endMs = performance.now() + seconds * 1_000; performance.now() < endMs;)
+      pairs.push({ stopped: await tpsAfter('SIGSTOP'), reading: await tpsAfter('SIGCONT') });
+    // pgbench is still connecting during the first pair.
+    return pairs.slice(1);
+  } finally {
+    process.kill(pid, 'SIGCONT');
+    await client.end();
   }
-  return changes.slice(1).flatMap((start, at, all) => {
-    const end = all[at + 1];
-    if (end === undefined) return [];
-    const perMs = (field: 'transactions' | 'hostCpuMs'): number =>
-      (end[field] - start[field]) / (end.atMs - start.atMs);
-    return [{ isReading: start.isReading, tps: 1_000 * perMs('transactions'), hostPercent: 100 * perMs('hostCpuMs') }];
-  });
 }
 
 function mean(values: readonly number[]): number {

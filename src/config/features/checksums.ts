@@ -21,5 +21,5 @@ export const CHECKSUMS_SETTINGS = plainSection({
     min: 1,
     description: 'Longest time between two complete passes of a member. A pass starts after half of it.',
   }),
-  bytesPerSecond: rate({ key: 'max_rate', default: '16MB', description: 'How much a pass reads per second.' }),
+  bytesPerSecond: rate({ key: 'max_rate', default: '8MB', description: 'How much a pass reads per second.' }),
 })({ key: 'checksums', default: {}, description: "Checksum passes over each member's data." });
