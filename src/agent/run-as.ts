@@ -1,9 +1,9 @@
-import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { SystemAccount } from '../system/as-account.ts';
 import { Refusal } from '../system/refusal.ts';
+import { lookUpAccount } from '../system/system-account.ts';
 
 /**
  * PostgreSQL refuses to run as root. An agent that is root uses the owner of the data directory, then the owner of its parent,
@@ -12,7 +12,7 @@ import { Refusal } from '../system/refusal.ts';
 export function accountFor(dataDir: string): SystemAccount | undefined {
   if (process.getuid?.() !== 0) return undefined;
   const owner = ownerOf(dataDir) ?? ownerOf(dirname(dataDir)) ?? 'postgres';
-  const account = lookUp(owner);
+  const account = lookUpAccount(owner);
   if (account !== undefined) return account;
   throw new Refusal(AGENT_ERRORS.noSystemAccount({ owner, dataDir }));
 }
@@ -21,15 +21,4 @@ export function accountFor(dataDir: string): SystemAccount | undefined {
 function ownerOf(path: string): string | undefined {
   const uid = statSync(path, { throwIfNoEntry: false })?.uid;
   return uid === undefined || uid === 0 ? undefined : String(uid);
-}
-
-/** getent also knows accounts that are not in /etc/passwd. */
-function lookUp(nameOrUid: string): SystemAccount | undefined {
-  try {
-    const row = execFileSync('getent', ['passwd', nameOrUid], { encoding: 'utf8', timeout: 5_000 }).trim().split(':');
-    const [user, , uid, gid, , home] = row;
-    return user === undefined ? undefined : { user, uid: Number(uid), gid: Number(gid), home };
-  } catch {
-    return undefined;
-  }
 }

@@ -18,7 +18,8 @@ export function addCommonOptions(program: Command, { onReport }: ProgramParts): 
     const member = optionOf(command, '--member');
     if (member && !optionOf(command, '-m')) Object.assign(member, { short: '-m', flags: `-m, ${member.flags}` });
     addArgumentOptions(command);
-    addOutputOptions(command, report);
+    // psql writes its own output.
+    if (command.name() !== 'psql') addOutputOptions(command, report);
   }
 }
 

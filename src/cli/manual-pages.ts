@@ -41,6 +41,7 @@ export const MANUAL_PAGES: Readonly<Record<string, string>> = {
   tune: 'docs/operate/configuration.md#tuning',
   database: 'docs/operate/users.md',
   user: 'docs/operate/users.md',
+  psql: 'docs/operate/psql.md',
   query: 'docs/design/routing.md#reach-a-member-without-the-proxies',
   dsn: 'docs/design/routing.md#reach-a-member-without-the-proxies',
   secrets: 'docs/operate/users.md#rotate-the-agents-passwords',

@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { type Command, CommanderError } from 'commander';
 import { ownVersion } from '../client/own-version.ts';
 import { usageProblem } from './base-program.ts';
+import { hasOwnLetters, withGlobalsFirst } from './own-letters.ts';
 import type { GlobalOptions, ProgramParts } from '../ctl/command-definition.ts';
 import { RealTerminal } from '../ctl/terminal/real-terminal.ts';
 import { Aborted } from '../ctl/terminal/terminal.ts';
@@ -52,14 +53,13 @@ export async function runCtl(
     },
   };
   const program = programOf(parts, basename(process.argv[1] ?? '') === 'patronictl' ? 'patronictl' : 'kornakctl');
-  // query has its own -c and -d. After any other command, they are the global options.
-  program.enablePositionalOptions(argv.includes('query'));
+  program.enablePositionalOptions(hasOwnLetters(argv));
   const forward = forwarder(program, terminal);
   program.hook('preAction', async (_program, command) => {
     unreachable = await forwardIfRemote(program, command, forward);
   });
   try {
-    await program.parseAsync([...argv], { from: 'user' });
+    await program.parseAsync(withGlobalsFirst(argv), { from: 'user' });
     report?.print(exitCode);
   } catch (error) {
     exitCode = exitCodeOf(error, terminal);

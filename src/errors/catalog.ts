@@ -4,6 +4,7 @@ import { API_ERRORS } from './api.ts';
 import { CLUSTER_SWITCH_ERRORS } from './cluster-switch.ts';
 import { CONFIG_ERRORS } from './config.ts';
 import { CTL_ERRORS } from './ctl.ts';
+import { PSQL_ERRORS } from './ctl/psql.ts';
 import { REMOTE_ERRORS } from './ctl/remote.ts';
 import { DEMO_ERRORS } from './demo.ts';
 import { ETCD_ERRORS } from './etcd.ts';
@@ -42,7 +43,7 @@ export interface ErrorArea {
 
 export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Starting and running the agent', prefix: 'KN1', errors: AGENT_ERRORS },
-  { title: 'kornakctl', prefix: 'KN2', errors: { ...CTL_ERRORS, ...REMOTE_ERRORS } },
+  { title: 'kornakctl', prefix: 'KN2', errors: { ...CTL_ERRORS, ...REMOTE_ERRORS, ...PSQL_ERRORS } },
   { title: 'Migrating from Patroni', prefix: 'KN23', errors: MIGRATE_ERRORS },
   { title: 'Adopting a running server', prefix: 'KN24', errors: ADOPT_ERRORS },
   { title: 'Switching between two clusters', prefix: 'KN25', errors: CLUSTER_SWITCH_ERRORS },

@@ -2,12 +2,14 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { isAbsolute, join, resolve } from 'node:path';
 import { userName } from '../../client/operator-identity.ts';
 import { DASHBOARD_PORT } from '../../config/features/dashboard.ts';
 import type { GlobalOptions } from '../../ctl/command-definition.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { REMOTE_ERRORS } from '../../errors/ctl/remote.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { AGENT_ROLES } from '../../features/admin/agent-roles.ts';
@@ -16,7 +18,7 @@ import { secretsDirOf } from '../../setup/credentials/directory.ts';
 import { PATHS } from '../../setup/render/layout.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { hasOption, type Invocation } from './invocation.ts';
-import { PATH_USES, placementOf } from './placements.ts';
+import { PATH_USES, type PathUse, placementOf } from './placements.ts';
 
 export interface Request extends Invocation {
   /** The cluster file. */
@@ -30,7 +32,7 @@ export interface Job {
   readonly args: string[];
   readonly environment: string[];
   /** Contents by absolute local path. */
-  readonly inputs: Map<string, string>;
+  readonly inputs: Map<string, string | Buffer>;
   output?: { readonly kind: 'bundle' | 'directory'; readonly path: string };
   tunnel?: { readonly local: number; readonly remote: number };
   /** What the command may read from standard input. */
@@ -49,7 +51,7 @@ export async function prepareJob(request: Request, cluster: string, terminal: Te
     args: [...globalArguments(globals), ...name.split(' ')],
     environment: environmentOf(name),
     inputs: new Map(),
-    input: inputOf(request),
+    input: name === 'psql' ? psqlInputOf(request) : inputOf(request),
     mayChange: mayChange(request),
   };
   const context = { request, job, terminal };
@@ -102,9 +104,17 @@ function inputOf(request: Request): Job['input'] {
   return namesStdin || mayPrompt ? 'text' : 'nothing';
 }
 
+/** psql reads standard input if it has no other commands, or if one of them names it, as COPY FROM STDIN does. */
+function psqlInputOf(request: Request): Job['input'] {
+  const words = [...request.options.map(({ value = '' }) => value), ...request.command.args];
+  const hasCommands = hasOption(request, '--command', '--file', '--list');
+  return !hasCommands || words.some((word) => /^-$|stdin/i.test(word)) ? 'text' : 'nothing';
+}
+
 function environmentOf(name: string): string[] {
   const { env } = process;
   const passed = ['EDITOR', 'NO_COLOR', ...(name === 'query' || name === 'pgbouncer generate' ? SQL_VARIABLES : [])];
+  if (name === 'psql') passed.push('PGOPTIONS', 'PGAPPNAME', 'PGTZ', 'PGCLIENTENCODING');
   if (name === 'import') passed.push('PGPASSWORD');
   // "03:00" must mean what it means here. A TZ that names a file would name the node's file.
   const zone = /^[^:/]/.test(env['TZ'] ?? '') ? env['TZ'] : Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -137,17 +147,34 @@ function withoutPassword(flag: string, value: string, { request, job }: Context)
 
 /** The value of an option or argument for the node. Adds the files that it names to the job. */
 async function valueOnNode(key: string, value: string, context: Context): Promise<string> {
-  const { request, job, terminal } = context;
+  const { request } = context;
   const use = PATH_USES[request.name]?.[key] ?? 'text';
-  if (use === 'text' || (use === 'input' && value === '-')) return value;
+  if (use === 'text' || (['input', 'script'].includes(use) && value === '-')) return value;
   if (use === 'onNode' || use === 'onMember') return checkedNodePath(key, value, use === 'onMember', request);
+  return addLocalPath(use, value, context);
+}
+
+/** Adds a path on this machine to the job, and returns the path of its copy. */
+async function addLocalPath(
+  use: Exclude<PathUse, 'text' | 'onNode' | 'onMember'>,
+  value: string,
+  context: Context,
+): Promise<string> {
+  const { job, terminal } = context;
   const path = resolve(value);
   if (use === 'input') job.inputs.set(path, await terminal.read(value));
+  else if (use === 'script') job.inputs.set(path, await readScript(path));
   else if (use === 'passwords') await addPasswords(path, context);
   else if (use === 'bundle' && existsSync(path))
     throw new Refusal(MONITOR_ERRORS.bundleFailed({ path, detail: 'the file exists' }));
   else job.output = { kind: use, path };
   return `${job.dir}/files${path}`;
+}
+
+function readScript(file: string): Promise<Buffer> {
+  return readFile(file).catch((error: unknown) => {
+    throw new Refusal(CTL_ERRORS.fileUnreadable({ file, detail: String(error) }));
+  });
 }
 
 function checkedNodePath(flag: string, path: string, takesMember: boolean, request: Request): string {

@@ -13,6 +13,8 @@ export type Placement =
 export type PathUse =
   /** A local file, which is copied to the node. */
   | 'input'
+  /** Likewise, but byte for byte, because it may have any encoding. */
+  | 'script'
   /** A local directory, of which the files ROLE.password are copied. */
   | 'passwords'
   /** These are written on the node, and moved here. */
@@ -35,7 +37,7 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
   ...all('reads', '', 'list topology history events connect dsn version show-config recover explain'),
   ...all('reads', '', 'doctor logs check firewall dashboard'),
   ...all('changes', '', 'query edit-config switchover failover reinit accept-gap restart reload flush pause resume'),
-  ...all('changes', '', 'demote-cluster promote-cluster remove probe restore upgrade import tune'),
+  ...all('changes', '', 'demote-cluster promote-cluster remove probe restore upgrade import tune psql'),
   ...all('oneNode', '', 'bootstrap'),
   ...all('local', '', 'setup hash-password completion complete'),
   ...all('reads', 'operations', 'list show follow'),
@@ -74,6 +76,7 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
 /** By command, and then by option or by the name of the argument. */
 export const PATH_USES: Readonly<Record<string, Readonly<Record<string, PathUse>>>> = {
   connect: { '--ca-file': 'text' },
+  psql: { '--file': 'script' },
   query: { '--file': 'input' },
   'edit-config': { '--apply': 'input', '--replace': 'input' },
   switchover: { '--to-cluster': 'onNode' },

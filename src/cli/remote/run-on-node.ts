@@ -67,7 +67,7 @@ function noteAfterChange(code: number, { request, node }: Run): string | undefin
 
 async function stage({ job, node, connection }: Run): Promise<void> {
   const list = (words: readonly string[]): string => words.map((word) => `${word}\0`).join('');
-  const files = new Map([
+  const files = new Map<string, string | Buffer>([
     ['run.sh', shellFile('cli/remote/run.sh')],
     ['arguments', list(job.args)],
     ['environment', list(job.environment)],

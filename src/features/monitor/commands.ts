@@ -22,6 +22,7 @@ import {
   STATS_VIEWS,
   TABLE_SORTS,
 } from './choices.ts';
+import { psqlCommand } from './cli/psql/command.ts';
 import type { DoctorOptions } from './cli/show-doctor.ts';
 import type { LogsOptions } from './cli/show-logs.ts';
 import type { SessionsOptions, SignalOptions } from './cli/show-sessions.ts';
@@ -180,6 +181,7 @@ export const MONITOR_COMMANDS: readonly CommandDefinition[] = [
   logsCommand,
   statsCommand,
   sessionsCommand,
+  psqlCommand,
 ];
 
 /** In `doctor --bundle billing`, the option would take the name of the cluster as its value. */

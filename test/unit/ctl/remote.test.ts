@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { examplesOf } from '../../../src/cli/help.ts';
+import { hasOwnLetters, withGlobalsFirst } from '../../../src/cli/own-letters.ts';
 import { ctlProgram } from '../../../src/cli/program.ts';
 import { nameOf, recordInvocation } from '../../../src/cli/remote/invocation.ts';
 import { prepareJob, type Request } from '../../../src/cli/remote/job.ts';
@@ -20,14 +21,14 @@ const forwarded = commands.filter((command) => {
 });
 
 function parse(argv: readonly string[]): Promise<Request> {
-  const program = newProgram().enablePositionalOptions(argv.includes('query'));
+  const program = newProgram().enablePositionalOptions(hasOwnLetters(argv));
   const invocationOf = recordInvocation(program);
   return new Promise((resolve, reject) => {
     program.hook('preAction', (_program, command) => {
       resolve({ ...invocationOf(command), file: '/ops/cluster.yml', globals: program.opts() });
       throw new Error('the action must not run');
     });
-    program.parseAsync([...argv], { from: 'user' }).catch(reject);
+    program.parseAsync(withGlobalsFirst(argv), { from: 'user' }).catch(reject);
   });
 }
 
@@ -76,6 +77,12 @@ test('the examples in the help mean the same on the node', async () => {
 test.each([
   ['list -eW -c cluster.yml', 'list --extended -W'],
   ['-c cluster.yml query -c -x -d app', 'query --command=-x --dbname=app'],
+  [
+    '-c cluster.yml psql -1Atc a -c b shop',
+    'psql --single-transaction --no-align --tuples-only --command=a --command=b -- shop',
+  ],
+  ['psql -c cluster.yml -d app --on pg1 -- --html', 'psql --dbname=app -- --html'],
+  ['connect --driver psql --ca-file a -c cluster.yml', 'connect --driver=psql --ca-file=a'],
   ['sessions shop -k', '--insecure sessions list -- shop'],
   ['connect', 'connect --ca-file=/ops/shop.secrets/ca.crt'],
   ['connect --ca-file ca.pem', 'connect --ca-file=ca.pem'],
@@ -98,6 +105,9 @@ test.each([
 
 test.each([
   ['list', 'nothing'],
+  ['psql', 'text'],
+  ['psql -f -', 'text'],
+  ['psql -c CHECKPOINT', 'nothing'],
   ['restart shop --force', 'nothing'],
   ['restart shop', 'text'],
   ['remove shop', 'text'],

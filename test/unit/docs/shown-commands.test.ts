@@ -36,7 +36,15 @@ function wordsOf(line: string): readonly string[] {
   return line
     .replaceAll(/[[\],]|\.\.\./g, ' ')
     .split(/[\s|]+/)
-    .filter((word) => word !== '');
+    .filter((word) => word !== '')
+    .flatMap((word) =>
+      /^-[A-Za-z]{2,}$/.test(word)
+        ? word
+            .slice(1)
+            .split('')
+            .map((letter) => `-${letter}`)
+        : word,
+    );
 }
 
 function unknownIn(line: string): readonly string[] {
