@@ -27,28 +27,72 @@ function defaultOf(entry) {
 }
 
 function since(key) {
-  if (key.startsWith('kornak')) return 'Kornak only';
+  if (key.startsWith('kornak')) return undefined;
   const found = SINCE.get(key) ?? SINCE.get(key.replace(/(superuser|replication|rewind)\./, '*.'));
-  return found ?? (key.includes('.') ? since(key.slice(0, key.lastIndexOf('.'))) : '?');
+  return found ?? (key.includes('.') ? since(key.slice(0, key.lastIndexOf('.'))) : undefined);
 }
 
-function keyTable(entries, effect) {
-  const rows = entries.map((entry) => [
-    `\`${entry.name}\``,
-    typeOf(entry),
-    defaultOf(entry),
-    entry.unit ?? '',
-    entry.min ?? '',
-    effect ?? entry.effect,
-    since(entry.name),
-    entry.description,
+/** Keys that repeat those of another section. The page describes them once. */
+const SAME_AS = [
+  ['postgresql.authentication.replication', 'postgresql.authentication.superuser'],
+  ['postgresql.authentication.rewind', 'postgresql.authentication.superuser'],
+  ['kornak.backup.second.repository', 'kornak.backup.repository'],
+];
+
+const LOCAL = new Map(LOCAL_CATALOG.map((entry) => [entry.name, entry]));
+const DYNAMIC = new Map(DYNAMIC_CATALOG.map((entry) => [entry.name, entry]));
+
+function valueOf(entry) {
+  const limits = [entry.unit, entry.min === undefined ? '' : `at least ${entry.min}`].filter(Boolean).join(', ');
+  return limits === '' ? typeOf(entry) : `${typeOf(entry)} (${limits})`;
+}
+
+function isAlike(entry, other) {
+  const factsOf = (each) => [valueOf(each), defaultOf(each), each.description].join();
+  return other !== undefined && factsOf(entry) === factsOf(other);
+}
+
+function isRepeated(entry) {
+  const { name } = entry;
+  return SAME_AS.some(([copy, of]) => name.startsWith(`${copy}.`) && isAlike(entry, LOCAL.get(name.replace(copy, of))));
+}
+
+function keyRow(entry, notes) {
+  const version = since(entry.name)?.replace('?', '');
+  const meaning = [entry.description, ...notes, version && `_Patroni ${version}._`].filter(Boolean).join(' ');
+  return [`\`${entry.name}\``, valueOf(entry), defaultOf(entry), meaning];
+}
+
+const keyTable = (rows) => table(['Key', 'Type', 'Default', 'Meaning'], rows);
+
+function localRow(entry) {
+  const isFileOnly = entry.path[0] === 'kornak' && !DYNAMIC.has(entry.name);
+  return keyRow(entry, [
+    entry.effect !== 'reload' && `**Takes effect: ${entry.effect}.**`,
+    isFileOnly && '**File only.**',
   ]);
-  return table(['key', 'type', 'default', 'unit', 'minimum', 'takes effect', 'in Patroni since', 'meaning'], rows);
+}
+
+function sectionOf({ path }) {
+  if (path[0] === 'kornak' && path.length > 2) return `kornak.${path[1]}`;
+  return path.length === 1 ? 'Top level' : path[0];
+}
+
+function localSections() {
+  const entries = LOCAL_CATALOG.filter((entry) => !isRepeated(entry));
+  return [...new Set(entries.map(sectionOf))].map((name) => {
+    const rows = entries.filter((entry) => sectionOf(entry) === name).map(localRow);
+    const copies = SAME_AS.filter(([copy]) => sectionOf({ path: copy.split('.') }) === name);
+    const notes = copies.map(([copy, of]) => `\`${copy}\` takes the same keys as \`${of}\`.`);
+    return [`### ${name}`, ...notes, keyTable(rows)].join('\n\n');
+  });
 }
 
 function page() {
   const declared = new Set(Object.values(DYNAMIC_SETTINGS).map(({ key }) => key));
-  const dynamic = DYNAMIC_CATALOG.filter(({ name, path }) => path[0] !== 'postgresql' || declared.has(name));
+  const dynamic = DYNAMIC_CATALOG.filter(({ name, path }) => path[0] !== 'postgresql' || declared.has(name))
+    .filter((entry) => entry.path[0] !== 'kornak' || !isAlike(entry, LOCAL.get(entry.name)))
+    .map((entry) => keyRow(entry, []));
   const controlled = [...COMMAND_LINE_PARAMETERS, WAL_KEEP_SIZE, WAL_KEEP_SEGMENTS].map((rule) => [
     `\`${rule.name}\``,
     `\`${rule.fallback}\``,
@@ -63,23 +107,25 @@ function page() {
   return `# Configuration reference
 
 The settings of a member, and of the cluster in etcd. Setup derives them from [the cluster file](cluster-file.md). [Changing the configuration](../operate/configuration.md) explains how settings are merged, tested and reloaded.
-\`npm run generate\` generates this page. Patroni versions come from its release notes up to 4.1.1, and \`?\` means that those do not say.
+\`npm run generate\` generates this page. A note such as _Patroni 2.0_ names the version that introduced a key, if its release notes up to 4.1.1 say so. Patroni has none of the \`kornak\` keys.
 
 For completion in an editor, start a file with \`# yaml-language-server: $schema=PATH/config.schema.json\`. The schema is in the package's top directory.
 
 ## A member's file
 
-${keyTable(LOCAL_CATALOG)}
+A change takes effect at a reload, unless its row says otherwise.
 
 The section named by \`bootstrap.method\` takes \`command\`, \`no_params\`, \`keep_existing_recovery_conf\` and \`recovery_conf\`. A section named in
 \`create_replica_methods\` takes \`command\`, \`no_params\`, \`no_leader\` and \`keep_data\`. Any other key of these sections is passed as \`--key=value\`.
 
+${localSections().join('\n\n')}
+
 ## The dynamic configuration
 
 These settings are stored in \`/config\` in etcd, and \`bootstrap.dcs\` gives their initial values. \`/config\` also accepts every \`postgresql\` key above except \`listen\`,
-\`connect_address\`, \`proxy_address\`, \`data_dir\`, \`config_dir\`, \`pgpass\` and \`authentication\`.
+\`connect_address\`, \`proxy_address\`, \`data_dir\`, \`config_dir\`, \`pgpass\` and \`authentication\`, and every \`kornak\` key that is not marked "File only". Changes take effect immediately.
 
-${keyTable(dynamic, 'immediately')}
+${keyTable(dynamic)}
 
 ## Parameters that only the dynamic configuration sets
 
