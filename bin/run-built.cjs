@@ -40,6 +40,7 @@ async function run(program, args) {
 
 /** Exits with the program's exit code, even if it left handles open. */
 async function runBuilt(program, args) {
+  if (process.platform !== 'linux') require('./check-platform.cjs').checkPlatform({ needsLinux: program !== 'cli' });
   const main = `dist/${program}/main.js`;
   if (program !== 'cli' && program !== 'demo') {
     // oxlint-disable-next-line import/no-unassigned-import -- it configures the process

@@ -1,6 +1,7 @@
 // The entry point of `npm start` and `npm test`. It imports no packages, because they may not be installed yet.
 import { createInterface } from 'node:readline/promises';
 import { fileURLToPath } from 'node:url';
+import { checkPlatform } from '../bin/check-platform.cjs';
 import { installPackages, isDebianLike, packagesFor } from './setup/debian.mjs';
 import { judgeNode } from './setup/node-version.mjs';
 import { preparePackages } from './setup/packages.mjs';
@@ -64,6 +65,7 @@ async function launch([mode, ...given]) {
   if (mode === 'test') process.exitCode = await (await import('./verify.mjs')).verify('all', args);
 }
 
+checkPlatform({ needsLinux: true });
 try {
   await launch(process.argv.slice(2));
 } catch (error) {

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
   cpSync,
+  existsSync,
   lstatSync,
   mkdirSync,
   mkdtempSync,
@@ -13,13 +14,17 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
+import { createInterface } from 'node:readline/promises';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { buildProblem } from '../bin/build-problem.cjs';
+import { checkPlatform } from '../bin/check-platform.cjs';
+import { pathsBelow, writeDeb } from './package/archives.mjs';
+import { checksumList } from './package/checksum.mjs';
 import { copyrightText } from './package/copyright.mjs';
 import { chooseRuntime, NODE_PROGRAM, RUNTIME_MANIFEST } from './package/node-runtime.mjs';
-import { stripIfPossible, writeDeb } from './package/tools.mjs';
+import { stripIfPossible } from './package/tools.mjs';
 import { judgeNode } from './setup/node-version.mjs';
 
 const root = resolve(import.meta.dirname, '..');
@@ -33,6 +38,8 @@ const COMPLETIONS = {
 };
 /** Files that a running program never reads. */
 const UNUSED = /(\.(map|ts|mts|cts|tsbuildinfo)|\/(\.[^/]+|(readme|changelog|history)[^/]*))$/i;
+/** With this exit code, the output is the address of Node.js. Setup then asks in its own terminal. */
+const NEEDS_DOWNLOAD = 3;
 
 const output = (program, args, cwd = root) =>
   execFileSync(program, args, { cwd, encoding: 'utf8', maxBuffer: 1e8, stdio: ['ignore', 'pipe', 'inherit'] });
@@ -42,9 +49,25 @@ function put(path, content) {
   writeFileSync(path, content);
 }
 
-/** Relative and sorted. Unlike a recursive readdir, it does not follow links out of the package. */
-function pathsBelow(dir) {
-  return output('find', ['.', '-mindepth', '1', '-printf', '%P\\0'], dir).split('\0').slice(0, -1).toSorted();
+/** Leaves out hidden files, such as the .DS_Store of macOS. */
+function copySource(name, target) {
+  cpSync(join(root, name), target, { recursive: true, filter: (path) => !basename(path).startsWith('.') });
+}
+
+/** Throws unless the user agrees. */
+async function confirmDownload(url, why) {
+  if (process.stdin.isTTY && process.stderr.isTTY) {
+    const reader = createInterface({ input: process.stdin, output: process.stderr, terminal: false });
+    process.stderr.write(`The package needs Node.js for Linux. Download ${url}? [y/N]: `);
+    const { value: answer = '' } = await reader[Symbol.asyncIterator]().next();
+    reader.close();
+    if (/^y(es)?$/i.test(answer.trim())) return;
+  } else {
+    console.log(url);
+  }
+  const remedy =
+    'Add "--node download" to get a verified Node.js for Linux, or "--node ARCHIVE" for one from nodejs.org.';
+  throw Object.assign(new Error(`${why}.\n${remedy}`), { exitCode: NEEDS_DOWNLOAD });
 }
 
 function addProgram(stage, cpu) {
@@ -58,7 +81,7 @@ function addProgram(stage, cpu) {
     'package-lock.json',
     ...readdirSync(root).filter((it) => it.endsWith('.schema.json')),
   ])
-    cpSync(join(root, name), join(home, name), { recursive: true });
+    copySource(name, join(home, name));
   output(
     'npm',
     [
@@ -69,12 +92,19 @@ function addProgram(stage, cpu) {
       '--no-audit',
       '--no-fund',
       '--no-bin-links',
+      '--include=optional',
+      '--os=linux',
       `--cpu=${cpu}`,
       '--prefix',
       home,
     ],
     home,
   );
+  // npm ignores the failure of an optional package. Without this one, the agent cannot use systemd or a watchdog.
+  if (!existsSync(join(home, `node_modules/@koromix/koffi-linux-${cpu}`)))
+    throw new Error(
+      `npm did not install @koromix/koffi-linux-${cpu}; check the access to npm's registry, and try again`,
+    );
   for (const path of ['package-lock.json', 'dist/lab', 'dist/sim'])
     rmSync(join(home, path), { recursive: true, force: true });
   for (const path of pathsBelow(home))
@@ -87,7 +117,7 @@ function addProgram(stage, cpu) {
   }
   mkdirSync(join(stage, 'usr/bin'));
   for (const name of ['kornak', 'kornakctl']) symlinkSync(`../lib/kornak/bin/${name}`, join(stage, 'usr/bin', name));
-  cpSync(join(root, 'packaging/systemd'), join(stage, 'lib/systemd/system'), { recursive: true });
+  copySource('packaging/systemd', join(stage, 'lib/systemd/system'));
   cpSync(join(root, 'packaging/needrestart.conf'), join(stage, 'etc/needrestart/conf.d/kornak.conf'));
 }
 
@@ -98,8 +128,7 @@ async function addDocumentation(stage, { version, maintainer, date }) {
     put(join(stage, `usr/share/man/man1/${name}.1.gz`), compressed(text));
   for (const [shell, path] of Object.entries(COMPLETIONS))
     put(join(stage, path), output(process.execPath, ['bin/kornakctl', 'completion', shell]));
-  for (const name of ['docs', 'README.md', 'openapi.json'])
-    cpSync(join(root, name), join(stage, DOC, name), { recursive: true });
+  for (const name of ['docs', 'README.md', 'openapi.json']) copySource(name, join(stage, DOC, name));
   put(join(stage, DOC, 'NEWS.gz'), compressed(readFileSync(join(root, 'CHANGELOG.md'))));
   const signature = ` -- ${maintainer}  ${date.toUTCString().replace('GMT', '+0000')}`;
   const entry = `kornak (${version}) stable; urgency=medium\n\n  * See NEWS.gz for the changes in this version.\n\n${signature}\n`;
@@ -129,14 +158,8 @@ function addControl(stage, values) {
     join(control, 'control'),
     readFileSync(join(source, 'control'), 'utf8').replaceAll(/@(\w+)@/g, (_, name) => fields[name.toLowerCase()]),
   );
-  put(
-    join(control, 'md5sums'),
-    output(
-      'md5sum',
-      files.map(({ path }) => path).filter((path) => !path.startsWith('etc/')),
-      stage,
-    ),
-  );
+  const unchanging = files.map(({ path }) => path).filter((path) => !path.startsWith('etc/'));
+  put(join(control, 'md5sums'), checksumList(stage, unchanging, 'md5'));
   for (const name of ['conffiles', 'triggers', 'postinst', 'prerm', 'postrm']) {
     cpSync(join(source, name), join(control, name));
     chmodSync(join(control, name), /^p(re|ost)/.test(name) ? 0o755 : 0o644);
@@ -153,7 +176,8 @@ async function main() {
       fast: { type: 'boolean' },
     },
   });
-  const addRuntime = chooseRuntime(values, build);
+  checkPlatform({ needsLinux: false });
+  const addRuntime = await chooseRuntime(values, build, confirmDownload);
   process.umask(0o022);
   const release = {
     version: values.version ?? JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version,
@@ -166,7 +190,7 @@ async function main() {
   for (const dir of [build, out]) mkdirSync(dir, { recursive: true });
   const stage = mkdtempSync(join(build, 'package-'));
   try {
-    const runtime = addRuntime(stage);
+    const runtime = await addRuntime(stage);
     const { text: warning } = judgeNode(runtime.components.find(({ name }) => name === 'nodejs').version);
     if (warning !== undefined) console.error(`Warning: the package gets an old Node.js. ${warning}`);
     const components = runtime.components.map(({ name, version, license }) => ({ name, version, license }));
@@ -180,7 +204,7 @@ async function main() {
     addControl(stage, { ...release, ...runtime });
     const file = join(out, `kornak_${release.version}_${runtime.architecture}.deb`);
     // Setup would take the file of an interrupted build for a package.
-    writeDeb(stage, `${file}.part`, values.fast);
+    writeDeb(stage, `${file}.part`, { isFast: values.fast, date: release.date });
     renameSync(`${file}.part`, file);
     console.log(file);
   } finally {
@@ -190,5 +214,5 @@ async function main() {
 
 await main().catch((error) => {
   console.error(`error: ${error.message}`);
-  process.exitCode = 1;
+  process.exitCode = error.exitCode ?? 1;
 });

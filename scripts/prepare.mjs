@@ -2,6 +2,7 @@
 // In the last two cases the build tools may be missing, so they are installed first.
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { checkPlatform } from '../bin/check-platform.cjs';
 import { undoGlobalLink } from './setup/global-git-install.mjs';
 import { installBuildTools } from './setup/packages.mjs';
 import { SetupError } from './setup/setup-error.mjs';
@@ -9,6 +10,7 @@ import { SetupError } from './setup/setup-error.mjs';
 const root = resolve(import.meta.dirname, '..');
 const isInstalled = (name) => existsSync(join(root, 'node_modules', name));
 
+checkPlatform({ needsLinux: false });
 try {
   undoGlobalLink(root, process.env);
   if (!['esbuild', 'typescript'].every(isInstalled)) installBuildTools(root);

@@ -13,7 +13,8 @@ import { openViolations, violationText } from './tiers/failures.mjs';
 
 const USAGE = `usage: npm run release -- [OPTION...]
 
-  --node ARCHIVE  take Node.js and the architecture from an archive of nodejs.org, instead of conda-forge
+  --node ARCHIVE  take Node.js and the architecture from an archive of nodejs.org, instead of conda-forge;
+                  "download" gets the pinned one
   --arch ARCH     build for amd64 or arm64, instead of this machine's architecture
   --tag TAG       fail unless TAG is "v" and the version, CHANGELOG.md has a date for that version,
                   and every lost commit or second primary that a test recorded is fixed

@@ -6,6 +6,7 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -14,6 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { download, isDownloaded, pinnedArchive } from './node-download.mjs';
 import { isPackagedVersion, packingObstacle, runningNode } from './running-node.mjs';
 import { hasTool, stripIfPossible } from './tools.mjs';
 
@@ -25,33 +27,46 @@ export const RUNTIME_MANIFEST = `${NODE_PREFIX}/runtime.json`;
 
 const GLIBC = '2.28';
 const LIBC = `libc6 (>= ${GLIBC})`;
-const ARCHIVE_PROGRAM = /^(node-v(\d+\.\d+\.\d+)-linux-(x64|arm64))\/bin\/node$/m;
+const ARCHIVE_PROGRAM = /^(node-v(\d+\.\d+\.\d+)-linux-(x64|arm64))\/bin\/node$/;
 const ARCHITECTURES = { x64: 'amd64', arm64: 'arm64' };
 const CONDA_PLATFORMS = { x64: 'linux-64', arm64: 'linux-aarch64' };
 /** Below the prefix of an official archive, and of NodeSource's packages. */
 const LICENSE_FILES = ['LICENSE', 'share/doc/nodejs/LICENSE', 'share/doc/nodejs/copyright', 'share/doc/node/LICENSE'];
 
 /**
- * Returns a function that adds the runtime to a directory. `node` is conda-forge, running or an archive. The
- * default is conda-forge if its tools are installed, because its Node.js is current. Throws if there is no way.
+ * Returns a function that adds the runtime to a directory. `node` is conda-forge, running, download or an archive. The
+ * default is the first of these that works here. Before a download by default, it awaits `confirmDownload(url, why)`.
  */
-export function chooseRuntime({ node, arch }, cacheDir) {
-  if (![undefined, 'conda-forge', 'running'].includes(node)) {
+export async function chooseRuntime({ node, arch }, cacheDir, confirmDownload) {
+  if (![undefined, 'conda-forge', 'running', 'download'].includes(node)) {
     if (arch !== undefined) throw new Error('--arch cannot be used with an archive, which has its own architecture');
     // npm runs scripts in the package's root, and says where it was called.
     return (stage) => addArchiveRuntime(stage, resolve(process.env.INIT_CWD ?? '.', node));
   }
   const cpu = cpuOf(arch ?? process.arch);
-  const missing = ['micromamba', 'readelf'].find((tool) => !hasTool(tool));
-  if (node !== 'running' && missing === undefined) return (stage) => addCondaRuntime(stage, cacheDir, cpu);
-  if (node === 'conda-forge') throw new Error(`${missing} is not on PATH; install micromamba and binutils`);
+  const sources = {
+    'conda-forge': [condaObstacle, (stage) => addCondaRuntime(stage, cacheDir, cpu)],
+    running: [runningObstacle, addRunningRuntime],
+  };
+  for (const [name, [obstacleFor, add]] of Object.entries(sources).filter(([each]) => each === (node ?? each))) {
+    const obstacle = obstacleFor(cpu);
+    if (obstacle === undefined) return add;
+    if (name === node) throw new Error(`${obstacle}; use --node download`);
+  }
+  const archive = pinnedArchive(cpu, cacheDir);
+  if (node === undefined && !isDownloaded(archive)) await confirmDownload(archive.url, runningObstacle(cpu));
+  const path = await download(archive);
+  return (stage) => addArchiveRuntime(stage, path);
+}
+
+function condaObstacle() {
+  const isPossible = process.platform === 'linux' && ['micromamba', 'readelf'].every(hasTool);
+  return isPossible ? undefined : "conda-forge's Node.js needs Linux, with micromamba and binutils on PATH";
+}
+
+function runningObstacle(cpu) {
   const obstacle = packingObstacle(runningNode(), cpu);
-  if (obstacle === undefined) return addRunningRuntime;
-  throw new Error(
-    `the running Node.js cannot be packed, because ${obstacle}.\n` +
-      `Download node-v24.*-linux-${cpu}.tar.xz from nodejs.org. Put it beside the cluster file, ` +
-      'or run "npm run package -- --node ARCHIVE". With micromamba and binutils, no archive is needed.',
-  );
+  return obstacle && `the running Node.js cannot be packed, because ${obstacle}`;
 }
 
 function cpuOf(architecture) {
@@ -71,20 +86,20 @@ function addRunningRuntime(stage) {
 }
 
 /** Nothing from the archive is run, so it may be for another architecture. */
-function addArchiveRuntime(stage, archive) {
-  const tar = (...args) =>
-    execFileSync('tar', ['-f', archive, ...args], { encoding: 'utf8', maxBuffer: 1e8, stdio: 'pipe' });
-  const [program, dir, version, cpu] = ARCHIVE_PROGRAM.exec(tar('-t')) ?? [];
+async function addArchiveRuntime(stage, archive) {
+  const { pathsBelow, unpack } = await import('./archives.mjs');
+  const unpacked = mkdtempSync(join(stage, 'node-'));
+  unpack(archive, unpacked, /^[^/]+\/(bin\/node|LICENSE)$/);
+  const [program, dir, version, cpu] = pathsBelow(unpacked).flatMap((path) => ARCHIVE_PROGRAM.exec(path) ?? []);
   if (program === undefined || !isPackagedVersion(version))
     throw new Error(
-      `${archive} is not an archive of Node.js 20.19 or a later 20, 22 or 24 for Linux; get node-vVERSION-linux-x64.tar.xz or its arm64 version from nodejs.org`,
+      `${archive} is not an archive of Node.js 20.19 or a later 20, 22 or 24 for Linux; get node-vVERSION-linux-x64.tar.gz or its arm64 version from nodejs.org`,
     );
   const target = join(stage, NODE_PREFIX);
   for (const each of ['bin', 'licenses/nodejs']) mkdirSync(join(target, each), { recursive: true });
-  tar('-x', '--no-same-owner', '-C', target, program, `${dir}/LICENSE`);
-  renameSync(join(target, program), join(stage, NODE_PROGRAM));
-  renameSync(join(target, dir, 'LICENSE'), join(target, 'licenses/nodejs/LICENSE'));
-  rmSync(join(target, dir), { recursive: true });
+  renameSync(join(unpacked, program), join(stage, NODE_PROGRAM));
+  renameSync(join(unpacked, dir, 'LICENSE'), join(target, 'licenses/nodejs/LICENSE'));
+  rmSync(unpacked, { recursive: true });
   return selfContained('the Node.js project', cpu, version);
 }
 

@@ -10,6 +10,7 @@ import { type Connection, nodeScript, sshArguments } from './node-script.ts';
 const STARTED = 'kornakctl-started;';
 const SSH_FAILED = 255;
 const SIGNAL_MS = 15_000;
+const PS_MS = 5_000;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 interface Sinks {
@@ -101,7 +102,10 @@ function localized({ dir, tunnel }: Job, marker: string): (chunk: Buffer) => Buf
 
 /** In the background, as under `timeout`, a process is stopped when it changes the terminal's mode. */
 function isInForeground(): boolean {
-  if (!existsSync('/proc/self/stat')) return true;
+  if (!existsSync('/proc/self/stat')) {
+    const ps = spawnSync('ps', ['-o', 'pgid=', '-o', 'tpgid=', '-p', String(process.pid)], { timeout: PS_MS });
+    return ps.status !== 0 || new Set(String(ps.stdout).trim().split(/\s+/)).size === 1;
+  }
   const fields = readFileSync('/proc/self/stat', 'utf8')
     .replace(/^.*\) /s, '')
     .split(' ');

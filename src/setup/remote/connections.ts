@@ -6,8 +6,8 @@ import { localShell, type Shell, sshShell } from './shell.ts';
 
 export type ShellFor = (host: Host) => Shell;
 
-/** A socket's path has at most 107 bytes, and ssh adds 58 to the directory. */
-const CONTROL_PARENT = tmpdir().length <= 30 ? tmpdir() : '/tmp';
+/** On macOS a socket's path has at most 103 bytes, and 72 are added to this one. ssh would interpret spaces and `%`. */
+const CONTROL_PARENT = /^\/[\w./-]{1,30}$/.test(tmpdir()) ? tmpdir() : '/tmp';
 
 /** Gives `work` one shared connection to each host, and closes them afterwards. With `isLocal`, every host is this machine. */
 export async function withConnections<Result>(

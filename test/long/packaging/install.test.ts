@@ -7,10 +7,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { createReleaseKey } from '../../../lab/debian/signed-repository.ts';
 import { type Machine, SHARED } from '../../../lab/machines/machine.ts';
 import { MachineRoom, machinesMissing } from '../../../lab/machines/machines.ts';
 import { ownVersion } from '../../../src/client/own-version.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
+import { privateApt } from '../../support/private-apt.ts';
 import { hasPrograms } from './build-package.ts';
 
 const timeout = 900_000;
@@ -20,6 +22,7 @@ const RECOVERED = /recovered=yes .* lost=0 streaming=2\/2/;
 const PRINT_VERSIONS = 'kornak --version; kornakctl version; patronictl version';
 const VERSIONS = ['kornak', 'kornakctl version', 'patronictl version'].map((it) => `${it} ${ownVersion()}`).join('\n');
 
+const prebuilt = process.env['KORNAK_TEST_RELEASE'];
 let directory: string;
 let files: string;
 
@@ -60,16 +63,33 @@ describe.skipIf(!existsSync(join(PACKAGE_ROOT, '.git')) || !hasPrograms('microma
     // The demo runs the installed programs as the owner of PostgreSQL.
     await chmod(directory, 0o755);
     files = join(directory, 'files');
-    const prebuilt = process.env['KORNAK_TEST_RELEASE'];
     if (prebuilt !== undefined) await cp(prebuilt, files, { recursive: true });
     else
       await withClone(async (clone) => {
         await run(clone, 'npm', 'ci', '--ignore-scripts');
-        await run(clone, 'npm', 'run', 'release', '--', '--fast');
+        const key = await createReleaseKey();
+        const release = ['npm', 'run', 'release', '--', '--fast', '--sign-key', key.name];
+        await run(clone, 'env', `GNUPGHOME=${key.env.GNUPGHOME}`, ...release).finally(() => key.remove());
         await cp(join(clone, 'build/release'), files, { recursive: true });
       });
   });
   afterAll(() => rm(directory, { recursive: true, force: true }));
+
+  // The workflow has no key, so the files that it supplies are unsigned.
+  if (prebuilt === undefined || existsSync(join(prebuilt, 'SHA256SUMS.asc')))
+    test('has signed checksums, and a repository from which apt gets its package', async () => {
+      const key = join(files, 'apt/kornak.asc');
+      const keyring = join(directory, 'kornak.gpg');
+      await run(files, 'gpg', '--homedir', directory, '--output', keyring, '--dearmor', key);
+      await run(files, 'gpgv', '--keyring', keyring, 'SHA256SUMS.asc', 'SHA256SUMS');
+      const root = join(directory, 'apt-root');
+      const apt = privateApt(root, `copy:${files}/apt`, key);
+      for (const args of [['update'], ['download', 'kornak']])
+        expect(await apt(...args)).toMatchObject({ code: 0, stderr: '' });
+      expect(await run(root, 'sha256sum', '--check', '--ignore-missing', join(files, 'SHA256SUMS'))).toMatch(
+        /\.deb: OK$/,
+      );
+    });
 
   test('has a checksum for each file, and an SBOM of what is shipped', async () => {
     expect((await run(files, 'sha256sum', '--check', 'SHA256SUMS')).match(/: OK$/gm)).toHaveLength(4);

@@ -11,8 +11,9 @@ import { packageRoot } from '../../../src/system/package-root.ts';
 import { shellQuote } from '../../../src/system/shell-quote.ts';
 
 const timeout = 300_000;
+const AS_MAC = `--import=data:text/javascript,Object.defineProperties(process,{platform:{value:'darwin'},arch:{value:'arm64'}})`;
 
-async function unpackedFrom(name: string) {
+async function unpackedFrom(name: string, isMac = false) {
   const dir = mkdtempSync(join(tmpdir(), 'kornak-package-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const run = async (program: string, ...args: string[]) =>
@@ -20,9 +21,12 @@ async function unpackedFrom(name: string) {
   mkdirSync(join(dir, name, 'bin'), { recursive: true });
   writeFileSync(join(dir, name, 'bin/node'), `#!/bin/sh\nexec ${shellQuote(process.execPath)} "$@"\n`);
   writeFileSync(join(dir, name, 'LICENSE'), 'MIT');
-  await run('tar', '-cJf', 'node.tar.xz', name);
+  const archive = join(dir, isMac ? 'node.tar.gz' : 'node.tar.xz');
+  await run('tar', '-caf', archive, name);
+  for (const program of ['node', 'npm']) symlinkSync(findProgram(program) ?? program, join(dir, program));
+  const variables = isMac ? [`PATH=${dir}`, `NODE_OPTIONS=${AS_MAC}`] : [];
   const script = join(packageRoot(), 'scripts/package.mjs');
-  const output = await run(process.execPath, script, '--fast', '--out', dir, '--node', join(dir, 'node.tar.xz'));
+  const output = await run('env', ...variables, process.execPath, script, '--fast', '--out', dir, '--node', archive);
   const file = output.split('\n').at(-1) ?? '';
   await run('dpkg-deb', '-x', file, 'root');
   return { run, file, home: join(dir, 'root/usr/lib/kornak') };
@@ -38,8 +42,7 @@ test('an archive for x64 gives a package for amd64', { timeout }, async () => {
 test('without an archive, dpkg, binutils and micromamba, the running Node.js is packed', { timeout }, async () => {
   const dir = mkdtempSync(join(tmpdir(), 'kornak-package-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  for (const name of ['node', 'npm', 'ldd', 'find', 'md5sum', 'tar', 'gzip'])
-    symlinkSync(findProgram(name) ?? name, join(dir, name));
+  for (const name of ['node', 'npm', 'ldd']) symlinkSync(findProgram(name) ?? name, join(dir, name));
   const command = [process.execPath, join(packageRoot(), 'scripts/package.mjs'), '--fast', '--out', dir];
   const output = await runChecked(command, { env: { PATH: dir }, timeoutMs: timeout });
   const file = output.trim().split('\n').at(-1) ?? '';
@@ -47,6 +50,14 @@ test('without an archive, dpkg, binutils and micromamba, the running Node.js is 
   await runChecked(['env', '-C', join(dir, 'root'), 'md5sum', '--check', 'DEBIAN/md5sums']);
   const node = join(dir, 'root/usr/lib/kornak/node/bin/kornak-node');
   expect(await runChecked([node, '--version'])).toBe(`${process.version}\n`);
+});
+
+test("a Mac with only Node.js and npm packs Linux's native module", { timeout }, async () => {
+  const { run, file, home } = await unpackedFrom('node-v24.11.0-linux-x64', true);
+  const native = join(home, 'node_modules/@koromix');
+  expect(readdirSync(native)).toEqual(['koffi-linux-x64']);
+  await run(process.execPath, '-e', `require(${JSON.stringify(join(home, 'node_modules/koffi'))}).load(null)`);
+  expect(await run('dpkg-deb', '--contents', file)).not.toMatch(/^\S+ (?!root\/root )/m);
 });
 
 test.each([

@@ -1,0 +1,52 @@
+// Downloads the pinned Node.js for Linux. Its checksums are in this repository, so a mirror need not be trusted.
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { checksumOf } from './checksum.mjs';
+
+const DOWNLOAD_MS = 900_000;
+const ARCHIVE_BYTES_MAX = 256 * 2 ** 20;
+
+/** The archive's address, its checksum, and its path in `cacheDir`. */
+export function pinnedArchive(cpu, cacheDir) {
+  const { version, sha256 } = JSON.parse(readFileSync(join(import.meta.dirname, 'pinned-node.json'), 'utf8'));
+  const mirror = process.env.NODEJS_ORG_MIRROR || 'https://nodejs.org/dist';
+  // The address is printed, and fetch accepts no login in it.
+  if (!/^https?:\/\/[^@?#\s]+$/.test(mirror))
+    throw new Error('NODEJS_ORG_MIRROR must be an http or https URL, without a login or a query');
+  const name = `node-v${version}-linux-${cpu}.tar.gz`;
+  return { url: `${mirror.replace(/\/+$/, '')}/v${version}/${name}`, sha256: sha256[cpu], path: join(cacheDir, name) };
+}
+
+export function isDownloaded({ path, sha256 }) {
+  return existsSync(path) && checksumOf(readFileSync(path)) === sha256;
+}
+
+/** Returns the archive's path. Stores nothing unless the checksum matches. */
+export async function download(archive) {
+  const { url, sha256, path } = archive;
+  if (isDownloaded(archive)) return path;
+  const remedy = `Try again, set NODEJS_ORG_MIRROR to a mirror, or save that file as ${path}.`;
+  const content = await fetchContent(url).catch((error) => {
+    const why = error.cause?.message || error.cause?.code || error.message;
+    throw new Error(`could not download ${url}: ${why}.\n${remedy}`, { cause: error });
+  });
+  if (checksumOf(content) !== sha256)
+    throw new Error(`${url} was not used: its SHA-256 is ${checksumOf(content)} instead of ${sha256}.\n${remedy}`);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(`${path}.${process.pid}`, content);
+  renameSync(`${path}.${process.pid}`, path);
+  return path;
+}
+
+async function fetchContent(url) {
+  const response = await fetch(url, { signal: AbortSignal.timeout(DOWNLOAD_MS) });
+  if (!response.ok) throw new Error(`HTTP status ${response.status}`);
+  const chunks = [];
+  let bytes = 0;
+  for await (const chunk of response.body) {
+    bytes += chunk.length;
+    if (bytes > ARCHIVE_BYTES_MAX) throw new Error('it is too large');
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
