@@ -52,7 +52,8 @@ function slotFrom(record: JsonRecord): RecordedSlot | undefined {
     database,
     plugin,
     waitsFor: namesIn(record, 'waits_for'),
-    stalledAt: lsnField(record, 'stalled_at'),
+    // Kornak 0.5 wrote only `idle_at`, which implies a stall.
+    stalledAt: lsnField(record, 'stalled_at') ?? lsnField(record, 'idle_at'),
     idleAt: lsnField(record, 'idle_at'),
     dropping: DROP_CAUSES.find((cause) => cause === record['dropping']),
   };
