@@ -214,6 +214,46 @@ describe('an inactive slot', () => {
   });
 });
 
+describe("the leader's record", () => {
+  test('lists the standbys that a consumer waits for only for a failover slot', () => {
+    const waitsFor = (isFailover: boolean) =>
+      written(leading({ slots: [feed({ isFailover })], record: { slots: [] }, server: { standbySlots: ['b'] } }))
+        ?.slots[0]?.waitsFor;
+    expect([waitsFor(true), waitsFor(false)]).toEqual([['b'], undefined]);
+  });
+
+  test('has a gap for a slot that the same leader lacks on a new timeline', () => {
+    expect(written(leading({ slots: [], server: { timeline: 2 } }))?.gaps).toMatchObject([{ cause: 'missing' }]);
+  });
+
+  test('does not list a slot as dropped when it is only no longer carried', () => {
+    const config = { ...CARRY, ignore_slots: [{ name: 'feed' }] };
+    expect(written(leading({ config }))).toMatchObject({ slots: [], dropped: [] });
+  });
+
+  test("still shows an absent consumer after the agent's restart", () => {
+    expect(written(leading({ record: { slots: [{ ...FEED, stalledAt: at(900), idleAt: at(900) }] } }))).toBeUndefined();
+  });
+});
+
+describe("a new primary's copy of a slot that was dropped earlier", () => {
+  const promoted: Given = { record: { slots: [], dropped: ['feed'] }, mem: remembering({ staleCopies: [feed()] }) };
+
+  test('is dropped while nothing uses it', () => {
+    expect(actions(leading(promoted))).toContain('dropSlot');
+  });
+
+  test.for<[string, Given]>([
+    ['a consumer is connected, and has confirmed nothing yet', { slots: [feed({ active: true })] }],
+    ['a consumer has advanced it', { slots: [feed({ confirmedFlushLsn: at(950) })] }],
+    ['the record no longer lists it as dropped', { record: { slots: [] } }],
+  ])('is kept and recorded again if %s', ([, given]) => {
+    const decision = leading({ ...promoted, ...given });
+    expect(written(decision)).toMatchObject({ slots: [FEED], dropped: [] });
+    expect(actions(decision)).not.toContain('dropSlot');
+  });
+});
+
 describe('the slot of a connected consumer that confirms nothing', () => {
   const slots = [feed({ active: true, restartLsn: at(800) })];
   const quiet: Given = { slots, server: { flushLsn: at(20 * GB) }, freeBytes: GB, mem: stalled(900, 100_000, 18 * GB) };

@@ -87,6 +87,11 @@ describe('a missing volume', () => {
     { name: 'stops a standby', obs: following(found(standby(), MISSING)), rule: 'H45', steps: ['startJob'] },
   ]);
 
+  test('stops a standby without a restartpoint, which would skip the WAL that the volume has missed', () => {
+    const { plan } = decide(following(found(standby(), MISSING)), memory());
+    expect(plan.steps).toMatchObject([{ job: { kind: 'stop', mode: 'immediate', checkpointFirst: false } }]);
+  });
+
   test('makes a leader give way, in terms that released agents understand', () => {
     expect(asLeader(stopped)).toMatchObject({ rule: 'H30', plan: { publish: { kornak: { unfit: 'failing' } } } });
   });
