@@ -1,5 +1,6 @@
-// A local proxy and two proxy hosts in network namespaces. The member is a mock, and a relay stands in for PgBouncer.
+// A local proxy and two proxy hosts in network namespaces. The members are mocks, and a relay stands in for PgBouncer.
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
@@ -36,17 +37,18 @@ async function via(session: Socket): Promise<string> {
   return String(await withTimeout(once(session, 'data'), ANSWER_MS));
 }
 
-async function mockMember(host: string) {
+async function mockMember(host: string, name: string, role: { isPrimary: boolean }) {
   const seen = { connections: 0 };
   const postgres = createServer((client) => {
     seen.connections += 1;
     client.on('error', () => undefined).on('data', () => client.write(String(client.remoteAddress)));
   });
   const api = createHttpServer(({ url }, response) =>
-    response.writeHead(url?.startsWith('/primary') ? 200 : 503).end(),
+    response.writeHead(role.isPrimary && url?.startsWith('/primary') ? 200 : 503).end(),
   );
   return {
-    name: 'member',
+    name,
+    role,
     seen,
     postgres: { host, port: await listening(postgres, host) },
     api: { host, port: await listening(api, host), isTls: false },
@@ -60,14 +62,19 @@ interface Options {
   readonly preferred?: readonly string[];
   /** Further lines of the cluster file. */
   readonly more?: string;
+  /** The local proxy's file, for proxy hosts at 10.0.0.11 and 10.0.0.12. By default, this version writes it. */
+  readonly printed?: string;
+  /** Adds a member that fails every check until a test promotes it. */
+  readonly hasSuccessor?: boolean;
 }
 
-async function setUp({ ownAddress, primaryOn, preferred, more = '' }: Options = {}) {
+async function setUp({ ownAddress, primaryOn, preferred, more = '', printed, hasSuccessor }: Options = {}) {
   const workspace = await Workspace.create(false);
   onTestFinished(() => workspace.remove());
   const network = await Network.createReachable(workspace.name, 3);
   const [a, b, app] = network.hosts as [NamespaceHost, NamespaceHost, NamespaceHost];
-  const member = await mockMember(a.address.replace(/\d+$/, '254'));
+  const member = await mockMember(a.address.replace(/\d+$/, '254'), 'member', { isPrimary: true });
+  const successor = await mockMember(member.api.host, 'successor', { isPrimary: false });
   const spec = decode(
     `cluster: shop\nnodes: {a: ${a.address}, b: ${b.address}, c: ${app.address}}\nproxy: {hosts: [a, b]}\n${more}`,
   );
@@ -80,7 +87,7 @@ async function setUp({ ownAddress, primaryOn, preferred, more = '' }: Options = 
     const health = { ...spec.proxy, address: ownAddress ?? host.address, member: name };
     const options = {
       scope: 'shop',
-      members: [{ ...member, name: primaryOn ?? member.name }],
+      members: [{ ...member, name: primaryOn ?? member.name }, ...(hasSuccessor ? [successor] : [])],
       socket: `${path}.sock`,
       bind: ownAddress && '::',
       health,
@@ -103,10 +110,10 @@ async function setUp({ ownAddress, primaryOn, preferred, more = '' }: Options = 
   const [onA] = await Promise.all([startHost(a, 'a'), startHost(b, 'b')]);
   for (const host of [a, b]) await reports('200 200 200', host);
 
-  const local = localProxyConfig(endpointsOf({ spec }), { hosts: preferred }).replaceAll(
-    'bind 127.0.0.1',
-    `bind ${app.address}`,
-  );
+  const config =
+    printed?.replaceAll('10.0.0.11', a.address).replaceAll('10.0.0.12', b.address) ??
+    localProxyConfig(endpointsOf({ spec }), { hosts: preferred });
+  const local = config.replaceAll('bind 127.0.0.1', `bind ${app.address}`);
   await startHaproxy(app, local, join(workspace.dir, 'local'));
   const open = (port: number, { address } = app): Socket => {
     const session = connect(port, address).on('error', () => undefined);
@@ -124,7 +131,7 @@ async function setUp({ ownAddress, primaryOn, preferred, more = '' }: Options = 
     );
   await leadsTo((preferred?.[0] ?? primaryOn) === 'b' ? b : a);
   const nft = (rules: string) => runChecked([...a.enter, 'nft', rules]);
-  return { network, a, b, app, member, spec, onA, reports, open, leadsTo, nft };
+  return { network, a, b, app, member, successor, spec, onA, reports, open, leadsTo, nft };
 }
 
 describe.skipIf(NEEDS_PROXIES[0] || findProgram('nft') === undefined || namespacesMissing())(
@@ -249,6 +256,42 @@ describe.skipIf(NEEDS_PROXIES[0] || findProgram('nft') === undefined || namespac
       expect(await via(session)).toBe(a.address);
       await network.setCable(a, false);
       await until('the session has ended', () => session.closed, 15_000);
+      await network.setCable(a, true);
+      await leadsTo(a);
+    });
+
+    test('the file that release 0.5.0 printed routes, avoids a closed port, and follows a failover', async () => {
+      const printed = await readFile(new URL('../../fixtures/release-0.5.0/local-proxy.cfg', import.meta.url), 'utf8');
+      const { network, a, b, member, successor, reports, open, leadsTo, nft } = await setUp({
+        printed,
+        primaryOn: 'a',
+        hasSuccessor: true,
+      });
+      const ports = [WRITE, 5001, POOL];
+      const sessions = ports.map((port) => open(port));
+      expect(await Promise.all(sessions.map(via))).toEqual(ports.map(() => a.address));
+
+      await nft(refusalRules('gate', [WRITE], 60));
+      await reports('503 200 200');
+      expect(await via(open(WRITE))).toBe(b.address);
+      expect(await Promise.all(sessions.map(via))).toEqual(ports.map(() => a.address));
+      await nft(removalRules('gate'));
+      await leadsTo(a);
+
+      await network.setCable(a, false);
+      await until('the sessions have ended', () => sessions.every(({ closed }) => closed), ANSWER_MS);
+      const moved = ports.map((port) => open(port));
+      expect(await Promise.all(moved.map(via))).toEqual(ports.map(() => b.address));
+
+      member.role.isPrimary = false;
+      await until('the former primary has lost its writer', () => moved[0]?.closed, 15_000);
+      const before = successor.seen.connections;
+      const login = open(WRITE);
+      // The proxy host holds the login for longer than the file's own four attempts of 300 ms.
+      await sleep(1_500);
+      successor.role.isPrimary = true;
+      expect([await via(login), successor.seen.connections]).toEqual([b.address, before + 1]);
+
       await network.setCable(a, true);
       await leadsTo(a);
     });

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 
 /** The fixtures of these releases hold what each added to the one before. */
-export const LATER_RELEASES = ['0.2.0', '0.3.0', '0.4.0'] as const;
+export const LATER_RELEASES = ['0.2.0', '0.3.0', '0.4.0', '0.5.0'] as const;
 
 /** A recording of a release. The README beside the files says how each was made. */
 export function released(
   name: 'api' | 'settings' | 'commands' | 'etcd' | 'files' | 'surface' | 'tasks' | 'reference' | 'stored',
-  version: '0.1.0' | (typeof LATER_RELEASES)[number] | '0.5.0' = '0.1.0',
+  version: '0.1.0' | (typeof LATER_RELEASES)[number] = '0.1.0',
 ): unknown {
   return JSON.parse(readFileSync(new URL(`../../fixtures/release-${version}/${name}.json`, import.meta.url), 'utf8'));
 }
