@@ -23,6 +23,7 @@ import { type ObservedHost, ownSystemId } from '../observe/facts.ts';
 import type { Observer } from '../observe/observe.ts';
 import { specDuring } from '../observe/rebuild-record.ts';
 import { accountActions } from '../plan/postgres-account.ts';
+import { sourceActions } from '../plan/source-steps.ts';
 import type { Action } from '../plan/step.ts';
 import { type ApplyOptions, applyPrepared, approve, carryOut, printPlan } from '../reconcile/plan-and-apply.ts';
 import { packageToCopy, type Prepared, preparePlan, readHosts } from '../reconcile/prepare-plan.ts';
@@ -146,14 +147,20 @@ async function prepare(record: Rebuild, source: Source | undefined, run: Run): P
 /** Only the repository knows the version of PostgreSQL and its extensions, so this comes before the real plan. */
 async function installReader(host: ObservedHost, run: Run): Promise<boolean> {
   const { spec, hosts, options, terminal, shellFor, secrets } = run;
-  const packages = ['pgbackrest'].filter((name) => !host.facts.packages.has(name));
+  const sources = sourceActions(host, spec);
+  // A source may have been added because an earlier attempt found pgBackRest too old.
+  const packages = ['pgbackrest'].filter((name) => sources.length > 0 || !host.facts.packages.has(name));
   const packageFile = host.facts.packages.has(KORNAK_PACKAGE)
     ? undefined
     : await packageToCopy(host, options, terminal);
   if (typeof packageFile === 'object') throw new Refusal(packageFile);
   if (packages.length === 0 && packageFile === undefined) return true;
   const observation = { hosts, leaving: [], wasCreated: false, etcd: undefined, cluster: undefined };
-  const actions: readonly Action[] = [...accountActions(host, observation), { kind: 'install', packages, packageFile }];
+  const actions: readonly Action[] = [
+    ...accountActions(host, observation),
+    ...sources,
+    { kind: 'install', packages, packageFile },
+  ];
   const stages = [
     { title: 'Install packages', isParallel: false, steps: actions.map((action) => ({ ...action, host })) },
   ];

@@ -9,7 +9,8 @@ const grantsAnyAmount = readFileSync('/proc/sys/vm/overcommit_memory', 'utf8').t
 test.skipIf(grantsAnyAmount)('the error names tune, which works without a primary', async () => {
   const cluster = await ownCluster({ members: ['a', 'b'] });
   // Without the trial, the members accept a value as larger machines would have.
-  for (const member of cluster.members) await member.edit({ kornak: { try_settings: false } });
+  for (const member of cluster.members)
+    await member.edit({ kornak: { try_settings: false }, postgresql: { parameters: { shared_buffers: null } } });
   const { leader, replica } = await startPair(cluster);
   await leader.api('/config', { method: 'PATCH', body: { postgresql: { parameters: { shared_buffers: '4TB' } } } });
   for (const member of [replica, leader]) {
