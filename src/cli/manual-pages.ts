@@ -55,6 +55,7 @@ export const MANUAL_PAGES: Readonly<Record<string, string>> = {
   'pgbouncer reconnect': 'docs/design/connecting.md#the-pooled-port',
   setup: 'docs/start/install.md',
   'setup replace-ca': 'docs/operate/security.md#change-the-ca',
+  'setup window': 'docs/operate/updates.md',
   'setup update': 'docs/operate/updates.md',
   'setup recover': 'docs/incidents/disasters.md',
   'setup drill': 'docs/operate/drill.md',

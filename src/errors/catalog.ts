@@ -27,6 +27,7 @@ import { RESTORE_ERRORS } from './features/restore.ts';
 import { ROUTING_ERRORS } from './features/routing.ts';
 import { SETUP_ERRORS } from './features/setup.ts';
 import { UPGRADE_ERRORS } from './features/upgrade.ts';
+import { WINDOW_ERRORS } from './features/window.ts';
 import { HA_ERRORS } from './ha.ts';
 import { OPERATION_ERRORS } from './operations.ts';
 import { POSTGRES_ERRORS } from './postgres.ts';
@@ -50,6 +51,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Recovering from the loss of etcd', prefix: 'KN26', errors: RECOVER_ERRORS },
   { title: 'Lost secrets, and rebuilding from backups', prefix: 'KN27', errors: REBUILD_ERRORS },
   { title: 'The fire drill', prefix: 'KN28', errors: DRILL_ERRORS },
+  { title: 'Updating whole machines', prefix: 'KN295', errors: WINDOW_ERRORS },
   { title: 'Configuration', prefix: 'KN3', errors: CONFIG_ERRORS },
   { title: 'REST API', prefix: 'KN4', errors: API_ERRORS },
   { title: 'PostgreSQL and its data directory', prefix: 'KN5', errors: POSTGRES_ERRORS },

@@ -421,6 +421,15 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   reboot_overdue: facts({
     updates: { security: [{ name: 'libc6', installed: '1', available: '2', seconds: 6e5 }], reboot_seconds: 7e5 },
   }),
+  update_stopped: operation({ kind: 'host update', detail: 'b', state: 'failed', recovery: 'repair b' }),
+  window_skipped: facts({ updates: { security: [], reboot_seconds: null, window: { missed: 2, would_lose: false } } }),
+  updates_installed: facts({
+    updates: {
+      security: [],
+      reboot_seconds: null,
+      window: { missed: 1, would_lose: false, summary: { round: 'r', text: 'the window updated a', seconds: 5 } },
+    },
+  }),
   subscription_unsafe: {
     a: { facts: { unsafe_subscriptions: [{ name: 'feed', database: 'shop', synchronous_commit: 'off' }] } },
   },

@@ -6,7 +6,7 @@ import { missingRows } from '../../src/local/writer/missing-rows.ts';
 
 const PORTS = [6432, 6432, 6432, 5000];
 
-/** Prints a line for each commit: the session, a number, the time since its previous commit, and the time of day. */
+/** Prints a line for each commit: the session, a number, the time since its previous commit, the time of day, and whether it had to reconnect. */
 const PROGRAM = String.raw`
 const { Client } = require('/usr/lib/kornak/node_modules/pg');
 const { setTimeout: sleep } = require('node:timers/promises');
@@ -15,17 +15,19 @@ const host = process.argv[2];
 const login = { host, user: 'app', password: secret('users/app.password'), ssl: { host, ca: secret('ca.crt') } };
 let count = 0;
 ${JSON.stringify(PORTS)}.forEach(async (port, session) => {
-  for (let last = Date.now(); ; await sleep(100)) {
+  for (let last = Date.now(), wasCut = false; ; await sleep(100)) {
     const client = new Client({ ...login, port, connectionTimeoutMillis: 2000 }).on('error', () => {});
     try {
       for (await client.connect(); ; await sleep(30)) {
         const n = count++;
         await client.query('INSERT INTO written SELECT $1 FROM pg_sleep(0.05)', [n]);
-        console.log([session, n, Date.now() - last, new Date().toISOString()].join(' '));
+        console.log([session, n, Date.now() - last, new Date().toISOString(), wasCut].join(' '));
         last = Date.now();
+        wasCut = false;
       }
     } catch (error) {
       console.error(new Date().toISOString(), port, error.message);
+      wasCut = true;
       client.end();
     }
   }
@@ -68,7 +70,8 @@ export class ReconnectingClient {
     this.#reported = commits.length;
     const waits = [...new Set(PORTS)].map((port) => {
       const [, , waitMs, time] = recent.find(([session]) => PORTS[Number(session)] === port) ?? [];
-      return `${waitMs} ms on port ${port}, until ${time}`;
+      const cuts = recent.filter((commit) => PORTS[Number(commit[0])] === port && commit[4] === 'true');
+      return `${waitMs} ms on port ${port}, until ${time}, with ${cuts.length} cut sessions`;
     });
     return {
       lost,

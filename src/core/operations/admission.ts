@@ -12,8 +12,8 @@ const DELETIONS_MAX = 20;
 export interface Candidate {
   readonly kind: OperationKind;
   readonly parent?: string | undefined;
-  /** Take over the unfinished work of an earlier operation, if there is any and its owner is gone. */
-  readonly resumes?: boolean | undefined;
+  /** Take over the unfinished work of an earlier operation, if there is any and its owner is gone. An id allows only that one. */
+  readonly resumes?: boolean | string | undefined;
 }
 
 /** A conditional write to a record. An undefined record is deleted. */
@@ -34,7 +34,8 @@ export interface Admission {
 /** `others` is sorted newest first. */
 export function admit(candidate: Candidate, others: readonly StoredOperation[]): Admission {
   const conflicts = conflictsOf(candidate, others);
-  const previous = candidate.resumes === true ? predecessorOf(candidate.kind, others) : undefined;
+  const resumable = others.filter(({ record }) => candidate.resumes === true || candidate.resumes === record.id);
+  const previous = predecessorOf(candidate.kind, resumable);
   const blockers = conflicts
     .filter((other) => other !== previous)
     .map(currentRecord)

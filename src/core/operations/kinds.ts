@@ -19,6 +19,7 @@ const OPERATION_KINDS = [
   'rolling restart',
   'rotation',
   'setup',
+  'host update',
   'fire drill',
   'upgrade',
   'reinitialize',
@@ -48,6 +49,8 @@ const EXCLUSIONS: readonly (readonly [Kinds, Kinds])[] = [
   [['cluster switchover'], ['switchover', ...REPOSITORY_JOBS]],
   [['fire drill'], ['fire drill', 'switchover', 'dump', 'dump restore', ...CLUSTER_CHANGES, ...REPOSITORY_JOBS]],
   [['import'], ['import', 'upgrade', 'fire drill', 'cluster switchover']],
+  // A turn can stay unfinished for days, so it excludes no repair and no backup. It waits for those by itself.
+  [['host update'], ['host update', 'fire drill', 'upgrade', 'cluster switchover']],
   [['dump'], ['dump']],
   [['dump restore'], ['dump restore']],
 ];

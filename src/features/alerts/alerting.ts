@@ -1,4 +1,5 @@
 // The evaluation loop of one member: observe, consult the other members, fire or resolve, and send.
+import { withReboots } from '../../core/operations/host-update.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import type { FeatureContext } from '../feature.ts';
 import { CONDITIONS } from '../health/catalog.ts';
@@ -195,7 +196,7 @@ export class Alerting {
     const { context } = this;
     const nowMs = context.clock.bootMs();
     // Without etcd, nothing shows that an operation is still running.
-    const operations = currentView(context) === undefined ? [] : context.operations.list();
+    const operations = currentView(context) === undefined ? [] : withReboots(context.operations.list(), this.wallMs);
     this.#pending = this.#pending.map((change) => withHold(change, operations, nowMs));
     const pauseToleranceMs = context.cluster().view?.config.value?.pauseToleranceMs;
     return this.#pending.filter((change) => isDue(change, context.settings(), nowMs, pauseToleranceMs));

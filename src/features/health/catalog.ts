@@ -32,6 +32,7 @@ import { STORAGE_CONDITIONS } from './conditions/storage.ts';
 import { SUPPORT_CONDITIONS } from './conditions/support.ts';
 import { UNLOGGED_CONDITIONS } from './conditions/unlogged.ts';
 import { VIRTUAL_IP_CONDITIONS } from './conditions/virtual-ip.ts';
+import { WINDOW_CONDITIONS } from './conditions/window.ts';
 import { FITNESS_CONDITIONS } from './conditions/fitness.ts';
 
 /** Findings of equal urgency keep this order. */
@@ -63,6 +64,7 @@ const DECLARED = {
   ...FEATURE_HOST_CONDITIONS,
   ...BACKUP_CONDITIONS,
   ...PACKAGE_CONDITIONS,
+  ...WINDOW_CONDITIONS,
   ...FAILOVER_DIFFERENCE_CONDITIONS,
   ...CONSISTENCY_CONDITIONS,
   ...CERTIFICATE_CONDITIONS,

@@ -26,6 +26,8 @@ export interface Condition {
   readonly hurtsClients?: true;
   /** Its alert fires at once, or after `no_primary_delay` instead of `delay`. */
   readonly delay?: 'none' | 'short';
+  /** It is only news, so no notification says that it is resolved. */
+  readonly isSentOnce?: true;
   /** No planned work can hold its alert back. */
   readonly isNeverHeld?: true;
   /** Planned work that holds back this other alert holds it back too, even if an earlier release does that work. */

@@ -16,6 +16,7 @@ import { SERVICES } from '../remote/services.ts';
 import { binDir, CONFIG_DIR, SECRETS_DIR, TLS_DIR, type Unit, UNIT_DIR, UNITS } from '../render/layout.ts';
 import type { ManagedFile } from '../render/managed-file.ts';
 import { SYSCTL_FILE } from '../render/sysctl-file.ts';
+import { timerScript, WINDOW_TIMER_FILE } from '../render/window-files.ts';
 import type { StepRunner } from './step-runner.ts';
 
 /** Includes up to 25 minutes of waiting for cloud-init and apt's locks. */
@@ -53,7 +54,7 @@ export function download(runner: StepRunner, packages: readonly string[]): Promi
   return runApt(runner, [script('apply/apt.sh', 'install', '--download-only', ...packages)]);
 }
 
-async function runApt(runner: StepRunner, commands: readonly string[]): Promise<void> {
+export async function runApt(runner: StepRunner, commands: readonly string[]): Promise<void> {
   const installing = runner.change(commands.join('\n'), INSTALL_MS).then(() => true);
   while ((await within(installing, deadlineIn(PROCESS_CLOCK, APT_REPORT_MS))) === undefined) {
     const result = await runner.context.shellFor(runner.host).run(script('apply/apt.sh', 'status'), APT_REPORT_MS);
@@ -115,6 +116,7 @@ export function filesScript(changes: readonly FileChange[], pending: readonly st
     ...dirs.map((dir) => `[ -d ${dir} ] || install -d ${DIRECTORY_OPTIONS[dir] ?? '-m 755'} ${dir}`),
     ...changes.map(({ path, after }) => (after === undefined ? `rm -f ${shellQuote(path)}` : writeScript(after))),
     ...(changes.some(({ path }) => path.startsWith(UNIT_DIR)) ? [SERVICES.rereadUnits] : []),
+    ...changes.flatMap(({ path, after }) => (path === WINDOW_TIMER_FILE ? timerScript(after !== undefined) : [])),
     ...(changes.some(({ path }) => path === SYSCTL_FILE) ? [script('apply/sysctl.sh')] : []),
   ].join('\n');
 }

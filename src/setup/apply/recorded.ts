@@ -42,7 +42,7 @@ interface Held {
 }
 
 const REPORT_MS = 1_000;
-const UNRECORDED: SetupOperation = {
+export const UNRECORDED: SetupOperation = {
   id: undefined,
   signal: new AbortController().signal,
   progress: () => undefined,

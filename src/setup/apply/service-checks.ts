@@ -64,7 +64,7 @@ function tcpPath(host: string, port: number): string {
 }
 
 /** Logs in with TLS, as applications must. The certificate is not issued for the loopback address. */
-async function poolFault(port: number, database: string, sql: string): Promise<string | undefined> {
+export async function poolFault(port: number, database: string, sql: string): Promise<string | undefined> {
   const socket = new Socket();
   const timer = setTimeout(() => socket.destroy(new Error('timed out')), 1000 * ANSWER_S);
   try {

@@ -20,6 +20,7 @@ export interface WindowStart {
 export interface MaintenanceWindow extends WindowStart {
   readonly timeZone: string;
   readonly durationMs: number;
+  readonly rebootTimeoutMs: number;
   readonly acceptedLosses: readonly Loss[];
 }
 
@@ -60,6 +61,13 @@ export const UPDATES_SECTION = plainSection({
     min: 1_800,
     max: 43_200,
     description: 'How long after the start a node may still begin its update. It finishes one that it has begun.',
+  }),
+  rebootTimeoutMs: duration({
+    key: 'reboot_timeout',
+    default: '10min',
+    min: 30,
+    max: 7_200,
+    description: 'How long a reboot may take before you are paged. The next node waits however long it takes.',
   }),
   acceptedLosses: listOf(parseLoss)({
     key: 'accept_loss',

@@ -74,6 +74,8 @@ export interface HostFacts {
   readonly hasFirewallDrift?: boolean;
   /** Why the kernel lacks PgBouncer's source filter, although the host has its file. */
   readonly poolFilterFault?: 'missing' | 'unsupported' | undefined;
+  /** unattended-upgrades is installed, and has Automatic-Reboot on. */
+  readonly rebootsUnattended?: boolean;
   readonly accounts?: Accounts;
   /** The watchdog devices that belong to postgres. */
   readonly watchdogs?: readonly string[];

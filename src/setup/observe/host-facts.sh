@@ -16,6 +16,8 @@ section addresses
 ip -o address | awk '{sub("/.*", "", $4); print $4}'
 section packages
 dpkg-query -W -f='${db:Status-Status} ${Package} ${Version}\n' | awk '$1 == "installed" {print $2, $3}'
+section automaticReboot
+[ -x /usr/bin/unattended-upgrade ] && apt-config shell value Unattended-Upgrade::Automatic-Reboot/b
 section watchdogs
 find /dev -maxdepth 1 -name 'watchdog*' -user postgres
 section users
@@ -43,7 +45,7 @@ device=$(df --output=source "$dir" | tail -n 1)
 [[ $device = /dev/[xv]*d* ]] || lsblk -dno ROTA "$device" | xargs
 
 section files
-find /etc/kornak /etc/systemd/system/{kornak-*.service,*.{service,socket}.d/kornak-*.conf} \
+find /etc/kornak /etc/systemd/system/{kornak-*.{service,timer},*.{service,socket}.d/kornak-*.conf} \
   /etc/apt/apt.conf.d/60kornak /etc/apt/sources.list.d/kornak-setup.sources /etc/sysctl.d/60-kornak.conf \
   -type f -size -512k -printf '%u %m %p\n' | while read -r owner mode path; do
   echo "$owner $mode :$(dd status=none iflag=nofollow if="$path" | base64 -w0) $path"

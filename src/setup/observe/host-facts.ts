@@ -63,6 +63,7 @@ export function parseFacts(output: string): HostFacts {
     dataDirs: lines('dataDirs').map(parseDataDir),
     hasFirewallDrift: section('firewallDrift') === 'yes',
     poolFilterFault: (['missing', 'unsupported'] as const).find((fault) => fault === section('poolFilter')),
+    rebootsUnattended: section('automaticReboot').includes('true'),
     watchdogs: lines('watchdogs'),
     extensionFiles: lines('extensionFiles'),
     accounts: parseAccounts(lines),

@@ -161,6 +161,7 @@ function itemsOf(spec: ClusterSpec): readonly Item[] {
     ...feature(`the apt repository ${spec.apt.postgresql}`, spec.apt.postgresql),
     ...feature("Kornak's apt repository", spec.apt.kornak, (section) => settingsIn('apt.kornak', section)),
     ...feature('the watchdog', watchdog?.mode !== 'off' && watchdog, (value) => [{ name: 'watchdog', value }]),
+    ...feature('the maintenance window', spec.window, (value) => [{ name: 'updates', value }]),
     ...feature('the client probe', probe?.['enabled'] !== false, () => settingsIn('probe', probe)),
     ...feature(CHECKSUM_PASSES, spec.checksums?.['enabled'] !== false, () => settingsIn('checksums', spec.checksums)),
     ...feature('the proxies', hostsWith('proxy', spec.hosts).length > 0, () => [

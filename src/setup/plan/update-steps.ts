@@ -3,6 +3,7 @@ import type { Role } from '../cluster-file/cluster-spec.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 
 export type UpdateAction =
+  | { readonly kind: 'checkPackages'; readonly packages: readonly string[] }
   | { readonly kind: 'download'; readonly packages: readonly string[] }
   | { readonly kind: 'markReboot' }
   /** The cluster must be able to serve its clients while the host's `stopped` services are down. */
@@ -14,6 +15,7 @@ export type UpdateAction =
   | { readonly kind: 'waitServices'; readonly units: readonly Unit[]; readonly renewed: readonly Unit[] };
 
 export const UPDATE_TITLES: Readonly<Record<UpdateAction['kind'], () => string>> = {
+  checkPackages: () => 'check that apt would change nothing else',
   download: () => 'download the new packages',
   markReboot: () => 'record that a reboot is due',
   checkWithout: () => 'check that the cluster can do without it',

@@ -7,11 +7,11 @@ import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
 export const APT_CONFIG = '/etc/apt/apt.conf.d/60kornak';
 
 /** Packages for one major version, such as postgresql-15, postgresql-15-cron and timescaledb-2-postgresql-15. */
-const VERSIONED = '(.+-)?postgresql-(.+-)?[0-9]+(-.+)?$';
+export const VERSIONED_PACKAGE = '(.+-)?postgresql-(.+-)?[0-9]+(-.+)?$';
 
 export function aptFiles({ spec }: Blueprint): readonly ManagedFile[] {
   const others = [...(spec.adopt?.packages ?? []), ...spec.extensions.flatMap(({ packages }) => packages)]
-    .filter((name) => !new RegExp(`^${VERSIONED}`).test(name))
+    .filter((name) => !new RegExp(`^${VERSIONED_PACKAGE}`).test(name))
     .map((name) => `${name.replaceAll(/[.+]/g, '[$&]')}$`);
   // A hook that fails would fail apt.
   const hook = `{ "bash ${UPDATE_PATHS.hook} || true"; };`;
@@ -19,7 +19,7 @@ export function aptFiles({ spec }: Blueprint): readonly ManagedFile[] {
     `// ${GENERATED}`,
     '// A running PostgreSQL may be unable to load updated libraries. Use "kornakctl setup update".',
     'Unattended-Upgrade::Package-Blacklist {',
-    ...[VERSIONED, ...new Set(others)].map((pattern) => `  "${pattern}";`),
+    ...[VERSIONED_PACKAGE, ...new Set(others)].map((pattern) => `  "${pattern}";`),
     '};',
     '// For the warnings about security updates and reboots that wait.',
     'APT::Periodic::Update-Package-Lists "1";',

@@ -14,6 +14,7 @@ import { type HostSetup, type ManagedFile, privateFile, publicFile } from './man
 import { type Manifest, recordedHosts } from './manifest.ts';
 import { gateFiles, haproxyFiles, pgbouncerFiles } from './proxy-files.ts';
 import { sysctlFiles } from './sysctl-file.ts';
+import { windowFiles } from './window-files.ts';
 
 export const KORNAK_PACKAGE = 'kornak';
 
@@ -85,7 +86,7 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
       ? [...haproxyFiles(host, blueprint), ...pgbouncerFiles(host, blueprint), ...routerFiles(host, blueprint)]
       : []),
     ...(runsGate(host, blueprint) ? gateFiles(host, blueprint) : []),
-    ...(isNode ? aptFiles(blueprint) : []),
+    ...(isNode ? [...aptFiles(blueprint), ...windowFiles(blueprint)] : []),
     ...keepalivedFiles(host, blueprint),
     ...sysctlFiles(host, spec),
     ...(spec.firewall === undefined ? [] : firewallFiles(host, blueprint)),

@@ -1,4 +1,5 @@
 // Carries out the steps that only an update has. None leaves a service stopped, so an update can end after any of them.
+import { shellCommand } from '../../system/shell-quote.ts';
 import { download, restartScript } from '../apply/host-actions.ts';
 import { moveEtcdLeader } from '../apply/etcd-actions.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
@@ -6,6 +7,7 @@ import type { Executors, StepRunner } from '../apply/step-runner.ts';
 import { leaderOf } from '../observe/facts.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
 import { UNITS } from '../render/layout.ts';
+import { unplannedChange } from './machine.ts';
 import { inactiveScript, outdatedScript, readHealth, REBOOT_DUE, routedScript } from './observe.ts';
 import { allPrograms } from './packages.ts';
 import { downtimeWithout, troubleWithout } from './readiness.ts';
@@ -19,6 +21,7 @@ const REBOOT_MS = 1_800_000;
 const LOGIN_MS = 15_000;
 
 export const UPDATE_EXECUTORS: Executors<UpdateAction> = {
+  checkPackages,
   download: (runner, { packages }) => download(runner, packages),
   markReboot: (runner) => runner.change(`touch ${REBOOT_DUE}`),
   checkWithout,
@@ -28,10 +31,21 @@ export const UPDATE_EXECUTORS: Executors<UpdateAction> = {
   waitServices,
 };
 
-function checkWithout(runner: StepRunner, { stopped, mayLead }: ActionOf<'checkWithout'>): Promise<void> {
+async function checkPackages(runner: StepRunner, { packages }: ActionOf<'checkPackages'>): Promise<void> {
+  const simulate = shellCommand('apt-get', '--simulate', '--no-install-recommends', 'install', ...packages);
+  const { isOk, stdout, why } = await runner.try(simulate);
+  const problem = isOk ? unplannedChange(stdout, packages) : why;
+  if (problem !== undefined) await runner.fail(problem);
+}
+
+export function checkWithout(
+  runner: StepRunner,
+  { stopped, mayLead }: ActionOf<'checkWithout'>,
+  read = readHealth,
+): Promise<void> {
   const { host, context } = runner;
   return runner.until(READY_MS, async () => {
-    const health = await readHealth(context);
+    const health = await read(context);
     if (!mayLead && leaderOf(health.members)?.name === host.name)
       await runner.fail('it has become the primary since the plan was made');
     return troubleWithout(host, context.spec, health) ?? downtimeWithout(host, stopped, context.spec, health)[0];

@@ -1,6 +1,8 @@
 // What an update reads from the hosts. It keeps no progress file: the packages and the running processes show what is left to do.
 import { readFile } from 'node:fs/promises';
+import { updatingNode } from '../../core/operations/host-update.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { UPDATE_PATHS } from '../../system/pending-updates.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellFile } from '../../system/shell-file.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
@@ -10,7 +12,7 @@ import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-
 import { membersScript, parseMembers } from '../observe/etcd-members.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
 import { readStatus } from '../observe/live-cluster.ts';
-import { column, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
+import { column, nodeClient, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
 import { accessProblem, answerOf, firstAnswer } from '../observe/observe.ts';
 import { tryCall, valueOf } from '../remote/call-host.ts';
 import { defineCall } from '../remote/call.ts';
@@ -19,6 +21,7 @@ import { SERVICES } from '../remote/services.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
+import { type Machine, machineOf } from './machine.ts';
 import { compareVersions, type PackageState, type Program } from './packages.ts';
 import type { Health } from './readiness.ts';
 
@@ -44,7 +47,7 @@ export type UpdateContext = Pick<ApplyContext, 'spec' | 'fixed' | 'shellFor'>;
 export const REBOOT_DUE = '/run/kornak-setup.reboot';
 
 const READ_MS = 60_000;
-const APT_MS = 600_000;
+const APT_MS = 1_200_000;
 /** A package is an ar archive. Its second member has the control fields, and that member's header has its size. */
 const CONTROL = { sizeAt: 120, sizeEnd: 130, start: 132 };
 
@@ -58,7 +61,9 @@ export const READ_REPLICATION = defineCall({
     const { members, config, why } = await readStatus();
     if (why !== undefined) return undefined;
     const rows = primarySql(servers).then((sql) => column<Health['primary']>(sql, PRIMARY_SQL));
-    return { members, config, primary: (await rows.catch(() => []))[0] };
+    const [primary] = await rows.catch(() => []);
+    const { dcs, cluster } = await nodeClient();
+    return { members, config, primary, updating: updatingNode(await dcs.operations(cluster).list(), Date.now()) };
   },
 });
 
@@ -76,8 +81,8 @@ export async function readHealth({ spec, fixed, shellFor }: UpdateContext): Prom
       (await ask(host, routedScript(spec))) === '' ? [] : [host.name],
     ),
   ]);
-  const { members = [], config, primary } = cluster ?? {};
-  return { etcd, members, config, primary, routed: routed.flat() };
+  const { members = [], config, primary, updating } = cluster ?? {};
+  return { etcd, members, config, primary, updating, routed: routed.flat() };
 }
 
 /** Prints something only on a proxy host that can take clients. */
@@ -111,6 +116,16 @@ export async function readSoftware(
     inactive: inactiveScript(Object.values(UNITS)),
   });
   return parseSoftware(await outputOf(host, `${packages}\n${services}`, context, APT_MS));
+}
+
+/** Call it after `readSoftware`, which refreshes the package lists. */
+export async function readMachine(host: Host, context: UpdateContext): Promise<Machine> {
+  const markers = [REBOOT_DUE, UPDATE_PATHS.rebootRequired, UPDATE_PATHS.rebootSince];
+  return parseMachine(await outputOf(host, script('update/machine.sh', ...markers), context, APT_MS));
+}
+
+export function parseMachine(output: string): Machine {
+  return machineOf(parseSections(output), parseSoftware(output).packages);
 }
 
 export function parseSoftware(output: string): Software {

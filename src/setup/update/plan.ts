@@ -1,17 +1,21 @@
 // Decides the steps of an update. It does no I/O.
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { WINDOW_ERRORS } from '../../errors/features/window.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, hostLabel, hostsWith, type Role } from '../cluster-file/cluster-spec.ts';
 import { isReady, isRunning, isSynchronousStandby, leaderOf, type ObservedHost } from '../observe/facts.ts';
 import type { Action, Plan, Stage } from '../plan/step.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
+import { type Machine, restartsAfter } from './machine.ts';
 import type { PackageFile, Software } from './observe.ts';
 import { commonVersion, compareVersions, type PackageState, type Program } from './packages.ts';
 import { downtimeWithout, type Health, successorsOf, troubleWithout } from './readiness.ts';
 
 export interface UpdateHost extends ObservedHost {
   readonly software: Software;
+  /** With this, the update covers all packages, and restarts or reboots what uses them. */
+  readonly machine?: Machine | undefined;
 }
 
 export interface UpdateInput {
@@ -52,6 +56,9 @@ const ROLE_UNITS: Readonly<Record<Role, Unit>> = { database: UNITS.agent, etcd: 
 
 /** Throws Refusal unless every host that needs work could be updated now. */
 export function planUpdate(input: UpdateInput): UpdatePlan {
+  for (const { machine, ...host } of input.hosts)
+    if (machine?.obstacle !== undefined)
+      throw new Refusal(WINDOW_ERRORS.machineNotReady({ host: hostLabel(host), reason: machine.obstacle }));
   const { targets, versions, notes } = chooseVersions(input);
   const works = input.hosts
     .toSorted((a, b) => rankOf(a, input.health) - rankOf(b, input.health))
@@ -69,7 +76,10 @@ export function planUpdate(input: UpdateInput): UpdatePlan {
     steps: works.flatMap((work) => actions(work).map((action) => ({ ...action, host: work.host }))),
   });
   const stages = [
-    onAll('Download', ({ packages }) => (packages.length === 0 ? [] : [{ kind: 'download', packages }])),
+    onAll('Download', ({ host, packages }) => [
+      ...when(packages.length > 0 && host.machine !== undefined, { kind: 'checkPackages', packages }),
+      ...when(packages.length > 0, { kind: 'download', packages }),
+    ]),
     onAll('Prepare', ({ reboots }) => (reboots ? [{ kind: 'markReboot' }] : [])),
     ...works.map((work) => ({
       title: `Update ${work.host.name}`,
@@ -80,7 +90,7 @@ export function planUpdate(input: UpdateInput): UpdatePlan {
   return {
     stages: stages.filter(({ steps }) => steps.length > 0),
     isComplete: true,
-    versions,
+    versions: [...versions, ...otherVersions(input)],
     dropped: droppedConnections(works, input.spec),
     notes: [...notes, ...hostNotes(works, input), ...downtime],
   };
@@ -108,6 +118,20 @@ function chooseVersions({ hosts, programs, files }: UpdateInput) {
     }
   }
   return { targets, versions, notes };
+}
+
+/** The packages that are not the cluster's programs. Each host gets what its own apt offers. */
+function otherUpgrades({ machine }: UpdateHost, programs: readonly Program[]): readonly (readonly [string, string])[] {
+  return [...(machine?.upgrades ?? [])].filter(([name]) => !programs.some(({ packages }) => packages.includes(name)));
+}
+
+function otherVersions({ hosts, programs }: UpdateInput): readonly string[] {
+  const lines = hosts.flatMap((host) =>
+    otherUpgrades(host, programs).map(
+      ([name, to]) => `${name}: ${host.machine?.packages.get(name)?.installed} -> ${to}`,
+    ),
+  );
+  return [...new Set(lines)].toSorted();
 }
 
 function statesOf(
@@ -152,16 +176,21 @@ function rankOf(host: UpdateHost, health: Health): number {
 function workOf(host: UpdateHost, targets: ReadonlyMap<string, string>, input: UpdateInput): Work {
   const { spec, hosts, health, programs, files } = input;
   const { software, facts } = host;
-  const due = [...targets].filter(([name, version]) => {
+  const duePrograms = [...targets].filter(([name, version]) => {
     const state = software.packages.get(name);
     return state !== undefined && (state.installed !== version || !state.isConfigured);
   });
+  const due = [...duePrograms, ...otherUpgrades(host, programs)];
+  const stale = restartsAfter(
+    host.machine,
+    due.map(([name]) => name),
+  );
   const fileOf = ([name, version]: readonly [string, string]): string | undefined =>
     filesFor(name, host, files).find((file) => file.version === version)?.path;
   const changed = programs.filter(({ packages }) => due.some(([name]) => packages.includes(name)));
-  const outdated = [...software.outdated, ...changed.flatMap(({ units }) => units)];
+  const outdated = [...software.outdated, ...stale.units, ...changed.flatMap(({ units }) => units)];
   const isResuming = hosts.some((each) => each.software.isRebootDue);
-  const reboots = input.reboot && (!isResuming || software.isRebootDue || due.length > 0);
+  const reboots = stale.needsReboot || (input.reboot && (!isResuming || software.isRebootDue || due.length > 0));
   const units = Object.values(UNITS).filter((unit) => isRunning(facts, unit) || facts.services.get(unit)?.isEnabled);
   const renewed = units.filter((unit) => reboots || outdated.includes(unit));
   const handsOver = renewed.includes(UNITS.agent) && leaderOf(health.members)?.name === host.name;
@@ -213,7 +242,7 @@ function actionsOf(work: Work, { health, allowDowntime }: UpdateInput): readonly
     ...before,
     ...when(before.length > 0 && renewed.length > 0, { ...check, mayLead: mayLead && candidates.length === 0 }),
     ...when(renewed.includes(UNITS.etcd), { kind: 'moveEtcdLeader' }),
-    ...when(reboots, { kind: 'reboot' }),
+    ...when(reboots, ...rebootOf(work)),
     ...renewed.flatMap((unit) => [
       ...when(!reboots, ...restartOf(unit, work)),
       ...when(unit === UNITS.etcd, { kind: 'waitEtcd' }),
@@ -221,6 +250,12 @@ function actionsOf(work: Work, { health, allowDowntime }: UpdateInput): readonly
     ]),
     { kind: 'waitServices', units, renewed },
   ];
+}
+
+/** The virtual IP leaves before the shutdown begins, which then drains the proxies. */
+function rebootOf({ host, units }: Work): readonly Action[] {
+  const movesAddress = host.machine !== undefined && units.includes(UNITS.keepalived);
+  return [...when(movesAddress, { kind: 'restart', unit: UNITS.keepalived }), { kind: 'reboot' }];
 }
 
 function restartOf(unit: Unit, { host, units, renewed }: Work): readonly Action[] {
@@ -277,7 +312,7 @@ function hostNotes(works: readonly Work[], { spec, hosts, reboot, ownAddresses }
       .map(({ name }) => name)
       .join(', ');
   const stale = names(({ software }) => !software.hasFreshLists);
-  const due = names(({ software }) => software.isRebootDue);
+  const due = names(({ software, machine }) => software.isRebootDue && machine === undefined);
   const spared = names((host) => !works.some((work) => work.host === host && work.reboots));
   const own = works.find(({ host, reboots }) => reboots && ownAddresses.includes(host.address));
   const next = own === works.at(-1) ? 'run "kornakctl doctor"' : 'run it again to continue';

@@ -19,10 +19,13 @@ export interface Health {
   readonly primary: { readonly standbyNames: string; readonly catchingUp: readonly string[] } | undefined;
   /** The proxy hosts that have a route to the primary, and that can take the virtual IP if there is one. */
   readonly routed: readonly string[];
+  /** The node that the maintenance window is updating. */
+  readonly updating?: string | undefined;
 }
 
 /** What is wrong with the rest of the cluster, or undefined if it is healthy enough. */
 export function troubleWithout(host: Host, spec: ClusterSpec, health: Health): string | undefined {
+  if (health.updating !== undefined) return `the maintenance window is updating ${health.updating}`;
   const proxies = othersWith('proxy', host, spec);
   const isUnrouted = proxies.length > 0 && !proxies.some(({ name }) => health.routed.includes(name));
   return (

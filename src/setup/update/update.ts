@@ -25,12 +25,21 @@ import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { PATHS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import { UPDATE_EXECUTORS } from './actions.ts';
-import { type PackageFile, readHealth, readPackageFile, readSoftware, type UpdateContext } from './observe.ts';
+import { withExtensions } from './machine.ts';
+import {
+  type PackageFile,
+  readHealth,
+  readMachine,
+  readPackageFile,
+  readSoftware,
+  type UpdateContext,
+} from './observe.ts';
 import { compareVersions, needsFileFor, programsOn, selectPrograms } from './packages.ts';
 import { planUpdate, type UpdateHost, type UpdatePlan } from './plan.ts';
 import { switchoverWarnings } from '../observe/switchover-warnings.ts';
 
 export interface UpdateOptions extends PlanFlags {
+  readonly all?: boolean;
   readonly reboot?: boolean;
   readonly only?: string;
   readonly package?: readonly string[];
@@ -99,13 +108,18 @@ async function preparePlan(
   terminal: Terminal,
 ): Promise<UpdatePlan> {
   const { spec, fixed } = context;
-  const { only, reboot = false, allowDowntime = false } = request;
+  const { only, all: isWholeMachine, reboot = false, allowDowntime = false } = request;
   const major = fixed['postgresql.version'];
-  const programs = selectPrograms(only, major);
+  const selected = selectPrograms(only, major);
+  const installed = hostsWith('database', seen).flatMap(({ facts }) =>
+    isWholeMachine ? [...facts.packages.keys()] : [],
+  );
+  const programs = withExtensions(selected, installed, major);
   const hosts = await Promise.all(
     seen.map(async (host) => ({
       ...host,
-      software: await readSoftware(host, programsOn(host, programs, spec, major), context),
+      software: await readSoftware(host, isWholeMachine ? programs : programsOn(host, programs, spec, major), context),
+      machine: isWholeMachine ? await readMachine(host, context) : undefined,
     })),
   );
   for (const { facts, software } of hosts)

@@ -41,7 +41,8 @@ export function subscribes({ minSeverity, needsRetry = false }: Subscriber, subj
 }
 
 export function withSent(ledger: Ledger, { incident, status }: QueuedNotification, channel: string): Ledger {
-  return withStage(ledger, incident.id, channel, status === 'firing' ? STAGE.firingSent : STAGE.resolvedSent);
+  const isLast = status === 'resolved' || CONDITIONS[incident.alert].isSentOnce === true;
+  return withStage(ledger, incident.id, channel, isLast ? STAGE.resolvedSent : STAGE.firingSent);
 }
 
 function withStage(ledger: Ledger, id: string, channel: string, stage: number): Ledger {

@@ -1,5 +1,6 @@
 // What operators have started or left out, and what could not be checked.
 import { durationText } from '../../../core/model/units.ts';
+import { withReboots } from '../../../core/operations/host-update.ts';
 import { isUnfinished, type OperationRecord, operationText, phaseText } from '../../../core/operations/record.ts';
 import { type Condition, type Conditions, eachServer, type Symptom, wholeCluster } from '../condition.ts';
 import { bySetup, ctl, sentence } from '../fixes.ts';
@@ -97,13 +98,16 @@ function operations(
   isRunning: boolean,
   describe: (record: OperationRecord, cluster: string) => Symptom,
 ): Condition['detect'] {
-  return wholeCluster(({ cluster, operations: records }) =>
-    records
-      ?.filter((record) => isUnfinished(record) && (record.state === 'running') === isRunning)
-      .map((record) => ({
-        evidence: [phaseText(record), record.problem?.message ?? ''].filter((text) => text !== ''),
-        ...describe(record, cluster),
-      })),
+  return wholeCluster(
+    ({ cluster, operations: records, nowMs }) =>
+      records &&
+      withReboots(records, nowMs)
+        .filter((record) => isUnfinished(record) && (record.state === 'running') === isRunning)
+        .map((record) => ({
+          topic: record.id,
+          evidence: [phaseText(record), record.problem?.message ?? ''].filter((text) => text !== ''),
+          ...describe(record, cluster),
+        })),
   );
 }
 

@@ -31,14 +31,14 @@ export const PACKAGE_CONDITIONS = {
     title: 'security update overdue',
     severity: 'warning',
     about: 'member',
-    hint: 'run "kornakctl setup update cluster.yml" first, and only then update the other packages with apt',
+    hint: 'run "kornakctl setup update cluster.yml --all" at a quiet time, or set updates.window in the cluster file',
     detect: eachServer(overdueUpdates),
   },
   reboot_overdue: {
     title: 'reboot overdue',
     severity: 'warning',
     about: 'member',
-    hint: 'run "kornakctl setup update cluster.yml --reboot" at a quiet time',
+    hint: 'run "kornakctl setup update cluster.yml --all" at a quiet time, or set updates.window in the cluster file',
     detect: eachServer(overdueReboot),
   },
 } satisfies Conditions;
@@ -50,7 +50,7 @@ function overdueUpdates({ member, updates }: MemberFacts, _: Thresholds, snapsho
     return {
       summary: `security updates have waited on ${member} for ${daysText(seconds)}: ${names.join(', ')}${overdue.length > NAMED_MAX ? ' and others' : ''}`,
       evidence: overdue.map(({ name, installed, available }) => `${name}: ${installed} -> ${available}`),
-      fix: 'Run the command at a quiet time, where you keep the cluster file. If packages remain, then run "apt upgrade" on one node at a time, and repeat the command with --reboot.',
+      fix: 'Run the command at a quiet time, where you keep the cluster file. With updates.window in that file, the nodes do this by themselves.',
       commands: [updateCommand(snapshot)],
     };
   });
@@ -64,13 +64,13 @@ function overdueReboot({ member, updates }: MemberFacts, _: Thresholds, snapshot
     {
       summary: `an update on ${member} has waited for a reboot for ${daysText(seconds)}`,
       fix: 'Reboot the hosts in turn at a quiet time. Run the command where you keep the cluster file.',
-      commands: [updateCommand(snapshot, '--reboot')],
+      commands: [updateCommand(snapshot)],
     },
   ];
 }
 
-function updateCommand({ members }: Snapshot, ...flags: readonly string[]): string {
-  return ctl('setup', 'update', 'cluster.yml', ...flags, ...(members.length > 1 ? [] : ['--allow-downtime']));
+function updateCommand({ members }: Snapshot): string {
+  return ctl('setup', 'update', 'cluster.yml', '--all', ...(members.length > 1 ? [] : ['--allow-downtime']));
 }
 
 function daysText(seconds: number): string {

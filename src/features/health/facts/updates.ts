@@ -2,11 +2,13 @@
 import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
 import { readPendingUpdates } from '../../../system/pending-updates.ts';
+import { WINDOW_FACTS, windowFacts } from './window.ts';
 
 export const UPDATE_FACTS = z.object({
   /** The security updates that have waited longest, oldest first. */
   security: z.array(z.object({ name: z.string(), installed: z.string(), available: z.string(), seconds: z.number() })),
   reboot_seconds: z.number().nullable(),
+  window: WINDOW_FACTS.optional(),
 });
 
 const LISTED_MAX = 20;
@@ -21,6 +23,7 @@ export async function updateFacts(): Promise<Shape<typeof UPDATE_FACTS> | undefi
       .slice(0, LISTED_MAX)
       .map(({ sinceMs, ...rest }) => ({ ...rest, seconds: secondsSince(sinceMs) })),
     reboot_seconds: rebootSinceMs === undefined ? null : secondsSince(rebootSinceMs),
+    window: await windowFacts(Date.now()),
   };
 }
 

@@ -1,0 +1,178 @@
+// Plans and runs `setup update --all` for this node alone.
+import type { RunningOperation } from '../../../client/record/operation.ts';
+import { operationText } from '../../../core/operations/record.ts';
+import type { Terminal } from '../../../ctl/terminal/terminal.ts';
+import { SETUP_ERRORS } from '../../../errors/features/setup.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import { executePlan } from '../../apply/execute-plan.ts';
+import { runApt } from '../../apply/host-actions.ts';
+import { UNRECORDED } from '../../apply/recorded.ts';
+import type { Executors } from '../../apply/step-runner.ts';
+import { leaderOf, type ObservedHost } from '../../observe/facts.ts';
+import { nodeClient } from '../../observe/node-access.ts';
+import { readFacts } from '../../observe/observe.ts';
+import { runningVersion } from '../../plan/major-upgrade.ts';
+import { type Action, type Step, stepsOf } from '../../plan/step.ts';
+import { script } from '../../remote/script.ts';
+import { PATHS, UNITS } from '../../render/layout.ts';
+import { checkWithout, UPDATE_EXECUTORS } from '../actions.ts';
+import { withExtensions } from '../machine.ts';
+import { readMachine, readSoftware } from '../observe.ts';
+import { allPrograms } from '../packages.ts';
+import { planUpdate, type UpdateInput } from '../plan.ts';
+import { type Health, troubleWithout } from '../readiness.ts';
+import { anyFault, type NodeContext, ownPoolFault, readNodeHealth, switchoverLoss } from './node-health.ts';
+import type { FixedVersions } from './round.ts';
+import type { NoTurn, Prepared } from './run-window.ts';
+import { limitVersions, missingVersion, namedPackages, versionsAfter } from './versions.ts';
+
+/** A turn that has begun waits for these. It does not wait for a backup, which could leave it half done for hours. */
+const OVERRIDING_KINDS = new Set([
+  'restore',
+  'undo',
+  'setup',
+  'rolling restart',
+  'rotation',
+  'switchover',
+  'reinitialize',
+]);
+const OVERRIDING_MS = 1_800_000;
+const POOL_MS = 60_000;
+const STALE_LISTS = '"apt-get update" failed, so there may be newer versions';
+
+export class NodeUpdate {
+  readonly #context: NodeContext;
+  readonly #terminal: Terminal;
+
+  constructor(context: NodeContext, terminal: Terminal) {
+    this.#context = context;
+    this.#terminal = terminal;
+  }
+
+  async prepare(fixed: FixedVersions['packages'] | undefined, isResuming: boolean): Promise<Prepared | NoTurn> {
+    const health = await readNodeHealth(this.#context);
+    const survey = (await this.#trouble(health, isResuming)) ?? (await this.#survey(fixed));
+    if ('state' in survey) return survey;
+    const { host, programs } = survey;
+    const steps = stepsFor({ spec: this.#context.spec, hosts: [host], programs, health });
+    if ('state' in steps) return steps;
+    const reason = host.software.hasFreshLists ? undefined : STALE_LISTS;
+    if (steps.length === 0 && !isResuming) return { state: 'current', reason };
+    const loss = await this.#loss(steps);
+    if (loss !== undefined) return loss;
+    const isPreparation = ({ kind }: Step): boolean => kind === 'checkPackages' || kind === 'download';
+    await this.#execute(steps.filter(isPreparation));
+    const installs = steps.flatMap((step) => (step.kind === 'install' ? step.packages : []));
+    const changes = steps.filter((step) => !isPreparation(step));
+    return {
+      report: { ...namedPackages(installs, programs), reason },
+      versions: versionsAfter(host.machine, installs),
+      recheck: () => this.#recheck(steps, health),
+      run: (operation, beforeReboot) => this.#execute(changes, operation, this.#executors(beforeReboot)),
+    };
+  }
+
+  async verify(operation: RunningOperation): Promise<void> {
+    const { facts, roles } = await this.#observe();
+    const units = Object.values(UNITS).filter((unit) => facts.services.get(unit)?.isEnabled);
+    const actions: readonly Action[] = [
+      ...(roles.includes('etcd') ? [{ kind: 'waitEtcd' } as const] : []),
+      { kind: 'waitMember' },
+      { kind: 'waitServices', units, renewed: [] },
+    ];
+    await this.#execute(actions, operation, {
+      waitServices: async (runner, step) => {
+        await UPDATE_EXECUTORS.waitServices(runner, step);
+        await runner.until(POOL_MS, () => ownPoolFault(this.#context));
+      },
+    });
+  }
+
+  async #observe(): Promise<ObservedHost> {
+    const seen = await readFacts(this.#context.host, this.#context);
+    if ('code' in seen) throw new Refusal(seen);
+    return seen;
+  }
+
+  async #survey(fixed: FixedVersions['packages'] | undefined) {
+    const [context, seen] = [this.#context, await this.#observe()];
+    const major = context.fixed['postgresql.version'];
+    if (seen.facts.files.has(PATHS.adoption) || (runningVersion({ hosts: [seen], leaving: [] }) ?? major) !== major)
+      return waiting('an adoption or a major upgrade has yet to be finished with "kornakctl setup apply"');
+    const software = await readSoftware(seen, allPrograms(major), context);
+    const machine = limitVersions(await readMachine(seen, context), fixed);
+    const programs = withExtensions(allPrograms(major), [...machine.packages.keys()], major);
+    const reason = machine.obstacle ?? missingVersion(machine, programs, fixed);
+    if (reason !== undefined) return waiting(reason);
+    return { host: { ...seen, machine, software: { ...software, packages: machine.packages } }, programs };
+  }
+
+  async #trouble(health: Health, isResuming: boolean): Promise<NoTurn | undefined> {
+    const { host, spec } = this.#context;
+    const reason =
+      troubleWithout(host, spec, health) ??
+      (isResuming ? undefined : (anyFault(spec, health) ?? (await ownPoolFault(this.#context))));
+    return reason === undefined ? undefined : waiting(reason);
+  }
+
+  async #loss(steps: readonly Step[]): Promise<NoTurn | undefined> {
+    return steps.some(({ kind }) => kind === 'switchover') ? switchoverLoss(this.#context) : undefined;
+  }
+
+  async #recheck(steps: readonly Step[], planned: Health): Promise<NoTurn | undefined> {
+    const health = await readNodeHealth(this.#context);
+    if (leaderOf(health.members)?.name !== leaderOf(planned.members)?.name) return waiting('the primary has changed');
+    return (await this.#trouble(health, false)) ?? this.#loss(steps);
+  }
+
+  #executors(beforeReboot: () => Promise<void>): Partial<Executors> {
+    return {
+      checkWithout: async (runner, step) => {
+        await runner.until(OVERRIDING_MS, () => overridingOperation().catch(reasonOf));
+        await checkWithout(runner, step, () => readNodeHealth(this.#context));
+      },
+      // New package lists could make apt do something else than what was checked.
+      install: (runner, { packages }) => runApt(runner, [script('apply/apt.sh', 'install', ...packages)]),
+      async reboot(runner, step) {
+        await beforeReboot();
+        await UPDATE_EXECUTORS.reboot(runner, step);
+      },
+    };
+  }
+
+  /** The turn's hold on alerts stays the same in every step. */
+  #execute(actions: readonly Action[], operation?: RunningOperation, executors?: Partial<Executors>): Promise<void> {
+    const steps = actions.map((action) => ({ ...action, host: this.#context.host }));
+    const plan = { stages: [{ title: 'Update', isParallel: false, steps }], isComplete: true, notes: [] };
+    const context = { ...this.#context, executors: { ...UPDATE_EXECUTORS, ...executors } };
+    const { id, signal, progress } = operation ?? UNRECORDED;
+    return executePlan(plan, context, this.#terminal, {
+      id,
+      signal,
+      progress,
+      confirm: async () => operation?.confirm(),
+    });
+  }
+}
+
+function waiting(reason: string): NoTurn {
+  return { state: 'waiting', reason };
+}
+
+function stepsFor(input: Pick<UpdateInput, 'spec' | 'hosts' | 'programs' | 'health'>): readonly Step[] | NoTurn {
+  try {
+    return stepsOf(planUpdate({ ...input, files: [], ownAddresses: [], reboot: false, allowDowntime: false }).stages);
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    const { code, message } = error.problem;
+    return { state: code === SETUP_ERRORS.needsDowntime.code ? 'skipped' : 'waiting', reason: message };
+  }
+}
+
+async function overridingOperation(): Promise<string | undefined> {
+  const { dcs, cluster } = await nodeClient();
+  const records = await dcs.operations(cluster).list();
+  const other = records.find(({ kind, state }) => state === 'running' && OVERRIDING_KINDS.has(kind));
+  return other && `${operationText(other)} is running`;
+}

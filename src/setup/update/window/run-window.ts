@@ -1,0 +1,272 @@
+// One node's part in a maintenance window. The process can end after any write: the next one continues from the node's state file and
+// the operation record. See docs/operate/updates.md.
+import { isDeepStrictEqual } from 'node:util';
+import type { RunningOperation } from '../../../client/record/operation.ts';
+import type { Operations } from '../../../client/record/operations.ts';
+import { oneLine } from '../../../core/layout/one-line.ts';
+import { holdFor } from '../../../core/operations/holds.ts';
+import { HOST_UPDATE, unfinishedTurn, updatingNode } from '../../../core/operations/host-update.ts';
+import { WINDOW_ERRORS } from '../../../errors/features/window.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import { type NodeReport, openWindow, type WindowState } from '../../../features/health/facts/window.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
+import { Refusal } from '../../../system/refusal.ts';
+import type { WindowSettings } from '../../render/window-files.ts';
+import { decideRound, enterRound, type FixedVersions, roundSummary, type RoundView, type Situation } from './round.ts';
+
+/** Why a node takes no turn now. */
+export interface NoTurn extends Pick<NodeReport, 'reason' | 'wouldLose'> {
+  readonly state: 'waiting' | 'skipped' | 'current';
+}
+
+/** An update whose packages have been downloaded. */
+export interface Prepared {
+  readonly report: Pick<NodeReport, 'packages' | 'packageCount' | 'reason'>;
+  /** All of the node's packages afterwards. */
+  readonly versions: FixedVersions['packages'];
+  recheck(): Promise<NoTurn | undefined>;
+  /** If the node reboots, this calls `beforeReboot`, and never returns. */
+  run(operation: RunningOperation, beforeReboot: () => Promise<void>): Promise<void>;
+}
+
+/** All I/O of the window. */
+export interface WindowNode {
+  readonly name: string;
+  readonly release: string;
+  readonly operations: Pick<Operations, 'run'>;
+  nowMs(): number;
+  sleep(ms: number): Promise<void>;
+  log(text: string): void;
+  /** Undefined once the window is turned off. */
+  settings(): Promise<WindowSettings | undefined>;
+  load(): Promise<WindowState | undefined>;
+  save(state: WindowState): Promise<void>;
+  read(): Promise<RoundView>;
+  publish(report: NodeReport): Promise<void>;
+  fixVersions(fixed: FixedVersions | undefined): Promise<void>;
+  /** Measures commits while another node is `updating`. Returns the longest wait since the last call. */
+  measure(updating: string | undefined): number | undefined;
+  /** A node that `isResuming` may itself be unhealthy, and gets an update even if that has no steps. */
+  prepare(fixed: FixedVersions['packages'] | undefined, isResuming: boolean): Promise<Prepared | NoTurn>;
+  isRebootDue(): Promise<boolean>;
+  /** Waits until all of the node's services work, or throws. */
+  verify(operation: RunningOperation): Promise<void>;
+}
+
+const POLL_MS = 2_000;
+const RETRY_MS = { first: 5_000, last: 300_000 };
+/** How long a process waits for etcd outside the window, and a resumed turn for the cluster. */
+const PATIENCE_MS = 600_000;
+const REASON_MAX = 400;
+/** They are raised between the installation and the restart. */
+const PACKAGE_ALERTS = ['library_unloadable', 'outdated_binary'];
+
+/** Returns false if it leaves work that it could not finish. */
+export async function runWindow(node: WindowNode): Promise<boolean> {
+  const retry = { atMs: 0, delayMs: RETRY_MS.first };
+  for (let workedMs = node.nowMs(); ; await node.sleep(POLL_MS)) {
+    const settings = await node.settings();
+    if (settings === undefined) return true;
+    const [stored, round] = [await node.load(), openWindow(settings, node.nowMs())];
+    const state = enterRound(stored, round, node.release);
+    if (state === undefined || state.isClosed) return true;
+    if (state !== stored) await node.save(state);
+    const cycle = new Cycle(node, settings, state);
+    try {
+      if ((await cycle.run(retry)) === 'halt') return false;
+      workedMs = node.nowMs();
+    } catch (error) {
+      await cycle.noteError(error);
+      if (round === undefined && node.nowMs() - workedMs > PATIENCE_MS) return false;
+    }
+  }
+}
+
+/** Reads etcd, and carries out one decision. */
+class Cycle {
+  readonly #node: WindowNode;
+  readonly #settings: WindowSettings;
+  #state: WindowState;
+
+  constructor(node: WindowNode, settings: WindowSettings, state: WindowState) {
+    this.#node = node;
+    this.#settings = settings;
+    this.#state = state;
+  }
+
+  async run(retry: { atMs: number; delayMs: number }): Promise<'halt' | void> {
+    const node = this.#node;
+    const situation = await this.#exchange();
+    const decision = decideRound(situation);
+    if (decision.kind === 'halt') return 'halt';
+    if (decision.kind === 'wait') return this.#explain(decision.reason);
+    if (decision.kind === 'close') return this.#close(situation, decision.reason);
+    if (decision.kind === 'resume') return this.#resume(decision.id, situation);
+    if (decision.kind === 'forgetTurn') {
+      const isReleased = this.#state.report.state === 'updating';
+      return this.#save(isReleased ? { state: 'released', reason: 'its update was abandoned' } : {}, {
+        turn: undefined,
+      });
+    }
+    if (node.nowMs() < retry.atMs) return undefined;
+    return this.#begin(situation).finally(() => {
+      retry.atMs = node.nowMs() + retry.delayMs;
+      retry.delayMs = Math.min(2 * retry.delayMs, RETRY_MS.last);
+    });
+  }
+
+  async noteError(error: unknown): Promise<void> {
+    if (this.#state.report.state === 'waiting') await this.#explain(reasonOf(error));
+    else this.#node.log(reasonOf(error));
+  }
+
+  /** Reads the round, and publishes the node's report if etcd has another. */
+  async #exchange(): Promise<Situation> {
+    const node = this.#node;
+    const [view, nowMs, { name }] = [await node.read(), node.nowMs(), node];
+    const updating = updatingNode(view.operations, nowMs);
+    const waitMs = node.measure(updating === name ? undefined : updating);
+    if (waitMs !== undefined && waitMs > (this.#state.report.waitMs ?? -1)) await this.#save({ waitMs });
+    const state = this.#state;
+    if (!isSameJson(view.reports.get(name) ?? {}, state.report)) await node.publish(state.report);
+    const isOpen = openWindow(this.#settings, nowMs) === state.report.round;
+    return { ...view, name, hosts: this.#settings.hosts, state, isOpen, nowMs };
+  }
+
+  async #save(change: Partial<NodeReport>, more: Partial<WindowState> = {}): Promise<void> {
+    const before = this.#state.report;
+    const report = { ...before, ...change };
+    if (report.reason !== undefined) report.reason = oneLine(report.reason).slice(0, REASON_MAX);
+    const isComplete = (change.state === 'updated' || change.state === 'current') && report.reason === undefined;
+    const state = { ...this.#state, ...more, report, ...(isComplete && { completedMs: this.#node.nowMs() }) };
+    if (isSameJson(state, this.#state)) return;
+    await this.#node.save(state);
+    this.#state = state;
+    if (report.state !== before.state || report.reason !== before.reason)
+      this.#node.log([report.state, report.reason ?? []].flat().join(': '));
+  }
+
+  async #explain(reason: string | undefined): Promise<void> {
+    if (reason !== undefined && this.#state.report.state === 'waiting') await this.#save({ reason, wouldLose: false });
+  }
+
+  async #close(situation: Situation, reason: string | undefined): Promise<void> {
+    await this.#explain(reason);
+    if (situation.fixed?.round === this.#state.report.round && unfinishedTurn(situation.operations) === undefined)
+      await this.#node.fixVersions(undefined);
+    const text = roundSummary({ ...situation, state: this.#state });
+    await this.#save({}, { isClosed: true, summary: text === undefined ? undefined : { text, atMs: situation.nowMs } });
+    this.#node.log(text ?? 'the maintenance window has changed no node');
+  }
+
+  #fixedIn({ fixed }: RoundView): FixedVersions['packages'] | undefined {
+    return fixed?.round === this.#state.report.round ? fixed.packages : undefined;
+  }
+
+  async #begin(situation: Situation): Promise<void> {
+    const [node, fixed] = [this.#node, this.#fixedIn(situation)];
+    const prepared = await node.prepare(fixed, false);
+    if ('state' in prepared) return this.#save({ reason: undefined, wouldLose: false, ...prepared });
+    return node.operations.run(this.#request(), async (operation) => {
+      // The download took time, and only the record keeps the other nodes from starting.
+      const obstacle = await prepared.recheck();
+      const now = await this.#exchange();
+      const { kind } = decideRound({ ...now, operations: now.operations.filter(({ id }) => id !== operation.id) });
+      const isSame = isDeepStrictEqual([this.#fixedIn(now), await node.settings()], [fixed, this.#settings]);
+      if (obstacle !== undefined || kind !== 'begin' || !isSame) {
+        const reason = obstacle?.reason ?? 'the cluster or the window changed during the download';
+        throw new Refusal(WINDOW_ERRORS.postponed({ host: node.name, reason }));
+      }
+      if (fixed === undefined) await this.#fix(prepared);
+      await this.#save({}, { turn: { phase: 'installing', starts: 1 } });
+      await this.#holdTurn(operation, () => this.#install(prepared, operation));
+    });
+  }
+
+  #resume(id: string, situation: Situation): Promise<void> {
+    const node = this.#node;
+    const { phase = 'installing', starts = 0 } = this.#state.turn ?? {};
+    return node.operations.run({ ...this.#request(), resumes: id }, async (operation) => {
+      if (operation.previous?.recovery === undefined)
+        throw new Refusal(WINDOW_ERRORS.postponed({ host: node.name, reason: 'an operator has released its turn' }));
+      await this.#save({}, { turn: { phase, starts: starts + 1 } });
+      await this.#holdTurn(operation, async () => {
+        if (phase === 'rebooting' && !(await node.isRebootDue())) return this.#save({ hasRebooted: true });
+        // The repair may be another version. The other nodes must not get the one that failed.
+        const prepared = await this.#prepareAgain(
+          phase === 'retrying' ? undefined : this.#fixedIn(situation),
+          operation,
+        );
+        if (phase === 'retrying') await this.#fix(prepared);
+        await this.#save({}, { turn: { phase: 'installing', starts: starts + 1 } });
+        return this.#install(prepared, operation);
+      });
+    });
+  }
+
+  async #prepareAgain(fixed: FixedVersions['packages'] | undefined, operation: RunningOperation): Promise<Prepared> {
+    const node = this.#node;
+    for (const endMs = node.nowMs() + PATIENCE_MS; ; await node.sleep(RETRY_MS.first)) {
+      operation.signal.throwIfAborted();
+      const prepared = await node.prepare(fixed, true);
+      if (!('state' in prepared)) return prepared;
+      const { state, reason = state } = prepared;
+      if (state !== 'waiting' || node.nowMs() > endMs)
+        throw new Refusal(WINDOW_ERRORS.cannotResume({ host: node.name, reason }));
+      operation.progress({ phase: 'waiting', detail: reason });
+    }
+  }
+
+  #request() {
+    const data = { back_by_ms: null };
+    return { kind: HOST_UPDATE, detail: this.#node.name, requestedBy: 'the maintenance window', data } as const;
+  }
+
+  #fix({ versions }: Prepared): Promise<void> {
+    return this.#node.fixVersions({ round: this.#state.report.round, packages: versions });
+  }
+
+  /** From here on, only success or an operator ends the turn. */
+  async #holdTurn(operation: RunningOperation, work: () => Promise<void>): Promise<void> {
+    const node = this.#node;
+    const hold = holdFor('host restart', { members: [node.name], estimateMs: this.#settings.rebootTimeoutMs });
+    try {
+      await operation.confirm({
+        recovery: `repair ${node.name}, and run "kornakctl setup window --resume" there; or release its turn with "kornakctl operations cancel ${operation.id} --abandon"`,
+        hold: { ...hold, member_alerts: [...hold.member_alerts, ...PACKAGE_ALERTS] },
+      });
+      await work();
+      await node.verify(operation);
+      await this.#save({ state: 'updated' });
+      await this.#node.publish(this.#state.report);
+    } catch (error) {
+      await this.#save(
+        { state: 'updating', reason: firstLine(reasonOf(error)) },
+        { turn: { phase: 'failed', starts: 0 } },
+      );
+      if (!(error instanceof KornakError)) throw error;
+      node.log(error.message);
+      throw new KornakError({ ...error.problem, message: firstLine(error.problem.message) });
+    }
+  }
+
+  async #install(prepared: Prepared, operation: RunningOperation): Promise<void> {
+    // A resumed turn installs only what is left.
+    const { packages = prepared.report.packages, packageCount = prepared.report.packageCount } = this.#state.report;
+    await this.#save({ state: 'updating', reason: prepared.report.reason, wouldLose: false, packages, packageCount });
+    await this.#node.publish(this.#state.report);
+    await prepared.run(operation, async () => {
+      await this.#save({}, { turn: { starts: 1, ...this.#state.turn, phase: 'rebooting' } });
+      await operation.confirm({ data: { back_by_ms: this.#node.nowMs() + this.#settings.rebootTimeoutMs } });
+    });
+  }
+}
+
+function isSameJson(a: object, b: object): boolean {
+  return isDeepStrictEqual(JSON.parse(JSON.stringify(a)), JSON.parse(JSON.stringify(b)));
+}
+
+/** The other lines quote the host's logs, which do not belong in etcd. */
+function firstLine(text: string): string {
+  return text.split('\n', 1).join('');
+}
