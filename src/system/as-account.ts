@@ -12,7 +12,7 @@ export interface SystemAccount {
 type Command = readonly [program: string, args: readonly string[]];
 
 /** A service manager may give the agent CPU priority. That would be useless if PostgreSQL, a clone or a backup inherited it. */
-export function atNormalPriority(program: string, args: readonly string[]): Command {
+function atNormalPriority(program: string, args: readonly string[]): Command {
   const priority = getPriority();
   return priority < 0 ? ['nice', ['-n', String(-priority), '--', program, ...args]] : [program, args];
 }

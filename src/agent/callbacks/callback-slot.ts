@@ -1,10 +1,11 @@
 import { spawn } from 'node:child_process';
 import type { Log } from '../../ports/log.ts';
-import { atNormalPriority } from '../../system/as-account.ts';
+import { asAccount } from '../../system/as-account.ts';
 import { userEnvironment } from '../../system/child-environment.ts';
 import { UNKILLABLE } from '../../system/run-program.ts';
 import { spawned } from '../../system/spawned.ts';
 import { killTree } from './kill-tree.ts';
+import { accountForNamedPrograms } from '../../system/named-programs.ts';
 
 export interface CallbackProgram {
   /** The action and the role, for the log. */
@@ -80,9 +81,10 @@ export class CallbackSlot {
 
   #start({ title, words, timeoutMs }: CallbackProgram): void {
     const [program = '', ...rest] = words;
-    const [command, args] = atNormalPriority(program, rest);
+    const runAs = accountForNamedPrograms();
+    const [command, args] = asAccount(runAs, program, rest);
     const startedMs = performance.now();
-    const env = userEnvironment(process.env, undefined);
+    const env = userEnvironment(process.env, runAs);
     const child = spawned(() => spawn(command, args, { detached: true, env, stdio: ['ignore', 'pipe', 'pipe'] }));
     if (typeof child === 'string') {
       this.#log.log('WARNING', `callback ${title}: could not be started: ${child}`);

@@ -4,6 +4,7 @@ import { delimiter, join } from 'node:path';
 import type { Observed } from './observed.ts';
 import type { Environment } from '../sources/environment.ts';
 import type { LocalConfig } from '../local-config.ts';
+import { accountForNamedPrograms } from '../../system/named-programs.ts';
 
 /** Whether the programs of callbacks and hooks exist. As in Patroni, a missing one does not stop the agent from starting. */
 export async function checkCommands(
@@ -26,7 +27,18 @@ export async function checkCommands(
       { kind: 'unusableProgram', path, value: words?.join(' '), reason, remedy, severity: 'unreachable' } as const,
     ];
   });
-  return (await Promise.all(checked)).flat();
+  return [
+    ...(await Promise.all(checked)).flat(),
+    ...(commands.some(([, words]) => words !== undefined) ? unprivileged() : []),
+  ];
+}
+
+function unprivileged(): readonly Observed[] {
+  if (accountForNamedPrograms() === undefined) return [];
+  const reason =
+    'the account postgres can change this configuration, so its callbacks and other programs run as postgres, not as root';
+  const remedy = 'run Kornak as postgres, or give the file and the directories above it to root';
+  return [{ kind: 'ineffectiveSecurity', path: [], value: undefined, reason, remedy, severity: 'warning' }];
 }
 
 async function programProblem(program: string, env: Environment): Promise<string | undefined> {

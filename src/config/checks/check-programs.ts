@@ -7,6 +7,8 @@ import type { Observed } from './observed.ts';
 import type { Environment } from '../sources/environment.ts';
 import { dataDirectoryMajor, findBinDir, missingPrograms, PROGRAMS, REQUIRED_PROGRAMS } from './find-bin-dir.ts';
 import type { LocalConfig } from '../local-config.ts';
+import { asAccount } from '../../system/as-account.ts';
+import { accountForNamedPrograms } from '../../system/named-programs.ts';
 
 const VERSION_WAIT_MS = 5000;
 
@@ -76,7 +78,8 @@ async function compareVersions(
 
 async function postgresMajor(program: string): Promise<string | { readonly isSlow: boolean }> {
   try {
-    const { stdout } = await promisify(execFile)(program, ['--version'], { timeout: VERSION_WAIT_MS });
+    const [command, args] = asAccount(accountForNamedPrograms(), program, ['--version']);
+    const { stdout } = await promisify(execFile)(command, args, { timeout: VERSION_WAIT_MS });
     return / ([0-9]+)/.exec(stdout)?.[1] ?? { isSlow: false };
   } catch (error) {
     return { isSlow: (error as ExecFileException).killed === true };

@@ -1,14 +1,16 @@
 import { existsSync, readFile, stat } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { finding, type FindingKind } from '../finding.ts';
 import { decodeText } from '../yaml/decode-text.ts';
 import { LENGTH_MAX, TOO_LARGE } from '../yaml/limits.ts';
 import { readYaml, type YamlFile } from '../yaml/yaml-file.ts';
+import { CONFIG_PATHS } from '../../system/config-paths.ts';
 
 /** Reads a file, or the `.yml` and `.yaml` files of a directory in name order. An unreadable file yields an error finding. */
 export async function readConfigPath(path: string): Promise<readonly YamlFile[]> {
+  CONFIG_PATHS.add(resolve(path));
   const file = await readOne(path);
   if (file !== 'directory') return [file];
   try {

@@ -7,6 +7,7 @@ import type { MemberSetup, MemberStatus, StateMessage } from '../../core/model/f
 import type { LocalMember, Query, SqlOptions } from '../feature.ts';
 import { KeptConnection } from './kept-connection.ts';
 import { sqlOn } from './run-sql.ts';
+import { CONFIG_PATHS } from '../../system/config-paths.ts';
 
 export class AttachedMember implements LocalMember {
   readonly configPaths: readonly string[];
@@ -29,6 +30,7 @@ export class AttachedMember implements LocalMember {
       binDir: this.binDir,
       runAs: this.runAs,
     } = setup);
+    for (const path of this.configPaths) CONFIG_PATHS.add(path);
     const config = configOf(setup);
     if (config === undefined) throw new Error("the member's configuration is invalid");
     this.#config = config;

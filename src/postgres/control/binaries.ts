@@ -9,6 +9,7 @@ import { askProgram } from '../../system/run-program.ts';
 import { isSafeBinDir, readUpgradeFile } from '../../system/upgrade-file.ts';
 import { directoryVersion } from '../data/data-directory.ts';
 import { withHint } from '../problems.ts';
+import { accountForNamedPrograms } from '../../system/named-programs.ts';
 
 /** The required programs and their Debian packages (`N` is the major version). */
 const TOOLS: Readonly<Record<string, string>> = {
@@ -43,7 +44,7 @@ export async function findBinaries(
   if (dir === undefined) return missing(POSTGRES_ERRORS.notInstalled());
   const absent = Object.keys(TOOLS).filter((tool) => !isExecutable(programIn(dir, tool, options)));
   const program = programIn(dir, 'postgres', options);
-  const version = await askProgram({ program, args: ['--version'], runAs: undefined, deadline });
+  const version = await askProgram({ program, args: ['--version'], runAs: accountForNamedPrograms(), deadline });
   const majorVersion = majorVersionFromText(version ?? '');
   if (absent.length > 0) return missing(programsMissing(dir, absent, majorVersion));
   if (majorVersion === undefined) return missing(POSTGRES_ERRORS.versionUnknown({ dir }));

@@ -2,6 +2,7 @@ import { LSN_ZERO, lsnFromText, type Lsn } from '../../core/model/lsn.ts';
 import type { ControlData, ControlState } from '../../core/model/local-postgres.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { lastLines, runProgram } from '../../system/run-program.ts';
+import { accountForNamedPrograms } from '../../system/named-programs.ts';
 
 export interface ControlFile {
   readonly control: ControlData;
@@ -35,7 +36,13 @@ export async function readControlData(
   dataDir: string,
   deadline: Deadline,
 ): Promise<ControlFile | string> {
-  const result = await runProgram({ program, args: [dataDir], runAs: undefined, deadline, env: { LC_ALL: 'C' } });
+  const result = await runProgram({
+    program,
+    args: [dataDir],
+    runAs: accountForNamedPrograms(),
+    deadline,
+    env: { LC_ALL: 'C' },
+  });
   if (result.kind !== 'exited' || result.code !== 0) {
     return `${program} could not read ${dataDir}: ${lastLines(result.stderr, 3)}`;
   }

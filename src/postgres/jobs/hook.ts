@@ -1,6 +1,7 @@
 import { atMost, type Deadline, deadlineIn, within } from '../../system/deadline.ts';
 import type { Hook } from '../options.ts';
 import { programFailure, runProgram, UNKILLABLE } from '../../system/run-program.ts';
+import { accountForNamedPrograms } from '../../system/named-programs.ts';
 
 /** Longer than the grace period between SIGTERM and SIGKILL. */
 const END_MS = 3_000;
@@ -13,7 +14,7 @@ export async function runHook(
 ): Promise<string | undefined> {
   const [program = '', ...args] = words;
   const limit = atMost(deadline, timeoutMs);
-  const running = runProgram({ program, args, inherits: true, runAs: undefined, deadline: limit });
+  const running = runProgram({ program, args, inherits: true, runAs: accountForNamedPrograms(), deadline: limit });
   const result = (await within(running, limit)) ?? (await within(running, deadlineIn(deadline.clock, END_MS)));
   if (result === undefined) return `${name} timed out and could not be killed; continuing without it. ${UNKILLABLE}`;
   return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(name, result);

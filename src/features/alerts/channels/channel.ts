@@ -9,6 +9,7 @@ import { type Attempt, attempt } from './attempt.ts';
 import { type HttpRequest, secretsInUrl, sendHttp } from './http.ts';
 import { type Notification, payloadOf, subjectOf, textOf } from './notification.ts';
 import { sendMail } from './smtp.ts';
+import { accountForNamedPrograms } from '../../../system/named-programs.ts';
 
 export interface Channel extends Pick<ChannelSettings, 'name' | 'type' | 'minSeverity'> {
   /** Equal on all members that send to the same destination, so that only one of them has to. */
@@ -110,7 +111,7 @@ function command([program = '', ...args]: ChannelTarget<'command'>, timeoutMs: n
       const result = await runProgram({
         program,
         args,
-        runAs: undefined,
+        runAs: accountForNamedPrograms(),
         inherits: true,
         // The signal ends the program at the timeout. An equal deadline would race with it.
         deadline: deadlineIn(clock, 2 * timeoutMs, signal),

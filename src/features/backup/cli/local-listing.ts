@@ -1,5 +1,5 @@
 // Reads a repository without the cluster: with the configuration that the agent left on this host, or with the member's file.
-import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { chown, mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { backupDirOf } from '../../../config/features/backup-commands.ts';
@@ -30,6 +30,7 @@ import { stanzaOf } from '../../repository/pgbackrest/config.ts';
 import { type Repository, writeRepository, writtenRepository } from '../../repository/pgbackrest/repository.ts';
 import { assertSupports, checkProgram, isAtLeast } from '../../repository/pgbackrest/run.ts';
 import type { BackupListing } from '../../repository/status.ts';
+import { accountForNamedPrograms, postgresIfItControls } from '../../../system/named-programs.ts';
 
 interface Wanted {
   readonly cluster?: string | undefined;
@@ -85,7 +86,10 @@ async function readWith(settings: BackupSettings, stanza: string, wanted: Wanted
   const dir = await mkdtemp(join(tmpdir(), 'kornak-backup-'));
   try {
     const deadline = deadlineIn(PROCESS_CLOCK, READ_MS);
-    const repository = await writeRepository({ settings, stanza, dir }, undefined, deadline);
+    const runAs = accountForNamedPrograms();
+    // The account gets the directory only after root has finished writing there.
+    const repository = await writeRepository({ settings, stanza, dir }, runAs, deadline);
+    if (runAs !== undefined) await chown(dir, runAs.uid, runAs.gid);
     assertSupports(await checkProgram(repository, undefined, deadline), settings.repository);
     return await listingFrom(repository, wanted.time);
   } finally {
@@ -139,6 +143,8 @@ async function generatedReaders(
 
 /** Root must not run pgBackRest with a configuration that another account can change. */
 async function accountOwning(dir: string): Promise<SystemAccount | undefined> {
+  const postgres = accountForNamedPrograms() ?? postgresIfItControls(dir);
+  if (postgres !== undefined) return postgres;
   const { uid, gid } = await stat(dir);
   return process.getuid?.() === 0 && uid !== 0 ? { user: String(uid), uid, gid } : undefined;
 }
