@@ -20,6 +20,8 @@ export interface ApiSettings {
   /** Host '' or '*' means all addresses. Port 0 picks a free port. */
   readonly listen: { readonly host: string; readonly port: number };
   readonly authentication?: BasicAuthentication | undefined;
+  /** Accepted too, with the same user name. */
+  readonly secondPassword?: Redacted<string> | undefined;
   readonly tls?: ApiTls | undefined;
   /** Hosts, addresses and networks that may send modifying requests. */
   readonly allowlist?: readonly string[] | undefined;

@@ -25,6 +25,7 @@ import { RECOVER_ERRORS } from './features/recover.ts';
 import { REBUILD_ERRORS } from './features/rebuild.ts';
 import { RESTORE_ERRORS } from './features/restore.ts';
 import { ROUTING_ERRORS } from './features/routing.ts';
+import { SECRETS_ERRORS } from './features/secrets.ts';
 import { SETUP_ERRORS } from './features/setup.ts';
 import { UPGRADE_ERRORS } from './features/upgrade.ts';
 import { WINDOW_ERRORS } from './features/window.ts';
@@ -50,6 +51,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Switching between two clusters', prefix: 'KN25', errors: CLUSTER_SWITCH_ERRORS },
   { title: 'Recovering from the loss of etcd', prefix: 'KN26', errors: RECOVER_ERRORS },
   { title: 'Lost secrets, and rebuilding from backups', prefix: 'KN27', errors: REBUILD_ERRORS },
+  { title: 'Replacing secrets', prefix: 'KN275', errors: SECRETS_ERRORS },
   { title: 'The fire drill', prefix: 'KN28', errors: DRILL_ERRORS },
   { title: 'Updating whole machines', prefix: 'KN295', errors: WINDOW_ERRORS },
   { title: 'Configuration', prefix: 'KN3', errors: CONFIG_ERRORS },

@@ -7,6 +7,8 @@ import { addPlanOptions } from '../ctl/plan-options.ts';
 import { addRecover } from './recover/command.ts';
 import type { RebuildOptions } from './rebuild/rebuild.ts';
 import type { ReplaceCaOptions } from './replace-ca.ts';
+import type { ReplaceSecretsOptions } from './replace-secrets.ts';
+import { SECRET_KINDS } from './credentials/secret-kinds.ts';
 import type { UpdateOptions } from './update/update.ts';
 
 type Flags = Omit<RebuildOptions, 'file'> & { readonly fromBackup?: boolean };
@@ -120,6 +122,17 @@ function addReplaceCa(setup: Command, { terminal, done }: Context): void {
     });
 }
 
+function addReplaceSecrets(setup: Command, { terminal, done }: Context): void {
+  addPlanOptions(setup.command('replace-secrets <file>'))
+    .description("Replace the cluster's own passwords; then, with --finish, the CA and the users' passwords")
+    .option('--finish', 'the applications have the new ca.crt, and are ready for their new passwords')
+    .addOption(new Option('--only <kinds...>', 'replace only these').choices(SECRET_KINDS))
+    .action(async (file: string, flags: Omit<ReplaceSecretsOptions, 'file'>) => {
+      const { replaceSecrets } = await import('./replace-secrets.ts');
+      done(await replaceSecrets({ ...flags, file }, terminal));
+    });
+}
+
 function withUpdateOptions(command: Command): Command {
   return addPlanOptions(command)
     .option('--reboot', 'also reboot each host')
@@ -151,6 +164,7 @@ const setupCommand: CommandDefinition = (program, parts) => {
       done(await planOrApply({ ...flags, file, isDryRun: dryRun === true }, terminal));
     });
   addReplaceCa(setup, { terminal, done });
+  addReplaceSecrets(setup, { terminal, done });
   addRecover(setup, { terminal, done });
   withUpdateOptions(setup.command('update <file>'))
     .description('Install new versions of the programs, one host at a time')

@@ -28,7 +28,7 @@ import { type Secrets, vitalCertificatesOf } from './render/secrets.ts';
 import { accessing } from './cluster-file/accessing.ts';
 import { readSecrets, saveSecrets, secretsDirOf } from './credentials/directory.ts';
 import { recoverSecrets } from './credentials/from-hosts.ts';
-import { isReady, ownFile } from './observe/facts.ts';
+import { ownFile } from './observe/facts.ts';
 import { jsonOf, kornakctl } from './observe/live-cluster.ts';
 import { answerOf, type Observer } from './observe/observe.ts';
 import { carryOut } from './reconcile/plan-and-apply.ts';
@@ -39,12 +39,15 @@ import { type Prepared, preparePlan, readHosts } from './reconcile/prepare-plan.
 import { withConnections } from './remote/connections.ts';
 import { UNITS } from './render/layout.ts';
 import { createAuthority, issueCertificate } from '../features/admin/tls/authority.ts';
+import { unreadyHosts } from './reconcile/replace-passwords.ts';
 
 export interface ReplaceCaOptions extends PlanFlags {
   readonly file: string;
   readonly finish?: boolean;
   readonly caCert?: string;
   readonly caKey?: string;
+  /** The command that runs this, and has shown a plan of its own. */
+  readonly partOf?: string;
 }
 
 interface Run {
@@ -63,6 +66,24 @@ const STATUS_MS = 60_000;
 const TLS_STATUS = z.array(z.object({ host: z.string(), services: z.array(z.string()), status: z.string() }));
 
 export async function replaceCa(options: ReplaceCaOptions, terminal: Terminal): Promise<number> {
+  const { dir, outcome } = await advanceCaReplacement(options, terminal);
+  const bundle = shellQuote(join(dir, 'ca.crt'));
+  if (outcome === 'replaced')
+    terminal.out(
+      `The CA is replaced. ${bundle} now has only the new one. Give it to the clients, and back up ${shellQuote(dir)} again.`,
+    );
+  if (outcome === 'trusted') {
+    terminal.out(`All hosts trust both CAs. Give ${bundle}, which has both, to every client. Then run:`);
+    terminal.out(`  kornakctl setup replace-ca ${shellQuote(options.file)} --finish`);
+  }
+  return 0;
+}
+
+/** Runs the current phase, or with `finish` all that remain. */
+export async function advanceCaReplacement(
+  options: ReplaceCaOptions,
+  terminal: Terminal,
+): Promise<{ readonly dir: string; readonly outcome: 'shown' | 'trusted' | 'replaced' }> {
   const spec = await readClusterFile(options.file);
   const dir = secretsDirOf(options.file, spec.name);
   const saved = await readSecrets(dir);
@@ -85,18 +106,10 @@ export async function replaceCa(options: ReplaceCaOptions, terminal: Terminal): 
     for (const phase of phases) if (!(await runPhase(phase, run))) return false;
     return true;
   });
-  if (!isApplied) return 0;
-  const bundle = shellQuote(join(dir, 'ca.crt'));
-  if (isExpired || phases.at(-1) === 'retire') {
-    await saveSecrets(dir, replacementRecord(replacement, 'done'));
-    terminal.out(
-      `The CA is replaced. ${bundle} now has only the new one. Give it to the clients, and back up ${shellQuote(dir)} again.`,
-    );
-  } else {
-    terminal.out(`All hosts trust both CAs. Give ${bundle}, which has both, to every client. Then run:`);
-    terminal.out(`  kornakctl setup replace-ca ${shellQuote(options.file)} --finish`);
-  }
-  return 0;
+  if (!isApplied) return { dir, outcome: 'shown' };
+  if (!isExpired && phases.at(-1) !== 'retire') return { dir, outcome: 'trusted' };
+  await saveSecrets(dir, replacementRecord(replacement, 'done'));
+  return { dir, outcome: 'replaced' };
 }
 
 /** The one in progress, or a new one. */
@@ -173,12 +186,13 @@ async function showAndApply(
 ): Promise<boolean> {
   const { plan, secretsDir } = prepared;
   const hasSteps = plan.stages.length > 0;
-  for (const line of [...planLines(plan, false), ...summaryLines(prepared.summary)]) terminal.out(line);
+  if (options.partOf === undefined)
+    for (const line of [...planLines(plan, false), ...summaryLines(prepared.summary)]) terminal.out(line);
   if (options.dryRun === true) return false;
   if (hasSteps && options.force !== true && !(await terminal.confirm('Apply this plan?')))
     throw new Refusal(SETUP_ERRORS.declined());
   await saveSecrets(secretsDir, record);
-  await carryOut(prepared, observer.shellFor, terminal, 'replace-ca');
+  await carryOut(prepared, observer.shellFor, terminal, options.partOf ?? 'replace-ca');
   return true;
 }
 
@@ -194,16 +208,8 @@ function checkSameVersion({ base, observation }: Prepared): void {
     );
 }
 
-/** A host that missed a phase would be locked out by the next one. */
-function checkReady({ plan, observation: { hosts, leaving, cluster } }: Prepared): void {
-  const unready = [
-    ...hostsWith('database', hosts).filter(
-      ({ name }) => !plan.isComplete || !cluster?.members.some((each) => each.name === name && isReady(each)),
-    ),
-    ...hosts.filter(({ facts }) => facts.manifest === undefined),
-    ...leaving,
-  ];
-  const names = [...new Set(unready.map(({ name }) => name))].join(', ');
+function checkReady(prepared: Prepared): void {
+  const names = unreadyHosts(prepared);
   if (names !== '') throw new Refusal(SETUP_ERRORS.notReadyForCa({ names }));
 }
 

@@ -21,14 +21,14 @@ export class Admission {
 
   /** Checks a modifying request. Returns the refusal, or undefined if the request is allowed. */
   async refusal({ socket, headers }: IncomingMessage, endpoint: Endpoint): Promise<Answer | undefined> {
-    const { tls, authentication } = this.#settings();
+    const { tls, authentication, secondPassword } = this.#settings();
     const allowed = this.#allowed(endpoint);
     if (allowed !== undefined && !(await this.#allowlist.has(allowed, socket.remoteAddress)))
       return errorText(403, API_ERRORS.accessDenied());
     // Node.js 20 reports a resumed session as authorized even if the client never sent a certificate.
     const isKnown = socket instanceof TLSSocket && socket.authorized && 'raw' in socket.getPeerCertificate();
     if ((tls?.verifyClient ?? 'none') !== 'none' && !isKnown) return errorText(403, API_ERRORS.certificateRequired());
-    return refusal(authentication, headers.authorization);
+    return refusal(authentication, headers.authorization, secondPassword);
   }
 
   /** Undefined if all addresses are allowed. */

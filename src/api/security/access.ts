@@ -13,12 +13,18 @@ export interface BasicAuthentication {
 export function refusal(
   authentication: BasicAuthentication | undefined,
   header: string | undefined,
+  secondPassword?: Redacted<string>,
 ): Answer | undefined {
   if (authentication === undefined) return undefined;
   if (header === undefined) return denied(API_ERRORS.credentialsMissing());
-  const pair = `${authentication.username}:${authentication.password.reveal()}`;
-  const expected = `Basic ${Buffer.from(pair, 'utf8').toString('base64')}`;
-  return timingSafeEqual(digest(header), digest(expected)) ? undefined : denied(API_ERRORS.credentialsWrong());
+  const matches = (password: string): boolean => {
+    const pair = Buffer.from(`${authentication.username}:${password}`, 'utf8');
+    return timingSafeEqual(digest(header), digest(`Basic ${pair.toString('base64')}`));
+  };
+  // A template may leave the second password empty, which must not open the API.
+  const second = secondPassword?.reveal() ?? '';
+  const isAccepted = matches(authentication.password.reveal()) || (second !== '' && matches(second));
+  return isAccepted ? undefined : denied(API_ERRORS.credentialsWrong());
 }
 
 /** The constant-time comparison needs inputs of equal length. */

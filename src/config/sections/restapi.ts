@@ -36,6 +36,11 @@ const SETTINGS = {
     description: 'Address and port at which other members reach this REST API.',
   }),
   ...basicAuthentication('RESTAPI', 'Credentials required for requests that change something.'),
+  secondPassword: secret({
+    key: 'second_password',
+    description:
+      'Another password that this member accepts but does not send, for changing the password without refused requests.',
+  }),
   certFile: text({
     key: 'certfile',
     env: 'RESTAPI_CERTFILE',
@@ -133,6 +138,7 @@ export function threadSetting(key: string, env: string, types: LocalInfo['types'
 export const RESTAPI = section(SETTINGS, {
   ignored: {
     keyPasswordFile: fileOf(SETTINGS.keyPassword),
+    secondPasswordFile: fileOf(SETTINGS.secondPassword),
     poolSize: threadSetting('thread_pool_size', 'RESTAPI_THREAD_POOL_SIZE', ['integer']),
   },
   // `ctl` inherits the CA file even if this member does not serve HTTPS.

@@ -63,7 +63,7 @@ export const SETUP_ERRORS = {
   otherAuthority: defineError({
     code: 'KN0805',
     message: '{host} trusts another certificate authority than ca.crt in {dir}',
-    hint: 'copy the secrets directory from where the cluster was set up; if that is lost, move this one away, and setup recovers what the hosts have',
+    hint: 'copy the secrets directory from where the cluster was set up, or its CA was last replaced; if that is lost, move this one away, and setup recovers what the hosts have',
   }),
   otherPassphrase: defineError({
     code: 'KN0867',

@@ -15,6 +15,7 @@ export const ADMIN_API = {
   commitRotation: endpoint('POST', '/rotation/:id/commit', z.object({})),
   activateRotation: endpoint('POST', '/rotation/:id/activate', ROTATION_STATUS),
   forgetRotation: endpoint('POST', '/rotation/:id/forget', z.object({})),
+  restPassword: endpoint('POST', '/rest-password', z.object({ is_sent: z.boolean() })),
   certificates: endpoint('GET', '/certificates', z.array(INSTALLED_CERTIFICATE)),
   installCertificates: endpoint('POST', '/certificates', z.object({})),
 };

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
@@ -125,6 +126,15 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
     async handle({ params: { id = '' }, body }, admin) {
       await admin.exclusively(() => admin.rotation.forget(id, body.phase));
       return ok({});
+    },
+  }),
+  route({
+    ...ADMIN_API.restPassword,
+    doc: 'Whether the REST API password that this member sends to the others has the hash `sha256`. It changes nothing.',
+    body: z.object({ sha256: z.string() }),
+    handle({ body }, { context }) {
+      const sent = context.member.config().ctl.authentication?.password.reveal() ?? '';
+      return ok({ is_sent: createHash('sha256').update(sent).digest('hex') === body.sha256 });
     },
   }),
   route({

@@ -31,6 +31,8 @@ import { assignRoles } from './host-roles.ts';
 import { checkRepositories } from './repositories.ts';
 import { windowOf } from './updates-section.ts';
 import { secretNameIn } from './value-kinds.ts';
+import { SECRETS_ERRORS } from '../../errors/features/secrets.ts';
+import { postgresIfItControls } from '../../system/named-programs.ts';
 
 const HEALTH_PORT = 5002;
 const RESERVED_ROLES = new Set([...Object.values(SYSTEM_ROLES), AUTH_USER, PROBE_NAME, 'pgbouncer', 'public', 'none']);
@@ -53,7 +55,11 @@ export async function readClusterFile(path: string): Promise<ClusterSpec> {
   const isDirectory = (await stat(path).catch(() => undefined))?.isDirectory() === true;
   const [file] = isDirectory ? [] : await readConfigPath(path);
   if (file === undefined) throw new Refusal(SETUP_ERRORS.cannotAccess({ path, detail: 'it is a directory' }));
-  return { ...decodeClusterFile(file, path), text: decodeText(await readFile(path)) };
+  const spec = decodeClusterFile(file, path);
+  // The file may have come from a node, whose copy belongs to postgres.
+  if (spec.ssh.configFile !== undefined && postgresIfItControls(spec.ssh.configFile) !== undefined)
+    throw new Refusal(SECRETS_ERRORS.unsafeSshConfig({ path: spec.ssh.configFile }));
+  return { ...spec, text: decodeText(await readFile(path)) };
 }
 
 export function decodeClusterText(text: string, path: string): ClusterSpec {

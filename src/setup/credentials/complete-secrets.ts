@@ -11,13 +11,15 @@ import {
 import { passwordInAuthFile } from '../../features/routing/pgbouncer/config.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
-import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
 import { ownFile, trustedBy } from '../observe/facts.ts';
-import { ETCD_SECRETS, passwordPath, PATHS, SYSTEM_PASSWORDS } from '../render/layout.ts';
+import { passwordPath, PATHS, SYSTEM_PASSWORDS } from '../render/layout.ts';
 import { createAuthority } from '../../features/admin/tls/authority.ts';
-import { certificatesOf, secretLine, type Secrets } from '../render/secrets.ts';
+import { certificatesOf, SECOND_API_PASSWORD, secretLine, type Secrets } from '../render/secrets.ts';
 import { type Authorities, authoritiesDuring, hasExpired, replacementIn } from './ca-replacement.ts';
 import { type CertificateContext, certificateFor, type KnownHost } from './host-certificate.ts';
+import { AGENT_ROLES } from '../../features/admin/agent-roles.ts';
+import { apiPasswordsOn, apiSecrets } from './api-passwords.ts';
+import { REPLACEMENT_FILE, secretNamesIn } from './names.ts';
 
 export function userPasswordName(user: string): string {
   return `users/${user.replaceAll(/[^\p{L}\p{N}_-]/gu, (character) => `%${Buffer.from(character).toString('hex')}`)}.password`;
@@ -54,8 +56,10 @@ export async function completeSecrets(request: SecretsRequest): Promise<Secrets>
 
 /** Throws Refusal if the nodes disagree. */
 export function passwordsOnHosts(hosts: readonly KnownHost[]): Secrets {
-  const secrets = new Map<string, string>();
-  for (const name of SYSTEM_PASSWORDS) {
+  const api = apiPasswordsOn(hosts);
+  const secrets = new Map(api && apiSecrets(api));
+  if (api?.second === undefined) secrets.delete(SECOND_API_PASSWORD);
+  for (const name of AGENT_ROLES) {
     const used = new Set(hosts.flatMap(({ facts }) => ownFile(facts, passwordPath(name)) ?? []).map(secretFromText));
     if (used.size > 1) throw new Refusal(SETUP_ERRORS.passwordsDiffer({ path: passwordPath(name) }));
     for (const password of used) secrets.set(`${name}.password`, `${password}\n`);
@@ -67,12 +71,7 @@ export function passwordsOnHosts(hosts: readonly KnownHost[]): Secrets {
 
 /** Throws Refusal with every secret that the cluster file names, and that is missing or empty. */
 export function checkNamedSecrets({ spec, stored, dir }: Pick<SecretsRequest, 'spec' | 'stored' | 'dir'>): void {
-  const named = new Set(ETCD_SECRETS.flatMap((key) => spec.existingEtcd?.[key] ?? []));
-  withSecrets({ ...featureSections(spec), member: spec.adopt?.member }, (name) => {
-    named.add(name);
-    return name;
-  });
-  const missing = [...named].filter((name) => secretLine(stored, name) === '');
+  const missing = secretNamesIn(spec).filter((name) => secretLine(stored, name) === '');
   if (missing.length > 0) throw new Refusal(SETUP_ERRORS.secretMissing({ names: missing.join(', '), dir }));
 }
 
@@ -101,8 +100,12 @@ function isExpected(trusted: string | undefined, { issuer, published, earlier = 
   return issuer.key === '' && certificatesIn(trusted).every((each) => known.has(String(each)));
 }
 
-/** What the user has to do about the CA. */
+/** What the user has to do about the CA, or an unfinished replacement. */
 export function authorityNotes(secrets: Secrets, dir: string, now: Date): readonly string[] {
+  if (secrets.has(REPLACEMENT_FILE))
+    return [
+      'Secrets are being replaced, and some old ones still work. Continue with "kornakctl setup replace-secrets".',
+    ];
   if (replacementIn(secrets, dir) !== undefined)
     return [
       `The CA is being replaced. When all clients have ${dir}/ca.crt, run "kornakctl setup replace-ca --finish" with this file.`,

@@ -4,12 +4,12 @@ import { chmod, readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { ensureDirectory, writeFileIfChanged } from '../../system/write-file.ts';
+import { ensureDirectory, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 import { accessing } from '../cluster-file/accessing.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
 import { sha256 } from '../observe/host-facts.ts';
 import { RECORDED_HOSTS, recordedHosts } from '../render/manifest.ts';
-import { type Secrets } from '../render/secrets.ts';
+import { SECOND_API_PASSWORD, type Secrets } from '../render/secrets.ts';
 
 const HOSTS_FILE = 'hosts.json';
 const HOSTS = z.object({ version: z.literal(1), hosts: RECORDED_HOSTS });
@@ -40,10 +40,16 @@ export function saveSecrets(dir: string, secrets: Secrets): Promise<void> {
     await chmod(dir, 0o700);
     const before = await readSecrets(dir);
     for (const [name, content] of new Map([['.gitignore', '*\n'], ...secrets])) {
-      if (before.get(name) === content) continue;
+      if (before.get(name) === content || name === SECOND_API_PASSWORD) continue;
       await ensureDirectory(dirname(join(dir, name)), undefined);
       await writeFileIfChanged({ path: join(dir, name), mode: 0o600, owner: undefined }, content);
     }
+  });
+}
+
+export function removeSecrets(dir: string, names: readonly string[]): Promise<void> {
+  return accessing(dir, async () => {
+    for (const name of names) await removeFile(join(dir, name));
   });
 }
 

@@ -49,7 +49,7 @@ function withPassphrases(
 }
 
 /** The secret's name for each passphrase setting. */
-function passphraseNames({ backup = {} }: ClusterSpec): ReadonlyMap<string, string> {
+export function passphraseNames({ backup = {} }: ClusterSpec): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   withSecrets(backup, (name, path) => {
     if (path.at(-1) === 'passphrase') names.set(path.join('.'), name);

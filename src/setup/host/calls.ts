@@ -10,6 +10,8 @@ import {
 import { AWAIT_ARCHIVING, CREATE_ROLES, QUERY_SERVER, SWITCH_AND_RETURN } from '../adopt/old-server.ts';
 import { CHANGE_ACCESS, PLAN_DATABASE, READ_ROLES } from '../apply/access-actions.ts';
 import { DROP_SLOTS, READ_OWN_MEMBER } from '../apply/cluster-actions.ts';
+import { CHECK_API_PASSWORDS, SET_PASSWORDS } from '../apply/password-actions.ts';
+import { SWITCH_POOLER } from '../apply/pooler-password.ts';
 import { BEGIN_RECORD, UPDATE_RECORD } from '../apply/recorded.ts';
 import { RELOAD_SERVICE } from '../apply/reload.ts';
 import { MOVE_STOCK_CLUSTER } from '../apply/stock-cluster.ts';
@@ -35,6 +37,9 @@ export const HOST_CALLS: readonly HostCall<never, unknown>[] = [
   READ_ROLES,
   PLAN_DATABASE,
   CHANGE_ACCESS,
+  CHECK_API_PASSWORDS,
+  SET_PASSWORDS,
+  SWITCH_POOLER,
   READ_OWN_MEMBER,
   DROP_SLOTS,
   BEGIN_RECORD,

@@ -14,6 +14,7 @@ import { REBUILD_TITLES } from './rebuild-steps.ts';
 import { stateDirOf, UNITS } from '../render/layout.ts';
 import { UPDATE_TITLES } from './update-steps.ts';
 import type { Action, FileChange, Plan, Step } from './step.ts';
+import { SECRET_TITLES } from './secret-steps.ts';
 
 type Titles = { readonly [Kind in Action['kind']]: (step: Step & { readonly kind: Kind }) => string };
 
@@ -22,6 +23,7 @@ const TITLES: Titles = {
   ...REBUILD_TITLES,
   ...UPDATE_TITLES,
   ...ADOPT_TITLES,
+  ...SECRET_TITLES,
   install: ({ packages, packageFile }) =>
     `install ${[...packages, ...(packageFile === undefined ? [] : [basename(packageFile)])].join(', ')}`,
   disableStock: ({ unit }) => `stop and disable the unused ${unit}`,

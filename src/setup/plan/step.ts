@@ -9,6 +9,7 @@ import type { Unit } from '../render/layout.ts';
 import type { ManagedFile } from '../render/managed-file.ts';
 import type { UpdateAction } from './update-steps.ts';
 import type { RoleChange } from './role-options.ts';
+import type { SecretAction } from './secret-steps.ts';
 
 export interface FileChange {
   readonly path: string;
@@ -17,7 +18,7 @@ export interface FileChange {
   readonly after: ManagedFile | undefined;
 }
 
-export type Action = CommonAction | RebuildAction | UpdateAction | AdoptAction | SetAsideAction;
+export type Action = CommonAction | RebuildAction | UpdateAction | AdoptAction | SetAsideAction | SecretAction;
 
 export type CommonAction =
   | RecoverAction

@@ -13,6 +13,7 @@ import { completeSecrets } from '../credentials/complete-secrets.ts';
 import { secretLine, type Secrets } from '../render/secrets.ts';
 import { appliedHistory, knownHosts, readSecrets, secretsDirOf } from '../credentials/directory.ts';
 import { recoverSecrets } from '../credentials/from-hosts.ts';
+import { reconcileSecrets } from '../credentials/history.ts';
 import { type Applied, appliedBefore } from '../installed/applied-file.ts';
 import { type HostProbe, type Observation, type ObservedHost, ownFile } from '../observe/facts.ts';
 import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from '../observe/observe.ts';
@@ -43,6 +44,8 @@ export interface PlanOptions extends PackageOptions {
   readonly local?: string | undefined;
   /** Files that count as if they were in the secrets directory. */
   readonly unsaved?: Secrets;
+  /** Secrets that replace those of the hosts. An earlier plan has shown the warnings about the directory. */
+  readonly replacing?: Secrets | undefined;
   /** For `--from-backup`. The hosts of the original do not count as leaving. */
   readonly rebuild?: Rebuild;
   readonly planner?: (input: PlanInput) => Plan;
@@ -128,7 +131,12 @@ export async function preparePlan(options: PlanOptions, given: Observer, termina
     terminal,
   );
   const applied = appliedBefore(seen, spec.text);
-  const base = await baseOf({ spec, fixed, observation, probes }, { dir: secretsDir, stored }, applied);
+  const base = await baseOf(
+    { spec, fixed, observation, probes },
+    { ...options, dir: secretsDir, stored },
+    applied,
+    terminal,
+  );
   const input = { observation, base, packageFile: isProblem(found) ? undefined : found };
   if (adoption !== undefined) {
     refuse(adoptionProblems(adoption, observation, base, secretsDir), terminal);
@@ -146,8 +154,9 @@ function ordinaryPlan(input: PlanInput): Plan {
 
 async function baseOf(
   { spec, fixed, observation, probes }: Preflight,
-  { dir, stored }: { readonly dir: string; readonly stored: Secrets },
+  { dir, stored, replacing }: PlanOptions & { readonly dir: string; readonly stored: Secrets },
   applied: Applied,
+  terminal: Terminal,
 ): Promise<PlanInput['base']> {
   const seen = [...observation.hosts, ...observation.leaving];
   const hosts = transitionOf(spec, observation).hosts.map((host) => ({
@@ -161,7 +170,10 @@ async function baseOf(
     ? Object.keys(catalog.roles)
     : previous.users.flatMap(({ name }) => (isOld ? name : []));
   const recovered = recoverSecrets(stored, previous, seen, spec);
-  const secrets = await completeSecrets({ spec, dir, stored: recovered, hosts, existingUsers, now: new Date() });
+  const directory = { spec, dir, stored: recovered, existingUsers };
+  const completed = await completeSecrets({ ...directory, hosts, now: new Date() });
+  const { secrets, warnings } = reconcileSecrets(completed, { ...directory, previous, hosts: seen }, replacing);
+  if (replacing === undefined) warnings.forEach((text) => terminal.talk(`Warning: ${text}`));
   const nodes = observation.hosts.filter(({ roles }) => roles.includes('database')).map(({ facts }) => facts.hardware);
   const versions = new Map(hosts.map((host) => [host.name, programVersions(host, probes.get(host.address))]));
   const installedPool = seen.map(({ facts }) => ownFile(facts, PATHS.pgbouncer)).find((text) => text !== undefined);

@@ -6,7 +6,7 @@ import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { authFileLine } from '../../features/routing/pgbouncer/config.ts';
 import { type Host, hostsWith, PORTS, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
-import { secretLine } from './secrets.ts';
+import { HISTORY_FILE, SECOND_API_PASSWORD, secretLine } from './secrets.ts';
 import { type Blueprint, clientNetworks, networkOf, runsGate } from './blueprint.ts';
 import { initialConfig } from './dynamic-config.ts';
 import {
@@ -46,6 +46,7 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
       listen: api,
       connect_address: api,
       authentication: { username: 'kornak', password_file: passwordPath('restapi') },
+      second_password: secretLine(secrets, SECOND_API_PASSWORD) || undefined,
       ...(spec.adopt?.hasRestTls !== false && {
         certfile: `${TLS_DIR}/restapi.crt`,
         keyfile: `${TLS_DIR}/restapi.key`,
@@ -70,17 +71,23 @@ export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFi
     }),
   };
   const { value: merged } = mergePatch(config, filled(spec.adopt?.member ?? {}));
-  const passwords = SYSTEM_PASSWORDS.map((name) => ({
-    ...privateFile(passwordPath(name), `${secretLine(secrets, `${name}.password`)}\n`),
-    reloads: [UNITS.agent],
-    isInitial: true as const,
-  }));
   return [
-    ...passwords,
+    ...passwordFiles(blueprint),
     ...poolerPassword(host, blueprint),
     ...agentDropIns(blueprint),
     { ...yamlFile(PATHS.member, merged, UNITS.agent), secretKeys },
   ];
+}
+
+/** The agent itself rewrites those of its roles in a rotation. */
+function passwordFiles({ secrets }: Blueprint): readonly ManagedFile[] {
+  const history = secrets.get(HISTORY_FILE);
+  const passwords = SYSTEM_PASSWORDS.map((name) => ({
+    ...privateFile(passwordPath(name), `${secretLine(secrets, `${name}.password`)}\n`),
+    reloads: [UNITS.agent],
+    ...(name !== 'restapi' && { isInitial: true as const }),
+  }));
+  return history === undefined ? passwords : [privateFile(PATHS.secretsHistory, history, 'root'), ...passwords];
 }
 
 function dashboardServer({ address }: Host, port: number): JsonRecord {

@@ -17,6 +17,7 @@ export const PATHS = {
   /** Exists on hosts that `--from-backup` has set up. */
   rebuild: `${CONFIG_DIR}/rebuild.json`,
   clusterFile: `${CONFIG_DIR}/${APPLIED_FILE_NAME}`,
+  secretsHistory: `${CONFIG_DIR}/secrets-history.json`,
   member: `${CONFIG_DIR}/kornak.yml`,
   router: `${CONFIG_DIR}/router.yml`,
   haproxy: `${CONFIG_DIR}/haproxy.cfg`,

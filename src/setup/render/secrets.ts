@@ -7,6 +7,11 @@ import type { TlsService } from '../../features/admin/tls/member-certificates.ts
 /** File contents by their path in the directory. */
 export type Secrets = ReadonlyMap<string, string>;
 
+/** The fingerprints of all values that the secrets have had. */
+export const HISTORY_FILE = 'secrets-history.json';
+/** The nodes accept it too while the REST API's password changes. It comes from them, and is never saved. */
+export const SECOND_API_PASSWORD = '/restapi.second_password';
+
 export interface HostCertificate {
   /** Without .crt or .key, in the secrets directory and on the host. */
   readonly name: string;

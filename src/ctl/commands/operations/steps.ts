@@ -54,7 +54,7 @@ const STEPS: Readonly<Record<string, Steps>> = {
     return {
       resume:
         isIncomplete(it) &&
-        ['apply', 'update', 'replace-ca'].includes(command) &&
+        ['apply', 'update', 'replace-ca', 'replace-secrets'].includes(command) &&
         run(`setup ${command}`, 'FILE [OPTIONS]'),
     };
   },
