@@ -198,6 +198,11 @@ export const SETUP_ERRORS = {
     message: 'Kornak is not installed on {host}, and {name} was not found',
     hint: 'put that file beside the cluster file, or name it with --package; "npm run package" builds it',
   }),
+  noLinuxNode: defineError({
+    code: 'KN0897',
+    message: "the hosts' package needs Node.js for Linux on {architecture}, which was not downloaded",
+    hint: 'agree to the download in a terminal, run "npm run package -- --node download --arch {architecture}" in the clone, or verify {url} and put it beside the cluster file',
+  }),
   packageNotBuilt: defineError({
     code: 'KN0899',
     message: 'could not build {name}: {detail}',

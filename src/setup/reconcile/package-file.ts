@@ -8,15 +8,22 @@ import { deadlineIn } from '../../system/deadline.ts';
 import { packageRoot } from '../../system/package-root.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { programFailure, runProgram } from '../../system/run-program.ts';
+import { programFailure, type ProgramResult, runProgram } from '../../system/run-program.ts';
 
 export interface PackageOptions {
   /** The cluster file. */
   readonly file: string;
   readonly package?: string | undefined;
+  /** With either of these, nothing is asked. */
+  readonly force?: boolean | undefined;
+  readonly plan?: string | undefined;
 }
 
+type BuildTerminal = Pick<Terminal, 'talk' | 'progress' | 'confirm' | 'isInputTerminal'>;
+
 const BUILD_WITHIN_MS = 1_200_000;
+/** The build's exit code if it has no Node.js for the hosts. Its output is then the address of one. */
+const NEEDS_DOWNLOAD = 3;
 
 export function packageName(architecture: string): string {
   return `kornak_${ownVersion()}_${architecture}.deb`;
@@ -38,21 +45,37 @@ export function findPackageFile(
 export async function buildIfMissing(
   options: PackageOptions,
   architecture: string,
-  terminal: Pick<Terminal, 'talk' | 'progress'>,
+  terminal: BuildTerminal,
   root = packageRoot(),
 ): Promise<void> {
   const script = join(root, 'scripts/package.mjs');
   if (!existsSync(script) || options.package !== undefined) return;
   if (findPackageFile(options, architecture, root) !== undefined) return;
-  const args = [script, '--fast', ...runtimeArguments(options, architecture)];
   const name = packageName(architecture);
-  terminal.progress(`building ${name}`);
-  const deadline = deadlineIn(PROCESS_CLOCK, BUILD_WITHIN_MS);
-  const result = await runProgram({ program: process.execPath, args, runAs: undefined, inherits: true, deadline });
+  const build = (...more: readonly string[]): Promise<ProgramResult> => {
+    terminal.progress(`building ${name}`);
+    const args = [script, '--fast', ...runtimeArguments(options, architecture), ...more];
+    const deadline = deadlineIn(PROCESS_CLOCK, BUILD_WITHIN_MS);
+    return runProgram({ program: process.execPath, args, runAs: undefined, inherits: true, deadline });
+  };
+  let result = await build();
+  if (result.code === NEEDS_DOWNLOAD) {
+    const url = result.stdout.trim();
+    if (!(await mayDownload(url, options, terminal)))
+      throw new Refusal(SETUP_ERRORS.noLinuxNode({ url, architecture }));
+    result = await build('--node', 'download');
+  }
   if (result.kind !== 'exited' || result.code !== 0)
     throw new Refusal(SETUP_ERRORS.packageNotBuilt({ name, detail: programFailure('the build', result) }));
   terminal.talk(`Built ${join(root, 'build', name)} for the hosts.\n${result.stderr}`.trimEnd());
   terminal.progress('checking the hosts');
+}
+
+async function mayDownload(url: string, { force, plan }: PackageOptions, terminal: BuildTerminal): Promise<boolean> {
+  if (force !== true && plan === undefined)
+    return terminal.isInputTerminal && terminal.confirm(`The hosts' package needs Node.js for Linux. Download ${url}?`);
+  terminal.talk(`Downloading ${url} for the hosts' package.`);
+  return true;
 }
 
 /** Prefers the newest Node.js archive that the user has put beside the cluster file or in the current directory. */

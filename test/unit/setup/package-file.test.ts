@@ -21,9 +21,15 @@ function clone(architecture: string) {
   const target = JSON.stringify(join(root, 'build', packageName(architecture)));
   writeFileSync(script, `(await import('node:fs')).writeFileSync(${target}, process.argv.slice(2).join(' '))`);
   const messages: string[] = [];
-  const build = async (more: Partial<PackageOptions> = {}) => {
+  const build = async (more: Partial<PackageOptions> = {}, answer?: boolean) => {
     const options = { file: join(root, 'cluster.yml'), ...more };
-    await buildIfMissing(options, architecture, { talk: (line) => messages.push(line), progress: () => {} }, root);
+    const terminal = {
+      talk: (line: string) => messages.push(line),
+      progress: () => {},
+      isInputTerminal: answer !== undefined,
+      confirm: () => Promise.resolve(answer ?? true),
+    };
+    await buildIfMissing(options, architecture, terminal, root);
     const found = findPackageFile(options, architecture, root);
     return found && readFileSync(found, 'utf8');
   };
@@ -44,6 +50,18 @@ test('another architecture is built from the newest archive for it', async () =>
   for (const path of [archive('24.9.0', OTHER_CPU), archive('24.11.0', OTHER_CPU), archive('24.12.0', process.arch)])
     writeFileSync(path, '');
   expect(await build()).toBe(`--fast --node ${archive('24.11.0', OTHER_CPU)}`);
+});
+
+test.each([
+  [{}, true],
+  [{ force: true }, undefined],
+])('Node.js is downloaded only with consent, such as %j and the answer %s', async (flags, answer) => {
+  const { script, build } = clone(OWN);
+  const offer = 'if (!process.argv.includes("download")) { console.log("ADDRESS"); process.exit(3); }';
+  writeFileSync(script, `${offer}\n${readFileSync(script, 'utf8')}`);
+  const problem = { code: 'KN0897', hint: expect.stringContaining('ADDRESS') as unknown };
+  for (const refusal of [false, undefined]) await expect(build({}, refusal)).rejects.toMatchObject({ problem });
+  expect(await build(flags, answer)).toBe(`--fast --arch ${OWN} --node download`);
 });
 
 test('an update needs a build only for an older Kornak that apt cannot replace', () => {
