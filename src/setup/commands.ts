@@ -62,14 +62,21 @@ function addRebuildCalls(setup: Command, ...[program, parts]: Parameters<Command
 /** The answers of `setup init` that only a new cluster has. */
 function answerOptions(): readonly Option[] {
   return [
-    new Option('--etcd-host <name=address>', 'with two nodes: a third machine, which runs only etcd'),
+    new Option('--etcd-host <machine>', 'with two nodes: a third machine, which runs only etcd'),
     new Option('--ssh-user <name>', 'root, or an account that may use sudo without a password'),
     new Option('--virtual-ip <address>', 'applications connect to this free address').conflicts('loadBalancer'),
     new Option('--load-balancer <name>', 'applications connect to this load balancer').conflicts('localProxy'),
     new Option('--local-proxy', 'applications connect to a proxy on their own machine').conflicts('virtualIp'),
     new Option('--clients <networks>', "where applications connect from (default: the nodes' /24)").argParser(collect),
-    new Option('--backup <repository>', 'a shared directory, none, or TYPE[,KEY=VALUE]... for s3, azure, gcs or sftp'),
+    new Option('--admins <networks>', 'operators and monitoring that the firewall admits, or none').argParser(collect),
+    new Option('--public-ports <ports>', "other programs' TCP ports that stay public, or none").argParser(collect),
+    new Option('--no-firewall', 'leave the firewall off').conflicts(['admins', 'publicPorts']),
+    new Option(
+      '--backup <repository>',
+      'a shared directory, a URL, none, or TYPE[,KEY=VALUE]... for s3, azure, gcs or sftp',
+    ),
     new Option('--alert <channel>', 'none, or TYPE[,KEY=VALUE]... for slack, telegram, smtp or webhook'),
+    new Option('--maintenance-window <start>', 'when the nodes update themselves, such as "Wed 05:00 UTC", or off'),
     new Option('--pause-tolerance <time>', 'how long a machine may pause without a failover, such as 5s (default: 0)'),
   ];
 }
@@ -84,7 +91,11 @@ function addInit(setup: Command, { terminal, done }: Context): void {
     )
     .option('--port <port>', 'with --from: the port of the server, if the host runs several')
     .option('--name <cluster>', "the cluster's name (default: my-cluster; with --from, its scope or main)")
-    .option('--node <name=address>', 'a database machine, or with --from one to add; repeat it for each', collect);
+    .option(
+      '--node <machine>',
+      'a database machine as [NAME=][USER@]HOST[/PRIVATE_IP], or with --from one to add as NAME=ADDRESS; repeat it for each',
+      collect,
+    );
   for (const option of answerOptions()) init.addOption(option.conflicts('from'));
   // Options that all commands share, such as --json, are added later.
   const ownOptions = init.options.map((option) => option.attributeName());
@@ -100,7 +111,8 @@ function addInit(setup: Command, { terminal, done }: Context): void {
       const { initNew } = await import('./init-command.ts');
       await initNew({ path, flags, isInteractive }, terminal);
     } else {
-      if (ownOptions.some((name) => name in flags)) setup.error('error: these options need --node', { exitCode: 2 });
+      if (ownOptions.some((name) => init.getOptionValueSource(name) === 'cli'))
+        setup.error('error: these options need --node', { exitCode: 2 });
       const { writeSampleFile } = await import('./cluster-file/sample-file.ts');
       terminal.out(await writeSampleFile(path));
     }

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { access, constants, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { featureSettingsOf } from '../config/features/feature-settings.ts';
 import { InvalidValue } from '../config/settings/declaration.ts';
 import { passwordHashText } from '../config/values/password-hash.ts';
@@ -19,6 +19,7 @@ import { commentedFile } from './cluster-file/sample-file.ts';
 import { secretLine, type Secrets } from './render/secrets.ts';
 import { accessing } from './cluster-file/accessing.ts';
 import { readSecrets, saveSecrets, secretsDirOf } from './credentials/directory.ts';
+import { unquoted } from './init-machines.ts';
 import { type InitFlags, PASSPHRASE, type Topic, TOPICS } from './init-questions.ts';
 
 interface Request {
@@ -38,6 +39,8 @@ const ADMIN = { password: 'dashboard-admin.password', hash: 'dashboard-admin.has
 const PAUSE_CHOICE = `A primary that is silent for about a second is replaced, which ends its sessions. If your provider pauses machines,
 as in a live migration, enable "pause_tolerance: 5s" in the file. Clients then only wait during such a pause,
 but a failover after a power loss takes about 6 s longer.`;
+const FIREWALL_NOTE = `The firewall is on. It never filters SSH, but it closes other programs' TCP ports to the public network,
+except for those in firewall.public_ports.`;
 
 /** Contacts no host, writes nothing before the last answer, and replaces no file or secret. */
 export async function initNew(request: Request, terminal: Terminal): Promise<void> {
@@ -61,6 +64,8 @@ export async function initNew(request: Request, terminal: Terminal): Promise<voi
   for (const name of missingSecrets(draft.file, secrets))
     terminal.out(`A secret is still missing. Write it into ${shellQuote(join(dir, name))}`);
   if (flags.pauseTolerance === undefined) terminal.out(PAUSE_CHOICE);
+  if (!isInteractive && draft.file['firewall'] !== false) terminal.out(FIREWALL_NOTE);
+  terminal.out('If the machines are new, log in to each with ssh once, to accept its host key.');
   terminal.out(`Next, run "kornakctl setup apply ${shellQuote(path)}". It shows its plan, and asks before any change.`);
 }
 
@@ -88,7 +93,10 @@ async function withAnswer(draft: Draft, topic: Topic, request: Request, terminal
   const sections = await topic.sections({
     flags,
     file: draft.file,
-    ask: async (question, fallback = '') => (isInteractive ? terminal.ask(question, fallback || undefined) : fallback),
+    ask: async (question, fallback = '') =>
+      isInteractive ? unquoted(await terminal.ask(question, fallback || undefined)) : fallback,
+    note: (text) => terminal.out(text),
+    pathInFile: (given) => (/^[~/]/.test(given) ? given : relative(dirname(path), given)),
     askSecret: async (name, question, isFile) => {
       if (!isInteractive) return;
       const dir = secretsDirOf(path, String(draft.file['cluster']));
@@ -97,7 +105,13 @@ async function withAnswer(draft: Draft, topic: Topic, request: Request, terminal
         ? await terminal.ask(`${question} (empty to add it later)`)
         : await terminal.askSecret(`${question} (not shown; empty to add it later)`);
       if (answer.trim() === '') return;
-      const value = isFile ? await terminal.read(answer.replace(/^~(?=\/)/, homedir)) : answer;
+      const value = isFile
+        ? await terminal.read(
+            unquoted(answer)
+              .replaceAll('\\ ', ' ')
+              .replace(/^~(?=\/)/, homedir),
+          )
+        : answer;
       secrets.set(name, `${value.trim()}\n`);
     },
   });

@@ -21,7 +21,18 @@ const read = (path: string): string => readFileSync(join(dir, path), 'utf8');
 
 test('a terminal shows no secret, and the result needs no editing', async () => {
   const s3 = ['s3', 'backups', 's3.example.com', 'east', 'hidden-id', 'hidden-key'];
-  const { code, stdout } = await typing('shop', '10.0.0.1', '', '', '', ...s3, 'slack', 'https://example.com/hidden');
+  const { code, stdout } = await typing(
+    'shop',
+    '10.0.0.1',
+    '',
+    '',
+    '',
+    '',
+    '',
+    ...s3,
+    'slack',
+    'https://example.com/hidden',
+  );
   expect(code, stdout).toBe(0);
   expect(stdout + read('cluster.yml')).not.toMatch(/hidden|Error/);
   expect(read('shop.secrets/s3-key-secret')).toBe('hidden-key\n');
@@ -29,7 +40,7 @@ test('a terminal shows no secret, and the result needs no editing', async () => 
 });
 
 test('giving up leaves nothing behind', async () => {
-  expect(await typing('shop', '10.0.0.1', '', '', '', '/mnt/backups', 'slack')).toMatchObject({ code: 1 });
+  expect(await typing('shop', '10.0.0.1', '', '', '', '', '', '/mnt/backups', 'slack')).toMatchObject({ code: 1 });
   expect(readdirSync(dir)).toEqual([]);
 });
 
@@ -39,10 +50,13 @@ test.each(['init', 'init --json'])('without a terminal, "%s" writes only the sam
   expect(read('cluster.yml')).toBe(SAMPLE_FILE);
 });
 
-test.each(['--name shop', '--port 5432', '--node 10.0.0.1 --local-proxy --virtual-ip 10.0.0.9'])(
-  '"init %s" is wrong usage',
-  async (flags) => {
-    expect(await setup(`init ${flags}`)).toMatchObject({ code: 2 });
-    expect(readdirSync(dir)).toEqual([]);
-  },
-);
+test.each([
+  '--name shop',
+  '--port 5432',
+  '--no-firewall',
+  '--node 10.0.0.1 --no-firewall --admins 10.0.0.5',
+  '--node 10.0.0.1 --local-proxy --virtual-ip 10.0.0.9',
+])('"init %s" is wrong usage', async (flags) => {
+  expect(await setup(`init ${flags}`)).toMatchObject({ code: 2 });
+  expect(readdirSync(dir)).toEqual([]);
+});

@@ -5,14 +5,17 @@ import { join } from 'node:path';
 /** What a user types into `setup init` to get the README's file. The URL is a receiver on the lab's machine `ops`. */
 export const README_ANSWERS: readonly string[] = [
   'shop',
-  '10.0.0.11 10.0.0.12 10.0.0.13',
-  '',
-  '1',
-  '10.0.0.100',
-  '',
+  'admin@203.0.113.11 admin@203.0.113.12 admin@203.0.113.13',
+  '10.0.0.11',
+  '10.0.0.12',
+  '10.0.0.13',
+  // The defaults for the way in, the clients, the operators and the public ports.
+  ...Array<string>(4).fill(''),
   '/mnt/backups',
   'slack',
   'http://10.0.0.5:9000/hidden',
+  'Wednesday 05:00',
+  'UTC',
 ];
 
 export function readmeBlocks(language: 'sh' | 'yaml'): readonly string[] {

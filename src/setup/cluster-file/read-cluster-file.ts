@@ -212,7 +212,7 @@ function usersOf({ databases, users }: ClusterFile): readonly UserSpec[] {
 }
 
 /** The neighbors of a public address are strangers. */
-function defaultClients(addresses: readonly string[]): readonly string[] {
+export function defaultClients(addresses: readonly string[]): readonly string[] {
   const privateRanges = new BlockList();
   privateRanges.addSubnet('10.0.0.0', 8);
   privateRanges.addSubnet('172.16.0.0', 12);

@@ -90,6 +90,15 @@ nodes:
 #  users:
 #    alice: { role: operator, password: { secret: alice.hash } }
 
+# The nodes install their updates and reboot by themselves, one at a time.
+#updates:
+#  window: Wednesday 05:00
+#  time_zone: UTC
+
+# Adds apt.postgresql.org, for versions and extensions that the distribution lacks.
+#apt:
+#  postgresql: true
+
 # Resets a primary's machine if it cannot be stopped in time. Setup loads softdog where there is no device.
 #watchdog:
 #  mode: automatic # or required
@@ -98,9 +107,10 @@ nodes:
 #  level: INFO
 #  type: plain # or json
 
-# Opens the cluster's ports only to its own hosts, allowed_clients and admins. SSH and other ports are left alone.
-#firewall:
-#  admins: [10.20.0.5]
+# Opens the cluster's ports only to its own hosts, allowed_clients and admins. SSH is never filtered.
+firewall:
+  admins: [] # operators and monitoring that need more than SSH, such as [10.20.0.5]
+  public_ports: [] # other programs' TCP ports that stay open to the public network, such as [443]
 `;
 
 /** A file with these sections, followed by the sample's other sections as comments. */

@@ -31,7 +31,12 @@ export function disasterLines(spec: ClusterSpec, secretsDir: string): readonly s
 }
 
 /** The dashboard's addresses, and the logins whose password is stored beside its hash, as `setup init` does. */
-export function dashboardLines(spec: ClusterSpec, secretsDir: string, secrets: Secrets): readonly string[] {
+export function dashboardLines(
+  spec: ClusterSpec,
+  secretsDir: string,
+  secrets: Secrets,
+  ctl: string,
+): readonly string[] {
   if (spec.dashboard === undefined) return [];
   const { port, users } = spec.dashboard;
   const urls = hostsWith('database', spec.hosts).map(({ address: host }) => `https://${hostPortText({ host, port })}/`);
@@ -39,8 +44,27 @@ export function dashboardLines(spec: ClusterSpec, secretsDir: string, secrets: S
     .map(({ name, password }) => ({ name, file: `${password.replace(/\.hash$/, '')}.password` }))
     .filter(({ file }) => secrets.has(file))
     .map(({ name, file }) => `Log in as ${name}, with the password in ${shellQuote(join(secretsDir, file))}.`);
+  const tunnel = `run "${ctl} dashboard", which serves it on your own machine`;
+  if (spec.firewall?.admins.length === 0) return ['', `Dashboard: ${tunnel}.`, ...logins];
+  const isRemote = spec.hosts.some(({ sshHost }) => sshHost !== undefined);
   const trust = "Your browser will warn about the certificate, which comes from the cluster's own CA.";
-  return ['', `Dashboard: ${urls.join(' or ')}`, ...logins, trust];
+  return [
+    '',
+    `Dashboard: ${urls.join(' or ')}`,
+    ...logins,
+    trust,
+    ...(isRemote ? [`From outside that network, ${tunnel}.`] : []),
+  ];
+}
+
+/** Several proxy hosts without a virtual IP or a load balancer mean that the way in is the local proxy. */
+function applicationLines({ proxy }: Endpoints, ctl: string): readonly string[] {
+  if (proxy === undefined || proxy.hosts.length === 1 || (proxy.virtualIp ?? proxy.loadBalancer) !== undefined)
+    return [`For an application's settings, run "${ctl} connect --driver NAME".`];
+  return [
+    `On each application's machine, run HAProxy with the file from "${ctl} connect --local-proxy".`,
+    `For the application's settings, run "${ctl} connect --local-proxy --driver NAME".`,
+  ];
 }
 
 /** `ctl` is how the user runs kornakctl for this cluster. */
@@ -61,7 +85,7 @@ export function connectionLines(
       ? 'The user keeps its old password, which setup does not have.'
       : `The password is in ${shellQuote(join(secretsDir, passwordFile))}.`,
     'This URL is for psql, pg_dump and other libpq programs. For a restore or a bulk load, remove tcp_user_timeout.',
-    `For an application's settings, run "${ctl} connect --driver NAME".`,
+    ...applicationLines(endpoints, ctl),
     ...(proxy === undefined
       ? []
       : [

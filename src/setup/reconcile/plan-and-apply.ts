@@ -75,7 +75,7 @@ export async function applyPrepared(
   for (const line of [
     ...disasterLines(base.spec, secretsDir),
     ...connectionLines(endpointsOf(base), secretsDir, base.secrets, ctl),
-    ...dashboardLines(base.spec, secretsDir, base.secrets),
+    ...dashboardLines(base.spec, secretsDir, base.secrets, ctl),
     ...unprotectedLines(plan, prepared, ctl),
   ])
     terminal.out(line);

@@ -1,48 +1,26 @@
-// Follows the README's section "Install" in a terminal, from a fresh clone of HEAD. The user's machine has only Node.js
-// and npm, whose cache stands in for the registry. build/results/readme.txt gets all output.
-import { appendFileSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
+// Follows the README's section "Install" on a laptop, with bare cloud machines that have just booted for the first time.
+// Root on ops is the application, in the private network. build/results/readme.txt gets all output.
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { driversMissing, installedDrivers } from '../../../lab/drivers/install.ts';
 import { python } from '../../../lab/drivers/programs.ts';
-import { type Machine, SHARED } from '../../../lab/machines/machine.ts';
+import type { Machine } from '../../../lab/machines/machine.ts';
 import { MachineRoom, machinesMissing } from '../../../lab/machines/machines.ts';
-import { npmCache } from '../../../lab/machines/npm-cache.ts';
-import { LAB_NODE } from '../../../lab/machines/packages.ts';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
-import { findProgram } from '../../../src/local/process/launch.ts';
-import { runChecked } from '../../../src/local/process/run.ts';
-import { shellQuote } from '../../../src/system/shell-quote.ts';
 import { README_ANSWERS, readmeBlocks } from '../../support/readme.ts';
 import { startReceiver } from './guide-lab.ts';
+import { CLONE, HOME, laptopDirs, onLaptop, prepareLaptop, typeOnLaptop } from './laptop.ts';
 
 const TRANSCRIPT = join(PACKAGE_ROOT, 'build/results/readme.txt');
-const CLONE = '/root/kornak';
+const MACHINES = ['ops', 'pg1', 'pg2', 'pg3'];
 const COMMANDS = readmeBlocks('sh').flatMap((block) => block.replaceAll(/ +#.*/g, '').trim().split('\n'));
 
-async function usersMachine(): Promise<Machine> {
-  const npm = realpathSync(findProgram('npm') ?? 'npm');
-  const cache = await npmCache();
-  const readOnly = [join(npm, '../..'), cache, await installedDrivers()];
-  const room = await MachineRoom.create(['ops', 'pg1', 'pg2', 'pg3'], { bare: ['ops'], readOnly });
-  onTestFinished(() => room.remove());
-  await runChecked(['git', 'clone', '--quiet', '--depth=1', `file://${PACKAGE_ROOT}`, join(room.sharedDir, 'clone')]);
-  const ops = room.at('ops');
-  await ops.run(`mv ${SHARED}/clone ${CLONE}; cp -r ${cache}/. .; echo 'cd ${CLONE}' > /tmp/session
-    ln -s ${LAB_NODE} /usr/local/bin/node; ln -s ${shellQuote(npm)} /usr/local/bin/npm`);
-  await startReceiver(ops);
-  return ops;
-}
-
-/** Returns what the terminal shows. Variables and the directory last from one command to the next. */
+/** Returns what the terminal shows. */
 async function enter(ops: Machine, command: string, answers: readonly string[] = []): Promise<string> {
-  const script = `. /tmp/session; ${command} && { export -p; echo "cd $PWD"; } > /tmp/session`;
   const startMs = performance.now();
-  const { code, stdout, stderr } = await ops.try(
-    `SHELL=/bin/bash TERM=dumb node ${CLONE}/test/support/type-answers.mjs ${shellQuote(script)}`,
-    answers.map((answer) => `${answer}\n`).join(''),
-  );
+  const { code, stdout, stderr } = await typeOnLaptop(ops, command, answers);
   const shown = (stdout + stderr).replaceAll(/\r+\n/g, '\n');
   const outcome = `exit code ${code} after ${Math.round(performance.now() - startMs)} ms`;
   appendFileSync(TRANSCRIPT, `$ ${command}\n${shown}>>> ${outcome}\n\n`);
@@ -54,27 +32,52 @@ async function enter(ops: Machine, command: string, answers: readonly string[] =
   return shown;
 }
 
+/** Those of the node's listening TCP ports that accept a connection at `address`. */
+async function openPorts(ops: Machine, node: Machine, address: string | undefined): Promise<readonly string[]> {
+  const ports = new Set((await node.run('ss -Hltn')).match(/(?<=:)\d+(?= )/g));
+  const attempt = `timeout 3 bash -c ": < /dev/tcp/${address}/$port" && echo $port`;
+  return (await ops.run(`for port in ${[...ports].join(' ')}; do ${attempt} & done; wait`)).split('\n');
+}
+
 test.skipIf(machinesMissing() ?? driversMissing())('the README', { timeout: 1_800_000 }, async () => {
   mkdirSync(dirname(TRANSCRIPT), { recursive: true });
   writeFileSync(TRANSCRIPT, '');
-  const ops = await usersMachine();
+  const readOnly = [...(await laptopDirs()), await installedDrivers()];
+  const room = await MachineRoom.create(MACHINES, { cloud: true, bare: MACHINES, readOnly });
+  onTestFinished(() => room.remove());
+  const [ops, nodes] = [room.at('ops'), room.machines.slice(1)];
+  await Promise.all(nodes.map((node) => node.cut()));
+  await prepareLaptop(room);
+  await startReceiver(ops);
   let screen = '';
-  for (const command of COMMANDS)
-    screen += await enter(ops, command, command.includes('setup init') ? README_ANSWERS : ['y']);
+  for (const command of COMMANDS) {
+    if (command.includes('setup apply')) await Promise.all(nodes.map((node) => node.wipe()));
+    screen += await enter(ops, command, command.includes('setup init') ? README_ANSWERS : ['y', 'y']);
+  }
   const shown = (pattern: RegExp): string => pattern.exec(screen)?.[1] ?? expect.fail(`not shown: ${pattern}`);
 
+  for (const node of nodes) expect.soft(await openPorts(ops, node, node.publicAddress), node.name).toEqual(['22']);
+  expect.soft(await openPorts(ops, room.at('pg1'), room.at('pg1').address)).toContain('6432');
+  expect.soft(screen).toContain('Download http://127.0.0.1');
   expect.soft(screen).toContain('Still unprotected:');
   expect.soft(screen).toMatch(/Drill of backup \S+ passed/);
   expect.soft(screen).not.toContain('/hidden');
-  const notifications = await enter(ops, 'cat /tmp/notifications');
+  const notifications = await ops.run('cat /tmp/notifications');
   expect.soft(notifications.trim().split('\n')).toEqual(Array(3).fill(expect.stringMatching(/test/i)));
 
+  await enter(ops, `${shown(/run HAProxy with the file from "(.+)"/)} > haproxy.cfg`);
+  await ops.run(
+    `apt-get -qq install haproxy; install -m 644 ${HOME}/shop/haproxy.cfg /etc/haproxy; systemctl restart haproxy`,
+  );
   await ops.run(`cp -r ${CLONE}/lab/drivers/shop app; cat >> app/settings.py`, shown(/(DATABASES = \{[^]*?^\}\n)/m));
   const django = `PGPASSWORD=$(cat ${shown(/The password is in (\S+)\.$/m)}) ${await python()} -m django`;
-  const migrated = await enter(ops, `${django} migrate --no-color --pythonpath /root/app --settings settings`);
+  const migrated = await ops.run(`${django} migrate --no-color --pythonpath /root/app --settings settings`);
   expect.soft(migrated).toContain('shop.0001_initial... OK');
 
-  const origin = shown(/^Dashboard: (\S+)\/ /m);
+  await ops.run(`${onLaptop(shown(/^Dashboard: run "(.+)"/m))} </dev/null >/tmp/dashboard 2>&1 &`);
+  await expect.poll(() => ops.run('cat /tmp/dashboard'), { timeout: 60_000, interval: 500 }).toContain('://');
+  screen += await ops.run('cat /tmp/dashboard');
+  const origin = shown(/(https?:\/\/(?:localhost|127\.0\.0\.1):8009)/);
   const password = await ops.run(`cat ${shown(/Log in as admin, with the password in (\S+)\.$/m)}`);
   const curl = `curl -sS --fail-with-body --max-time 30 --cacert ${shown(/sslrootcert=([^&]+)/)}`;
   expect(await ops.run(`${curl} ${origin}/`)).toContain('<title>');

@@ -35,7 +35,7 @@ describe('the cluster file', () => {
     expect(decode(SAMPLE_FILE).hosts).toHaveLength(3);
     const full = decode(SAMPLE_FILE.replaceAll(/^#(?=\w| {2})/gm, ''));
     expect(full.hosts).toHaveLength(8);
-    expect(full).toMatchObject({ firewall: { admins: ['10.20.0.5/32'] }, databases: ['shop'], ssh: { user: 'admin' } });
+    expect(full).toMatchObject({ firewall: { admins: [] }, databases: ['shop'], ssh: { user: 'admin' } });
   });
 
   it.each([

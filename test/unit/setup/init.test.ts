@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
@@ -6,19 +6,32 @@ import { passwordHashFrom } from '../../../src/config/values/password-hash.ts';
 import { isPassword } from '../../../src/features/dashboard/server/passwords.ts';
 import { initNew } from '../../../src/setup/init-command.ts';
 import type { InitFlags } from '../../../src/setup/init-questions.ts';
+import { connectionLines, dashboardLines } from '../../../src/setup/reconcile/connection-lines.ts';
+import { endpointsOf } from '../../../src/setup/render/endpoints-file.ts';
 import { README_ANSWERS, readmeBlocks } from '../../support/readme.ts';
 import { FakeTerminal } from '../ctl/a-session.ts';
 import { decode } from './fixtures.ts';
 
 const SHOP = { name: 'shop', node: ['10.0.0.11', '10.0.0.12', 'pg3=10.0.0.13'] };
-const PLACED = { ...SHOP, sshUser: 'admin', localProxy: true, clients: ['10.1.0.0/16'] };
+const PLACED = {
+  ...SHOP,
+  sshUser: 'admin',
+  localProxy: true,
+  clients: ['10.1.0.0/16'],
+  firewall: false,
+  maintenanceWindow: 'off',
+};
 let dir: string;
 
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'kornak-init-'));
+  // A stored hash saves the time of computing one.
+  mkdirSync(join(dir, 'shop.secrets'), { mode: 0o700 });
+  writeFileSync(join(dir, 'shop.secrets/dashboard-admin.hash'), 'stored', { mode: 0o600 });
   return () => rmSync(dir, { recursive: true });
 });
 
+const removeSecrets = (): void => rmSync(join(dir, 'shop.secrets'), { recursive: true });
 const secret = (name: string): string => readFileSync(join(dir, 'shop.secrets', name), 'utf8').trim();
 
 async function init(flags: InitFlags, answers?: readonly string[], name = 'cluster.yml') {
@@ -32,7 +45,8 @@ async function init(flags: InitFlags, answers?: readonly string[], name = 'clust
 test("answers and flags both give the README's file", async () => {
   const { spec, text } = await init({}, README_ANSWERS);
   expect(spec).toEqual(decode(readmeBlocks('yaml').join('')));
-  const flags = { ...SHOP, virtualIp: '10.0.0.100', backup: '/mnt/backups', alert: 'slack' };
+  const node = [11, 12, 13].map((n) => `admin@203.0.113.${n}/10.0.0.${n}`);
+  const flags = { ...SHOP, node, maintenanceWindow: 'Wednesday 05:00', backup: '/mnt/backups', alert: 'slack' };
   expect((await init(flags, undefined, 'flags.yml')).text).toBe(text);
   expect(decode(text.replaceAll(/^#(?=\w| {2})/gm, '')).databases).toEqual(['shop']);
 });
@@ -43,6 +57,7 @@ test('the pause tolerance is explained unless a flag sets it', async () => {
 });
 
 test('secrets are generated privately, and never replaced', async () => {
+  removeSecrets();
   const { terminal } = await init({}, README_ANSWERS);
   const all = () => ['backup-passphrase', 'dashboard-admin.password', 'dashboard-admin.hash', 'slack-url'].map(secret);
   const before = all();
@@ -50,25 +65,95 @@ test('secrets are generated privately, and never replaced', async () => {
   expect(hash && (await isPassword(secret('dashboard-admin.password'), hash))).toBe(true);
   expect(statSync(join(dir, 'shop.secrets/backup-passphrase')).mode & 0o777).toBe(0o600);
   expect(before.filter((value) => terminal.text.includes(value))).toEqual([]);
-  await init({}, [...README_ANSWERS.slice(0, -1), 'https://example.com/other'], 'again.yml');
+  await init(
+    {},
+    README_ANSWERS.filter((answer) => !answer.endsWith('/hidden')),
+    'again.yml',
+  );
   expect(all()).toEqual(before);
 });
 
 test('a wrong answer is explained, and asked for again', async () => {
   const answers = [
     ['my shop', 'shop'],
-    ['db.example.com', '10.0.0.1, 10.0.0.2', '10.0.0.3', ''],
-    ['1', '10.0.0.1', '2', 'lb.example.com'],
+    ['10.0.0.256', '10.0.0.1, 10.0.0.2', '10.0.0.3', ''],
+    ['1', '10.0.0.1', '2', 'https://lb.example.com/'],
     ['10.1.0.7/24', '10.1.0.7; 10.2.0.0/16'],
+    ['office', '', '["198.51.100.7", "10.9.0.0/16"]', '80, 443'],
     ['', 'None'],
     ['slack', 'example.com/hidden', 'slack', ''],
+    ['yes', 'Wed 5:00 pm', 'wed 5:00', 'Europe/Berlin'],
   ];
   const { spec, terminal } = await init({}, answers.flat());
-  expect(terminal.talkLines).toHaveLength(6);
+  expect(terminal.talkLines).toHaveLength(9);
+  expect(spec.firewall).toMatchObject({ admins: ['198.51.100.7/32', '10.9.0.0/16'], publicPorts: [80, 443] });
   expect(terminal.talkLines.join()).not.toContain('hidden');
   expect(spec).toMatchObject({ clients: ['10.1.0.7/32', '10.2.0.0/16'], proxy: { loadBalancer: 'lb.example.com' } });
   expect(spec.hosts.at(-1)).toMatchObject({ address: '10.0.0.3', roles: ['etcd'] });
   expect(terminal.text).toMatch(/missing.*slack-url/);
+});
+
+test('by default the firewall is on, and there is no maintenance window', async () => {
+  const { spec, text } = await init(SHOP);
+  expect(spec.firewall).toMatchObject({ admins: [], publicPorts: [] });
+  expect(text).not.toMatch(/^updates:/m);
+  expect((await init(PLACED, undefined, 'open.yml')).spec.firewall).toBeUndefined();
+});
+
+test.each([
+  [['root@10.0.0.1'], undefined, { user: 'root' }],
+  [['10.0.0.1/24', 'root'], undefined, { user: 'root' }],
+  [['ssh://root@db.example.com:2222', '10.0.0.1/16'], 'db.example.com', { user: 'root', port: 2222 }],
+  [
+    ['ssh -i "~/my key.pem" -p 22 admin@203.0.113.1', '10.0.0.1'],
+    '203.0.113.1',
+    { identityFile: '~/my key.pem', port: 22 },
+  ],
+  [['db=root@[2001:db8::1]:2222/10.0.0.1'], '2001:db8::1', { port: 2222 }],
+  [['2001:db8::1', '10.0.0.1', ''], '2001:db8::1', { user: undefined, port: undefined }],
+])('the machine %j', async (answers, sshHost, ssh) => {
+  const { spec } = await init({ name: 'shop', backup: 'none', alert: 'none' }, [...answers, '', '', 'off']);
+  expect(spec).toMatchObject({ hosts: [{ address: '10.0.0.1', sshHost }], ssh, firewall: undefined });
+});
+
+const AMAZON = { bucket: 'shop', prefix: 'pg', endpoint: 's3.eu-west-1.amazonaws.com', region: 'eu-west-1' };
+
+test.each([
+  [['s3://shop/pg/', AMAZON.endpoint], { s3: AMAZON }],
+  [['s3', '"s3://shop/pg"', AMAZON.endpoint], { s3: AMAZON }],
+  [['s3,bucket=arn:aws:s3:::shop/pg/*', AMAZON.endpoint], { s3: AMAZON }],
+  [['s3', 'shop/pg', `https://shop.${AMAZON.endpoint}`], { s3: AMAZON }],
+  [[`https://shop.${AMAZON.endpoint}/pg`], { s3: AMAZON }],
+  [[`https://${AMAZON.endpoint}/shop/pg`], { s3: AMAZON }],
+  [
+    ['https://shop.fra1.digitaloceanspaces.com'],
+    { s3: { bucket: 'shop', endpoint: 'fra1.digitaloceanspaces.com', region: 'fra1' } },
+  ],
+  [
+    ['s3', 'shop', 'https://minio.example.com:9000/shop', 'r'],
+    { s3: { bucket: 'shop', endpoint: 'minio.example.com:9000' } },
+  ],
+  [['gs://shop/pg'], { gcs: { bucket: 'shop', prefix: 'pg' } }],
+  [
+    ['azure', 'https://acme.blob.core.windows.net/shop/pg'],
+    { azure: { account: 'acme', container: 'shop', prefix: 'pg' } },
+  ],
+  [['sftp://u@vault:23/srv/pg'], { sftp: { user: 'u', host: 'vault', port: '23', path: '/srv/pg' } }],
+  [['sftp', 'u@vault:/srv/pg'], { sftp: { user: 'u', host: 'vault', path: '/srv/pg' } }],
+])('the pasted repository %j', async (answers, repository) => {
+  const { spec, terminal } = await init({ ...PLACED, alert: 'none' }, [...answers, '', '', '']);
+  expect(spec.backup).toMatchObject({ repository });
+  expect(terminal.text).toContain('Using ');
+});
+
+test.each([
+  [{ localProxy: true }, 'connect --local-proxy --driver'],
+  [{ virtualIp: '10.0.0.100' }, 'connect --driver'],
+  [{ loadBalancer: 'lb.example.com' }, 'connect --driver'],
+])('after %j, apply suggests "%s", and a dashboard that the firewall allows', async (flags, command) => {
+  const { spec } = await init({ ...SHOP, ...flags });
+  expect(connectionLines(endpointsOf({ spec }), dir).join()).toContain(command);
+  expect(dashboardLines(spec, dir, new Map(), 'kornakctl').join()).toContain('"kornakctl dashboard"');
 });
 
 test('a terminal asks only for what the flags leave open', async () => {
@@ -90,9 +175,21 @@ test.each([
 });
 
 test.each([
-  [{ node: ['a=10.0.0.1', 'a=10.0.0.2'] }, 'same name'],
+  [{ node: ['a=10.0.0.1', 'a=10.0.0.2', '10.0.0.3'] }, 'same name'],
   [{ node: ['10.0.0.1', '10.0.0.2'] }, '--etcd-host'],
   [{ node: ['203.0.113.1'] }, '--clients'],
+  [{ node: ['root@db.example.com'] }, 'db.example.com/10.0.0.11'],
+  [{ node: ['root@10.0.0.1 admin@10.0.0.2 10.0.0.3'] }, 'share one SSH user'],
+  [{ node: ['root@10.0.0.1'], sshUser: 'admin' }, 'share one SSH user'],
+  [{ node: ['ssh -J gate 10.0.0.1'] }, '~/.ssh/config'],
+  [{ node: ['10.0.0.1:5432'] }, 'is for SSH'],
+  [{ node: ['10.0.0.1', '10.0.0.2'], etcdHost: 'pg1=10.0.0.3' }, 'same name'],
+  [{ sshUser: 'root@10.0.0.1' }, 'only a name'],
+  [{ maintenanceWindow: 'Wed 05:00 Mars' }, 'time zone'],
+  [{ backup: 's3://id:hidden/key@shop' }, 'no password'],
+  [{ backup: 'https://a.blob.core.windows.net/c?sig=hidden' }, 'no password'],
+  [{ backup: 'https://s3.console.aws.amazon.com/s3/buckets/shop' }, 'console'],
+  [{ backup: 's3,bucket=gs://shop' }, 'must be a name'],
   [{ name: '../shop' }, 'must start with a letter'],
   [{ pauseTolerance: '5min' }, 'at most 30 s'],
   [{ backup: 'backups' }, 'absolute path'],
@@ -100,6 +197,7 @@ test.each([
   [{ backup: 'gcs,bucket=b,prefx=a' }, 'did you mean prefix'],
   [{ alert: 'slack,url=https://example.com' }, 'is a secret'],
 ])('%j is refused, and nothing is written', async (flags, reason) => {
+  removeSecrets();
   const problem = { code: 'KN0859', message: expect.stringContaining(reason) };
   await expect(init({ ...SHOP, ...flags })).rejects.toMatchObject({ problem });
   expect(readdirSync(dir)).toEqual([]);
