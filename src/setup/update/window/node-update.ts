@@ -152,7 +152,7 @@ export class NodeUpdate {
       signal,
       progress,
       confirm: async () => operation?.confirm(),
-    });
+    }).finally(() => this.#terminal.progress(undefined));
   }
 }
 
