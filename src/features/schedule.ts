@@ -1,6 +1,7 @@
 // Cron schedules that follow the leader. Their state is in etcd, so a new leader catches up on a run that the old one missed.
 import { Cron } from 'croner';
 import type { JsonRecord } from '../core/model/json-record.ts';
+import { updatingNode } from '../core/operations/host-update.ts';
 import type { FeatureContext } from './feature.ts';
 
 export interface Schedule {
@@ -61,9 +62,11 @@ export function scheduleStep(schedule: Schedule, stored: JsonRecord | undefined,
   return { record: { ...record, attempts, retry_at: retryAt.toISOString() }, isDue: true };
 }
 
-/** A drill refuses backups and dumps, and can outlast all attempts of a run. So their schedulers wait for it. */
-export function isInFireDrill({ operations }: Pick<FeatureContext, 'operations'>): boolean {
-  return operations.list().some(({ kind, state }) => kind === 'fire drill' && state === 'running');
+/** Whether scheduled backups and dumps wait. A drill refuses them, and a node's update would break them. Both can outlast all attempts. */
+export function isScheduleDeferred({ operations }: Pick<FeatureContext, 'operations'>): boolean {
+  const records = operations.list();
+  const isInDrill = records.some(({ kind, state }) => kind === 'fire drill' && state === 'running');
+  return isInDrill || updatingNode(records, Date.now()) !== undefined;
 }
 
 /**

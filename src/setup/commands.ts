@@ -10,6 +10,7 @@ import type { ReplaceCaOptions } from './replace-ca.ts';
 import type { ReplaceSecretsOptions } from './replace-secrets.ts';
 import { SECRET_KINDS } from './credentials/secret-kinds.ts';
 import type { UpdateOptions } from './update/update.ts';
+import { addWindow } from './update/window/command.ts';
 
 type Flags = Omit<RebuildOptions, 'file'> & { readonly fromBackup?: boolean };
 type Context = Pick<Parameters<CommandDefinition>[1], 'terminal' | 'done'>;
@@ -147,6 +148,9 @@ function addReplaceSecrets(setup: Command, { terminal, done }: Context): void {
 
 function withUpdateOptions(command: Command): Command {
   return addPlanOptions(command)
+    .addOption(
+      new Option('--all', 'update every package, and restart or reboot where that is needed').conflicts('only'),
+    )
     .option('--reboot', 'also reboot each host')
     .option('--only <programs>', 'a list such as kornak,postgresql,etcd,haproxy,pgbouncer,keepalived,pgbackrest')
     .option(
@@ -184,6 +188,7 @@ const setupCommand: CommandDefinition = (program, parts) => {
       const { update } = await import('./update/update.ts');
       done(await update(file, flags, terminal));
     });
+  addWindow(setup, parts);
   addDrill(setup, program, parts);
   setup
     .command('render <file>')

@@ -14,7 +14,7 @@ import type { Feature, FeatureMetric } from '../feature.ts';
 import { metric } from '../metrics.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
-import { isInFireDrill, nextRun, runIfDue } from '../schedule.ts';
+import { isScheduleDeferred, nextRun, runIfDue } from '../schedule.ts';
 import { DUMP_API } from './api.ts';
 import { createDump } from './create.ts';
 import { directoryOf, listDumps } from './directory.ts';
@@ -71,7 +71,7 @@ export const dumpFeature: Feature<'dump', Context> = {
   metrics: metricsOf,
   start(context) {
     context.repeat(CHECK_MS, async () => {
-      if (isInFireDrill(context)) return;
+      if (isScheduleDeferred(context)) return;
       const { path, cron, timeZone } = context.settings();
       await runIfDue(context, 'dump', { cron: path === undefined ? undefined : cron, timeZone }, () =>
         dumpAndWait(context),

@@ -8,7 +8,6 @@ import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import { sandbox } from '../render/unit-file.ts';
 import { type Stage, stepsOf } from './step.ts';
-import { updateNotes } from './update-notes.ts';
 
 export function* hostNotes(hosts: readonly ObservedHost[], stages: readonly Stage[]): Generator<string> {
   const names = (matches: (host: ObservedHost) => boolean): string =>
@@ -24,7 +23,6 @@ export function* hostNotes(hosts: readonly ObservedHost[], stages: readonly Stag
   if (removed !== '') yield `PgBouncer's source filter was not loaded on ${removed}.`;
   if (unsupported !== '')
     yield `nftables does not work on ${unsupported}, so clients outside allowed_clients can make PgBouncer look up users. Restrict its port with another firewall.`;
-  yield* updateNotes(hosts, stages);
   const older = names(hasOlderKornak);
   if (older !== '')
     yield `Kornak on ${older} is older than ${ownVersion()}, and lacks the newer protections. Run "kornakctl setup update", and apply the file again.`;

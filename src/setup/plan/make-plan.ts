@@ -18,6 +18,7 @@ import { accountActions } from './postgres-account.ts';
 import { siteNotes } from './site-notes.ts';
 import { type Plan, type Stage, type Step, stepsOf } from './step.ts';
 import { checkOneHost, checkTransition, type Transition, transitionOf } from './transition.ts';
+import { updateNotes } from './update-notes.ts';
 
 export interface PlanInput {
   readonly observation: Observation;
@@ -418,6 +419,7 @@ class Planner {
       );
     this.#notes.push(...connectionNotes(this.#final, this.#input.observation.cluster));
     this.#notes.push(...siteNotes(this.#interim, this.#input.observation.cluster?.config));
+    this.#notes.push(...updateNotes(this.#input.observation.hosts, spec));
     return {
       stages: this.#stages,
       isComplete,

@@ -1,19 +1,32 @@
 // What a plan says about the updates and reboots that happen without an operator.
-import { hostsWith } from '../cluster-file/cluster-spec.ts';
+import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
+import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import type { ObservedHost } from '../observe/facts.ts';
-import { WINDOW_TIMER_FILE } from '../render/window-files.ts';
-import { type Stage, stepsOf } from './step.ts';
+import { upstreamVersion } from '../observe/versions.ts';
+import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 
-export function* updateNotes(hosts: readonly ObservedHost[], stages: readonly Stage[]): Generator<string> {
+/** The first release that can run a window. */
+const SINCE = '0.6';
+
+export function* updateNotes(hosts: readonly ObservedHost[], spec: ClusterSpec): Generator<string> {
   const rebooting = hosts.flatMap(({ name, facts }) => (facts.rebootsUnattended === true ? name : [])).join(', ');
   if (rebooting !== '')
     yield `unattended-upgrades on ${rebooting} has Automatic-Reboot on, which can reboot all hosts at once. Turn it off in /etc/apt/apt.conf.d; updates.window in the cluster file reboots one at a time.`;
-  const change = stepsOf(stages)
-    .flatMap((step) => (step.kind === 'files' ? step.changes : []))
-    .filter(({ path }) => path === WINDOW_TIMER_FILE);
-  const kept = hostsWith('database', hosts).filter(({ facts }) => facts.files.has(WINDOW_TIMER_FILE));
-  const hasWindow = change.some(({ after }) => after !== undefined) || kept.length > change.length;
-  const agentless = hosts.flatMap(({ name, roles }) => (roles.includes('database') ? [] : name)).join(', ');
-  if (hasWindow && agentless !== '')
+  if (spec.window !== undefined) yield* windowNotes(hosts, spec.hosts);
+}
+
+function* windowNotes(hosts: readonly ObservedHost[], all: readonly Host[]): Generator<string> {
+  const names = (some: readonly Host[]): string => some.map(({ name }) => name).join(', ');
+  const agentless = names(all.filter(({ roles }) => !roles.includes('database')));
+  if (agentless !== '')
     yield `The maintenance window skips ${agentless}, where no agent runs. Use "kornakctl setup update --all" for that.`;
+  const nodes = hostsWith('database', hosts);
+  const older = names(
+    nodes.filter(({ facts }) => !isAtLeast(upstreamVersion(facts.packages.get(KORNAK_PACKAGE) ?? SINCE), SINCE)),
+  );
+  if (older !== '')
+    yield `The maintenance window updates no node until Kornak on ${older} is ${SINCE} or newer. Run "kornakctl setup update" once.`;
+  const only = names(nodes.filter(({ roles }) => roles.some((role) => hostsWith(role, all).length === 1)));
+  if (only !== '')
+    yield `The maintenance window skips ${only} whenever it must reboot, because no other host can take its place. Use "kornakctl setup update --all --allow-downtime" then.`;
 }

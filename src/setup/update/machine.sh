@@ -13,6 +13,8 @@ echo "$upgrade"
 section policy
 awk '$1 == "Inst" {print $2}' <<<"$upgrade" | xargs apt-cache policy base-files libc6
 
+section free
+df -B1 --output=avail /usr /var/cache | tail -n +2
 section boot
 df -B1 --output=avail /boot | tail -n 1
 stat -c %s "/boot/vmlinuz-$(uname -r)" "/boot/initrd.img-$(uname -r)"

@@ -14,6 +14,8 @@ export interface Machine {
   readonly asksForReboot: boolean;
   /** Why nothing may be installed. */
   readonly obstacle: string | undefined;
+  /** Why `upgrades` lacks something that the host needs. */
+  readonly omission: string | undefined;
 }
 
 /** A program or library in the memory of a service. */
@@ -34,13 +36,24 @@ const SERVER = /^postgresql-\d+$/;
 const NEEDS_BOOT = /^(linux-image-.*|.*-microcode|firmware-.*|linux-firmware|libc6|dbus(-daemon|-broker)?)$/;
 /** update-initramfs keeps a second copy while it works. */
 const KERNEL_COPIES = 2;
+const KERNEL = /^linux-(?!base|libc)/;
+/** In /usr and /var. Nothing removes old kernels, so they stop arriving well before the other updates do. */
+const FREE_BYTES = { any: 2 ** 29, kernel: 2 ** 31 };
+const NO_KERNEL = 'the new kernel is left out for lack of disk space ("apt autoremove" removes old ones)';
 
 /** `section` has the output of machine.sh. */
 export function machineOf(section: (name: string) => string, packages: Machine['packages']): Machine {
   const offered = installationsIn(section('upgrade'));
   const added = offered.filter(({ isNew }) => isNew).map(({ name }) => name);
   const bringsServer = added.some((name) => SERVER.test(name));
-  const upgrades = offered.filter(({ name }) => packages.has(name) && !(bringsServer && followsNewestMajor(name)));
+  const freeBytes = Math.min(...linesOf(section('free')).map(Number));
+  const omitsKernel = added.some((name) => KERNEL.test(name)) && !fitsKernel(section('boot'), freeBytes);
+  const upgrades = offered.filter(
+    ({ name }) =>
+      packages.has(name) && !(bringsServer && followsNewestMajor(name)) && !(omitsKernel && KERNEL.test(name)),
+  );
+  const fullDisk =
+    upgrades.length > 0 && freeBytes < FREE_BYTES.any ? '/usr or /var has less than 512 MB free' : undefined;
   const unfinished = [...packages].filter(([, { isConfigured, isHeld }]) => !isConfigured && !isHeld);
   // Installing what is unfinished can satisfy the dependencies that apt misses.
   const error = unfinished.length > 0 || section('error') === '' ? undefined : `apt fails: ${section('error')}`;
@@ -52,7 +65,8 @@ export function machineOf(section: (name: string) => string, packages: Machine['
     ]),
     loaded: loadedFiles(section),
     asksForReboot: section('reboot') !== '',
-    obstacle: otherRelease(packages) ?? error ?? fullBootDisk(section('boot'), added),
+    obstacle: otherRelease(packages) ?? error ?? fullDisk,
+    omission: omitsKernel ? NO_KERNEL : undefined,
   };
 }
 
@@ -96,12 +110,10 @@ function otherRelease(packages: Machine['packages']): string | undefined {
   return undefined;
 }
 
-function fullBootDisk(sizes: string, added: readonly string[]): string | undefined {
-  const [freeBytes = 0, ...files] = linesOf(sizes).map(Number);
-  const isFull = freeBytes < KERNEL_COPIES * files.reduce((sum, bytes) => sum + bytes, 0);
-  return isFull && added.some((name) => name.startsWith('linux-image-'))
-    ? '/boot has no room for another kernel ("apt autoremove" removes old ones)'
-    : undefined;
+/** `sizes` has the free space in /boot, and then the sizes of the running kernel's files there. */
+function fitsKernel(sizes: string, freeBytes: number): boolean {
+  const [bootBytes = 0, ...files] = linesOf(sizes).map(Number);
+  return freeBytes >= FREE_BYTES.kernel && bootBytes >= KERNEL_COPIES * files.reduce((sum, bytes) => sum + bytes, 0);
 }
 
 /** Adds the installed extensions, which need one version on all nodes and a restart of PostgreSQL. */

@@ -319,6 +319,9 @@ function hostNotes(works: readonly Work[], { spec, hosts, reboot, ownAddresses }
   const stopsDatabase = works.some(({ renewed }) => renewed.includes(UNITS.agent));
   return [
     ...when(own !== undefined, `This command runs on ${own?.host.name}, and ends when that reboots. Then ${next}.`),
+    ...hosts.flatMap(({ name, machine }) =>
+      machine?.omission === undefined ? [] : `On ${name}, ${machine.omission}.`,
+    ),
     ...when(stale !== '', `"apt-get update" failed on ${stale}, so there may be newer versions.`),
     ...when(!reboot && due !== '', `An earlier update has yet to reboot ${due}. Pass --reboot to finish it.`),
     ...when(reboot && spared !== '', `This continues an earlier update, and does not reboot ${spared}.`),

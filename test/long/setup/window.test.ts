@@ -158,7 +158,8 @@ describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 },
     expect((await lab.node((failed % 3) + 1).try('kornakctl setup window --resume')).stderr).toContain('KN2954');
   });
 
-  it('resumes with a repaired package and no reboot, and skips a primary with unlogged rows', async () => {
+  it('resumes with a repaired package and a newer Kornak, and skips a primary with unlogged rows', async () => {
+    await lab.operator.run(`mv ${await lab.room.buildKornak('9.0.1')} ${SHARED}/packages`);
     const [primary, repaired] = [await lab.leader(1), await lab.room.publishNewer('libxml2', { suffix: '+lab2' })];
     await lab.node(await nodeIn('failed')).run('kornakctl operations resume --force');
     await closed();

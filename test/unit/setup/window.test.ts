@@ -39,6 +39,7 @@ function machineWith(versions: Readonly<Record<string, string>>, more: Readonly<
     loaded: LOADED,
     owners: OWNERS,
     boot: '',
+    free: '',
     reboot: '',
     error: '',
   };
@@ -88,18 +89,32 @@ describe('an update of all packages', () => {
     expect(changesFor(machineWith({}, { installed: 'vim 2 install half-configured' }))).toBe('install');
   });
 
-  it('refuses another release, a full /boot and a broken apt', () => {
+  it('refuses another release, a full disk and a broken apt', () => {
     const kernel = { upgrade: 'Inst linux-image-6.1.0-9 (1 Debian)' };
     for (const machine of [
       machineWith({ 'base-files': '12.4+deb12u5 13.8' }),
       machineWith({ libc6: '2.36-9 2.41-1' }),
-      machineWith({}, { ...kernel, boot: '50\n8\n30' }),
+      machineWith({ vim: '1 2' }, { free: '9000000000\n1000' }),
       machineWith({}, { error: 'E: Unmet dependencies' }),
     ])
       expect(refusalOf(() => changesFor(machine))?.code).toBe('KN2950');
     const usual = { 'base-files': '12.4 12.5', libc6: '2.36-9 2.36-9+deb12u1' };
     expect(machineWith(usual, { ...kernel, boot: '90\n8\n30' }).obstacle).toBeUndefined();
   });
+
+  it.each<Record<string, string>>([{ boot: '50\n8\n30' }, { free: '1500000000' }])(
+    'leaves out only the kernel with %j',
+    (space) => {
+      const machine = machineWith(
+        { 'linux-image-amd64': '1 2', vim: '1 2' },
+        { upgrade: 'Inst linux-image-9 (2 D)', ...space },
+      );
+      expect([[...machine.upgrades.keys()], machine.omission]).toEqual([
+        ['vim'],
+        expect.stringContaining('autoremove'),
+      ]);
+    },
+  );
 
   it('refuses during a turn of the window', () => {
     expect(refusalOf(() => changesFor(machineWith({ vim: '1 2' }), 'n3'))?.code).toBe('KN0881');
@@ -193,5 +208,8 @@ describe('the window in the cluster file', () => {
     const notes = planFor(spec, withFacts(running(spec), 'n2', { rebootsUnattended: true })).notes.join('\n');
     expect(notes).toMatch(/n2.*Automatic-Reboot/);
     expect(notes).toContain('skips p,');
+    const single = specOf([1], 'updates: {window: Wed 05:00}');
+    const older = withFacts(running(single), 'n1', { packages: new Map([['kornak', '0.5.0']]) });
+    expect(planFor(single, older).notes.join('\n')).toMatch(/until Kornak on n1 .*\n.*skips n1 /);
   });
 });

@@ -58,6 +58,7 @@ const STEPS: Readonly<Record<string, Steps>> = {
         run(`setup ${command}`, 'FILE [OPTIONS]'),
     };
   },
+  'host update': (it) => ({ resume: isUnfinished(it) && run('setup window --resume') }),
   migration(it) {
     const undo = run('migrate abort');
     if (it.detail === 'start')

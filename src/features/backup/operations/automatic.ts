@@ -1,5 +1,5 @@
 // The runs that nobody asks for: schedules, the first backup, a backup after a gap, and an expiry that had to wait.
-import { isInFireDrill, runIfDue } from '../../schedule.ts';
+import { isScheduleDeferred, runIfDue } from '../../schedule.ts';
 import type { Inspection } from '../archive/inspect.ts';
 import { isSuspended, needsFullBackup } from '../archive/suspension.ts';
 import { takeBackup } from './backup.ts';
@@ -61,7 +61,7 @@ export class Automatic {
       !isSuspended(this.#service.setup) &&
       context.cluster().isCurrent &&
       this.#service.watcher.isArchiving &&
-      !isInFireDrill(context) &&
+      !isScheduleDeferred(context) &&
       runningJobs(context).length === 0
     );
   }

@@ -14,7 +14,7 @@ export const WINDOW_CONDITIONS = {
     severity: 'critical',
     about: 'cluster',
     isNeverHeld: true,
-    hint: 'repair that node, and run "kornakctl setup window --resume" there. No other node is updated meanwhile',
+    hint: 'repair that node, and run "kornakctl setup window --resume" there. If it is lost or replaced, run "kornakctl operations cancel ID --abandon". Until then, no other node is updated',
     detect: wholeCluster(stoppedTurn),
   },
   window_skipped: {
@@ -47,7 +47,9 @@ function stoppedTurn({ view, operations, nowMs, cluster }: Snapshot): Symptoms {
     ? `the automatic update of ${turn.detail} has stopped: ${turn.problem?.message ?? turn.state}`
     : `${turn.detail} has not come back from the reboot for its automatic update`;
   const commands = [ctl('operations', 'show', turn.id, '--cluster', cluster)];
-  return [{ topic: turn.id, summary, fix: sentence(turn.recovery ?? ''), commands }];
+  return [
+    { topic: turn.id, summary: `${summary} (operation ${turn.id})`, fix: sentence(turn.recovery ?? ''), commands },
+  ];
 }
 
 function skippedWindows({ member, updates }: MemberFacts): Symptoms {

@@ -93,12 +93,14 @@ export async function ownPoolFault({ host, spec }: NodeContext): Promise<string 
   return host.roles.includes('proxy') ? poolFault(spec.proxy.poolPort, 'postgres', 'SELECT 1') : undefined;
 }
 
-/** What a switchover would lose without the file's consent. Throws if that cannot be read. */
-export async function switchoverLoss(context: NodeContext): Promise<NoTurn | undefined> {
+/** Why the primary must stay, such as a loss that the file does not accept. Throws if that cannot be read. */
+export async function switchoverObstacle(context: NodeContext): Promise<NoTurn | undefined> {
   const client = await nodeClient();
   const { view } = await client.dcs.read(client.cluster);
   const leader = leaderMember(view);
   if (leader === undefined) return { state: 'waiting', reason: 'the cluster has no primary' };
+  if (view.failover.value?.scheduledAt !== undefined)
+    return { state: 'waiting', reason: 'another switchover is scheduled' };
   if (!context.acceptedLosses.includes('unlogged_tables')) {
     const tables = await callFeature(client, leader, { ...READ_UNLOGGED, budgetMs: REQUEST_MS });
     if (tables.count > 0) return loss('skipped', unloggedText(tables));
@@ -110,7 +112,7 @@ export async function switchoverLoss(context: NodeContext): Promise<NoTurn | und
 }
 
 /** A replica that has just restarted may need time to copy a slot, and a former member's slot expires. */
-export function slotLoss(view: ClusterView, physical: readonly string[]): NoTurn | undefined {
+function slotLoss(view: ClusterView, physical: readonly string[]): NoTurn | undefined {
   const [risk] = slotsAtRisk(view);
   if (risk !== undefined) return loss(risk.kind === 'uncarried' ? 'skipped' : 'waiting', risk.message);
   const permanent = Object.keys(view.config.value?.permanentSlots ?? {});

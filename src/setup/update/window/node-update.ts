@@ -22,7 +22,7 @@ import { readMachine, readSoftware } from '../observe.ts';
 import { allPrograms } from '../packages.ts';
 import { planUpdate, type UpdateInput } from '../plan.ts';
 import { type Health, troubleWithout } from '../readiness.ts';
-import { anyFault, type NodeContext, ownPoolFault, readNodeHealth, switchoverLoss } from './node-health.ts';
+import { anyFault, type NodeContext, ownPoolFault, readNodeHealth, switchoverObstacle } from './node-health.ts';
 import type { FixedVersions } from './round.ts';
 import type { NoTurn, Prepared } from './run-window.ts';
 import { limitVersions, missingVersion, namedPackages, versionsAfter } from './versions.ts';
@@ -57,7 +57,7 @@ export class NodeUpdate {
     const { host, programs } = survey;
     const steps = stepsFor({ spec: this.#context.spec, hosts: [host], programs, health });
     if ('state' in steps) return steps;
-    const reason = host.software.hasFreshLists ? undefined : STALE_LISTS;
+    const reason = host.software.hasFreshLists ? host.machine.omission : STALE_LISTS;
     if (steps.length === 0 && !isResuming) return { state: 'current', reason };
     const loss = await this.#loss(steps);
     if (loss !== undefined) return loss;
@@ -117,7 +117,7 @@ export class NodeUpdate {
   }
 
   async #loss(steps: readonly Step[]): Promise<NoTurn | undefined> {
-    return steps.some(({ kind }) => kind === 'switchover') ? switchoverLoss(this.#context) : undefined;
+    return steps.some(({ kind }) => kind === 'switchover') ? switchoverObstacle(this.#context) : undefined;
   }
 
   async #recheck(steps: readonly Step[], planned: Health): Promise<NoTurn | undefined> {

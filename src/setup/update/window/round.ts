@@ -129,9 +129,10 @@ export function roundSummary(round: Round): string | undefined {
       ? "the clients' wait was not measured"
       : `a test client waited at most ${(Math.max(...waits) / 1000).toFixed(1)} s for a commit`,
     ...(agentless === '' ? [] : [`skipped, because they have no agent: ${agentless}`]),
-    ...nodes
-      .filter(({ state }) => state !== 'updated' && state !== 'current')
-      .map(({ name, reason = 'it did not finish' }) => `skipped ${name}: ${reason}`),
+    ...nodes.flatMap(({ name, state, reason }) => {
+      if (state !== 'updated' && state !== 'current') return `skipped ${name}: ${reason ?? 'it did not finish'}`;
+      return reason === undefined ? [] : `on ${name}, ${reason}`;
+    }),
   ].join('; ');
 }
 
