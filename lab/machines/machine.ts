@@ -1,52 +1,68 @@
 // A Debian machine with real systemd: a systemd-nspawn container whose disk is an overlay on a cached image.
-// It shares the kernel, the clock and the page cache with this computer, so a power cut loses no unsynced write.
+// Unless it is a QEMU guest, it shares the kernel, the clock and the page cache with this computer, so a power cut loses no unsynced write.
 import { readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { NamespaceHost, Network } from '../network/namespaces.ts';
+import { type NamespaceHost, type Network, publicAddressOf } from '../network/namespaces.ts';
 import { cgroupRoot } from '../process/process-group.ts';
 import { launch, type Program } from '../../src/local/process/launch.ts';
 import { run, type RunResult } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
+import { shellCommand } from '../../src/system/shell-quote.ts';
+import { cloudSeed, WRITE_SEED } from './cloud.ts';
+import { guestLogin, START_QEMU } from './qemu.ts';
 
 /** A writable directory that all machines of a room share. */
 export const SHARED = '/srv/lab';
 /** The image's apt repository. */
 export const REPOSITORY = '/srv/debian';
 
-const BOOT_MS = 180_000;
+const BOOT_MS = { minimal: 180_000, cloud: 180_000, guest: 600_000 };
 const REBOOT_EXIT_CODE = 133;
 const ENVIRONMENT = ['HOME=/root', 'LANG=C.UTF-8', 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'];
 
-/** What a hosting provider does to a new disk. */
+/** What a hosting provider does to every new disk. */
 const PROVISION = String.raw`
-echo "$name" > etc/hostname
-echo "127.0.1.1 $name" >> etc/hosts
 tr -d - < /proc/sys/kernel/random/uuid > etc/machine-id
-: > etc/resolv.conf
 printf 'deb [trusted=yes] file:%s ./\n' ${REPOSITORY} ${SHARED}/packages > etc/apt/sources.list
+install -D -m 600 "$keys/user_key" root/.ssh/id_ed25519
+echo "* $(cat "$keys/host_key.pub")" > root/.ssh/known_hosts
+printf 'User admin\nKexAlgorithms curve25519-sha256\n' > root/.ssh/config
+ln -s /dev/null etc/systemd/system/console-getty.service`;
+
+/** For a machine without cloud-init. */
+const CONFIGURE = `echo "$name" > etc/hostname
+echo "127.0.1.1 $name" >> etc/hosts
+: > etc/resolv.conf
 echo 'admin:x:4242:100::/home:/bin/sh' >> etc/passwd
 echo 'admin:*:20000::::::' >> etc/shadow
 echo 'admin ALL=(ALL) NOPASSWD: ALL' > etc/sudoers.d/admin
 install -m 600 "$keys/host_key" etc/ssh/ssh_host_ed25519_key
 install -m 644 "$keys/user_key.pub" etc/ssh/authorized_keys
 echo 'AuthorizedKeysFile /etc/ssh/authorized_keys' > etc/ssh/sshd_config.d/lab.conf
-install -D -m 600 "$keys/user_key" root/.ssh/id_ed25519
-echo "* $(cat "$keys/host_key.pub")" > root/.ssh/known_hosts
-printf 'User admin\nKexAlgorithms curve25519-sha256\n' > root/.ssh/config
-for unit in apt-daily.timer apt-daily-upgrade.timer console-getty.service; do ln -s /dev/null etc/systemd/system/$unit; done`;
+for unit in apt-daily.timer apt-daily-upgrade.timer; do ln -s /dev/null etc/systemd/system/$unit; done`;
 
-/** Runs in its own mount namespace. With only cgroup v2 in sight, systemd-nspawn creates nothing outside the machine's cgroup. */
-const POWER_ON = `umask 022; cd "$disk"; mkdir -p upper work root
-mount -t overlay -o "lowerdir=$layers,upperdir=upper,workdir=work,redirect_dir=on,xino=on" overlay root
-if [ ! -e provisioned ]; then (cd root; ${PROVISION}); touch provisioned; fi
-mount --bind "$cgroups" /sys/fs/cgroup
+/** With only cgroup v2 in sight, systemd-nspawn creates nothing outside the machine's cgroup. */
+const START_CONTAINER = `mount --bind "$cgroups" /sys/fs/cgroup
 mkdir -p /run/systemd/nspawn; mount -t tmpfs nspawn /run/systemd/nspawn
-exec systemd-nspawn --quiet --boot --register=no --keep-unit --console=read-only --directory=root --machine="$name" \
-  --resolv-conf=off --timezone=off --link-journal=no --capability=CAP_NET_ADMIN "$@"`;
+exec systemd-nspawn --quiet --boot --register=no --keep-unit --console=read-only --directory=root --machine="$name" \\
+  --resolv-conf=off --timezone=off --link-journal=no --capability=CAP_NET_ADMIN --network-namespace-path="/run/netns/$namespace" "$@"`;
+
+/** `minimal` and `cloud` are containers. `guest` is a cloud machine in QEMU. */
+export type MachineKind = 'minimal' | 'cloud' | 'guest';
+
+/** The script runs in its own mount namespace. A cloud machine configures its addresses itself. */
+function powerOnScript(kind: MachineKind): string {
+  return `umask 022; cd "$disk"; mkdir -p upper work root
+mount -t overlay -o "lowerdir=$layers,upperdir=upper,workdir=work,redirect_dir=on,xino=on" overlay root
+if [ ! -e provisioned ]; then (cd root; ${PROVISION}; ${kind === 'minimal' ? CONFIGURE : WRITE_SEED}); touch provisioned; fi
+${kind === 'minimal' ? '' : 'for link in eth0 eth1; do ip -n "$namespace" -4 address flush $link; done'}
+${kind === 'guest' ? START_QEMU : START_CONTAINER}`;
+}
 
 export interface MachineParts {
   readonly name: string;
+  readonly kind: MachineKind;
   readonly network: Network;
   readonly host: NamespaceHost;
   /** The room's directory, which has the SSH keys. */
@@ -60,6 +76,8 @@ export interface MachineParts {
 export class Machine {
   readonly name: string;
   readonly address: string;
+  /** The machine has it only in a room with the option `cloud`. */
+  readonly publicAddress: string;
   readonly #parts: MachineParts;
   readonly #disk: string;
   #container: Program | undefined;
@@ -71,6 +89,7 @@ export class Machine {
   constructor(parts: MachineParts) {
     this.name = parts.name;
     this.address = parts.host.address;
+    this.publicAddress = publicAddressOf(this.address);
     this.#parts = parts;
     this.#disk = join(parts.dir, 'disks', parts.name);
   }
@@ -83,8 +102,13 @@ export class Machine {
   /** Runs a bash script as root in /root. A failure is reported in `code`, which is 255 if the machine is off. */
   async try(script: string, input = '', onStderr?: (text: string) => void): Promise<RunResult> {
     if (this.#initPid === undefined) return { code: 255, stdout: '', stderr: `${this.name} is off` };
-    const enter = ['nsenter', '--all', `--target=${this.#initPid}`, 'env', '-i', ...ENVIRONMENT];
-    return run([...enter, 'bash', '--norc', '-c', `cd; ${script}`], { input, onStderr, timeoutMs: 900_000 });
+    const { kind, host, dir } = this.#parts;
+    const shell = ['-i', ...ENVIRONMENT, 'bash', '--norc', '-c', `cd; ${script}`];
+    const command =
+      kind === 'guest'
+        ? [...host.launchPrefix, ...guestLogin(this.address, dir), shellCommand('env', ...shell)]
+        : ['nsenter', '--all', `--target=${this.#initPid}`, 'env', ...shell];
+    return run(command, { input, onStderr, timeoutMs: 900_000 });
   }
 
   /** Like `try`, but a failure rejects. Returns the standard output. */
@@ -104,7 +128,7 @@ export class Machine {
     const before = this.#booting;
     // The shutdown may kill the command, so its exit code means nothing.
     await this.try('systemctl reboot');
-    await until(`${this.name} has shut down`, () => this.#booting !== before, BOOT_MS);
+    await until(`${this.name} has shut down`, () => this.#booting !== before, BOOT_MS[this.#parts.kind]);
     await this.boot();
   }
 
@@ -131,23 +155,37 @@ export class Machine {
   }
 
   async #powerOn(): Promise<void> {
-    const { name, network, host, dir, layers, binds } = this.#parts;
+    const { name, kind, network, host, dir, layers, binds } = this.#parts;
     await network.reset(host);
     const isNew = (await mkdir(this.#disk, { recursive: true })) !== undefined;
     const logFile = join(this.#disk, 'console.log');
-    const options = [`--network-namespace-path=/run/netns/${host.namespace}`, ...binds];
+    const prefix = kind === 'guest' ? host.launchPrefix : host.group.prefix;
+    const seed = cloudSeed(name, [this.address, this.publicAddress], dir);
     const container = launch({
-      command: [...host.group.prefix, 'unshare', '--mount', 'bash', '-euc', POWER_ON, 'bash', ...options],
-      env: { name, disk: this.#disk, keys: dir, layers: layers.join(':'), cgroups: cgroupRoot() },
+      command: [...prefix, 'unshare', '--mount', 'bash', '-euc', powerOnScript(kind), 'bash', ...binds],
+      env: {
+        ...seed,
+        name,
+        namespace: host.namespace,
+        disk: this.#disk,
+        keys: dir,
+        layers: layers.join(':'),
+        cgroups: cgroupRoot(),
+      },
       logFile,
       orphanSignal: 'KILL',
     });
     this.#container = container;
+    if (kind === 'guest') this.#initPid = container.id.pid;
     void container.ended.then(() => this.#afterShutdown(container));
 
-    await until(`${name} has booted`, () => container.exitCode !== undefined || this.#hasBooted(container), BOOT_MS);
+    await until(
+      `${name} has booted`,
+      () => container.exitCode !== undefined || this.#hasBooted(container),
+      BOOT_MS[kind],
+    );
     if (container.exitCode !== undefined) throw new Error(`${name} did not boot: ${readFileSync(logFile, 'utf8')}`);
-    if (isNew) await this.run('apt-get -qq update');
+    if (isNew && kind === 'minimal') await this.run('apt-get -qq update');
     this.#boots += 1;
   }
 
@@ -160,7 +198,8 @@ export class Machine {
   async #afterShutdown(container: Program): Promise<void> {
     if (container !== this.#container) return;
     this.#markOff();
-    if (container.exitCode === REBOOT_EXIT_CODE) await this.boot();
+    // QEMU ends in the same way at a reboot and at a shutdown.
+    if (container.exitCode === (this.#parts.kind === 'guest' ? 0 : REBOOT_EXIT_CODE)) await this.boot();
   }
 
   #markOff(): void {

@@ -10,9 +10,11 @@ import { cgroupRoot } from '../process/process-group.ts';
 import { PACKAGE_ROOT } from '../../src/local/paths.ts';
 import { findProgram } from '../../src/local/process/launch.ts';
 import { runChecked } from '../../src/local/process/run.ts';
+import { withCloudLayer } from './cloud.ts';
 import { type Debian, type Image, imageOf, INDEX_REPOSITORY, RELEASES, selectedDebian } from './images.ts';
-import { Machine, REPOSITORY, SHARED } from './machine.ts';
+import { Machine, type MachineKind, REPOSITORY, SHARED } from './machine.ts';
 import { buildLabPackage, LAB_PACKAGE_BINDS, otherPgBackRest, packPostgres, repack } from './packages.ts';
+import { withKernelLayer } from './qemu.ts';
 
 /** A package of this checkout, as the machines see it. It is in no repository. */
 export const LAB_PACKAGE = `${SHARED}/kornak.deb`;
@@ -22,6 +24,10 @@ export interface RoomOptions {
   readonly debian?: Debian;
   /** These machines have only a minimal Debian. The others also have PostgreSQL, etcd, pgBackRest and the proxies, all turned off. */
   readonly bare?: readonly string[];
+  /** Adds a public network, and boots all machines but ops with cloud-init, which may still be running when sshd answers. */
+  readonly cloud?: boolean;
+  /** With `cloud`, the one machine that runs in QEMU. */
+  readonly guest?: string;
   /** Directories of this computer that the machines can read, under the same path. */
   readonly readOnly?: readonly string[];
 }
@@ -43,6 +49,19 @@ export function machineAddress(name: string): string {
   return `10.0.0.1${name.slice(2)}`;
 }
 
+/** The kind and the layers of one machine. Builds the layers that the cache lacks. */
+export async function systemOf(
+  name: string,
+  options: RoomOptions,
+): Promise<{ readonly kind: MachineKind; readonly layers: readonly string[] }> {
+  const { debian = selectedDebian(), bare = [], cloud = false, guest } = options;
+  const { base, servers } = await imageOf(debian);
+  const minimal = bare.includes(name) ? [base] : [servers, base];
+  if (!cloud || name === 'ops') return { kind: 'minimal', layers: minimal };
+  const layers = await withCloudLayer(minimal, RELEASES[debian].codename);
+  return name === guest ? { kind: 'guest', layers: await withKernelLayer(layers) } : { kind: 'cloud', layers };
+}
+
 export class MachineRoom {
   readonly machines: readonly Machine[];
   /** The major version of PostgreSQL that this release of Debian has. */
@@ -54,7 +73,7 @@ export class MachineRoom {
 
   /** Boots the machines. On each, root can log in to all others as `admin`, who may use sudo. All share /mnt/backups. */
   static async create(names: readonly string[], options: RoomOptions = {}): Promise<MachineRoom> {
-    const { debian = selectedDebian(), bare = [], readOnly = [] } = options;
+    const { debian = selectedDebian(), cloud = false, readOnly = [] } = options;
     const image = await imageOf(debian);
     const workspace = await Workspace.create(true);
     const { dir } = workspace;
@@ -66,12 +85,13 @@ export class MachineRoom {
       ...readOnly.map((path) => `--bind-ro=${path}`),
     ];
     try {
-      const network = await Network.create(workspace.name, names.map(machineAddress));
-      const machines = network.hosts.map((host, index) => {
-        const name = names[index] ?? '';
-        const layers = bare.includes(name) ? [image.base] : [image.servers, image.base];
-        return new Machine({ name, network, host, dir, layers, binds });
-      });
+      const network = await Network[cloud ? 'createWithPublic' : 'create'](workspace.name, names.map(machineAddress));
+      const machines = await Promise.all(
+        network.hosts.map(async (host, index) => {
+          const name = names[index] ?? '';
+          return new Machine({ name, network, host, dir, binds, ...(await systemOf(name, options)) });
+        }),
+      );
       const room = new MachineRoom(workspace, image, machines, debian);
       await room.#open();
       return room;

@@ -42,7 +42,7 @@ describe('the apt section', () => {
   it.each([
     { url: URL },
     { url: URL, key: 'kornak.asc' },
-    { url: URL, key: KEY.replaceAll('PUBLIC', 'PRIVATE').replace('mDME', 'hidden') },
+    { url: URL, key: KEY.replaceAll('PUBLIC', 'PRIVATE') },
     { url: URL, key: `${KEY}Trusted: yes` },
     { url: `${URL} stable main`, key: KEY },
     { url: 'packages.example.com', key: KEY },
