@@ -21,8 +21,11 @@ unshare --net env -i PATH=/usr/sbin:/usr/bin LANG=C.UTF-8 DEBIAN_FRONTEND=nonint
   rm -f /usr/sbin/policy-rc.d /var/lib/apt/lists/*_*' >&2
 echo '${CLOUD_CONFIG}' > root/etc/cloud/cloud.cfg.d/99_lab.cfg`;
 
-/** Runs in the root directory of a new disk, with the variables from `cloudSeed`. */
-export const WRITE_SEED = `seed=var/lib/cloud/seed/nocloud; install -d -m 700 $seed
+/** Runs in the root directory of a new disk, with the variables from `cloudSeed`. The boot would wait for an IPv6 router. */
+export const WRITE_SEED = String.raw`for dir in etc/systemd/network/10-cloud-init-eth{0,1}.network.d; do
+  mkdir -p $dir; printf '[Network]\nIPv6AcceptRA=no\nLinkLocalAddressing=no\n' > $dir/lab.conf
+done
+seed=var/lib/cloud/seed/nocloud; install -d -m 700 $seed
 echo "$meta_data" > $seed/meta-data; echo "$user_data" > $seed/user-data; echo "$network_config" > $seed/network-config`;
 
 /** Puts a layer with cloud-init, unattended-upgrades and systemd-resolved on top. It has no package lists. */
@@ -47,9 +50,7 @@ export function cloudSeed(name: string, addresses: readonly string[], keys: stri
     package_update: true,
     package_upgrade: true,
   };
-  const links = addresses.map(
-    (address, index) => [`eth${index}`, { addresses: [`${address}/24`], 'accept-ra': false }] as const,
-  );
+  const links = addresses.map((address, index) => [`eth${index}`, { addresses: [`${address}/24`] }] as const);
   return {
     meta_data: JSON.stringify({ 'instance-id': name, 'local-hostname': name }),
     user_data: `#cloud-config\n${JSON.stringify(userData)}`,

@@ -24,5 +24,6 @@ export async function publishPostgresqlRepository(room: MachineRoom, key: Releas
   const env = { ...key.env, major: String(room.postgresVersion), suite: `${RELEASES[selectedDebian()].codename}-pgdg` };
   await runChecked(['bash', '--norc', '-euc', BUILD, dir], { env });
   const path = 'usr/share/postgresql-common/pgdg/apt.postgresql.org.gpg';
-  await room.publishNewer('postgresql-common', { edit: `test -s ${path}; cp ${dir}/key.gpg ${path}` });
+  const owner = selectedDebian() === 12 ? 'postgresql-common' : 'postgresql-client-common';
+  await room.publishNewer(owner, { edit: `test -s ${path}; cp ${dir}/key.gpg ${path}` });
 }

@@ -4,7 +4,8 @@
 # Usage: apt-candidates.sh SOURCES 'MISSING_PREREQUISITE...' [PACKAGE...]
 source ../remote/sections.sh
 source ../apply/apt-lock.sh
-sources=$1 prerequisites=$2
+sources=$1
+read -ra prerequisites <<<"$2"
 shift 2
 
 # That stage writes the provider's mirror into the sources.
@@ -40,11 +41,16 @@ section listsError
 try_apt update
 
 section sourcesError
-for name in $prerequisites; do
-  try_apt download "$name"
-  dpkg-deb --extract "$name"_*.deb root
-done
-[ ! -d root/usr/share/postgresql-common ] || sources=${sources/Signed-By: \//Signed-By: $dir/root/}
+if [ ${#prerequisites[@]} -gt 0 ]; then
+  try_apt download "${prerequisites[@]}"
+  for file in *.deb; do dpkg-deb --extract "$file" root; done
+fi
+key=$(sed -n 's/^Signed-By: //p' <<<"$sources")
+if [ -f "root$key" ]; then
+  sources=${sources/"$key"/$dir/root$key}
+elif [[ -n $key && ! -f $key ]]; then
+  echo 'its postgresql-common is too old to have the key of apt.postgresql.org, so add that repository by hand instead'
+fi
 if [ -d root/usr/share/ca-certificates ]; then
   cat root/usr/share/ca-certificates/*/*.crt >authorities.crt
   echo "Acquire::https::CaInfo \"$dir/authorities.crt\";" >>apt.conf

@@ -4,7 +4,7 @@ import { GENERATED } from './managed-file.ts';
 
 export const APT_SOURCES = '/etc/apt/sources.list.d/kornak-setup.sources';
 
-/** It is in the package postgresql-common, whose updates keep it current. */
+/** It is in postgresql-common, or from Debian 13 in postgresql-client-common. Their updates keep it current. */
 const POSTGRESQL_KEY = '/usr/share/postgresql-common/pgdg/apt.postgresql.org.gpg';
 
 /** The contents of APT_SOURCES, or undefined if the host needs none. `codename` is that of its release, such as bookworm. */
@@ -21,7 +21,7 @@ export function aptSources({ roles }: Host, { apt }: ClusterSpec, codename: stri
 export function sourcePrerequisites(sources: string): readonly string[] {
   return [
     ...(sources.includes('URIs: https:') ? ['ca-certificates'] : []),
-    ...(sources.includes(POSTGRESQL_KEY) ? ['postgresql-common'] : []),
+    ...(sources.includes(POSTGRESQL_KEY) ? ['postgresql-common', 'postgresql-client-common'] : []),
   ];
 }
 

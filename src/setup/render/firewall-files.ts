@@ -12,6 +12,9 @@ import { dropIn, unitFile } from './unit-file.ts';
 
 const CLOSE_PORTS = `${CONFIG_DIR}/close-ports.sh`;
 
+/** rpcbind, which comes with NFS, and LLMNR. Without state, other datagrams cannot be told from replies. */
+const CLOSED_UDP_PORTS = [111, 5355];
+
 /** Private, shared (as in Tailscale) and link-local addresses. */
 const PRIVATE_NETWORKS = [
   '10.0.0.0/8',
@@ -109,6 +112,7 @@ function publicPortRules({ spec: { firewall }, hosts }: Blueprint): string {
   const rules = [
     ...[...trusted].map((source) => `${source.includes(':') ? 'ip6' : 'ip'} saddr ${source} accept`),
     ...firewall.publicPorts.map((port) => `tcp dport ${port} accept`),
+    ...CLOSED_UDP_PORTS.map((port) => `udp dport ${port} drop`),
     'tcp flags & (syn | ack) == syn jump other_ports',
   ];
   return `add chain inet kornak other_ports\n${rules.map((rule) => `add rule inet kornak input ${rule}\n`).join('')}`;

@@ -57,7 +57,7 @@ describe('the apt section', () => {
 describe('a plan', () => {
   it('installs the key, then writes the source, and then uses it', () => {
     expect(titlesOf(planFor(POSTGRESQL, bareHosts(POSTGRESQL))).slice(0, 3)).toEqual([
-      'n1: install ca-certificates, postgresql-common',
+      'n1: install ca-certificates, postgresql-common, postgresql-client-common',
       'n1: write 1 file',
       expect.stringContaining('install postgresql-15'),
     ]);
