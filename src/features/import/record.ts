@@ -18,6 +18,8 @@ export interface ImportRecord extends Staging {
   readonly signature: Signature;
   /** The timeline and the subscription's worker when the copy was last found equal to the source. */
   readonly comparedOn?: { readonly timeline: string; readonly workerStart: string } | undefined;
+  /** A finish has applied the last change of the read-only source, and may have stopped that worker. */
+  readonly hasLastChange?: boolean | undefined;
   /** Set while the source may be read-only because of us: the statement that reverts that. */
   readonly undoReadOnly?: string | undefined;
   /** What the finish took from the source: its WAL up to `lsn`, and these checksums of the unpublished tables. */

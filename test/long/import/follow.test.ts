@@ -127,6 +127,11 @@ describeVersions([17], 'faults on PostgreSQL %i', (version) => {
       );
     });
 
+    const reconnect = () => server.sql('select pg_terminate_backend(pid) from pg_stat_subscription');
+    await expect(
+      finishImport({ ...target, progress: ({ phase }) => void (phase.startsWith('stopping') && reconnect()) }, SHOP),
+    ).rejects.toMatchObject(refusedWith(ERRORS.notCaughtUp, 'reconnected'));
+
     const cancel = new AbortController();
     const cancelled = {
       ...alsoStoppedBy(target, cancel.signal),

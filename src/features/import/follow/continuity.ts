@@ -18,9 +18,13 @@ export async function currentStream(query: Query, subscription: string): Promise
 
 /**
  * A promotion can lose applied rows. And a worker lasts as long as its connection: between two workers, a copy of this cluster can
- * take changes from the slot. A finish stops the worker itself, but only once the source is read-only.
+ * take changes from the slot. There are none to take while the source stays read-only after its last change.
  */
-export function needsComparison({ phase, comparedOn }: ImportRecord, stream: Stream): boolean {
+export function needsComparison(
+  { comparedOn, hasLastChange }: ImportRecord,
+  stream: Stream,
+  isSourceReadOnly = false,
+): boolean {
   if (stream === undefined || stream.timeline !== comparedOn?.timeline) return true;
-  return phase !== 'finishing' && stream.workerStart !== comparedOn.workerStart;
+  return !(hasLastChange === true && isSourceReadOnly) && stream.workerStart !== comparedOn.workerStart;
 }

@@ -31,7 +31,14 @@ import { importProblem } from '../start.ts';
 import { asSuperuser, forCleanUp, type Target } from '../target.ts';
 import { currentStream, needsComparison } from './continuity.ts';
 import { catchUp, compareLive } from './marker.ts';
-import { assertWritesCanStop, changeDefault, changesAfter, lockSource, readOnlyStatements } from './source-writes.ts';
+import {
+  assertWritesCanStop,
+  changeDefault,
+  changesAfter,
+  isReadOnly,
+  lockSource,
+  readOnlyStatements,
+} from './source-writes.ts';
 import { awaitIdleSlot, isDetached } from './subscribe.ts';
 
 type Verified = Pick<ImportResult, 'compared'> & Pick<ImportRecord, 'comparedOn'>;
@@ -63,8 +70,8 @@ async function followAgain(copy: Copy): Promise<void> {
 }
 
 /** Catches up first, which shows that the worker still has its connection. */
-async function liveStream(copy: Copy, source: Query): Promise<ImportRecord['comparedOn']> {
-  await catchUp(copy, source);
+async function liveStream(copy: Copy, source: Query, limitMs?: number): Promise<ImportRecord['comparedOn']> {
+  await catchUp(copy, source, limitMs);
   return asSuperuser(copy, (query) => currentStream(query, copy.loader.name));
 }
 
@@ -102,6 +109,7 @@ export function finishImport(target: Target, { database }: StepRequest): Promise
       const finishing = await saveRecord(copy, {
         ...record,
         comparedOn,
+        hasLastChange: false,
         phase: 'finishing',
         undoReadOnly: record.undoReadOnly ?? undo,
       });
@@ -133,9 +141,10 @@ async function prepare(target: Target, record: ImportRecord, control: Query) {
   const { locale } = await readDestination(target, record.database);
   const copy = await resume(target, record);
   await assertWritesCanStop(control);
-  const { compared, comparedOn }: Verified = needsComparison(record, await liveStream(copy, control))
+  const stream = await liveStream(copy, control);
+  const { compared, comparedOn }: Verified = needsComparison(record, stream, await isReadOnly(control))
     ? await supervised(copy, (current) => compareAndRecord(current, record))
-    : { comparedOn: record.comparedOn };
+    : { comparedOn: stream };
   // Dropping the empty database waits for a checkpoint, which is short after this one.
   if (locale !== null) await asSuperuser(copy, (query) => query('CHECKPOINT'));
   await awaitStandby(copy, record.database);
@@ -188,12 +197,17 @@ async function rollBack(copy: Copy, record: ImportRecord, control: Query, cause:
 
 async function takeTheRest(
   copy: Copy,
-  { name, signature }: ImportRecord,
+  record: ImportRecord,
   source: Query,
 ): Promise<NonNullable<ImportRecord['taken']>> {
+  const { name, database, signature } = record;
   await assertWritesCanStop(source);
   await assertSameSchema(source, signature);
-  await catchUp(copy, source, LAST_MARKER_MS);
+  if (needsComparison(record, await liveStream(copy, source, LAST_MARKER_MS)))
+    throw new Refusal(
+      IMPORT_ERRORS.notCaughtUp({ database, reason: 'it has reconnected, and must be compared again' }),
+    );
+  await saveRecord(copy, { ...record, hasLastChange: true });
   const lsn = await stopApplying(copy);
   const tables = copy.survey.tables.filter(({ unpublished }) => unpublished !== null);
   copy.progress({ phase: 'copying the tables that do not replicate' });

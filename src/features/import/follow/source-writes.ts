@@ -59,6 +59,13 @@ export function readOnlyStatements(source: Query): Promise<{ readonly stop: stri
   return selectRow(source, STATEMENTS);
 }
 
+/** Whether the database has the default that a finish sets. */
+export async function isReadOnly(source: Query): Promise<boolean> {
+  const select = `select from pg_db_role_setting join pg_database d on d.oid = setdatabase
+    where datname = current_database() and setrole = 0 and '${SETTING}=on' = any(setconfig)`;
+  return (await source(select)).length > 0;
+}
+
 /** Throws Refusal if something is known to write despite the setting. The provider's own roles are taken not to. */
 export async function assertWritesCanStop(source: Query): Promise<void> {
   const { prepared, subscriptions, exempt } = await selectRow<
