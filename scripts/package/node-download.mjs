@@ -1,6 +1,6 @@
 // Downloads the pinned Node.js for Linux. Its checksums are in this repository, so a mirror need not be trusted.
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { checksumOf } from './checksum.mjs';
 
 const DOWNLOAD_MS = 900_000;
@@ -19,6 +19,15 @@ export function pinnedArchive(cpu, cacheDir) {
 
 export function isDownloaded({ path, sha256 }) {
   return existsSync(path) && checksumOf(readFileSync(path)) === sha256;
+}
+
+/** Throws if a user's archive has the name of a pinned one, but another checksum. Says so if it cannot be verified. */
+export function checkGivenArchive(path) {
+  const pinned = ['x64', 'arm64'].map((cpu) => pinnedArchive(cpu, dirname(path))).find((each) => each.path === path);
+  if (!existsSync(path)) throw new Error(`${path} does not exist`);
+  if (pinned === undefined) console.error(`Using ${path}, whose checksum is not verified.`);
+  else if (!isDownloaded(pinned))
+    throw new Error(`${path} does not have the SHA-256 of the official ${basename(path)}; download it again`);
 }
 
 /** Returns the archive's path. Stores nothing unless the checksum matches. */

@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { download, isDownloaded, pinnedArchive } from './node-download.mjs';
+import { checkGivenArchive, download, isDownloaded, pinnedArchive } from './node-download.mjs';
 import { isPackagedVersion, packingObstacle, runningNode } from './running-node.mjs';
 import { hasTool, stripIfPossible } from './tools.mjs';
 
@@ -41,9 +41,14 @@ export async function chooseRuntime({ node, arch }, cacheDir, confirmDownload) {
   if (![undefined, 'conda-forge', 'running', 'download'].includes(node)) {
     if (arch !== undefined) throw new Error('--arch cannot be used with an archive, which has its own architecture');
     // npm runs scripts in the package's root, and says where it was called.
-    return (stage) => addArchiveRuntime(stage, resolve(process.env.INIT_CWD ?? '.', node));
+    const given = resolve(process.env.INIT_CWD ?? '.', node);
+    checkGivenArchive(given);
+    return (stage) => addArchiveRuntime(stage, given);
   }
-  const cpu = cpuOf(arch ?? process.arch);
+  return runtimeFromSource(node, cpuOf(arch ?? process.arch), cacheDir, confirmDownload);
+}
+
+async function runtimeFromSource(node, cpu, cacheDir, confirmDownload) {
   const sources = {
     'conda-forge': [condaObstacle, (stage) => addCondaRuntime(stage, cacheDir, cpu)],
     running: [runningObstacle, addRunningRuntime],

@@ -18,6 +18,18 @@ function gpg(args, input) {
   }
 }
 
+/** Hosts keep the copy of the key that their cluster file has, so extending it later does not reach them. */
+function warnAboutExpiry(listing) {
+  for (const [record, , , , id, , expires, , , , , uses] of listing.split('\n').map((line) => line.split(':'))) {
+    const isNeeded = record === 'sec' || (record === 'ssb' && uses.includes('s'));
+    if (!isNeeded || expires * 1000 < Date.now()) continue;
+    const day = new Date(expires * 1000).toISOString().slice(0, 10);
+    console.error(
+      `Warning: the key ${id} expires on ${day}, and hosts then get no more updates. Prefer one that never expires.`,
+    );
+  }
+}
+
 /** `key` is a fingerprint or a user id. Throws unless it names exactly one key, which can sign. */
 export function signerFor(key) {
   const listing = gpg(['--with-colons', '--list-secret-keys', '--', key]);
@@ -29,6 +41,7 @@ export function signerFor(key) {
   const detachedSignature = sign('--detach-sign');
   // An expired or locked key should fail before the build.
   detachedSignature('');
+  warnAboutExpiry(listing);
   return {
     fingerprint,
     publicKey: gpg(['--export-options', 'export-minimal', '--export', fingerprint]),

@@ -119,7 +119,7 @@ const OPERATORS = `The firewall will admit only the machines, your applications 
 and kornakctl and the dashboard work through it. To go without the firewall, answer off.
 Addresses or networks of operators and monitoring that need direct access`;
 
-const WINDOW = `In a maintenance window, the machines install their updates and reboot by themselves, one at a time.
+const WINDOW = `In a maintenance window, the database machines install their updates and reboot by themselves, one at a time.
 Its start, such as Wednesday 05:00`;
 
 export const TOPICS: readonly Topic[] = [
@@ -173,17 +173,22 @@ async function machines(interview: Interview): Promise<JsonRecord> {
   };
 }
 
+function isPrivate(address: string): boolean {
+  return defaultClients([address]).length > 0 || /^f[cd]\w\w:/i.test(address);
+}
+
 /** Asks for the private address of a machine that SSH reaches by a name or by a public address. */
-async function hostEntry({ host, address: given }: GivenMachine, { flags, ask }: Interview): Promise<unknown> {
+async function hostEntry({ host, address: given }: GivenMachine, { flags, ask, note }: Interview): Promise<unknown> {
   const own = isIP(host) === 0 ? '' : host;
-  const isPrivate = defaultClients([own]).length > 0;
-  const isSettled = own !== '' && (flags.node !== undefined || isPrivate);
+  const isSettled = own !== '' && (flags.node !== undefined || isPrivate(own));
   const question = `  Private IP address of ${host}, at which the other machines reach it`;
   const address = given ?? (isSettled ? own : withoutPrefixLength(await ask(question, own)));
   if (isIP(address) === 0)
     throw new InvalidValue(
       `${host} needs the IP address at which the other machines reach it, as in ${host}/10.0.0.11`,
     );
+  if (given === undefined && address === host && !isPrivate(host))
+    note(`  The cluster's own traffic will use ${host}. To use a private network instead, give ${host}/PRIVATE_IP.`);
   return address === host ? address : { address, ssh_host: host };
 }
 
@@ -244,14 +249,21 @@ async function alerts(interview: Interview): Promise<JsonRecord> {
 }
 
 /** A single node is not asked, because no other could take over during its update. */
-async function maintenanceWindow({ flags, file, ask }: Interview): Promise<JsonRecord> {
+async function maintenanceWindow({ flags, file, ask, note }: Interview): Promise<JsonRecord> {
   const isSingle = hostsWith('database', decodeClusterMap(file).hosts).length === 1;
   const answer = flags.maintenanceWindow ?? (isSingle ? 'off' : await ask(WINDOW, 'off'));
   const [, start = answer, zone] = /^(.*:\d\d)\s+(?![ap]m$)(\S+)$/i.exec(answer) ?? [];
   if (/^n(one)?$/i.test(start) || parseWindowStart(start) === undefined) return {};
   const { timeZone: local } = Intl.DateTimeFormat().resolvedOptions();
   const timeZone = zone ?? (flags.maintenanceWindow === undefined ? await ask('  Time zone', local) : 'UTC');
+  for (const text of windowNotes(file)) note(`  ${text}`);
   return { updates: { window: start, time_zone: timeZone || 'UTC' } };
+}
+
+function* windowNotes(file: JsonRecord): Generator<string> {
+  if ('backup' in file)
+    yield 'No update starts during a backup. Backups begin at 01:00 UTC, with a full one on Sunday, so leave time for them.';
+  if ('etcd' in file) yield 'The window skips a machine that runs only etcd. Update it with "kornakctl setup update".';
 }
 
 function pauseTolerance({ flags }: Interview): Promise<JsonRecord> {

@@ -36,7 +36,8 @@ async function laptop(respond = (response: ServerResponse, archive: Buffer): unk
   onTestFinished(() => void server.close());
   const mirror = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const env = { PATH: root, NODEJS_ORG_MIRROR: `${mirror}/` };
-  const start = (script = 'add-runtime.mjs') => run([...nodeOn('darwin'), join(root, script)], { env });
+  const start = (script = 'add-runtime.mjs', ...args: string[]) =>
+    run([...nodeOn('darwin'), join(root, script), ...args], { env });
   return { root, path, requests, start, offer: `${mirror}${path}\n` };
 }
 
@@ -55,6 +56,13 @@ test('without a terminal, the build only names the download', async () => {
   const stderr = expect.stringContaining('--node download');
   expect(await start('scripts/package.mjs')).toEqual({ code: 3, stdout: offer, stderr });
   expect(requests).toEqual([]);
+});
+
+test('an archive with the pinned name is verified too', async () => {
+  const { root, path, start } = await laptop();
+  writeFileSync(join(root, path), 'damaged');
+  const stderr = expect.stringContaining('SHA-256');
+  expect(await start('scripts/package.mjs', '--node', join(root, path))).toMatchObject({ code: 1, stderr });
 });
 
 test.each<[string, (response: ServerResponse, archive: Buffer) => unknown]>([

@@ -116,6 +116,11 @@ test.each([
   expect(spec).toMatchObject({ hosts: [{ address: '10.0.0.1', sshHost }], ssh, firewall: undefined });
 });
 
+test('a public address for the cluster itself gets a note', async () => {
+  expect((await init({ ...PLACED, node: ['root@203.0.113.1'] })).terminal.text).toContain('203.0.113.1/PRIVATE_IP');
+  expect((await init(PLACED, undefined, 'private.yml')).terminal.text).not.toContain('PRIVATE_IP');
+});
+
 const AMAZON = { bucket: 'shop', prefix: 'pg', endpoint: 's3.eu-west-1.amazonaws.com', region: 'eu-west-1' };
 
 test.each([
