@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LocalConfig } from '../config/local-config.ts';
 import { recordFromJson } from '../core/layout/fields.ts';
+import { EXIT_UPGRADE } from '../core/model/exit-upgrade.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Problem } from '../errors/problem.ts';
 import type { Log } from '../ports/log.ts';
@@ -15,6 +16,7 @@ import { mountPoints } from '../system/mount-points.ts';
 import { readIfPresent, writeFileIfChanged } from '../system/write-file.ts';
 import { stateDirOf } from './load-config.ts';
 import { logProblem } from './log/log-problem.ts';
+import { notifyService } from './notify-service.ts';
 import type { Place } from './prepare.ts';
 import { canCreate, canonicalPath } from './state-dir.ts';
 
@@ -45,10 +47,25 @@ export async function awaitDataVolume(config: LocalConfig, log: Log): Promise<vo
     const problem = await missingVolume(config).catch((error: unknown) =>
       log.log('WARNING', `could not check that the data volume is mounted: ${reasonOf(error)}`),
     );
-    if (!problem) return;
+    if (!problem) break;
+    if (polls === 0) await announceWait(problem, log);
     if (polls % POLLS_PER_MESSAGE === 0) logProblem(log, 'ERROR', problem);
     await sleep(POLL_MS);
   }
+  process.off('SIGHUP', exitToRestart);
+}
+
+/** systemd would otherwise hold up the boot, and end the start after its timeout. From now on, it may ask for a reload. */
+async function announceWait({ code, message }: Problem, log: Log): Promise<void> {
+  process.on('SIGHUP', exitToRestart);
+  await notifyService(`READY=1\nSTATUS=${code}: ${message}`).catch((error: unknown) =>
+    log.log('WARNING', `could not notify the service manager: ${reasonOf(error)}`),
+  );
+}
+
+/** Nothing runs yet, and the new configuration may name another data directory. */
+function exitToRestart(): void {
+  process.exit(EXIT_UPGRADE);
 }
 
 async function missingVolume(config: LocalConfig): Promise<Problem | undefined> {

@@ -190,6 +190,11 @@ export const BACKUP_ERRORS = {
     message: 'this pgBackRest cannot list more than 1,000 object versions in one directory of {repository}; 2.60 can',
     hint: NEWER_PGBACKREST,
   }),
+  whichBucket: defineError({
+    code: 'KN0174',
+    message: '--repo-time applies to one bucket, but both repositories are buckets',
+    hint: 'if one is intact, it may have later WAL, so restore from it without --repo-time; choose with --repo, or for a rebuild keep only one in the cluster file',
+  }),
   noStanzaThen: defineError({
     code: 'KN0173',
     message: 'the backup repository {repository} had no stanza {stanza}',

@@ -15,6 +15,8 @@ export interface ArchiveMove {
   readonly isSecond: boolean;
   readonly subdirectory: string | undefined;
   readonly location: string;
+  /** The subdirectory before the move. */
+  readonly previous?: string | undefined;
 }
 
 /** For one of the cluster's own buckets, whose stanza was found in the subdirectory `found`. Empty if the archive stays. */
@@ -26,7 +28,7 @@ export function archiveMovesFor(
   const subdirectory = request.repo_time === undefined ? found : subdirectoryAt(new Date());
   const location = locationOf({ ...settings, subdirectory });
   if (request.inspect === true || location === locationOf(settings)) return [];
-  return [{ isSecond: settings.isFromSecond === true, subdirectory, location }];
+  return [{ isSecond: settings.isFromSecond === true, subdirectory, location, previous: settings.subdirectory }];
 }
 
 function withMoves(config: JsonRecord, moves: readonly ArchiveMove[]): JsonRecord {
@@ -47,16 +49,27 @@ export function assertMovable({ context }: Host, moves: readonly ArchiveMove[] =
   throw new Refusal(RESTORE_ERRORS.clusterNotReady({ reason, remedy }));
 }
 
+type Copy = { readonly archiveMoves?: readonly ArchiveMove[] | undefined } | undefined;
+
 /** Changes /config. Call it while the cluster is stopped. It can be repeated. */
-export async function moveArchives(
-  host: Host,
-  copy: { readonly archiveMoves?: readonly ArchiveMove[] | undefined } | undefined,
-): Promise<void> {
+export async function moveArchives(host: Host, copy: Copy): Promise<void> {
   const moves = copy?.archiveMoves ?? [];
+  await storeMoves(host, moves);
+  for (const { location } of moves)
+    host.context.publish({ kind: 'archive.moved', text: `the cluster now archives into ${location}` });
+}
+
+/** For a restore that is rolled back, whether or not it had called `moveArchives`. */
+export function moveArchivesBack(host: Host, copy: Copy): Promise<void> {
+  return storeMoves(
+    host,
+    (copy?.archiveMoves ?? []).map((move) => ({ ...move, subdirectory: move.previous })),
+  );
+}
+
+async function storeMoves(host: Host, moves: readonly ArchiveMove[]): Promise<void> {
   if (moves.length === 0) return;
   const { context } = host;
   const { raw = context.sources().shared, revision } = (await readView(host)).config;
   await context.dcs.writeConfig(context.scope, withMoves(raw, moves), revision);
-  for (const { location } of moves)
-    context.publish({ kind: 'archive.moved', text: `the cluster now archives into ${location}` });
 }

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { Client } from '../../client/client.ts';
 import { namedCluster } from '../../client/read-cluster.ts';
-import { isBucket } from '../../config/features/backup-repository.ts';
 import { type BackupSettings, repositoriesOf } from '../../config/features/backup.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { unfinishedRestore } from '../../core/model/restore.ts';
@@ -27,7 +26,7 @@ import { newestTimeline } from '../../features/restore/plan/catalog.ts';
 import { routesTo } from '../../features/restore/plan/route.ts';
 import type { Target } from '../../features/restore/request.ts';
 import { NeededWal, type WalReading } from '../../features/restore/source/needed-wal.ts';
-import { catalogFrom, databaseFor } from '../../features/restore/source/repository.ts';
+import { assertOneBucket, catalogFrom, databaseFor } from '../../features/restore/source/repository.ts';
 import { mergeCatalogs } from '../../features/restore/source/two-repositories.ts';
 import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
@@ -109,8 +108,10 @@ export async function describeSource(request: unknown): Promise<Source> {
   const target: Target = time === undefined ? { kind: 'latest', value: '' } : { kind: 'time', value: time };
   const settings = settingsFor({ local: { kornak: { backup } }, shared: {} });
   const all = repositoriesOf(settings.readOnly ?? settings);
-  if (repoTime !== undefined && !all.some(([, each]) => isBucket(each)))
-    throw new Refusal(BACKUP_ERRORS.repoTimeUnusable({ reason: 'the repository is not a bucket' }));
+  assertOneBucket(
+    all.map(([, each]) => each),
+    repoTime,
+  );
   const results = await Promise.all(all.map(([, each]) => read(each, cluster, target, repoTime))).catch(
     (error: unknown) => {
       if (!(error instanceof KornakError) || all.length === 1) throw error;

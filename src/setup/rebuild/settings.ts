@@ -43,7 +43,7 @@ type Repository = Source['repositories'][number];
 type Candidate = readonly [Path, unknown];
 
 /** These are completed key by key, in this order because a later one may depend on an earlier one. */
-const MERGED = ['postgresql', 'databases', 'users', 'proxy', 'backup'];
+const MERGED = ['apt', 'postgresql', 'databases', 'users', 'proxy', 'backup'];
 const PER_REPOSITORY = ['schedule', 'retention', 'drill'];
 const REPOSITORY_ACCESS = ['repository', 'subdirectory', 'stanza', 'encrypt', 'passphrase', 'passphrase_file'];
 const NEVER_TAKEN = pathsOf(
@@ -160,6 +160,8 @@ function isMasked(value: unknown): boolean {
 
 function whyNotUsable(key: string, value: unknown, secrets: Secrets): string | undefined {
   if (OF_OLD_MACHINES.has(key) && isRecord(value)) return 'it names the old machines';
+  // Whoever has a node's key can write the saved file, and root would install from the address in it.
+  if (key.startsWith('apt.') && typeof value !== 'boolean') return 'only your own file may name a source of packages';
   if (isMasked(value)) return 'it contained a secret';
   const missing: string[] = [];
   withSecrets({ value }, (name) => {

@@ -18,7 +18,7 @@ test.skipIf(grantsAnyAmount)('the error names tune, which works without a primar
     await member.shutDown();
     await member.edit({ kornak: { try_settings: true } });
   }
-  cluster.startAll();
+  for (const member of cluster.members) member.start();
   await until('explain names the remedy', async () =>
     (await leader.ctl('explain')).stdout.includes('kornakctl tune --apply'),
   );

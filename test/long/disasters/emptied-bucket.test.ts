@@ -60,7 +60,12 @@ describe.skipIf(machinesMissing() ?? !hasServer('minio'))('an emptied bucket', {
     await runSection(lab.room, 'After a deletion', time, BUCKET_PAGE);
     await lab.node(1).wipe();
     expect((await lab.tryApply(FILE, REBUILD)).stderr).toMatch(/KN271[23][^]*--repo-time/);
-    await runSection(lab.room, 'If the machines are lost or untrusted', time, BUCKET_PAGE);
+    await runSection(
+      lab.room,
+      'If the machines are lost or untrusted',
+      { ...time, '--from-backup': '--from-backup --force' },
+      BUCKET_PAGE,
+    );
     expect(await client.sql('SELECT count(*) FROM orders'), LOST_COMMIT).toBe('1000');
     expect((await bucket.objects()).filter((key) => !key.startsWith('restored-'))).toEqual([]);
   });

@@ -55,7 +55,7 @@ describe.skipIf(machinesMissing())('the page on changing machines', { timeout: 4
 
   it('waits for a disk that fstab lacks, although postgres could write to the mount point', async () => {
     await lab.node(3).run(`systemctl stop kornak; umount -l /var/lib/postgresql; chown postgres /var/lib/postgresql
-      mv /etc/fstab .; systemctl daemon-reload; systemctl start --no-block kornak`);
+      mv /etc/fstab .; systemctl daemon-reload; systemctl start kornak; systemctl reload kornak`);
     await agentReports('KN1117');
     expect(await lab.node(3).run('ls -A /var/lib/postgresql')).toBe('');
     await lab.node(3).run('mv fstab /etc; mount /var/lib/postgresql');

@@ -3,7 +3,12 @@ import { locationOf } from '../../../src/config/features/backup-repository.ts';
 import { type BackupSettings, repositoriesOf, secondOf } from '../../../src/config/features/backup.ts';
 import type { Host } from '../../../src/features/copies/host.ts';
 import { settingsFor } from '../../../src/features/repository/settings.ts';
-import { archiveMovesFor, assertMovable } from '../../../src/features/restore/archive-move.ts';
+import {
+  archiveMovesFor,
+  assertMovable,
+  moveArchives,
+  moveArchivesBack,
+} from '../../../src/features/restore/archive-move.ts';
 
 const [OLD, NEW] = ['restored-20240116T120000Z', 'restored-20240216T120000Z'];
 const EARLIER = { repo_time: '2024-03-01T00:00:00Z' };
@@ -27,6 +32,20 @@ test('the archive continues where it was found, unless earlier versions are rest
   expect(archiveMovesFor(settings, OLD, { ...EARLIER, inspect: true })).toEqual([]);
   expect(archiveMovesFor(secondOf(settings), NEW, {})).toMatchObject([{ isSecond: true, subdirectory: NEW }]);
   expect(archiveMovesFor(settings, OLD, EARLIER)[0]?.location).toMatch(/^s3:\/\/one\/pg\/restored-(?!2024)\w+$/);
+});
+
+test('a rollback returns the archive to its place', async () => {
+  const config = { raw: sources.shared, revision: 1 };
+  const dcs = {
+    read: () => Promise.resolve({ view: { config } }),
+    writeConfig: (_: string, raw: object) => Promise.resolve(Object.assign(config, { raw })),
+  };
+  const host = { context: { dcs, publish: () => undefined } } as unknown as Host;
+  const copy = { archiveMoves: archiveMovesFor(settingsFor(sources), NEW, {}) };
+  await moveArchives(host, copy);
+  expect(config.raw).toEqual(documentOf({ subdirectory: NEW }));
+  await moveArchivesBack(host, copy);
+  expect(config.raw).toEqual(sources.shared);
 });
 
 test("a restore is refused if the member's file would keep the archive in the old place", () => {

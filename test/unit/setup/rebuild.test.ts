@@ -54,6 +54,16 @@ describe('the settings in the repository', () => {
     expect(gunzipSync(Buffer.from(encoded, 'base64url')).toString()).not.toContain('hunter2');
   });
 
+  it('never add an address from which root installs packages', () => {
+    const aptAfter = (apt: object) =>
+      completeFile(GIVEN, sourceWith(encodeSettings({ file: { apt }, config, isSecond: false })), new Map());
+    expect(aptAfter({ postgresql: true }).file['apt']).toEqual({ postgresql: true });
+    expect(aptAfter({ postgresql: 'https://mirror.test/apt' })).toMatchObject({
+      added: [],
+      leftOut: [expect.stringContaining('apt.postgresql')],
+    });
+  });
+
   it('complete a short file, with the retention of the repository that it names', () => {
     const { file, leftOut } = completeFile(GIVEN, sourceWith(saved), new Map());
     expect(file).toEqual({

@@ -14,7 +14,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { applyMove, planExchange, revertMove } from '../../copies/exchange.ts';
-import { moveArchives } from '../archive-move.ts';
+import { moveArchives, moveArchivesBack } from '../archive-move.ts';
 import { leaderPositionIn } from '../copy/kept-data.ts';
 import { parked, removeParked } from '../../copies/places.ts';
 import { type Host, readView } from '../../copies/host.ts';
@@ -120,6 +120,7 @@ export class Run {
         await revertMove(move, this.#host.member.runAs);
       }
       if (this.#journal.overwritten !== undefined) await markOverwritten(this.#host);
+      await moveArchivesBack(this.#host, this.#journal.extracted);
     }
     await this.#copy.kill();
     // The clone of an overwritten member needs the space. A cluster that is stopped does not wait for that.

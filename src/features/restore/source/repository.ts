@@ -79,7 +79,8 @@ export async function repositorySource(
   const all = repositoriesFor(host, cluster, origin.config.raw).map((each) => ({ ...each, isLost }));
   const named = all.find(({ name }) => name === (request.repo ?? 'first'));
   if (named === undefined) throw new Refusal(BACKUP_ERRORS[all.length === 0 ? 'notConfigured' : 'noSecond']());
-  assertHasVersions(all, request);
+  const chosen = all.filter(({ name }) => name === (request.repo ?? name)).map(({ settings }) => settings);
+  assertOneBucket(chosen, request.repo_time);
   const other = all.find((each) => each !== named);
   if (other === undefined) return singleSource(host, named, request);
   const isOwnArchive = all.some((each) => isOwn(host, each));
@@ -90,9 +91,15 @@ export async function repositorySource(
   return found !== undefined && 'source' in found ? withTimelinesOf(source, found.source) : source;
 }
 
-function assertHasVersions(all: readonly Wanted[], { repo, repo_time: time }: Partial<RestoreRequest>): void {
-  if (time !== undefined && !all.some(({ name, settings }) => name === (repo ?? name) && isBucket(settings)))
-    throw new Refusal(BACKUP_ERRORS.repoTimeUnusable({ reason: 'the repository is not a bucket' }));
+/** Throws Refusal unless it is clear which bucket `time` applies to. Reading an intact one at that time would leave out commits. */
+export function assertOneBucket(repositories: readonly BackupSettings[], time: string | undefined): void {
+  const { length } = repositories.filter((each) => isBucket(each));
+  if (time === undefined || length === 1) return;
+  throw new Refusal(
+    length === 0
+      ? BACKUP_ERRORS.repoTimeUnusable({ reason: 'the repository is not a bucket' })
+      : BACKUP_ERRORS.whichBucket(),
+  );
 }
 
 async function eitherSource(
