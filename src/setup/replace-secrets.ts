@@ -16,6 +16,7 @@ import { SECRET_KINDS, type SecretKind } from './credentials/secret-kinds.ts';
 import {
   concernsApplications,
   filesOf,
+  hasGivenAuthority,
   irreplaceableLines,
   newReplacement,
   nextName,
@@ -144,8 +145,9 @@ async function replaceParts(replacement: SecretsReplacement, run: Run): Promise<
     else if (!waits) await PASSWORD_REPLACERS[part.kind](filesOf(part), run);
     if (waits) continue;
     remaining = remaining.filter((each) => each !== part);
-    await saveSecrets(dir, new Map([...filesOf(part), ...replacementFiles({ ...replacement, remaining })]));
+    await saveSecrets(dir, filesOf(part));
     await removeSecrets(dir, Object.keys(part.files).map(nextName));
+    await saveSecrets(dir, replacementFiles({ ...replacement, remaining }));
     terminal.out(
       `Replaced: ${part.kind === 'ca' ? 'the CA and all certificates' : Object.keys(part.files).join(', ')}`,
     );
@@ -212,6 +214,7 @@ function printEnd({ kinds }: SecretsReplacement, secrets: Secrets, run: Run): vo
   terminal.out(
     `\nThe replacement is complete. Back up ${shellQuote(dir)} again, and share it with the other operators.`,
   );
-  if (kinds.includes('ca')) terminal.out('Its ca.crt now has only the new CA. Give it to the clients.');
+  if (kinds.includes('ca') && !hasGivenAuthority(secrets))
+    terminal.out('Its ca.crt now has only the new CA. Give it to the clients.');
   for (const line of limitLines(kinds, secrets, run)) terminal.out(line);
 }

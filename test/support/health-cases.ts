@@ -495,5 +495,6 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   hba_without_tls: hba({ type: 'host' }),
   peers_unverified: inspection({ api: { ...API, verifies_peers: false } }),
   lookup_exposed: inspection({ unsafe_lookups: { databases: ['shop'], is_complete: true } }),
+  hooks_unprivileged: inspection({ has_unprivileged_hooks: true }),
   firewall_missing: inspection({ is_firewall_missing: true }),
 };

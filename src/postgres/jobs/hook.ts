@@ -14,8 +14,11 @@ export async function runHook(
 ): Promise<string | undefined> {
   const [program = '', ...args] = words;
   const limit = atMost(deadline, timeoutMs);
-  const running = runProgram({ program, args, inherits: true, runAs: accountForNamedPrograms(), deadline: limit });
+  const runAs = accountForNamedPrograms();
+  const running = runProgram({ program, args, inherits: true, runAs, deadline: limit });
   const result = (await within(running, limit)) ?? (await within(running, deadlineIn(deadline.clock, END_MS)));
   if (result === undefined) return `${name} timed out and could not be killed; continuing without it. ${UNKILLABLE}`;
-  return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(name, result);
+  const title =
+    runAs === undefined ? name : `${name}, which ran as postgres because that account can change the member's file,`;
+  return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(title, result);
 }

@@ -7,12 +7,14 @@ import { SECRETS_ERRORS } from '../../errors/features/secrets.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
-import { type LeavingHost, ownFile } from '../observe/facts.ts';
+import { type Catalog, type LeavingHost, ownFile } from '../observe/facts.ts';
 import { PATHS } from '../render/layout.ts';
 import { certificatesOf, HISTORY_FILE, secretLine, type Secrets } from '../render/secrets.ts';
 import { passwordsOnHosts, userPasswordName } from './complete-secrets.ts';
 import { namedSecrets } from './from-hosts.ts';
 import { CLUSTER_PASSWORDS, dashboardLogins, secretNamesIn } from './names.ts';
+import { isVerifierOf, saltOf } from '../../postgres/sql/password-verifier.ts';
+import { nextName } from './secrets-replacement.ts';
 
 export interface Comparison {
   readonly spec: ClusterSpec;
@@ -21,7 +23,7 @@ export interface Comparison {
   readonly dir: string;
   readonly stored: Secrets;
   readonly hosts: readonly LeavingHost[];
-  readonly existingUsers: readonly string[];
+  readonly catalog: Pick<Catalog, 'verifiers'> | undefined;
 }
 
 interface Reconciled {
@@ -59,7 +61,8 @@ export function reconcileSecrets(
     warnings: [
       ...(overridden.length === 0 ? [] : [warning]),
       ...[...new Set(edited)].map((name) => `${join(dir, name)} replaces the value that the hosts have.`),
-      ...editsWithoutEffect(comparison),
+      ...userPasswordMismatches(comparison),
+      ...dashboardEdits(comparison),
     ],
   };
 }
@@ -69,7 +72,6 @@ function historyWith(secrets: Secrets, comparison: Comparison): string {
   const names = [
     ...CLUSTER_PASSWORDS.keys(),
     ...secretNamesIn(spec),
-    ...spec.users.map(({ name }) => userPasswordName(name)),
     ...dashboardLogins(spec).map(({ passwordFile }) => passwordFile),
   ];
   const current = [secrets, passwordsOnHosts(hosts), namedSecrets(previous, hosts)].flatMap((values) =>
@@ -130,13 +132,21 @@ function* changesOnHosts({
         yield { name, used };
 }
 
-function* editsWithoutEffect(comparison: Comparison): Generator<string> {
-  const { spec, dir, existingUsers } = comparison;
-  for (const user of existingUsers.filter((name) => isNew(userPasswordName(name), comparison))) {
-    const path = join(dir, userPasswordName(user));
+/** Only the operator knows which of the two the applications have. */
+function* userPasswordMismatches({ spec, dir, stored, catalog }: Comparison): Generator<string> {
+  for (const user of new Set(spec.users.map((each) => each.name))) {
+    const [name, verifier] = [userPasswordName(user), catalog?.verifiers?.[user]];
+    const passwords = [name, nextName(name)].map((each) => secretLine(stored, each)).filter((each) => each !== '');
+    if (!stored.has(name) || saltOf(verifier) === undefined || passwords.some((each) => isVerifierOf(verifier, each)))
+      continue;
+    const path = join(dir, name);
     const command = shellCommand('kornakctl', '-c', 'FILE', 'user', 'password', user, '--password-file', path);
-    yield `${path} was edited, which does not change the password in PostgreSQL. For that, run: ${command}`;
+    yield `PostgreSQL has another password for ${user} than ${path}. If the file is outdated, replace or delete it. After an edit or a restore, run: ${command}`;
   }
+}
+
+function* dashboardEdits(comparison: Comparison): Generator<string> {
+  const { spec, dir } = comparison;
   for (const { passwordFile, hashFile } of dashboardLogins(spec))
     if (isNew(passwordFile, comparison) && !isNew(hashFile, comparison))
       yield `${join(dir, passwordFile)} was edited, but the dashboard uses ${hashFile}. Write the output of "kornakctl hash-password" there.`;

@@ -13,6 +13,7 @@ import { passphraseNames } from './from-hosts.ts';
 import { CLUSTER_PASSWORDS, dashboardLogins, REPLACEMENT_FILE, secretNamesIn } from './names.ts';
 import { SECRET_KINDS, type SecretKind } from './secret-kinds.ts';
 import { userPasswordName } from './complete-secrets.ts';
+import { certificatesIn } from '../../features/admin/tls/certificates.ts';
 
 const KIND = z.enum(SECRET_KINDS);
 const PART = z.object({ kind: KIND, files: z.record(z.string(), z.string()) });
@@ -86,9 +87,15 @@ export async function newReplacement(
     );
     for (const { passwordFile, hashFile } of dashboardLogins(spec).filter((login) => files.has(login.passwordFile)))
       files.set(hashFile, `${passwordHashText(await newPasswordHash(secretLine(files, passwordFile)))}\n`);
-    if (kind === 'ca' || files.size > 0) remaining.push({ kind, files: Object.fromEntries(files) });
+    if (kind === 'ca' ? !hasGivenAuthority(secrets) : files.size > 0)
+      remaining.push({ kind, files: Object.fromEntries(files) });
   }
   return { version: 1, kinds: [...kinds], remaining, previousAuthority: secrets.get('ca.crt') ?? '' };
+}
+
+/** Whether the operator supplied the CA. Setup names its own like "shop CA 15a23f5f". */
+export function hasGivenAuthority(secrets: Secrets): boolean {
+  return !/^CN=.* CA [0-9a-f]{8}$/m.test(certificatesIn(secrets.get('ca.crt') ?? '')[0]?.subject ?? '');
 }
 
 function passwordsOf(kind: SecretKind, { spec, secrets, roles }: Installation): readonly string[] {
@@ -131,6 +138,10 @@ export function irreplaceableLines(spec: ClusterSpec, secrets: Secrets): readonl
     ...(spec.adopt?.hasRestTls === false
       ? ['The agents\' PostgreSQL passwords, because the REST API has no TLS: run "kornakctl secrets rotate".']
       : []),
+    ...(hasGivenAuthority(secrets)
+      ? ['ca.key, because it is your own CA: run "kornakctl setup replace-ca" with --ca-cert and --ca-key.']
+      : []),
+    'The password of the client probe, which is in the database: see "Replacing secrets" in the manual.',
     'SSH keys, the passwords of roles that setup does not manage, and sessions that are already open.',
   ];
 }

@@ -17,6 +17,7 @@ import { readCluster, readLeaving } from '../observe/observe.ts';
 import type { ShellFor } from '../remote/connections.ts';
 import type { Manifest } from '../render/manifest.ts';
 import { type AppliedFile, appliedFile } from './applied-file.ts';
+import { withConfirmedApt } from './confirmed-apt.ts';
 
 export interface InstalledHost {
   readonly manifest: Manifest;
@@ -42,7 +43,12 @@ export async function initFromInstalled(file: string, from: InstalledHost, termi
   const recovered = recoverSecrets(await readSecrets(dir), spec, found.hosts);
   const secrets = new Map([...namedSecrets(spec, found.hosts), ...recovered]);
   await saveSecrets(dir, withAppliedFile(secrets, applied.text));
-  await accessing(file, () => writeFile(file, applied.text, { flag: 'wx', mode: 0o600 }));
+  const confirmed = withConfirmedApt(applied.text, found.hosts);
+  if (confirmed !== applied.text)
+    terminal.talk(
+      "Warning: the file's apt section is left out, because no host uses those repositories. Add your own again.",
+    );
+  await accessing(file, () => writeFile(file, confirmed, { flag: 'wx', mode: 0o600 }));
   terminal.out(
     applied.isReconstructed
       ? `Reconstructed ${file} from the hosts, because an earlier release installed them. Review it, and add any ssh settings.`

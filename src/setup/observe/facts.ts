@@ -133,6 +133,8 @@ export interface Catalog {
   readonly roles: Readonly<Record<string, readonly string[]>>;
   readonly databases: readonly string[];
   readonly hasPoolerAccess: boolean;
+  /** Secret: the password verifier of each role that can log in. */
+  readonly verifiers?: Readonly<Record<string, string>>;
   readonly roleStates?: Readonly<Record<string, RoleState>>;
   /** Those of the database postgres and of the databases in the file. */
   readonly extensions?: ReadonlyMap<string, readonly string[]>;

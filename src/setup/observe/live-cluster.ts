@@ -32,6 +32,7 @@ const CATALOG_SQL = `SELECT json_build_object(
     (SELECT bool_and(has_database_privilege('${AUTH_USER}', oid, 'CONNECT')) FROM pg_database WHERE datallowconn AND datconnlimit <> -2) END,
   'roleStates', (SELECT json_object_agg(rolname, json_build_object('canCreateDb', rolcreatedb, 'connectionLimit', rolconnlimit,
     'settings', coalesce(rolconfig, '{}'))) FROM pg_roles),
+  'verifiers', (SELECT json_object_agg(rolname, coalesce(rolpassword, '')) FROM pg_authid WHERE rolcanlogin),
   'dataBytes', pg_tablespace_size('pg_default'))`;
 
 export function kornakctl(...args: readonly string[]): string {

@@ -172,7 +172,11 @@ async function baseOf(
   const recovered = recoverSecrets(stored, previous, seen, spec);
   const directory = { spec, dir, stored: recovered, existingUsers };
   const completed = await completeSecrets({ ...directory, hosts, now: new Date() });
-  const { secrets, warnings } = reconcileSecrets(completed, { ...directory, previous, hosts: seen }, replacing);
+  const { secrets, warnings } = reconcileSecrets(
+    completed,
+    { ...directory, previous, hosts: seen, catalog },
+    replacing,
+  );
   if (replacing === undefined) warnings.forEach((text) => terminal.talk(`Warning: ${text}`));
   const nodes = observation.hosts.filter(({ roles }) => roles.includes('database')).map(({ facts }) => facts.hardware);
   const versions = new Map(hosts.map((host) => [host.name, programVersions(host, probes.get(host.address))]));

@@ -83,7 +83,7 @@ describe.skipIf(machinesMissing())('replacing every secret under load', { timeou
   });
 
   it('continues, and changes nothing yet for the applications', async () => {
-    expect(await lab.operator.run(`${REPLACE} 2>&1`)).toMatch(/cannot replace:\n {2}passphrase: [^]*--finish$/);
+    expect(await lab.operator.run(REPLACE)).toMatch(/cannot replace:\n {2}passphrase: [^]*--finish$/);
     expect(await lab.operator.run('cat shop.secrets/restapi.password')).toBe('my own: "пароль"');
     expect(await logIn('users/app', 1, 6432)).toEqual([true, true]);
   });
@@ -123,11 +123,17 @@ describe.skipIf(machinesMissing())('replacing every secret under load', { timeou
   });
 
   it('restores a backup from before, and keeps the new passwords of the cluster', async () => {
-    await lab.operator.run(`${CTL} restore --to-time '${target}' --force
-      ${CTL} user password app --password-file shop.secrets/users/app.password --force`);
+    await lab.operator.run(`${CTL} restore --to-time '${target}' --force`);
+    expect((await lab.plan(FILE)).stderr).toContain('PostgreSQL has another password for app');
+    await lab.operator.run(`${CTL} user password app --password-file shop.secrets/users/app.password --force`);
     expect(await client.onPort(6432).sql('SELECT count(*) FROM load')).toBe('0');
     for (const name of Object.keys(ROLES) as (keyof typeof ROLES)[])
       expect(await logIn(name, 1, 5000), name).toEqual([true, false]);
+  });
+
+  it("replaces the probe's password with the manual's commands", async () => {
+    const repair = `kornakctl psql -d kornak_probe -c 'DELETE FROM kornak_probe.login'; kornakctl probe --repair`;
+    expect(await lab.node(1).run(repair)).toContain('reset the login of role kornak_probe');
   });
 });
 

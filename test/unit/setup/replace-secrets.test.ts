@@ -1,3 +1,4 @@
+import { rootCertificates } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { refusal } from '../../../src/api/security/access.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
@@ -17,10 +18,11 @@ import {
   replacementFiles,
 } from '../../../src/setup/credentials/secrets-replacement.ts';
 import { planLines } from '../../../src/setup/plan/plan-text.ts';
-import { HISTORY_FILE, type Secrets } from '../../../src/setup/render/secrets.ts';
+import { HISTORY_FILE, secretLine, type Secrets } from '../../../src/setup/render/secrets.ts';
 import { replacementToContinue } from '../../../src/setup/replace-secrets.ts';
 import { planFor, refusalOf, running, specOf } from './fixtures.ts';
 import type { ObservedHost } from '../../../src/setup/observe/facts.ts';
+import { scramVerifier } from '../../../src/postgres/sql/password-verifier.ts';
 
 const spec = specOf(
   [1, 2, 3],
@@ -48,7 +50,8 @@ async function applied(stored: Secrets, installed?: Secrets) {
     existingUsers: installed ? ['app'] : [],
     now: new Date(),
   };
-  return reconcileSecrets(await completeSecrets(request), request);
+  const catalog = installed && { verifiers: { app: scramVerifier(secretLine(installed, 'users/app.password')) } };
+  return reconcileSecrets(await completeSecrets(request), { ...request, catalog });
 }
 
 const typed = { phrase: 'p', hook: 'https://a.test/old', 'admin.hash': 'h', 'admin.password': 'a', 'ann.hash': 'i' };
@@ -173,6 +176,12 @@ describe('a replacement', () => {
     expect([...replaced, ...listed].toSorted()).toEqual(
       [...first.keys()].filter((name) => !/\.(crt|key|json)$/.test(name)).toSorted(),
     );
+  });
+
+  it("lists the operator's own CA instead of replacing it", async () => {
+    const secrets = withFiles(first, { 'ca.crt': rootCertificates[0] ?? '' });
+    expect((await newReplacement(['ca'], { ...installation, secrets })).remaining).toEqual([]);
+    expect(irreplaceableLines(spec, secrets).join()).toContain('--ca-cert');
   });
 
   it('gives a user the password that was last written for it', async () => {

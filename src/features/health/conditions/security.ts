@@ -71,6 +71,18 @@ export const SECURITY_CONDITIONS = {
       return [{ summary, evidence, commands: [ctl('probe', '--repair')] }];
     }),
   },
+  hooks_unprivileged: {
+    title: 'hooks do not run as root',
+    severity: 'warning',
+    about: 'member',
+    quiet: 'advice',
+    hint: "give the member's file and the directories above it to root, or run the agent as postgres. Then restart the agent",
+    detect: eachMember(({ name, inspection }) => {
+      if (inspection?.has_unprivileged_hooks !== true) return [];
+      const summary = `the agent of ${name} is root, but runs its callbacks and hooks as postgres`;
+      return [{ summary, evidence: [`postgres can change ${inspection.config_file}, or a directory above it`] }];
+    }),
+  },
   firewall_missing: {
     title: 'firewall not loaded',
     severity: 'warning',

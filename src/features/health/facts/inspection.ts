@@ -103,6 +103,8 @@ const INSPECTION = z.object({
   platform: PLATFORM.optional(),
   /** `kornakctl setup` wrote firewall rules for this host, but the kernel does not have them. */
   is_firewall_missing: z.boolean().optional(),
+  /** The agent is root, but runs its callbacks and hooks as postgres. */
+  has_unprivileged_hooks: z.boolean().optional(),
   /** On the primary: the databases in which other roles can use or replace PgBouncer's lookup function. */
   unsafe_lookups: z.object({ databases: z.array(z.string()), is_complete: z.boolean() }).optional(),
   /** On the primary. Kornak 0.4 lacks it. */

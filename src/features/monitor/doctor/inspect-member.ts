@@ -29,6 +29,7 @@ import { ownUnit } from '../../../system/own-unit.ts';
 import { hasSetupEtcd, servicePlaces } from '../../health/facts/other-services.ts';
 import { startupFacts } from '../../health/facts/startup.ts';
 import { SETUP_MANIFEST } from '../../../system/setup-host.ts';
+import { accountForNamedPrograms } from '../../../system/named-programs.ts';
 
 type Context = FeatureContext<'monitor'>;
 
@@ -72,6 +73,7 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     platform: await platformFacts(),
     api_urls: member.status()?.apiUrls,
     is_firewall_missing: lacksFirewall === true,
+    has_unprivileged_hooks: hasUnprivilegedHooks(config),
     ...(await databases),
     fenced_hosts: (await fenced).map(({ name }) => name),
     altered_settings: await altered,
@@ -118,6 +120,11 @@ function superuserOf(context: Context, { postgresql }: LocalConfig): Inspection[
     username: postgresql.superuser.username,
     password_file: typeof file === 'string' && file !== '' ? file : null,
   };
+}
+
+function hasUnprivilegedHooks({ postgresql: { callbacks, prePromote, beforeStop } }: LocalConfig): boolean {
+  const hasHooks = [...Object.values(callbacks), prePromote, beforeStop].some((words) => words !== undefined);
+  return hasHooks && accountForNamedPrograms() !== undefined;
 }
 
 function isLoopback(host: string): boolean {
