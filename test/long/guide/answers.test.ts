@@ -23,13 +23,14 @@ describe.skipIf(machinesMissing() !== undefined)("the manual's answers", { timeo
   let lab: SetupLab;
   let client: Client;
   let digest: string;
+  let version: string;
   let opened: string;
 
   /** Runs a page, or its section with this heading. `edit` fills in what a reader would. Returns the output. */
   async function follow(page: string, heading?: string, edit = (text: string) => text): Promise<string> {
     const text = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8');
     const part = heading === undefined ? text : text.split(/^## /m).find((it) => it.startsWith(`${heading}\n`));
-    const steps = guideSteps(edit(part ?? ''));
+    const steps = guideSteps(edit(part?.replaceAll(/\b15\b/g, version) ?? ''));
     expect(steps).not.toEqual([]);
     let output = '';
     for (const step of steps) output += await runStep(lab.room, step);
@@ -43,6 +44,8 @@ describe.skipIf(machinesMissing() !== undefined)("the manual's answers", { timeo
   beforeAll(async () => {
     ({ lab, client } = await installCluster(clusterFile([1, 2, 3], SHOP)));
     if ((await lab.leader(1)) !== 1) await lab.node(1).run('kornakctl switchover --candidate pg1 --force');
+    version = await lab.node(1).run('cat /var/lib/postgresql/*/shop/PG_VERSION');
+    await lab.node(1).run('cat > ~postgres/.psqlrc', '\\timing\n');
     await client.sql(ORDERS);
     digest = await client.sql(DIGEST);
   }, 900_000);
@@ -79,9 +82,11 @@ describe.skipIf(machinesMissing() !== undefined)("the manual's answers", { timeo
 
   it('gets rows back after a DELETE, and keeps newer rows', async () => {
     await lab.node(1).run('kornakctl backup create');
-    const time = await client.sql('SELECT clock_timestamp() FROM pg_sleep(1)');
-    await client.sql('DELETE FROM orders WHERE customer_id = 7; INSERT INTO orders (customer_id) VALUES (7)');
-    opened = await follow(UNDO, 'Open a copy', (text) => text.replace('10 minutes ago', time));
+    const xid = await client.sql('BEGIN; DELETE FROM orders WHERE customer_id = 7; SELECT txid_current(); COMMIT');
+    await client.sql('INSERT INTO orders (customer_id) VALUES (7)');
+    const withXid = (text: string): string => text.replaceAll('7421', xid);
+    await follow(UNDO, 'Find the transaction', withXid);
+    opened = await follow(UNDO, 'Open a copy', withXid);
     expect(await errorOn(2, '--inspection')).toMatch(/KN2055.*pg1/);
     await follow(UNDO, 'Save the rows');
     await follow(UNDO, 'Get rows back after a DELETE');
@@ -99,7 +104,7 @@ describe.skipIf(machinesMissing() !== undefined)("the manual's answers", { timeo
     await client.sql('DROP TABLE orders');
     const socketDir = /psql -h (\S+)/.exec(opened)?.[1] ?? '';
     await follow(UNDO, 'Get a table back after a DROP TABLE', (text) => text.replaceAll('SOCKET_DIR', socketDir));
-    expect(await client.sql(`INSERT INTO orders DEFAULT VALUES; ${DIGEST}`)).toBe(digest);
+    expect(await client.sql(`INSERT INTO orders DEFAULT VALUES RETURNING id > 1001; ${DIGEST}`)).toBe(`t\n${digest}`);
     expect(await follow(UNDO, 'Remove the copy')).toContain('Removed the copy on pg1');
   });
 
@@ -116,14 +121,13 @@ describe.skipIf(machinesMissing() !== undefined)("the manual's answers", { timeo
   });
 
   it("reaches a node's own server without etcd", async () => {
-    const args = '-d etcd3://127.0.0.1:1 psql -Atc "SELECT 1"';
+    const args = '-c /etc/kornak/kornak.yml -d etcd3://127.0.0.1:1 psql -Atc "SELECT 1"';
     expect((await lab.node(2).try(`kornakctl ${args}`)).stderr).toMatch(/KN2053.*psql -m pg1/s);
     expect(await lab.node(2).run(`kornakctl ${args} -m pg2`)).toBe('1');
   });
 
   it('removes Kornak, and leaves a server that commits after a reboot', async () => {
-    const version = await lab.node(1).run('cat /var/lib/postgresql/*/shop/PG_VERSION');
-    await follow('operate/uninstall.md', undefined, (text) => text.replaceAll(/\b15\b/g, version));
+    await follow('operate/uninstall.md');
     await lab.node(1).reboot();
     const url = client.url.replace(/@[^/]+/, '@10.0.0.11:5432');
     const direct = new Client(lab.operator, url, 'shop.secrets/users/shop.password');

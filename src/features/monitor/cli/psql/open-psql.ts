@@ -35,7 +35,7 @@ export async function openPsql(request: PsqlRequest, session: Session): Promise<
   const { name, postgresql } = await readOwnMember(request.configFile, account);
   const server = await chooseServer(request, { name, host: postgresql.localHost, port: postgresql.port }, session);
   const { username, password } = postgresql.superuser;
-  const program = [postgresql.binDir, ...binDirCandidates()]
+  const program = [...binDirCandidates(), postgresql.binDir]
     .filter((dir) => dir !== '')
     .map((dir) => join(dir, 'psql'))
     .find(isExecutable);
@@ -84,7 +84,8 @@ function psqlEnvironment(
   );
   return {
     ...Object.fromEntries([...inherited, ...tls]),
-    ...(account && { HOME: account.home }),
+    // That account's .psqlrc must not run commands on root's terminal, or add to the output.
+    ...(account && { HOME: account.home, PSQLRC: process.env['PSQLRC'] ?? '/dev/null' }),
     PGHOST: host,
     PGPORT: String(port),
     PGUSER: superuser.username,
