@@ -1,7 +1,7 @@
 // Completes package-lock.json: a registry that serves one platform only makes `npm install` leave the other platforms'
 // optional packages out of the lock, and `npm ci` refuses such a lock. The entries follow from the parents' exact versions.
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 
 const systems = ['android', 'darwin', 'freebsd', 'linux', 'netbsd', 'openbsd', 'openharmony', 'sunos', 'win32', 'aix'];
 const processors = ['arm64', 'arm', 'ia32', 'x64', 'ppc64', 'riscv64', 's390x', 'loong64', 'mips64el'];
@@ -40,7 +40,7 @@ function complete(lock, missing) {
   lock.packages = Object.fromEntries([own, ...rest.toSorted(([a], [b]) => a.localeCompare(b, 'en'))]);
 }
 
-const path = join(resolve(import.meta.dirname, '..'), 'package-lock.json');
+const path = resolve(import.meta.dirname, process.argv.includes('--site') ? '../site' : '..', 'package-lock.json');
 const lock = JSON.parse(readFileSync(path, 'utf8'));
 const missing = missingOptionals(lock);
 if (process.argv.includes('--check')) {

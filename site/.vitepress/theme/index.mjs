@@ -1,0 +1,4 @@
+// oxlint-disable-next-line import/no-unassigned-import -- a style sheet
+import './manual.css';
+
+export { default } from 'vitepress/theme-without-fonts';

@@ -1,0 +1,92 @@
+// Builds the manual's site, and uses it in a browser that can reach nothing else.
+import { execFile } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { Browser, Page } from 'playwright-core';
+import { preview, type PreviewServer } from 'vite';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
+import { chromiumMissing, launchBrowser, newProfile, PHONE } from '../../support/browser.ts';
+
+const SITE = join(PACKAGE_ROOT, 'build/site');
+const SEARCHES = [
+  ['ERROR:  canceling statement due to conflict with recovery', 'messages.html#canceling-statement-due-to-conflict'],
+  ['cannot execute UPDATE in a read-only transaction', 'messages.html#cannot-execute'],
+  ['FATAL:  sorry, too many clients already', 'messages.html#sorry'],
+  ['remaining connection slots are reserved for non-replication superuser connections', 'messages.html#sorry'],
+  ['no pg_hba.conf entry for host "10.1.2.3", user "web", database "shop", no encryption', 'messages.html#no-pg_hba'],
+  ['password authentication failed for user "web"', 'messages.html#password'],
+  ['could not extend file "base/5/16384": No space left on device', 'messages.html#no-space'],
+  ['SSL SYSCALL error: EOF detected', 'messages.html#server-closed'],
+  ['prepared statement "S_1" already exists', 'messages.html#prepared'],
+  ['the database system is starting up', 'messages.html#the-database-system'],
+  ['deleted rows', 'undo-a-mistake.html'],
+  ['psql superuser', 'psql.html'],
+  ['uninstall', 'uninstall.html'],
+  ['KN2055', 'errors.html#kn2055'],
+];
+
+describe.skipIf(chromiumMissing !== undefined)("the manual's site", { timeout: 120_000 }, () => {
+  const problems: string[] = [];
+  let server: PreviewServer;
+  let browser: Browser;
+  let page: Page;
+  let home: string;
+
+  beforeAll(async () => {
+    const env = { ...process.env, NODE_ENV: 'production' };
+    await promisify(execFile)('npm', ['run', 'site'], { cwd: PACKAGE_ROOT, env });
+    server = await preview({ configFile: false, build: { outDir: SITE }, preview: { host: '127.0.0.1', port: 0 } });
+    home = server.resolvedUrls?.local[0] ?? '';
+    browser = await launchBrowser();
+    page = await (await newProfile(browser, problems)).newPage();
+    await page.route(
+      ({ href }) => !href.startsWith(home),
+      (route) => {
+        problems.push(`requested ${route.request().url()}`);
+        return route.abort();
+      },
+    );
+  }, 900_000);
+  afterEach(() => expect(problems.splice(0)).toEqual([]));
+  afterAll(async () => {
+    await browser.close();
+    await server.close();
+  });
+
+  it('has a target for every link, and every page in its navigation', () => {
+    const names = readdirSync(SITE, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.html'));
+    const pages = new Map(names.map((name) => [`/${name}`, readFileSync(join(SITE, name), 'utf8')]));
+    const links = [...pages].flatMap(([path, html]) =>
+      [...html.matchAll(/<a [^>]*?href="([^":]+)"/g)].map(([, href = '']) => new URL(href, new URL(path, home))),
+    );
+    const broken = links.filter(({ pathname, hash }) => {
+      const html = pages.get(pathname.replace(/\/$/, '/index.html'));
+      return html?.includes(hash === '' ? '' : `id="${decodeURIComponent(hash.slice(1))}"`) !== true;
+    });
+    expect(broken.map(String)).toEqual([]);
+    const unlisted = [...pages.keys()].filter((path) => pages.get('/guide.html')?.includes(`href="${path}"`) !== true);
+    expect(unlisted.toSorted()).toEqual(['/404.html', '/index.html']);
+  });
+
+  it('puts the answer first when a message is pasted into the search', async () => {
+    await page.goto(home, { waitUntil: 'networkidle' });
+    await page.getByRole('button', { name: 'Search' }).click();
+    for (const [text = '', answer] of SEARCHES) {
+      await page.locator('#localsearch-input').clear();
+      await page.locator('a.result').first().waitFor({ state: 'detached' });
+      await page.locator('#localsearch-input').fill(text);
+      expect.soft(await page.locator('a.result').first().getAttribute('href'), text).toContain(answer);
+    }
+  });
+
+  it.each(['index', 'backup/undo-a-mistake', 'incidents/messages', 'reference/config'])(
+    'fits %s on a phone',
+    async (name) => {
+      await page.setViewportSize(PHONE);
+      await page.goto(`${home}${name}.html`);
+      expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(PHONE.width);
+    },
+  );
+});
