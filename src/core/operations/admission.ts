@@ -1,7 +1,8 @@
 // Decides whether an operation may start, and what its start does to the other records.
 import { OPERATION_ERRORS } from '../../errors/operations.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { excludedBy, type OperationKind, resumedBy } from './kinds.ts';
+import { HOST_UPDATE } from './host-update.ts';
+import { AFTER_HOST_UPDATE, excludedBy, type OperationKind, resumedBy } from './kinds.ts';
 import { currentRecord, isUnfinished, type OperationRecord, operationText, type StoredOperation } from './record.ts';
 
 /** Every reader of the cluster's keys also receives the history. */
@@ -59,7 +60,9 @@ function conflictsOf({ kind, parent }: Candidate, others: readonly StoredOperati
   const parents = new Map(others.map(({ record }) => [record.id, record.parent]));
   for (let id = parent; id !== undefined && !ancestors.has(id); id = parents.get(id)) ancestors.add(id);
   const excluded: readonly string[] = excludedBy(kind);
-  return others.filter(({ record, revision }) => {
+  const awaitsUpdate = parent === undefined && AFTER_HOST_UPDATE.includes(kind);
+  return others.filter(({ record, revision, hasOwner }) => {
+    if (awaitsUpdate && record.kind === HOST_UPDATE) return hasOwner;
     // Restores settle among themselves who continues one that has no record.
     if (revision === 0 && resumedBy(kind).includes(record.kind)) return false;
     if (record.is_queued === true || ancestors.has(record.id)) return false;

@@ -55,6 +55,9 @@ const EXCLUSIONS: readonly (readonly [Kinds, Kinds])[] = [
   [['dump restore'], ['dump restore']],
 ];
 
+/** They also restart or reconfigure members, so they do not start while a node's update is running. One that has stopped allows them. */
+export const AFTER_HOST_UPDATE: Kinds = ['rolling restart', 'rotation'];
+
 export function excludedBy(kind: OperationKind): Kinds {
   const found = EXCLUSIONS.flatMap(([left, right]) => [
     ...(left.includes(kind) ? right : []),

@@ -31,4 +31,9 @@ export const WINDOW_ERRORS = {
     message: 'the automatic update of {host} has stopped',
     hint: 'read "journalctl -u kornak-update" and /var/log/kornak-setup-apt.log; "kornakctl setup window" shows how to continue',
   }),
+  turnInProgress: defineError({
+    code: 'KN2956',
+    message: 'cannot restart services while the maintenance window is updating {host}',
+    hint: 'repeat the command when "kornakctl setup window" on a node shows that the window has finished',
+  }),
 };

@@ -5,15 +5,17 @@ import { operationProblem } from '../../client/record/owner.ts';
 import { type HolderAnswer, type HolderMessage, RecordHolder } from '../../client/record/remote-owner.ts';
 import type { TaskProgress } from '../../core/model/task.ts';
 import type { Hold } from '../../core/operations/holds.ts';
+import { updatingNode } from '../../core/operations/host-update.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { WINDOW_ERRORS } from '../../errors/features/window.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { nodeClient } from '../observe/node-access.ts';
-import type { Plan, Step } from '../plan/step.ts';
+import { type Plan, type Step, stepsOf } from '../plan/step.ts';
 import { HostSession, valueOf } from '../remote/call-host.ts';
 import { defineCall } from '../remote/call.ts';
 import { UNITS } from '../render/layout.ts';
@@ -51,6 +53,8 @@ export const UNRECORDED: SetupOperation = {
 
 interface NewRecord extends Pick<OperationRequest, 'detail' | 'requestedBy'> {
   readonly kind: 'setup' | 'fire drill';
+  /** Refuse while the maintenance window updates a node. */
+  readonly avoidsWindow?: boolean;
 }
 
 /** On the node, for as long as the session lasts. */
@@ -67,6 +71,17 @@ export const BEGIN_RECORD = defineCall({
   name: 'record the operation',
   async run(record: NewRecord, { atEnd }): Promise<HolderAnswer> {
     const { dcs, cluster } = await nodeClient();
+    // Without etcd, a turn takes no further step.
+    const host = record.avoidsWindow
+      ? updatingNode(
+          await dcs
+            .operations(cluster)
+            .list()
+            .catch(() => []),
+          Date.now(),
+        )
+      : undefined;
+    if (host !== undefined) return { problem: WINDOW_ERRORS.turnInProgress({ host }) };
     holder = new RecordHolder(dcs.operations(cluster), recordRequest(record));
     atEnd?.(holder.abandon.bind(holder));
     return holder.greeting;
@@ -89,10 +104,16 @@ export async function recorded(
   if (node === undefined || plan.stages.length === 0) return work(UNRECORDED);
   // Every other operation needs etcd in order to finish, so only an operator can stop its repair.
   const isRepair = mayRepair && plan.stages.some(({ steps }) => steps.some(changesEtcd));
-  const isBinding = ({ code }: Problem): boolean => !isRepair || code === HOST_ERRORS.taskCancelled.code;
+  const isBinding = ({ code }: Problem): boolean =>
+    !isRepair || code === HOST_ERRORS.taskCancelled.code || code === WINDOW_ERRORS.turnInProgress.code;
   const session = new HostSession({ host: node, shellFor });
   try {
-    const begun = await session.try(BEGIN_RECORD, { kind: 'setup', requestedBy: operatorIdentity(), detail });
+    const begun = await session.try(BEGIN_RECORD, {
+      kind: 'setup',
+      requestedBy: operatorIdentity(),
+      detail,
+      avoidsWindow: isRoutineRestart(plan),
+    });
     const { id, problem, why }: HolderAnswer & { why?: string } =
       begun.kind === 'answered' ? begun.value : { why: begun.why };
     if (id !== undefined) return await runHeld({ id, node, session, isBinding }, work);
@@ -106,6 +127,15 @@ export async function recorded(
   } finally {
     session.close();
   }
+}
+
+/** It restarts something, and neither starts a service nor adds or removes a host. */
+function isRoutineRestart({ stages }: Plan): boolean {
+  const has = (...kinds: readonly Step['kind'][]): boolean => stepsOf(stages).some(({ kind }) => kinds.includes(kind));
+  return (
+    has('restart', 'restartMember', 'rollingRestart', 'reboot') &&
+    !has('start', 'joinEtcd', 'leaveEtcd', 'forgetMember')
+  );
 }
 
 function changesEtcd(step: Step): boolean {

@@ -124,7 +124,7 @@ async function preparePlan(
   );
   for (const { facts, software } of hosts)
     if (request.package === undefined && needsFileFor(ownVersion(), software.packages.get(KORNAK_PACKAGE)))
-      await buildIfMissing({ file: request.file }, facts.architecture, terminal);
+      await buildIfMissing({ file: request.file, force: request.force }, facts.architecture, terminal);
   const files = await packageFiles(hosts, request, context);
   const ownAddresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
   const health = await readHealth(context);

@@ -27,7 +27,7 @@ const RULES = (
 
 /** What the alerts of one member find. */
 function alertsOn(self: MemberSnapshot, full: Snapshot, change: Change): readonly Finding[] {
-  const { cluster, nowMs, limits, view, roster, routing, clientProbe, etcd, certificates, backup } = full;
+  const { cluster, nowMs, limits, view, roster, routing, clientProbe, etcd, certificates, backup, operations } = full;
   const members = full.members.map(({ name, key, status, facts, etcdError, virtualIp, inspection }) => ({
     name,
     key,
@@ -37,8 +37,19 @@ function alertsOn(self: MemberSnapshot, full: Snapshot, change: Change): readonl
   }));
   const history = { ...NO_HISTORY, ...change.history };
   const ofLeader = self.name === 'a' && { etcd, certificates, backup, failingChannels: full.failingChannels };
-  return verdictOf({ cluster, nowMs, limits, view, roster, routing, clientProbe, members, history, ...ofLeader })
-    .findings;
+  return verdictOf({
+    cluster,
+    nowMs,
+    limits,
+    view,
+    roster,
+    routing,
+    clientProbe,
+    members,
+    history,
+    operations,
+    ...ofLeader,
+  }).findings;
 }
 
 function frontEnds(change: Change) {
@@ -82,7 +93,7 @@ function frontEnds(change: Change) {
     mayStraddleSwitchover: false,
   });
   const alerts = [...new Set(answers.flatMap(({ report }) => report.findings.map(({ alert }) => alert)))];
-  return { doctor, issues, dashboard, alerts, check: checkResult(located(view), answers) };
+  return { doctor, issues, dashboard, alerts, check: checkResult(located(view, full.operations), answers) };
 }
 
 test('a healthy cluster is healthy everywhere', () => {

@@ -1,4 +1,5 @@
 // Observations of imaginary hosts, for the planner.
+import { ownVersion } from '../../../src/client/own-version.ts';
 import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
 import type { Tags } from '../../../src/core/model/cluster.ts';
 import { KornakError } from '../../../src/errors/kornak-error.ts';
@@ -73,7 +74,7 @@ function configured(host: Host, blueprint: Blueprint): ObservedHost {
   const facts: HostFacts = {
     ...BARE,
     addresses: [host.address],
-    packages: new Map(packages.map((name) => [name, '9'])),
+    packages: new Map(packages.map((name) => [name, name === 'kornak' ? ownVersion() : '9'])),
     services: new Map(units.map((unit) => [unit, { isRunning: true, isEnabled: true }])),
     files: new Map(files.map((file) => [file.path, { ...file, sha256: sha256(file.content) }])),
     manifest: parseManifest(files.find(({ path }) => path === PATHS.manifest)?.content ?? ''),

@@ -138,7 +138,7 @@ class World {
       prepare: async (fixed, isResuming): Promise<Prepared | NoTurn> => {
         const version = fixed?.['libc6'] ?? this.offered;
         if (machine.obstacle !== undefined) return machine.obstacle;
-        if (machine.booted === version && !isResuming) return { state: 'current' };
+        if (machine.booted === version && !isResuming) return { state: 'current', versions: { libc6: version } };
         await pass(`${name} download`);
         return {
           report: { packages: [`libc6 ${version}`], packageCount: 1 },
@@ -193,6 +193,19 @@ describe('a round', () => {
       const outcome = [cluster.installs, cluster.booted, cluster.overlaps, await cluster.turn()];
       expect(outcome, `${index}: ${point}`).toEqual([['n3=2', 'n2=2', 'n1=2'], '222', [], undefined]);
     }
+  });
+
+  it('gives the primary nothing that the replicas were not offered', async () => {
+    const cluster = world({ offered: '1' });
+    cluster.fault = () => void (cluster.at('n3').state?.report.state === 'current' && (cluster.offered = '2'));
+    expect((await cluster.run()).installs).toEqual([]);
+  });
+
+  it('keeps a rolling restart out of a running turn, but not a restore', async () => {
+    const { operator } = world();
+    await operator.start({ kind: 'host update' }, never);
+    await expect(operator.check({ kind: 'rolling restart' })).rejects.toThrow('host update');
+    await operator.check({ kind: 'restore' });
   });
 
   it('skips a primary that would lose something, and says so', async () => {

@@ -14,7 +14,7 @@ export const WINDOW_CONDITIONS = {
     severity: 'critical',
     about: 'cluster',
     isNeverHeld: true,
-    hint: 'repair that node, and run "kornakctl setup window --resume" there. If it is lost or replaced, run "kornakctl operations cancel ID --abandon". Until then, no other node is updated',
+    hint: 'repair that node, and run "kornakctl setup window --resume" there. If it is lost or replaced, run "kornakctl operations cancel ID --abandon". If a new version is the cause, first run "apt-mark hold" for it on the other nodes',
     detect: wholeCluster(stoppedTurn),
   },
   window_skipped: {
@@ -31,9 +31,11 @@ export const WINDOW_CONDITIONS = {
     isSentOnce: true,
     hint: 'nothing needs to be done; "kornakctl setup window" on a node shows the details',
     detect: wholeCluster(({ members }) => {
-      const facts = members.find((member) => member.facts !== undefined)?.facts;
-      const last = facts?.updates?.window?.summary;
-      if (last === undefined || Math.abs(last.seconds) > SUMMARY_SHOWN_S) return facts && [];
+      const facts = members.flatMap((member) => member.facts ?? []);
+      const last = facts
+        .flatMap(({ updates }) => updates?.window?.summary ?? [])
+        .find(({ seconds }) => Math.abs(seconds) < SUMMARY_SHOWN_S);
+      if (last === undefined) return facts.length === 0 ? undefined : [];
       return [{ summary: last.text, event: `window/${last.round}` }];
     }),
   },

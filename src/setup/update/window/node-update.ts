@@ -58,7 +58,8 @@ export class NodeUpdate {
     const steps = stepsFor({ spec: this.#context.spec, hosts: [host], programs, health });
     if ('state' in steps) return steps;
     const reason = host.software.hasFreshLists ? host.machine.omission : STALE_LISTS;
-    if (steps.length === 0 && !isResuming) return { state: 'current', reason };
+    if (steps.length === 0 && !isResuming)
+      return { state: 'current', reason, versions: versionsAfter(host.machine, []) };
     const loss = await this.#loss(steps);
     if (loss !== undefined) return loss;
     const isPreparation = ({ kind }: Step): boolean => kind === 'checkPackages' || kind === 'download';
@@ -85,6 +86,8 @@ export class NodeUpdate {
       waitServices: async (runner, step) => {
         await UPDATE_EXECUTORS.waitServices(runner, step);
         await runner.until(POOL_MS, () => ownPoolFault(this.#context));
+        const { isOk, why } = await runner.try('apt-get -qq autoclean');
+        if (!isOk) runner.context.warn(`could not delete outdated downloads: ${why}`);
       },
     });
   }
@@ -129,8 +132,10 @@ export class NodeUpdate {
   #executors(beforeReboot: () => Promise<void>): Partial<Executors> {
     return {
       checkWithout: async (runner, step) => {
-        await runner.until(OVERRIDING_MS, () => overridingOperation().catch(reasonOf));
-        await checkWithout(runner, step, () => readNodeHealth(this.#context));
+        const other = (): Promise<string | undefined> => overridingOperation().catch(reasonOf);
+        const check = (): Promise<void> => checkWithout(runner, step, () => readNodeHealth(this.#context));
+        // The check can take minutes, in which another operation may start.
+        await runner.until(OVERRIDING_MS, async () => (await other()) ?? check().then(other));
       },
       // New package lists could make apt do something else than what was checked.
       install: (runner, { packages }) => runApt(runner, [script('apply/apt.sh', 'install', ...packages)]),

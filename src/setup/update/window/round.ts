@@ -14,7 +14,7 @@ export interface RoundView {
   readonly fixed: FixedVersions | undefined;
 }
 
-/** All packages of the first node that was updated in a round. */
+/** All packages of the first node in a round, after its update. */
 export interface FixedVersions {
   readonly round: string;
   readonly packages: Readonly<Record<string, string>>;

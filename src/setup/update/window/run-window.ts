@@ -17,6 +17,8 @@ import { decideRound, enterRound, type FixedVersions, roundSummary, type RoundVi
 /** Why a node takes no turn now. */
 export interface NoTurn extends Pick<NodeReport, 'reason' | 'wouldLose'> {
   readonly state: 'waiting' | 'skipped' | 'current';
+  /** Those of a node that is current. */
+  readonly versions?: FixedVersions['packages'];
 }
 
 /** An update whose packages have been downloaded. */
@@ -166,7 +168,11 @@ class Cycle {
   async #begin(situation: Situation): Promise<void> {
     const [node, fixed] = [this.#node, this.#fixedIn(situation)];
     const prepared = await node.prepare(fixed, false);
-    if ('state' in prepared) return this.#save({ reason: undefined, wouldLose: false, ...prepared });
+    if ('state' in prepared) {
+      const { state, reason, wouldLose, versions } = prepared;
+      if (fixed === undefined && versions !== undefined) await this.#fix({ versions });
+      return this.#save({ state, reason, wouldLose });
+    }
     return node.operations.run(this.#request(), async (operation) => {
       // The download took time, and only the record keeps the other nodes from starting.
       const obstacle = await prepared.recheck();
@@ -222,7 +228,7 @@ class Cycle {
     return { kind: HOST_UPDATE, detail: this.#node.name, requestedBy: 'the maintenance window', data } as const;
   }
 
-  #fix({ versions }: Prepared): Promise<void> {
+  #fix({ versions }: Pick<Prepared, 'versions'>): Promise<void> {
     return this.#node.fixVersions({ round: this.#state.report.round, packages: versions });
   }
 
