@@ -77,9 +77,9 @@ test.skipIf(machinesMissing() ?? driversMissing())('the README', { timeout: 1_80
   await ops.run(`${onLaptop(shown(/^Dashboard: run "(.+)"/m))} </dev/null >/tmp/dashboard 2>&1 &`);
   await expect.poll(() => ops.run('cat /tmp/dashboard'), { timeout: 60_000, interval: 500 }).toContain('://');
   screen += await ops.run('cat /tmp/dashboard');
-  const origin = shown(/(https?:\/\/(?:localhost|127\.0\.0\.1):8009)/);
+  const origin = shown(/^Dashboard of shop: (\S+)\/$/m);
   const password = await ops.run(`cat ${shown(/Log in as admin, with the password in (\S+)\.$/m)}`);
-  const curl = `curl -sS --fail-with-body --max-time 30 --cacert ${shown(/sslrootcert=([^&]+)/)}`;
+  const curl = 'curl -sS --fail-with-body --max-time 30';
   expect(await ops.run(`${curl} ${origin}/`)).toContain('<title>');
   const login = JSON.stringify({ user: 'admin', password });
   const session = await ops.run(`${curl} -H 'Origin: ${origin}' --json @- ${origin}/api/login`, login);
