@@ -2,7 +2,7 @@
 import { defineError } from '../problem.ts';
 
 const NEWER_PGBACKREST =
-  'install pgBackRest from apt.postgresql.org on every node; with setup, add "apt: {postgresql: true}" to the cluster file, and apply it; a running cluster then needs "kornakctl setup update FILE --only pgbackrest"';
+  'install pgBackRest from apt.postgresql.org on every node; with setup, set apt.postgresql to true in the cluster file, and apply it; a running cluster then needs "kornakctl setup update FILE --only pgbackrest"';
 
 export const BACKUP_ERRORS = {
   // Setup.
