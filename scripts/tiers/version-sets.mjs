@@ -14,7 +14,7 @@ const FIXED = [
     [12, 13],
   ],
   // Debian 13 already has the upgrade's target.
-  [/^setup\/major-upgrade$/, [12]],
+  [/^setup\/(major|debian)-upgrade$/, [12]],
   // These take programs from fixed paths, or install packages that are made for Debian 12.
   [/^(interfaces\/clients|hardware\/watchdog|import\/installed|upgrade\/older-setup)$|^packaging\/(?!systemd$)/, [12]],
   // The guest boots the kernel of Debian 12.

@@ -161,6 +161,22 @@ export const REPLICATION_ERRORS = {
     message: 'queries may fail or give wrong results if {member} becomes the primary: {detail}',
     hint: 'choose another member, or install the same extensions, locales, C library and ICU versions there',
   }),
+  reindexNeeded: defineError({
+    code: 'KN8234',
+    message:
+      '{member} has another collation library; as the primary, it rejects applications until it has rebuilt the indexes on text',
+    hint: 'plan for that outage; a switchover must name this member with --candidate, and "kornakctl doctor" shows the progress',
+  }),
+  reindexBarsPromotion: defineError({
+    code: 'KN8235',
+    message: '{member} is not promoted automatically, because it has another collation library than the indexes',
+    hint: 'start the last primary, or run "kornakctl failover --candidate {member}" and wait for the indexes to be rebuilt',
+  }),
+  reindexFailed: defineError({
+    code: 'KN8236',
+    message: 'the rebuild has failed: {reason}',
+    hint: 'repair the cause as the superuser, after SET default_transaction_read_only = off; a closed primary then continues by itself',
+  }),
   leftoverProcesses: defineError({
     code: 'KN8209',
     message: 'the postmaster has exited, but PostgreSQL processes still use the data directory ({count}); killing them',

@@ -6,6 +6,7 @@ import type { HistoryEntry } from '../core/model/cluster.ts';
 import type { LogicalSlotWork } from '../core/model/logical-slot.ts';
 import type { Lsn } from '../core/model/lsn.ts';
 import type { LoginTarget, RefusedLogin } from '../core/model/fitness.ts';
+import type { CollationContext } from '../core/model/collations.ts';
 
 /** Connects a job to its runner. */
 export interface JobControl {
@@ -28,6 +29,8 @@ interface LoginChecks {
 /** Observes and controls the local PostgreSQL. It makes no decisions. */
 export interface Postgres {
   readonly logins?: LoginChecks;
+  /** Receives what the check of this member's collations must know about the others. */
+  readonly collations?: { noteCluster(context: CollationContext): void };
   /** Returns a complete, fresh observation within `budgetMs`. Parts that timed out are `unknown`. Never throws. */
   observe(budgetMs: number): Promise<LocalPostgres>;
   /** The listener is called when the postmaster exits, the connection or the WAL receiver is lost, or a standby catches up. */

@@ -7,7 +7,7 @@ import type { ServerTrouble } from '../core/model/healing.ts';
 import type { RemoteServer, RemoteState } from '../core/model/inspection.ts';
 import type { LocalPostgres, PostmasterId, SqlStatus, Upstream } from '../core/model/local-postgres.ts';
 import type { Lsn } from '../core/model/lsn.ts';
-import { type Seen, seen, unknown } from '../core/model/seen.ts';
+import { type Seen, seen, unknown, known } from '../core/model/seen.ts';
 import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
 import { Installation } from './control/installation.ts';
@@ -53,6 +53,7 @@ import { jobHas } from '../core/model/job-kinds.ts';
 import { AheadWatch } from './diagnosis/ahead-watch.ts';
 import { isCrashedPrimary } from '../core/recovery/divergence.ts';
 import { FitnessChecks } from './fitness/fitness-checks.ts';
+import type { LocalFitness } from '../core/model/fitness.ts';
 
 /** While the server is running, pg_control is reread only this often. */
 const CONTROL_FRESH_MS = 5_000;
@@ -104,7 +105,7 @@ export class LocalServer implements Postgres {
     this.#postmaster = new Postmaster(options, () => this.#notifyOutside('stop', 'the postmaster exited'));
     this.#receivers = new ReceiverWatch(options.clock, () => this.#notifyOutside('cutOff', 'the WAL receiver exited'));
     const onLost = (): void => this.#notify('the connection to the server was lost');
-    this.#configuration = new ConfigurationFiles(options);
+    this.#configuration = new ConfigurationFiles(options, () => this.collations.rejectedRoles);
     this.#reader = new StatusReader(options, this.#configuration, this.#receivers, onLost);
     this.#catchUp = new CatchUpWatch(options.clock, this.#reader, () => this.#notify('a standby caught up'));
     this.#directory = new DataDirectoryReader(options);
@@ -127,6 +128,10 @@ export class LocalServer implements Postgres {
 
   get logins(): FitnessChecks['logins'] {
     return this.#fitness.logins;
+  }
+
+  get collations(): FitnessChecks['collations'] {
+    return this.#fitness.collations;
   }
 
   async observe(budgetMs: number): Promise<LocalPostgres> {
@@ -159,7 +164,7 @@ export class LocalServer implements Postgres {
       loginRefused: this.#loginRefused,
       trouble,
       health: this.#health(postmaster),
-      fitness: this.#fitness.consider({ data, postmaster, sql }, this.#jobKind),
+      fitness: this.#considerFitness({ data, postmaster, sql }),
       brokenSlots,
       slotsWithoutWal: this.#logicalSlots.withoutWal(sql),
       pauseNoted: isPauseNoted(this.#options),
@@ -202,6 +207,7 @@ export class LocalServer implements Postgres {
       };
       await endArchiving(context, job);
       await this.#fitness.volumes.assertReadyFor(job, deadline);
+      if (jobHas(job, 'startsServer')) await this.collations.beforeStart(deadline);
       const facts = await runWatched(this.#work, context, job);
       if (jobHas(job, 'replacesData')) await this.#ahead.clear();
       return { kind: 'done', facts };
@@ -319,6 +325,19 @@ export class LocalServer implements Postgres {
     this.#probe?.close();
     this.#disks.close();
     this.#fitness.volumes.close();
+    this.collations.noteRole(false);
+  }
+
+  /** Also closes or opens a running primary, if the need for a rebuild has changed. */
+  #considerFitness(observed: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>): LocalFitness {
+    const { isClosed } = this.#configuration;
+    // Applications must not wait for the checkpoint after a promotion.
+    const job = isClosed && this.#jobKind === 'checkpoint' ? undefined : this.#jobKind;
+    const fitness = this.#fitness.consider(observed, job, isClosed);
+    const { postmaster, sql } = observed;
+    if (postmaster !== undefined && known(sql)?.kind === 'primary' && job === undefined)
+      this.#configuration.updateClosure(() => reload(postmaster));
+    return fitness;
   }
 
   /** Earlier log messages do not count against a primary or a streaming standby. */

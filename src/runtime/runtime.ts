@@ -25,6 +25,7 @@ import { type ReviewConfig, ErrorReporter } from './cluster/error-reporter.ts';
 import { type Parts, type RuntimePorts, wire } from './wiring.ts';
 import { decisionLines, type LastLogged } from './decision-log.ts';
 import { loginTargets } from '../core/decide/replica/login-targets.ts';
+import { collationContext } from '../core/decide/server/collation-context.ts';
 
 const EXIT_BROKEN = 70;
 /** Bounds the repeats of one observation. A restore has fewer phases than this. */
@@ -260,7 +261,14 @@ class Agent implements Runtime {
       storeSeenAtS: answeredMs === undefined ? 0 : Math.floor((wallMs - (nowMs - answeredMs)) / 1_000),
     };
     this.runtimeApi.show(snapshot, decision.memory.bootstrapRequest);
-    if (cluster.kind === 'seen' && cluster.value.leader !== undefined && observation.job === undefined)
+    this.informFitnessChecks(observation);
+  }
+
+  private informFitnessChecks(observation: Observation): void {
+    const { cluster, self, job } = observation;
+    if (cluster.kind !== 'seen') return;
+    this.parts.postgres.collations?.noteCluster(collationContext(cluster.value, self.name));
+    if (cluster.value.leader !== undefined && job === undefined)
       this.parts.postgres.logins?.consider(() => loginTargets(observation));
   }
 

@@ -473,6 +473,10 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   pending_restart: { c: { status: { pending_restart: true } } },
   clock_skew: { c: { more: { clock: { minMs: 5000, maxMs: 5001 } } } },
   version_mismatch: inspection({ agent_version: '2' }),
+  release_mismatch: {
+    b: { inspection: { platform: { distribution: 'debian 13', node_version: '99.0.0' } } },
+    c: { inspection: { platform: { distribution: 'debian 14', node_version: '99.0.0' } } },
+  },
   platform_mismatch: { c: { endpoint: { version: '3.6' } } },
   certificate_expiry_imminent: {
     more: { certificates: [{ member: null, url: 'https://c:2379', subject: '', expires_at: inDays(1) }] },

@@ -1,6 +1,7 @@
 // Health checks, by path. Load balancers use many variants, so most checks match a substring. The first match wins.
 import { lagLimit, type Query, tagsMatch } from '../http/query.ts';
 import { isServingPrimary, leaderPosition, type Situation } from './situation.ts';
+import { needsReindex } from '../../core/model/fitness.ts';
 
 /** The status of the health check at `path`. HAProxy takes 404 to mean: keep the sessions, but send no new ones. */
 export function healthStatus(path: string, query: Query, situation: Situation | undefined): 200 | 404 | 503 {
@@ -75,7 +76,7 @@ function isAnyLeader(situation: Situation): boolean {
 function isReplica(situation: Situation, query: Query): boolean {
   const { role, state, observation, leads, isStandbyCluster, replicationState } = situation;
   if (role !== 'replica' || state !== 'running' || (leads && isStandbyCluster)) return false;
-  if (observation.self.tags['noloadbalance']) return false;
+  if (observation.self.tags['noloadbalance'] || needsReindex({ kornak: observation.postgres.fitness })) return false;
   const wanted = query.values.get('replication_state');
   return (wanted === undefined || wanted === replicationState) && !isLagging(situation, query);
 }

@@ -6,11 +6,12 @@ import { allowsSite, siteOf, sitePolicyOf } from '../../core/model/sites.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { flagOf, isNeverLeader } from '../../core/model/tags.ts';
 import type { DynamicConfig } from '../../core/settings/dynamic-config.ts';
+import { needsReindex } from '../../core/model/fitness.ts';
 
 interface Traits {
   readonly tags?: JsonRecord | undefined;
   readonly site?: string | undefined;
-  readonly kornak?: Pick<KornakCapabilities, 'replayStall' | 'unfit'> | undefined;
+  readonly kornak?: Pick<KornakCapabilities, 'replayStall' | 'unfit' | 'concerns'> | undefined;
   readonly watchdogFailed?: boolean | undefined;
 }
 
@@ -54,6 +55,7 @@ export function canTakeOver(
   const { tags, site, kornak, watchdogFailed } = member;
   if (isNeverLeader(tags) || lagsByDesign(member) || kornak?.unfit !== undefined || watchdogFailed === true)
     return false;
+  if (needsReindex(member)) return false;
   if (config === undefined || config.synchronousMode === 'off') return true;
   return !isNeverSync(tags) && allowsSite(sitePolicyOf(config.synchronousCrossSite, leaderSite), site);
 }

@@ -15,6 +15,7 @@ const CONCERNS: Readonly<Record<Concern['kind'], string>> = {
   volume: 'volume missing',
   sessions: 'new sessions fail',
   collation: 'collation differs',
+  reindex: 'needs reindex',
   library: 'library missing',
   restarted: 'shared memory was lost',
   tablespace: 'tablespace unhealthy',

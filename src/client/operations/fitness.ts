@@ -2,7 +2,7 @@
 import { loginProblem } from '../../api/switchover/login-repair.ts';
 import { fitnessIn } from '../../core/layout/fitness-fields.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
-import { isLastResort, reportsFitness, streamRefusal, whyLastResort } from '../../core/model/fitness.ts';
+import { isLastResort, reportsFitness, streamRefusal, whyLastResort, needsReindex } from '../../core/model/fitness.ts';
 import type { Warning } from '../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../errors/replication.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -43,7 +43,9 @@ export function fitnessWarnings({ members }: ClusterView, successors: readonly M
   });
   return [
     ...lastResorts.map(({ name, data }) =>
-      REPLICATION_ERRORS.lastResort({ member: name, detail: whyLastResort(data) ?? '' }),
+      needsReindex(data)
+        ? REPLICATION_ERRORS.reindexNeeded({ member: name })
+        : REPLICATION_ERRORS.lastResort({ member: name, detail: whyLastResort(data) ?? '' }),
     ),
     ...logins,
   ];

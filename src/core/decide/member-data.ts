@@ -212,6 +212,7 @@ const HEALTH = [
   'unfit',
   'concerns',
   'refusedLogins',
+  'sortLibraries',
   'unfenced',
   'bound',
   'resigned',

@@ -12,6 +12,7 @@ import { containsName, currentVotes, unionOf } from './union.ts';
 import { unlistedBar } from './unlisted.ts';
 import { WAL_PROBLEMS } from '../model/wal-report.ts';
 import { lastResortRank, whyUnfit } from '../model/fitness.ts';
+import { reindexBar } from './reindex-bar.ts';
 
 /** The input for ranking the members. */
 export interface RaceInput {
@@ -164,6 +165,7 @@ function barsOf(name: string, facts: Facts, judged: Judged): readonly string[] {
     walBar(facts),
     watchdogBar(facts),
     unfitBar(facts),
+    reindexBar(input.view, name, facts.member?.data),
     stateBar(facts, judged),
   ];
   if (position === undefined) bars.push('its WAL position is unknown');

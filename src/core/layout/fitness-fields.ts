@@ -1,14 +1,22 @@
-// `concerns` and `refused_logins` in a member's key. An entry of an unknown kind comes from a later version, and is ignored.
+// `concerns`, `refused_logins` and `sort_libraries` in a member's key. An entry of an unknown kind comes from a later version, and is ignored.
 import type { KornakCapabilities } from '../model/cluster.ts';
 import { type Concern, CONCERN_KINDS, LOGIN_CAUSES, LOGIN_PURPOSES, type RefusedLogin } from '../model/fitness.ts';
 import type { JsonRecord } from '../model/json-record.ts';
-import { recordsField, textField } from './fields.ts';
+import { recordField, recordsField, textField } from './fields.ts';
 import { oneLine } from './one-line.ts';
+import { PROVIDERS } from '../model/collations.ts';
 
-export function fitnessIn(record: JsonRecord): Pick<KornakCapabilities, 'concerns' | 'refusedLogins'> {
+export function fitnessIn(
+  record: JsonRecord,
+): Pick<KornakCapabilities, 'concerns' | 'refusedLogins' | 'sortLibraries'> {
   const concerns = recordsField(record, 'concerns').flatMap((each) => concernFrom(each) ?? []);
   const refusedLogins = recordsField(record, 'refused_logins').flatMap((each) => refusedLoginFrom(each) ?? []);
-  return { ...(concerns.length > 0 && { concerns }), ...(refusedLogins.length > 0 && { refusedLogins }) };
+  const [c, i] = PROVIDERS.map((provider) => textField(recordField(record, 'sort_libraries'), provider));
+  return {
+    ...(concerns.length > 0 && { concerns }),
+    ...(refusedLogins.length > 0 && { refusedLogins }),
+    ...((c ?? i) !== undefined && { sortLibraries: { c, i } }),
+  };
 }
 
 function concernFrom(record: JsonRecord): Concern | undefined {

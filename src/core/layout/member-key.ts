@@ -124,6 +124,7 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
     unfit,
     concerns: capabilities.concerns,
     refused_logins: capabilities.refusedLogins,
+    sort_libraries: capabilities.sortLibraries,
     wal_free_mib: walFreeMiB,
     unfenced,
     bound: capabilities.bound,

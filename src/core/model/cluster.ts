@@ -10,6 +10,7 @@ import type { ClusterSwitch } from './cluster-switch.ts';
 import type { WalReport } from './wal-report.ts';
 import type { Concern, RefusedLogin } from './fitness.ts';
 import type { SlotRecord } from './slot-record.ts';
+import type { SortLibraries } from './collations.ts';
 
 /** The values of `state` in member keys and REST responses, as in Patroni. */
 export type MemberState =
@@ -41,6 +42,8 @@ export interface KornakCapabilities {
   /** Read these through the functions in fitness.ts. */
   readonly concerns?: readonly Concern[];
   readonly refusedLogins?: readonly RefusedLogin[];
+  /** On a primary: the libraries with which it writes indexes. */
+  readonly sortLibraries?: SortLibraries;
   /** On a standby: why replay is not running. Like the positions, it is refreshed once per `loop_wait`. */
   readonly replayStall?: ReplayStall;
   /** Free space for WAL, in MiB, rounded down. */

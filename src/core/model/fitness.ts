@@ -1,6 +1,7 @@
 // Whether a member could serve as the primary, apart from its WAL position and its tags (docs/adr/0054-fitness-to-lead.md).
 import type { UnfitKind } from './health.ts';
 import type { Upstream } from './local-postgres.ts';
+import type { SortLibraries } from './collations.ts';
 
 /** The member publishes its concerns, and ranks candidates by theirs. */
 export const FITNESS_CAPABILITY = 'fitness';
@@ -8,9 +9,18 @@ export const FITNESS_CAPABILITY = 'fitness';
 /**
  * volume: a tablespace or the WAL directory is missing. sessions: the server fails every new session. Both make it unfit.
  * collation, library: the host does not match the data, so the member is chosen last.
+ * reindex: the host sorts text differently from the one that wrote the indexes. See `needsReindex`.
  * tablespace: one is slow or accepts no writes. restarted: the agent has just repaired failing sessions. Both only raise an alert.
  */
-export const CONCERN_KINDS = ['volume', 'sessions', 'collation', 'library', 'tablespace', 'restarted'] as const;
+export const CONCERN_KINDS = [
+  'volume',
+  'sessions',
+  'collation',
+  'library',
+  'tablespace',
+  'restarted',
+  'reindex',
+] as const;
 
 export interface Concern {
   readonly kind: (typeof CONCERN_KINDS)[number];
@@ -56,6 +66,12 @@ export interface LocalFitness {
   /** Those that do not make the member unfit. */
   readonly concerns: readonly Concern[];
   readonly refusedLogins: readonly RefusedLogin[];
+  /** On a primary, once it writes indexes with them. */
+  readonly sortLibraries?: SortLibraries | undefined;
+  /** One that is enabled. It would write even to a closed primary. */
+  readonly subscription?: string | undefined;
+  /** Another primary would save the cluster a rebuild that cannot begin, or that no operator has asked for. */
+  readonly prefersHandover?: boolean;
 }
 
 /** The part of a member's key that the answer is based on. */
@@ -82,7 +98,12 @@ export function whyUnfit(member: FitnessReport | undefined): string | undefined 
 
 /** Why the member should become the primary only if no other can. */
 export function whyLastResort(member: FitnessReport | undefined): string | undefined {
-  return concernText(member, 'collation', 'library');
+  return concernText(member, 'collation', 'library') ?? concernText(member, 'reindex');
+}
+
+/** Such a replica serves no reads, and leads only if it is named. Such a primary is closed to applications. */
+export function needsReindex(member: FitnessReport | undefined): boolean {
+  return member?.kornak?.concerns?.some(({ kind }) => kind === 'reindex') === true;
 }
 
 export function isLastResort(member: FitnessReport | undefined): boolean {
@@ -91,7 +112,7 @@ export function isLastResort(member: FitnessReport | undefined): boolean {
 
 /** Moving the primary from `leader` to `member` would cause a problem that the cluster does not have now. */
 export function isWorseThan(member: FitnessReport | undefined, leader: FitnessReport | undefined): boolean {
-  return isLastResort(member) && !isLastResort(leader);
+  return (isLastResort(member) && !isLastResort(leader)) || (needsReindex(member) && !needsReindex(leader));
 }
 
 export function reportsFitness(member: FitnessReport | undefined): boolean {

@@ -161,6 +161,12 @@ export const DYNAMIC_SETTINGS = {
     description:
       'Replace a synchronous standby that keeps delaying commits while an equally preferred one is fast. New clusters are created with this on.',
   }),
+  reindexOnCollationChange: flag({
+    key: 'kornak.reindex_on_collation_change',
+    default: true,
+    description:
+      'If a new C library or ICU affects a collation in use, such a replica serves no reads and is not promoted automatically, and such a primary rejects applications until it has rebuilt the indexes.',
+  }),
   lastLeaderWaitMs: optionalDuration({
     key: 'kornak.last_leader_wait',
     description:

@@ -376,7 +376,7 @@ export const SETUP_ERRORS = {
   noCommonVersion: defineError({
     code: 'KN0883',
     message: 'no version of {name} can be installed on all hosts without a downgrade: {detail}',
-    hint: 'give all hosts the same apt repositories, name a Kornak package for each architecture with --package, or leave the program out with --only',
+    hint: 'if the hosts run different Debian releases, follow docs/operate/debian-upgrade.md; otherwise give them the same apt repositories, name a Kornak package for each architecture with --package, or leave the program out with --only',
   }),
   etcdJump: defineError({
     code: 'KN0884',

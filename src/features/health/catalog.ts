@@ -34,6 +34,7 @@ import { UNLOGGED_CONDITIONS } from './conditions/unlogged.ts';
 import { VIRTUAL_IP_CONDITIONS } from './conditions/virtual-ip.ts';
 import { WINDOW_CONDITIONS } from './conditions/window.ts';
 import { FITNESS_CONDITIONS } from './conditions/fitness.ts';
+import { RELEASE_CONDITIONS } from './conditions/releases.ts';
 
 /** Findings of equal urgency keep this order. */
 const DECLARED = {
@@ -47,6 +48,7 @@ const DECLARED = {
   ...CRASH_CONDITIONS,
   ...NAME_CONDITIONS,
   ...REPLICATION_CONDITIONS,
+  ...RELEASE_CONDITIONS,
   ...CANDIDATE_CONDITIONS,
   ...FITNESS_CONDITIONS,
   ...SITE_CONDITIONS,

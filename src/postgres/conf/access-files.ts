@@ -3,7 +3,8 @@ import { writeGenerated } from './generated-file.ts';
 import { keepReplaced } from './keep-replaced.ts';
 import type { PostgresOptions } from '../options.ts';
 import { isGenerated } from './postgresql-conf.ts';
-import { copyOwned, exists, type FileTarget, readIfPresent } from '../../system/write-file.ts';
+import { copyOwned, exists, type FileTarget, readIfPresent, replaceFile } from '../../system/write-file.ts';
+import { withoutRejectingLines } from '../collations/closed-primary.ts';
 
 const BANNER = '# Written by kornak: do not edit. Change it in the configuration.';
 
@@ -15,13 +16,28 @@ interface AccessFile extends FileTarget {
   readonly keeps: boolean;
 }
 
-export async function writeAccessFile(options: PostgresOptions, file: AccessFile): Promise<void> {
+/** `rejecting` goes first, also in a file without configured lines. */
+export async function writeAccessFile(
+  options: PostgresOptions,
+  file: AccessFile,
+  rejecting?: readonly string[],
+): Promise<void> {
   const { lines = [], path, keeps } = file;
-  if (lines.length === 0) return copyFromDataDirectory(options, file);
-  const text = `${[BANNER, ...lines].join('\n')}\n`;
+  if (lines.length === 0) {
+    await copyFromDataDirectory(options, file);
+    return rejecting && replaceRejectingLines(file, rejecting);
+  }
+  const text = `${[BANNER, ...(rejecting ?? []), ...lines].join('\n')}\n`;
   const before = keeps ? await readIfPresent(path) : undefined;
   if (before !== undefined && !isGenerated(before)) await keepReplaced(options, path);
   await writeGenerated(options, file, text);
+}
+
+async function replaceRejectingLines(file: AccessFile, rejecting: readonly string[]): Promise<void> {
+  const before = await readIfPresent(file.path);
+  if (before === undefined) return;
+  const text = [...rejecting, withoutRejectingLines(before)].join('\n');
+  if (text !== before) await replaceFile(file, text);
 }
 
 /**

@@ -29,6 +29,8 @@ import {
 } from './recovery-settings.ts';
 import { type FileTarget, readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
 import { standbySlotsDefault } from '../slots/standby-slots.ts';
+import { rejectingLines } from '../collations/closed-primary.ts';
+import { reasonOf } from '../job-failure.ts';
 
 /** `keep` leaves the upstream as it is in the files. */
 export type WantedRole =
@@ -57,9 +59,15 @@ export interface WrittenConfiguration {
   readonly hasRemoteArchive: boolean;
   /** Values set by ALTER SYSTEM had overridden the agent's, and were removed. */
   readonly wasOverridden: boolean;
+  /** Set if the files close the server to applications. */
+  readonly rejectedRoles?: RejectedRoles;
 }
 
+type RejectedRoles = readonly string[] | undefined;
+
 const SYNC_NAMES = 'synchronous_standby_names';
+const READ_ONLY = 'default_transaction_read_only';
+const CLOSURE_RETRY_MS = 5_000;
 const FEEDBACK = 'hot_standby_feedback';
 
 /**
@@ -73,19 +81,49 @@ export class ConfigurationFiles {
   #written: { readonly wanted: Configuration; readonly result: WrittenConfiguration; isLoaded: boolean } | undefined;
   #writes = 0;
   #syncPeriod: number | undefined = 0;
+  readonly #rolesToReject: () => RejectedRoles;
+  #settings: ServerSettings | undefined;
+  /** From the last write that the server was told to read. */
+  #rejectedRoles: RejectedRoles;
+  #closureDueMs = 0;
 
-  constructor(options: PostgresOptions) {
+  /** While `rolesToReject` returns a list, a primary rejects those roles, and is read-only by default for the others. */
+  constructor(options: PostgresOptions, rolesToReject: () => RejectedRoles = () => undefined) {
     this.#options = options;
+    this.#rolesToReject = rolesToReject;
+  }
+
+  get isClosed(): boolean {
+    return this.#rejectedRoles !== undefined;
+  }
+
+  /** Rewrites a running primary's files in the background, if the roles to reject have changed. */
+  updateClosure(reload: () => void): void {
+    const { clock, note } = this.#options;
+    if (this.#settings === undefined || isDeepStrictEqual(this.#rejectedRoles, this.#rolesToReject())) return;
+    if (clock.bootMs() < this.#closureDueMs) return;
+    this.#closureDueMs = Infinity;
+    this.write({ settings: this.#settings, role: { kind: 'primary' } })
+      .then((written) => {
+        reload();
+        this.#closureDueMs = 0;
+        return this.noteSignalled(written);
+      })
+      .catch((error: unknown) => {
+        this.#closureDueMs = clock.bootMs() + CLOSURE_RETRY_MS;
+        note?.(`could not close or open the primary for applications: ${reasonOf(error)}`, 'ERROR');
+      });
   }
 
   /** Updates postgresql.conf, pg_hba.conf, pg_ident.conf and the pgpass file where they differ. */
   write(wanted: Configuration): Promise<WrittenConfiguration> {
     this.#written = undefined;
+    this.#settings = wanted.settings;
     this.#writes += 1;
     if (!namesStandbys(wanted)) this.#syncPeriod = undefined;
     const writes = this.#writes;
     const written = this.#last.then(async () => {
-      const result = await writeConfiguration(this.#options, wanted);
+      const result = await writeConfiguration(this.#options, wanted, this.#rolesToReject());
       if (result.wasOverridden) this.#syncPeriod = undefined;
       if (writes === this.#writes) this.#written = { wanted, result, isLoaded: false };
       return result;
@@ -104,6 +142,7 @@ export class ConfigurationFiles {
 
   /** Records that the postmaster was signalled or started after this write. */
   noteSignalled(result: WrittenConfiguration): void {
+    this.#rejectedRoles = result.rejectedRoles;
     if (this.#written?.result === result && namesStandbys(this.#written.wanted)) this.#syncPeriod ??= this.#writes;
   }
 
@@ -120,7 +159,7 @@ export class ConfigurationFiles {
     const isSame =
       isDeepStrictEqual(wanted, { settings, role: { kind: 'standby', follow: undefined } }) &&
       isDeepStrictEqual(roleSettings?.(true), roleSettings?.(false));
-    return isLoaded && isSame ? result : undefined;
+    return isLoaded && isSame && this.#rolesToReject() === undefined ? result : undefined;
   }
 
   /**
@@ -150,7 +189,11 @@ function namesStandbys({ settings }: Configuration): boolean {
   return (settings.syncNames ?? '') !== '';
 }
 
-async function writeConfiguration(options: PostgresOptions, wanted: Configuration): Promise<WrittenConfiguration> {
+async function writeConfiguration(
+  options: PostgresOptions,
+  wanted: Configuration,
+  toReject: RejectedRoles,
+): Promise<WrittenConfiguration> {
   const { settings, role } = wanted;
   const confPath = confPathOf(options);
   if (wanted.isNew !== true) await checkTargetsBeforeWrite(options);
@@ -162,7 +205,8 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
   const upstream = role.kind === 'keep' ? await upstreamIn(confPath) : followedIn(role)?.upstream;
   if (upstream !== undefined) await writePgpass(options, pgpassFileOf(options), upstream, options.replication);
   const followed = await upstreamTextsFor(role, options, { confPath, majorVersion });
-  const roleSettings = options.roleSettings?.(followed === undefined || wanted.isToBePromoted === true);
+  const isPrimary = followed === undefined || wanted.isToBePromoted === true;
+  const { roleSettings, rejectedRoles } = settingsForRole(options, wanted, isPrimary, toReject);
   const { parameters, recovery, isSyncOurs } = parametersOf(options, settings, majorVersion, roleSettings?.parameters);
   const texts = [...parameters.values()].map((found) => withMinimum(found, wanted.minimums));
   const files = filesOf(options, parameters);
@@ -178,10 +222,10 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
     stripAutoConf(target(options.dataDir, 'postgresql.auto.conf'), isSyncOurs),
     writeConf(options, target(configDirOf(options), confNamesOf(options).conf), {
       defaults,
-      parameters: named,
+      parameters: withClosure(named, rejectedRoles),
       recoveryLines: lines,
     }),
-    writeAccessFiles(options, wanted, { roleSettings, files, target }),
+    writeAccessFiles(options, wanted, { roleSettings, files, target, rejectedRoles }),
   ]);
   return {
     confPath,
@@ -189,7 +233,24 @@ async function writeConfiguration(options: PostgresOptions, wanted: Configuratio
     directories: directoriesOf(parameters),
     hasRemoteArchive: namesRemoteArchive(lines),
     wasOverridden,
+    rejectedRoles,
   };
+}
+
+/** A standby is never closed, because libpq tries no further host after a rejected login. */
+function settingsForRole(
+  options: PostgresOptions,
+  { isNew }: Configuration,
+  isPrimary: boolean,
+  toReject: RejectedRoles,
+) {
+  return { roleSettings: options.roleSettings?.(isPrimary), rejectedRoles: isPrimary && !isNew ? toReject : undefined };
+}
+
+function withClosure(parameters: ConfText['parameters'], rejectedRoles: RejectedRoles): ConfText['parameters'] {
+  return rejectedRoles === undefined
+    ? parameters
+    : [...parameters.filter(([name]) => name !== READ_ONLY), [READ_ONLY, 'on']];
 }
 
 function defaultsOf({ exitsAfterCrash }: ServerSettings): ConfText['parameters'] {
@@ -227,7 +288,13 @@ async function writeAccessFiles(
     roleSettings,
     files,
     target,
-  }: { roleSettings: RoleSettings | undefined; files: ReturnType<typeof filesOf>; target: TargetIn },
+    rejectedRoles,
+  }: {
+    roleSettings: RoleSettings | undefined;
+    files: ReturnType<typeof filesOf>;
+    target: TargetIn;
+    rejectedRoles: RejectedRoles;
+  },
 ): Promise<void> {
   const dir = configDirOf(options);
   const keeps = isNew !== true || dir !== options.dataDir;
@@ -237,7 +304,7 @@ async function writeAccessFiles(
     keeps,
     lines: roleSettings?.pgIdent ?? options.pgIdent ?? settings.pgIdent,
   };
-  if (files.isHbaOurs) await writeAccessFile(options, hba);
+  if (files.isHbaOurs) await writeAccessFile(options, hba, rejectingLines(options, rejectedRoles));
   if (files.isIdentOurs) await writeAccessFile(options, ident);
 }
 

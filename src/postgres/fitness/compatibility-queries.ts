@@ -1,29 +1,34 @@
 // Compares what the catalogs need with what this host has. The queries use indexes or small catalogs, and load no library.
 import type { Deadline } from '../../system/deadline.ts';
 import type { Sql } from '../sql/sql-connection.ts';
+import { type CollationVersion, isMarked, type Provider, type SortLibraries } from '../../core/model/collations.ts';
+
+/** PostgreSQL 13 gives C.UTF-8 a version too. */
+const HAS_VERSION = `collversion is not null and coalesce(collcollate, '') !~* '^C[.]'`;
 
 const DATABASES = `
-  select datname as database, datcollversion as recorded, pg_database_collation_actual_version(oid) as actual
+  select datname as database, datlocprovider::text as provider, datcollversion as recorded, pg_database_collation_actual_version(oid) as actual
   from pg_database where datallowconn and datconnlimit <> -2 and datcollversion is not null`;
 
 /** Before PostgreSQL 15, only the collation that initdb created for the same locale has a version. It may spell UTF-8 as utf8. */
 const DATABASES_BEFORE_15 = `
-  select datname as database, collversion as recorded, pg_collation_actual_version(c.oid) as actual
+  select datname as database, 'c' as provider, collversion as recorded, pg_collation_actual_version(c.oid) as actual
   from pg_database join pg_collation c on lower(replace(collname, '-', '')) = lower(replace(datcollate, '-', ''))
-  where datallowconn and datconnlimit <> -2 and collprovider = 'c' and collversion is not null`;
+  where datallowconn and datconnlimit <> -2 and collprovider = 'c' and ${HAS_VERSION}`;
 
 /** Selects the `recorded` and the `actual` version of the default collation of each `database`. */
 export function defaultCollationsSql(majorVersion: number): string {
   return majorVersion >= 15 ? DATABASES : DATABASES_BEFORE_15;
 }
 
-/** initdb imports hundreds of collations. Only those that an object depends on matter. */
+/** initdb imports hundreds of collations. Only those that an object depends on matter. pg_depend omits the built-in `unicode`, 963. */
 const USED_COLLATIONS = `
   with used as materialized (
-    select c.oid, collname, collversion from pg_collation c, lateral (
-      select from pg_depend where refclassid = 'pg_collation'::regclass and refobjid = c.oid and objid >= 16384 limit 1) d
-    where collversion is not null)
-  select collname as name, collversion as recorded, pg_collation_actual_version(oid) as actual from used`;
+    select c.oid, collname, collprovider, collversion from pg_collation c, lateral (
+      select from pg_depend where refclassid = 'pg_collation'::regclass and refobjid = c.oid and objid >= 16384
+      union all select from pg_index where c.oid = 963 and c.oid = any (indcollation) limit 1) d
+    where ${HAS_VERSION})
+  select collname as name, collprovider::text as provider, collversion as recorded, pg_collation_actual_version(oid) as actual from used`;
 
 /** Selects each `file` of each `extension` in the current database. */
 export const LIBRARIES = `
@@ -53,8 +58,14 @@ export interface Library {
 
 export interface DatabaseNeeds {
   readonly libraries: readonly Library[];
-  /** Describes a collation that is in use and differs on this host. */
-  readonly mismatch: string | undefined;
+  readonly collations: readonly UsedCollation[];
+  readonly lacksLocale?: true;
+}
+
+export interface UsedCollation extends CollationVersion {
+  readonly database: string;
+  /** Undefined for the database's default. */
+  readonly name?: string;
 }
 
 /** Templates are left out, because a session there delays CREATE DATABASE. */
@@ -65,21 +76,49 @@ export async function listDatabases(sql: Sql, deadline: Deadline): Promise<reado
   return (await sql.query(DATABASE_NAMES, deadline)).map((row) => String(row['datname']));
 }
 
-/** Describes the first database whose default collation differs on this host. */
-export async function defaultMismatch(sql: Sql, majorVersion: number, deadline: Deadline): Promise<string | undefined> {
-  const [row] = await sql.query(firstMismatch(defaultCollationsSql(majorVersion)), deadline);
-  return row && `the collation of database ${String(row['database'])} ${versionsText(row)}`;
+export function defaultCollations(sql: Sql, major: number, deadline: Deadline): Promise<readonly UsedCollation[]> {
+  return versionRows(sql, defaultCollationsSql(major), deadline);
+}
+
+/** Those that objects in the session's database name. */
+export async function usedCollations(
+  sql: Sql,
+  database: string,
+  deadline: Deadline,
+): Promise<readonly UsedCollation[]> {
+  // If many columns share a collation, the planner could otherwise scan pg_depend once for each unused one.
+  await sql.query('set enable_seqscan = off', deadline);
+  return (await versionRows(sql, USED_COLLATIONS, deadline)).map((each) => ({ ...each, database }));
+}
+
+/** Expressions for the version of each library. Each is NULL if no collation depends on it. */
+export const LIBRARY_VERSIONS = {
+  c: libraryVersion(`collprovider = 'c' and collversion is not null`),
+  i: libraryVersion(`collname = 'und-x-icu'`),
+};
+
+export async function sortLibraries(sql: Sql, deadline: Deadline): Promise<SortLibraries> {
+  const [row] = await sql.query(`select ${LIBRARY_VERSIONS.c} as c, ${LIBRARY_VERSIONS.i} as i`, deadline);
+  const { c, i } = row as Record<Provider, string | null>;
+  return { c: c ?? undefined, i: i ?? undefined };
+}
+
+export function enabledSubscription(sql: Sql, deadline: Deadline): Promise<string | undefined> {
+  return sql.value('select min(subname::text) as name from pg_subscription where subenabled', 'name', deadline);
+}
+
+export async function loginRoles(sql: Sql, deadline: Deadline): Promise<readonly string[]> {
+  const rows = await sql.query('select rolname from pg_authid where rolcanlogin order by 1', deadline);
+  return rows.map(({ rolname }) => String(rolname));
 }
 
 export async function databaseNeeds(sql: Sql, database: string, deadline: Deadline): Promise<DatabaseNeeds> {
-  // If many columns share a collation, the planner could otherwise scan pg_depend once for each unused one.
-  await sql.query('set enable_seqscan = off', deadline);
+  const collations = await usedCollations(sql, database, deadline);
   const search = (await sql.value('show dynamic_library_path', 'dynamic_library_path', deadline)) ?? '';
   const libraries = await sql.query(LIBRARIES, deadline);
-  const [row] = await sql.query(firstMismatch(USED_COLLATIONS), deadline);
   return {
     libraries: libraries.map((each) => ({ extension: String(each['extension']), file: String(each['file']), search })),
-    mismatch: row && `collation ${String(row['name'])} in database ${database} ${versionsText(row)}`,
+    collations,
   };
 }
 
@@ -93,10 +132,19 @@ export async function missingFiles(
   return new Set((await sql.query({ text: MISSING_FILES, values }, deadline)).map((row) => String(row['file'])));
 }
 
-function firstMismatch(versions: string): string {
-  return `select * from (${versions}) v where recorded <> actual order by 1 limit 1`;
+function libraryVersion(condition: string): string {
+  return `pg_collation_actual_version((select oid from pg_collation where ${condition} limit 1))`;
 }
 
-function versionsText(row: Readonly<Record<string, unknown>>): string {
-  return `has version ${String(row['actual'])} on this host, but ${String(row['recorded'])} is recorded`;
+async function versionRows(sql: Sql, versions: string, deadline: Deadline): Promise<readonly UsedCollation[]> {
+  const text = `select * from (${versions}) v where provider in ('c', 'i') and actual is not null order by 1`;
+  return (await sql.query(text, deadline)) as unknown as readonly UsedCollation[];
+}
+
+export function mismatchText(collation: UsedCollation): string {
+  const { name, database, recorded, actual } = collation;
+  const subject =
+    name === undefined ? `the collation of database ${database}` : `collation ${name} in database ${database}`;
+  if (isMarked(collation)) return `the rebuild for ${subject} has not finished`;
+  return `${subject} has version ${actual} on this host, but ${recorded} is recorded`;
 }

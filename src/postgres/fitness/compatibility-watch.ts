@@ -10,13 +10,19 @@ import { localPlace } from '../sql/sql-places.ts';
 import {
   type DatabaseNeeds,
   databaseNeeds,
-  defaultMismatch,
+  defaultCollations,
+  enabledSubscription,
+  loginRoles,
+  mismatchText,
+  sortLibraries,
+  type UsedCollation,
   listDatabases,
   missingFiles,
 } from './compatibility-queries.ts';
+import { type CollationFindings, isChanged, type SortLibraries } from '../../core/model/collations.ts';
 
 const EVERY_MS = 30_000;
-/** The pause between rounds while some databases have not been read yet. */
+/** The pause between rounds while some databases have not been read yet, or a change is expected. */
 const SOON_MS = 1_000;
 const ANSWER_MS = 3_000;
 /** How many databases one round reads for the first time, and how many it reads again. */
@@ -24,6 +30,13 @@ const FIRST_READS = 20;
 const REPEATED_READS = 3;
 /** Single failures are normal on a server that is busy or stopping. */
 const FAILURES_REPORTED = 3;
+
+export interface Findings extends CollationFindings {
+  readonly used: readonly UsedCollation[];
+  /** Those that can log in. */
+  readonly roles: readonly string[];
+  readonly subscription: string | undefined;
+}
 
 /** Finds collations and extension libraries in which this host does not match the data. A check that fails changes nothing. */
 export class CompatibilityWatch {
@@ -35,6 +48,11 @@ export class CompatibilityWatch {
   readonly #read = new Set<string>();
   readonly #failures = new Map<string, number>();
   #concerns: readonly Concern[] = [];
+  #findings: Findings | undefined;
+  #libraries: SortLibraries | undefined;
+  /** The running round began before `readAgain`. */
+  #isOutdated = false;
+  #expectsChange = false;
   #postmaster: PostmasterId | undefined;
   #dueMs = 0;
   #isBusy = false;
@@ -48,37 +66,91 @@ export class CompatibilityWatch {
     return this.#concerns;
   }
 
+  /** A new object after each round. Undefined until the running server has been read. */
+  get findings(): Findings | undefined {
+    return this.#findings;
+  }
+
   /** Call it whenever the server has answered and has nothing urgent to do. */
   consider(postmaster: PostmasterId): void {
-    if (this.#isBusy) return;
     if (!isSameProcess(postmaster, this.#postmaster)) {
       this.#postmaster = postmaster;
-      this.#read.clear();
-      this.#dueMs = 0;
+      this.forget();
     }
-    if (this.#options.clock.bootMs() >= this.#dueMs) void this.check();
+    if (!this.#isBusy && this.#options.clock.bootMs() >= this.#dueMs) void this.check();
+  }
+
+  /** The findings are incomplete until every database has been read again. */
+  readAgain(): void {
+    this.#findings &&= { ...this.#findings, used: [], isComplete: false };
+    this.#isOutdated = true;
+    this.#dueMs = 0;
+    this.#onChange();
+  }
+
+  /** A new postmaster may have other libraries. */
+  forget(): void {
+    this.#findings = undefined;
+    this.#isOutdated = true;
+    this.#dueMs = 0;
+  }
+
+  expectChange(isExpected: boolean): void {
+    this.#expectsChange = isExpected;
+    if (isExpected) this.#dueMs = Math.min(this.#dueMs, this.#options.clock.bootMs() + SOON_MS);
   }
 
   /** Runs one round. Never rejects. */
   async check(): Promise<void> {
-    const before = this.#concerns;
-    let pauseMs = EVERY_MS;
-    this.#isBusy = true;
-    try {
-      const databases = await this.#in(this.#options.database, listDatabases);
-      this.#keepOnly(new Set(databases));
-      const unread = databases.filter((name) => !this.#read.has(name));
-      const again = [...this.#needs.keys()].slice(0, REPEATED_READS);
-      for (const name of new Set([...unread.slice(0, FIRST_READS), ...again])) await this.#readDatabase(name);
-      this.#concerns = await this.#in(this.#options.database, (sql, deadline) => this.#compare(sql, deadline));
-      this.#failures.delete('');
-      if (unread.length > FIRST_READS) pauseMs = SOON_MS;
-    } catch (error) {
-      this.#noteFailure('', error);
+    const before = [this.#concerns, this.#findings];
+    if (this.#isOutdated) {
+      this.#read.clear();
+      this.#libraries = undefined;
     }
-    this.#dueMs = this.#options.clock.bootMs() + pauseMs;
+    this.#isOutdated = false;
+    this.#isBusy = true;
+    await this.#round().catch((error: unknown) => this.#noteFailure('', error));
+    const isSoon = this.#findings?.isComplete !== true && !this.#keepsFailing('');
+    this.#dueMs = this.#isOutdated ? 0 : this.#options.clock.bootMs() + (isSoon ? SOON_MS : EVERY_MS);
     this.#isBusy = false;
-    if (!isDeepStrictEqual(before, this.#concerns)) this.#onChange();
+    if (!isDeepStrictEqual(before, [this.#concerns, this.#findings])) this.#onChange();
+  }
+
+  async #round(): Promise<void> {
+    const databases = await this.#in(this.#options.database, listDatabases);
+    this.#keepOnly(new Set(databases));
+    const mayHaveChanged = (name: string): boolean =>
+      this.#expectsChange && this.#needs.get(name)?.collations.some(isChanged) === true;
+    const unread = databases.filter((name) => !this.#read.has(name));
+    const first = [...unread, ...databases.filter(mayHaveChanged)].slice(0, FIRST_READS);
+    const again = [...this.#needs.keys()].slice(0, REPEATED_READS);
+    for (const name of new Set([...first, ...again])) await this.#readDatabase(name);
+    await this.#in(this.#options.database, async (sql, deadline) => {
+      const findings = await this.#collations(sql, databases, deadline);
+      const concerns = await this.#compare(sql, findings, deadline);
+      if (!this.#isOutdated) [this.#findings, this.#concerns] = [findings, concerns];
+    });
+    this.#failures.delete('');
+  }
+
+  async #collations(sql: SqlConnection, databases: readonly string[], deadline: Deadline): Promise<Findings> {
+    const read = databases.filter((name) => this.#read.has(name));
+    const named = read.flatMap((name) => this.#needs.get(name)?.collations ?? []);
+    const used = [...(await defaultCollations(sql, sql.majorVersion, deadline)), ...named];
+    this.#libraries ??= await sortLibraries(sql, deadline);
+    return {
+      major: sql.majorVersion,
+      // A locale that was installed after initdb has no row in pg_collation.
+      libraries: { ...this.#libraries, c: this.#libraries.c ?? used.find(({ provider }) => provider === 'c')?.actual },
+      used,
+      isComplete: read.length === databases.length,
+      roles: await loginRoles(sql, deadline),
+      subscription: await enabledSubscription(sql, deadline),
+    };
+  }
+
+  #keepsFailing(database: string): boolean {
+    return (this.#failures.get(database) ?? 0) >= FAILURES_REPORTED;
   }
 
   #keepOnly(databases: ReadonlySet<string>): void {
@@ -87,27 +159,29 @@ export class CompatibilityWatch {
   }
 
   async #readDatabase(name: string): Promise<void> {
-    let needs = this.#needs.get(name) ?? { libraries: [], mismatch: undefined };
+    let needs = this.#needs.get(name) ?? { libraries: [], collations: [] };
     try {
       needs = await this.#in(name, (sql, deadline) => databaseNeeds(sql, name, deadline));
       this.#failures.delete(name);
     } catch (error) {
       // This error has no SQLSTATE of its own.
-      if (reasonOf(error).includes('database locale is incompatible'))
-        needs = { ...needs, mismatch: `the locale of database ${name} is not installed on this host` };
+      if (reasonOf(error).includes('database locale is incompatible')) needs = { ...needs, lacksLocale: true };
       else this.#noteFailure(name, error);
     }
-    this.#read.add(name);
+    if (!this.#failures.has(name) || this.#keepsFailing(name) || needs.lacksLocale) this.#read.add(name);
     this.#needs.delete(name);
     this.#needs.set(name, needs);
   }
 
   /** Reports one example of each kind, in a stable order, so that the member's key stays small and rarely changes. */
-  async #compare(sql: SqlConnection, deadline: Deadline): Promise<readonly Concern[]> {
+  async #compare(sql: SqlConnection, { used }: Findings, deadline: Deadline): Promise<readonly Concern[]> {
     const all = [...this.#needs].toSorted(([a], [b]) => (a < b ? -1 : 1));
     const concerns: Concern[] = [];
-    const mismatch =
-      (await defaultMismatch(sql, sql.majorVersion, deadline)) ?? all.map(([, it]) => it.mismatch).find(Boolean);
+    const changed = used.find(isChanged);
+    const [lacking] = all.find(([, it]) => it.lacksLocale) ?? [];
+    const mismatch = changed
+      ? mismatchText(changed)
+      : lacking && `the locale of database ${lacking} is not installed on this host`;
     if (mismatch !== undefined) concerns.push({ kind: 'collation', detail: mismatch });
     const libraries = all.flatMap(([database, it]) => it.libraries.map((library) => ({ ...library, database })));
     const missing = await missingFiles(sql, libraries, deadline);

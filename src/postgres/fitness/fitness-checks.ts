@@ -9,11 +9,13 @@ import { LoginWatch } from './login-watch.ts';
 import { TablespaceProbe } from './tablespace-probe.ts';
 import { VolumeWatch } from './volume-watch.ts';
 import type { Installation } from '../control/installation.ts';
+import { CollationProtection } from '../collations/collation-protection.ts';
 
 /** The background checks of whether this member could serve as the primary. */
 export class FitnessChecks {
   readonly volumes: VolumeWatch;
   readonly logins: LoginWatch;
+  readonly collations: CollationProtection;
   readonly #compatibility: CompatibilityWatch;
   readonly #tablespaces: TablespaceProbe;
   readonly #isMonitored: boolean;
@@ -23,25 +25,35 @@ export class FitnessChecks {
     this.volumes = new VolumeWatch(options, () => installation.known?.dir, onChange);
     this.logins = new LoginWatch(options, onChange);
     this.#compatibility = new CompatibilityWatch(options, onChange);
+    this.collations = new CollationProtection(options, this.#compatibility);
     this.#tablespaces = new TablespaceProbe(options.clock, (path) => disks.write(path));
     this.#isMonitored = options.diskProgram !== undefined;
   }
 
   /** Starts the checks that are due, and returns the latest results without waiting. */
-  consider(observed: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>, job: JobKind | undefined): LocalFitness {
-    if (this.#isMonitored && job === undefined) this.#start(observed);
+  consider(
+    observed: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>,
+    job: JobKind | undefined,
+    isClosed: boolean,
+  ): LocalFitness {
+    if (this.#isMonitored && job === undefined) this.#start(observed, isClosed);
     return {
       missingVolumes: this.volumes.missing,
       isCheckingVolumes: this.volumes.isChecking,
-      concerns: [...this.#compatibility.concerns, ...this.#tablespaces.concerns],
+      ...this.collations.report([...this.#compatibility.concerns, ...this.#tablespaces.concerns]),
+      subscription: this.#compatibility.findings?.subscription,
       refusedLogins: this.logins.refused,
     };
   }
 
-  #start({ data, postmaster, sql }: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>): void {
+  #start({ data, postmaster, sql }: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>, isClosed: boolean): void {
+    const status = known(sql);
+    if (postmaster === undefined || status !== undefined) this.collations.noteRole(status?.kind === 'primary');
     if (postmaster === undefined) return this.volumes.consider(data.kind === 'cluster' ? 'stopped' : 'noCluster');
     this.volumes.consider('running');
     this.#tablespaces.consider(this.volumes.tablespaces);
-    if (known(sql) !== undefined) this.#compatibility.consider(postmaster);
+    if (status === undefined) return;
+    this.#compatibility.consider(postmaster);
+    this.collations.consider(isClosed);
   }
 }

@@ -19,6 +19,7 @@ import { assertNotCancelled, type JobContext, runningPostmaster } from './job-co
 import { notInEffect, reload, upstreamSettings, waitInEffect } from './reload.ts';
 import { assertBacklogReadable } from './check-wal.ts';
 import type { HeldWal } from '../status/standby-timeline.ts';
+import { endClientSessions } from '../collations/closed-primary.ts';
 
 type Promote = Extract<Job, { kind: 'promote' }>;
 
@@ -70,6 +71,8 @@ async function putInEffect(context: JobContext, postmaster: PostmasterId, job: P
     reload(postmaster);
     context.configuration.noteSignalled(written);
     await waitInEffect(context, wanted);
+    if (written.rejectedRoles !== undefined)
+      await endClientSessions(context.reader.sql(postmaster), context.options, context.deadline);
   }
   if (receiverProcesses(postmaster).length > 0) throw new JobFailure(POSTGRES_ERRORS.receiverRunning());
   if (syncNames !== '') await waitForCheckpointer(context, postmaster);

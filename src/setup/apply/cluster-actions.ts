@@ -2,7 +2,7 @@
 import { canTakeOver } from '../../client/members/roles.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
-import { isLastResort } from '../../core/model/fitness.ts';
+import { isLastResort, needsReindex } from '../../core/model/fitness.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { livePostmaster, pidFrom, realPath } from '../../postgres/control/find-postmaster.ts';
 import { isReady as acceptsConnections } from '../../postgres/control/server-phase.ts';
@@ -102,7 +102,7 @@ export function switchover(runner: StepRunner, candidates: readonly string[]): P
     if (leader?.name !== name) return leader === undefined ? 'the cluster has no primary' : undefined;
     const serving = members.filter((member) => candidates.includes(member.name) && isServing(member));
     const matching = serving.filter(({ data }) => canTakeOver(data, undefined) && !isLastResort(data));
-    const streaming = matching.length > 0 ? matching : serving;
+    const streaming = matching.length > 0 ? matching : serving.filter(({ data }) => !needsReindex(data));
     const synchronous = streaming.filter(isSynchronousStandby);
     const choices = synchronous.length > 0 ? synchronous : streaming;
     const candidate = choices.find((member) => !tried.has(keyOf(member)));
@@ -114,7 +114,7 @@ export function switchover(runner: StepRunner, candidates: readonly string[]): P
       last = { why, atMs: performance.now() };
       return why;
     }
-    if (last === undefined) return `none of ${candidates.join(', ')} is streaming`;
+    if (last === undefined) return `none of ${candidates.join(', ')} is streaming and can take over`;
     const mayBecomeSynchronous = synchronous.length === 0 && performance.now() - last.atMs < NOTICED_MS;
     return mayBecomeSynchronous ? last.why : runner.fail(last.why);
   });

@@ -226,3 +226,25 @@ describe('a server that fails every new session', () => {
     expect(sessionFaultOf(new SqlFailure(message, code))).toBe(kind);
   });
 });
+
+describe('a member that needs a rebuild of the indexes', () => {
+  const concerns = [{ kind: 'reindex', detail: 'version 2, not 1' }] as const;
+  const upgraded = member('b', { ...OLDER, kornak: { ...MATCHING.kornak, concerns } });
+
+  test('is no candidate unless it is named', () => {
+    const cluster = view({ members: [upgraded] });
+    const rankIn = (more: Partial<ClusterView>, name = 'a') => {
+      const term = { ...cluster.term, value: { name, timeline: 1 } };
+      const input = { view: { ...cluster, term, ...more }, peers: new Map(), checkTimeline: false };
+      return contenders({ ...input, maximumLagBytes: 2 ** 30 })[0]?.rank;
+    };
+    const failover = { ...cluster.failover, value: { candidate: 'b' } };
+    expect([rankIn({}), rankIn({ failover }), rankIn({}, 'b')]).toEqual([undefined, 1, 1]);
+  });
+
+  test('hands over only to a member that needs none', () => {
+    const closed = found(serving, { concerns, prefersHandover: true });
+    expect(asLeader(closed).rule).toBe('H40');
+    expect(asLeader(closed, led({ members: [member('a', { role: 'primary' }), upgraded] })).rule).not.toBe('H40');
+  });
+});

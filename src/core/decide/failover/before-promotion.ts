@@ -7,6 +7,7 @@ import { waitsForStandby } from '../../sync/waiting-commits.ts';
 import { type Context, leaderSettings, memberOf, settingsWith, startJob, syncManner } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { unfitOf } from '../server/unfit.ts';
+import { needsReindex } from '../../model/fitness.ts';
 
 /** An older standby must be restarted to clear its upstream, and cannot tell the leader meanwhile that it is ready. */
 export const RELOADS_UPSTREAM = 130_000;
@@ -39,6 +40,7 @@ export function expectsLockAfterCrash(ctx: Context, leader: string): boolean {
 function isReadyToLead(ctx: Context): boolean {
   const { standby } = ctx;
   if (standby === undefined || standby.serverVersion < RELOADS_UPSTREAM) return false;
+  if (needsReindex({ kornak: ctx.obs.postgres.fitness })) return false;
   const hasReplayed = standby.receivedLsn - standby.replayedLsn <= LIMITS.replayAheadBytes;
   return hasReplayed && unfitOf(ctx) === undefined && !isNeverLeader(ctx.obs.self.tags);
 }

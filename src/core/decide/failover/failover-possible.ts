@@ -1,7 +1,8 @@
 import { known } from '../../model/seen.ts';
 import { isNeverLeader } from '../../model/tags.ts';
-import { type Context, tagsOf } from '../context.ts';
+import { type Context, memberOf, tagsOf } from '../context.ts';
 import { betterOff, isWithinLag } from '../server/unfit.ts';
+import { needsReindex } from '../../model/fitness.ts';
 
 /** Whether another member could take over now, so that stepping down would help. */
 export function isFailoverPossible(ctx: Context): boolean {
@@ -16,7 +17,7 @@ function isClose(ctx: Context, name: string): boolean {
   const status = peer === undefined ? undefined : known(peer);
   // With synchronous replication, /sync decides which members may take over, whatever their positions.
   if (view === undefined || status?.receivedLsn === undefined || view.sync.value.leader !== undefined) return false;
-  if (isNeverLeader(tagsOf(ctx, name))) return false;
+  if (isNeverLeader(tagsOf(ctx, name)) || needsReindex(memberOf(ctx, name)?.data)) return false;
   return isWithinLag(ctx, view, { timeline: status.timeline, lsn: status.receivedLsn });
 }
 

@@ -2,6 +2,7 @@ import { unionOf } from '../../election/election.ts';
 import { containsName } from '../../election/union.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import type { Context } from '../context.ts';
+import { reindexBar } from '../../election/reindex-bar.ts';
 
 /** Whether etcd shows another running member that may acquire the leader lock, so that waiting for it makes sense. */
 export function mayOthersLead({ view, me }: Context): boolean {
@@ -12,6 +13,7 @@ export function mayOthersLead({ view, me }: Context): boolean {
       name !== me &&
       data.state === 'running' &&
       !isNeverLeader(data.tags) &&
+      reindexBar(view, name, data) === undefined &&
       (union.length === 0 || containsName(union, name) || view.failover.value?.candidate === name),
   );
 }

@@ -23,6 +23,7 @@ import { lastLeaseMs } from '../lease/lease-length.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { forcedCandidate, leadsDespiteLoss } from '../wal/wal-state.ts';
+import { reindexBar } from '../../election/reindex-bar.ts';
 
 /** A key that vanished while nothing watched its lease may have expired too. With votes, the cause does not matter. */
 const GONE = { released: 'was released', expired: 'has expired', vanished: 'is gone' } as const;
@@ -234,6 +235,14 @@ function mayLoseUnreplayed({ me, config }: Context, { view, standby }: Vacant): 
   return unionOf(view).length === 0 && behind <= BigInt(config.maximumLagOnFailoverBytes);
 }
 
+function otherSortOrder(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || reindexBar(it.view, ctx.me, { kornak: ctx.obs.postgres.fitness }) === undefined)
+    return undefined;
+  const problem = REPLICATION_ERRORS.reindexBarsPromotion({ member: ctx.me });
+  return { why: problem.message, level: 'WARNING', problem, wakeInMs: LIMITS.primaryQuietMs };
+}
+
 function standAside(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined) return undefined;
@@ -276,6 +285,6 @@ export const VACANT_RULES: readonly Rule[] = [
   {
     id: 'V60',
     title: 'leave the leader lock to a requested or healthier member',
-    match: (ctx) => unreadableWal(ctx) ?? standAside(ctx),
+    match: (ctx) => unreadableWal(ctx) ?? otherSortOrder(ctx) ?? standAside(ctx),
   },
 ];

@@ -10,7 +10,14 @@ import { blocksCommits, runningMembers } from '../../topology/possible-standby.t
 import { type Context, memberOf, tagsOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { replayShortfall } from './replay-target.ts';
-import { isLastResort, isWorseThan, refusedLoginText, streamRefusal, whyUnfit } from '../../model/fitness.ts';
+import {
+  isLastResort,
+  isWorseThan,
+  refusedLoginText,
+  streamRefusal,
+  whyUnfit,
+  needsReindex,
+} from '../../model/fitness.ts';
 
 export type Successor =
   | { readonly kind: 'found'; readonly name: string }
@@ -81,6 +88,7 @@ function candidatesOf(ctx: Context, request: FailoverRequest): readonly string[]
 function barOf(ctx: Context, request: FailoverRequest, name: string): string | undefined {
   return (
     ownBar(ctx, name) ??
+    orderBar(ctx, request, name) ??
     siteBar(ctx, request, name) ??
     syncBar(ctx, request, name) ??
     streamBar(ctx, name) ??
@@ -102,6 +110,13 @@ function ownBar(ctx: Context, name: string): string | undefined {
   const never = neverLeaderBecause(tagsOf(ctx, name));
   if (never !== undefined) return `cannot become the leader: ${never}`;
   return watchdogFailed(ctx, name) ? 'cannot become the leader: its watchdog does not work' : undefined;
+}
+
+function orderBar(ctx: Context, { candidate, leader }: FailoverRequest, name: string): string | undefined {
+  if (!needsReindex(memberOf(ctx, name)?.data)) return undefined;
+  if (candidate !== name) return 'must rebuild the indexes';
+  const subscription = leader === undefined ? undefined : ctx.obs.postgres.fitness?.subscription;
+  return subscription && `must rebuild the indexes; disable subscription ${subscription}, and try again after 30 s`;
 }
 
 function siteBar(ctx: Context, { site }: FailoverRequest, name: string): string | undefined {

@@ -11,6 +11,7 @@ import { isSameName } from '../../sync/sync-names.ts';
 import { waitsForStandby } from '../../sync/waiting-commits.ts';
 import type { Context } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { needsReindex } from '../../model/fitness.ts';
 
 /** With one standby, nothing shows at which end the fault is. */
 const STANDBYS_MIN = 2;
@@ -61,7 +62,12 @@ function successorAmong({ obs }: Context, view: ClusterView, voters: readonly Me
   if (voters.length <= view.sync.value.quorum) return undefined;
   return voters.find(({ name, data }) => {
     const answer = obs.peers.get(name);
-    return data.kornak !== undefined && !isNeverLeader(data.tags) && (answer && known(answer))?.watchdogFailed !== true;
+    return (
+      data.kornak !== undefined &&
+      !isNeverLeader(data.tags) &&
+      !needsReindex(data) &&
+      (answer && known(answer))?.watchdogFailed !== true
+    );
   })?.name;
 }
 

@@ -41,15 +41,19 @@ export function needsRestart(ctx: Context): boolean {
 }
 
 /** The fields for this member's key. */
-export function fitnessReport(ctx: Context): Pick<KornakCapabilities, 'concerns' | 'refusedLogins'> {
-  const { concerns: lesser = [], refusedLogins = [] } = ctx.obs.postgres.fitness ?? {};
+export function fitnessReport(ctx: Context): Pick<KornakCapabilities, 'concerns' | 'refusedLogins' | 'sortLibraries'> {
+  const { concerns: lesser = [], refusedLogins = [], sortLibraries = {} } = ctx.obs.postgres.fitness ?? {};
   const concerns = [
     ...concernOf('volume', missingVolume(ctx)),
     ...concernOf('sessions', failingSessions(ctx)),
     ...concernOf('restarted', ctx.nowMs < ctx.mem.restartAgainMs ? 'its shared memory was removed' : undefined),
     ...lesser,
   ];
-  return { ...(concerns.length > 0 && { concerns }), ...(refusedLogins.length > 0 && { refusedLogins }) };
+  return {
+    ...(concerns.length > 0 && { concerns }),
+    ...(refusedLogins.length > 0 && { refusedLogins }),
+    ...((sortLibraries.c ?? sortLibraries.i) !== undefined && { sortLibraries }),
+  };
 }
 
 function concernOf(kind: Concern['kind'], detail: string | undefined): readonly Concern[] {

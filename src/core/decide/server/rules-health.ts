@@ -19,12 +19,17 @@ interface UnfitLeader {
   readonly other: string;
 }
 
+function upgradedInPlace({ obs }: Context): Unfit | undefined {
+  if (obs.postgres.fitness?.prefersHandover !== true) return undefined;
+  return { kind: 'failing', why: 'the collation library of this host has changed', canShutDown: true };
+}
+
 /** This member is the leader, its PostgreSQL is unfit, and a healthier member exists. Otherwise there is no failover. */
 function unfitLeader(ctx: Context): UnfitLeader | undefined {
   const { held, mem } = ctx;
   if (ctx.paused || held === undefined || mem.servingTerm !== held.term || mem.switchover !== undefined)
     return undefined;
-  const unfit = unfitOf(ctx);
+  const unfit = unfitOf(ctx) ?? upgradedInPlace(ctx);
   const other = unfit === undefined ? undefined : betterOff(ctx, unfit)[0]?.name;
   return unfit === undefined || other === undefined ? undefined : { held, unfit, other };
 }

@@ -11,7 +11,7 @@ import type { Context } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 import { failingSessions, mayRefillVolumes, missingVolume } from './own-fitness.ts';
-import { isLastResort } from '../../model/fitness.ts';
+import { isLastResort, needsReindex } from '../../model/fitness.ts';
 
 const MIB = 1024 * 1024;
 const WORST_FIRST = ['stalled', 'failing', 'readOnly', 'full'] as const;
@@ -126,7 +126,7 @@ export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
 
 function couldLead(ctx: Context, view: ClusterView, { name, data }: Member): boolean {
   if (name === ctx.me || data.state !== 'running' || data.role === 'primary') return false;
-  if (isNeverLeader(data.tags) || data.kornak?.unfit !== undefined) return false;
+  if (isNeverLeader(data.tags) || needsReindex(data) || data.kornak?.unfit !== undefined) return false;
   if (unionOf(view).length > 0 || streamsClosely(ctx, view, name)) return true;
   return isWithinLag(ctx, view, { timeline: data.timeline, lsn: data.xlogLocation });
 }

@@ -9,7 +9,7 @@ import { masked } from '../../../core/settings/mask.ts';
 import { leaderOf, memberIn, type MemberSnapshot, type Snapshot } from '../../health/snapshot.ts';
 import { bytesBetween } from '../../health/topology.ts';
 import type { Level, MemberRow } from '../protocol.ts';
-import { whyLastResort, whyUnfit } from '../../../core/model/fitness.ts';
+import { whyLastResort, whyUnfit, needsReindex, concernText } from '../../../core/model/fitness.ts';
 
 const LEADER_ROLES: ReadonlyMap<string, MemberRow['role']> = new Map([
   ['primary', 'primary'],
@@ -61,6 +61,8 @@ function conditionOf(
 function fitnessText(data: MemberData | undefined, isLeader: boolean): string | undefined {
   const unfit = whyUnfit(data);
   if (unfit !== undefined) return `Cannot serve as the primary: ${unfit}`;
+  if (needsReindex(data))
+    return `${isLeader ? 'Closed while it rebuilds indexes' : 'No reads and no automatic promotion'}: ${concernText(data, 'reindex')}`;
   const drawback = whyLastResort(data);
   return drawback && `${isLeader ? 'Does not match its data' : 'Chosen last in a failover'}: ${drawback}`;
 }

@@ -8,6 +8,7 @@ import { ctl } from '../fixes.ts';
 import { limitsOf, type Snapshot } from '../snapshot.ts';
 import { isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
 import { replicaFailures } from './replication.ts';
+import { needsReindex } from '../../../core/model/fitness.ts';
 
 export const CANDIDATE_CONDITIONS = {
   no_candidate: {
@@ -36,7 +37,10 @@ function noCandidate(snapshot: Snapshot): Symptoms {
   return [
     {
       summary: `no member could take over from ${leader} (${listText(reasons)})`,
-      causes: replicaFailures(snapshot),
+      causes: [
+        ...replicaFailures(snapshot),
+        ...(view.members.some(({ data }) => needsReindex(data)) ? ['release_mismatch/'] : []),
+      ],
       evidence: ['a failure of the leader would be an outage'],
       fix: 'Repair one replica. If a query blocks its replay, end that session.',
       commands: [ctl('explain', cluster, '--candidates')],

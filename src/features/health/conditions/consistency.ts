@@ -17,6 +17,7 @@ import {
 import { agentUnit, bySetup, ctl, restartEtcd } from '../fixes.ts';
 import { type MemberSnapshot, type Snapshot, startupOf } from '../snapshot.ts';
 import { dropHazard, unregisterCommand, unregisterSteps } from '../../../postgres/conf/debian-clusters.ts';
+import { whileMixed } from './releases.ts';
 
 const SKEW_MS_MAX = 1_000;
 const SETUP_MS = 3_600_000;
@@ -91,6 +92,7 @@ export const CONSISTENCY_CONDITIONS = {
         fix: 'Install the same minor version on every member, and restart them.',
         commands: [ctl('restart', snapshot.cluster, '--rolling')],
         ...(snapshot.isFromSetup && UPDATE),
+        ...whileMixed(snapshot),
       }),
       ...mismatch(
         'the agent',
@@ -99,6 +101,7 @@ export const CONSISTENCY_CONDITIONS = {
           fix: 'Finish the upgrade: install the same version of Kornak on the other members. The command replaces a Kornak agent without stopping PostgreSQL.',
           commands: [shellCommand('systemctl', 'kill', '--kill-who=main', '--signal=USR2', agentUnit(snapshot))],
           ...(snapshot.isFromSetup && UPDATE),
+          ...whileMixed(snapshot),
         },
       ),
     ]),
@@ -120,6 +123,7 @@ export const CONSISTENCY_CONDITIONS = {
           fix: 'Finish the upgrade of etcd, one member at a time.',
           commands: [restartEtcd(snapshot)],
           ...(snapshot.hasSetupEtcd && UPDATE),
+          ...whileMixed(snapshot),
         },
       ),
     ]),

@@ -1,9 +1,9 @@
 // What the members report about their own fitness to serve as the primary.
 import { loginRepair } from '../../../api/switchover/login-repair.ts';
 import type { MemberData } from '../../../core/model/cluster.ts';
-import { concernText, refusedLoginText, whyLastResort } from '../../../core/model/fitness.ts';
+import { concernText, refusedLoginText, whyLastResort, needsReindex } from '../../../core/model/fitness.ts';
 import { type Condition, type Conditions, eachMember, type Symptom } from '../condition.ts';
-import { bySetup, sentence } from '../fixes.ts';
+import { bySetup, ctl, sentence } from '../fixes.ts';
 import { leaderOf, type Snapshot } from '../snapshot.ts';
 
 export const FITNESS_CONDITIONS = {
@@ -26,11 +26,13 @@ export const FITNESS_CONDITIONS = {
     title: 'primary does not match its data',
     severity: 'critical',
     about: 'member',
-    hint: 'switch over to a member that matches, or install the library; after a change of collation, rebuild the indexes on text',
+    hint: 'if it is rebuilding indexes, wait; otherwise switch over to a member that matches, install the library, or rebuild the indexes on text',
     heldWith: 'no_primary',
-    detect: eachKey((name, key, isPrimary) =>
-      isPrimary ? described(`queries on the primary ${name} may fail or give wrong results`, whyLastResort(key)) : [],
-    ),
+    detect: eachKey((name, key, isPrimary) => {
+      if (!isPrimary) return [];
+      if (needsReindex(key)) return [closedPrimary(name, key)];
+      return described(`queries on the primary ${name} may fail or give wrong results`, whyLastResort(key));
+    }),
   },
   replica_incompatible: {
     title: 'replica does not match its data',
@@ -39,6 +41,7 @@ export const FITNESS_CONDITIONS = {
     hint: 'install the same extensions, locales, C library and ICU versions as on the primary',
     heldWith: 'member_down',
     detect: eachKey((name, key, isPrimary) => {
+      if (!isPrimary && needsReindex(key)) return [withdrawnReplica(name, key)];
       const causes = concernText(key, 'library') === undefined ? [`collation_mismatch/${name}`] : [];
       return isPrimary ? [] : described(`${name} is chosen last in a failover`, whyLastResort(key), causes);
     }),
@@ -71,6 +74,22 @@ function eachKey(find: (name: string, key: MemberData, isPrimary: boolean) => re
 
 function described(effect: string, detail: string | undefined, causes: readonly string[] = []): readonly Symptom[] {
   return detail === undefined ? [] : [{ summary: `${effect}: ${detail}`, causes }];
+}
+
+function closedPrimary(name: string, key: MemberData): Symptom {
+  return {
+    summary: `the primary ${name} rejects applications until it has rebuilt the indexes on text: ${concernText(key, 'reindex')}`,
+    fix: 'Wait for the rebuild. If it has failed, repair the cause as the superuser, and it continues by itself.',
+    commands: [ctl('alerts', 'runbook', 'primary_incompatible')],
+  };
+}
+
+function withdrawnReplica(name: string, key: MemberData): Symptom {
+  return {
+    summary: `${name} serves no reads, and is not promoted automatically: ${whyLastResort(key)}`,
+    causes: ['release_mismatch/'],
+    fix: 'Finish the upgrade of all hosts, or give this one the C library and ICU of the primary.',
+  };
 }
 
 /** Roles are replicated, so one repair serves all members. Each server has its own pg_hba.conf. */

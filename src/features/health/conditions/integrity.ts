@@ -16,6 +16,9 @@ import type { OutdatedProgram } from '../facts/programs.ts';
 import type { DatabaseAge, VacuumHolder, WorkloadFacts } from '../facts/workload.ts';
 import { ctl, restartEtcd } from '../fixes.ts';
 import type { Snapshot } from '../snapshot.ts';
+import { whileMixed } from './releases.ts';
+import { needsReindex } from '../../../core/model/fitness.ts';
+import type { Thresholds } from '../thresholds.ts';
 
 const WRAPAROUND_AGE = 2 ** 31;
 const IMMINENT_AGE = 1_800_000_000;
@@ -174,8 +177,10 @@ function usageSymptom({ database, text, evidence }: Usage, cause: Cause, cluster
   };
 }
 
-function collationMismatch({ member, collations }: MemberFacts): Symptoms {
+function collationMismatch({ member, collations }: MemberFacts, _: Thresholds, { view }: Snapshot): Symptoms {
   if (collations === undefined) return undefined;
+  // The agent protects such a member, and the conditions of its fitness say so.
+  if (needsReindex(view?.members.find(({ name }) => name === member)?.data)) return [];
   return collations.mismatches.slice(0, 1).map(({ database, recorded, actual }) => ({
     summary: `${member} sorts text with collation version ${actual}, but the indexes of database ${database} were built with ${recorded}`,
     evidence: collations.mismatches.map((it) => `${it.database}: recorded ${it.recorded}, installed ${it.actual}`),
@@ -198,6 +203,7 @@ function updateFix(program: OutdatedProgram['program'], member: string, snapshot
     return {
       fix: 'Finish the update at a quiet time, one host after another. Run the command where you keep the cluster file.',
       commands: [ctl('setup', 'update', 'cluster.yml', ...(members.length > 1 ? [] : ['--allow-downtime']))],
+      ...whileMixed(snapshot),
     };
   const unit = members.find(({ name }) => name === member)?.inspection?.agent_unit ?? 'kornak';
   return {

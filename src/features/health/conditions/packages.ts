@@ -4,6 +4,7 @@ import type { MemberFacts } from '../facts/member-facts.ts';
 import { ctl } from '../fixes.ts';
 import type { Snapshot } from '../snapshot.ts';
 import type { Thresholds } from '../thresholds.ts';
+import { whileMixed } from './releases.ts';
 
 const DAY_S = 86_400;
 const WEEK_S = 7 * DAY_S;
@@ -52,6 +53,7 @@ function overdueUpdates({ member, updates }: MemberFacts, _: Thresholds, snapsho
       evidence: overdue.map(({ name, installed, available }) => `${name}: ${installed} -> ${available}`),
       fix: 'Run the command at a quiet time, where you keep the cluster file. With updates.window in that file, the nodes do this by themselves.',
       commands: [updateCommand(snapshot)],
+      ...whileMixed(snapshot),
     };
   });
 }
@@ -65,6 +67,7 @@ function overdueReboot({ member, updates }: MemberFacts, _: Thresholds, snapshot
       summary: `an update on ${member} has waited for a reboot for ${daysText(seconds)}`,
       fix: 'Reboot the hosts in turn at a quiet time. Run the command where you keep the cluster file.',
       commands: [updateCommand(snapshot)],
+      ...whileMixed(snapshot),
     },
   ];
 }

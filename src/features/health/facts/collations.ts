@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
 import type { Query } from '../../feature.ts';
 import { jsonRows, selectRow } from '../../query.ts';
-import { defaultCollationsSql } from '../../../postgres/fitness/compatibility-queries.ts';
+import { defaultCollationsSql, LIBRARY_VERSIONS } from '../../../postgres/fitness/compatibility-queries.ts';
 
 export const COLLATION_FACTS = z.object({
   /** Null if the cluster has no collation that depends on the library. */
@@ -14,16 +14,12 @@ export const COLLATION_FACTS = z.object({
 });
 export type CollationFacts = Shape<typeof COLLATION_FACTS>;
 
-function libraryVersion(condition: string): string {
-  return `pg_collation_actual_version((select oid from pg_collation where ${condition} limit 1))`;
-}
-
 export function collationFacts(query: Query, serverVersion: number): Promise<CollationFacts> {
   const databases = defaultCollationsSql(Math.floor(serverVersion / 10_000));
   return selectRow<CollationFacts>(
     query,
-    `select ${libraryVersion(`collprovider = 'c' and collversion is not null`)} as libc,
-      ${libraryVersion(`collname = 'und-x-icu'`)} as icu,
-      ${jsonRows(`select distinct * from (${databases}) d where recorded <> actual order by 1 limit 10`)} as mismatches`,
+    `select ${LIBRARY_VERSIONS.c} as libc,
+      ${LIBRARY_VERSIONS.i} as icu,
+      ${jsonRows(`select distinct database, recorded, actual from (${databases}) d where recorded <> actual order by 1 limit 10`)} as mismatches`,
   );
 }

@@ -6,6 +6,7 @@ import { readReplication, type Replication } from '../data/replication.ts';
 import type { Template } from '../protocol.ts';
 import { type TextFacts, textFactsSql } from './text-support.ts';
 import { JOBS } from '../data/pg-upgrade.ts';
+import { DATABASES } from '../../../postgres/collations/reindex.ts';
 
 export interface Subscription {
   readonly name: string;
@@ -40,7 +41,6 @@ export interface Facts extends Replication {
 
 const SQL_MS = 120_000;
 
-export const DATABASES = 'SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1';
 export const SUBSCRIPTIONS = `SELECT quote_ident(subname) AS name, datname AS database FROM pg_subscription JOIN pg_database d ON d.oid = subdbid`;
 
 const SERVER = `SELECT

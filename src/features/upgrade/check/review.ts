@@ -11,6 +11,7 @@ import { KEEPS_LOGICAL_SINCE, logicalSlots } from '../data/replication.ts';
 import type { MemberPlan, MemberReport, UpgradePlan, UpgradeRequest } from '../protocol.ts';
 import type { Facts } from './facts.ts';
 import { unknownTarget, versionWarnings } from './version-changes.ts';
+import { needsReindex } from '../../../core/model/fitness.ts';
 
 export interface Situation {
   readonly view: ClusterView;
@@ -56,6 +57,12 @@ export function firstObstacle({ view, primary, from, request }: Situation): Prob
     );
   if (keep !== undefined && (keep === primary || !view.members.some(({ name }) => name === keep)))
     return UPGRADE_ERRORS.usage({ reason: `--keep must name a replica, and ${keep} is not one` });
+  const unsorted = view.members.find(({ data }) => needsReindex(data))?.name;
+  if (unsorted !== undefined)
+    return notReady(
+      `${unsorted} has another collation library than the indexes`,
+      'first finish the upgrade of the hosts',
+    );
   return unknownTarget(request) ?? clusterObstacle(view, primary);
 }
 

@@ -1,13 +1,10 @@
 // Rebuilds the affected indexes on the new version. etcd has what changed, and the catalogs show what is left, so any primary can continue.
-import { statfs } from 'node:fs/promises';
 import { z } from 'zod';
 import type { RunningOperation } from '../../../client/record/operation.ts';
-import { sizeText } from '../../../core/model/units.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import type { Query } from '../../feature.ts';
 import { BULK_MS } from '../../copies/host.ts';
-import { DATABASES } from '../check/facts.ts';
 import type { Site } from '../journal.ts';
 import {
   type Affected,
@@ -17,8 +14,16 @@ import {
   changedProviders,
   TEXT_CHANGES,
   type TextChanges,
-} from './affected.ts';
-import { listed, objectText, rebuildOrder, remedyLine } from './report.ts';
+} from '../../../postgres/collations/affected.ts';
+import { listed } from './report.ts';
+import {
+  boundaryNow,
+  DATABASES,
+  objectText,
+  rebuildOrder,
+  reindex,
+  remedyLine,
+} from '../../../postgres/collations/reindex.ts';
 
 /** Runs `work` in a superuser's session. */
 export type Connect = <T>(database: string, work: (query: Query) => Promise<T>) => Promise<T>;
@@ -190,24 +195,4 @@ export class IndexRebuild {
     }
     return later;
   }
-}
-
-/** A full disk would stop the primary. The copy needs room, and so do its temporary files and its WAL. */
-async function reindex(query: Query, how: 'INDEX' | 'INDEX CONCURRENTLY', name: string): Promise<void> {
-  const [row] = await query(
-    "SELECT current_setting('data_directory') AS dir, pg_relation_filepath($1::regclass) AS file, pg_relation_size($1::regclass)::float8 AS bytes",
-    [name],
-  );
-  const { dir, file, bytes } = row as { dir: string; file: string; bytes: number };
-  const { bavail, bsize } = await statfs(`${dir}/${file}`);
-  if (bavail * bsize < 3 * bytes)
-    throw new Error(`its disk has ${sizeText(bavail * bsize)} free, and the rebuild may need ${sizeText(3 * bytes)}`);
-  await query(`REINDEX ${how} ${name}`);
-}
-
-async function boundaryNow(query: Query): Promise<Boundary> {
-  await query('BEGIN');
-  const [row] = await query('SELECT pg_current_xact_id()::xid::text AS xid, lo_create(0)::text AS oid');
-  await query('ROLLBACK');
-  return BOUNDARY.parse(row);
 }

@@ -1,42 +1,14 @@
-// Which of the affected objects the upgrade rebuilds, and what it tells the operator. Pure.
+// What the upgrade tells the operator about the affected objects. Pure.
 import { sizeText } from '../../../core/model/units.ts';
-import type { Affected } from './affected.ts';
+import type { Affected } from '../../../postgres/collations/affected.ts';
+import { objectText, rebuildOrder, remedyLine, totalBytes } from '../../../postgres/collations/reindex.ts';
 
 const LINES_MAX = 50;
-const REINDEX = ({ name }: Affected): string => `run: REINDEX INDEX CONCURRENTLY ${name};`;
-const REMEDIES: Readonly<Record<Affected['kind'], (object: Affected) => string>> = {
-  'unique index': REINDEX,
-  index: REINDEX,
-  'exclusion constraint': ({ name }) => `when its table can be locked, run: REINDEX INDEX ${name};`,
-  leftover: ({ name }) => `run: DROP INDEX CONCURRENTLY ${name};`,
-  'partition key': () => 'check that each row is still in the right partition',
-  'check constraint': () => 'check that the rows still satisfy it',
-  column: () => 'compute its values again with UPDATE',
-  'materialized view': ({ name }) => `run: REFRESH MATERIALIZED VIEW ${name};`,
-};
-
-/** Those that enforce a constraint come first, because they admit wrong rows meanwhile. An exclusion constraint needs a lock. */
-export function rebuildOrder(objects: readonly Affected[], isOffline: boolean): readonly Affected[] {
-  const kinds = ['unique index', ...(isOffline ? ['exclusion constraint'] : []), 'index'];
-  return kinds.flatMap((kind) => objects.filter((each) => each.kind === kind).toSorted((a, b) => a.bytes - b.bytes));
-}
-
-export function totalBytes(objects: readonly Affected[]): number {
-  return objects.reduce((sum, { bytes }) => sum + bytes, 0);
-}
-
-export function objectText({ kind, name, database }: Affected): string {
-  return `${kind} ${name} in database ${database}`;
-}
 
 /** Nothing if there are no lines. */
 export function listed(heading: string, lines: readonly string[]): readonly string[] {
   const more = lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more`] : [];
   return lines.length === 0 ? [] : [[heading, ...lines.slice(0, LINES_MAX), ...more].join('\n  ')];
-}
-
-export function remedyLine(object: Affected): string {
-  return `${objectText(object)} (new ${object.reason}): ${REMEDIES[object.kind](object)}`;
 }
 
 export function indexWarnings(objects: readonly Affected[], isOffline: boolean): readonly string[] {

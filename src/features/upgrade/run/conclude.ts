@@ -13,12 +13,13 @@ import { keepOldBackups, startBackup, tryKeepingOldBackups } from '../backups.ts
 import { assertPrimary } from '../check/survey.ts';
 import { controlOf } from '../data/programs.ts';
 import { IndexRebuild } from '../indexes/rebuild.ts';
-import { listed, rebuildOrder, remedyLine } from '../indexes/report.ts';
+import { listed } from '../indexes/report.ts';
 import { readJournal } from '../journal.ts';
 import { type Participant, stopOf } from '../participant.ts';
 import { askMember, callOn } from '../peers.ts';
 import type { UpgradeOutcome } from '../protocol.ts';
 import { awaitPrimary } from './afterwards.ts';
+import { rebuildOrder, remedyLine } from '../../../postgres/collations/reindex.ts';
 
 const MAY_SERVE = new Set(['running', 'starting', 'stopping', 'restarting', 'stop failed']);
 

@@ -37,6 +37,7 @@ describe('an empty document gives the defaults', () => {
       divergence: 'keep',
       healthTimeoutMs: 5000,
       failoverOnCrash: true,
+      reindexOnCollationChange: true,
       replaceSlowStandby: false,
       memberSlotsTtlMs: 1_800_000,
       permanentSlots: {},

@@ -1,10 +1,8 @@
-// Finds the indexes and other stored results that the new version would compute differently. pg_upgrade keeps their files as they are.
-// The same statement runs on the old version for the plan, and on the new one for the rebuild.
+// Finds the indexes and other stored results that a new major version, or a new collation library, would compute differently.
+// In a major upgrade, the same statement runs on the old version for the plan, and on the new one for the rebuild.
 import { z } from 'zod';
-import type { Shape } from '../../../client/endpoint.ts';
-import type { Query } from '../../feature.ts';
-import { localeName, type TextFacts } from '../check/text-support.ts';
-import type { TextSupport } from '../protocol.ts';
+
+export type Query = (text: string, values?: readonly unknown[]) => Promise<readonly Record<string, unknown>[]>;
 
 export const TEXT_CHANGES = z.object({
   from: z.int(),
@@ -16,11 +14,11 @@ export const TEXT_CHANGES = z.object({
   dictionaries: z.array(z.string()),
   unaccent: z.array(z.string()),
 });
-export type TextChanges = Shape<typeof TEXT_CHANGES>;
+export type TextChanges = z.infer<typeof TEXT_CHANGES>;
 
-/** The first transaction ID and OID after the upgrade. An index with a later catalog row and file was built by the new version. */
+/** The first transaction ID and OID after the change. An index with a later catalog row and file has been rebuilt. */
 export const BOUNDARY = z.object({ xid: z.string(), oid: z.string() });
-export type Boundary = Shape<typeof BOUNDARY>;
+export type Boundary = z.infer<typeof BOUNDARY>;
 
 export interface Affected {
   readonly database: string;
@@ -40,32 +38,6 @@ export interface Affected {
   readonly bytes: number;
 }
 
-export function textChanges(
-  versions: Pick<TextChanges, 'from' | 'to'>,
-  databases: readonly TextFacts[],
-  next: TextSupport,
-): TextChanges {
-  const where = (has: (facts: TextFacts) => boolean): string[] => databases.filter(has).map(({ database }) => database);
-  const withNew = (provider: string): string[] =>
-    where(({ locales }) =>
-      locales.some(({ locale, versions: before }) => {
-        const after = next.versions[localeName(locale)] ?? null;
-        return locale.provider === provider && after !== null && before.some((each) => each !== null && each !== after);
-      }),
-    );
-  const withOther = (isRules: boolean): string[] =>
-    where(({ files }) =>
-      Object.entries(files).some(([name, hash]) => name.endsWith('.rules') === isRules && next.hashes[name] !== hash),
-    );
-  return {
-    ...versions,
-    icu: withNew('icu'),
-    libc: withNew('libc'),
-    dictionaries: withOther(false),
-    unaccent: withOther(true),
-  };
-}
-
 /** As in pg_collation. */
 export function changedProviders({ icu, libc }: TextChanges, database: string): readonly string[] {
   return [...(icu.includes(database) ? ['i'] : []), ...(libc.includes(database) ? ['c'] : [])];
@@ -78,7 +50,7 @@ const CHANGED_COLLATIONS = `db AS (SELECT coalesce(j ->> 'datlocprovider', 'c') 
       CASE provider WHEN 'b' THEN 'Unicode' WHEN 'i' THEN 'ICU' ELSE 'libc' END || ' version' AS reason
     FROM (SELECT 100::oid AS oid, true AS is_exact, provider, locale FROM db
       UNION ALL SELECT oid, collisdeterministic, collprovider::text, coalesce(to_jsonb(c) ->> 'colllocale', collcollate::text) FROM pg_collation c) c
-    WHERE CASE provider WHEN 'b' THEN locale <> 'C' ELSE provider = ANY ($1::text[]) AND (provider = 'i' OR locale !~* '^(C|POSIX)([.]|$)') END)`;
+    WHERE CASE provider WHEN 'b' THEN locale <> 'C' AND $2::int <> $3::int ELSE provider = ANY ($1::text[]) AND (provider = 'i' OR locale !~* '^(C|POSIX)([.]|$)') END)`;
 
 /**
  * Changes to single functions, by a pattern for their source or library. PostgreSQL 18 and 19 moved text search and some extensions
@@ -87,11 +59,11 @@ const CHANGED_COLLATIONS = `db AS (SELECT coalesce(j ->> 'datlocprovider', 'c') 
  */
 const TEXT_SEARCH = 'to_tsvector|to_tsquery|ts_lexize';
 const CHANGED_FUNCTIONS = `patterns(pattern, reason) AS (
-    SELECT 'unicode_(normalize|is_normalized|assigned)|\\m(normalize *[(]|normalized\\M)', 'Unicode version'
+    SELECT 'unicode_(normalize|is_normalized|assigned)|\\m(normalize *[(]|normalized\\M)', 'Unicode version' WHERE $2::int <> $3::int
     UNION ALL SELECT '${TEXT_SEARCH}|trgm|ltree|citext', reason FROM changed WHERE oid = 100
-    UNION ALL SELECT '${TEXT_SEARCH}|trgm|ltree|fuzzystrmatch', 'locale handling' FROM db WHERE provider <> 'c' AND $2::int < 19 AND $3::int >= 18
+    UNION ALL SELECT '${TEXT_SEARCH}|trgm|ltree|fuzzystrmatch', 'locale handling' FROM db WHERE provider <> 'c' AND $2::int < 19 AND $3::int >= 18 AND $2 <> $3
     UNION ALL SELECT 'ltree', 'case folding' FROM db WHERE is_multibyte AND $2 < 18 AND $3 >= 18
-    UNION ALL SELECT '${TEXT_SEARCH}', 'stemmers' WHERE $2 < 14 OR $3 >= 18
+    UNION ALL SELECT '${TEXT_SEARCH}', 'stemmers' WHERE $2 <> $3 AND ($2 < 14 OR $3 >= 18)
     UNION ALL SELECT '${TEXT_SEARCH}', 'dictionary files' WHERE $4::bool OR $5::bool AND EXISTS (
       SELECT FROM pg_ts_config_map JOIN pg_ts_dict d ON d.oid = mapdict WHERE dictinitoption ~ 'rules')
     UNION ALL SELECT 'unaccent', 'unaccent rules' WHERE $5)`;
@@ -101,7 +73,7 @@ const OBJECTS = `objects(kind, name, bytes, collations, classes, tree) AS (
       c.oid::regclass::text, relpages::float8 * current_setting('block_size')::int, indcollation::oid[], indclass::oid[], concat(indexprs, indpred)
     FROM pg_index JOIN pg_class c ON c.oid = indexrelid
     WHERE indrelid >= 16384 AND relkind = 'i' AND relpersistence <> 't' AND relnamespace <> 'pg_toast'::regnamespace
-      AND CASE WHEN indisvalid THEN (age(c.xmin) < age($6::xid) AND relfilenode > $7::oid) IS NOT TRUE
+      AND CASE WHEN indisvalid THEN (age(c.xmin) BETWEEN 0 AND age($6::xid) - 1 AND relfilenode > $7::oid) IS NOT TRUE
         ELSE $7 IS NOT NULL AND relname ~ '_cc(new|old)[0-9]*$' END
     UNION ALL SELECT 'partition key', partrelid::regclass::text, 0, ARRAY(SELECT CASE WHEN partstrat = 'r' OR NOT collisdeterministic THEN k END
         FROM unnest(partcollation::oid[]) WITH ORDINALITY u(k, n) LEFT JOIN pg_collation ON oid = k ORDER BY n), partclass::oid[], partexprs::text
