@@ -36,7 +36,10 @@ function since(key) {
 const SAME_AS = [
   ['postgresql.authentication.replication', 'postgresql.authentication.superuser'],
   ['postgresql.authentication.rewind', 'postgresql.authentication.superuser'],
-  ['kornak.backup.second.repository', 'kornak.backup.repository'],
+  ...['repository', 'schedule', 'retention', 'drill'].map((key) => [
+    `kornak.backup.second.${key}`,
+    `kornak.backup.${key}`,
+  ]),
 ];
 
 const LOCAL = new Map(LOCAL_CATALOG.map((entry) => [entry.name, entry]));

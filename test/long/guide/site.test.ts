@@ -23,6 +23,8 @@ const SEARCHES = [
   ['the database system is starting up', 'messages.html#the-database-system'],
   ['deleted rows', 'undo-a-mistake.html'],
   ['psql superuser', 'psql.html'],
+  ['Debian 12 to 13', 'debian-upgrade.html'],
+  ['shut down the cluster', 'machines.html#switching'],
   ['uninstall', 'uninstall.html'],
   ['KN2055', 'errors.html#kn2055'],
 ];
