@@ -74,8 +74,8 @@ describe.skipIf(machinesMissing())('replacing every secret under load', { timeou
 
   it('leaves members that understand each other if it is killed while they send different passwords', async () => {
     await lab.operator.run(`: >progress; ${REPLACE} >progress 2>&1 &
-      until [ "$(grep -c '] pg1: write' progress)" = 2 ]; do kill -0 $! || { cat progress >&2; exit 1; }; sleep 0.1; done
-      sleep 0.5; kill -KILL $!`);
+      until [ "$(grep -c '/[0-9]*] pg1: reload' progress)" = 2 ]; do kill -0 $! || { cat progress >&2; exit 1; }; sleep 0.1; done
+      kill -KILL $!`);
     const sent = await Promise.all(NODES.map((node) => lab.node(node).run('cat /etc/kornak/secrets/restapi.password')));
     expect(new Set(sent).size).toBe(2);
     for (const node of NODES) expect(await worksWith(callApi(node))).toEqual([true, true]);
