@@ -90,8 +90,12 @@ describeVersions([17], 'PostgreSQL %i', (version) => {
 
   test('a backup and a switchover keep the import, and rows that an asynchronous failover loses block the finish', async () => {
     const cluster = await ownCluster({ seed: false, members: ['a', 'b'], dcs: { maximum_lag_on_failover: 2 ** 30 } });
-    for (const member of cluster.members) await member.edit({ postgresql: { bin_dir: binDirOf(version) } });
-    await bootstrapWithBackups(cluster, { program: NEWEST_PGBACKREST });
+    for (const member of cluster.members)
+      await member.edit({
+        postgresql: { bin_dir: binDirOf(version) },
+        kornak: { backup: { program: NEWEST_PGBACKREST } },
+      });
+    await bootstrapWithBackups(cluster);
     const [{ leader, replica }, hosted] = await Promise.all([startPair(cluster), startHosted(15)]);
     const url = hosted.url.replace('@', `:${encodeURIComponent(HOSTED.password)}@`);
     const choices = ['--locale=C.UTF-8', '--exclude-schema=Odd.schema', '--exclude-extension=pg_buffercache'];
