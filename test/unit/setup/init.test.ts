@@ -117,7 +117,7 @@ test.each([
 });
 
 test('a public address for the cluster itself gets a note', async () => {
-  expect((await init({ ...PLACED, node: ['root@203.0.113.1'] })).terminal.text).toContain('203.0.113.1/PRIVATE_IP');
+  expect((await init({ ...PLACED, node: ['admin@203.0.113.1'] })).terminal.text).toContain('203.0.113.1/PRIVATE_IP');
   expect((await init(PLACED, undefined, 'private.yml')).terminal.text).not.toContain('PRIVATE_IP');
 });
 
