@@ -24,6 +24,8 @@ export async function publishPostgresqlRepository(room: MachineRoom, key: Releas
   const env = { ...key.env, major: String(room.postgresVersion), suite: `${RELEASES[selectedDebian()].codename}-pgdg` };
   await runChecked(['bash', '--norc', '-euc', BUILD, dir], { env });
   const path = 'usr/share/postgresql-common/pgdg/apt.postgresql.org.gpg';
-  const owner = selectedDebian() === 12 ? 'postgresql-common' : 'postgresql-client-common';
-  await room.publishNewer(owner, { edit: `test -s ${path}; cp ${dir}/key.gpg ${path}` });
+  // The key is in either package, and one can depend on the exact version of the other.
+  const edit = String.raw`[ ! -e ${path} ] || cp ${dir}/key.gpg ${path}
+    sed -i 's/\(postgresql-client-common \)(=/\1(>=/' DEBIAN/control`;
+  for (const name of ['postgresql-common', 'postgresql-client-common']) await room.publishNewer(name, { edit });
 }

@@ -38,6 +38,7 @@ for bind; do
   options+=(-virtfs "local,path=$source,mount_tag=share$((++tag)),security_model=passthrough,readonly=$readonly")
   echo "share$tag $target 9p trans=virtio,msize=262144,cache=$cache 0 0" >> root/etc/fstab
 done
+for unit in serial-getty@ttyS0 getty-static ldconfig e2scrub_reap; do ln -sf /dev/null root/etc/systemd/system/$unit.service; done
 [ -e disk.raw ] || mke2fs -q -t ext4 -d root disk.raw 8G
 for n in 0 1; do
   ip link add br$n up type bridge; ip tuntap add tap$n mode tap
