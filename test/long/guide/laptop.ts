@@ -1,5 +1,5 @@
 // Stands in for a Mac: an ordinary account on the machine ops, which reaches only the public network. Its PATH has
-// Node.js, npm, ssh, sh and mkdir. kornakctl is told that it runs on macOS, where there is no /proc.
+// Node.js, npm, ssh, sh, mkdir and nice. kornakctl is told that it runs on macOS, where there is no /proc.
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Machine, SHARED } from '../../../lab/machines/machine.ts';
@@ -37,7 +37,7 @@ export async function prepareLaptop(room: MachineRoom): Promise<void> {
   await room.at('ops')
     .run(`mkdir -p ${HOME}/bin ${TMPDIR}; useradd --uid ${UID} --gid users --home-dir ${HOME} dev; cd ${HOME}
     mv ${SHARED}/clone ${CLONE}; cp -r ${await npmCache()}/. /root/.ssh .; sed -i '/^User /d' .ssh/config
-    ln -s ${LAB_NODE} bin/node; ln -s ${shellQuote(npmProgram())} bin/npm; ln -s /usr/bin/{ssh,sh,mkdir} bin
+    ln -s ${LAB_NODE} bin/node; ln -s ${shellQuote(npmProgram())} bin/npm; ln -s /usr/bin/{ssh,sh,mkdir,nice} bin
     echo "Object.defineProperty(process, 'platform', { value: 'darwin' })" > as-mac.cjs
     echo 'cd ${CLONE}' > session; chown -R dev . ${TMPDIR}
     ip rule add uidrange ${UID}-${UID} to 10.0.0.0/8 prohibit
