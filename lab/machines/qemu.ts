@@ -39,6 +39,8 @@ for bind; do
   echo "share$tag $target 9p trans=virtio,msize=262144,cache=$cache 0 0" >> root/etc/fstab
 done
 for unit in serial-getty@ttyS0 getty-static ldconfig e2scrub_reap; do ln -sf /dev/null root/etc/systemd/system/$unit.service; done
+mkdir -p root/etc/systemd/system/service.d
+printf '[Service]\nTimeoutStartSec=10min\n' > root/etc/systemd/system/service.d/emulation.conf
 [ -e disk.raw ] || mke2fs -q -t ext4 -d root disk.raw 8G
 for n in 0 1; do
   ip link add br$n up type bridge; ip tuntap add tap$n mode tap
