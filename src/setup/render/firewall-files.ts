@@ -12,7 +12,7 @@ import { dropIn, unitFile } from './unit-file.ts';
 
 const CLOSE_PORTS = `${CONFIG_DIR}/close-ports.sh`;
 
-/** rpcbind, which comes with NFS, and LLMNR. Without state, other datagrams cannot be told from replies. */
+/** rpcbind, which comes with NFS, and LLMNR. Without state, other datagrams look the same as replies. */
 const CLOSED_UDP_PORTS = [111, 5355];
 
 /** Private, shared (as in Tailscale) and link-local addresses. */

@@ -7,7 +7,7 @@ import { until } from '../../../src/local/wait.ts';
 import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
 /** Under emulation, a process can stall for seconds. */
-const FILE = clusterFile([1, 2, 3], 'firewall: {public_ports: []}\npause_tolerance: 5s');
+const FILE = clusterFile([1, 2, 3], 'firewall: {public_ports: []}\npause_tolerance: 15s');
 
 describe.skipIf(machinesMissing() ?? guestMissing())('a node with 1 GB of memory', { timeout: 900_000 }, () => {
   let lab: SetupLab;
