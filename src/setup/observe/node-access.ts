@@ -1,5 +1,5 @@
 // How a call on a node reaches etcd, the members and the primary. This code runs on the host.
-import { readFile } from 'node:fs/promises';
+import { constants, readFile } from 'node:fs/promises';
 import type { Client } from '../../client/client.ts';
 import { loadCtlConfig } from '../../client/ctl-config.ts';
 import { namedCluster } from '../../client/read-cluster.ts';
@@ -42,7 +42,12 @@ export function serversOf({
 
 /** Logs in as the superuser. Throws if no server is the primary. */
 export async function primarySql({ addresses, port }: Servers): Promise<RunSql> {
-  const password = new Redacted(secretFromText(await readFile(passwordPath('superuser'), 'utf8')));
+  // postgres owns the directory. With a link there, root would send it any file as the password.
+  const text = await readFile(passwordPath('superuser'), {
+    encoding: 'utf8',
+    flag: constants.O_RDONLY | constants.O_NOFOLLOW,
+  });
+  const password = new Redacted(secretFromText(text));
   const options = { sslmode: 'verify-ca', sslrootcert: PATHS.authority };
   const login = { username: SYSTEM_ROLES.superuser, password, options };
   const failures: string[] = [];

@@ -1,6 +1,6 @@
 // Carries out the steps that only an update has. None leaves a service stopped, so an update can end after any of them.
 import { shellCommand } from '../../system/shell-quote.ts';
-import { download, restartScript } from '../apply/host-actions.ts';
+import { download, install, restartScript } from '../apply/host-actions.ts';
 import { moveEtcdLeader } from '../apply/etcd-actions.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
 import type { Executors, StepRunner } from '../apply/step-runner.ts';
@@ -20,7 +20,9 @@ const READY_MS = 300_000;
 const REBOOT_MS = 1_800_000;
 const LOGIN_MS = 15_000;
 
-export const UPDATE_EXECUTORS: Executors<UpdateAction> = {
+export const UPDATE_EXECUTORS: Executors<UpdateAction> & Pick<Executors, 'install'> = {
+  install: (runner, { packages, packageFile }) =>
+    keepingAutoMarks(runner, packages, () => install(runner, packages, packageFile)),
   checkPackages,
   download: (runner, { packages }) => download(runner, packages),
   markReboot: (runner) => runner.change(`touch ${REBOOT_DUE}`),
@@ -30,6 +32,19 @@ export const UPDATE_EXECUTORS: Executors<UpdateAction> = {
   reboot,
   waitServices,
 };
+
+/** apt marks each package that `work` names as installed by hand. "apt autoremove" would then keep old kernels and libraries forever. */
+export async function keepingAutoMarks(
+  runner: StepRunner,
+  packages: readonly string[],
+  work: () => Promise<void>,
+): Promise<void> {
+  const automatic = linesOf(await runner.change('apt-mark showauto')).filter((name) =>
+    packages.some((each) => each.startsWith(`${name}=`)),
+  );
+  await work();
+  if (automatic.length > 0) await runner.change(shellCommand('apt-mark', 'auto', ...automatic));
+}
 
 async function checkPackages(runner: StepRunner, { packages }: ActionOf<'checkPackages'>): Promise<void> {
   const simulate = shellCommand('apt-get', '--simulate', '--no-install-recommends', 'install', ...packages);

@@ -109,7 +109,7 @@ class World {
       if ((this.#busy ??= name) !== name) this.overlaps.push(name);
       await step('install', () => {
         if (machine.installed !== version) this.installs.push(`${name}=${version}`);
-        if (version === this.broken) throw new Error('dpkg failed');
+        if (version === this.broken) throw new Error('Unpacking\ndpkg: error processing package libc6 (--configure):');
         Object.assign(machine, { installed: version, isRebootDue: true });
       });
       await beforeReboot();
@@ -249,8 +249,10 @@ describe('nothing starts', () => {
 describe('a turn that stops', () => {
   it('keeps the others waiting in later windows, and lets them have the repaired version', async () => {
     const cluster = await world({ broken: '2' }).run();
+    expect(cluster.reports.get('n3')?.reason).toBe('dpkg could not install libc6');
     cluster.offered = '3';
     expect((await cluster.retry('n3')).installs).toEqual(['n3=2', 'n3=3', 'n2=3', 'n1=3']);
+    expect(cluster.at('n1').state?.summary?.text).toContain('(libc6 3)');
     const unrepaired = await world({ broken: '2' }).run();
     unrepaired.startMs += WEEK_MS;
     expect((await unrepaired.run(['n3'])).installs).toEqual(['n3=2']);

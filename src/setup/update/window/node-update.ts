@@ -16,7 +16,7 @@ import { runningVersion } from '../../plan/major-upgrade.ts';
 import { type Action, type Step, stepsOf } from '../../plan/step.ts';
 import { script } from '../../remote/script.ts';
 import { PATHS, UNITS } from '../../render/layout.ts';
-import { checkWithout, UPDATE_EXECUTORS } from '../actions.ts';
+import { checkWithout, keepingAutoMarks, UPDATE_EXECUTORS } from '../actions.ts';
 import { withExtensions } from '../machine.ts';
 import { readMachine, readSoftware } from '../observe.ts';
 import { allPrograms } from '../packages.ts';
@@ -138,7 +138,8 @@ export class NodeUpdate {
         await runner.until(OVERRIDING_MS, async () => (await other()) ?? check().then(other));
       },
       // New package lists could make apt do something else than what was checked.
-      install: (runner, { packages }) => runApt(runner, [script('apply/apt.sh', 'install', ...packages)]),
+      install: (runner, { packages }) =>
+        keepingAutoMarks(runner, packages, () => runApt(runner, [script('apply/apt.sh', 'install', ...packages)])),
       async reboot(runner, step) {
         await beforeReboot();
         await UPDATE_EXECUTORS.reboot(runner, step);

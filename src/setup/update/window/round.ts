@@ -136,7 +136,20 @@ export function roundSummary(round: Round): string | undefined {
   ].join('; ');
 }
 
-export function packagesText(reports: readonly Pick<NodeReport, 'packages' | 'packageCount'>[]): string {
+type Packages = Pick<NodeReport, 'packages' | 'packageCount'>;
+
+/** A resumed turn installs only what is left, and may replace a version that has failed. */
+export function mergedPackages(...attempts: readonly Packages[]): Packages {
+  const byName = new Map(
+    attempts.flatMap(({ packages = [] }) => packages.map((each) => [each.split(' ')[0], each] as const)),
+  );
+  return {
+    packages: [...byName.values()],
+    packageCount: Math.max(byName.size, ...attempts.map(({ packageCount = 0 }) => packageCount)),
+  };
+}
+
+export function packagesText(reports: readonly Packages[]): string {
   const named = [...new Set(reports.flatMap(({ packages = [] }) => packages))];
   const more = Math.max(...reports.map(({ packageCount = 0 }) => packageCount)) - named.length;
   return named.length === 0 ? 'restarts only' : `${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;

@@ -12,7 +12,15 @@ import { type NodeReport, openWindow, type WindowState } from '../../../features
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { WindowSettings } from '../../render/window-files.ts';
-import { decideRound, enterRound, type FixedVersions, roundSummary, type RoundView, type Situation } from './round.ts';
+import {
+  decideRound,
+  enterRound,
+  type FixedVersions,
+  mergedPackages,
+  roundSummary,
+  type RoundView,
+  type Situation,
+} from './round.ts';
 
 /** Why a node takes no turn now. */
 export interface NoTurn extends Pick<NodeReport, 'reason' | 'wouldLose'> {
@@ -247,19 +255,18 @@ class Cycle {
       await this.#node.publish(this.#state.report);
     } catch (error) {
       await this.#save(
-        { state: 'updating', reason: firstLine(reasonOf(error)) },
+        { state: 'updating', reason: failureLine(reasonOf(error)) },
         { turn: { phase: 'failed', starts: 0 } },
       );
       if (!(error instanceof KornakError)) throw error;
       node.log(error.message);
-      throw new KornakError({ ...error.problem, message: firstLine(error.problem.message) });
+      throw new KornakError({ ...error.problem, message: failureLine(error.problem.message) });
     }
   }
 
   async #install(prepared: Prepared, operation: RunningOperation): Promise<void> {
-    // A resumed turn installs only what is left.
-    const { packages = prepared.report.packages, packageCount = prepared.report.packageCount } = this.#state.report;
-    await this.#save({ state: 'updating', reason: prepared.report.reason, wouldLose: false, packages, packageCount });
+    const packages = mergedPackages(this.#state.report, prepared.report);
+    await this.#save({ state: 'updating', reason: prepared.report.reason, wouldLose: false, ...packages });
     await this.#node.publish(this.#state.report);
     await prepared.run(operation, async () => {
       await this.#save({}, { turn: { starts: 1, ...this.#state.turn, phase: 'rebooting' } });
@@ -272,7 +279,8 @@ function isSameJson(a: object, b: object): boolean {
   return isDeepStrictEqual(JSON.parse(JSON.stringify(a)), JSON.parse(JSON.stringify(b)));
 }
 
-/** The other lines quote the host's logs, which do not belong in etcd. */
-function firstLine(text: string): string {
-  return text.split('\n', 1).join('');
+/** Names the package that dpkg blames, or else keeps the first line. The rest quotes the host's logs, which do not belong in etcd. */
+function failureLine(text: string): string {
+  const blamed = /dpkg: error processing (?:package|archive) (\S+)/.exec(text)?.[1];
+  return blamed === undefined ? text.split('\n', 1).join('') : `dpkg could not install ${blamed}`;
 }

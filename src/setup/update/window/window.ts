@@ -2,7 +2,7 @@
 import { unfinishedTurn, withReboots } from '../../../core/operations/host-update.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { WINDOW_ERRORS } from '../../../errors/features/window.ts';
-import { openWindow, readWindowState } from '../../../features/health/facts/window.ts';
+import { type NodeReport, openWindow, readWindowState } from '../../../features/health/facts/window.ts';
 import { nextRun } from '../../../features/schedule.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
@@ -41,17 +41,17 @@ async function showWindow(terminal: Terminal): Promise<void> {
   const { reports, operations } = await readRound();
   const isOpen = openWindow(settings, now.getTime()) === state.report.round && !state.isClosed;
   terminal.out(`${isOpen ? 'Open since' : 'Last window'}: ${timeText(new Date(state.report.round))}`);
-  for (const { name, report } of nodesOf({ name: host.name, hosts, state, reports })) {
-    const { state: shown = 'absent', reason, packages } = report ?? {};
-    const parts = [
-      shown === 'waiting' && !isOpen ? 'skipped' : shown,
-      packages && report && packagesText([report]),
-      reason,
-    ];
-    terminal.out(`  ${name}: ${parts.filter(Boolean).join('; ')}`);
-  }
+  for (const { name, report } of nodesOf({ name: host.name, hosts, state, reports }))
+    terminal.out(`  ${name}: ${report === undefined ? 'absent' : reportText(report, isOpen)}`);
   for (const line of closingLines(state.summary?.text, unfinishedTurn(withReboots(operations, now.getTime()))))
     terminal.out(line);
+}
+
+function reportText(report: NodeReport, isOpen: boolean): string {
+  const { state, packages, reason } = report;
+  return [state === 'waiting' && !isOpen ? 'skipped' : state, packages && packagesText([report]), reason]
+    .filter(Boolean)
+    .join('; ');
 }
 
 function* closingLines(summary: string | undefined, turn: ReturnType<typeof unfinishedTurn>): Generator<string> {
