@@ -71,7 +71,7 @@ function packagesBelow(dir) {
   if (`${dir}/`.startsWith(`${out}/`)) throw new Error(`the build replaces ${out}; move it elsewhere to include it`);
   const names = readdirSync(dir, { recursive: true }).filter((name) => name.endsWith('.deb'));
   if (names.length === 0) throw new Error(`${dir} has no .deb file`);
-  return names.toSorted().map((name) => join(dir, name));
+  return names.map((name) => join(dir, name)).toSorted();
 }
 
 /** Checks the key and the directories. The returned function signs the built files, and says what it did. */

@@ -15,7 +15,7 @@ export function pathsBelow(dir) {
       entry.name,
       ...(entry.isDirectory() ? pathsBelow(join(dir, entry.name)).map((path) => `${entry.name}/${path}`) : []),
     ])
-    .toSorted();
+    .toSorted((a, b) => (a < b ? -1 : 1));
 }
 
 /** Unpacks at least the files that match `wanted`. Node.js cannot decompress xz, so that needs GNU or BSD tar. */
@@ -23,7 +23,7 @@ export function unpack(file, dir, wanted) {
   const filter = (path, { type }) => type === 'File' && wanted.test(path);
   try {
     if (file.endsWith('xz')) execFileSync('tar', ['-xof', file, '-C', dir], { stdio: 'pipe' });
-    else extract({ file, cwd: dir, filter, sync: true, strict: true, preserveOwner: false });
+    else void extract({ file, cwd: dir, filter, sync: true, strict: true, preserveOwner: false });
   } catch (cause) {
     throw new Error(`cannot unpack ${file}: ${cause.message.trim()}; use a complete .tar.gz from nodejs.org`, {
       cause,

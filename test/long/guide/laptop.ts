@@ -1,5 +1,5 @@
 // Stands in for a Mac: an ordinary account on the machine ops, which reaches only the public network. Its PATH has
-// Node.js, npm, ssh, sh, mkdir and nice. kornakctl is told that it runs on macOS, where there is no /proc.
+// Node.js, npm, ssh, sh, mkdir and nice. For kornakctl, Node.js reports macOS, and /proc is hidden.
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Machine, SHARED } from '../../../lab/machines/machine.ts';

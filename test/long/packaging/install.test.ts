@@ -69,7 +69,11 @@ describe.skipIf(!existsSync(join(PACKAGE_ROOT, '.git')) || !hasPrograms('microma
         await run(clone, 'npm', 'ci', '--ignore-scripts');
         const key = await createReleaseKey();
         const release = ['npm', 'run', 'release', '--', '--fast', '--sign-key', key.name];
-        await run(clone, 'env', `GNUPGHOME=${key.env.GNUPGHOME}`, ...release).finally(() => key.remove());
+        try {
+          await run(clone, 'env', `GNUPGHOME=${key.env.GNUPGHOME}`, ...release);
+        } finally {
+          await key.remove();
+        }
         await cp(join(clone, 'build/release'), files, { recursive: true });
       });
   });
