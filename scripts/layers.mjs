@@ -94,6 +94,6 @@ export const SETUP_LEVELS = [
   ['adopt', 'recover'],
   ['reconcile'],
   ['rebuild', 'update'],
-  ['drill'],
+  ['drill', 'window'],
   ['host'],
 ];

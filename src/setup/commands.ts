@@ -10,7 +10,7 @@ import type { ReplaceCaOptions } from './replace-ca.ts';
 import type { ReplaceSecretsOptions } from './replace-secrets.ts';
 import { SECRET_KINDS } from './credentials/secret-kinds.ts';
 import type { UpdateOptions } from './update/update.ts';
-import { addWindow } from './update/window/command.ts';
+import { addWindow } from './window/command.ts';
 
 type Flags = Omit<RebuildOptions, 'file'> & { readonly fromBackup?: boolean };
 type Context = Pick<Parameters<CommandDefinition>[1], 'terminal' | 'done'>;

@@ -89,9 +89,11 @@ describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 },
       if ((await versions(name))[0] === (await lab.operator.run(`dpkg-deb -f ${SHARED}/packages/${name}.deb Version`)))
         await room.publishNewer(name);
     const [key, repository] = [await createReleaseKey(), join(room.sharedDir, 'kornak')];
-    await key
-      .publish(repository, [join(room.sharedDir, basename(await room.buildKornak('9.0.0')))])
-      .finally(() => key.remove());
+    try {
+      await key.publish(repository, [join(room.sharedDir, basename(await room.buildKornak('9.0.0')))]);
+    } finally {
+      await key.remove();
+    }
     file += `apt: {kornak: {url: "file:${SHARED}/kornak", key: ${JSON.stringify(await readFile(`${repository}/kornak.asc`, 'utf8'))}}}\n`;
   }
 

@@ -4,8 +4,8 @@ import type { RunningOperation } from '../../../src/client/record/operation.ts';
 import { unfinishedTurn, updatingNode } from '../../../src/core/operations/host-update.ts';
 import type { NodeReport, WindowState } from '../../../src/features/health/facts/window.ts';
 import { WINDOW_SETTINGS, windowFiles } from '../../../src/setup/render/window-files.ts';
-import type { FixedVersions } from '../../../src/setup/update/window/round.ts';
-import { type NoTurn, type Prepared, runWindow, type WindowNode } from '../../../src/setup/update/window/run-window.ts';
+import type { FixedVersions } from '../../../src/setup/window/round.ts';
+import { type NoTurn, type Prepared, runWindow, type WindowNode } from '../../../src/setup/window/run-window.ts';
 import { OperationsRig } from '../../support/operations-rig.ts';
 import { blueprintOf, running, specOf } from './fixtures.ts';
 

@@ -8,7 +8,7 @@ import { type Machine, unplannedChange, withExtensions } from '../../../src/setu
 import { parseMachine, parseSoftware } from '../../../src/setup/update/observe.ts';
 import { allPrograms } from '../../../src/setup/update/packages.ts';
 import { planUpdate } from '../../../src/setup/update/plan.ts';
-import { limitVersions, missingVersion } from '../../../src/setup/update/window/versions.ts';
+import { limitVersions, missingVersion } from '../../../src/setup/window/versions.ts';
 import { blueprintOf, planFor, refusalOf, running, specOf, titlesOf, withFacts } from './fixtures.ts';
 
 const withWindow = (keys: string) => specOf([1, 2, 3], `updates: {${keys}}`);

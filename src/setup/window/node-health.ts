@@ -1,24 +1,24 @@
 // What `setup update` learns over SSH, as one node can see it through etcd, the REST API and the proxies' health URLs.
 import { get } from 'node:http';
-import { callFeature } from '../../../client/feature-client.ts';
-import { memberAt } from '../../../client/members/find.ts';
-import { databasesText, READ_UNLOGGED, unloggedText } from '../../../client/operations/survival.ts';
-import { leaderMember } from '../../../core/layout/decode-cluster.ts';
-import { keysFor } from '../../../core/layout/keys.ts';
-import { slotNameOf } from '../../../core/layout/slot-name.ts';
-import type { ClusterView } from '../../../core/model/cluster.ts';
-import { whyLastResort } from '../../../core/model/fitness.ts';
-import { slotsAtRisk } from '../../../core/model/slot-risks.ts';
-import { EtcdProbe } from '../../../features/health/etcd/etcd-probe.ts';
-import { INSPECT } from '../../../features/health/facts/inspection.ts';
-import { poolFault } from '../../apply/service-checks.ts';
-import type { ApplyContext } from '../../apply/step-runner.ts';
-import { type ClusterSpec, type Host, hostsWith } from '../../cluster-file/cluster-spec.ts';
-import { isReady } from '../../observe/facts.ts';
-import { column, nodeClient, primarySql, serversOf } from '../../observe/node-access.ts';
-import { tryCall, valueOf } from '../../remote/call-host.ts';
-import { READ_REPLICATION } from '../observe.ts';
-import type { Health } from '../readiness.ts';
+import { callFeature } from '../../client/feature-client.ts';
+import { memberAt } from '../../client/members/find.ts';
+import { databasesText, READ_UNLOGGED, unloggedText } from '../../client/operations/survival.ts';
+import { leaderMember } from '../../core/layout/decode-cluster.ts';
+import { keysFor } from '../../core/layout/keys.ts';
+import { slotNameOf } from '../../core/layout/slot-name.ts';
+import type { ClusterView } from '../../core/model/cluster.ts';
+import { whyLastResort } from '../../core/model/fitness.ts';
+import { slotsAtRisk } from '../../core/model/slot-risks.ts';
+import { EtcdProbe } from '../../features/health/etcd/etcd-probe.ts';
+import { INSPECT } from '../../features/health/facts/inspection.ts';
+import { poolFault } from '../apply/service-checks.ts';
+import type { ApplyContext } from '../apply/step-runner.ts';
+import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
+import { isReady } from '../observe/facts.ts';
+import { column, nodeClient, primarySql, serversOf } from '../observe/node-access.ts';
+import { tryCall, valueOf } from '../remote/call-host.ts';
+import { READ_REPLICATION } from '../update/observe.ts';
+import type { Health } from '../update/readiness.ts';
 import type { NoTurn } from './run-window.ts';
 
 export interface NodeContext extends ApplyContext {

@@ -1,17 +1,17 @@
 // One node's part in a maintenance window. The process can end after any write: the next one continues from the node's state file and
 // the operation record. See docs/operate/updates.md.
 import { isDeepStrictEqual } from 'node:util';
-import type { RunningOperation } from '../../../client/record/operation.ts';
-import type { Operations } from '../../../client/record/operations.ts';
-import { oneLine } from '../../../core/layout/one-line.ts';
-import { holdFor } from '../../../core/operations/holds.ts';
-import { HOST_UPDATE, unfinishedTurn, updatingNode } from '../../../core/operations/host-update.ts';
-import { WINDOW_ERRORS } from '../../../errors/features/window.ts';
-import { KornakError } from '../../../errors/kornak-error.ts';
-import { type NodeReport, openWindow, type WindowState } from '../../../features/health/facts/window.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
-import { Refusal } from '../../../system/refusal.ts';
-import type { WindowSettings } from '../../render/window-files.ts';
+import type { RunningOperation } from '../../client/record/operation.ts';
+import type { Operations } from '../../client/record/operations.ts';
+import { oneLine } from '../../core/layout/one-line.ts';
+import { holdFor } from '../../core/operations/holds.ts';
+import { HOST_UPDATE, unfinishedTurn, updatingNode } from '../../core/operations/host-update.ts';
+import { WINDOW_ERRORS } from '../../errors/features/window.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import { type NodeReport, openWindow, type WindowState } from '../../features/health/facts/window.ts';
+import { reasonOf } from '../../postgres/job-failure.ts';
+import { Refusal } from '../../system/refusal.ts';
+import type { WindowSettings } from '../render/window-files.ts';
 import {
   decideRound,
   enterRound,

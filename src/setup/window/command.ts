@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import type { ProgramParts } from '../../../ctl/command-definition.ts';
+import type { ProgramParts } from '../../ctl/command-definition.ts';
 import type { WindowFlags } from './window.ts';
 
 export function addWindow(setup: Command, { terminal, done }: ProgramParts): void {

@@ -1,8 +1,8 @@
 // The versions that a node installs in a window. The first node's versions come from etcd, so they only choose among what this node's
 // apt offers for its installed packages. It does no I/O.
-import type { NodeReport } from '../../../features/health/facts/window.ts';
-import { type Machine, seriesOf } from '../machine.ts';
-import { compareVersions, type PackageState, type Program } from '../packages.ts';
+import type { NodeReport } from '../../features/health/facts/window.ts';
+import { type Machine, seriesOf } from '../update/machine.ts';
+import { compareVersions, type PackageState, type Program } from '../update/packages.ts';
 import type { FixedVersions } from './round.ts';
 
 const NAMED_MAX = 8;

@@ -1,9 +1,9 @@
 // Decides what a node does next in a maintenance window. It does no I/O.
-import { unfinishedTurn, updatingNode } from '../../../core/operations/host-update.ts';
-import { isUnfinished, type OperationRecord, operationText } from '../../../core/operations/record.ts';
-import type { NodeReport, WindowState } from '../../../features/health/facts/window.ts';
-import { type Host, hostsWith } from '../../cluster-file/cluster-spec.ts';
-import { isSynchronousStandby, type MemberState } from '../../observe/facts.ts';
+import { unfinishedTurn, updatingNode } from '../../core/operations/host-update.ts';
+import { isUnfinished, type OperationRecord, operationText } from '../../core/operations/record.ts';
+import type { NodeReport, WindowState } from '../../features/health/facts/window.ts';
+import { type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
+import { isSynchronousStandby, type MemberState } from '../observe/facts.ts';
 
 /** One reading of etcd. */
 export interface RoundView {

@@ -1,15 +1,15 @@
 // `kornakctl setup window`.
-import { unfinishedTurn, withReboots } from '../../../core/operations/host-update.ts';
-import type { Terminal } from '../../../ctl/terminal/terminal.ts';
-import { WINDOW_ERRORS } from '../../../errors/features/window.ts';
-import { type NodeReport, openWindow, readWindowState } from '../../../features/health/facts/window.ts';
-import { nextRun } from '../../../features/schedule.ts';
-import { deadlineIn } from '../../../system/deadline.ts';
-import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
-import { Refusal } from '../../../system/refusal.ts';
-import { runCommand } from '../../remote/on-host.ts';
-import { SERVICES } from '../../remote/services.ts';
-import { WINDOW_SERVICE } from '../../render/window-files.ts';
+import { unfinishedTurn, withReboots } from '../../core/operations/host-update.ts';
+import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { WINDOW_ERRORS } from '../../errors/features/window.ts';
+import { type NodeReport, openWindow, readWindowState } from '../../features/health/facts/window.ts';
+import { nextRun } from '../../features/schedule.ts';
+import { deadlineIn } from '../../system/deadline.ts';
+import { PROCESS_CLOCK } from '../../system/process-clock.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { runCommand } from '../remote/on-host.ts';
+import { SERVICES } from '../remote/services.ts';
+import { WINDOW_SERVICE } from '../render/window-files.ts';
 import { localNode, readContext, readRound, saveState } from './local-node.ts';
 import { nodesOf, packagesText } from './round.ts';
 import { runWindow } from './run-window.ts';

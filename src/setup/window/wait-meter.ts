@@ -1,14 +1,14 @@
 // Measures how long a client waits during another node's turn. It commits as the client probe, which itself tries too rarely for that.
-import { PROBE_NAME } from '../../../config/features/probe.ts';
-import { Redacted } from '../../../core/model/redacted.ts';
-import { PASSWORD_SQL } from '../../../features/probe/schema.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
-import { SqlConnection, type SqlPlace } from '../../../postgres/sql/sql-connection.ts';
-import { type Deadline, deadlineIn, pause } from '../../../system/deadline.ts';
-import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
-import { hostsWith } from '../../cluster-file/cluster-spec.ts';
-import { column, primarySql, serversOf } from '../../observe/node-access.ts';
-import { PATHS } from '../../render/layout.ts';
+import { PROBE_NAME } from '../../config/features/probe.ts';
+import { Redacted } from '../../core/model/redacted.ts';
+import { PASSWORD_SQL } from '../../features/probe/schema.ts';
+import { reasonOf } from '../../postgres/job-failure.ts';
+import { SqlConnection, type SqlPlace } from '../../postgres/sql/sql-connection.ts';
+import { type Deadline, deadlineIn, pause } from '../../system/deadline.ts';
+import { PROCESS_CLOCK } from '../../system/process-clock.ts';
+import { hostsWith } from '../cluster-file/cluster-spec.ts';
+import { column, primarySql, serversOf } from '../observe/node-access.ts';
+import { PATHS } from '../render/layout.ts';
 import type { NodeContext } from './node-health.ts';
 
 const INTERVAL_MS = 200;
