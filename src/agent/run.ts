@@ -2,14 +2,16 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
+import type { Finding } from '../config/finding.ts';
 import type { LocalConfig } from '../config/local-config.ts';
 import { READ_AT_START } from '../config/settings/catalog.ts';
 import { postgresqlOf } from '../config/sources/with-shared.ts';
+import { AGENT_ERRORS } from '../errors/agent.ts';
 import { readSharedConfig } from '../postgres/conf/shared-config-file.ts';
 import type { AgentLog } from './log/agent-log.ts';
 import { awaitDataVolume, recordDataVolume } from './data-volume.ts';
 import { live } from './life.ts';
-import { logFinding } from './log/log-problem.ts';
+import { logFinding, logProblem } from './log/log-problem.ts';
 import { LiveConfig } from './settings/live-config.ts';
 import { ownVersion } from './member-version.ts';
 import { storedConfig } from './open-store.ts';
@@ -49,6 +51,7 @@ export async function run(paths: readonly string[], loaded: LoadedConfig, starte
   for (const text of inEffect.outcome.warnings) log.log('WARNING', text);
   // Not awaited: its disk may be stalled.
   void recordDataVolume(place, log);
+  noteMissingAddress(place.warnings, config, log);
   noteOldNode(log);
   const who = `member ${config.name} of ${config.scope}, data directory ${place.dataDir}`;
   log.log('INFO', `kornak ${ownVersion()}: ${who}`);
@@ -60,6 +63,12 @@ export async function run(paths: readonly string[], loaded: LoadedConfig, starte
 function withOwnCommands(all: LocalConfig, own: LocalConfig): LocalConfig {
   const { callbacks, prePromote, beforeStop } = own.postgresql;
   return { ...all, postgresql: { ...all.postgresql, callbacks, prePromote, beforeStop } };
+}
+
+/** The REST API fails only after etcd has answered, which a firewall prevents if this machine has a new address. */
+function noteMissingAddress(warnings: readonly Finding[], { restapi }: LocalConfig, log: AgentLog): void {
+  if (warnings.some(({ kind, path }) => kind === 'unusablePort' && path === 'restapi.listen'))
+    logProblem(log, 'ERROR', AGENT_ERRORS.addressGone({ host: restapi.listen.host }));
 }
 
 function noteOldNode(log: AgentLog): void {

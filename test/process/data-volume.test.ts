@@ -1,16 +1,15 @@
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { test } from 'vitest';
 import { awaitDataVolume } from '../../src/agent/data-volume.ts';
 import type { LocalConfig } from '../../src/config/local-config.ts';
 import { until } from '../../src/local/wait.ts';
-import type { Log } from '../../src/ports/log.ts';
 import { scratchDirectory } from '../support/restores.ts';
 
 function startAgent(dataDir: string, stateDir = `${dataDir}.kornak`) {
   const codes: string[] = [];
   const log = { log: (_level: string, _text: string, fields: { code: string }) => void codes.push(fields.code) };
   const config = { postgresql: { dataDir }, kornak: { stateDir } };
-  return { codes, continues: awaitDataVolume(config as LocalConfig, log as unknown as Log) };
+  return { codes, continues: awaitDataVolume(config as LocalConfig, log) };
 }
 
 test('the agent waits for a recorded mount point, even if it has old data, until the record is deleted', async () => {

@@ -48,9 +48,13 @@ export async function readLeaving(host: Host, observer: Observer): Promise<Leavi
   const seen = spec.hosts.some(({ address }) => address === host.address) ? undefined : await readFacts(host, observer);
   if (seen !== undefined && 'code' in seen && seen.code === SETUP_ERRORS.noSudo.code) return seen;
   const facts = seen !== undefined && 'facts' in seen ? seen.facts : undefined;
-  // Another machine may have got its address.
-  const isOurs = facts?.manifest?.cluster === spec.name && facts.manifest.host === host.name;
-  return { ...host, facts: isOurs ? facts : undefined };
+  return { ...host, facts: facts !== undefined && isLeavingMachine(facts, host, spec) ? facts : undefined };
+}
+
+/** Another machine may have got its address, and its ssh_host may lead to one that the file lists under a new address. */
+function isLeavingMachine({ manifest, addresses }: HostFacts, host: Host, spec: ClusterSpec): boolean {
+  const isOurs = manifest?.cluster === spec.name && manifest.host === host.name;
+  return isOurs && !spec.hosts.some(({ address }) => addresses.includes(address));
 }
 
 /** The output of a script, which is empty if the host cannot be reached. */

@@ -10,6 +10,7 @@ import { type Unit, UNITS } from '../render/layout.ts';
 import { accessActions, applicationActions, cleanupActions, settingsActions } from './cluster-steps.ts';
 import { connectionNotes } from './connection-notes.ts';
 import { EtcdModel } from './etcd-model.ts';
+import { stopAtOldAddress } from './new-address.ts';
 import { HostModel } from './host-model.ts';
 import { hostNotes } from './host-notes.ts';
 import { installActions } from './install-steps.ts';
@@ -325,8 +326,9 @@ class Planner {
         (model) => model.host.address === host.address && model.facts.hasEtcdData,
       );
       this.#serial(`Remove ${host.name}`, isReused ? [] : (this.#etcd?.remove(host) ?? []));
-      const hasMoved = this.#models.some(({ facts }) => facts.manifest?.host === host.name);
-      if (!hasMoved && !this.#final.hosts.some(({ address }) => address === host.address))
+      const moved = this.#models.find(({ facts }) => facts.manifest?.host === host.name);
+      if (moved !== undefined) this.#serial(`Prepare ${host.name} for its new address`, stopAtOldAddress(moved, host));
+      else if (!this.#final.hosts.some(({ address }) => address === host.address))
         this.#notes.push(
           `${hostLabel(host)} is unreachable or no longer set up, and is left as it is. Do not let its services start again.`,
         );

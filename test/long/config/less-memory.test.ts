@@ -15,7 +15,8 @@ test.skipIf(grantsAnyAmount)('the error names tune, which works without a primar
   await leader.api('/config', { method: 'PATCH', body: { postgresql: { parameters: { shared_buffers: '4TB' } } } });
   for (const member of [replica, leader]) {
     await until('a restart is pending', async () => (await member.api('/patroni')).json['pending_restart'] === true);
-    await member.shutDown();
+    member.signal('SIGTERM');
+    await member.exited();
     await member.edit({ kornak: { try_settings: true } });
   }
   for (const member of cluster.members) member.start();
