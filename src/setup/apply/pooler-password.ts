@@ -60,7 +60,13 @@ class PoolerSwitch {
   }
 
   async switch(): Promise<void> {
-    await this.#inTurn(() => this.#load().finally(() => this.#resume()));
+    await this.#inTurn(async () => {
+      try {
+        await this.#load();
+      } finally {
+        await this.#resume();
+      }
+    });
     this.#switched.abort();
   }
 
