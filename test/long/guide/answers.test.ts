@@ -29,7 +29,8 @@ describe.skipIf(machinesMissing() !== undefined)("the manual's answers", { timeo
   /** Runs a page, or its section with this heading. `edit` fills in what a reader would. Returns the output. */
   async function follow(page: string, heading?: string, edit = (text: string) => text): Promise<string> {
     const text = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8');
-    const part = heading === undefined ? text : text.split(/^## /m).find((it) => it.startsWith(`${heading}\n`));
+    const part =
+      heading === undefined ? text : text.split(/^## /m).find((section) => section.startsWith(`${heading}\n`));
     const steps = guideSteps(edit(part?.replaceAll(/\b15\b/g, version) ?? ''));
     expect(steps).not.toEqual([]);
     let output = '';

@@ -30,6 +30,7 @@ export async function installedByRelease(version: Parameters<typeof installRelea
     },
     async apply(): Promise<void> {
       await lab.apply(file);
+      await onAll('nft list table inet kornak_pgbouncer');
       // The release's certificates lasted 825 days.
       await onAll(`cd /etc/kornak; for file in tls/{postgresql,restapi,etcd} etcd/server; do
         openssl x509 -in $file.crt -noout -checkend ${3_000 * 86_400} || exit 1; done`);
