@@ -7,7 +7,7 @@ export const PSQL_ERRORS = {
     message: "psql needs a member's file, which has the superuser's login",
     hint: 'run it as root on a database node, or name the cluster file with -c',
   }),
-  notStarted: defineError({
+  cannotRunPsql: defineError({
     code: 'KN2051',
     message: 'cannot start psql: {detail}',
     hint: "install PostgreSQL's client programs, and run the command as the account that runs PostgreSQL",

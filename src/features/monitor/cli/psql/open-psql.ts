@@ -39,7 +39,7 @@ export async function openPsql(request: PsqlRequest, session: Session): Promise<
     .filter((dir) => dir !== '')
     .map((dir) => join(dir, 'psql'))
     .find(isExecutable);
-  if (program === undefined) throw new Refusal(PSQL_ERRORS.notStarted({ detail: 'it is not installed' }));
+  if (program === undefined) throw new Refusal(PSQL_ERRORS.cannotRunPsql({ detail: 'it is not installed' }));
   const prompt = `${server.name.replaceAll('%', '%%')}: %/%R%x%# `;
   return runPsql({
     program,
@@ -55,7 +55,7 @@ export async function openPsql(request: PsqlRequest, session: Session): Promise<
 function psqlAccount(): SystemAccount | undefined {
   if (process.getuid?.() !== 0) return undefined;
   const account = lookUpAccount('postgres');
-  if (account === undefined) throw new Refusal(PSQL_ERRORS.notStarted({ detail: 'there is no account postgres' }));
+  if (account === undefined) throw new Refusal(PSQL_ERRORS.cannotRunPsql({ detail: 'there is no account postgres' }));
   return account;
 }
 

@@ -82,7 +82,7 @@ function psqlExitCode(psql: ChildProcess): Promise<number> {
   };
   for (const signal of SIGNALS) process.on(signal, forward);
   return new Promise<number>((resolve, reject) => {
-    psql.on('error', ({ message }) => reject(new Refusal(PSQL_ERRORS.notStarted({ detail: message }))));
+    psql.on('error', ({ message }) => reject(new Refusal(PSQL_ERRORS.cannotRunPsql({ detail: message }))));
     psql.on('exit', (code, signal) => resolve(code ?? SIGNALLED + constants.signals[signal ?? 'SIGKILL']));
   }).finally(() => {
     for (const signal of SIGNALS) process.off(signal, forward);
