@@ -14,7 +14,6 @@ describe('kornakctl setup init and render', () => {
     dir = await mkdtemp(join(tmpdir(), 'kornak-render-'));
     const file = join(dir, 'cluster.yml');
     await runChecked(['kornakctl', 'setup', 'init', file]);
-    await runChecked(['sed', '-i', '$a firewall: true', file]);
     await runChecked(['kornakctl', 'setup', 'render', file, '--out', join(dir, 'out')]);
   });
   afterAll(() => rm(dir, { recursive: true }));
