@@ -58,17 +58,17 @@ export class NodeUpdate {
     const steps = stepsFor({ spec: this.#context.spec, hosts: [host], programs, health });
     if ('state' in steps) return steps;
     const reason = host.software.hasFreshLists ? host.machine.omission : STALE_LISTS;
-    if (steps.length === 0 && !isResuming)
-      return { state: 'current', reason, versions: versionsAfter(host.machine, []) };
+    const installs = steps.flatMap((step) => (step.kind === 'install' ? step.packages : []));
+    const versions = versionsAfter(host.machine, installs, programs, reason !== undefined);
+    if (steps.length === 0 && !isResuming) return { state: 'current', reason, versions };
     const loss = await this.#loss(steps);
     if (loss !== undefined) return loss;
     const isPreparation = ({ kind }: Step): boolean => kind === 'checkPackages' || kind === 'download';
     await this.#execute(steps.filter(isPreparation));
-    const installs = steps.flatMap((step) => (step.kind === 'install' ? step.packages : []));
     const changes = steps.filter((step) => !isPreparation(step));
     return {
       report: { ...namedPackages(installs, programs), reason },
-      versions: versionsAfter(host.machine, installs),
+      versions,
       recheck: () => this.#recheck(steps, health),
       run: (operation, beforeReboot) => this.#execute(changes, operation, this.#executors(beforeReboot)),
     };

@@ -43,10 +43,20 @@ export function missingVersion(
   return undefined;
 }
 
-/** `installs` are NAME=VERSION. */
-export function versionsAfter({ packages }: Machine, installs: readonly string[]): FixedVersions['packages'] {
+/**
+ * The limits for the other nodes. `installs` are NAME=VERSION. A hold, or a node that `isBehind` for lack of a mirror or of space, keeps
+ * back only the cluster's programs.
+ */
+export function versionsAfter(
+  { packages }: Machine,
+  installs: readonly string[],
+  programs: readonly Program[],
+  isBehind: boolean,
+): FixedVersions['packages'] {
+  const shared = new Set(programs.flatMap((program) => program.packages));
+  const limiting = [...packages].filter(([name, { isHeld }]) => shared.has(name) || !(isHeld || isBehind));
   return Object.fromEntries([
-    ...[...packages].map(([name, { installed }]) => [name, installed] as const),
+    ...limiting.map(([name, { installed }]) => [name, installed] as const),
     ...installs.map((each) => each.split('=') as [string, string]),
   ]);
 }

@@ -8,7 +8,7 @@ import { type Machine, unplannedChange, withExtensions } from '../../../src/setu
 import { parseMachine, parseSoftware } from '../../../src/setup/update/observe.ts';
 import { allPrograms } from '../../../src/setup/update/packages.ts';
 import { planUpdate } from '../../../src/setup/update/plan.ts';
-import { limitVersions, missingVersion } from '../../../src/setup/window/versions.ts';
+import { limitVersions, missingVersion, versionsAfter } from '../../../src/setup/window/versions.ts';
 import { blueprintOf, planFor, refusalOf, running, specOf, titlesOf, withFacts } from './fixtures.ts';
 
 const withWindow = (keys: string) => specOf([1, 2, 3], `updates: {${keys}}`);
@@ -149,6 +149,12 @@ describe('the versions of a window', () => {
       false,
       false,
     ]);
+  });
+
+  it("limit only the cluster's programs if the first node holds a package or is behind", () => {
+    const first = machineWith({ a: '1', b: '1 2', haproxy: '1' }, { installed: 'c 1 hold installed' });
+    expect(versionsAfter(first, ['b=2'], allPrograms(15), false)).toEqual({ a: '1', b: '2', haproxy: '1' });
+    expect(versionsAfter(first, ['b=2'], allPrograms(15), true)).toEqual({ b: '2', haproxy: '1' });
   });
 
   it('take no name and no version from etcd', () => {
