@@ -32,8 +32,11 @@ function obstacleIn(view: ClusterView, member: string): string | undefined {
   const wal = dataOf(view, member)?.kornak?.wal?.state;
   if (wal === 'ahead' || wal === 'held') return WAL_PROBLEMS[wal];
   if (mayHaveDiverged(view, member)) return 'it is not streaming, and may have commits that the leader lacks';
-  const { role, state } = dataOf(view, leader) ?? {};
-  return role === 'primary' && state === 'running' ? undefined : obstacleWithoutPrimary(view, member);
+  return isHealthyPrimary(dataOf(view, leader)) ? undefined : obstacleWithoutPrimary(view, member);
+}
+
+function isHealthyPrimary(data: Member['data'] | undefined): boolean {
+  return data?.role === 'primary' && data.state === 'running' && hasIntactData(data);
 }
 
 function isBeingOverwritten({ restore }: ClusterView, member: string): boolean {
@@ -43,6 +46,9 @@ function isBeingOverwritten({ restore }: ClusterView, member: string): boolean {
 
 function hasIntactData(data: Member['data'] | undefined): boolean {
   if (data === undefined || data.role === 'uninitialized') return false;
+  // A missing tablespace or WAL directory is also published as `failing`.
+  const unfit = data.kornak?.unfit;
+  if (unfit === 'failing' || unfit === 'stalled') return false;
   const wal = data.kornak?.wal?.state;
   return wal !== 'lost' && wal !== 'unreadable' && wal !== 'incomplete';
 }
@@ -65,7 +71,7 @@ function isOnOlderTimeline(view: ClusterView, member: string): boolean {
 function obstacleWithoutPrimary(view: ClusterView, member: string): string | undefined {
   const last = view.term.value?.name;
   if (last === member) return 'it was the last leader';
-  if (isInSync(view, member)) return 'it is in /sync, and no primary is running that could remove it';
+  if (isInSync(view, member)) return 'it is in /sync, and no healthy primary is running that could remove it';
   if (isOnOlderTimeline(view, member)) return 'it is on an older timeline, and may have commits that the others lack';
   const hasData = (name: string | undefined): boolean => hasIntactData(dataOf(view, name));
   const { voters, quorum } = view.sync.value;
