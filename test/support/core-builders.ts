@@ -14,6 +14,7 @@ import { lsn, type Lsn } from '../../src/core/model/lsn.ts';
 import type { Memory } from '../../src/core/model/memory.ts';
 import { initialMemory } from '../../src/core/model/memory.ts';
 import type { LeaseState, Observation, PeerStatus, Vacancy } from '../../src/core/model/observation.ts';
+import type { Decision } from '../../src/core/model/plan.ts';
 import { type Seen, seen, unknown } from '../../src/core/model/seen.ts';
 
 export const SYSTEM_ID = '7711251641445478941';
@@ -300,3 +301,6 @@ export const runningJob = (job: Job): RunningJob => ({
   progress: undefined,
   cancelled: false,
 });
+
+/** The job that a decision starts. */
+export const jobOf = ({ plan }: Decision): Job | undefined => plan.steps.find((step) => step.kind === 'startJob')?.job;

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
 import { decodeSlotRecord, encodeSlotRecord } from '../../../src/core/layout/slots-key.ts';
-import type { ClusterView, Member, MemberData } from '../../../src/core/model/cluster.ts';
+import type { ClusterView, LastPosition, Member, MemberData } from '../../../src/core/model/cluster.ts';
 import { NO_HEALTH } from '../../../src/core/model/health.ts';
 import type { PrimaryStatus, Slot } from '../../../src/core/model/local-postgres.ts';
 import type { SlotReport } from '../../../src/core/model/logical-slot.ts';
@@ -120,6 +120,11 @@ describe('the leader', () => {
     expect(actions(leading({ config: {} }))).toEqual(['dropSlot']);
   });
 
+  test('creates the record for the first logical slot, and keeps that slot', () => {
+    const first = leading({ slots: [feed(), physicalSlot('b')], cluster: { slots: undefined } });
+    expect([written(first)?.slots, actions(first)]).toEqual([[FEED], []]);
+  });
+
   test('carries no ignored, unfinished or table-copy slot', () => {
     const slots = [feed(), feed({ name: 'pg_1_sync_2_3' }), feed({ name: 'new', confirmedFlushLsn: undefined })];
     const decision = leading({ slots, config: { ...CARRY, ignore_slots: [{ name: 'feed' }] } });
@@ -152,14 +157,17 @@ describe('the leader', () => {
   });
 });
 
-const handover = (lsn: number): Partial<ClusterView> => ({
-  last: { value: { name: 'b', term: 5, timeline: 1, lsn: at(950), final: true }, revision: 9 },
+const handover = (lsn: number, last: Partial<LastPosition> = {}): Partial<ClusterView> => ({
+  last: { value: { name: 'b', term: 5, timeline: 1, lsn: at(950), final: true, ...last }, revision: 9 },
   term: { value: { name: 'a', timeline: 2, from: { timeline: 1, lsn: at(lsn) } }, revision: 10 },
 });
 
 test.for<[string, Given, string | undefined]>([
   ['a switchover', { cluster: handover(1000) }, undefined],
   ['a shutdown whose WAL did not all arrive', { cluster: handover(920) }, 'ahead'],
+  ["another member's shutdown", { cluster: handover(1000, { name: 'c' }) }, 'ahead'],
+  ['a shutdown on another timeline', { cluster: handover(1000, { timeline: 2 }) }, 'ahead'],
+  ['a crash after the last published position', { cluster: handover(1000, { final: false }) }, 'ahead'],
   ['a crash', {}, 'ahead'],
   ['a crash, if the slot waited for it', { record: { slots: [{ ...FEED, waitsFor: ['a'] }] } }, undefined],
   ['a crash, if the slot waited for another', { record: { slots: [{ ...FEED, waitsFor: ['c'] }] } }, 'ahead'],
@@ -192,6 +200,18 @@ describe('an inactive slot', () => {
     const config = { kornak: { ...CARRY.kornak, slot_away_delay: '2h' } };
     expect(written(leading({ ...filling, config }))?.slots).toMatchObject([{ idleAt: undefined, dropping: 'disk' }]);
     expect(written(leading({ ...filling, config, mem: stalled(900, 7_200_000) }))?.slots[0]?.idleAt).toBe(at(900));
+  });
+
+  test.for([
+    [[1], undefined],
+    [[1, 100], undefined],
+    [[1, 1], 'disk'],
+  ] as const)('with %j GB free on the replicas: %s', ([free, dropping]) => {
+    const replicas = free.map((gb, n) =>
+      member(`r${n}`, { kornak: { protocol: 1, can: ['slots'], walFreeMiB: gb * 1024 } }),
+    );
+    const decision = leading({ ...filling, freeBytes: 100 * GB, cluster: { members: [reporting('a'), ...replicas] } });
+    expect(written(decision)?.slots).toMatchObject([{ dropping }]);
   });
 
   test('is given up before wraparound', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
-import { down, member, memory, observation, SYSTEM_ID, view } from '../../support/core-builders.ts';
+import { at, down, leaderKey, member, memory, observation, SYSTEM_ID, view } from '../../support/core-builders.ts';
 
 const absent = { value: undefined, revision: 0 };
 const claimed = { value: SYSTEM_ID, revision: 5 };
@@ -30,7 +30,15 @@ describe('existing data under a cluster name that was never used', () => {
 
 test.each<[string, Partial<ClusterView>]>([
   ['a cluster that had a leader', { term: { value: undefined, revision: 3 } }],
+  ['a cluster that has a leader', { leader: leaderKey('b') }],
+  ['a cluster that Patroni has led', { status: { ...view().status, optime: at(1000) } }],
   ['a cluster with another member, which could initialize an empty one', { members: [member('a'), member('b')] }],
 ])('a failed start keeps the name of %s', (_, cluster) => {
   expect(stepsFor({ initialize: claimed, ...cluster }, 'did not start')).not.toContain('cancelInitialize');
+});
+
+test("a refused login does not release another cluster's name", () => {
+  expect(stepsFor({ initialize: { ...claimed, value: '7000000000000000001' } }, undefined, 'refused')).toEqual([
+    'exit',
+  ]);
 });

@@ -87,6 +87,15 @@ describe('a server that was running before any agent', () => {
   ]);
 });
 
+test.each([
+  ['a leader', { leader: leaderKey('b') }],
+  ['a system identifier', { initialize: view().initialize }],
+  ['an earlier term', { term: view().term }],
+  ['/sync', { sync: { ...view().sync, revision: 5 } }],
+])('an unmanaged primary is fenced, not made the leader, if etcd has %s', (_, keys) => {
+  expect(decide(unmanaged({ postgres: primary(), cluster: { ...BLANK, ...keys } }), memory()).rule).toBe('F30');
+});
+
 describe('the slots of a server that is taken over', () => {
   const slots = [
     physicalSlot('b'),
@@ -112,6 +121,21 @@ describe('the slots of a server that is taken over', () => {
     expect(decide({ ...obs, self: { ...obs.self, isFromPatroni: true } }, memory()).plan.steps).toMatchObject([
       { kind: 'writeConfig', value: { ignore_slots: [{ name: 'busy' }] } },
     ]);
+  });
+
+  test("include an idle logical slot, also on Patroni's server, unless it is carried", () => {
+    const postgres = standby({
+      slots: [physicalSlot('busy', { active: true }), physicalSlot('feed', { kind: 'logical' })],
+    });
+    const steps = (carry_logical_slots: boolean) => {
+      const obs = unmanaged({
+        postgres,
+        cluster: view({ leader: leaderKey('b'), config: configKey({ kornak: { carry_logical_slots } }) }),
+      });
+      return decide({ ...obs, self: { ...obs.self, isFromPatroni: true } }, memory()).plan.steps;
+    };
+    expect(steps(false)).toMatchObject([{ value: { ignore_slots: [{ name: 'busy' }, { name: 'feed' }] } }]);
+    expect(steps(true)).toMatchObject([{ value: { ignore_slots: [{ name: 'busy' }] } }]);
   });
 
   test('are reported, and are not added again after an operator has removed them', () => {

@@ -4,6 +4,7 @@ import {
   configKey,
   down,
   held,
+  jobOf,
   leaderKey,
   member,
   memory,
@@ -11,6 +12,7 @@ import {
   observation,
   peerStatus,
   primary,
+  RELEASED,
   runningJob,
   sender,
   standby,
@@ -40,7 +42,7 @@ const on1 = (lsn: number): WalPosition => ({ timeline: 1, lsn: at(lsn) });
 const sync = (leader: string, ...voters: string[]) => ({ value: syncOf(leader, voters), revision: 7 });
 const waited = (ms: number): Partial<Memory> => ({ candidateSinceMs: NOW_MS - ms });
 const forced = (candidate: string) => ({ failover: { value: { candidate }, revision: 60 } });
-const jobOf = ({ plan }: Decision) => plan.steps.find((step) => step.kind === 'startJob')?.job;
+const reportOf = ({ plan }: Decision) => plan.publish?.kornak?.wal;
 const reporting = (name: string, wal: WalReport) => member(name, { kornak: { protocol: 1, can: ['pledge'], wal } });
 const config = configKey({ synchronous_mode: true, kornak: { last_leader_wait: 20 } });
 
@@ -83,7 +85,7 @@ describe('a primary after the crash of a backend', () => {
     );
 
   test('has its WAL checked before recovery', () => {
-    expect(crashed({ isWalChecked: false }).rule).toBe('K50');
+    expect(jobOf(crashed({ isWalChecked: false }))).toEqual({ kind: 'checkWal' });
     expect(crashed({ isWalChecked: false }, { cluster: unknown('down') }).rule).toBe('K50');
   });
 
@@ -133,7 +135,11 @@ describe('a primary after the crash of a backend', () => {
 
   test('resigns if a standby or its own memory shows more WAL', () => {
     expect(crashed({}, { peers: answers(2_000) }).rule).toBe('K20');
-    expect(crashed({ flushed: on1(2_000) }).rule).toBe('K20');
+    expect(crashed({ flushed: on1(2_000) })).toMatchObject({
+      rule: 'K20',
+      plan: { steps: [{ kind: 'releaseKey' }] },
+      memory: { resignedTerm: 10 },
+    });
     expect(crashed({ flushed: on1(2_000) }, { cluster: unknown('down') }).rule).toBe('K40');
   });
 
@@ -180,6 +186,17 @@ describe('a crashed primary whose WAL cannot be checked', () => {
 
   test.each([
     ['without a synchronous standby', { cluster: clusterWith({ sync: sync('a') }) }, {}],
+    [
+      'if too few standbys for an election answer',
+      { cluster: clusterWith({ sync: { value: syncOf('a', ['b', 'gone'], 1), revision: 7 } }) },
+      {},
+    ],
+    [
+      'if the standby may not lead',
+      { cluster: clusterWith({ members: [member('b', { tags: { nofailover: true } })] }) },
+      {},
+    ],
+    ['at once without etcd, if it had no synchronous standby', { cluster: unknown('down') }, { syncNamesSeen: '' }],
     ['after ten seconds without etcd', { cluster: unknown('down'), ended: { ...ended, endedMs: NOW_MS - 10_000 } }, {}],
     ['if commits did not wait for the standby', {}, { synchronousCommit: 'local' }],
   ])('recovers in place %s', (_, more, mem) => {
@@ -255,14 +272,34 @@ describe('a last leader that went backwards', () => {
     for (const name of ['a', 'b']) expect(booted(forced(name)).rule).toBe('D70');
   });
 
+  test.each([{ leader: 'a' }, { scheduledAt: '2030-01-01T00:00:00+00:00' }])(
+    'does not take a request with %j as consent to the loss',
+    (request) => {
+      expect(booted({ failover: { value: { candidate: 'b', ...request }, revision: 60 } }).rule).toBe('K40');
+    },
+  );
+
+  test('starts at once only if it knows of no other member', () => {
+    const ruleWith = (...retainSlots: string[]) =>
+      booted({ sync: sync('a'), members: [member('a')], status: { ...view().status, retainSlots } }).rule;
+    expect([ruleWith('a'), ruleWith('a', 'b')]).toEqual(['D70', 'K40']);
+  });
+
+  test('is checked before the crash recovery for a rewind, which would hide the loss', () => {
+    const replaced = { leader: leaderKey('b', 30), members: [member('b', { role: 'primary' })] };
+    expect(booted(replaced, { crashedWal: undefined, isWalChecked: false }).rule).toBe('K50');
+  });
+
   test('waits for last_leader_wait if /sync names none', () => {
     expect([19_000, 20_000].map((ms) => booted({ sync: sync('a') }, waited(ms)).rule)).toEqual(['K40', 'D70']);
   });
 
-  test('leads an asynchronous cluster after that wait, however much it lost', () => {
+  test('leads an asynchronous cluster only after that wait, however much it lost', () => {
     const cluster = view({ members: [member('a')], last: lastOf('a', 50_000_000), votes: [voteOf('a', 1_000)] });
     const postgres = standby({ receivedLsn: at(1_000), replayedLsn: at(1_000), mayLackWal: true });
     expect(decide(observation({ cluster, postgres }), memory(waited(900_000))).rule).toBe('V80');
+    const withReplica = { ...cluster, members: [member('a'), member('b')] };
+    expect(decide(observation({ cluster: withReplica, postgres }), memory()).rule).toBe('V26');
   });
 
   test('is cloned, also if only the fork proves the loss', () => {
@@ -325,6 +362,55 @@ describe('a restarted voter', () => {
     expect(electing(ahead, electing(ahead, stalled).memory).rule).toBe('V30');
   });
 
+  test('keeps a source that is new, or still sends WAL', () => {
+    const first = electing(ahead, { progress: { ...at1000, atMs: 0 } }).memory;
+    const sending = { walFetch: { term: 10, source: 'c', sinceMs: 0, failed: [] } };
+    const fetching = standby({ ...STREAMING, upstream: { host: 'c', port: 5432 } });
+    for (const mem of [first, sending])
+      expect(electing(ahead, mem, fetching)).toMatchObject({
+        rule: 'V09',
+        plan: { steps: [] },
+        memory: { walFetch: { source: 'c' } },
+      });
+  });
+
+  test('must reach the position that it had, or voted with, before the restart', () => {
+    expect(electing(alone, { ...waited(900_000), flushed: on1(2_000) }).rule).toBe('V26');
+    expect(electing({ ...alone, votes: [voteOf('a', 2_000)] }, waited(900_000)).rule).toBe('V26');
+  });
+
+  test('fetches after its vote only if WAL is known to be missing', () => {
+    const fetches = (lsn: number) => electing({ votes: [voteOf('a', lsn), ...ahead.votes] }).rule === 'V09';
+    expect([1_000, 1_500].map(fetches)).toEqual([false, true]);
+  });
+
+  test('votes despite missing WAL only if another member in /sync has voted with it', () => {
+    const ruleWith = (name: string, lsn: number) =>
+      electing({ ...alone, last: lastOf('b', 2_000), votes: [voteOf(name, lsn)] }, waited(900_000)).rule;
+    expect([ruleWith('b', 2_000), ruleWith('b', 1_999), ruleWith('c', 2_000)]).toEqual(['V30', 'V26', 'V26']);
+  });
+
+  test('publishes the state and the end of its WAL during an election', () => {
+    const unreadable = standby({ receivedLsn: at(2_000), hasUnreadableWal: true });
+    const end = on1(1_000);
+    expect(reportOf(electing({}))).toEqual({ state: 'unverified', end });
+    expect(reportOf(electing({ last: lastOf('b', 2_000) }))).toEqual({ state: 'incomplete', end });
+    expect(reportOf(electing({}, { unreadableSinceMs: 0 }, unreadable))).toEqual({ state: 'unreadable', end });
+    for (const quiet of [
+      electing({}, {}, unreadable),
+      electing({ leader: leaderKey('b') }),
+      electing({ sync: sync('b', 'c') }),
+    ])
+      expect(reportOf(quiet)).toBeUndefined();
+  });
+
+  test('without /sync, lets a member that can read more WAL go first for a while', () => {
+    const postgres = standby({ receivedLsn: at(3_000), hasUnreadableWal: true });
+    const cluster = view({ votes: [voteOf('a', 3_000), ...ahead.votes] });
+    const obs = observation({ cluster, postgres, vacancy: RELEASED });
+    expect([9_999, 10_000].map((ms) => decide(obs, memory(waited(ms))).rule === 'V62')).toEqual([true, false]);
+  });
+
   test('neither votes nor leads below the confirmed position', () => {
     const short = { ...alone, last: lastOf('b', 2_000) };
     const voted = { ...short, votes: [voteOf('a', 1_000)] };
@@ -342,11 +428,23 @@ describe('a restarted voter', () => {
       'V22',
       'V30',
     ]);
+    const restart = electing(ahead, mem, postgres);
+    expect([restart, electing(ahead, restart.memory, postgres)].map((each) => jobOf(each)?.kind)).toEqual([
+      'stop',
+      undefined,
+    ]);
+    for (const change of [forced('c'), { sync: sync('b', 'c') }, { votes: [] }])
+      expect(electing({ ...ahead, ...change }, mem, postgres).rule).not.toBe('V22');
   });
 
-  test('gets an upstream if it cannot finish starting', () => {
+  test('gets an upstream if it cannot finish starting, unless it has voted or was the primary', () => {
     const postgres = { ...standby(), sql: unknown('starting'), starting: true };
-    expect(electing(ahead, { startingSinceMs: NOW_MS - 10_000 }, postgres).rule).toBe('K05');
+    const slow = { startingSinceMs: NOW_MS - 10_000 };
+    const first = electing(ahead, slow, postgres);
+    expect(jobOf(first)).toMatchObject({ kind: 'follow', follow: { member: 'c', slot: undefined }, isStarting: true });
+    expect(electing({ votes: [voteOf('a', 900), ...ahead.votes] }, slow, postgres).rule).not.toBe('K05');
+    for (const mem of [first.memory, { ...slow, crashedWal: on1(2_000) }])
+      expect(electing(ahead, mem, postgres).rule).not.toBe('K05');
     expect(electing(ahead, {}, postgres).plan.steps).toEqual([]);
   });
 });
@@ -376,6 +474,53 @@ describe('a replica with WAL that the leader lacks', () => {
       return job?.kind === 'recordDivergence' ? job.protect === true : job;
     });
     expect(isProtected).toEqual([true, true, false, false, false]);
+  });
+
+  test('publishes that it is held, so that no restore overwrites it', () => {
+    const recorded = {
+      id: '1',
+      verdict: 'diverged',
+      isHeld: true,
+      isProtected: true,
+      leader: 'b',
+      atMs: NOW_MS,
+    } as const;
+    expect(reportOf(decide(observation({ cluster: view(led), postgres: stopped }), memory({ recorded })))).toEqual({
+      state: 'held',
+    });
+  });
+
+  describe('on the same timeline', () => {
+    const postgres = { ...standby(), isAheadOfPrimary: true } as const;
+    const ahead = (more: Partial<ClusterView>, obs: Partial<Observation> = {}): Decision =>
+      decide(observation({ cluster: view({ ...led, ...more }), postgres, ...obs }), memory());
+
+    test('refuses a restart, also without etcd', () => {
+      const requests = [{ kind: 'restart', id: 1, wish: {} }] as const;
+      expect(ahead({}, { requests }).plan.steps).toMatchObject([{ kind: 'answer', ok: false }]);
+      expect(ahead({}, { requests, cluster: unknown('down') }).plan.steps).toMatchObject([
+        { kind: 'answer', ok: false },
+      ]);
+    });
+
+    test('leaves /sync', () => {
+      expect(ahead({ sync: sync('b', 'a') }).plan.publish?.tags).toMatchObject({ nosync: true });
+    });
+
+    test('is neither repaired nor started because of a manual failover', () => {
+      expect(ahead(forced('c')).rule).toBe('K10');
+      expect(
+        ahead({ ...forced('c'), leader: undefined }, { postgres: { ...stopped, isAheadOfPrimary: true } }).rule,
+      ).toBe('K10');
+    });
+
+    test('leads only if an operator names it', () => {
+      const vacant = { leader: undefined, history: view().history, votes: [voteOf('a', 1_000)] };
+      const rules = [{}, forced('c'), forced('a')].map(
+        (request) => ahead({ ...vacant, ...request }, { vacancy: RELEASED }).rule,
+      );
+      expect(rules).toEqual(['K10', 'V62', 'V80']);
+    });
   });
 
   test('is disconnected and not started again if it is ahead on the same timeline', () => {

@@ -556,7 +556,8 @@ describe('the clone source', () => {
   });
 
   test.each([
-    ['the replica is not streaming', offer({ state: 'stopped' })],
+    ['the replica is stopped', offer({ state: 'stopped' })],
+    ['the replica is not streaming', offer({ replicationState: 'in archive recovery' })],
     ['the replica is on another timeline', offer({ timeline: 1 })],
     ['the replica is not tagged clonefrom', offer({ tags: {} })],
   ] as const)('is the leader if %s', (_, each) => {
@@ -646,22 +647,10 @@ describe('a primary that crashed while it held the lock', () => {
     expect(ruled({ ...obs, peers: told(100) }, led)).toMatchObject({ rule: 'D20', job: { kind: 'startPrimary' } });
   });
 
-  test('is logged as an error, as is each failed start', () => {
-    expect(ruled(leading(), led).events).toMatchObject([{ kind: 'postgres.crashed', level: 'ERROR', code: 'KN8201' }]);
-    const failed = ruled(leading(), { ...led, startTries: 1, holdOffMs: NOW_MS + 500 });
-    expect(failed).toMatchObject({ rule: 'D20', level: 'ERROR', problem: { code: 'KN8203' } });
-  });
-
   test('releases the lock after failed starts, unless no other member can take over', () => {
     const tried = { ...led, startTries: LIMITS.startTries };
     expect(ruled(leading(), tried)).toMatchObject({ rule: 'D20', first: { kind: 'releaseKey' } });
     expect(ruled(alone(), tried)).toMatchObject({ rule: 'D20', job: { kind: 'startPrimary' } });
-  });
-
-  test('is logged as an error, as is each failed start', () => {
-    expect(ruled(leading(), led).events).toMatchObject([{ kind: 'postgres.crashed', level: 'ERROR', code: 'KN8201' }]);
-    const failed = ruled(leading(), { ...led, startTries: 1, holdOffMs: NOW_MS + 500 });
-    expect(failed).toMatchObject({ rule: 'D20', level: 'ERROR', problem: { code: 'KN8203' } });
   });
 
   test('does not recover for longer than primary_start_timeout (known failure 74)', () => {

@@ -4,12 +4,14 @@ import { contenders } from '../../../src/core/election/contenders.ts';
 import { whyNoPrimary } from '../../../src/core/explain/no-primary.ts';
 import { decodeRestore, encodeRestore } from '../../../src/core/layout/restore-key.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
-import type { RestorePhase } from '../../../src/core/model/restore.ts';
+import { isFreshlyUpgraded, type RestorePhase } from '../../../src/core/model/restore.ts';
 import {
   at,
   configKey,
+  control,
   down,
   held,
+  jobOf,
   leaderKey,
   member,
   memory,
@@ -77,6 +79,19 @@ describe('stopping the cluster', () => {
       steps: ['releaseKey'],
     },
     {
+      name: 'so does a leader that was elected after the request',
+      obs: observation({
+        cluster: during('stopping', 'b', {
+          leader: leaderKey('a', 20),
+          term: { value: { name: 'a', timeline: 6 }, revision: 20 },
+        }),
+        postgres: stopped,
+        lease: held(20),
+      }),
+      rule: 'Q20',
+      steps: ['releaseKey'],
+    },
+    {
       name: 'a replica keeps receiving WAL while there is a leader',
       obs: observation({ cluster: during('stopping', 'b', { leader: leaderKey('b') }), postgres: standby() }),
       rule: 'Q30',
@@ -102,6 +117,13 @@ describe('stopping the cluster', () => {
     },
   ]);
 
+  test('only a clean shutdown is published as the end of the WAL', () => {
+    const steps = (postgres: typeof stopped) =>
+      decide(observation({ cluster: during('stopping', 'b', leading), postgres, lease: held() }), memory()).plan.steps;
+    expect(steps(stopped)).toMatchObject([{ kind: 'releaseKey', optime: at(900) }]);
+    expect(steps(down())).toMatchObject([{ kind: 'releaseKey', optime: undefined }]);
+  });
+
   test('preparing a copy does not affect the primary', () => {
     const obs = observation({ cluster: during('preparing', 'a', leading), postgres: primary(), lease: held() });
     expect(decide(obs, memory()).rule).toMatch(/^P/);
@@ -118,8 +140,26 @@ describe('starting the restored data', () => {
     expect([rule, plan.steps]).toMatchObject(['Q40', [{ kind: 'takeKey', takeOver: { timeline: 5 } }]]);
   });
 
+  test('a pending repair of the replaced data does not apply to it', () => {
+    const mem = memory({ reclone: { cause: 'broken', why: '', fromLeader: false } });
+    expect(
+      decide(observation({ cluster: during('starting', 'a'), postgres: restoredData }), mem).memory.reclone,
+    ).toBeUndefined();
+  });
+
+  test('only data of the replaced cluster is moved aside, and only once its server has stopped', () => {
+    const cluster = after({ leader: leaderKey('b') }, OTHER_ID);
+    const replaced = down({ systemId: OTHER_ID }, true);
+    const servers = [restoredData, { ...standby(), data: replaced.data }, replaced];
+    const jobs = servers.map((postgres) => jobOf(decide(observation({ cluster, postgres }), memory()))?.kind);
+    expect(jobs).toEqual([undefined, 'stop', 'setAside']);
+  });
+
   test.each([
     ['other data', during('starting', 'a'), stopped],
+    ['data that was not shut down cleanly', during('starting', 'a'), down({ checkpointTimeline: 5 })],
+    ['a timeline that is not reserved', during('starting', 'a', { term: view().term }), restoredData],
+    ['a timeline that was not restored', during('starting', 'a', { term: view().term }), stopped],
     ['maintenance mode', during('starting', 'a', { config: configKey({ pause: true }) }), restoredData],
   ])('the lock is not acquired with %s', (_, cluster, postgres) => {
     expect(decide(observation({ cluster, postgres }), memory()).rule).not.toBe('Q40');
@@ -180,4 +220,14 @@ describe('after a restore', () => {
 test('the restore key is read back as written', () => {
   const record = { run: { id: 'r1', member: 'a', phase: 'starting' }, restored: RESTORED } as const;
   expect(decodeRestore(encodeRestore(record))).toEqual({ value: record });
+});
+
+test('data counts as freshly upgraded only if it has not run since', () => {
+  const restored = { ...RESTORED, checkpoint: '0/384' };
+  const cluster = view({ restore: { value: { run: undefined, restored }, revision: 9 } });
+  const changes = [{}, { state: 'in production' }, { checkpointTimeline: 6 }] as const;
+  const results = changes.map((change) =>
+    isFreshlyUpgraded(cluster, control({ state: 'shut down', checkpointTimeline: 5, ...change })),
+  );
+  expect(results).toEqual([true, false, false]);
 });

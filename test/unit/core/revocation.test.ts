@@ -813,3 +813,8 @@ describe('under a long lease', () => {
     expect(ruleOf(rearmed({ grantedMs: 30_000, sinceMs: NOW_MS - 700 }))).toBe('V10');
   });
 });
+
+test('a restarted voter that is behind another neither votes nor fetches while the leader key exists', () => {
+  const decision = run({ ...cutOff, status: { mayLackWal: true }, cluster: led({ votes: [voteOf('c', 2000)] }) });
+  expect([decision.rule, decision.plan.steps]).toEqual(['V26', []]);
+});

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type Candidate, chooseLeader } from '../../../../src/core/explain/survivors.ts';
+import { type Candidate, chooseLeader, lostPosition, possibleLoss } from '../../../../src/core/explain/survivors.ts';
 import { RECOVER_ERRORS } from '../../../../src/errors/features/recover.ts';
 import { at, SYSTEM_ID, view } from '../../../support/core-builders.ts';
 
@@ -26,5 +26,34 @@ describe('a recovery after a restore', () => {
   test('reports restored data whose WAL is unreadable as damaged, not as absent', () => {
     const damaged = survivor('b', 4, 50, { applied: { timeline: 5, lsn: at(100) } });
     expect(chooseLeader([outdated, damaged], cluster)).toMatchObject({ code: 'KN2616' });
+  });
+});
+
+describe('the node to continue from', () => {
+  const intact = survivor('a', 2, 500);
+
+  test('is not chosen while another has data that cannot even be identified', () => {
+    const unknown = { name: 'b', tags: {}, systemId: undefined, why: 'I/O error' };
+    expect(chooseLeader([intact, unknown], view())).toEqual(
+      RECOVER_ERRORS.unreadable({ name: 'b', detail: 'I/O error' }),
+    );
+  });
+
+  test('is on the newest timeline, wherever the older ones began', () => {
+    expect(chooseLeader([survivor('b', 1, 900, { fork: at(0) }), intact], view())).toBe(intact);
+  });
+});
+
+describe('the loss that a recovery reports', () => {
+  const last = { name: 'a', term: 10, timeline: 2, lsn: at(900), final: false };
+  const cluster = view({ last: { value: last, revision: 20 } });
+
+  test('includes WAL that the node itself had published', () => {
+    expect(['a', 'b'].map((name) => lostPosition(survivor(name, 2, 500), cluster))).toEqual([last, undefined]);
+  });
+
+  test('relies on the former primary only if its data is on the last timeline', () => {
+    expect(possibleLoss(survivor('a', 2, 900), ['b'], cluster)).toContain('has every commit');
+    expect(possibleLoss(survivor('a', 1, 900), ['b'], cluster)).not.toContain('has every commit');
   });
 });

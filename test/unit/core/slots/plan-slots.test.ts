@@ -163,6 +163,11 @@ describe('how far a slot is advanced', () => {
 describe('permanent logical slots', () => {
   test.each<[string, Given, readonly string[]]>([
     ['are created on the primary', { wanted: [logical('l')] }, ['create l']],
+    [
+      'are kept if PostgreSQL synchronizes only other slots',
+      { ...onStandby, syncsSlots: true, wanted: [logical('l')], actual: [decoding('l')] },
+      ['decode l to 800'],
+    ],
     ['are not created on a standby', { ...onStandby, wanted: [logical('l')] }, []],
     [
       'advance on a standby to the leader’s position',
