@@ -24,6 +24,7 @@ describe.skipIf(isSkipped)('from Debian 12 to 13', { timeout: 900_000 }, () => {
   let client: Client;
   /** In the order of their upgrades. The last one starts as the primary. */
   let [first, second, last] = [3, 2, 1];
+  let beforeRebuild: string;
   let isInserting = false;
   let inserting: Promise<void> | undefined;
 
@@ -65,7 +66,9 @@ describe.skipIf(isSkipped)('from Debian 12 to 13', { timeout: 900_000 }, () => {
       sed -i 's|${REPOSITORY}|/srv/bookworm|' /etc/apt/sources.list; apt-get -qq update
       dpkg --remove postgresql; echo 'th_TH.UTF-8 UTF-8' > /etc/locale.gen; locale-gen`);
     await installRelease(lab, '0.5.0');
-    client = lab.client(await lab.apply(clusterFile(NODES, 'backup: {repository: {path: /mnt/backups}}\n')));
+    client = lab.client(
+      await lab.apply(clusterFile(NODES, 'backup: {repository: {path: /mnt/backups}, retention: {full: 9}}\n')),
+    );
     await client.startWriting();
     await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
   }, BUILD_TIMEOUT_MS + 900_000);
@@ -104,6 +107,7 @@ describe.skipIf(isSkipped)('from Debian 12 to 13', { timeout: 900_000 }, () => {
   });
 
   test('the switchover rebuilds the indexes, and no duplicate gets in', async () => {
+    beforeRebuild = new Date().toISOString();
     isInserting = true;
     inserting = insertDuplicates();
     await follow('3. Switch over');
@@ -127,10 +131,11 @@ describe.skipIf(isSkipped)('from Debian 12 to 13', { timeout: 900_000 }, () => {
     for (const node of NODES) expect(await sql(node, 'SHOW server_version')).toMatch(/^17\..*deb13/);
   });
 
-  test('a backup restores', async () => {
-    await sql(second, `SELECT pg_create_restore_point('intact'); DELETE FROM names`);
-    await lab.node(second).run('kornakctl restore --to-name intact --force');
-    expect(await sql(await lab.leader(1), 'SELECT count(*) FROM names')).toBe('2000');
-    await expectIntact(NODES);
+  test('a backup from Debian 12 restores, and its indexes are rebuilt again', async () => {
+    await lab.node(second).run('kornakctl backup drill');
+    await lab.node(second).run(`kornakctl restore --to-time ${beforeRebuild} --force`);
+    await client.acknowledges();
+    expect(await client.sql('SELECT count(*) FROM names')).toBe('2000');
+    await expectIntact([await lab.leader(1)]);
   });
 });
