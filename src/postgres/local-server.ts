@@ -7,7 +7,7 @@ import type { ServerTrouble } from '../core/model/healing.ts';
 import type { RemoteServer, RemoteState } from '../core/model/inspection.ts';
 import type { LocalPostgres, PostmasterId, SqlStatus, Upstream } from '../core/model/local-postgres.ts';
 import type { Lsn } from '../core/model/lsn.ts';
-import { type Seen, seen, unknown, known } from '../core/model/seen.ts';
+import { type Seen, seen, unknown } from '../core/model/seen.ts';
 import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
 import { Installation } from './control/installation.ts';
@@ -53,7 +53,6 @@ import { jobHas } from '../core/model/job-kinds.ts';
 import { AheadWatch } from './diagnosis/ahead-watch.ts';
 import { isCrashedPrimary } from '../core/recovery/divergence.ts';
 import { FitnessChecks } from './fitness/fitness-checks.ts';
-import type { LocalFitness } from '../core/model/fitness.ts';
 
 /** While the server is running, pg_control is reread only this often. */
 const CONTROL_FRESH_MS = 5_000;
@@ -164,7 +163,7 @@ export class LocalServer implements Postgres {
       loginRefused: this.#loginRefused,
       trouble,
       health: this.#health(postmaster),
-      fitness: this.#considerFitness({ data, postmaster, sql }),
+      fitness: this.#fitness.consider({ data, postmaster, sql }, this.#jobKind, this.#configuration),
       brokenSlots,
       slotsWithoutWal: this.#logicalSlots.withoutWal(sql),
       pauseNoted: isPauseNoted(this.#options),
@@ -326,18 +325,6 @@ export class LocalServer implements Postgres {
     this.#disks.close();
     this.#fitness.volumes.close();
     this.collations.noteRole(false);
-  }
-
-  /** Also closes or opens a running primary, if the need for a rebuild has changed. */
-  #considerFitness(observed: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>): LocalFitness {
-    const { isClosed } = this.#configuration;
-    // Applications must not wait for the checkpoint after a promotion.
-    const job = isClosed && this.#jobKind === 'checkpoint' ? undefined : this.#jobKind;
-    const fitness = this.#fitness.consider(observed, job, isClosed);
-    const { postmaster, sql } = observed;
-    if (postmaster !== undefined && known(sql)?.kind === 'primary' && job === undefined)
-      this.#configuration.updateClosure(() => reload(postmaster));
-    return fitness;
   }
 
   /** Earlier log messages do not count against a primary or a streaming standby. */

@@ -102,13 +102,16 @@ export class CollationProtection {
     if (this.rejectedRoles !== undefined) this.#watch.readAgain();
   }
 
-  /** Call it whenever the server has answered. `isClosed`: it has been told to reject the applications. */
+  /** Call it whenever the server has answered. `isClosed`: its files reject the applications. */
   consider(isClosed: boolean): void {
     const found = this.#watch.findings;
     if (found === undefined) return;
     if (found !== this.#judged) this.#judge(found);
     if (this.rejectedRoles === undefined) return this.#stopRebuild();
-    if (!this.#isPrimary || !isClosed || !found.isComplete || this.#running !== undefined) return;
+    if (this.#isPrimary && isClosed && found.isComplete && this.#running === undefined) this.#rebuildIfDue(found);
+  }
+
+  #rebuildIfDue(found: Findings): void {
     const nowMs = this.#options.clock.bootMs();
     this.#closedSinceMs ??= nowMs;
     const mayHandOver = this.#prefersHandover() && this.#context?.hasSuccessor !== false;

@@ -83,7 +83,7 @@ export class ConfigurationFiles {
   #syncPeriod: number | undefined = 0;
   readonly #rolesToReject: () => RejectedRoles;
   #settings: ServerSettings | undefined;
-  /** From the last write that the server was told to read. */
+  /** From the last write that the server was signalled to read. */
   #rejectedRoles: RejectedRoles;
   #closureDueMs = 0;
 

@@ -10,6 +10,8 @@ import { TablespaceProbe } from './tablespace-probe.ts';
 import { VolumeWatch } from './volume-watch.ts';
 import type { Installation } from '../control/installation.ts';
 import { CollationProtection } from '../collations/collation-protection.ts';
+import type { ConfigurationFiles } from '../conf/configuration-files.ts';
+import { reload } from '../jobs/reload.ts';
 
 /** The background checks of whether this member could serve as the primary. */
 export class FitnessChecks {
@@ -34,9 +36,11 @@ export class FitnessChecks {
   consider(
     observed: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>,
     job: JobKind | undefined,
-    isClosed: boolean,
+    files: ConfigurationFiles,
   ): LocalFitness {
-    if (this.#isMonitored && job === undefined) this.#start(observed, isClosed);
+    // Applications must not wait for the checkpoint after a promotion.
+    const isIdle = job === undefined || (job === 'checkpoint' && files.isClosed);
+    if (this.#isMonitored && isIdle) this.#start(observed, files);
     return {
       missingVolumes: this.volumes.missing,
       isCheckingVolumes: this.volumes.isChecking,
@@ -46,7 +50,10 @@ export class FitnessChecks {
     };
   }
 
-  #start({ data, postmaster, sql }: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>, isClosed: boolean): void {
+  #start(
+    { data, postmaster, sql }: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>,
+    files: ConfigurationFiles,
+  ): void {
     const status = known(sql);
     if (postmaster === undefined || status !== undefined) this.collations.noteRole(status?.kind === 'primary');
     if (postmaster === undefined) return this.volumes.consider(data.kind === 'cluster' ? 'stopped' : 'noCluster');
@@ -54,6 +61,7 @@ export class FitnessChecks {
     this.#tablespaces.consider(this.volumes.tablespaces);
     if (status === undefined) return;
     this.#compatibility.consider(postmaster);
-    this.collations.consider(isClosed);
+    this.collations.consider(files.isClosed);
+    if (status.kind === 'primary') files.updateClosure(() => reload(postmaster));
   }
 }
