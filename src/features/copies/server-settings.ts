@@ -1,10 +1,11 @@
 // The settings of a server on a copy: what isolates it, and what it needs from the original.
+import { randomUUID } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { confLine } from '../../postgres/conf/postgresql-conf.ts';
 import { confNamesOf, confPathOf } from '../../postgres/options.ts';
 import { lastLines } from '../../system/run-program.ts';
-import { exists } from '../../system/write-file.ts';
+import { exists, removeFile, replaceFile } from '../../system/write-file.ts';
 import {
   configuredParameter,
   configuredParameters,
@@ -12,7 +13,9 @@ import {
   type Host,
   postgresProgram,
   runAsPostgres,
+  readAsPostgres,
 } from './host.ts';
+import { withoutUnknownDefault } from '../../postgres/slots/standby-slots.ts';
 
 export type Parameters = Readonly<Record<string, string>>;
 
@@ -123,7 +126,17 @@ export async function refusedSettings(host: Host): Promise<string | undefined> {
   const { dataDir, member } = host;
   const file = confPathOf({ ...member.config().postgresql, dataDir });
   if (!(await exists(file)) || !(await exists(dataDir))) return undefined;
-  const args = ['-C', 'port', '-D', dataDir, `--config_file=${file}`];
+  const text = (await readAsPostgres(host, file)) ?? '';
+  const adapted = withoutUnknownDefault(text, host.binaries.majorVersion);
+  if (adapted === text) return refusalOf(host, file);
+  // Includes are relative to the file.
+  const trial = `${file}.${randomUUID()}`;
+  await replaceFile({ path: trial, mode: 0o600, owner: member.runAs }, adapted);
+  return (await refusalOf(host, trial).finally(() => removeFile(trial)))?.replaceAll(trial, file);
+}
+
+async function refusalOf(host: Host, file: string): Promise<string | undefined> {
+  const args = ['-C', 'port', '-D', host.dataDir, `--config_file=${file}`];
   const result = await runAsPostgres(host, { program: postgresProgram(host, 'postgres'), args }, ASK_MS);
   return hasSucceeded(result) ? undefined : lastLines(result.stderr, 20).replaceAll(/^.*?[A-Z]+: {2}/gm, '');
 }

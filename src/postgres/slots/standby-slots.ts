@@ -16,3 +16,8 @@ export async function standbySlotsDefault(
   const slots = standbySlotsFor(syncNames, await readdir(join(dataDir, 'pg_replslot')));
   return [['synchronized_standby_slots', slots.join()]];
 }
+
+/** A generated postgresql.conf as it would be for this version. The default precedes the include, and a user's value follows it. */
+export function withoutUnknownDefault(conf: string, majorVersion: number): string {
+  return majorVersion < SINCE_VERSION ? conf.replace(/^synchronized_standby_slots = .*(?=\ninclude )/m, '') : conf;
+}

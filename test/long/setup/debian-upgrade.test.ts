@@ -30,7 +30,7 @@ describe.skipIf(isSkipped)('from Debian 12 to 13', { timeout: 900_000 }, () => {
 
   const onNodes = (script: string) => Promise.all(NODES.map((node) => lab.node(node).run(script)));
   const sql = (node: number, text: string) =>
-    lab.node(node).run('cd /; runuser -u postgres -- psql -XAtq -v ON_ERROR_STOP=1 -p 5432 shop', text);
+    lab.node(node).run('cd /; runuser -u postgres -- psql -XAtq -v ON_ERROR_STOP=1 -p 5432 app', text);
   const doctor = async (): Promise<string> => (await lab.node(first).try('kornakctl doctor')).stdout;
   const doctorSays = (text: string) =>
     until(`doctor says "${text}"`, async () => (await doctor()).includes(text), 90_000);
