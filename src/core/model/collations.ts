@@ -28,6 +28,7 @@ export interface CollationFindings {
 /** What the rest of the cluster contributes. */
 export interface CollationContext {
   readonly isEnabled: boolean;
+  readonly isPaused?: boolean;
   /** Another member that runs as the primary. `mismatched`: it serves clients although it does not match its data. */
   readonly primary?:
     | { readonly libraries: SortLibraries | undefined; readonly state: 'matching' | 'mismatched' | 'closed' }
@@ -85,7 +86,7 @@ export function judgeCollations(
   context: CollationContext,
   role: CollationRole,
 ): CollationMemory {
-  const known = withPrimary(memoryFor(found.major, before), context, role);
+  const known = withPrimary(memoryFor(found.major, before), found, context, role);
   const needsReindex = context.isEnabled && requiresRebuild(known, found, context, role);
   if (!needsReindex && !found.isComplete) return known;
   const current = changesIn(found);
@@ -103,8 +104,16 @@ function memoryFor(major: number, before: CollationMemory | undefined): Collatio
   return { major, needsReindex, providers: [], own: {}, wasPrimary: false, changes };
 }
 
-function withPrimary(known: CollationMemory, { primary }: CollationContext, role: CollationRole): CollationMemory {
+function withPrimary(
+  known: CollationMemory,
+  { used }: CollationFindings,
+  { primary }: CollationContext,
+  role: CollationRole,
+): CollationMemory {
   if (primary === undefined || role !== 'standby') return known;
+  // A standby that matches the catalogs is no worse than a primary that does not.
+  if (primary.state === 'mismatched' && !used.some(isChanged))
+    return { ...known, wasPrimary: false, primary: undefined };
   const unchanged = primary.state === 'closed' ? known.primary : undefined;
   return { ...known, wasPrimary: false, primary: primary.libraries ?? unchanged };
 }
@@ -113,12 +122,13 @@ function withPrimary(known: CollationMemory, { primary }: CollationContext, role
 function requiresRebuild(
   known: CollationMemory,
   found: CollationFindings,
-  { primary }: CollationContext,
+  { primary, isPaused }: CollationContext,
   role: CollationRole,
 ): boolean {
   const { used, libraries } = found;
   if (used.some(isMarked)) return true;
-  if (role === 'serving') return false;
+  // In maintenance mode, an operator has started this primary, and it has been open since.
+  if (role === 'serving' || (role === 'primary' && isPaused === true && !known.needsReindex)) return false;
   // A standby's catalogs may not show yet that the primary has begun to rebuild.
   if (role === 'standby' && differIn(providersOf(used), libraries, known.primary)) return true;
   if (role === 'standby' && isAcceptedBy(primary, known)) return false;

@@ -34,7 +34,7 @@ export function collationRecordPath({ stateDir }: Pick<PostgresOptions, 'stateDi
 }
 
 /** Undefined if the file is missing, damaged or of another version. */
-export function readCollationRecord(options: PostgresOptions): CollationRecord | undefined {
+export function readCollationRecord(options: Pick<PostgresOptions, 'stateDir' | 'note'>): CollationRecord | undefined {
   try {
     return RECORD.parse(JSON.parse(readFileSync(collationRecordPath(options), 'utf8')));
   } catch (error) {

@@ -51,6 +51,8 @@ test.each<Case>([
   ['an old replica before the rebuild begins', before, on(OLD, OLD), under(undefined, 'closed'), 'standby'],
   ['a new replica after it', upgraded, on(NEW, NEW), under(NEW), 'standby'],
   ['a later database from template0', rebuilt, on(NEW, OLD), under(NEW), 'standby'],
+  ['a matching replica of a mismatched primary', before, on(OLD, OLD), under(NEW, 'mismatched'), 'standby'],
+  ['a primary that was started by hand', before, on(NEW, OLD), { ...ALONE, isPaused: true }, 'primary'],
   ['a major upgrade', before, on(NEW, OLD, { major: 17 }), ALONE, 'primary'],
   ['a cluster that has turned it off', upgraded, on(NEW, OLD), { ...ALONE, isEnabled: false }, 'primary'],
 ])('none is needed for %s', (_, ...input) => {

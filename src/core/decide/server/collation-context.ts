@@ -9,6 +9,7 @@ export function collationContext({ members, leader, config }: ClusterView, me: s
   const primary = others.find(({ name, data }) => name === leader?.name && data.role === 'primary')?.data;
   return {
     isEnabled: config.value?.reindexOnCollationChange !== false && config.value?.standbyCluster === undefined,
+    isPaused: config.value?.paused === true,
     primary: primary && { libraries: primary.kornak?.sortLibraries, state: stateOf(primary) },
     hasSuccessor: others.some(({ data }) => !needsReindex(data) && !isNeverLeader(data.tags)),
   };

@@ -19,6 +19,8 @@ import { isOfUpgradedCluster } from '../versions.ts';
 import { firstUnchecked } from './route.ts';
 import { runningPrimary, type Survey, survey } from './survey.ts';
 import type { Discarded } from './timelines.ts';
+import { hasChangedOn } from '../../../core/model/collations.ts';
+import { readCollationRecord } from '../../../postgres/collations/collation-record.ts';
 
 const ASK_MS = 5_000;
 
@@ -82,6 +84,12 @@ function upgradeNote(found: Survey, { inspect }: RestoreRequest): string | false
   return `The cluster returns to ${version}, which every member must have installed. This discards every commit since the version changed, and all replicas are rebuilt, including a kept member whose agent is down.`;
 }
 
+function collationNote({ member, binaries }: Host, { catalog }: Survey): string | false {
+  const record = readCollationRecord(member);
+  if (record === undefined || !hasChangedOn(catalog.majorVersion ?? binaries.majorVersion, record)) return false;
+  return 'If the target precedes the change of collation library, applications are rejected after the restore until the indexes on text are rebuilt. "kornakctl doctor" shows the progress.';
+}
+
 /** The position of a time is unknown if the WAL before it was not listed. */
 function isLocated(found: Survey, target: Target): boolean {
   return target.kind === 'lsn' || (target.kind === 'time' && firstUnchecked(found, target) === undefined);
@@ -114,6 +122,7 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
     discarded && timelineNote(discarded, request),
     uncheckedNote(found, request),
     upgradeNote(found, request),
+    request.inspect !== true && collationNote(host, found),
     ...(request.inspect === true ? [] : await sideEffectNotes(host, found)),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',
   ].filter((note) => typeof note === 'string');
