@@ -26,6 +26,8 @@ export interface HostListener {
   readonly onExit: (why: string) => void;
 }
 
+/** Extends the first limit. On a machine that is short of CPU, a host that is killed while it loads would never start. */
+const START_FACTOR = 6;
 const REQUESTS_MAX = 64;
 const NICE_INCREMENT = 5;
 const NICE_MAX = 19;
@@ -48,6 +50,7 @@ export class HostProcess {
   #unacknowledged: { readonly sinceMs: number; readonly timer: NodeJS.Timeout } | undefined;
   #stderr = '';
   #killReason: string | undefined;
+  #hasStarted = false;
   #isOver = false;
 
   constructor(args: readonly string[], limits: HostLimits, listener: HostListener) {
@@ -85,7 +88,7 @@ export class HostProcess {
   }
 
   sendState(state: StateMessage): void {
-    const { silenceMs } = this.#limits;
+    const silenceMs = this.#limits.silenceMs * (this.#hasStarted ? 1 : START_FACTOR);
     const timer = setTimeout(() => this.#kill(`it did not respond for ${silenceMs / 1000} s`), silenceMs);
     this.#unacknowledged = { sinceMs: performance.now(), timer };
     this.#send(state);
@@ -122,6 +125,7 @@ export class HostProcess {
   #receive(message: HostMessage): void {
     if (message.kind === 'reply') return this.#waiting.get(message.id)?.(message);
     if (message.kind === 'ack') {
+      this.#hasStarted = true;
       clearTimeout(this.#unacknowledged?.timer);
       this.#unacknowledged = undefined;
     }
