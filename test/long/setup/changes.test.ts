@@ -109,7 +109,7 @@ describe.skipIf(machinesMissing())('two nodes, and a host for etcd and the proxi
       .node(3)
       .run('cd /srv/lab; cat > cluster.yml; kornakctl setup apply cluster.yml --local witness --force', file);
 
-    await expect(client.sql('SELECT 1')).rejects.toThrow(/login rejected|no authentication method/);
+    await expect(client.sql('SELECT 1')).rejects.toThrow(/closed the connection|reset by peer/);
     await expect(client.onPort(5000).sql('SELECT 1')).rejects.toThrow(/closed the connection|reset by peer/);
   });
 });
