@@ -48,7 +48,7 @@ for n in 0 1; do
   options+=(-netdev tap,id=net$n,ifname=tap$n,script=no,downscript=no -device virtio-net,netdev=net$n,romfile=)
 done
 ip address add 10.0.0.250/24 dev br0
-exec qemu-system-x86_64 -accel tcg -cpu Nehalem -m 1G -nodefaults -display none -no-reboot -serial stdio \
+exec qemu-system-x86_64 -accel tcg -cpu Nehalem -smp 2 -m 1G -nodefaults -display none -no-reboot -serial stdio \
   -device virtio-rng -drive file=disk.raw,format=raw,if=virtio -kernel root/boot/vmlinuz -initrd root/boot/initrd \
   -append 'console=ttyS0 quiet net.ifnames=0 no_timer_check mitigations=off norandmaps init_on_alloc=0 cryptomgr.notests' \
   "${'$'}{options[@]}"`;
