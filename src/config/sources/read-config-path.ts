@@ -10,8 +10,8 @@ import { CONFIG_PATHS } from '../../system/config-paths.ts';
 
 /** Reads a file, or the `.yml` and `.yaml` files of a directory in name order. An unreadable file yields an error finding. */
 export async function readConfigPath(path: string): Promise<readonly YamlFile[]> {
-  CONFIG_PATHS.add(resolve(path));
   const file = await readOne(path);
+  if (file === 'directory' || file.map !== undefined) CONFIG_PATHS.add(resolve(path));
   if (file !== 'directory') return [file];
   try {
     const names = (await readdir(path)).filter((name) => /\.ya?ml$/.test(name)).toSorted();
