@@ -132,7 +132,11 @@ export async function refusedSettings(host: Host): Promise<string | undefined> {
   // Includes are relative to the file.
   const trial = `${file}.${randomUUID()}`;
   await replaceFile({ path: trial, mode: 0o600, owner: member.runAs }, adapted);
-  return (await refusalOf(host, trial).finally(() => removeFile(trial)))?.replaceAll(trial, file);
+  try {
+    return (await refusalOf(host, trial))?.replaceAll(trial, file);
+  } finally {
+    await removeFile(trial);
+  }
 }
 
 async function refusalOf(host: Host, file: string): Promise<string | undefined> {

@@ -88,13 +88,14 @@ it("moves Debian's cluster away for a new node, also outside an adoption", async
 it.each([
   ['adopt', Object.keys(ADOPT_EXECUTORS)],
   ['rebuild', Object.keys(REBUILD_EXECUTORS)],
-  ['update', Object.keys(UPDATE_EXECUTORS)],
+  // An update only wraps the common executor of `install`.
+  ['update or window', Object.keys(UPDATE_EXECUTORS).filter((kind) => kind !== 'install')],
   ['recover', ['setAside']],
-])('only %s plans the steps that only it can execute', (folder, kinds) => {
+])('only %s plans the steps that only it can execute', (folders, kinds) => {
   const root = new URL('../../../src/setup/', import.meta.url);
   const planned = new RegExp(`(?<!readonly )kind: '(${kinds.join('|')})'`);
   const files = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter(
     (path) => path.endsWith('.ts') && planned.test(readFileSync(new URL(path, root), 'utf8')),
   );
-  expect(new Set(files.map((path) => path.split('/')[0]))).toEqual(new Set([folder]));
+  expect(new Set(files.map((path) => path.split('/')[0]))).toEqual(new Set(folders.split(' or ')));
 });

@@ -7,7 +7,6 @@ import type { Memory } from '../../../../src/core/model/memory.ts';
 import type { Observation } from '../../../../src/core/model/observation.ts';
 import { seen, unknown } from '../../../../src/core/model/seen.ts';
 import {
-  at,
   held,
   leaderKey,
   member,
