@@ -46,6 +46,8 @@ function isBeingOverwritten({ restore }: ClusterView, member: string): boolean {
 
 function hasIntactData(data: Member['data'] | undefined): boolean {
   if (data === undefined || data.role === 'uninitialized') return false;
+  // A server that cannot start alternates between `starting` and `start failed`.
+  if (data.state !== 'running' && data.state !== 'stopped') return false;
   // A missing tablespace or WAL directory is also published as `failing`.
   const unfit = data.kornak?.unfit;
   if (unfit === 'failing' || unfit === 'stalled') return false;

@@ -164,6 +164,19 @@ describe('which data may be overwritten', () => {
       expect(allowed(overwriting(['c'], { leader, members }))).toEqual(names);
   });
 
+  test.each([
+    ['start failed', []],
+    ['restart failed', []],
+    ['starting', []],
+    ['crashed', []],
+    ['stopped', ['a']],
+  ] as const)('if the state of the only other copy is %s: %j', (state, names) => {
+    for (const other of ['b', 'c']) {
+      const members = [member('a'), member(other, { state })];
+      expect(allowed(overwriting(['c'], { leader: undefined, members }))).toEqual(names);
+    }
+  });
+
   test('never the last copy', () => {
     const members = [member('a', { role: 'uninitialized' }), member('c')];
     expect(allowed(overwriting(['a'], { leader: undefined, members }))).toEqual([]);
