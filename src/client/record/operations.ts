@@ -37,7 +37,8 @@ export class Operations {
   /** For a plan: throws the OperationConflict that `start` would throw now. */
   async check(candidate: Candidate): Promise<void> {
     const { operations } = await this.#store.snapshot();
-    const [blocker] = admit({ parent: this.#origin.parent, ...candidate }, operations).blockers;
+    const nowMs = Date.parse(this.#store.clock.wallAt());
+    const [blocker] = admit({ parent: this.#origin.parent, ...candidate }, operations, nowMs).blockers;
     if (blocker !== undefined) throw new OperationConflict(candidate.kind, blocker);
   }
 

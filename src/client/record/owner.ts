@@ -174,6 +174,7 @@ export class Owner implements RunningOperation {
     const { blockers, previous, changes } = admit(
       this.#request,
       operations.filter((other) => other !== own),
+      Date.parse(this.#store.clock.wallAt()),
     );
     const record = this.#queuedBehind(blockers) ?? resumedFrom(previous, this.#record);
     const lease = await this.#renew();

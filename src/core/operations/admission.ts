@@ -1,7 +1,7 @@
 // Decides whether an operation may start, and what its start does to the other records.
 import { OPERATION_ERRORS } from '../../errors/operations.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { HOST_UPDATE } from './host-update.ts';
+import { HOST_UPDATE, withReboots } from './host-update.ts';
 import { AFTER_HOST_UPDATE, excludedBy, type OperationKind, resumedBy } from './kinds.ts';
 import { currentRecord, isUnfinished, type OperationRecord, operationText, type StoredOperation } from './record.ts';
 
@@ -32,15 +32,16 @@ export interface Admission {
   readonly changes: readonly RecordChange[];
 }
 
-/** `others` is sorted newest first. */
-export function admit(candidate: Candidate, others: readonly StoredOperation[]): Admission {
+/** `others` is sorted newest first. `nowMs` is wall-clock time. */
+export function admit(candidate: Candidate, others: readonly StoredOperation[], nowMs: number): Admission {
   const conflicts = conflictsOf(candidate, others);
   const resumable = others.filter(({ record }) => candidate.resumes === true || candidate.resumes === record.id);
   const previous = predecessorOf(candidate.kind, resumable);
   const blockers = conflicts
     .filter((other) => other !== previous)
     .map(currentRecord)
-    .filter(isUnfinished);
+    .filter(isUnfinished)
+    .concat(awaitedUpdates(candidate, others, nowMs));
   if (blockers.length > 0) return { blockers, previous: undefined, changes: expiredHistory(others) };
   // An owner that has only lost contact with etcd finds its record closed, and stops.
   const closed = others.filter(
@@ -60,14 +61,23 @@ function conflictsOf({ kind, parent }: Candidate, others: readonly StoredOperati
   const parents = new Map(others.map(({ record }) => [record.id, record.parent]));
   for (let id = parent; id !== undefined && !ancestors.has(id); id = parents.get(id)) ancestors.add(id);
   const excluded: readonly string[] = excludedBy(kind);
-  const awaitsUpdate = parent === undefined && AFTER_HOST_UPDATE.includes(kind);
-  return others.filter(({ record, revision, hasOwner }) => {
-    if (awaitsUpdate && record.kind === HOST_UPDATE) return hasOwner;
+  return others.filter(({ record, revision }) => {
     // Restores settle among themselves who continues one that has no record.
     if (revision === 0 && resumedBy(kind).includes(record.kind)) return false;
     if (record.is_queued === true || ancestors.has(record.id)) return false;
     return excluded.includes(record.kind) || record.excludes.includes(kind);
   });
+}
+
+/** The host updates that must end first. One whose node is rebooting has no owner, and counts until it is overdue. */
+function awaitedUpdates(
+  { kind, parent }: Candidate,
+  others: readonly StoredOperation[],
+  nowMs: number,
+): readonly OperationRecord[] {
+  if (parent !== undefined || !AFTER_HOST_UPDATE.includes(kind)) return [];
+  const updates = others.filter(({ record }) => record.kind === HOST_UPDATE).map(currentRecord);
+  return withReboots(updates, nowMs).filter(({ state }) => state === 'running');
 }
 
 function predecessorOf(kind: OperationKind, others: readonly StoredOperation[]): StoredOperation | undefined {
@@ -98,9 +108,13 @@ export function changeOf(stored: StoredOperation, record: OperationRecord | unde
 export function conflictProblem(kind: string, blocker: OperationRecord): Problem {
   const { id, state, recovery = '' } = blocker;
   const other = operationText(blocker);
-  return state === 'running'
-    ? OPERATION_ERRORS.excluded({ kind, other, id })
-    : OPERATION_ERRORS.unfinished({ kind, other, recovery });
+  if (state !== 'running') return OPERATION_ERRORS.unfinished({ kind, other, recovery });
+  const problem = OPERATION_ERRORS.excluded({ kind, other, id });
+  // It can be neither followed nor cancelled while its node is down.
+  const isRebooting = blocker.kind === HOST_UPDATE && typeof blocker.data?.['back_by_ms'] === 'number';
+  return isRebooting
+    ? { ...problem, hint: `try again when ${blocker.detail} has rebooted and finished its update` }
+    : problem;
 }
 
 export function whyNotCancellable(record: OperationRecord): Problem | undefined {

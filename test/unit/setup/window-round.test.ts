@@ -208,6 +208,21 @@ describe('a round', () => {
     await operator.check({ kind: 'restore' });
   });
 
+  it.each(['rolling restart', 'rotation'] as const)('keeps a %s out until a reboot is overdue', async (kind) => {
+    const cluster = world();
+    const { operator, rig } = cluster;
+    cluster.at('n3').boots = false;
+    await cluster.run();
+    rig.clock.wallAt = () => new Date(cluster.nowMs).toISOString();
+    const refusal = { problem: { code: 'KN0050', hint: expect.stringContaining('n3') } };
+    await expect(operator.check({ kind })).rejects.toMatchObject(refusal);
+    await expect(operator.start({ kind }, never)).rejects.toMatchObject(refusal);
+    await operator.check({ kind: 'restore' });
+    cluster.startMs += SETTINGS.rebootTimeoutMs;
+    await operator.start({ kind }, never);
+    expect(await cluster.turn()).toMatchObject({ detail: 'n3', state: 'interrupted' });
+  });
+
   it('skips a primary that would lose something, and says so', async () => {
     const cluster = world();
     cluster.at('n1').obstacle = { state: 'skipped', reason: 'unlogged', wouldLose: true };
