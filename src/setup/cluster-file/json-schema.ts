@@ -17,6 +17,7 @@ export function clusterJsonSchema(): JsonSchema {
       ...orBoolean('firewall'),
       ...orBoolean('checksums'),
       ...orBoolean('dead_peers'),
+      probe: { ...schema.properties?.['probe'], type: ['object', 'boolean', 'null'] },
     },
   };
 }

@@ -148,10 +148,11 @@ function reportUnknownKeys(value: unknown, info: LocalInfo & { item?: LocalInfo 
 }
 
 /** Expands the sections that are written as true or false. */
-function booleanSections({ firewall, checksums, dead_peers: deadPeers }: JsonRecord): JsonRecord {
+function booleanSections({ firewall, checksums, probe, dead_peers: deadPeers }: JsonRecord): JsonRecord {
   return {
     ...(typeof firewall === 'boolean' && { firewall: { enabled: firewall } }),
     ...(typeof checksums === 'boolean' && { checksums: { enabled: checksums } }),
+    ...(typeof probe === 'boolean' && { probe: { enabled: probe } }),
     ...(typeof deadPeers === 'boolean' && { dead_peers: { end_sessions: deadPeers, sysctl: deadPeers } }),
   };
 }

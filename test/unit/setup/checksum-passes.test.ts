@@ -16,7 +16,8 @@ test.each([
 });
 
 test('false turns off the sections that are on by default', () => {
-  expect(specWith('checksums: false\ndead_peers: false')).toMatchObject({
+  expect(specWith('checksums: false\ndead_peers: false\nprobe: false')).toMatchObject({
+    probe: { enabled: false },
     checksums: { enabled: false },
     deadPeers: { endsSessions: false, setsSysctl: false },
   });
