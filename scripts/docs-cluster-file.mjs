@@ -12,6 +12,9 @@ For completion in an editor, use \`cluster.schema.json\` from the package, as th
 /** Sections whose keys the reference of a member's file lists. */
 const AS_IN_MEMBER_FILE = new Set(['backup', 'alerts', 'probe', 'checksums', 'log']);
 
+/** Hosts that take the same keys as a node. */
+const AS_A_NODE = new Set(['etcd.hosts.NAME', 'proxy.hosts.NAME']);
+
 const code = (text) => (text === '' ? '' : `\`${text}\``);
 
 /** A map of named entries is shown by its names. */
@@ -33,6 +36,8 @@ function row(path, info) {
 
 function rows(path, info) {
   if (AS_IN_MEMBER_FILE.has(path)) return [row(path, info)];
+  if (AS_A_NODE.has(path))
+    return [row(path, { ...info, description: 'An IP address, or a map with the keys of [a node](#nodes).' })];
   const below = info.item === undefined ? Object.values(info.settings ?? {}) : [{ ...info.item, key: 'NAME' }];
   return [row(path, info), ...below.flatMap((each) => rows(`${path}.${each.key}`, each))];
 }

@@ -27,7 +27,7 @@ function defaultOf(entry) {
 }
 
 function since(key) {
-  if (key.startsWith('kornak')) return undefined;
+  if (key.startsWith('kornak') || key.endsWith('password_file')) return undefined;
   const found = SINCE.get(key) ?? SINCE.get(key.replace(/(superuser|replication|rewind)\./, '*.'));
   return found ?? (key.includes('.') ? since(key.slice(0, key.lastIndexOf('.'))) : undefined);
 }
@@ -94,7 +94,7 @@ function localSections() {
 function page() {
   const declared = new Set(Object.values(DYNAMIC_SETTINGS).map(({ key }) => key));
   const dynamic = DYNAMIC_CATALOG.filter(({ name, path }) => path[0] !== 'postgresql' || declared.has(name))
-    .filter((entry) => entry.path[0] !== 'kornak' || !isAlike(entry, LOCAL.get(entry.name)))
+    .filter((entry) => !isAlike(entry, LOCAL.get(entry.name)))
     .map((entry) => keyRow(entry, []));
   const controlled = [...COMMAND_LINE_PARAMETERS, WAL_KEEP_SIZE, WAL_KEEP_SEGMENTS].map((rule) => [
     `\`${rule.name}\``,
@@ -102,11 +102,9 @@ function page() {
     rule.accepted,
     COMMAND_LINE_PARAMETERS.includes(rule) ? 'PostgreSQL restart' : 'immediately',
   ]);
-  const variables = Object.entries(VARIABLES).map(([name, { path, kind }]) => [
-    `\`${name}\``,
-    `\`${path.join('.')}\``,
-    kind,
-  ]);
+  const variables = Object.entries(VARIABLES)
+    .filter(([name]) => !/^(REPLICATION|REWIND)_/.test(name))
+    .map(([name, { path, kind }]) => [`\`${name}\``, `\`${path.join('.')}\``, kind]);
   return `# Configuration reference
 
 The settings of a member, and of the cluster in etcd. Setup derives them from [the cluster file](cluster-file.md). [Changing the configuration](../operate/configuration.md) explains how settings are merged, tested and reloaded.
@@ -145,6 +143,7 @@ waits for. With any other version, the agent runs and logs warning \`KN5017\`.
 ## Environment variables
 
 Prefix each name with \`PATRONI_\` or \`KORNAK_\`. If both are set, \`KORNAK_\` wins. \`CONFIGURATION\` holds a whole file, and the other variables are then ignored.
+Each \`SUPERUSER_\` variable also exists for the other two roles, as in \`REPLICATION_PASSWORD\` and \`REWIND_USERNAME\`.
 
 ${table(['variable', 'key', 'read as'], variables)}
 `;

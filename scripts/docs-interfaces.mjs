@@ -49,36 +49,86 @@ ${table(['request', 'what'], featureRows)}
 [Metrics](metrics.md) lists what ${code('GET /metrics')} returns.
 `;
 
-/** Options that the page describes once, at its top. */
+/** Options that nearly every command has, which the page mentions only at its top. */
 function isCommon({ long, description, argChoices }) {
   if (long === '--format') return argChoices.join() === 'pretty,json';
   return long === '--help' || /^(instead of (the|a) \w+ argument|print the outcome as a JSON object)/.test(description);
+}
+
+/** Options that many commands share. A command only names them, unless its help says more than `help` matches. */
+const SHARED = [
+  {
+    flags: '--cluster <name>',
+    help: /the default is the configured scope$/,
+    meaning: 'The cluster. The default is the configured `scope`',
+  },
+  {
+    flags: '--dry-run',
+    help: /^(only show the plan|show the plan and (stop|change nothing))$/,
+    meaning: 'Shows what the command would do, and changes nothing',
+  },
+  { flags: '--force', help: /^do not (prompt|ask for confirmation)$/, meaning: 'Does not ask for confirmation' },
+  {
+    flags: '--json',
+    help: /^print (the (result|report) as )?a JSON object(; with --watch, one per line)?$/,
+    meaning: 'Prints a JSON object. With `--watch`, it prints one per line',
+  },
+  {
+    flags: '-f, --format <format>',
+    help: /^output format$/,
+    choices: 'pretty,tsv,csv,json,yaml,yml',
+    meaning: '`pretty` (the default), `tsv`, `csv`, `json`, `yaml` or `yml`',
+  },
+  {
+    flags: '-m, --member <name>',
+    help: /^ask this member instead of the leader$/,
+    meaning: 'Asks this member instead of the leader',
+  },
+  {
+    flags: '--member-url <url>',
+    help: /^a member's REST API, to find the members while etcd is down/,
+    meaning: "A member's REST API, to find the members while etcd is down. It may be repeated",
+  },
+  { flags: '-w, --watch <interval>', help: /^refresh at this interval$/, meaning: 'Refreshes at this interval' },
+  { flags: '-W', help: /^refresh every 2 seconds$/, meaning: 'Refreshes every 2 seconds' },
+];
+
+function isShared({ flags, description, argChoices }) {
+  return SHARED.some((it) => it.flags === flags && it.help.test(description) && it.choices === argChoices?.join());
+}
+
+/** Names the shared options, and drops an example that only repeats the command's name. */
+function withSharedOptions(help, name, options) {
+  const [body, examples] = help.split('\nExamples:\n');
+  const shared = options.filter(isShared).map(({ long, short }) => long ?? short);
+  const hasExamples = examples !== undefined && examples.trim() !== `kornakctl ${name}`;
+  return [body, shared.length > 0 && `Shared options: ${shared.join(', ')}\n`, hasExamples && `Examples:\n${examples}`]
+    .filter(Boolean)
+    .join('\n');
 }
 
 /** The help of a command and its subcommands, without what the page already says. */
 function helpOf(command) {
   const helper = command.createHelp();
   const shown = command.commands.filter((each) => helper.visibleCommands(command).includes(each));
-  const visibleOptions = (each) => helper.visibleOptions(each).filter((option) => !isCommon(option));
+  const visibleOptions = (each) =>
+    helper.visibleOptions(each).filter((option) => !isCommon(option) && !isShared(option));
   const layout = { ...command.configureHelp(), helpWidth: 120, showGlobalOptions: false, visibleOptions };
   const [help] = command.configureHelp(layout).helpInformation().split('\nManual (');
   const isGroup = command.parent !== null && shown.length > 0;
   // A group's subcommands follow, each with its examples.
-  const text = isGroup && !(command.name() in EXAMPLES) ? help.split('\nCommands:')[0] : help;
+  const own = isGroup && !(command.name() in EXAMPLES) ? help.split('\nCommands:')[0] : help;
   const isNested = Boolean(command.parent?.parent);
-  const title = isNested ? `### ${command.parent.name()} ${command.name()}` : `## ${command.name()}`;
+  const name = isNested ? `${command.parent.name()} ${command.name()}` : command.name();
+  const title = `${isNested ? '###' : '##'} ${name}`;
+  const text = withSharedOptions(own, name, helper.visibleOptions(command));
   const page = manualPageOf(command);
   const link = isNested && page === manualPageOf(command.parent) ? '' : `\n[Manual](${page.replace('docs', '..')})\n`;
   return [`${title}\n\n\`\`\`\n${text}\`\`\`\n${link}`, ...shown.map(helpOf)].join('\n');
 }
 
 const COMMON = [
-  ['`--cluster NAME`, `-m NAME`', 'The cluster and a member, also where the usage shows them as arguments'],
-  [
-    '`--json`, `--format`',
-    'All commands but `psql` print `pretty` or `json`. Most tables also have `csv`, `tsv` and `yaml`',
-  ],
-  ['`--dry-run`', 'Shows what the command would do, and changes nothing'],
+  ...SHARED.map(({ flags, meaning }) => [code(flags), meaning]),
   ['A duration', '`90` (seconds), `90s`, `5m`, `1h30m` or `"2 days"`'],
   [
     'A time',
@@ -93,7 +143,9 @@ Generated by ${code('npm run generate')}. The package has the same program as ${
 Exit codes: 0 done, 1 an error or a prompt without an answer, 2 an unknown or malformed option or argument. Some commands, such as ${code('restore')}, check their options themselves and exit with 1. Where a member refuses or SQL fails it is 0, as with Patroni, unless
 ${code('--strict-exit')} is given. With ${code('--json')} a command that changes something prints ${code('{"ok", "error", "messages", "requests"}')}, and exits as with ${code('--strict-exit')}.
 
-${table(['Option or value', 'Meaning'], COMMON)}
+All commands but ${code('psql')} take ${code('--json')} or ${code('--format json')}. Where the usage shows a cluster or a member as an argument, ${code('--cluster')} and ${code('-m')} work too.
+
+${table(['Shared option or value', 'Meaning'], COMMON)}
 
 Completion: ${code('source <(kornakctl completion bash)')}, the same with ${code('zsh')}, or ${code('kornakctl completion fish | source')}.
 
