@@ -119,7 +119,8 @@ test('archiving_failing, which is retried while the receiver returns errors', as
     stdout: `FAILED  webhook (${http.url}) from a: HTTP 503: try later\n`,
   });
   const listed = (await cluster.ctl('alerts', 'list')).stdout;
-  expect(listed).toMatch(/^\| webhook +\| a +\| .* \| failing +\| 1 /m);
+  // The second notification is channel_failing, once that has fired.
+  expect(listed).toMatch(/^\| webhook +\| a +\| .* \| failing +\| [12] /m);
   expect(listed).toContain('webhook on a: HTTP 503: try later');
   await expectCheck(2, 'archiving failing');
   http.respond = respond;
