@@ -13,6 +13,16 @@ const SUBSCRIBE = `CREATE SUBSCRIPTION feed CONNECTION 'host=/nonexistent' PUBLI
   ALTER SUBSCRIPTION feed ENABLE`;
 /** All but the WAL that the original keeps adding. */
 const REPOSITORY = `find /mnt/backups -type f ! -path '*/archive/*/00000001*' -printf '%p %T@\\n' | sort`;
+/** An older cluster gets these with any cluster file. */
+const NEWER_PROTECTIONS = new Set([
+  'protection of PostgreSQL from unattended upgrades',
+  'warnings about overdue security updates and reboots',
+  'checksum passes',
+  "the release of dead machines' locks",
+  'a shorter timeout for all TCP connections (net.ipv4.tcp_retries2)',
+  'logins that wait during a failover',
+  "PgBouncer's source filter",
+]);
 const isUnavailable = machinesMissing() !== undefined || !historyHasRelease('0.3.0');
 
 describe.skipIf(isUnavailable)('a cluster and a repository of Kornak 0.3.0', { timeout: 600_000 }, () => {
@@ -93,9 +103,15 @@ describe.skipIf(isUnavailable)('a cluster and a repository of Kornak 0.3.0', { t
     await lab.node(2).cut();
     await lab.operator.run('mv cluster.yml original.yml; rm -r shop.secrets');
     const output = await runSection(lab.room, 'The cluster file and the secrets are lost', LOCAL_APPLICATION);
-    expect(output).not.toMatch(/Removes:|Adds:/);
+    expect(output).not.toContain('Removes:');
+    const added = [...output.matchAll(/Adds: (.*)\./g)].flatMap(([, names = '']) => names.split(', '));
+    expect(added.filter((name) => !NEWER_PROTECTIONS.has(name))).toEqual([]);
     const changes = await lab.operator.run('cp /media/safe/* shop.secrets; kornakctl setup plan original.yml');
-    expect(changes.match(/(change|create|delete) \/.*/g)).toEqual(['change /etc/kornak/applied-cluster.yml']);
+    // The two files have different names for the passphrase, and the history records each name.
+    expect(changes.match(/(change|create|delete) \/.*/g)?.toSorted()).toEqual([
+      'change /etc/kornak/applied-cluster.yml',
+      'change /etc/kornak/secrets-history.json',
+    ]);
     await client.acknowledges();
     expect(await client.lost()).toEqual([]);
   });
