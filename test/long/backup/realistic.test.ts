@@ -1,7 +1,7 @@
 // The realistic database survives every way of getting it back.
 import { describe, expect, test } from 'vitest';
 import { repositoryOf } from '../../../lab/backup/repository.ts';
-import { dropSubscriptions } from '../../../src/features/dump/scratch.ts';
+import { dropSubscriptions } from '../../../src/features/import/staging/staging.ts';
 import { backupJson, backupsReady, hasPgBackRest, NEWEST_PGBACKREST } from '../../support/backups.ts';
 import { LONG_LEASE, startMembers } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
@@ -83,7 +83,7 @@ describe.each([
       await inShop(primary, 'refresh materialized view totals');
       const dumped = await contentsOf(primary);
       await ctl(primary, 'dump', 'create');
-      await withQuery({ ...primary.target, database: SHOP }, dropSubscriptions);
+      await withQuery({ ...primary.target, database: SHOP }, (query) => dropSubscriptions(query, SHOP));
       await primary.sql(`drop database ${SHOP} with (force)`);
       await ctl(primary, 'dump', 'restore', '--database', SHOP, '--as', SHOP);
       await expectContents(cluster, { ...dumped, subscriptions: [] });

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { createDump } from '../../../src/features/dump/create.ts';
 import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import { restoreDump } from '../../../src/features/dump/restore.ts';
-import { dropSubscriptions } from '../../../src/features/dump/scratch.ts';
+import { dropSubscriptions } from '../../../src/features/import/staging/staging.ts';
 import { type LoneServer, TASK, withQuery } from '../../support/lone-server.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import {
@@ -27,7 +27,7 @@ async function dumped(server: LoneServer, format = 'custom') {
 }
 
 async function dropShop(server: LoneServer): Promise<void> {
-  await withQuery({ ...server.target, database: SHOP }, dropSubscriptions);
+  await withQuery({ ...server.target, database: SHOP }, (query) => dropSubscriptions(query, SHOP));
   await server.sql(`drop database ${SHOP} with (force)`);
 }
 
