@@ -17,6 +17,10 @@ const FIXED = [
   [/^setup\/(major|debian)-upgrade$/, [12]],
   // These take programs from fixed paths, or install packages that are made for Debian 12.
   [/^(interfaces\/clients|hardware\/watchdog|import\/installed|upgrade\/older-setup)$|^packaging\/(?!systemd$)/, [12]],
+  // These install updates of Debian 12's packages.
+  [/^setup\/(package-updates|window)$/, [12]],
+  // This one always boots Debian 13.
+  [/^disasters\/emptied-bucket$/, [13]],
   // The guest boots the kernel of Debian 12.
   [/^setup\/small-machine$/, [12]],
   // This one preloads the libfaketime of Debian 12.
