@@ -50,6 +50,8 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
 /** Rules that need so many coincidences that the seeds may or may not reach them. Each has a unit test. */
 export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['D11', 'a synchronous standby becomes available during a recovery; primary-crashes.test.ts arranges that'],
+  ['V48', 'the leader key is gone when maintenance mode ends; maintenance.test.ts arranges that'],
+  ['Y88', 'the leader key is gone when maintenance mode ends; maintenance.test.ts arranges that'],
   ['C72', 'a member of a standby cluster is empty and sees no other with data'],
   ['V62', 'a member has voted although it is behind the confirmed position'],
   ['K05', 'a voter takes long to start while the cluster has no leader'],
