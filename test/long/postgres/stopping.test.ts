@@ -14,7 +14,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
-import { processesIn } from '../../../src/local/process/processes.ts';
+import { processesIn, signalPid } from '../../../src/local/process/processes.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import { endArchivingAtExit } from '../../../src/postgres/wal/last-archiving.ts';
 import { allProcesses, childrenOf, title } from '../../../src/system/process-table.ts';
@@ -185,7 +185,7 @@ describe('stopping a server', () => {
     // Suspended as soon as it appears, so that it cannot become ready before it is killed.
     await eventually('it has begun', async () => {
       const pids = processesIn(a.options.dataDir);
-      for (const pid of pids) process.kill(pid, 'SIGSTOP');
+      for (const pid of pids) signalPid(pid, 'SIGSTOP');
       return pids.length > 0;
     });
     expect(await a.server.kill(2_000)).toMatchObject({ kind: 'done' });
