@@ -52,7 +52,15 @@ export const handedOverUnchecked: Mutant = {
   name: 'handed-over-unchecked',
   without: 'the shutdown checkpoint on the candidate before the leader lock is released',
   options: (options) => ({
-    ...withFaults(options, { switchover: 6, 'switchover-later': 2, 'link-cut': 2, 'link-cut-one-way': 2 }),
+    ...options,
+    faults: new Map([
+      ['switchover', 3],
+      ['link-cut', 1],
+      ['link-cut-one-way', 1],
+    ]),
+    faultEveryMs: 2000,
+    faultLengthMs: 5000,
+    memberCount: 3,
     isSynchronous: false,
     thinkMs: 60,
   }),

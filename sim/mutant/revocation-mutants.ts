@@ -156,7 +156,18 @@ export const revokedWhileReceiving: Mutant = {
 export const revokedInPause: Mutant = {
   name: 'revoked-in-pause',
   without: 'the check for maintenance mode before revoking a leader',
-  options: (options) => silenced(options, { pause: 5, 'machine-freeze': 3, isolation: 3 }),
+  options: (options) => ({
+    ...silenced(options, {}),
+    faults: new Map([
+      ['pause', 1],
+      ['isolation', 1],
+    ]),
+    faultEveryMs: 6000,
+    faultLengthMs: 6000,
+    // Maintenance mode must begin between the leader's silence and its revocation.
+    pauseToleranceMs: 3000,
+    isLeaseDefault: true,
+  }),
   decide: withView((view, { leaderSigns, nowMs }) => {
     const { value } = view.config;
     const isSilent = leaderSigns?.beat !== undefined && nowMs - leaderSigns.beat.atMs > 1_500;

@@ -10,8 +10,17 @@ export const takenBlindly: Mutant = {
   name: 'key-taken-without-comparing',
   without: 'the comparisons of a takeover',
   options: (options) => ({
-    ...withFaults(options, { 'machine-crash': 1, 'lease-revoked': 1 }),
-    memberCount: Math.max(3, options.memberCount),
+    ...options,
+    faults: new Map([
+      ['lease-revoked', 2],
+      ['machine-crash', 1],
+      ['agent-freeze', 1],
+    ]),
+    faultEveryMs: 6000,
+    faultLengthMs: 4000,
+    memberCount: 3,
+    isSynchronous: false,
+    slowRate: 0.05,
   }),
   store: (store) =>
     withTxn(store, (txn, budgetMs) => {
