@@ -718,9 +718,33 @@ describe('a Patroni leader releases the lock for a scheduled switchover before i
   ]);
 });
 
+describe('a member with all WAL, when a switchover request names another', () => {
+  const cluster = {
+    failover: { value: { leader: 'b', candidate: 'c' }, revision: 60 },
+    last: { value: { name: 'b', term: 10, timeline: 1, lsn: at(950), final: true }, revision: 61 },
+  };
+  const more = { vacancy: RELEASED };
+  const outdated = [voteOf('a', 1000), { ...voteOf('c', 900), term: 9 }];
+  table([
+    {
+      name: 'takes over at once if that one lacks WAL',
+      cluster: { ...cluster, votes: both(1000, 900) },
+      more,
+      rule: 'V80',
+    },
+    { name: 'waits if that one has all WAL too', cluster: { ...cluster, votes: both(1000, 1000) }, more, rule: 'V60' },
+    {
+      name: 'does not judge by a vote of an earlier term',
+      cluster: { ...cluster, votes: outdated },
+      more,
+      rule: 'V60',
+    },
+  ]);
+});
+
 describe('the leader of a scheduled switchover', () => {
   const cluster = {
-    votes: both(1000, 900),
+    votes: both(1000, 990),
     failover: { ...MISSED, value: { ...MISSED.value, leader: 'a', candidate: 'c' } },
   };
   const last = { value: { name: 'a', term: 10, timeline: 1, lsn: at(950), final: true }, revision: 11 };

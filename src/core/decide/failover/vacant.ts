@@ -1,5 +1,5 @@
 import { rememberedOf } from '../../election/remembered.ts';
-import { containsName, unionOf } from '../../election/union.ts';
+import { containsName, currentVotes, unionOf } from '../../election/union.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import type { WalPosition } from '../../model/lsn.ts';
@@ -43,12 +43,16 @@ export function formerLeader({ obs }: Context, { suspicion }: Vacant): string | 
 /**
  * A switchover must lose nothing. If the leader has stopped and published its final position, the candidate must have
  * reached it: the request may have arrived during a handover to another member. A manual failover may lose data.
+ * The other members judge by the candidate's vote. If they waited for it, they would use up their own turn.
  */
 function withoutLossyRequest(ctx: Context, view: ClusterView, standby: StandbyStatus): ClusterView {
   const { value, revision } = view.failover;
   const end = rememberedOf(view);
-  if (value?.leader === undefined || value.candidate !== ctx.me || end?.final !== true) return view;
-  const hasAll = standby.timeline === end.timeline && standby.receivedLsn > end.lsn;
+  if (value?.leader === undefined || end?.final !== true) return view;
+  const vote = currentVotes(view).find(({ name }) => name === value.candidate);
+  const position = value.candidate === ctx.me ? positionOf(standby) : vote?.position;
+  if (position === undefined) return view;
+  const hasAll = position.timeline === end.timeline && position.lsn > end.lsn;
   return hasAll ? view : { ...view, failover: { value: undefined, revision } };
 }
 
