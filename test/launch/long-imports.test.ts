@@ -18,7 +18,9 @@ const link = (contents) =>
   });
 
 test('the long tests import only files and names that exist', async () => {
-  const files = readdirSync(resolveDir, { recursive: true }).filter((file) => file.endsWith('.test.ts'));
+  const files = readdirSync(resolveDir, { recursive: true, encoding: 'utf8' }).filter((file) =>
+    file.endsWith('.test.ts'),
+  );
   expect(files).not.toEqual([]);
   await expect(link(files.map((file) => `import './${file}';`).join('\n'))).resolves.toMatchObject({ errors: [] });
 });
