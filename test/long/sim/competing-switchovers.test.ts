@@ -1,4 +1,5 @@
 // An asynchronous cluster gets a switchover request every few seconds, while its links fail.
+// Seed 5 loses commits if the member with all WAL waits for a requested one that lacks some.
 import { expect, test } from 'vitest';
 import { simulateSeeds } from '../../support/simulate-seeds.ts';
 
