@@ -10,7 +10,7 @@ import { runProgram } from '../../system/run-program.ts';
 import { exists, syncDirectory, writeFileIfChanged } from '../../system/write-file.ts';
 import { checkSpace } from '../../system/disk-space.ts';
 import { RESERVE_BYTES } from '../copies/disk-watch.ts';
-import { RECORD_SCHEMA } from '../import/record-table.ts';
+import { HAS_IMPORTS, RECORD_SCHEMA } from '../import/record-table.ts';
 import { LOCALE_OPTIONS } from '../import/source/survey.ts';
 import { directoryOf, listDumps, MANIFEST, PARTIAL, ROLES, unusable } from './directory.ts';
 import { compactTime, dumpFileName } from './names.ts';
@@ -25,7 +25,7 @@ const REMOVE_MS = 60_000;
 const DATABASES = `SELECT datname AS name, pg_get_userbyid(datdba) AS owner, datistemplate AS template,
     ${LOCALE_OPTIONS} AS options
   FROM pg_database d
-  WHERE datallowconn AND datconnlimit <> -2 AND datname !~ '^kornak_(dump_restore|import)_' ORDER BY 1`;
+  WHERE datallowconn AND datconnlimit <> -2 AND datname !~ '^kornak_(dump_restore_|import_[0-9a-f]{8}$)' ORDER BY 1`;
 
 export function createDump(context: Context, named: readonly string[], task: Task): Promise<Dump> {
   const directory = directoryOf(context);
@@ -118,15 +118,11 @@ async function dumpFiles(
   for (const [index, database] of chosen.entries()) {
     const file = dumpFileName(database.name, index);
     task.progress({ phase: `dumping ${database.name}`, fraction: index / chosen.length });
+    const imports = await tools.sql(database.name, (query) => query(`select where ${HAS_IMPORTS}`));
+    const excluded = imports.length > 0 ? [`--exclude-schema=${RECORD_SCHEMA}`] : [];
     await run(
       `database "${database.name}"`,
-      tools.command(
-        'pg_dump',
-        database.name,
-        '--format=custom',
-        `--exclude-schema=${RECORD_SCHEMA}`,
-        `--file=${join(dir, file)}`,
-      ),
+      tools.command('pg_dump', database.name, '--format=custom', ...excluded, `--file=${join(dir, file)}`),
     );
     dumped.push({ ...database, file, bytes: (await stat(join(dir, file))).size });
   }

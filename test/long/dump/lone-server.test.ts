@@ -36,6 +36,23 @@ test('the subscriptions of an SQL file are not restored, and leave no scratch da
   expect(await server.sql('select count(*) as value from pg_subscription')).toBe('1');
 });
 
+test("a dump leaves out an import's database and records, but not a user's objects with similar names", async () => {
+  const server = await LoneServer.start();
+  await server.sql('create database kornak_import_0a1b2c3d');
+  await server.sql('create database kornak_import_test');
+  await server.sql('create schema kornak_import create table imports ()');
+  await server.sql('create schema kornak_import create table orders ()', 'kornak_import_test');
+
+  const { id, databases } = await createDump(server.dumpContext(server.dir), [], TASK);
+
+  expect(databases.map(({ name }) => name)).toEqual(['kornak_import_test', 'postgres']);
+  const [users, own] = await Promise.all(
+    databases.map(({ file }) => server.run('pg_restore', '--list', `${server.dir}/demo/${id}/${file}`)),
+  );
+  expect(users).toContain('TABLE DATA kornak_import orders');
+  expect(own).not.toContain('kornak_import');
+});
+
 test('a dropped table is restored under its qualified name', async () => {
   const server = await LoneServer.start();
   await server.sql('create table "Orders" as select 1 as value');
