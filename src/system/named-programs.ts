@@ -8,6 +8,8 @@ import { CONFIG_PATHS } from './config-paths.ts';
 import { lookUpAccount } from './system-account.ts';
 
 const STICKY = 0o1000;
+/** The number of /dev/null on Linux. Anyone may write to it, but it stays empty. */
+const NULL_DEVICE = 0x1_03;
 const LINKS_MAX = 40;
 const LOOKUP = { encoding: 'utf8', timeout: 5_000 } as const;
 
@@ -29,6 +31,7 @@ export function postgresIfItControls(path: string): SystemAccount | undefined {
   // In a sticky directory, others can only add entries. That matters only if all its files are read.
   const isShared = (entry: Stats, bits: number): boolean =>
     !entry.isSymbolicLink() &&
+    entry.rdev !== NULL_DEVICE &&
     (entry.mode & bits) !== 0 &&
     ((entry.mode & STICKY) === 0 || entry.ino === statSync(path, { throwIfNoEntry: false })?.ino);
   if (entries.every((entry) => entry.uid === 0 && !isShared(entry, 0o022))) return undefined;

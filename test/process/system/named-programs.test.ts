@@ -32,6 +32,7 @@ describe.skipIf(process.getuid?.() !== 0)('root, with a file that postgres can c
     ['chgrp postgres etc/member.yml', 'etc/member.yml', undefined],
     ['chmod g+w etc', 'etc/member.yml', undefined],
     ['chmod 1777 etc', 'etc/member.yml', undefined],
+    ['ln -s /dev/null empty', 'empty', undefined],
     ['chmod 1777 etc', 'etc', 'postgres'],
     ['chown postgres etc/member.yml', 'etc', 'postgres'],
     ['chown postgres .', 'etc/member.yml', 'postgres'],
