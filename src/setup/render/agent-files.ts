@@ -6,6 +6,7 @@ import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { authFileLine } from '../../features/routing/pgbouncer/config.ts';
 import { type Host, hostsWith, PORTS, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { featureSections, withSecrets } from '../cluster-file/feature-sections.ts';
+import { valueAt } from '../cluster-file/setting-paths.ts';
 import { HISTORY_FILE, SECOND_API_PASSWORD, secretLine } from './secrets.ts';
 import { type Blueprint, clientNetworks, networkOf, runsGate } from './blueprint.ts';
 import { initialConfig } from './dynamic-config.ts';
@@ -30,7 +31,7 @@ const ETCD_SECTION = /^etcd3:\n(?: .*\n)*/m;
 export function agentFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const { spec, secrets } = blueprint;
   const api = hostPortText({ host: host.address, port: PORTS.api });
-  const dashboard = spec.dashboard && dashboardServer(host, spec.dashboard.port);
+  const dashboard = spec.dashboard && dashboardServer(host, spec.dashboard.port, spec.adopt?.member);
   const secretKeys: string[] = [];
   const filled = (sections: JsonRecord): JsonRecord =>
     withSecrets(sections, (name, path) => {
@@ -90,12 +91,12 @@ function passwordFiles({ secrets }: Blueprint): readonly ManagedFile[] {
   return history === undefined ? passwords : [privateFile(PATHS.secretsHistory, history, 'root'), ...passwords];
 }
 
-function dashboardServer({ address }: Host, port: number): JsonRecord {
-  return {
-    listen: hostPortText({ host: address, port }),
-    certfile: `${TLS_DIR}/dashboard.crt`,
-    keyfile: `${TLS_DIR}/dashboard.key`,
-  };
+/** A certificate in `adopt.member` is kept, including the REST API's, which the dashboard inherits. */
+function dashboardServer({ address }: Host, port: number, member: JsonRecord = {}): JsonRecord {
+  const listen = hostPortText({ host: address, port });
+  const own = valueAt(member, ['kornak', 'dashboard', 'certfile']) ?? valueAt(member, ['restapi', 'certfile']);
+  if (typeof own === 'string') return { listen };
+  return { listen, certfile: `${TLS_DIR}/dashboard.crt`, keyfile: `${TLS_DIR}/dashboard.key` };
 }
 
 /** With this section, a node that finds neither data nor a cluster would create an empty one. */

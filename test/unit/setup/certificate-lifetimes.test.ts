@@ -36,6 +36,16 @@ describe('by default', async () => {
     expect(files.map(({ content }) => content).join('')).not.toContain(first.get('ca.key'));
   });
 
+  it.each([
+    ['{}', true],
+    ['{restapi: {certfile: /etc/own.pem, keyfile: /etc/own.pem}}', false],
+    ['{kornak: {dashboard: {certfile: /etc/own.pem}}}', false],
+  ])("with adopt.member %s, the dashboard uses setup's key: %s", (member, isUsed) => {
+    const spec = specOf([1], `${DASHBOARD}\nadopt: {system_identifier: '7000000000000000007', member: ${member}}`);
+    const files = spec.hosts.flatMap((host) => hostSetup(host, blueprintOf(spec, first)).files);
+    expect(files.find(({ path }) => path.endsWith('/kornak.yml'))?.content.includes('dashboard.key')).toBe(isUsed);
+  });
+
   it("only the dashboard's is renewed, and it is within Apple's limit", async () => {
     const { startMs, endMs } = validity(first, 'dashboard');
     expect(endMs - startMs + 1_000).toBe(825 * DAY_MS);
