@@ -43,10 +43,13 @@ function clientOf(curl: Curl, keys: S3Keys) {
   };
 }
 
-/** Creates the bucket `backups`. `keys`, `asNode` and `deleteEverything` have only the rights of the page's policy. */
-export async function createLockedBucket(curl: Curl, administrator: S3Keys) {
+function policyOfPage(): string {
+  return /```json\n([^`]+)/.exec(readFileSync(join(PACKAGE_ROOT, BUCKET_PAGE), 'utf8'))?.[1] ?? 'missing';
+}
+
+/** Creates the bucket `backups`. `keys`, `asNode` and `deleteEverything` have only the rights of `policy`. */
+export async function createLockedBucket(curl: Curl, administrator: S3Keys, policy = policyOfPage()) {
   const asAdministrator = clientOf(curl, administrator);
-  const policy = /```json\n([^`]+)/.exec(readFileSync(join(PACKAGE_ROOT, BUCKET_PAGE), 'utf8'))?.[1] ?? 'missing';
   const form = new URLSearchParams({ Action: 'AssumeRole', Version: '2011-06-15', Policy: policy }).toString();
   const issued = await until(
     'MinIO issues keys',

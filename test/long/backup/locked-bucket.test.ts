@@ -15,10 +15,21 @@ import { realClock } from '../../support/real-clock.ts';
 import { scratchDirectory } from '../../support/restores.ts';
 import { hasServer, startMinio } from '../../support/storage-servers.ts';
 
-async function startBucket() {
+async function startBucket(policy?: string) {
   const { s3, request } = await startMinio('unused');
-  const bucket = await createLockedBucket(request, s3);
+  const bucket = await createLockedBucket(request, s3, policy);
   return { ...bucket, s3: { ...s3, bucket: 'backups', ...bucket.keys } };
+}
+
+async function locate(backup: object, time?: string) {
+  const settings = settingsFor({ local: { kornak: { backup } }, shared: {} });
+  const [owner, deadline] = [findServerOwner(), deadlineIn(realClock, 60_000)];
+  const input = { settings, stanza: 'demo', dir: scratchDirectory() };
+  return locateInBucket(
+    await writeRepository(input, owner && { ...owner, user: 'postgres' }, deadline),
+    time,
+    deadline,
+  );
 }
 
 describe.skipIf(!hasServer('minio') || !hasPgBackRest(NEWEST_PGBACKREST, '2.60'))(
@@ -44,23 +55,26 @@ describe.skipIf(!hasServer('minio') || !hasPgBackRest(NEWEST_PGBACKREST, '2.60')
       expect(await versions()).toEqual([marker, locked]);
     });
 
+    test("a key that may list only pgBackRest's own directories reads the configured path", async () => {
+      const Condition = { StringLike: { 's3:prefix': ['archive/*', 'backup/*'] } };
+      const Statement = [{ Effect: 'Allow', Action: 's3:ListBucket', Resource: 'arn:aws:s3:::backups', Condition }];
+      const { s3 } = await startBucket(JSON.stringify({ Version: '2012-10-17', Statement }));
+      const backup = { program: NEWEST_PGBACKREST, repository: { s3 } };
+
+      expect((await locate(backup)).location).toMatch(/^s3:\/\/backups\/?$/);
+      await expect(locate(backup, new Date().toISOString())).rejects.toThrow('403');
+    });
+
     test('an older pgBackRest gets an error with the remedy', async () => {
       const { s3, asNode } = await startBucket();
       // curl expands the range.
       await asNode('PUT', '/backup/demo/file-[1-1001]', 'text');
-      const owner = findServerOwner();
       for (const [program, code] of [
         ['/usr/bin/pgbackrest', 'KN0171'],
         [`${await newerPrograms(13)}/bin/pgbackrest`, 'KN0172'],
         [NEWEST_PGBACKREST, 'KN0173'],
       ]) {
-        const settings = settingsFor({ local: { kornak: { backup: { program, repository: { s3 } } } }, shared: {} });
-        const [input, deadline] = [
-          { settings, stanza: 'demo', dir: scratchDirectory() },
-          deadlineIn(realClock, 60_000),
-        ];
-        const repository = await writeRepository(input, owner && { ...owner, user: 'postgres' }, deadline);
-        await expect(locateInBucket(repository, new Date().toISOString(), deadline)).rejects.toMatchObject({
+        await expect(locate({ program, repository: { s3 } }, new Date().toISOString())).rejects.toMatchObject({
           problem: { code },
         });
       }

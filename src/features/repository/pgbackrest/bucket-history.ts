@@ -36,7 +36,16 @@ export async function locateInBucket(
     ],
   });
   const top = placeOf();
-  const listing = await query(top, { command: 'repo-ls', args: ['--filter=^restored-', '--sort=desc'], deadline });
+  const listing = await query(top, {
+    command: 'repo-ls',
+    args: ['--filter=^restored-', '--sort=desc'],
+    deadline,
+  }).catch((error: unknown) => {
+    const isDenied = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.accessDenied.code;
+    if (!isDenied || time !== undefined) throw error;
+  });
+  // A key may be limited to pgBackRest's own directories. If it has no access at all, the next read reports that.
+  if (listing === undefined) return repository;
   const names = listing.split('\n').filter((name) => subdirectoryTimeMs(name) !== undefined);
   if (time === undefined && names.length === 0) return top;
   const found = await lastUsed([...names.map(placeOf), top], deadline);
