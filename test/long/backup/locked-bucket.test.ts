@@ -63,6 +63,7 @@ describe.skipIf(!hasServer('minio') || !hasPgBackRest(NEWEST_PGBACKREST, '2.60')
 
       expect((await locate(backup)).location).toMatch(/^s3:\/\/backups\/?$/);
       await expect(locate(backup, new Date().toISOString())).rejects.toThrow('403');
+      await expect(locate({ ...backup, subdirectory: 'restored-20240116T130000Z' })).rejects.toThrow('403');
     });
 
     test('an older pgBackRest gets an error with the remedy', async () => {

@@ -1,5 +1,6 @@
 // Finds a stanza in a bucket, as it is now or as the bucket's object versions show it at an earlier time.
 // A restore from earlier versions moves the archive to a new subdirectory, so a bucket can have the stanza several times.
+import { basename } from 'node:path';
 import { subdirectoryTimeMs, withSubdirectory } from '../../../config/features/backup-repository.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -42,10 +43,11 @@ export async function locateInBucket(
     deadline,
   }).catch((error: unknown) => {
     const isDenied = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.accessDenied.code;
-    if (!isDenied || time !== undefined) throw error;
+    const hasMoved = subdirectoryTimeMs(basename(path)) !== undefined;
+    if (!isDenied || hasMoved || time !== undefined) throw error;
   });
   // A key may be limited to pgBackRest's own directories. If it has no access at all, the next read reports that.
-  if (listing === undefined) return repository;
+  if (listing === undefined) return top;
   const names = listing.split('\n').filter((name) => subdirectoryTimeMs(name) !== undefined);
   if (time === undefined && names.length === 0) return top;
   const found = await lastUsed([...names.map(placeOf), top], deadline);
