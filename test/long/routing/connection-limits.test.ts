@@ -14,7 +14,13 @@ describe.skipIf(installedMissing() !== undefined)('the installed proxies', { tim
   let cluster: InstalledCluster;
   let primary: InstalledNode;
 
-  const pooled = async () => Number(await primary.sql("select count(*) from pg_stat_activity where usename = 'shop'"));
+  /** Counts one PgBouncer's connections. Each of the others keeps one from the wait for a healthy cluster. */
+  const pooled = async () =>
+    Number(
+      await primary.sql(
+        `select count(*) from pg_stat_activity where usename = 'shop' and client_addr = '${primary.address}'`,
+      ),
+    );
   const hold = (host: string, port: number, count: number) =>
     launch({ command: [...primary.host.enter, 'bash', '-c', HOLD, host, `${port}`, `${count}`], orphanSignal: 'KILL' });
 
