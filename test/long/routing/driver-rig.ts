@@ -71,6 +71,9 @@ export class DriverRig {
     const program = new ProxyProgram(options);
     onTestFinished(() => program.stop());
     await program.start();
+    // HAProxy opens its ports before its runtime socket, and answers only after both.
+    if (options.name === 'haproxy')
+      await (await fetch(`http://127.0.0.1:${options.port}/`, { headers: { connection: 'close' } })).text();
     return program;
   }
 }
