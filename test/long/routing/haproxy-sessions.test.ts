@@ -26,7 +26,7 @@ function send(port: number): Socket {
   return client;
 }
 
-async function setUp(connectTimeout = '1h') {
+async function setUp({ connectTimeout = '1h', checkInterval = '200ms' } = {}) {
   const rig = new DriverRig();
   const [port = 0, writePort = 0, readPort = 0, statsPort = 0] = await freePorts(4);
   const server = spawn(process.execPath, ['-e', ECHO_SERVER, String(port)]);
@@ -42,7 +42,9 @@ async function setUp(connectTimeout = '1h') {
   const config = haproxyConfig({ scope: 'demo', members, ...ports, socket, user: '' });
   writeFileSync(
     file,
-    config.replace('inter 2s', 'inter 200ms').replaceAll(/timeout connect \S+/g, `timeout connect ${connectTimeout}`),
+    config
+      .replace('inter 2s', `inter ${checkInterval}`)
+      .replaceAll(/timeout connect \S+/g, `timeout connect ${connectTimeout}`),
   );
   await rig.start({ name: 'haproxy', file, port: statsPort });
 
@@ -72,14 +74,15 @@ describe.skipIf(NEEDS_PROXIES[0])("HAProxy's sessions", () => {
   });
 
   test('end when a replica goes down, at the latest with the connect timeout', async () => {
-    const { api, strand, readPort } = await setUp('2s');
+    const { api, strand, readPort } = await setUp({ connectTimeout: '2s' });
     const clients = await strand(readPort);
     api.status = 503;
     await expect.poll(() => clients.map(({ closed }) => closed), { timeout: 8_000 }).toEqual([true, true]);
   });
 
   test("carry a bulk transfer, and then the client's close", async () => {
-    const client = send((await setUp()).writePort);
+    // The transfer keeps this process from answering the checks in time.
+    const client = send((await setUp({ checkInterval: '1h' })).writePort);
     const data = 'x'.repeat(50_000_000);
     expect((await text(client.end(data))).length).toBe('hello'.length + data.length);
   });
