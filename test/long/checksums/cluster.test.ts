@@ -69,8 +69,12 @@ test('a cold page on the primary is reported with the good copies, and the advic
   expect(await primary.api('/switchover', { method: 'POST', body })).toMatchObject({ status: 200 });
   await until('the old primary is a replica', async () => (await primary.api('/replica')).status === 200);
   expect(await primary.api('/reinitialize', { method: 'POST', body: { force: true } })).toMatchObject({ status: 200 });
+  // A clone of a few seconds can go unnoticed until the next recheck, a minute later.
+  await expect
+    .poll(async () => (await records()).flatMap(({ damaged }) => damaged), { timeout: WITHIN_MS, interval: 1_000 })
+    .toEqual([]);
   await expectResolved(http, alert);
-});
+}, 300_000);
 
 test('doctor names an old set-aside copy with its size, and no recent one', async () => {
   const old = `${primary.dataDir}.diverged-2020-01-01T000000`;
