@@ -118,10 +118,15 @@ async function dumpFiles(
   for (const [index, database] of chosen.entries()) {
     const file = dumpFileName(database.name, index);
     task.progress({ phase: `dumping ${database.name}`, fraction: index / chosen.length });
-    const imports = await tools.sql(database.name, (query) => query(`select where ${HAS_IMPORTS}`));
+    const what = `database "${database.name}"`;
+    const imports = await tools
+      .sql(database.name, (query) => query(`select where ${HAS_IMPORTS}`))
+      .catch((error: unknown) => {
+        throw new Refusal(DUMP_ERRORS.dumpFailed({ what, detail: reasonOf(error) }));
+      });
     const excluded = imports.length > 0 ? [`--exclude-schema=${RECORD_SCHEMA}`] : [];
     await run(
-      `database "${database.name}"`,
+      what,
       tools.command('pg_dump', database.name, '--format=custom', ...excluded, `--file=${join(dir, file)}`),
     );
     dumped.push({ ...database, file, bytes: (await stat(join(dir, file))).size });
