@@ -74,6 +74,7 @@ interface Reading {
   readonly location: string;
   readonly isSecond: boolean;
   readonly catalog: WalReading;
+  readonly notes: readonly string[];
 }
 
 export const READ_SOURCE = defineCall<z.infer<typeof SOURCE_REQUEST>, Source>({
@@ -134,12 +135,16 @@ export async function describeSource(request: unknown): Promise<Source> {
     lastWalAt: new Date(route.lastStoredMs).toISOString(),
     repositories: found
       .toSorted((a, b) => lastStoredMs(b) - lastStoredMs(a))
-      .map(({ catalog: { backups }, ...place }) => ({
-        ...place,
+      .map(({ catalog: { backups }, location, isSecond }) => ({
+        location,
+        isSecond,
         fullBackupsMs: backups.filter(({ type }) => type === 'full').map(({ finishedAtMs }) => finishedAtMs),
         saved: backups.map((each) => decodeSettings(each.settings ?? '')).findLast(Boolean),
       })),
-    notes: problems.map(({ message }) => `One repository is not used, because ${message}.`),
+    notes: [
+      ...problems.map(({ message }) => `One repository is not used, because ${message}.`),
+      ...found.flatMap(({ notes }) => notes),
+    ],
   };
 }
 
@@ -172,11 +177,11 @@ async function read(
     );
     assertSupports(await checkProgram(configured, undefined, deadline), settings.repository);
     const repository = await locateInBucket(configured, repoTime, deadline);
-    const { location, stanza } = repository;
+    const { location, stanza, notes = [] } = repository;
     const catalog = await readWal(repository, target, deadline).catch((error: unknown) => {
       if (!(error instanceof KornakError) || error.problem.code !== BACKUP_ERRORS.noStanza.code) throw error;
     });
-    if (catalog) return { location, isSecond: settings.isFromSecond === true, catalog };
+    if (catalog) return { location, isSecond: settings.isFromSecond === true, catalog, notes };
     const stanzas = linesOf(await runPgBackRest(repository, { command: 'repo-ls', args: ['backup'], deadline }));
     const found = stanzas.filter((name) => name !== stanza).join(', ');
     return found === ''

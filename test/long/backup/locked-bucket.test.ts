@@ -61,7 +61,10 @@ describe.skipIf(!hasServer('minio') || !hasPgBackRest(NEWEST_PGBACKREST, '2.60')
       const { s3 } = await startBucket(JSON.stringify({ Version: '2012-10-17', Statement }));
       const backup = { program: NEWEST_PGBACKREST, repository: { s3 } };
 
-      expect((await locate(backup)).location).toMatch(/^s3:\/\/backups\/?$/);
+      expect(await locate(backup)).toMatchObject({
+        location: 's3://backups',
+        notes: [expect.stringContaining('may not list')],
+      });
       await expect(locate(backup, new Date().toISOString())).rejects.toThrow('403');
       await expect(locate({ ...backup, subdirectory: 'restored-20240116T130000Z' })).rejects.toThrow('403');
     });

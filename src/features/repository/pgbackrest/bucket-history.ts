@@ -6,11 +6,14 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { query, readInfo } from './catalog.ts';
+import { isForbidden } from './failure.ts';
 import { type Repository, writtenBucketPath } from './repository.ts';
 import { checkProgram, isAtLeast } from './run.ts';
 
 export interface LocatedRepository extends Repository {
   readonly subdirectory?: string | undefined;
+  /** Warnings for the plan of a restore. */
+  readonly notes?: readonly string[];
 }
 
 /**
@@ -42,17 +45,21 @@ export async function locateInBucket(
     args: ['--filter=^restored-', '--sort=desc'],
     deadline,
   }).catch((error: unknown) => {
-    const isDenied = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.accessDenied.code;
+    const isDenied = error instanceof KornakError && isForbidden(error.problem);
     const hasMoved = subdirectoryTimeMs(basename(path)) !== undefined;
     if (!isDenied || hasMoved || time !== undefined) throw error;
   });
   // A key may be limited to pgBackRest's own directories. If it has no access at all, the next read reports that.
-  if (listing === undefined) return top;
+  if (listing === undefined) return { ...top, notes: [unsearchedNote(top)] };
   const names = listing.split('\n').filter((name) => subdirectoryTimeMs(name) !== undefined);
   if (time === undefined && names.length === 0) return top;
   const found = await lastUsed([...names.map(placeOf), top], deadline);
   if (found !== undefined || time === undefined) return found ?? top;
   throw new KornakError(BACKUP_ERRORS.noStanzaThen({ repository: top.location, stanza: top.stanza }));
+}
+
+function unsearchedNote({ location }: Repository): string {
+  return `The key may not list ${location}. If this cluster was ever restored with --repo-time, allow that first: its later commits are in a subdirectory, and would be missing.`;
 }
 
 async function assertReadsVersions(repository: Repository, time: string, deadline: Deadline): Promise<void> {

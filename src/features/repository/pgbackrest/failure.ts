@@ -48,6 +48,11 @@ export function problemFromOutput(
   return BACKUP_ERRORS.failed({ command, detail });
 }
 
+/** Whether a bucket answered with HTTP 403. Its other refusals can be temporary. */
+export function isForbidden({ code, message }: Problem): boolean {
+  return code === BACKUP_ERRORS.accessDenied.code && message.includes('HTTP request failed with 403');
+}
+
 /** pgBackRest reports both as a FormatError. */
 function parsingProblem(repository: string, output: string): Problem | undefined {
   if (UNPAGED_VERSIONS.test(output)) return BACKUP_ERRORS.tooManyVersions({ repository });

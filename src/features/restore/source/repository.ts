@@ -128,7 +128,8 @@ async function eitherSource(
   }
   if (other !== undefined) return combinedSource(one.source, other.source, chainIn(host, purposeOf(request)));
   if (request.target?.kind === 'latest' && request.inspect !== true) assertNothingHidden(probes, one.name);
-  return { ...one.source, notes: probes.filter((each) => each !== one).map(skippedNote) };
+  const skipped = probes.filter((each) => each !== one).map(skippedNote);
+  return { ...one.source, notes: [...(one.source.notes ?? []), ...skipped] };
 }
 
 /** Recovery notices that it has missed any other target, but an archive that ends early looks complete. */
@@ -199,6 +200,7 @@ async function singleSource(
     repository,
     description: `stanza ${repository.stanza} in ${repository.location}${isPaired ? ` (${name} repository)` : ''}`,
     isOwnArchive,
+    notes: repository.notes ?? [],
     archiveMoves: isSearched && isOwnArchive ? archiveMovesFor(wanted.settings, repository.subdirectory, request) : [],
     async catalog(timeline) {
       opened ??= await openArchive(host, wanted, repository, request);

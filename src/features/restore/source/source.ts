@@ -17,7 +17,7 @@ export interface BackupSource {
   readonly isOwnArchive: boolean;
   /** Where the cluster must archive once it has this source's data. */
   readonly archiveMoves?: readonly ArchiveMove[];
-  /** Why a repository is left out. */
+  /** Why a repository, or a part of one, is left out. */
   readonly notes?: readonly string[];
   /** Without `timeline`, it may list only enough WAL to show which timeline is the newest. */
   catalog(timeline?: number): Promise<Catalog>;

@@ -71,6 +71,7 @@ export function combinedSource(first: BackupSource, second: BackupSource, chain:
   return {
     description: `${first.description} and ${second.description}`,
     isOwnArchive: first.isOwnArchive || second.isOwnArchive,
+    notes: [first, second].flatMap(({ notes = [] }) => notes),
     archiveMoves: [first, second].flatMap(({ archiveMoves = [] }) => archiveMoves),
     catalog: async (timeline) =>
       mergeCatalogs(...(await Promise.all([labeledCatalog(first, timeline), labeledCatalog(second, timeline)]))),
