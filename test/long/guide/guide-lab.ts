@@ -50,7 +50,7 @@ export class GuideLab {
   /** Variables last from one command to the next, as in a login shell. */
   async run({ host, command, input, options }: GuideStep): Promise<Outcome> {
     const machine = this.room.at(host === 'primary' ? await this.#primary() : host);
-    const line = options.interrupt === undefined ? command : `timeout --preserve-status --signal=INT 3 ${command}`;
+    const line = options.interrupt === undefined ? command : `timeout --preserve-status --signal=INT 10 ${command}`;
     const { code, stdout } = await machine.try(
       `exec 2>&1; touch /tmp/variables; . /tmp/variables; trap 'export -p > /tmp/variables' EXIT; set -a -o pipefail\n${line}`,
       input,
