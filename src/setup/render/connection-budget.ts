@@ -4,9 +4,8 @@ import {
   allowsEntry,
   limitsUsersAcrossDatabases,
   PGBOUNCER_DEFAULTS,
-  type PooledDatabase,
 } from '../../features/routing/pgbouncer/config.ts';
-import { CLIENTS_MAX, type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
+import { CLIENTS_MAX, type ClusterSpec } from '../cluster-file/cluster-spec.ts';
 import type { Blueprint } from './blueprint.ts';
 import { plannedConnections } from './dynamic-config.ts';
 
@@ -14,8 +13,6 @@ import { plannedConnections } from './dynamic-config.ts';
 const SPARE_MIN = 1_000;
 /** The rest of max_connections stays free for other users and for the write port. */
 const USER_SHARE = 0.8;
-/** The part of max_connections that idle pools may keep, on all proxy hosts together. */
-const WARM_SHARE = 0.1;
 
 export function poolSize({ proxy }: ClusterSpec): number {
   return Number(proxy.pgbouncer['default_pool_size']) || PGBOUNCER_DEFAULTS.poolSize;
@@ -36,29 +33,9 @@ export function haproxyConnections(spec: ClusterSpec): number {
   return Math.max(HAPROXY_DEFAULTS.maxConnections, clients + spareConnections(spec));
 }
 
-/** An installed entry stays, because a reload disconnects the clients of an entry that has been removed. */
-export function pooledDatabases({ spec, installedPool = '' }: Blueprint): readonly PooledDatabase[] {
-  const warm = warmDatabases(spec);
-  const installed = (installedPool.match(/^\S+(?= = host=)/gm) ?? []).filter(allowsEntry);
-  return [...new Set([...warm, ...installed])].toSorted().map((name) => ({ name, isWarm: warm.includes(name) }));
-}
-
-/** The databases whose pools keep one connection while idle: those of the cluster file that fit, in its order. */
-function warmDatabases(spec: ClusterSpec): readonly string[] {
-  const { pgbouncer: settings } = spec.proxy;
-  if (settings['min_pool_size'] !== undefined) return [];
-  const limit = plannedConnections(spec);
-  const proxies = hostsWith('proxy', spec.hosts).length;
-  let room = Math.min(WARM_SHARE * limit, limit - spec.users.length * poolSize(spec));
-  const warm: string[] = [];
-  for (const name of spec.databases.filter(allowsEntry)) {
-    // The user that looks up passwords has a pool too.
-    const needed = proxies * (1 + spec.users.filter(({ database }) => database === name).length);
-    if (needed > room) continue;
-    room -= needed;
-    warm.push(name);
-  }
-  return warm;
+/** The entries that 0.6.0 installed. They stay, because a reload disconnects the clients of an entry that has been removed. */
+export function pooledDatabases({ installedPool = '' }: Blueprint): readonly string[] {
+  return (installedPool.match(/^\S+(?= = host=)/gm) ?? []).filter(allowsEntry);
 }
 
 /** The default of max_user_connections. An installed or adopted cluster gets no new or lower limit. */

@@ -41,11 +41,7 @@ describe.skipIf(installedMissing() !== undefined)('the installed proxies', { tim
     const version = /\d[\d.]+/.exec(await primary.run('pgbouncer --version'))?.[0];
     const used = await pooled();
     expect(used <= 45, `${used} connections with PgBouncer ${version}`).toBe(limitsUsersAcrossDatabases(version));
-    // Only the cluster file's database keeps a connection.
-    const kept = () =>
-      primary.sql("select string_agg(distinct datname, ',') from pg_stat_activity where usename = 'shop'");
-    await expect.poll(kept, { timeout: 15_000, interval: 500 }).toBe('shop');
-    await expect.poll(pooled, { timeout: 15_000, interval: 500 }).toBe(1);
+    await expect.poll(pooled, { timeout: 15_000, interval: 500 }).toBe(0);
     expect(inbox.names()).toEqual([]);
   });
 

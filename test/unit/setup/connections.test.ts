@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { connectionNotes } from '../../../src/setup/plan/connection-notes.ts';
 import type { Blueprint } from '../../../src/setup/render/blueprint.ts';
-import { pooledDatabases } from '../../../src/setup/render/connection-budget.ts';
 import { hostSetup } from '../../../src/setup/render/host-setup.ts';
 import { bareHosts, blueprintOf, planFor, running, specOf, titlesOf } from './fixtures.ts';
 
@@ -9,10 +8,13 @@ const NEWER = { versions: new Map([['n1', new Map([['pgbouncer', '1.24.1']])]]) 
 const NAMES = Array.from({ length: 12 }, (_, at) => `d${at}`);
 const MANY = `databases: {${NAMES.map((name) => `${name}: {owner: shop}`).join(', ')}}`;
 
-function limitOf(name: string, file: string, more: Partial<Blueprint> = {}): number | undefined {
+function rendered(file: string, more: Partial<Blueprint> = {}): string {
   const blueprint = { ...blueprintOf(specOf([1], file)), ...more };
-  const texts = blueprint.hosts.flatMap((host) => hostSetup(host, blueprint).files.map(({ content }) => content));
-  return Number(new RegExp(`^ *${name}[ =]+(\\d+)$`, 'm').exec(texts.join('\n'))?.[1]) || undefined;
+  return blueprint.hosts.flatMap((host) => hostSetup(host, blueprint).files.map(({ content }) => content)).join('\n');
+}
+
+function limitOf(name: string, file: string, more: Partial<Blueprint> = {}): number | undefined {
+  return Number(new RegExp(`^ *${name}[ =]+(\\d+)$`, 'm').exec(rendered(file, more))?.[1]) || undefined;
 }
 
 test.each([
@@ -45,21 +47,14 @@ test.each<[string, Partial<Blueprint>, number | undefined]>([
   expect(limitOf('max_user_connections', '', more)).toBe(limit);
 });
 
-test.each([
-  ['', ['app']],
-  ['databases: {d: {}, c: {}, b: {}, a: {}}', ['b', 'c', 'd']],
-  ['databases: {"a = b": {owner: shop}, my-shop: {owner: shop}}', ['my-shop']],
-  [MANY, []],
-  ['proxy: {pgbouncer: {min_pool_size: 0}}', []],
-])('idle pools keep a connection where there is room: %s', (file, names) => {
-  expect(pooledDatabases(blueprintOf(specOf([1, 2, 3], file)))).toEqual(names.map((name) => ({ name, isWarm: true })));
+test("only the probe's idle pools keep a connection, unless the cluster file asks for more", () => {
+  expect(rendered('').match(/^\S+(?=.*min_pool_size)/gm)).toEqual(['kornak_probe']);
+  expect(limitOf('min_pool_size', 'proxy: {pgbouncer: {min_pool_size: 2}}')).toBe(2);
 });
 
-test('a database that is no longer warm keeps its entry, and so its clients', () => {
-  const installedPool = ['postgres', '*', 'd0'].map((name) => `${name} = host=127.0.0.1 port=5000\n`).join('');
-  expect(pooledDatabases({ ...blueprintOf(specOf([1], MANY)), installedPool })).toEqual([
-    { name: 'd0', isWarm: false },
-  ]);
+test('an entry from 0.6.0 loses its minimum, but stays for its clients', () => {
+  const entry = 'app = host=127.0.0.1 port=5000';
+  expect(rendered('', { installedPool: `${entry} min_pool_size=1\n` }).match(/^app = .*/gm)).toEqual([entry]);
 });
 
 test.each([

@@ -13,13 +13,6 @@ import { AUTH_QUERY, AUTH_USER } from './auth-sql.ts';
 
 export const SSL_MODES = ['disable', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
 
-export interface PooledDatabase {
-  /** Must satisfy `allowsEntry`. */
-  readonly name: string;
-  /** Each of its pools keeps one server connection while it is idle. */
-  readonly isWarm: boolean;
-}
-
 export interface PgbouncerOptions {
   readonly scope: string;
   /** Such as 1.22.0. Without it, the file has only settings that every supported version accepts. */
@@ -36,8 +29,8 @@ export interface PgbouncerOptions {
   readonly authFile?: string | undefined;
   readonly poolSize?: number | undefined;
   readonly maxConnections?: number | undefined;
-  /** Databases that get an entry of their own. Not used with `databasesFile`. */
-  readonly databases?: readonly PooledDatabase[] | undefined;
+  /** Databases that get an entry of their own. Each must satisfy `allowsEntry`. Not used with `databasesFile`. */
+  readonly databases?: readonly string[] | undefined;
   readonly pauseToleranceMs?: number | undefined;
   /** Requires TLS from clients. */
   readonly clientTls?: { readonly certFile: string; readonly keyFile: string } | undefined;
@@ -110,10 +103,10 @@ export function databasesSection({ host, port }: HostPort): string {
   return `[databases]\npostgres = host=${host} port=${port}\n* = host=${host} port=${port}\n`;
 }
 
-/** The probe's database is always warm. Otherwise each attempt would cost the primary two logins. */
-function ownEntries({ host, port }: HostPort, databases: readonly PooledDatabase[] = []): string {
-  return [{ name: PROBE_NAME, isWarm: true }, ...databases]
-    .map(({ name, isWarm }) => `${name} = host=${host} port=${port}${isWarm ? ' min_pool_size=1' : ''}\n`)
+/** Only the probe's pools keep a connection while idle. Otherwise each attempt would cost the primary two logins. */
+function ownEntries({ host, port }: HostPort, databases: readonly string[] = []): string {
+  return [PROBE_NAME, ...databases]
+    .map((name) => `${name} = host=${host} port=${port}${name === PROBE_NAME ? ' min_pool_size=1' : ''}\n`)
     .join('');
 }
 
