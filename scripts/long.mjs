@@ -10,7 +10,8 @@ const USAGE = `usage: npm run test:long -- [FILTER...] [OPTION...]
 
   FILTER          select only the jobs whose name contains one of these texts
   --except TEXT   leave out the jobs whose name contains TEXT; can be repeated
-  --release       add "npm test", and run the jobs that have not passed on HEAD
+  --shard I/N     select every Nth job, starting at the Ith, to share the tier among N machines
+  --release       add "npm test -- --all", and run the jobs that have not passed on HEAD
   --since COMMIT  run the jobs that have not passed on COMMIT or later
   --allow-dirty   also count results of code with changes that HEAD lacks
   --swap          exchange the jobs of Debian 12's and Debian 13's programs
@@ -22,7 +23,7 @@ const USAGE = `usage: npm run test:long -- [FILTER...] [OPTION...]
 
 const ofType = (type, ...names) => Object.fromEntries(names.map((name) => [name, { type }]));
 const OPTIONS = {
-  ...ofType('string', 'since', 'workers', 'minutes', 'debian'),
+  ...ofType('string', 'since', 'workers', 'minutes', 'debian', 'shard'),
   ...ofType('boolean', 'release', 'swap', 'allow-dirty', 'status', 'list', 'help'),
   except: { type: 'string', multiple: true, default: [] },
 };
@@ -37,6 +38,13 @@ function selectJobs(all, filters, except) {
   const jobs = all.filter((job) => (filters.length === 0 || matches(job, filters)) && !matches(job, except));
   if (jobs.length === 0) throw new Error('--except leaves no job');
   return jobs;
+}
+
+function shardOf(jobs, shard = '1/1') {
+  const [, index, count] = (/^(\d+)\/(\d+)$/.exec(shard) ?? []).map(Number);
+  if (!(index >= 1 && index <= count && count <= jobs.length))
+    throw new Error(`--shard must be I/N, with 1 <= I <= N <= ${jobs.length}, not "${shard}"`);
+  return jobs.filter((_, position) => position % count === index - 1);
 }
 
 function versionChoice({ swap, debian }) {
@@ -54,9 +62,10 @@ function parseOptions(args) {
   if (!/^[1-9]\d?$/.test(workers)) throw new Error(`--workers must be an integer from 1 to 99, not "${workers}"`);
   if (since !== undefined && git('merge-base', '--is-ancestor', since, 'HEAD') === undefined)
     throw new Error(`--since must be a commit in the history of HEAD, not "${since}"`);
+  const selected = selectJobs(longJobs({ release, ...versionChoice(values) }), positionals, values.except);
   return {
     ...values,
-    jobs: selectJobs(longJobs({ release, ...versionChoice(values) }), positionals, values.except),
+    jobs: shardOf(selected, values.shard),
     budgetMs: Number(minutes) * 60_000,
     workers: Number(workers),
     allowDirty: values['allow-dirty'],

@@ -1,4 +1,4 @@
-// Runs `npm run check` and `npm test`. Every step runs even if an earlier one failed.
+// Runs `npm run check`, `npm test` and `npm test -- --all`. Every step runs even if an earlier one failed.
 import { availableParallelism } from 'node:os';
 import { pathToFileURL } from 'node:url';
 import { endOfRun, record, startOfRun } from './tiers/ledger.mjs';
@@ -23,13 +23,18 @@ const check = [
     simulation('sim'),
   ],
 ];
+/** What `npm test` runs on real servers. These files need neither root nor namespaces. */
+const ESSENTIALS = ['cluster/failover', 'routing/proxies', 'backup/backup', 'restore/restore'].map(
+  (name) => `test/integration/${name}.test.ts`,
+);
 const plans = {
   check,
+  test: [...check, [onBuild(vitest('real servers', '--project', 'integration', '--maxWorkers=3', ...ESSENTIALS))]],
   all: [
     ...check,
     [onBuild(project('process')), simulation('seeds')],
     [script('dead-code'), project('launch'), project('contract')],
-    [project('integration', '--maxWorkers=3')],
+    [onBuild(project('integration', '--maxWorkers=3'))],
   ],
 };
 
@@ -56,7 +61,9 @@ export async function verify(plan, args) {
     record(endOfRun(start), { name: 'npm-test', ...counts, seconds, log, violations, retried, isUnfinished });
   }
   const failed = printSummary(outcomes, { isPlainTotal: args.includes('--plain-total') });
-  return failed === 0 && !isInterrupted() ? 0 : 1;
+  // `npm test` has installed what it needs, so a skipped test means that this did not work.
+  const isIncomplete = plan === 'test' && outcomes.some(({ skipped }) => skipped > 0);
+  return failed === 0 && !isIncomplete && !isInterrupted() ? 0 : 1;
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href)

@@ -10,9 +10,42 @@ permissions:
   contents: read
 
 jobs:
-  release:
+  build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 40
+    container: node:20-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - name: Give the checkout to root, so that git trusts it
+        run: chown -R root .
+      - run: apt-get -q update && apt-get -q install -y --no-install-recommends patchelf
+      - run: npm ci
+      - name: Build the files
+        env:
+          TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
+        run: npm run release -- ${TAG:+--tag "$TAG"}
+      - uses: actions/upload-artifact@v5
+        with:
+          name: untested
+          path: build/release
+          if-no-files-found: error
+
+  # A job may run for six hours, which the entire long tier would nearly fill.
+  test:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4]
     container:
       image: node:20-bookworm
       # As in test.yml. The lab's images in /var/tmp are overlay layers, so they need a volume too.
@@ -30,22 +63,32 @@ jobs:
       - name: Give the checkout to root, so that git trusts it
         run: chown -R root .
       - run: .ci/install --release
-      - run: npm ci
-      - name: Build the files
-        env:
-          TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
-        run: npm run release -- ${TAG:+--tag "$TAG"}
-      - name: Run every test
+      - uses: actions/download-artifact@v5
+        with:
+          name: untested
+          path: build/release
+      - name: Run this shard's tests
         env:
           KORNAK_TEST_RELEASE: build/release
-        run: npm run test:long -- --release --workers 2 --minutes 310
-      - uses: actions/upload-artifact@v5
-        with:
-          name: release
-          path: build/release
-          if-no-files-found: error
+          SIM_NODE_BIN: /opt/kornak-test/node-24/bin
+        run: npm run test:long -- --release --shard ${{ matrix.shard }}/${{ strategy.job-total }} --workers 2 --minutes 240
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v5
         with:
-          name: results
+          name: results-${{ matrix.shard }}
           path: build/results
+
+  # The artifact "release" exists only if every shard has passed.
+  release:
+    needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          name: untested
+          path: release
+      - uses: actions/upload-artifact@v5
+        with:
+          name: release
+          path: release

@@ -13,6 +13,20 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
+  # Only the README's commands, on an image with little but Node.js. Install nothing here: that would hide a step that they lack.
+  readme:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 25
+    container:
+      image: node:24-trixie-slim
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: npm start -- --script "wait 5; kill-leader; wait 10; restore; wait 10; quit"
+      - run: npm test
+
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 50

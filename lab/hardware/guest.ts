@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { PACKAGE_ROOT } from '../../src/local/paths.ts';
-import { findProgram } from '../../src/local/process/launch.ts';
+import { programsMissing } from '../process/programs-missing.ts';
 import { runChecked } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
 import { cached } from '../debian/cache.ts';
@@ -66,8 +66,7 @@ find . | cpio --create --format=newc --quiet > ../initrd`;
 /** Returns why no guest can run here, or undefined if one can. */
 export function guestMissing(): string | undefined {
   if (process.getuid?.() !== 0 || process.arch !== 'x64') return 'a guest needs root on amd64';
-  const missing = ['qemu-system-x86_64', 'cpio', 'xz', 'apt-get'].filter((name) => findProgram(name) === undefined);
-  return missing.length > 0 ? `not installed: ${missing.join(', ')}` : undefined;
+  return programsMissing('qemu-system-x86_64', 'cpio', 'xz', 'apt-get');
 }
 
 export class Guest {

@@ -9,7 +9,7 @@ import { machineAddress } from '../machines/machines.ts';
 import type { LinkQuality } from '../network/frame-schedule.ts';
 import { type NamespaceHost, namespacesMissing, Network } from '../network/namespaces.ts';
 import { PACKAGE_ROOT } from '../../src/local/paths.ts';
-import { findProgram } from '../../src/local/process/launch.ts';
+import { programsMissing } from '../process/programs-missing.ts';
 import { run, runChecked, type RunOptions, type RunResult } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
 import { InstalledNode } from './node.ts';
@@ -51,8 +51,7 @@ interface ListedMember {
 /** Returns why the cluster cannot run here, or undefined if it can. */
 export function installedMissing(): string | undefined {
   const programs = ['etcd', 'haproxy', 'pgbouncer', 'keepalived', 'nft', 'curl', 'psql', 'pg_lsclusters', 'pgrep'];
-  const missing = programs.filter((program) => findProgram(program) === undefined);
-  return missing.length > 0 ? `not installed: ${missing.join(', ')}` : namespacesMissing();
+  return programsMissing(...programs) ?? namespacesMissing();
 }
 
 function createNetwork(name: string, { routed, links }: InstallOptions): Promise<Network> {

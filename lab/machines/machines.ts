@@ -8,7 +8,7 @@ import { NEXT_POSTGRES } from '../debian/postgresql.ts';
 import { namespacesMissing, Network } from '../network/namespaces.ts';
 import { cgroupRoot } from '../process/process-group.ts';
 import { PACKAGE_ROOT } from '../../src/local/paths.ts';
-import { findProgram } from '../../src/local/process/launch.ts';
+import { programsMissing } from '../process/programs-missing.ts';
 import { runChecked } from '../../src/local/process/run.ts';
 import { withCloudLayer } from './cloud.ts';
 import { type Debian, type Image, imageOf, INDEX_REPOSITORY, RELEASES, selectedDebian } from './images.ts';
@@ -35,8 +35,8 @@ export interface RoomOptions {
 /** Returns why machines cannot be created here, or undefined if they can. */
 export function machinesMissing(): string | undefined {
   const programs = ['systemd-nspawn', 'debootstrap', 'apt-ftparchive', 'ssh-keygen', 'pgrep'];
-  const missing = programs.filter((program) => findProgram(program) === undefined);
-  if (missing.length > 0) return `not installed: ${missing.join(', ')}`;
+  const missing = programsMissing(...programs);
+  if (missing !== undefined) return missing;
   if (!readFileSync('/proc/filesystems', 'utf8').includes('overlay')) return 'the kernel has no overlay file system';
   if (cgroupRoot() === undefined) return 'cannot create a version 2 cgroup';
   return namespacesMissing();

@@ -1,4 +1,4 @@
-// Installs PostgreSQL, etcd and the proxies with apt without changing the host's services. By default, Debian's packages would create and
+// Installs programs with apt without changing the host's services. By default, Debian's packages would create and
 // start a cluster and an etcd, which would occupy the ports.
 import { spawnSync } from 'node:child_process';
 import {
@@ -12,7 +12,6 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { PROXIES } from './programs.mjs';
 import { SetupError } from './setup-error.mjs';
 
 const policyPath = '/usr/sbin/policy-rc.d';
@@ -22,26 +21,18 @@ const mark = '# Put here by Kornak for the time of an installation.';
 
 function run(command, args, { quiet = false } = {}) {
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-  return spawnSync(command, args, { env, stdio: quiet ? 'ignore' : ['ignore', 2, 2] }).status === 0;
+  return spawnSync(command, args, { env, stdio: quiet ? 'ignore' : ['ignore', 1, 1] }).status === 0;
 }
 
+/** Waits up to five minutes for dpkg's lock, which a new machine's automatic updates often hold. */
 function apt(args) {
-  if (!run('apt-get', ['-q', ...args]))
-    throw new SetupError(`apt-get ${args.join(' ')} failed; its messages are above.`);
+  if (!run('apt-get', ['-q', '-o', 'DPkg::Lock::Timeout=300', ...args]))
+    throw new SetupError(`apt-get ${args.join(' ')} failed.`);
 }
 
 export function isDebianLike() {
   if (!existsSync('/usr/bin/apt-get') || !existsSync('/etc/os-release')) return false;
   return /^ID(_LIKE)?=.*\b(debian|ubuntu)\b/m.test(readFileSync('/etc/os-release', 'utf8'));
-}
-
-/** The apt packages that provide the missing programs. */
-export function packagesFor(missing) {
-  const known = (name) => run('apt-cache', ['show', name], { quiet: true });
-  const server = () => (known('postgresql-15') ? 'postgresql-15' : 'postgresql');
-  const postgres = missing.postgres.length > 0 ? [server()] : [];
-  const etcd = missing.etcd.length > 0 ? ['etcd-server', 'etcd-client'] : [];
-  return [...postgres, ...etcd, ...missing.proxies];
 }
 
 /** Replaces a file with `lines` until the returned function is called. A file left by a killed run is not treated as the original. */
@@ -77,13 +68,13 @@ function disable(service) {
 }
 
 /** The settings come from postgresql-common, which creates nothing, so it is installed before the server. */
-function installPostgres(name) {
+function installPostgres() {
   apt(['install', '-y', '--no-install-recommends', 'postgresql-common']);
   const settings = existsSync(clusterConfigPath) ? readFileSync(clusterConfigPath, 'utf8') : '';
   const others = settings.replace(/^\s*create_main_cluster\b.*$/gm, '');
   const restore = replaceForNow(clusterConfigPath, [others, 'create_main_cluster = false'], 0o644);
   try {
-    apt(['install', '-y', '--no-install-recommends', name]);
+    apt(['install', '-y', '--no-install-recommends', 'postgresql']);
   } finally {
     restore();
   }
@@ -98,38 +89,30 @@ function installService(service, names) {
   }
 }
 
-/** The demo runs without the proxies, so a failure is only reported. */
-function installProxy(name) {
-  try {
-    installService(name, [name]);
-  } catch (error) {
-    if (!(error instanceof SetupError)) throw error;
-    console.error(`${error.message} Continuing without ${name}.`);
-  }
-}
-
 /** A signal stops apt, but this process keeps running until it has restored the original files. */
-function deafToInterrupts(work) {
+export function deafToInterrupts(work) {
   const ignore = () => {};
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
   for (const signal of signals) process.on(signal, ignore);
   try {
-    work();
+    return work();
   } finally {
     for (const signal of signals) process.off(signal, ignore);
   }
 }
 
-export function installPackages(names) {
+/** Takes entries of `PROGRAMS`, and stops at the first that fails. */
+export function installPrograms(programs) {
   deafToInterrupts(() => {
+    console.error('Updating the package lists …');
     apt(['update']);
     const letServicesStart = replaceForNow(policyPath, ['#!/bin/sh', 'exit 101'], 0o755);
     try {
-      const etcd = names.filter((name) => name.startsWith('etcd'));
-      if (etcd.length > 0) installService('etcd', etcd);
-      const postgres = names.find((name) => name.startsWith('postgresql'));
-      if (postgres !== undefined) installPostgres(postgres);
-      for (const name of names.filter((it) => PROXIES.includes(it))) installProxy(name);
+      for (const { name, packages = [name] } of programs) {
+        console.error(`Installing ${name} …`);
+        if (name === 'postgresql') installPostgres();
+        else installService(name, packages);
+      }
     } finally {
       letServicesStart();
     }

@@ -20,13 +20,15 @@ export function packagesAreInstalled(root) {
 }
 
 /** npm sets npm_execpath for the scripts that it runs; without it, `npm` comes from PATH. */
-function runNpm(root, args) {
+function runNpm(root, args, log) {
+  const output = log?.open() ?? 2;
   const own = process.env.npm_execpath;
   const [command, first] = own?.endsWith('.js') ? [process.execPath, [own]] : ['npm', []];
-  const { status, error } = spawnSync(command, [...first, ...args], { cwd: root, stdio: ['ignore', 2, 2] });
+  const { status, error } = spawnSync(command, [...first, ...args], { cwd: root, stdio: ['ignore', output, output] });
   if (error !== undefined)
     throw new SetupError(`npm could not be started (${error.message}). Install npm 10 or newer.`);
-  if (status !== 0) throw new SetupError(`npm ${args.join(' ')} failed; its messages are above.`);
+  const what = `npm ${args.join(' ')}`;
+  if (status !== 0) throw log?.failure(what) ?? new SetupError(`${what} failed; its messages are above.`);
 }
 
 /** For the `prepare` script, which inherits the options of the npm command that runs it, such as --global or --dry-run. */
@@ -38,13 +40,13 @@ export function installBuildTools(root) {
 }
 
 /** Updates node_modules/ from the lock file and dist/ from src/, if they are out of date. */
-export function preparePackages(root) {
+export function preparePackages(root, log) {
   if (!packagesAreInstalled(root)) {
-    console.error('Installing npm packages …');
-    runNpm(root, ['ci', '--include=dev', '--loglevel=warn', '--no-audit', '--no-fund']);
+    console.error('Installing the npm packages, and building Kornak …');
+    runNpm(root, ['ci', '--include=dev', '--loglevel=warn', '--no-audit', '--no-fund'], log);
   }
   if (buildProblem(root) !== undefined) {
     console.error('Building …');
-    runNpm(root, ['run', '--silent', 'build']);
+    runNpm(root, ['run', '--silent', 'build'], log);
   }
 }

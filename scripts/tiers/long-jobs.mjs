@@ -45,9 +45,9 @@ const ONLY_COMPUTES = /^(sim|removal|property)\//;
 const withoutTimeout = (job) => ({ ...job, command: [...job.command, '--testTimeout=0'] });
 
 /** scripts/verify.mjs records every run of it, with the number of skipped tests. */
-const NPM_TEST = { ...program('npm-test', 'npm', 'test'), runsAlone: true, recordsItself: true };
+const NPM_TEST = { ...program('npm-test', 'npm', 'test', '--', '--all'), runsAlone: true, recordsItself: true };
 
-/** A release needs every job, and `npm test`. */
+/** A release needs every job, and `npm test -- --all`. */
 export function longJobs({ release, swap, debian }) {
   const jobs = [...testFiles(), ...PROGRAMS]
     .map((job) => (job.isVitest ? onBuild(job) : job))

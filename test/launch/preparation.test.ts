@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { chmodSync } from 'node:fs';
+import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { repository } from './scratch-repo.ts';
@@ -8,9 +8,10 @@ import { buildScratchPackage, echoProgram, type Outcome, type ScratchPackage } f
 const programs = ['etcd', 'postgres', 'initdb', 'pg_ctl', 'pg_basebackup', 'pg_rewind', 'pg_controldata'];
 const lock = { packages: { '': {}, 'node_modules/a': { version: '1.0.0', integrity: 'sha512-a' } } };
 
-/** A fake npm that creates the output of `npm ci` and `npm run build`, and prints the command it received. */
-const npm = `import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
-console.error('npm asked to', process.argv[2]);
+/** A fake npm that creates the output of `npm ci` and `npm run build`, and records the command it received. */
+const npm = `import { appendFileSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
+console.error('noise from npm');
+appendFileSync('asked', process.argv[2]);
 if (process.argv[2] === 'ci') {
   mkdirSync('node_modules', { recursive: true });
   cpSync('package-lock.json', 'node_modules/.package-lock.json');
@@ -38,35 +39,42 @@ afterEach(() => {
 });
 
 function start(args: readonly string[]): Outcome {
+  scratch.write('asked', '');
   const env = { npm_execpath: join(scratch.root, 'npm.js'), PATH: join(scratch.root, 'tools') };
   return scratch.run(join(scratch.root, 'scripts/launch.mjs'), ['start', ...args], { env });
 }
 
-const asked = ({ stderr }: Outcome): readonly string[] =>
-  stderr.split('\n').filter((line) => line.startsWith('npm asked'));
+const read = (path: string) => readFileSync(join(scratch.root, path), 'utf8');
+
+function npmCommand() {
+  expect(start([]).status).toBe(0);
+  return read('asked');
+}
 
 test('a fresh clone gets its packages and then runs the demo with the arguments given', () => {
   const outcome = start(['--yes', '--script', 'wait 1; quit']);
-  expect(asked(outcome)).toEqual(['npm asked to ci']);
+  expect(read('asked')).toBe('ci');
+  expect(read('build/install.log')).toContain('noise from npm');
+  expect(outcome.stderr).not.toContain('noise from npm');
   expect(JSON.parse(outcome.stdout)).toMatchObject({ argv: ['--script', 'wait 1; quit'] });
 });
 
 test('a second start installs and builds nothing', () => {
   start([]);
-  expect(asked(start([]))).toEqual([]);
+  expect(npmCommand()).toBe('');
 });
 
 test('a changed source is rebuilt without reinstalling', () => {
   start([]);
   scratch.write('src/demo/main.ts', '', new Date(Date.now() + 60_000));
-  expect(asked(start([]))).toEqual(['npm asked to run']);
+  expect(npmCommand()).toBe('run');
 });
 
 test('a changed lock file causes a reinstall', () => {
   start([]);
   const newer = { packages: { ...lock.packages, 'node_modules/a': { version: '1.0.1', integrity: 'sha512-b' } } };
   scratch.write('package-lock.json', JSON.stringify(newer));
-  expect(asked(start([]))).toEqual(['npm asked to ci']);
+  expect(npmCommand()).toBe('ci');
 });
 
 test('an optional package for another platform is not required', () => {
@@ -75,14 +83,14 @@ test('an optional package for another platform is not required', () => {
   scratch.write('node_modules/.package-lock.json', JSON.stringify(lock));
   scratch.write('dist/.built', '');
   scratch.write('dist/demo/main.js', echoProgram);
-  expect(asked(start([]))).toEqual([]);
+  expect(npmCommand()).toBe('');
 });
 
 test('an installation that fails stops the launch', () => {
-  scratch.write('npm.js', 'process.exit(3);\n');
+  scratch.write('npm.js', 'console.error("no registry"); process.exit(3);\n');
   const { status, stderr } = start([]);
   expect(status).toBe(1);
-  expect(stderr).toContain('npm ci --include=dev --loglevel=warn --no-audit --no-fund failed; its messages are above.');
+  expect(stderr).toMatch(/npm ci .* failed.*install.log ends with:\n +no registry/);
 });
 
 test.each([

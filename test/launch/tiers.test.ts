@@ -100,6 +100,13 @@ describe('npm run check', () => {
   });
 });
 
+test('npm test fails if a test is skipped', () => {
+  const withSkips = (count: number) =>
+    run('verify.mjs', ['test'], { unit: [1, 0], sim: [1, 0], integration: [4, 0, count] });
+  expect(closing(withSkips(0))).toEqual({ status: 0, last: '11 passed, 0 failed' });
+  expect(closing(withSkips(1))).toEqual({ status: 1, last: '11 passed, 0 failed, 1 skipped' });
+});
+
 test('the summary of real vitest says why a test failed, and names one that passed only on its retry', () => {
   const flaky = `let attempts = 0;
 test('steady', () => {});
@@ -214,6 +221,17 @@ test("a release needs every job and npm test, and most jobs that can have Debian
   const onDebian13 = (...args: string[]): number => list(...args).match(/^debian-13\//gm)?.length ?? 0;
   expect(list('--release')).toBe(`${list()}npm-test\n`);
   expect(onDebian13()).toBeGreaterThan(onDebian13('--debian', '13') / 2);
+});
+
+test('the shards of a release have each job once', () => {
+  const list = (...args: string[]) =>
+    scratch.run(join(repository, 'scripts/long.mjs'), ['--list', '--release', ...args]);
+  const names = (...args: string[]) =>
+    list(...args)
+      .stdout.trim()
+      .split('\n');
+  expect([1, 2, 3].flatMap((index) => names(`--shard=${index}/3`)).toSorted()).toEqual(names().toSorted());
+  expect(list('--shard=4/3').status).toBe(2);
 });
 
 describe('the ledger', () => {

@@ -1,6 +1,6 @@
 // The agents that the lab can run: Kornak from any built checkout, or the installed Patroni.
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { PACKAGE_ROOT } from '../paths.ts';
 import { AS_POSTGRES } from '../process/postgres-account.ts';
@@ -22,8 +22,15 @@ export interface Product {
 }
 
 export const PATRONI_PROGRAM = process.env['KORNAK_TEST_PATRONI'] ?? '/usr/bin/patroni';
-/** Patroni does not search for PostgreSQL's programs. */
-export const DEBIAN_BIN_DIR = '/usr/lib/postgresql/15/bin';
+/** The programs of the newest PostgreSQL that Debian's packages installed. Patroni does not search for them. */
+export const DEBIAN_BIN_DIR: string = debianBinDir();
+
+function debianBinDir(): string {
+  const parent = '/usr/lib/postgresql';
+  const versions = existsSync(parent) ? readdirSync(parent) : [];
+  const servers = versions.filter((version) => existsSync(join(parent, version, 'bin/postgres')));
+  return join(parent, servers.toSorted((a, b) => Number(b) - Number(a))[0] ?? '15', 'bin');
+}
 
 /** Kornak from a built checkout or an installed package. */
 export function kornakAt(root: string): Product {

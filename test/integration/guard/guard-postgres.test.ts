@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readProcess } from '../../../src/guard/process-table.ts';
+import { DEBIAN_BIN_DIR } from '../../../src/local/cluster/product.ts';
 import { freePorts } from '../../../src/local/network/ports.ts';
 import { GuardRig, present, printReaction, until } from './guard-rig.ts';
 
-const binDir = '/usr/lib/postgresql/15/bin';
 const asOwner = process.getuid?.() === 0 ? ['setpriv', '--reuid=postgres', '--regid=postgres', '--init-groups'] : [];
 const sessions = 20;
 
@@ -16,7 +16,7 @@ let rig: GuardRig;
 let port: number;
 
 function command(program: string, args: readonly string[]): [string, string[]] {
-  const [first = '', ...rest] = [...asOwner, join(binDir, program), ...args];
+  const [first = '', ...rest] = [...asOwner, join(DEBIAN_BIN_DIR, program), ...args];
   return [first, rest];
 }
 

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type NamespaceHost, namespacesMissing, Network } from '../../../lab/network/namespaces.ts';
+import { programsMissing } from '../../../lab/process/programs-missing.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { until } from '../../../src/local/wait.ts';
 import { isolationScript } from '../../../src/setup/drill/fault-scripts.ts';
@@ -14,7 +15,7 @@ const ADDRESS = '10.0.0.100';
 const SPEC = specOf([1, 2, 3], `proxy: {virtual_ip: ${ADDRESS}}`);
 const PATIENCE = { timeout: 20_000 };
 
-describe.skipIf(namespacesMissing())('the network fault', () => {
+describe.skipIf(programsMissing('nft') ?? namespacesMissing())('the network fault', () => {
   let network: Network;
   let victim: NamespaceHost;
   let peer: NamespaceHost;
