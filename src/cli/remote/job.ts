@@ -13,7 +13,7 @@ import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { REMOTE_ERRORS } from '../../errors/ctl/remote.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { AGENT_ROLES } from '../../features/admin/agent-roles.ts';
-import { splitPassword } from '../../features/import/source/url.ts';
+import { readSource } from '../../features/import/source/defaults.ts';
 import { secretsDirOf } from '../../setup/credentials/directory.ts';
 import { PATHS } from '../../setup/render/layout.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -57,7 +57,9 @@ export async function prepareJob(request: Request, cluster: string, terminal: Te
   const context = { request, job, terminal };
   for (const { flag, value = flag === '--bundle' ? bundleName(cluster, terminal.now()) : undefined } of options)
     job.args.push(
-      value === undefined ? flag : `${flag}=${await valueOnNode(flag, withoutPassword(flag, value, context), context)}`,
+      value === undefined
+        ? flag
+        : `${flag}=${await valueOnNode(flag, await withoutPassword(flag, value, context), context)}`,
     );
   if (name === 'connect') addCaFile(cluster, context);
   if (name === 'dashboard') await addTunnel(context);
@@ -136,9 +138,9 @@ interface Context {
 }
 
 /** Moves the password in an import's URL to the environment, so that it is in the process list of neither machine. */
-function withoutPassword(flag: string, value: string, { request, job }: Context): string {
+async function withoutPassword(flag: string, value: string, { request, job }: Context): Promise<string> {
   if (request.name !== 'import' || flag !== '--from') return value;
-  const { url, password } = splitPassword(value);
+  const { url, password } = await readSource(value);
   if (password === undefined) return url;
   process.title = 'kornakctl import';
   job.environment.push(`PGPASSWORD=${password}`);

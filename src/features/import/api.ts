@@ -24,7 +24,14 @@ export const STEP_REQUEST = z.strictObject({
 });
 export type StepRequest = Shape<typeof STEP_REQUEST>;
 
-export const NODE_NEEDS = z.object({ bytes: z.number(), extensions: texts, locales: texts, ca_file: TEXT.optional() });
+export const NODE_NEEDS = z.object({
+  bytes: z.number(),
+  extensions: texts,
+  locales: texts,
+  /** The first of `files`, for members that run release 0.6.0. */
+  ca_file: TEXT.optional(),
+  files: z.array(TEXT).optional(),
+});
 export type NodeNeeds = Shape<typeof NODE_NEEDS>;
 
 /** `free_bytes` is the smaller of the space for data and for WAL. */

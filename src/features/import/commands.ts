@@ -15,7 +15,7 @@ const importCommand: CommandDefinition = (program, parts) => {
   const command = program
     .command('import [cluster]')
     .description('Copy a database from another server into this cluster; without options, show the imports')
-    .option('--from <url>', 'the source, as postgres://USER@HOST:PORT/DATABASE')
+    .option('--from <url>', 'the source, as postgres://USER@HOST:PORT/DATABASE or another connection string of psql')
     .option('--database <name>', "a missing or empty database of this cluster; the default is the source's name")
     .option(
       '--password-file <path>',

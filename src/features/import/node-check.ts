@@ -28,13 +28,14 @@ export async function checkNode(query: Query, member: string, dataDir: string, n
       if (!(error instanceof SqlFailure && error.code === INVALID_VALUE)) throw error;
       problems.push(IMPORT_ERRORS.localeMissing({ member, locale }));
     });
-  if (needs.ca_file !== undefined && !(await exists(needs.ca_file)))
-    problems.push(
-      IMPORT_ERRORS.cannotFollow({
-        reason: `${member} lacks ${needs.ca_file}`,
-        remedy: 'copy that file to every node',
-      }),
-    );
+  for (const file of needs.files ?? [needs.ca_file])
+    if (file !== undefined && !(await exists(file)))
+      problems.push(
+        IMPORT_ERRORS.cannotFollow({
+          reason: `${member} lacks ${file}`,
+          remedy: 'copy that file to every node',
+        }),
+      );
   const walDir = join(dataDir, 'pg_wal');
   const space = await checkSpace([
     { dir: dataDir, bytes: needs.bytes, minReserveBytes: RESERVE_BYTES },

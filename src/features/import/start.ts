@@ -26,7 +26,7 @@ import {
 import { type Findings, localeFor, reviewImport } from './review.ts';
 import { atSource } from './source/session.ts';
 import { surveySource } from './source/survey.ts';
-import { sourcePlace, splitPassword } from './source/url.ts';
+import { sourceFiles, splitPassword } from './source/url.ts';
 import { readDestination } from './staging/destination.ts';
 import { renameStaging, tidyAfterRename } from './staging/rename.ts';
 import { createStaging, openLoader, stagingFor } from './staging/staging.ts';
@@ -40,13 +40,14 @@ async function examine(target: Target, request: ImportRequest): Promise<Findings
   const destination = await readDestination(target, request.database);
   const survey = await atSource(target, request, (source) => surveySource(source, request));
   const { LC_COLLATE = 'C', LC_CTYPE = 'C' } = localeFor(request, survey, destination.version);
-  const caFile = sourcePlace(request).login.options?.['sslrootcert'];
   const follows = request.follow === true;
+  const files = follows ? sourceFiles(request) : [];
   const nodes = await target.checkNodes({
     bytes: survey.bytes,
     extensions: survey.extensions.map(({ name }) => name),
     locales: [...new Set([LC_COLLATE, LC_CTYPE])],
-    ca_file: follows && caFile !== 'system' ? caFile : undefined,
+    ca_file: files[0],
+    files,
   });
   const replicationError = follows
     ? await atSource(target, request, () => Promise.resolve(undefined), 'database').catch(errorText)

@@ -214,15 +214,22 @@ async function openPrimary(place: SqlPlace, purpose: string, deadline: Deadline)
   }
 }
 
+/** As in libpq, the options `port` and `hostaddr` may list a value for each host. */
+function oneOfSeveral(place: SqlPlace, host: string, at: number): SqlPlace {
+  const { options } = place.login;
+  const [port = place.port, hostaddr = ''] = ['port', 'hostaddr'].map((name) => options?.[name]?.split(',')[at]);
+  return { ...place, host, port: Number(port), login: { ...place.login, options: { ...options, hostaddr } } };
+}
+
 /** Each host gets a share of the time, so that a silent one does not hide the others. */
 async function openFirstHost(place: SqlPlace, purpose: string, deadline: Deadline): Promise<SqlConnection> {
   const hosts = place.host.startsWith('/') ? [place.host] : place.host.split(',');
   if (hosts.length === 1) return await SqlConnection.open(place, purpose, deadline);
   const failures: string[] = [];
-  for (const host of hosts) {
+  for (const [at, host] of hosts.entries()) {
     const shareMs = remainingMs(deadline) / (hosts.length - failures.length);
     try {
-      return await openPrimary({ ...place, host }, purpose, atMost(deadline, shareMs));
+      return await openPrimary(oneOfSeveral(place, host, at), purpose, atMost(deadline, shareMs));
     } catch (error) {
       failures.push(`${host}: ${reasonOf(error)}`);
     }
@@ -251,7 +258,7 @@ export function literal(text: string): string {
 
 function clientConfig(place: SqlPlace, purpose: string, socket: Socket): ClientConfig {
   const config: ClientConfig & { replication?: string | undefined } = {
-    host: place.host,
+    host: place.login.options?.['hostaddr'] || place.host,
     port: place.port,
     database: place.database,
     user: place.login.username,

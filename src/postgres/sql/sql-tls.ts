@@ -36,6 +36,7 @@ export async function tlsOptions(host: string, { options = {}, sslPassword }: Lo
     ...(await clientCertificate(options)),
     passphrase: sslPassword?.reveal(),
     crl: await revocations(options),
+    ...(options['ssl_min_protocol_version'] === 'TLSv1.3' && { minVersion: 'TLSv1.3' as const }),
   };
   return {
     rejectUnauthorized: usesSystem || ca !== undefined,

@@ -36,7 +36,7 @@ const jobOf = async (line: string) => prepareJob(await parse(line.split(' ')), '
 
 test("an import's password reaches the node in the environment", async () => {
   const { args, environment } = await jobOf('import --from postgres://app:se%40cret@localhost/shop');
-  expect(args.at(-1)).toBe('--from=postgres://app@localhost/shop');
+  expect(args.at(-1)).toBe('--from=postgresql://app@localhost/shop');
   expect(environment.at(-1)).toBe('PGPASSWORD=se@cret');
 });
 

@@ -1,52 +1,7 @@
 import { expect, test } from 'vitest';
-import { IMPORT_ERRORS } from '../../../src/errors/features/import.ts';
-import { sourcePlace, splitPassword } from '../../../src/features/import/source/url.ts';
 import { BacklogTrend } from '../../../src/features/import/watch.ts';
 import { packagesOf } from '../../../src/setup/render/host-setup.ts';
 import { refusalOf, specOf } from '../setup/fixtures.ts';
-
-test('reads an encoded URL, and separates its password', () => {
-  const source = splitPassword('postgresql://a%40b:s%2Fecret@[::1]/my%20shop?sslmode=require');
-  expect(source).toEqual({ url: 'postgresql://a%40b@[::1]/my%20shop?sslmode=require', password: 's/ecret' });
-  expect(sourcePlace(source)).toMatchObject({
-    host: '::1',
-    port: 5432,
-    database: 'my shop',
-    login: { username: 'a@b', options: { sslmode: 'require' } },
-  });
-  expect(splitPassword('postgres://a@localhost/b?password=secret')).toEqual({
-    url: 'postgres://a@localhost/b',
-    password: 'secret',
-  });
-});
-
-test.each([
-  ' "postgres://a:secret@localhost/b?sslmode=require&connect_timeout=5&schema=public" ',
-  'jdbc:postgresql://localhost/b?user=a&password=secret&ssl=true&ApplicationName=shop',
-  'postgresql+psycopg://a:secret@localhost/b?sslmode=require',
-])('accepts the pasted %s', (url) => {
-  const { login } = sourcePlace({ url });
-  expect([login.username, login.password?.reveal(), login.options]).toEqual(['a', 'secret', { sslmode: 'require' }]);
-});
-
-test.each([
-  'postgres://a:secret@localhost/b?pgbouncer=true',
-  'host=localhost password=secret',
-  'mysql://a:secret@localhost/b',
-  'postgres://a:secret@localhost',
-  'postgres://a:secret@localhost:port/b',
-  'postgres://a:12/secret@localhost/b',
-  'postgres://a:secret%@localhost/b',
-  'postgres://a:secret@%2Ftmp/b',
-  'postgres://a@localhost/b?secret',
-  'postgres://a@localhost/b?sslmode=secret',
-])('refuses %s without repeating it', (url) => {
-  const problem = expect.objectContaining({
-    code: IMPORT_ERRORS.invalidUrl.code,
-    message: expect.not.stringContaining('secret'),
-  });
-  expect(() => sourcePlace({ url })).toThrow(expect.objectContaining({ problem }));
-});
 
 test.each([
   ['grows', [200, 300, 400], true],

@@ -27,7 +27,8 @@ import { errorText } from '../../query.ts';
 import { invalidOf } from '../../route.ts';
 import { IMPORT_API, IMPORT_REQUEST, type ImportRequest, type ImportResult } from '../api.ts';
 import { statusText } from '../status-text.ts';
-import { sourcePlace, splitPassword } from '../source/url.ts';
+import { readSource } from '../source/defaults.ts';
+import { sourcePlace } from '../source/url.ts';
 import { acrossFailovers } from './failovers.ts';
 import { planLines, resultLines, statusLines, STEP_PLANS } from './texts.ts';
 
@@ -90,14 +91,14 @@ async function passwordIn(file: string, terminal: Session['terminal']): Promise<
 }
 
 async function requestOf(from: string, flags: ImportFlags, { terminal }: Session): Promise<ImportRequest> {
-  const { url, password: inUrl } = splitPassword(from);
+  const { url, password: known } = await readSource(from);
   const { database, login } = sourcePlace({ url });
   // This takes the password out of the process list.
-  if (inUrl !== undefined) process.title = 'kornakctl import';
+  if (known !== undefined) process.title = 'kornakctl import';
   const inFile = flags.passwordFile && (await passwordIn(flags.passwordFile, terminal));
   const password =
     inFile ??
-    inUrl ??
+    known ??
     process.env['PGPASSWORD'] ??
     (terminal.isInputTerminal ? await terminal.askSecret(`Password of ${login.username} at the source`) : '');
   const { data, error } = IMPORT_REQUEST.safeParse({

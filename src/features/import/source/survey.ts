@@ -62,6 +62,8 @@ interface Contents {
 export interface Survey extends Server, Contents {
   readonly tables: readonly Table[];
   readonly omittedExtensions: Names;
+  /** The tables, sequences and materialized views that `exclude_objects` leaves out. */
+  readonly excludedRelations: Names;
   readonly signature: Signature;
 }
 
@@ -172,6 +174,7 @@ export async function surveySource(source: Query, request: ImportRequest): Promi
     ...(await selectRow<Contents>(source, CONTENTS, values)),
     extensions,
     omittedExtensions,
+    excludedRelations: [],
     tables,
     signature,
   };
