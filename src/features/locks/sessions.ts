@@ -8,6 +8,12 @@ const ACTIVE_CLIENT = `SELECT 1 FROM pg_stat_get_activity(NULL)
     AND application_name NOT LIKE 'Kornak %' AND (state <> 'idle' OR state_change > now() - interval '10 s') LIMIT 1`;
 
 /**
+ * A session in any other state is left to TCP's limits. A working statement would hold its locks with a live client too, and
+ * the host may be back before it ends. Ending a commit would make its rows visible before a standby has them.
+ */
+const IS_STUCK = "(wait_event_type = 'Lock' OR wait_event IN ('ClientRead', 'ClientWrite'))";
+
+/**
  * The host's sessions that wait for a lock end together with the blockers, because each would be the next one. They come
  * first, so that none gets its lock and begins to commit.
  *
@@ -22,17 +28,12 @@ const SESSIONS_OF_HOST = `WITH sessions AS (SELECT * FROM pg_stat_get_activity(N
     WHERE NOT granted AND target IN (SELECT target FROM locks JOIN own USING (pid))
     GROUP BY target, mode ORDER BY random() LIMIT 64)
   SELECT pid, wait_event_type = 'Lock' AS waits, query_start > now() - interval '500 ms' AS has_sent,
-    pid IN (SELECT unnest(pg_blocking_pids(pid)) FROM waiters) AS blocks
+    ${IS_STUCK} AND pid IN (SELECT unnest(pg_blocking_pids(pid)) FROM waiters) AS blocks
   FROM own ORDER BY waits DESC NULLS LAST`;
 
-/**
- * Ending a session that commits would make its rows visible before a standby has them. A wait event is not part of the
- * statistics snapshot, so this reads each one just before the signal. It cannot see a lone statement that is about to commit.
- */
+/** A wait event is not part of the statistics snapshot, so this reads each one again just before the signal. */
 const END_SESSIONS = `SELECT chosen FROM unnest($2::int[]) chosen WHERE (
-  SELECT CASE WHEN wait_event_type IN ('Lock', 'Client') THEN pg_terminate_backend(pid)
-    WHEN wait_event ~* '^(syncrep|wal)' OR query ~* '^[[:space:]]*(commit|end|prepare transaction)' THEN false
-    ELSE pg_terminate_backend(pid) END
+  SELECT CASE WHEN ${IS_STUCK} THEN pg_terminate_backend(pid) END
   FROM pg_stat_get_activity(chosen) WHERE backend_type = 'client backend' AND client_addr = $1::inet)`;
 
 export interface Sweep {
@@ -45,7 +46,7 @@ export async function hasActiveClients(query: Query): Promise<boolean> {
   return (await query(ACTIVE_CLIENT)).length > 0;
 }
 
-/** Ends the client sessions from `address` that block others. It ends none if a statement has just arrived from there. */
+/** Ends the stuck sessions from `address` that block others. It ends none if a statement has just arrived from there. */
 export async function endBlockingSessions(query: Query, address: string): Promise<Sweep> {
   const sessions = await query(SESSIONS_OF_HOST, [address]);
   const any = (column: string): boolean => sessions.some((row) => row[column] === true);

@@ -30,7 +30,7 @@ const run = <T>(work: (query: Query) => Promise<T>) =>
 const sweep = async (address = HOST) => (await run((query) => endBlockingSessions(query, address))).endedPids;
 
 /** Returns the process ID, once the statement has reached that wait and is no longer recent. */
-async function session(statement: string, wait: 'Client' | 'Lock' | 'SyncRep'): Promise<number> {
+async function session(statement: string, wait: 'Client' | 'Lock' | 'PgSleep' | 'SyncRep'): Promise<number> {
   const deadline = deadlineIn(realClock, 60_000);
   const sql = await SqlConnection.open(
     { ...localPlace(member.options), host: HOST, keepsDefaults: true },
@@ -62,12 +62,22 @@ test('a whole queue ends at once, and a transaction that blocks nobody stays', a
   expect(await member.sql('SELECT sold FROM stock FOR UPDATE')).toEqual([{ sold: 0 }]);
 });
 
+test('a working statement stays until it waits for its client', async () => {
+  await member.sql('CREATE TABLE finished ()');
+  const work = 'DO $$ BEGIN WHILE NOT EXISTS (TABLE finished) LOOP PERFORM pg_sleep(0.1); END LOOP; END $$';
+  const migration = await session(`BEGIN; ALTER TABLE stock ADD price int; ${work}`, 'PgSleep');
+  const reader = await session('TABLE stock', 'Lock');
+  expect(await sweep()).toEqual([]);
+  await member.sql('INSERT INTO finished DEFAULT VALUES');
+  await expect.poll(sweep, { timeout: 20_000, interval: 200 }).toEqual([reader, migration]);
+});
+
 test('a commit that waits for a standby stays', async () => {
   await member.sql("ALTER SYSTEM SET synchronous_standby_names = 'absent'");
   for (const statement of ['SELECT pg_reload_conf()', 'CHECKPOINT', 'CHECKPOINT']) await member.sql(statement);
   await session(UPDATE, 'SyncRep');
-  const waiter = await session(UPDATE, 'Lock');
-  expect(await sweep()).toEqual([waiter]);
+  await session(UPDATE, 'Lock');
+  expect(await sweep()).toEqual([]);
   expect(await member.sql('TABLE stock')).toEqual([{ sold: 0 }]);
 });
 
