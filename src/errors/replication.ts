@@ -161,6 +161,11 @@ export const REPLICATION_ERRORS = {
     message: 'queries may fail or give wrong results if {member} becomes the primary: {detail}',
     hint: 'choose another member, or install the same extensions, locales, C library and ICU versions there',
   }),
+  damagedSuccessor: defineError({
+    code: 'KN8229',
+    message: 'queries may fail if {member} becomes the primary: {detail}',
+    hint: 'choose another member; "kornakctl doctor" names those with a good copy, and the repair',
+  }),
   reindexNeeded: defineError({
     code: 'KN8234',
     message:

@@ -16,6 +16,7 @@ const CONCERNS: Readonly<Record<Concern['kind'], string>> = {
   sessions: 'new sessions fail',
   collation: 'collation differs',
   reindex: 'needs reindex',
+  damage: 'damaged pages',
   library: 'library missing',
   restarted: 'shared memory was lost',
   tablespace: 'tablespace unhealthy',

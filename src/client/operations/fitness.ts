@@ -2,7 +2,14 @@
 import { loginProblem } from '../../api/switchover/login-repair.ts';
 import { fitnessIn } from '../../core/layout/fitness-fields.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
-import { isLastResort, reportsFitness, streamRefusal, whyLastResort, needsReindex } from '../../core/model/fitness.ts';
+import {
+  isLastResort,
+  reportsFitness,
+  streamRefusal,
+  whyDamaged,
+  whyMismatched,
+  needsReindex,
+} from '../../core/model/fitness.ts';
 import type { Warning } from '../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../errors/replication.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -41,12 +48,12 @@ export function fitnessWarnings({ members }: ClusterView, successors: readonly M
     const refused = data.kornak?.refusedLogins?.find(({ server }) => successors.some((each) => each.name === server));
     return refused === undefined ? [] : [loginProblem(name, refused)];
   });
-  return [
-    ...lastResorts.map(({ name, data }) =>
-      needsReindex(data)
-        ? REPLICATION_ERRORS.reindexNeeded({ member: name })
-        : REPLICATION_ERRORS.lastResort({ member: name, detail: whyLastResort(data) ?? '' }),
-    ),
-    ...logins,
-  ];
+  return [...lastResorts.flatMap(drawbackWarnings), ...logins];
+}
+
+function drawbackWarnings({ name: member, data }: Member): readonly Warning[] {
+  const [damage, mismatch] = [whyDamaged(data), whyMismatched(data)];
+  const damaged = damage === undefined ? [] : [REPLICATION_ERRORS.damagedSuccessor({ member, detail: damage })];
+  if (needsReindex(data)) return [...damaged, REPLICATION_ERRORS.reindexNeeded({ member })];
+  return mismatch === undefined ? damaged : [...damaged, REPLICATION_ERRORS.lastResort({ member, detail: mismatch })];
 }

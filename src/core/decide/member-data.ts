@@ -17,7 +17,7 @@ import { unfitOf, walFreeMiB } from './server/unfit.ts';
 import { SWITCH_CAPABILITY } from '../model/cluster-switch.ts';
 import { uncheckedReportOf, walReportOf } from './wal/wal-state.ts';
 import type { WalReport } from '../model/wal-report.ts';
-import { FITNESS_CAPABILITY } from '../model/fitness.ts';
+import { DAMAGE_CAPABILITY, FITNESS_CAPABILITY } from '../model/fitness.ts';
 import { fitnessReport } from './server/own-fitness.ts';
 import { REPORTS_SLOTS } from '../model/logical-slot.ts';
 import { ASYNC_CANDIDATE_CAPABILITY } from '../operations/leader-change.ts';
@@ -37,6 +37,7 @@ const CAPABILITIES = {
     'handover',
     SWITCH_CAPABILITY,
     FITNESS_CAPABILITY,
+    DAMAGE_CAPABILITY,
     REPORTS_SLOTS,
     ASYNC_CANDIDATE_CAPABILITY,
   ],

@@ -11,7 +11,7 @@ import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
 import { containsName, currentVotes, unionOf } from './union.ts';
 import { unlistedBar } from './unlisted.ts';
 import { WAL_PROBLEMS } from '../model/wal-report.ts';
-import { lastResortRank, whyUnfit } from '../model/fitness.ts';
+import { type FitnessRank, fitnessRank, whyUnfit } from '../model/fitness.ts';
 import { reindexBar } from './reindex-bar.ts';
 
 /** The input for ranking the members. */
@@ -36,7 +36,7 @@ export interface Contender {
   readonly source: 'itself' | 'pledge' | 'probe' | 'told' | 'nothing';
   readonly priority: number;
   /** From its member key, also for the calling member, so that all members compute one order. */
-  readonly isLastResort?: boolean | undefined;
+  readonly fitness?: FitnessRank | undefined;
   /** From its vote. */
   readonly readiness?: Readiness | undefined;
   /** Its member key shows the last leader's site. */
@@ -98,7 +98,7 @@ function unranked(name: string, input: RaceInput): Contender {
     name,
     ...at,
     priority: failoverPriority(facts.tags),
-    isLastResort: lastResortRank(member?.data),
+    fitness: fitnessRank(member?.data),
     isLocal: isSameSite(member?.data.site, view.status.currentSite),
     isVoter: containsName(unionOf(view), name),
     behindBytes,

@@ -1,3 +1,4 @@
+import type { FitnessRank } from '../model/fitness.ts';
 import { comparePositions, type WalPosition } from '../model/lsn.ts';
 import type { Readiness } from '../model/readiness.ts';
 
@@ -10,8 +11,7 @@ export interface Ranked {
   readonly position: WalPosition;
   /** `failover_priority`. */
   readonly priority: number;
-  /** Its host does not match the data. Undefined if its agent does not rank by that. */
-  readonly isLastResort?: boolean | undefined;
+  readonly fitness?: FitnessRank | undefined;
   /** From the member's vote. */
   readonly readiness?: Readiness | undefined;
   /** It is in the last leader's site. */
@@ -26,16 +26,17 @@ export function compareRanked(a: Ranked, b: Ranked): number {
 /**
  * The total order of an election among `field`: as `compareRanked`, but readiness comes before the site. A tie that includes a
  * member without readiness is broken without it. That member sorts by name itself, and skipping readiness only for its own
- * comparisons would allow cycles. In the same way, a last resort loses a tie of WAL positions only if every tied member ranks by that.
+ * comparisons would allow cycles. In the same way, damage or a mismatch loses a tie of WAL positions only if every tied member ranks by that.
  */
 export function electionOrder(field: readonly Ranked[]): (a: Ranked, b: Ranked) => number {
   const usesReadiness = (one: Ranked): boolean =>
     field.every((each) => each.readiness !== undefined || compareMerit(each, one) !== 0);
-  const usesFitness = (one: Ranked): boolean =>
-    field.every((each) => each.isLastResort !== undefined || comparePositions(each.position, one.position) !== 0);
+  const uses = (flaw: keyof FitnessRank, one: Ranked): boolean =>
+    field.every((each) => each.fitness?.[flaw] !== undefined || comparePositions(each.position, one.position) !== 0);
   return (a, b) =>
     comparePositions(b.position, a.position) ||
-    (usesFitness(a) ? compareFitness(a, b) : 0) ||
+    (uses('isDamaged', a) ? compareFitness('isDamaged', a, b) : 0) ||
+    (uses('isMismatched', a) ? compareFitness('isMismatched', a, b) : 0) ||
     compareMerit(a, b) ||
     (usesReadiness(a) ? compareReadiness(a, b) : 0) ||
     compareRanked(a, b);
@@ -45,8 +46,8 @@ function compareMerit(a: Ranked, b: Ranked): number {
   return comparePositions(b.position, a.position) || b.priority - a.priority;
 }
 
-export function compareFitness(a: Pick<Ranked, 'isLastResort'>, b: Pick<Ranked, 'isLastResort'>): number {
-  return Number(a.isLastResort === true) - Number(b.isLastResort === true);
+function compareFitness(flaw: keyof FitnessRank, a: Ranked, b: Ranked): number {
+  return Number(a.fitness?.[flaw] === true) - Number(b.fitness?.[flaw] === true);
 }
 
 function compareSites(a: Ranked, b: Ranked): number {
@@ -63,7 +64,9 @@ function compareReadiness({ readiness: a }: Ranked, { readiness: b }: Ranked): n
 export function precedence(first: Ranked, second: Ranked): string {
   if (comparePositions(first.position, second.position) > 0)
     return `Wal position of ${first.name} is ahead of my wal position`;
-  if (compareFitness(first, second) < 0)
+  if (compareFitness('isDamaged', first, second) < 0)
+    return `${first.name} has the same WAL position, and this member has damaged pages`;
+  if (compareFitness('isMismatched', first, second) < 0)
     return `${first.name} has the same WAL position, and this member lacks a library or has another collation version`;
   if (compareMerit(first, second) === 0 && compareReadiness(first, second) < 0)
     return `${first.name} has the same WAL position and priority, and can be promoted sooner`;

@@ -7,7 +7,7 @@ import { positionToText, type WalPosition } from '../model/lsn.ts';
 import { predatesRestore } from '../model/restore.ts';
 import { sizeText } from '../model/units.ts';
 import { isSameSite } from '../model/sites.ts';
-import { lastResortRank } from '../model/fitness.ts';
+import { fitnessRank } from '../model/fitness.ts';
 
 /** What a member reports about its data. */
 export interface RecoveryFacts {
@@ -80,7 +80,7 @@ function inElectionOrder(candidates: readonly Candidate[], view: ClusterView | u
   const ranked = candidates.map((each) => ({
     ...each,
     readiness: view && currentVotes(view).find(({ name }) => name === each.name)?.readiness,
-    isLastResort: lastResortRank(view?.members.find(({ name }) => name === each.name)?.data),
+    fitness: fitnessRank(view?.members.find(({ name }) => name === each.name)?.data),
     isLocal: isSameSite(view?.members.find(({ name }) => name === each.name)?.data.site, view?.status.currentSite),
   }));
   return ranked.toSorted(electionOrder(ranked));

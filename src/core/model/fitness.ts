@@ -5,10 +5,13 @@ import type { SortLibraries } from './collations.ts';
 
 /** The member publishes its concerns, and ranks candidates by theirs. */
 export const FITNESS_CAPABILITY = 'fitness';
+/** The same for the concern `damage`, which 0.6.0 ignores. */
+export const DAMAGE_CAPABILITY = 'damage';
 
 /**
  * volume: a tablespace or the WAL directory is missing. sessions: the server fails every new session. Both make it unfit.
  * collation, library: the host does not match the data, so the member is chosen last.
+ * damage: a query or a checksum pass has found damaged pages. It is chosen last too, also as the source of a copy.
  * reindex: the host sorts text differently from the one that wrote the indexes. See `needsReindex`.
  * tablespace: one is slow or accepts no writes. restarted: the agent has just repaired failing sessions. Both only raise an alert.
  */
@@ -20,6 +23,7 @@ export const CONCERN_KINDS = [
   'tablespace',
   'restarted',
   'reindex',
+  'damage',
 ] as const;
 
 export interface Concern {
@@ -96,9 +100,26 @@ export function whyUnfit(member: FitnessReport | undefined): string | undefined 
   return unfit && (concernText(member, 'volume', 'sessions') ?? unfit);
 }
 
+/** How the member's host does not match the data. */
+export function whyMismatched(member: FitnessReport | undefined): string | undefined {
+  return concernText(member, 'collation', 'library') ?? concernText(member, 'reindex');
+}
+
+export function whyDamaged(member: FitnessReport | undefined): string | undefined {
+  return concernText(member, 'damage');
+}
+
+export function isDamaged(member: FitnessReport | undefined): boolean {
+  return whyDamaged(member) !== undefined;
+}
+
+function isMismatched(member: FitnessReport | undefined): boolean {
+  return whyMismatched(member) !== undefined;
+}
+
 /** Why the member should become the primary only if no other can. */
 export function whyLastResort(member: FitnessReport | undefined): string | undefined {
-  return concernText(member, 'collation', 'library') ?? concernText(member, 'reindex');
+  return whyDamaged(member) ?? whyMismatched(member);
 }
 
 /** Such a replica serves no reads, and leads only if it is named. Such a primary is closed to applications. */
@@ -110,18 +131,34 @@ export function isLastResort(member: FitnessReport | undefined): boolean {
   return whyLastResort(member) !== undefined;
 }
 
+/** The least serious first. A package repairs a mismatch, and a damaged member can still be promoted automatically. */
+const DRAWBACKS = [isMismatched, isDamaged, needsReindex];
+
+/** For the leader's choices: lower is better, and 0 means no drawback. Each one outweighs all lesser ones together. */
+export function drawbackOf(member: FitnessReport | undefined): number {
+  return DRAWBACKS.reduce((sum, has, index) => sum + (has(member) ? 2 ** index : 0), 0);
+}
+
 /** Moving the primary from `leader` to `member` would cause a problem that the cluster does not have now. */
 export function isWorseThan(member: FitnessReport | undefined, leader: FitnessReport | undefined): boolean {
-  return (isLastResort(member) && !isLastResort(leader)) || (needsReindex(member) && !needsReindex(leader));
+  return DRAWBACKS.some((has) => has(member) && !has(leader));
 }
 
 export function reportsFitness(member: FitnessReport | undefined): boolean {
   return member?.kornak?.can?.includes(FITNESS_CAPABILITY) === true;
 }
 
-/** The member's place in an election's tie. Undefined for an agent that does not rank by it. */
-export function lastResortRank(member: FitnessReport | undefined): boolean | undefined {
-  return reportsFitness(member) ? isLastResort(member) : undefined;
+/** What loses a tie in an election. A field is undefined if the member's agent does not rank by it. */
+export interface FitnessRank {
+  readonly isDamaged?: boolean | undefined;
+  readonly isMismatched?: boolean | undefined;
+}
+
+export function fitnessRank(member: FitnessReport | undefined): FitnessRank {
+  return {
+    isDamaged: member?.kornak?.can?.includes(DAMAGE_CAPABILITY) === true ? isDamaged(member) : undefined,
+    isMismatched: reportsFitness(member) ? isMismatched(member) : undefined,
+  };
 }
 
 export function refusedLoginText(member: string, { server, purpose, detail }: RefusedLogin): string {

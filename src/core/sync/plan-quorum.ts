@@ -3,19 +3,26 @@ import { markMove } from './in-effect.ts';
 import { resolveQuorum } from './quorum-resolver.ts';
 import type { QuorumOp, QuorumState } from './quorum-state.ts';
 import { settingMove } from './setting-move.ts';
-import type { SyncMove, SyncContext } from './sync-move.ts';
+import type { SyncContext, SyncInput, SyncMove } from './sync-move.ts';
 import { formatAnyOf } from './sync-names.ts';
 import type { SyncState } from '../model/cluster.ts';
 
+/** The `count` standbys with the least drawback, and all that are as good as one of them. */
+function fittest(names: readonly string[], count: number, { members }: SyncInput): readonly string[] {
+  const drawback = (name: string): number => members.find((member) => member.name === name)?.drawback ?? 0;
+  const limit = names.map(drawback).toSorted((a, b) => a - b)[count - 1] ?? Infinity;
+  return names.filter((name) => drawback(name) <= limit);
+}
+
 /** All standbys that acknowledge commits. A last resort and those tagged `nofailover` are included only if there are too few others. */
-export function electorate({ input, snapshot, active, nofailover, lastResorts }: SyncContext): readonly string[] {
+export function electorate({ input, snapshot, active, nofailover }: SyncContext): readonly string[] {
   const able = active.filter((name) => !nofailover.has(name));
-  const preferred = able.filter((name) => !lastResorts.has(name));
   const count = Math.max(1, input.count);
+  const preferred = fittest(able, count, input);
   const isVoter = (name: string): boolean => snapshot.sync.voters.includes(name);
   if (preferred.filter((name) => isEstablished(name, snapshot)).length >= count) return preferred;
   // A last resort stays until its replacement is in /sync, so that a failover remains possible throughout.
-  if (preferred.length >= count) return able.filter((name) => !lastResorts.has(name) || isVoter(name));
+  if (preferred.length >= count) return able.filter((name) => preferred.includes(name) || isVoter(name));
   const unable = active.filter((name) => nofailover.has(name));
   return [...able, ...unable.slice(0, Math.max(0, input.count - able.length))];
 }

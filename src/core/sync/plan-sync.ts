@@ -83,7 +83,6 @@ function contextOf(input: SyncInput, leader: string): SyncContext {
     retained: [...there, ...expected, ...outgoing.map(({ name }) => name)].filter(
       (name) => isEstablished(name, snapshot) && input.laggards?.get(name)?.cause !== 'stalled',
     ),
-    lastResorts: new Set(input.members.filter(({ isLastResort }) => isLastResort).map(({ name }) => name)),
     nofailover: new Set(input.members.filter(({ nofailover }) => nofailover).map(({ name }) => name)),
   };
 }

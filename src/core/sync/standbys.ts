@@ -2,7 +2,6 @@ import type { PrimaryStatus, Sender } from '../model/local-postgres.ts';
 import type { Lsn } from '../model/lsn.ts';
 import type { LagWatch } from '../model/memory/sync.ts';
 import { isSameName } from './sync-names.ts';
-import { compareFitness } from '../election/order.ts';
 
 /** A member that is eligible as a synchronous standby: running, not the leader, and not tagged `nosync`. */
 export interface SyncMember {
@@ -12,8 +11,8 @@ export interface SyncMember {
   readonly priority: number;
   /** Chosen last, since it cannot take over. */
   readonly nofailover: boolean;
-  /** Chosen after the others that can take over, since its host does not match the data. */
-  readonly isLastResort?: boolean;
+  /** See `drawbackOf`. Among those that can take over, lower is chosen first. */
+  readonly drawback?: number;
   /** Its `replicatefrom` tag; undefined if it streams from the leader. */
   readonly replicatefrom: string | undefined;
 }
@@ -104,7 +103,7 @@ export function acknowledgingStandbys(of: Acknowledging): readonly Standby[] {
   return all.toSorted(
     (a, b) =>
       Number(a.nofailover) - Number(b.nofailover) ||
-      compareFitness(a, b) ||
+      (a.drawback ?? 0) - (b.drawback ?? 0) ||
       b.priority - a.priority ||
       isLaggard(a) - isLaggard(b) ||
       isVoter(a) - isVoter(b) ||

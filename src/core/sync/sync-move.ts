@@ -68,5 +68,4 @@ export interface SyncContext {
   /** Voters that stay until their replacement is in /sync, so that a failover remains possible throughout. */
   readonly retained: readonly string[];
   readonly nofailover: ReadonlySet<string>;
-  readonly lastResorts: ReadonlySet<string>;
 }

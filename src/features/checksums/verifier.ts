@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { sizeText } from '../../core/model/units.ts';
 import { directoryId, hasChecksumFailures } from '../../postgres/health/checksum-failures.ts';
+import { recordPassDamage } from '../../postgres/health/known-damage.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { FeatureContext, HeldKey, LocalMember } from '../feature.ts';
 import { errorText } from '../query.ts';
@@ -232,9 +233,17 @@ export class Verifier {
     return pause(ms, deadlineIn(this.#context.clock, ms, this.#context.signal));
   }
 
-  /** Writes only a change. */
+  /** Writes only a change: to etcd for the alerts, and to the state directory for the agent. */
   async #save(record: ChecksumRecord | undefined): Promise<void> {
     const value = record && CHECKSUM_RECORD.parse(record);
     if (JSON.stringify(value) !== JSON.stringify(this.#record)) await this.#context.keys.update(this.#key, () => value);
+    // A disk that accepts no writes must not end the pass. The next recheck tries again.
+    await recordPassDamage(this.#member, value?.damaged.length === 0 ? undefined : value?.directory).catch(
+      (error: unknown) =>
+        this.#context.log.log(
+          'WARNING',
+          `could not report the result of the checksum pass to the agent: ${errorText(error)}`,
+        ),
+    );
   }
 }

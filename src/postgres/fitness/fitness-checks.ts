@@ -5,6 +5,7 @@ import { known } from '../../core/model/seen.ts';
 import type { Disks } from '../disk/disks.ts';
 import type { PostgresOptions } from '../options.ts';
 import { CompatibilityWatch } from './compatibility-watch.ts';
+import { DamageWatch } from './damage-watch.ts';
 import { LoginWatch } from './login-watch.ts';
 import { TablespaceProbe } from './tablespace-probe.ts';
 import { VolumeWatch } from './volume-watch.ts';
@@ -20,6 +21,7 @@ export class FitnessChecks {
   readonly collations: CollationProtection;
   readonly #compatibility: CompatibilityWatch;
   readonly #tablespaces: TablespaceProbe;
+  readonly #damage: DamageWatch;
   readonly #isMonitored: boolean;
 
   constructor(options: PostgresOptions, disks: Disks, installation: Installation, notify: (what: string) => void) {
@@ -29,6 +31,7 @@ export class FitnessChecks {
     this.#compatibility = new CompatibilityWatch(options, onChange);
     this.collations = new CollationProtection(options, this.#compatibility);
     this.#tablespaces = new TablespaceProbe(options.clock, (path) => disks.write(path));
+    this.#damage = new DamageWatch(options, onChange);
     this.#isMonitored = options.diskProgram !== undefined;
   }
 
@@ -44,7 +47,11 @@ export class FitnessChecks {
     return {
       missingVolumes: this.volumes.missing,
       isCheckingVolumes: this.volumes.isChecking,
-      ...this.collations.report([...this.#compatibility.concerns, ...this.#tablespaces.concerns]),
+      ...this.collations.report([
+        ...this.#compatibility.concerns,
+        ...this.#tablespaces.concerns,
+        ...this.#damage.concerns,
+      ]),
       subscription: this.#compatibility.findings?.subscription,
       refusedLogins: this.logins.refused,
     };
@@ -54,6 +61,7 @@ export class FitnessChecks {
     { data, postmaster, sql }: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>,
     files: ConfigurationFiles,
   ): void {
+    if (data.kind === 'cluster') this.#damage.consider();
     const status = known(sql);
     if (postmaster === undefined || status !== undefined) this.collations.noteRole(status?.kind === 'primary');
     if (postmaster === undefined) return this.volumes.consider(data.kind === 'cluster' ? 'stopped' : 'noCluster');

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { exists, type FileOwner, readIfPresent, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 
-const FILE = 'checksum-failures.json';
+export const FAILURES_FILE = 'checksum-failures.json';
 /** Before this version, a database's `stats_reset` is also set when it is first used after a crash. */
 const EXACT_RESET_SINCE = 150_000;
 
@@ -56,7 +56,7 @@ export async function directoryId(dataDir: string): Promise<string> {
 }
 
 export function hasChecksumFailures(stateDir: string): Promise<boolean> {
-  return exists(join(stateDir, FILE));
+  return exists(join(stateDir, FAILURES_FILE));
 }
 
 /**
@@ -69,7 +69,7 @@ export async function recordChecksumFailures(
   onError: (error: unknown) => void,
 ): Promise<readonly DamagedDatabase[]> {
   const now = statistics.parse(JSON.parse(result));
-  const path = join(stateDir, FILE);
+  const path = join(stateDir, FAILURES_FILE);
   let databases = unrepaired(now, undefined);
   try {
     const text = await readIfPresent(path);

@@ -3,8 +3,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { fill, keepLoaded } from '../../../lab/writer/pgbench.ts';
+import { decodeMember } from '../../../src/core/layout/member-key.ts';
+import { isDamaged } from '../../../src/core/model/fitness.ts';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import type { ChecksumRecord } from '../../../src/features/checksums/record.ts';
+import { directoryId } from '../../../src/postgres/health/checksum-failures.ts';
 import { expectResolved, nextFiring, quickAlerts } from '../../support/alert-cluster.ts';
 import { shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
 import { Doctor } from '../../support/doctor.ts';
@@ -37,6 +40,10 @@ async function records(): Promise<readonly ChecksumRecord[]> {
   return (await primary.api('/kornak/checksums/status')).json['members'] as ChecksumRecord[];
 }
 
+async function isPublished(): Promise<boolean> {
+  return isDamaged(decodeMember((await cluster.storeValue(`members/${primary.name}`)) ?? '').value);
+}
+
 test('every member completes a pass under load, and finds no damage', async () => {
   await primary.sql('create table cold with (autovacuum_enabled = off) as select generate_series(1, 10000)');
   await fill(cluster, 1);
@@ -62,7 +69,14 @@ test('a cold page on the primary is reported with the good copies, and the advic
   const { fix } = await new Doctor(good.file).finds('checksum-failure', new RegExp(`good copy is on.*${good.name}`));
   expect(fix).toContain('Switch over');
 
+  await expect.poll(isPublished, { timeout: WITHIN_MS, interval: 1_000 }).toBe(true);
+  const copied = await directoryId(other.dataDir);
   await other.api('/reinitialize', { method: 'POST', body: { force: true } });
+  const isCloned = async () =>
+    (await directoryId(other.dataDir).catch(() => copied)) !== copied && (await other.api('/replica')).status === 200;
+  await until('a clone of the good replica runs', isCloned, WITHIN_MS);
+
+  await other.api('/reinitialize', { method: 'POST', body: { force: true, from_leader: true } });
   const isRefused = async () => (await other.log()).includes(POSTGRES_ERRORS.cloneSourceDamaged.code);
   await until('the clone names the damaged source', isRefused, WITHIN_MS);
   const body = { leader: primary.name, candidate: good.name };
@@ -74,6 +88,7 @@ test('a cold page on the primary is reported with the good copies, and the advic
     .poll(async () => (await records()).flatMap(({ damaged }) => damaged), { timeout: WITHIN_MS, interval: 1_000 })
     .toEqual([]);
   await expectResolved(http, alert);
+  await expect.poll(isPublished, { timeout: WITHIN_MS, interval: 1_000 }).toBe(false);
 }, 300_000);
 
 test('doctor names an old set-aside copy with its size, and no recent one', async () => {

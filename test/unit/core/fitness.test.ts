@@ -141,7 +141,7 @@ describe('a member that does not match its data', () => {
     expect(first).toMatchObject({ name, rank: 1 });
   });
 
-  const members = [syncMember('b', { isLastResort: true, priority: 9 }), syncMember('c')];
+  const members = [syncMember('b', { drawback: 1, priority: 9 }), syncMember('c')];
   test.each(['on', 'quorum'] as const)('holds commits in mode %s only if it is needed', (mode) => {
     const chosen = (count: number, ...streaming: string[]) =>
       chosenStandbys(syncInput({ mode, members, count, primary: waiting('', ...streaming) }));

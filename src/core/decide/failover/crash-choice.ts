@@ -117,7 +117,7 @@ function mayTake(ctx: Context, name: string, choice: CrashChoice): boolean {
   return !isNeverLeader(status?.tags ?? data.tags) && !servesWorse(ctx, data);
 }
 
-/** A restart is better than a successor with another collation or without a library. */
+/** A restart is better than a successor with damaged pages, another collation or a missing library. */
 function servesWorse(ctx: Context, data: MemberData): boolean {
   return isWorseThan(data, memberOf(ctx, ctx.me)?.data);
 }

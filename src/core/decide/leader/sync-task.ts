@@ -24,7 +24,7 @@ import { LIMITS } from '../limits.ts';
 import { noteUnread, unreadEvents } from '../memory/unread-settings.ts';
 import { scheduledMs } from '../operator/due.ts';
 import { needsItsVoters } from '../server/broken-link.ts';
-import { isLastResort } from '../../model/fitness.ts';
+import { drawbackOf } from '../../model/fitness.ts';
 import { withLoadersLast } from '../slots/copy-turn.ts';
 
 /** An outgoing voter stays for a replica that has at most this much WAL left to fetch. */
@@ -43,7 +43,7 @@ function syncMember({ name, data }: Member): SyncMember {
     site: data.site,
     priority: syncPriority(data.tags),
     nofailover: isNeverLeader(data.tags),
-    isLastResort: isLastResort(data),
+    drawback: drawbackOf(data),
     replicatefrom: typeof upstream === 'string' ? upstream : undefined,
   };
 }

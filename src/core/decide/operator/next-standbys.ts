@@ -1,5 +1,6 @@
 // The old leader is down when its successor starts. Unless /sync lists another replica by then, it is empty until one has been added.
 import type { Member } from '../../model/cluster.ts';
+import { drawbackOf } from '../../model/fitness.ts';
 import { allowsSite, prefersSite, sitePolicyOf } from '../../model/sites.ts';
 import { isNeverSync, syncPriority } from '../../model/sync-tags.ts';
 import { isNeverLeader } from '../../model/tags.ts';
@@ -43,6 +44,7 @@ function bestStandbys(ctx: Context, candidate: string, isReady: (member: Member)
       ({ data: a }, { data: b }) =>
         Number(isNeverLeader(a.tags)) - Number(isNeverLeader(b.tags)) ||
         Number(isPreferred(b.site)) - Number(isPreferred(a.site)) ||
+        drawbackOf(a) - drawbackOf(b) ||
         syncPriority(b.tags) - syncPriority(a.tags),
     )
     .slice(0, config.synchronousNodeCount)

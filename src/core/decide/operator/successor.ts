@@ -1,4 +1,4 @@
-import { compareFitness, compareRanked } from '../../election/order.ts';
+import { compareRanked } from '../../election/order.ts';
 import { containsName } from '../../election/union.ts';
 import type { FailoverRequest } from '../../model/cluster.ts';
 import type { Sender } from '../../model/local-postgres.ts';
@@ -11,7 +11,7 @@ import { type Context, memberOf, tagsOf } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { replayShortfall } from './replay-target.ts';
 import {
-  isLastResort,
+  drawbackOf,
   isWorseThan,
   refusedLoginText,
   streamRefusal,
@@ -78,10 +78,10 @@ function candidatesOf(ctx: Context, request: FailoverRequest): readonly string[]
     name,
     position: { timeline: (ctx.primary ?? ctx.standby)?.timeline ?? 0, lsn: flushLsn ?? LSN_ZERO },
     priority: failoverPriority(tagsOf(ctx, name)),
-    isLastResort: isLastResort(memberOf(ctx, name)?.data),
+    drawback: drawbackOf(memberOf(ctx, name)?.data),
     isLocal: isSameSite(memberOf(ctx, name)?.data.site, ctx.obs.self.site),
   }));
-  return ranked.toSorted((a, b) => compareFitness(a, b) || compareRanked(a, b)).map(({ name }) => name);
+  return ranked.toSorted((a, b) => a.drawback - b.drawback || compareRanked(a, b)).map(({ name }) => name);
 }
 
 /** Why a member cannot take over. Undefined if this leader sees no obstacle. */

@@ -11,7 +11,7 @@ import type { Context } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 import { failingSessions, mayRefillVolumes, missingVolume } from './own-fitness.ts';
-import { isLastResort, needsReindex } from '../../model/fitness.ts';
+import { drawbackOf, needsReindex } from '../../model/fitness.ts';
 
 const MIB = 1024 * 1024;
 const WORST_FIRST = ['stalled', 'failing', 'readOnly', 'full'] as const;
@@ -114,7 +114,7 @@ export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
   if (view === undefined) return [];
   const fit = view.members
     .filter((member) => couldLead(ctx, view, member) && hasRoom(ctx, unfit, member))
-    .toSorted((a, b) => Number(isLastResort(a.data)) - Number(isLastResort(b.data)));
+    .toSorted((a, b) => drawbackOf(a.data) - drawbackOf(b.data));
   const union = unionOf(view);
   if (union.length === 0) return fit;
   const isVoter = ({ name }: Member): boolean => union.some((voter) => voter.toLowerCase() === name.toLowerCase());

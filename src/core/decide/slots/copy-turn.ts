@@ -87,7 +87,7 @@ export function withLoadersLast(ctx: Context, input: SyncInput): SyncInput {
     .map(({ name }) => name);
   if (names.length === 0) return input;
   const members = input.members.map((member) =>
-    names.includes(member.name) ? { ...member, isLastResort: true } : member,
+    names.includes(member.name) ? { ...member, drawback: Math.max(1, member.drawback ?? 0) } : member,
   );
   return { ...input, members };
 }

@@ -64,7 +64,7 @@ function fitnessText(data: MemberData | undefined, isLeader: boolean): string | 
   if (needsReindex(data))
     return `${isLeader ? 'Closed while it rebuilds indexes' : 'No reads and no automatic promotion'}: ${concernText(data, 'reindex')}`;
   const drawback = whyLastResort(data);
-  return drawback && `${isLeader ? 'Does not match its data' : 'Chosen last in a failover'}: ${drawback}`;
+  return drawback && `${isLeader ? 'Queries may fail' : 'Chosen last in a failover'}: ${drawback}`;
 }
 
 function runningState({ role, replicationState }: MemberStatus, isLeader: boolean): string {

@@ -1,7 +1,7 @@
 // What the members report about their own fitness to serve as the primary.
 import { loginRepair } from '../../../api/switchover/login-repair.ts';
 import type { MemberData } from '../../../core/model/cluster.ts';
-import { concernText, refusedLoginText, whyLastResort, needsReindex } from '../../../core/model/fitness.ts';
+import { concernText, refusedLoginText, whyMismatched, needsReindex } from '../../../core/model/fitness.ts';
 import { type Condition, type Conditions, eachMember, type Symptom } from '../condition.ts';
 import { bySetup, ctl, sentence } from '../fixes.ts';
 import { leaderOf, type Snapshot } from '../snapshot.ts';
@@ -31,7 +31,7 @@ export const FITNESS_CONDITIONS = {
     detect: eachKey((name, key, isPrimary) => {
       if (!isPrimary) return [];
       if (needsReindex(key)) return [closedPrimary(name, key)];
-      return described(`queries on the primary ${name} may fail or give wrong results`, whyLastResort(key));
+      return described(`queries on the primary ${name} may fail or give wrong results`, whyMismatched(key));
     }),
   },
   replica_incompatible: {
@@ -43,7 +43,7 @@ export const FITNESS_CONDITIONS = {
     detect: eachKey((name, key, isPrimary) => {
       if (!isPrimary && needsReindex(key)) return [withdrawnReplica(name, key)];
       const causes = concernText(key, 'library') === undefined ? [`collation_mismatch/${name}`] : [];
-      return isPrimary ? [] : described(`${name} is chosen last in a failover`, whyLastResort(key), causes);
+      return isPrimary ? [] : described(`${name} is chosen last in a failover`, whyMismatched(key), causes);
     }),
   },
   shared_memory_lost: {
@@ -86,7 +86,7 @@ function closedPrimary(name: string, key: MemberData): Symptom {
 
 function withdrawnReplica(name: string, key: MemberData): Symptom {
   return {
-    summary: `${name} serves no reads, and is not promoted automatically: ${whyLastResort(key)}`,
+    summary: `${name} serves no reads, and is not promoted automatically: ${whyMismatched(key)}`,
     causes: ['release_mismatch/'],
     fix: 'Finish the upgrade of all hosts, or give this one the C library and ICU of the primary.',
   };
