@@ -2,18 +2,20 @@
 import { until } from '../../src/local/wait.ts';
 import type { InstalledNode } from './node.ts';
 
+type EtcdNode = Pick<InstalledNode, 'name' | 'address' | 'isOn' | 'run'>;
+
 interface EtcdStatus {
   readonly header: { readonly member_id: string };
   readonly leader?: string;
 }
 
-export async function etcdLeader(nodes: readonly InstalledNode[]): Promise<InstalledNode | undefined> {
+export async function etcdLeader<Node extends EtcdNode>(nodes: readonly Node[]): Promise<Node | undefined> {
   const running = nodes.filter(({ isOn }) => isOn);
   const all = await Promise.all(running.map(statusOf));
   return running[all.findIndex(({ header, leader }) => header.member_id === leader)];
 }
 
-export async function moveEtcdLeader(nodes: readonly InstalledNode[], to: InstalledNode): Promise<void> {
+export async function moveEtcdLeader(nodes: readonly EtcdNode[], to: EtcdNode): Promise<void> {
   await until(`${to.name} leads etcd`, async () => {
     const leader = await etcdLeader(nodes);
     if (leader !== undefined && leader !== to)
@@ -22,11 +24,11 @@ export async function moveEtcdLeader(nodes: readonly InstalledNode[], to: Instal
   });
 }
 
-async function statusOf(node: InstalledNode): Promise<EtcdStatus> {
+async function statusOf(node: EtcdNode): Promise<EtcdStatus> {
   return JSON.parse(await request(node, 'status', {})) as EtcdStatus;
 }
 
-function request(node: InstalledNode, path: string, body: object): Promise<string> {
+function request(node: EtcdNode, path: string, body: object): Promise<string> {
   const curl = 'curl -sSf --max-time 5 --cacert ca.crt --cert etcd.crt --key etcd.key --data @-';
   const url = `https://${node.address}:2379/v3/maintenance/${path}`;
   return node.run(`cd /etc/kornak/tls; ${curl} ${url}`, JSON.stringify(body));

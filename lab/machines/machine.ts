@@ -42,6 +42,13 @@ install -m 644 "$keys/user_key.pub" etc/ssh/authorized_keys
 echo 'AuthorizedKeysFile /etc/ssh/authorized_keys' > etc/ssh/sshd_config.d/lab.conf
 for unit in apt-daily.timer apt-daily-upgrade.timer; do ln -s /dev/null etc/systemd/system/$unit; done`;
 
+/** Puts PostgreSQL's directory on a block device of its own, if `volume_mb` is set. */
+const MOUNT_VOLUME = `if [ -n "$volume_mb" ]; then
+  home=root/var/lib/postgresql
+  [ -e volume.img ] || mkfs.ext4 -q -m 0 -d $home -E "root_owner=$(stat -c %u:%g $home)" volume.img "$volume_mb"M
+  mount -o loop,noinit_itable volume.img $home
+fi`;
+
 /** With only cgroup v2 in sight, systemd-nspawn creates nothing outside the machine's cgroup. */
 const START_CONTAINER = `mount --bind "$cgroups" /sys/fs/cgroup
 mkdir -p /run/systemd/nspawn; mount -t tmpfs nspawn /run/systemd/nspawn
@@ -56,6 +63,7 @@ function powerOnScript(kind: MachineKind): string {
   return `umask 022; cd "$disk"; mkdir -p upper work root
 mount -t overlay -o "lowerdir=$layers,upperdir=upper,workdir=work,redirect_dir=on,xino=on" overlay root
 if [ ! -e provisioned ]; then (cd root; ${PROVISION}; ${kind === 'minimal' ? CONFIGURE : WRITE_SEED}); touch provisioned; fi
+${MOUNT_VOLUME}
 ${kind === 'minimal' ? '' : 'for link in eth0 eth1; do ip -n "$namespace" -4 address flush $link; done'}
 ${kind === 'guest' ? START_QEMU : START_CONTAINER}`;
 }
@@ -71,6 +79,7 @@ export interface MachineParts {
   readonly layers: readonly string[];
   /** `--bind` options of systemd-nspawn. */
   readonly binds: readonly string[];
+  readonly volumeMB?: number | undefined;
 }
 
 export class Machine {
@@ -78,6 +87,8 @@ export class Machine {
   readonly address: string;
   /** The machine has it only in a room with the option `cloud`. */
   readonly publicAddress: string;
+  /** For packet filters and freezing. */
+  readonly host: NamespaceHost;
   readonly #parts: MachineParts;
   readonly #disk: string;
   #container: Program | undefined;
@@ -90,8 +101,13 @@ export class Machine {
     this.name = parts.name;
     this.address = parts.host.address;
     this.publicAddress = publicAddressOf(this.address);
+    this.host = parts.host;
     this.#parts = parts;
     this.#disk = join(parts.dir, 'disks', parts.name);
+  }
+
+  get isOn(): boolean {
+    return this.#initPid !== undefined;
   }
 
   /** How many boots have finished, including those that the machine itself asked for. */
@@ -116,6 +132,15 @@ export class Machine {
     const { code, stdout, stderr } = await this.try(`set -e; ${script}`, input);
     if (code !== 0) throw new Error(`"${script}" exited with code ${code} on ${this.name}:\n${stdout}${stderr}`);
     return stdout.trim();
+  }
+
+  async stop(service: string): Promise<void> {
+    await this.run(`systemctl stop ${service}`);
+  }
+
+  /** Does not wait until the service is ready. */
+  async start(service: string): Promise<void> {
+    await this.run(`systemctl start --no-block ${service}`);
   }
 
   /** Turns the machine on if it is off, and waits for sshd. Other units may still be starting. */
@@ -155,7 +180,7 @@ export class Machine {
   }
 
   async #powerOn(): Promise<void> {
-    const { name, kind, network, host, dir, layers, binds } = this.#parts;
+    const { name, kind, network, host, dir, layers, binds, volumeMB = '' } = this.#parts;
     await network.reset(host);
     const isNew = (await mkdir(this.#disk, { recursive: true })) !== undefined;
     const logFile = join(this.#disk, 'console.log');
@@ -170,6 +195,7 @@ export class Machine {
         disk: this.#disk,
         keys: dir,
         layers: layers.join(':'),
+        volume_mb: String(volumeMB),
         cgroups: cgroupRoot(),
       },
       logFile,

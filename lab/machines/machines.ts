@@ -30,6 +30,8 @@ export interface RoomOptions {
   readonly guest?: string;
   /** Directories of this computer that the machines can read, under the same path. */
   readonly readOnly?: readonly string[];
+  /** Puts each machine's PostgreSQL on a block device of this size. Not together with `bare` or `guest`. */
+  readonly volumeMB?: number;
 }
 
 /** Returns why machines cannot be created here, or undefined if they can. */
@@ -73,7 +75,7 @@ export class MachineRoom {
 
   /** Boots the machines. On each, root can log in to all others as `admin`, who may use sudo. All share /mnt/backups. */
   static async create(names: readonly string[], options: RoomOptions = {}): Promise<MachineRoom> {
-    const { debian = selectedDebian(), cloud = false, readOnly = [] } = options;
+    const { debian = selectedDebian(), cloud = false, readOnly = [], volumeMB } = options;
     const image = await imageOf(debian);
     const workspace = await Workspace.create(true);
     const { dir } = workspace;
@@ -89,7 +91,7 @@ export class MachineRoom {
       const machines = await Promise.all(
         network.hosts.map(async (host, index) => {
           const name = names[index] ?? '';
-          return new Machine({ name, network, host, dir, binds, ...(await systemOf(name, options)) });
+          return new Machine({ name, network, host, dir, binds, volumeMB, ...(await systemOf(name, options)) });
         }),
       );
       const room = new MachineRoom(workspace, image, machines, debian);

@@ -32,7 +32,7 @@ export interface BuyerTally {
   readonly cutSessions: number;
 }
 
-const BUYER = ['/usr/bin/python3', '-u', join(PACKAGE_ROOT, 'lab/shop/buyer.py')];
+export const BUYER = ['/usr/bin/python3', '-u', join(PACKAGE_ROOT, 'lab/shop/buyer.py')];
 const PAUSE_MS = { kept: 20, 'per-request': 100 };
 
 /** The local proxy must already run, if a way uses it. `lab.stopClients` ends the buyers. */
