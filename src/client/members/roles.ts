@@ -29,6 +29,11 @@ export function isLeaderRole(role: string | undefined): boolean {
   return role === 'primary' || role === 'standby_leader';
 }
 
+/** Whether /sync lists the member. `role` is the one that `GET /cluster` shows. */
+export function isSynchronousStandby({ role }: { readonly role: string }): boolean {
+  return role === 'sync_standby' || role === 'quorum_standby';
+}
+
 export function isDelayed({ kornak }: Traits): boolean {
   return kornak?.replayStall === 'delayed';
 }

@@ -9,6 +9,8 @@ export interface MemberState {
   readonly isVoter: boolean;
   /** Its replay is waiting for `recovery_min_apply_delay`. */
   readonly isDelayed?: boolean;
+  /** It cannot follow the leader until it restarts. */
+  readonly isStuck?: boolean;
   /** When its PostgreSQL was started. */
   readonly startedAt: string;
   /** `old_value` and `new_value` for each parameter, or undefined if no restart is pending. */
@@ -39,6 +41,8 @@ export function nextStep(
   isDue: (member: MemberState) => boolean,
   begun?: string,
 ): Step | undefined {
+  const stuck = all.find((each) => each.isStuck === true && isDue(each));
+  if (stuck !== undefined) return { kind: 'restart', name: stuck.name, why: 'standby' };
   const leader = all.find(({ leads }) => leads);
   const rank = ({ name, isVoter }: MemberState): number => (name === begun ? -1 : Number(isVoter));
   const standbys = all.filter(({ leads }) => !leads).toSorted((a, b) => rank(a) - rank(b));

@@ -3,19 +3,25 @@
 import { recordFromJson, textField } from '../../core/layout/fields.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { failoverPriority } from '../../core/model/tags.ts';
 import { type Hold, holdFor } from '../../core/operations/holds.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import type { Warning } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { errorOf, failureDetail, memberRefusal } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
-import { promotableStandbys } from '../members/roles.ts';
+import { isSynchronousStandby } from '../members/roles.ts';
+import { type ClusterFacts, factsOf } from '../planned-work/facts.ts';
+import { readDiagnosis, stops } from '../planned-work/findings.ts';
+import { promotable, successorsOf } from '../planned-work/successors.ts';
+import { ASK_DOCTOR, toleratedProblems } from '../planned-work/verdict.ts';
 import type { OperationRequest, RunningOperation } from '../record/operation.ts';
 import { awaitCarriedSlots } from './await-slots.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
 import { restartMember, type RestartOutcome } from './restart.ts';
-import { assertRestartable, type HealthyCluster, publishedStates, waitUntilHealthy } from './rolling-health.ts';
 import { awaitsReplay, type MemberState, nextStep, type Step } from './rolling-order.ts';
+import { assertRestartable, type HealthyCluster, memberStates, waitUntilHealthy } from './rolling-wait.ts';
+import { survivalWarnings } from './survival.ts';
 import { planLeaderChange, runLeaderChange } from './switchover.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { assertCanReconnect } from './fitness.ts';
@@ -34,7 +40,6 @@ export interface RollingPlan extends RollingRequest {
   readonly view: ClusterView;
   /** The expected steps of a new run. The run chooses each step again from the members' state at that time. */
   readonly steps: readonly Step[];
-  readonly warnings: readonly Warning[];
 }
 
 export interface FinishedStep extends Step {
@@ -78,21 +83,41 @@ export function planRollingRestart(cluster: string, view: ClusterView, request: 
   const steps: Step[] = [];
   const isDone = ({ name }: MemberState): boolean => steps.some((step) => step.name === name);
   const isDue = (state: MemberState): boolean => !isDone(state) && (!request.isPending || state.pending !== undefined);
-  let states = publishedStates(view);
+  let states = memberStates(factsOf(view));
   for (let step = nextStep(states, isDue); step !== undefined; step = nextStep(states, isDue)) {
     steps.push(step);
     states = states.map((state) => (isDone(state) ? { ...state, pending: undefined } : state));
   }
-  return { ...request, cluster, view, steps, warnings: rollingWarnings(view).map((message) => ({ message })) };
+  return { ...request, cluster, view, steps };
 }
 
-function rollingWarnings(view: ClusterView): readonly string[] {
-  const promotable = promotableStandbys(view).length;
+function rollingWarnings(view: ClusterView, facts: ClusterFacts): readonly string[] {
   const { synchronousModeStrict, synchronousNodeCount = 1 } = view.config.value ?? {};
-  if (!publishedStates(view).some(({ leads, mayLead }) => mayLead && !leads))
+  if (successorsOf(facts).length === 0)
     return ['no replica can be promoted, so writes will fail while the leader restarts'];
-  const isTight = synchronousModeStrict === true && promotable <= synchronousNodeCount;
+  const isTight = synchronousModeStrict === true && promotable(facts).length <= synchronousNodeCount;
   return isTight ? ['strict synchronous mode has no spare standby, so commits may block while a standby restarts'] : [];
+}
+
+/** The warnings for a plan: what doctor finds, what would interrupt writes, and what a switchover would lose. */
+export async function reviewRollingRestart(
+  { view, steps }: RollingPlan,
+  client: Pick<Client, 'callApi'>,
+): Promise<readonly Warning[]> {
+  const [diagnosis, losses] = await Promise.all([
+    readDiagnosis(view, client),
+    // A primary that restarts in place keeps its unlogged tables and its slots.
+    steps.some(({ kind }) => kind === 'switchover') ? survivalWarnings(view, client) : [],
+  ]);
+  const facts = { ...factsOf(view), ...diagnosis };
+  const awaited = facts.findings
+    .filter((finding) => stops(finding, 'attended'))
+    .map(({ summary }) => `no member restarts until this is repaired: ${summary}`);
+  return [
+    ...[...awaited, ...toleratedProblems(facts)].map((message) => ({ message, hint: ASK_DOCTOR })),
+    ...rollingWarnings(view, facts).map((message) => ({ message })),
+    ...losses,
+  ];
 }
 
 /** Throws Refusal unless it succeeded. A cancellation takes effect after the current step. */
@@ -140,15 +165,12 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
   const { plan, client, operation, observer } = run;
   if (earlier !== undefined) run.onResume?.(earlier.began);
   const names = [...plan.view.members.map(({ name }) => name), ...Object.keys(earlier?.started ?? {})];
-  let healthy = await waitUntilHealthy({ ...plan, names, part: 0 }, client, observer);
+  let healthy = await waitUntilHealthy({ ...plan, names, part: 0, isDue: dueSince(earlier, plan) }, client, observer);
   const initial: InitialState = earlier ?? {
     began: observer.now().toISOString(),
     started: Object.fromEntries(healthy.states.map(({ name, startedAt }) => [name, startedAt])),
   };
-  const isDue = (state: MemberState): boolean =>
-    initial.started[state.name] === state.startedAt
-      ? !plan.isPending || state.pending !== undefined
-      : state.pending !== undefined && !awaitsReplay(state);
+  const isDue = dueSince(initial, plan);
   const steps: FinishedStep[] = [];
   for (
     let step = nextStep(healthy.states, isDue, initial.turn);
@@ -163,15 +185,21 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
     observer.progress(`${step.kind} of ${name}`, part);
     await operation.confirm({ data: { ...data, steps: [...steps] }, hold: holdOf(step, healthy.view, plan) });
     const finished =
-      step.kind === 'restart'
-        ? await restart(step, healthy, part, run)
-        : await switchOver(step, await awaitCarriedSlots(plan.cluster, healthy.view, client, observer), part, run);
+      step.kind === 'restart' ? await restart(step, healthy, part, run) : await switchOver(step, healthy, part, run);
     steps.push(finished);
     run.onStep?.(finished);
     await operation.confirm({ data: { ...data, steps: [...steps] } });
-    healthy = await waitUntilHealthy({ ...plan, names, part }, client, observer);
+    healthy = await waitUntilHealthy({ ...plan, names, part, isDue }, client, observer);
   }
   return { warnings: healthy.states.filter(awaitsReplay).map(({ name }) => CTL_ERRORS.rollingAwaitsReplay({ name })) };
+}
+
+/** Says whether a member has yet to restart. Without `initial`, none has restarted so far. */
+function dueSince(initial: InitialState | undefined, { isPending }: RollingPlan): (state: MemberState) => boolean {
+  return (state) =>
+    initial === undefined || initial.started[state.name] === state.startedAt
+      ? !isPending || state.pending !== undefined
+      : state.pending !== undefined && !awaitsReplay(state);
 }
 
 /** A switchover has a record of its own, which holds `no_primary` back. */
@@ -195,7 +223,11 @@ async function restart(step: Step, before: HealthyCluster, part: number, run: Ru
   );
   if (kind === 'restarted') return step;
   if (mayStillRestart(reply)) {
-    const after = await waitUntilHealthy({ ...plan, names: [name], part }, client, observer);
+    const after = await waitUntilHealthy(
+      { ...plan, names: [name], part, isDue: (state) => state.name !== name && state.isStuck === true },
+      client,
+      observer,
+    );
     if (startTimeOf(name, after) !== startTimeOf(name, before)) return step;
   }
   throw memberRefusal(CTL_ERRORS.rollingStepFailed({ action: 'restart', name, detail: failureDetail(reply) }), reply);
@@ -211,9 +243,13 @@ function startTimeOf(name: string, { states }: HealthyCluster): string | undefin
   return states.find((state) => state.name === name)?.startedAt;
 }
 
-async function switchOver(step: Step, view: ClusterView, part: number, run: Run): Promise<FinishedStep> {
+async function switchOver(step: Step, before: HealthyCluster, part: number, run: Run): Promise<FinishedStep> {
   const { plan, client, operation, observer, clock, requestedBy, signal } = run;
-  const change = planLeaderChange({ action: 'switchover', cluster: plan.cluster, view }, { leader: step.name });
+  const view = await awaitCarriedSlots(plan.cluster, before.view, client, observer);
+  const change = planLeaderChange(
+    { action: 'switchover', cluster: plan.cluster, view, allowsAsync: true },
+    { leader: step.name, candidate: namedSuccessor(before.facts) },
+  );
   const outcome = await runLeaderChange(change, client, {
     requestedBy,
     signal,
@@ -221,6 +257,16 @@ async function switchOver(step: Step, view: ClusterView, part: number, run: Run)
     observer: { ...observer, sleep: (ms) => clock.sleep(ms), progress: (what) => observer.progress(what, part) },
   });
   return { ...step, leader: outcome.kind === 'promoted' ? outcome.leader : undefined };
+}
+
+/** The candidate to name, if the leader could otherwise choose one that the verdict excludes. */
+function namedSuccessor(facts: ClusterFacts): string | undefined {
+  const successors = successorsOf(facts).toSorted(
+    (a, b) =>
+      Number(isSynchronousStandby(b)) - Number(isSynchronousStandby(a)) ||
+      failoverPriority(b.data.tags) - failoverPriority(a.data.tags),
+  );
+  return successors.length === promotable(facts).length ? undefined : successors[0]?.name;
 }
 
 export function stepText({ name, why, leader }: FinishedStep): string {

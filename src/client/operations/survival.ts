@@ -10,7 +10,6 @@ import { Refusal } from '../../system/refusal.ts';
 import type { Client } from '../client.ts';
 import { endpointsOf, type Shape } from '../endpoint.ts';
 import { callFeature, isUnsupported } from '../feature-client.ts';
-import type { RollingPlan } from './rolling-restart.ts';
 
 export const UNLOGGED_TABLES = z
   .object({
@@ -37,14 +36,6 @@ export async function survivalWarnings(
 ): Promise<readonly Warning[]> {
   const slots = slotsAtRisk(view, candidate === undefined ? undefined : [candidate]);
   return [...(await unloggedWarnings(view, client)), ...slots.map(({ message, hint }) => ({ message, hint }))];
-}
-
-/** A primary that restarts in place keeps its unlogged tables and its slots. */
-export async function rollingLosses(
-  { view, steps }: RollingPlan,
-  client: Pick<Client, 'callApi'>,
-): Promise<readonly Warning[]> {
-  return steps.some(({ kind }) => kind === 'switchover') ? survivalWarnings(view, client) : [];
 }
 
 async function unloggedWarnings(view: ClusterView, client: Pick<Client, 'callApi'>): Promise<readonly Warning[]> {

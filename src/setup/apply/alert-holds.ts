@@ -58,6 +58,6 @@ function restartHold(step: Step, lane: readonly Step[]): Hold | undefined {
     restarted.some((unit) => HOST_UNITS.has(unit))
   )
     return holdFor('host restart', { members });
-  const stopsPostgres = begun.some(({ kind }) => kind === 'switchover' || kind === 'restartMember');
+  const stopsPostgres = begun.some(({ kind }) => ['switchover', 'leaveSync', 'restartMember'].includes(kind));
   return stopsPostgres || restarted.includes(UNITS.agent) ? holdFor('member restart', { members }) : undefined;
 }

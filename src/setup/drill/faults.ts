@@ -6,7 +6,7 @@ import type { Problem } from '../../errors/problem.ts';
 import { Refusal, WrongUsage } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { isSynchronousStandby } from '../observe/facts.ts';
-import { downtimeWithout, type Health, troubleWithout } from '../update/readiness.ts';
+import { type Health, hostDowntime, hostObstacle } from '../update/host-verdict.ts';
 
 const FAULT_NAMES = ['switchover', 'postgres', 'agent', 'standby-network', 'primary-network'] as const;
 
@@ -88,7 +88,10 @@ function whyNotSurvived(fault: FaultName, host: Host, { spec, health, primary }:
   if (canMovePrimary && !canTakeOver(data ?? primary, decodeDynamicConfig(health.config).config))
     return 'its tags or its health would keep it from becoming the primary again';
   // After any other fault, the member returns at once, and its proxies and etcd keep running.
-  return isNetwork && (troubleWithout(host, spec, health) ?? downtimeWithout(host, host.roles, spec, health)[0]);
+  return (
+    isNetwork &&
+    (hostObstacle({ caution: 'drill', host }, spec, health)?.reason ?? hostDowntime(host, host.roles, spec, health)[0])
+  );
 }
 
 export function possibleLoss(fault: FaultName, { health, synchronousCommit }: Survey): Problem | undefined {

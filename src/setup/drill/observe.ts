@@ -1,52 +1,28 @@
 // What the drill reads from the hosts between two faults.
 import { z } from 'zod';
+import { ASK_DOCTOR, type Obstacle } from '../../client/planned-work/verdict.ts';
 import { PROBE_NAME } from '../../config/features/probe.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { DRILL_ERRORS } from '../../errors/features/drill.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { ALERT_STATUS, type AlertStatus } from '../../features/alerts/status.ts';
-import type { ConditionName } from '../../features/health/catalog.ts';
-import { DOCTOR_REPORT, type Finding } from '../../features/monitor/doctor/report.ts';
 import { type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
-import { isReady, leaderOf } from '../observe/facts.ts';
+import { leaderOf } from '../observe/facts.ts';
 import { linesOf } from '../observe/host-facts.ts';
 import { kornakctl, QUERY_PRIMARY } from '../observe/live-cluster.ts';
 import { serversOf } from '../observe/node-access.ts';
 import { accessProblem, answerOf } from '../observe/observe.ts';
 import { tryCall, valueOf } from '../remote/call-host.ts';
 import { UNITS } from '../render/layout.ts';
+import { hostObstacle } from '../update/host-verdict.ts';
 import { readHealth, type UpdateContext } from '../update/observe.ts';
 import type { Survey } from './faults.ts';
 import type { Moment } from './measure.ts';
 
-export interface Obstacle {
-  readonly reason: string;
-  readonly fix: string;
-}
-
-/** The warnings of doctor that make a fault unsafe. A pending restart would take effect on one member only. */
-const BLOCKING_WARNINGS: ReadonlySet<string> = new Set<ConditionName>([
-  'maintenance_mode',
-  'paused_too_long',
-  'member_down',
-  'member_starting',
-  'no_candidate',
-  'sync_degraded',
-  'replica_lagging',
-  'replay_paused',
-  'pending_restart',
-  'settings_rejected',
-  'etcd_member_down',
-  'proxy_offline',
-  'virtual_ip_unreachable',
-  'keepalived_stopped',
-  'checks_incomplete',
-]);
 const ALERT_LIST = z.object({ alerts: z.array(ALERT_STATUS), resolved: z.array(ALERT_STATUS) });
 const SCRIPT_MS = 60_000;
-const ASK_DOCTOR = 'run "kornakctl doctor" on a node';
 
-/** The cheap checks come first, because this is repeated while a member rejoins. */
+/** Reads the cluster, or says why no fault may be caused now. */
 export async function surveyCluster(context: UpdateContext): Promise<Survey | Obstacle> {
   const { spec, fixed, shellFor } = context;
   const nodes = hostsWith('database', spec.hosts);
@@ -54,44 +30,18 @@ export async function surveyCluster(context: UpdateContext): Promise<Survey | Ob
   const primary = nodes.find(({ name }) => name === leaderOf(health.members)?.name);
   if (health.members.some(({ role }) => role === 'standby_leader'))
     return { reason: 'it is a standby cluster, which accepts no writes', fix: 'run the drill on its source cluster' };
-  if (primary === undefined || health.primary === undefined)
-    return { reason: 'it has no primary that accepts writes', fix: ASK_DOCTOR };
-  const [reason] = [
-    ...nodes
-      .filter(({ name }) => !health.members.some((member) => member.name === name && isReady(member)))
-      .map(({ name }) => `${name} is not streaming`),
-    ...health.primary.catchingUp
-      .filter((name) => nodes.some((node) => node.name === name))
-      .map((name) => `${name} has not caught up with the primary`),
-    ...hostsWith('proxy', spec.hosts)
-      .filter(({ name }) => !health.routed.includes(name))
-      .map(({ name }) => `the proxies on ${name} are not ready for clients`),
-  ];
-  if (reason !== undefined) return { reason, fix: ASK_DOCTOR };
+  const obstacle = hostObstacle({ caution: 'drill' }, spec, health);
+  if (obstacle !== undefined) return obstacle;
+  if (primary === undefined) return { reason: 'none of its nodes is the primary', fix: ASK_DOCTOR };
   if (holders.length > 1)
     return {
       reason: `${holders.join(', ')} all have the virtual IP ${spec.proxy.virtualIp}`,
       fix: 'allow VRRP, which is IP protocol 112, between the proxy hosts',
     };
   const show = { ...serversOf({ nodes: [primary], fixed }), query: 'SHOW synchronous_commit' };
-  const showing = tryCall({ host: primary, shellFor }, QUERY_PRIMARY, show);
-  const obstacle = await askDoctor(primary, context);
-  const shown = valueOf(await showing)?.[0];
+  const shown = valueOf(await tryCall({ host: primary, shellFor }, QUERY_PRIMARY, show))?.[0];
   if (shown === undefined) return { reason: `${primary.name} does not answer queries`, fix: ASK_DOCTOR };
-  return obstacle ?? { spec, health, primary, virtualIpHolder: holders[0], synchronousCommit: shown };
-}
-
-async function askDoctor(node: Host, { shellFor }: UpdateContext): Promise<Obstacle | undefined> {
-  const output = await answerOf(shellFor(node), kornakctl('doctor', '--json'));
-  const { data: report } = DOCTOR_REPORT.safeParse(recordFromJson(output));
-  if (report === undefined) return { reason: `doctor gave no report on ${node.name}`, fix: ASK_DOCTOR };
-  const finding = report.findings.find(isBlocking);
-  return finding && { reason: finding.summary, fix: `${ASK_DOCTOR}, and correct ${finding.id}` };
-}
-
-/** Who may log in has no bearing on a failover. */
-function isBlocking({ condition = '', severity }: Finding): boolean {
-  return BLOCKING_WARNINGS.has(condition) || (severity === 'critical' && !/^(hba|api)_/.test(condition));
+  return { spec, health, primary, virtualIpHolder: holders[0], synchronousCommit: shown };
 }
 
 /** The lines that a script prints on each host that can have the virtual IP. */

@@ -6,6 +6,8 @@ import type { Client } from '../../client/client.ts';
 import { probeMember } from '../../client/members/probe.ts';
 import { MemberProgress } from '../../client/members/progress.ts';
 import { lagsByDesign } from '../../client/members/roles.ts';
+import { factsOf } from '../../client/planned-work/facts.ts';
+import { whyUnprotected } from '../../client/planned-work/verdict.ts';
 import { namedCluster, tryRead } from '../../client/read-cluster.ts';
 import type { Pipes } from '../../client/record/remote-owner.ts';
 import type { StoredEvent } from '../../core/explain/failover-chain.ts';
@@ -17,7 +19,6 @@ import { nodeClient } from '../observe/node-access.ts';
 import { HostSession } from '../remote/call-host.ts';
 import { defineCall } from '../remote/call.ts';
 import type { ShellFor } from '../remote/connections.ts';
-import { whyUnprotected } from './protection.ts';
 
 const QUESTION = z.object({ without: z.string().optional(), events: z.boolean().optional() });
 type Question = z.output<typeof QUESTION>;
@@ -63,7 +64,13 @@ async function readState(client: Client, { without, events }: Question): Promise
     .filter(({ data }) => !lagsByDesign(data))
     .map(({ name }) => ({ name, status: statuses.get(name) }));
   const advancing = progress.note(awaited, statuses.get(leader ?? '')?.lsn, performance.now());
-  return { version: 1, leader, startedAt, advancing, whyUnprotected: whyUnprotected(view, statuses) };
+  return {
+    version: 1,
+    leader,
+    startedAt,
+    advancing,
+    whyUnprotected: whyUnprotected(factsOf(view, statuses), view.sync.value),
+  };
 }
 
 /** The drill's side. */

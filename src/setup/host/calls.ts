@@ -22,6 +22,7 @@ import { READ_RESTORE, READ_SOURCE, WRITE_CONFIG } from '../rebuild/on-node.ts';
 import { INSPECT_DATA, SET_DATA_ASIDE } from '../recover/on-node.ts';
 import type { HostCall } from '../remote/call.ts';
 import { READ_REPLICATION } from '../update/observe.ts';
+import { MARK_UPDATE } from '../update/turn.ts';
 
 export const HOST_CALLS: readonly HostCall<never, unknown>[] = [
   CHECK_NEEDS,
@@ -57,4 +58,5 @@ export const HOST_CALLS: readonly HostCall<never, unknown>[] = [
   INSPECT_DATA,
   SET_DATA_ASIDE,
   READ_REPLICATION,
+  MARK_UPDATE,
 ];

@@ -174,9 +174,7 @@ export function isReady({ role, data }: MemberState): boolean {
   return role === 'leader' ? data.state === 'running' : followsLeader(data);
 }
 
-export function isSynchronousStandby({ role }: MemberState): boolean {
-  return role === 'sync_standby' || role === 'quorum_standby';
-}
+export { isSynchronousStandby } from '../../client/members/roles.ts';
 
 export function hasPendingRestart({ data }: MemberState): boolean {
   return data.pendingRestart === true;

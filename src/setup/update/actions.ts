@@ -4,29 +4,32 @@ import { download, install, restartScript } from '../apply/host-actions.ts';
 import { moveEtcdLeader } from '../apply/etcd-actions.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
 import type { Executors, StepRunner } from '../apply/step-runner.ts';
-import { leaderOf } from '../observe/facts.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
 import { UNITS } from '../render/layout.ts';
 import { unplannedChange } from './machine.ts';
 import { inactiveScript, outdatedScript, readHealth, REBOOT_DUE, routedScript } from './observe.ts';
 import { allPrograms } from './packages.ts';
-import { downtimeWithout, troubleWithout } from './readiness.ts';
 import type { UpdateAction } from '../plan/update-steps.ts';
+import { checkWithout, leaveSync, type ReadHealth, READY_MS, unmarkingOnFailure } from './turn.ts';
 
 type ActionOf<Kind> = Extract<UpdateAction, { readonly kind: Kind }>;
 
-/** A replica that was just rebooted may have much WAL to fetch. */
-const READY_MS = 300_000;
 const REBOOT_MS = 1_800_000;
 const LOGIN_MS = 15_000;
 
+const readOverSsh: ReadHealth = ({ context }, asksDoctor) => readHealth(context, asksDoctor);
+
 export const UPDATE_EXECUTORS: Executors<UpdateAction> & Pick<Executors, 'install'> = {
   install: (runner, { packages, packageFile }) =>
-    keepingAutoMarks(runner, packages, () => install(runner, packages, packageFile)),
+    unmarkingOnFailure(
+      runner,
+      keepingAutoMarks(runner, packages, () => install(runner, packages, packageFile)),
+    ),
   checkPackages,
   download: (runner, { packages }) => download(runner, packages),
   markReboot: (runner) => runner.change(`touch ${REBOOT_DUE}`),
-  checkWithout,
+  checkWithout: (runner, check) => checkWithout(runner, check, readOverSsh),
+  leaveSync: (runner, check) => unmarkingOnFailure(runner, leaveSync(runner, check, readOverSsh)),
   moveEtcdLeader,
   restartMember: (runner) => runner.change(restartScript(UNITS.agent), STOP_MS, UNITS.agent),
   reboot,
@@ -51,20 +54,6 @@ async function checkPackages(runner: StepRunner, { packages }: ActionOf<'checkPa
   const { isOk, stdout, why } = await runner.try(simulate);
   const problem = isOk ? unplannedChange(stdout, packages) : why;
   if (problem !== undefined) await runner.fail(problem);
-}
-
-export function checkWithout(
-  runner: StepRunner,
-  { stopped, mayLead }: ActionOf<'checkWithout'>,
-  read = readHealth,
-): Promise<void> {
-  const { host, context } = runner;
-  return runner.until(READY_MS, async () => {
-    const health = await read(context);
-    if (!mayLead && leaderOf(health.members)?.name === host.name)
-      await runner.fail('it has become the primary since the plan was made');
-    return troubleWithout(host, context.spec, health) ?? downtimeWithout(host, stopped, context.spec, health)[0];
-  });
 }
 
 /** systemd stops the services in the order that disturbs clients least. */

@@ -1,5 +1,8 @@
 // What an update reads from the hosts. It keeps no progress file: the packages and the running processes show what is left to do.
 import { readFile } from 'node:fs/promises';
+import { readFacts } from '../../client/planned-work/facts.ts';
+import { readDiagnosis } from '../../client/planned-work/findings.ts';
+import { tryRead } from '../../client/read-cluster.ts';
 import { updatingNode } from '../../core/operations/host-update.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { UPDATE_PATHS } from '../../system/pending-updates.ts';
@@ -11,7 +14,6 @@ import { accessing } from '../cluster-file/accessing.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { membersScript, parseMembers } from '../observe/etcd-members.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
-import { readStatus } from '../observe/live-cluster.ts';
 import { column, nodeClient, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
 import { accessProblem, answerOf, firstAnswer } from '../observe/observe.ts';
 import { tryCall, valueOf } from '../remote/call-host.ts';
@@ -21,9 +23,9 @@ import { SERVICES } from '../remote/services.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
+import type { Health } from './host-verdict.ts';
 import { type Machine, machineOf } from './machine.ts';
 import { compareVersions, type PackageState, type Program } from './packages.ts';
-import type { Health } from './readiness.ts';
 
 export interface Software {
   readonly packages: ReadonlyMap<string, PackageState>;
@@ -51,38 +53,50 @@ const APT_MS = 1_200_000;
 /** A package is an ar archive. Its second member has the control fields, and that member's header has its size. */
 const CONTROL = { sizeAt: 120, sizeEnd: 130, start: 132 };
 
+/** A replica is behind if commits would wait long for it. Its replay does not matter until a switchover, which waits for that. */
 const PRIMARY_SQL = `SELECT json_build_object('standbyNames', current_setting('synchronous_standby_names'),
-  'catchingUp', ARRAY(SELECT application_name FROM pg_stat_replication WHERE state = 'catchup'))`;
+  'behind', ARRAY(SELECT application_name FROM pg_stat_replication WHERE pg_current_wal_flush_lsn() - flush_lsn > 256 * 2 ^ 20))`;
 
-/** Undefined if the node cannot read etcd. */
+type Replication = Omit<Health, 'etcd' | 'routed'>;
+
+/** What is known if no node can read etcd. */
+export const UNREAD: Replication = { members: [], config: undefined, behind: [], findings: [], primary: undefined };
+
+/** Reads the facts for the verdict. Undefined if the node cannot read etcd. */
 export const READ_REPLICATION = defineCall({
   name: 'read the state of replication',
-  async run(servers: Servers): Promise<Omit<Health, 'etcd' | 'routed'> | undefined> {
-    const { members, config, why } = await readStatus();
-    if (why !== undefined) return undefined;
-    const rows = primarySql(servers).then((sql) => column<Health['primary']>(sql, PRIMARY_SQL));
-    const [primary] = await rows.catch(() => []);
-    const { dcs, cluster } = await nodeClient();
-    return { members, config, primary, updating: updatingNode(await dcs.operations(cluster).list(), Date.now()) };
+  async run({ asksDoctor, ...servers }: Servers & { readonly asksDoctor: boolean }): Promise<Replication | undefined> {
+    const client = await nodeClient();
+    const first = await tryRead(client.cluster, client);
+    if ('why' in first) return undefined;
+    // Doctor takes seconds, so the rest is read after it.
+    const diagnosis = asksDoctor ? await readDiagnosis(first.view, client) : undefined;
+    const reading = asksDoctor ? await tryRead(client.cluster, client) : first;
+    if ('why' in reading) return undefined;
+    const rows = primarySql(servers).then((sql) =>
+      column<{ standbyNames: string; behind: string[] }>(sql, PRIMARY_SQL),
+    );
+    const [facts, [primary]] = await Promise.all([readFacts(reading.view, client), rows.catch(() => [])]);
+    const updating = updatingNode(await client.dcs.operations(client.cluster).list(), Date.now());
+    return { ...facts, ...diagnosis, behind: primary?.behind ?? [], primary, updating };
   },
 });
 
-/** A host that does not answer counts as down. */
-export async function readHealth({ spec, fixed, shellFor }: UpdateContext): Promise<Health> {
+/** Reads the cluster over SSH. A host that does not answer counts as down. */
+export async function readHealth({ spec, fixed, shellFor }: UpdateContext, asksDoctor = true): Promise<Health> {
   const ask = (host: Host, command: string): Promise<string> => answerOf(shellFor(host), command);
   const nodes = hostsWith('database', spec.hosts);
-  const servers = serversOf({ nodes, fixed });
+  const request = { ...serversOf({ nodes, fixed }), asksDoctor };
   const [etcd, cluster, ...routed] = await Promise.all([
     firstAnswer(hostsWith('etcd', spec.hosts), async (host) =>
       parseMembers(await ask(host, membersScript([host.address]))),
     ),
-    firstAnswer(nodes, async (host) => valueOf(await tryCall({ host, shellFor }, READ_REPLICATION, servers))),
+    firstAnswer(nodes, async (host) => valueOf(await tryCall({ host, shellFor }, READ_REPLICATION, request))),
     ...hostsWith('proxy', spec.hosts).map(async (host) =>
       (await ask(host, routedScript(spec))) === '' ? [] : [host.name],
     ),
   ]);
-  const { members = [], config, primary, updating } = cluster ?? {};
-  return { etcd, members, config, primary, updating, routed: routed.flat() };
+  return { ...(cluster ?? UNREAD), etcd, routed: routed.flat() };
 }
 
 /** Prints something only on a proxy host that can take clients. */

@@ -1,4 +1,7 @@
 // Decides the steps of an update. It does no I/O.
+import type { Caution } from '../../client/planned-work/findings.ts';
+import { successorsOf } from '../../client/planned-work/successors.ts';
+import { toleratedProblems } from '../../client/planned-work/verdict.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { WINDOW_ERRORS } from '../../errors/features/window.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -7,10 +10,10 @@ import { isReady, isRunning, isSynchronousStandby, leaderOf, type ObservedHost }
 import type { Action, Plan, Stage } from '../plan/step.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
+import { type Health, hostDowntime, hostObstacle } from './host-verdict.ts';
 import { type Machine, restartsAfter } from './machine.ts';
 import type { PackageFile, Software } from './observe.ts';
 import { commonVersion, compareVersions, type PackageState, type Program } from './packages.ts';
-import { downtimeWithout, type Health, successorsOf, troubleWithout } from './readiness.ts';
 
 export interface UpdateHost extends ObservedHost {
   readonly software: Software;
@@ -48,6 +51,8 @@ interface Work {
   /** The units that get a new process, in starting order. */
   readonly renewed: readonly Unit[];
   readonly reboots: boolean;
+  /** Its PostgreSQL or an extension gets new files, or may have got them in an earlier run. */
+  readonly changesPostgres: boolean;
   /** Empty unless it is the primary and hands over. */
   readonly candidates: readonly string[];
 }
@@ -64,7 +69,7 @@ export function planUpdate(input: UpdateInput): UpdatePlan {
     .toSorted((a, b) => rankOf(a, input.health) - rankOf(b, input.health))
     .map((host) => workOf(host, targets, input))
     .filter((work) => installs(work) || work.reboots || work.renewed.length > 0);
-  const downtime = works.flatMap((work) => checkedDowntime(work, input));
+  const downtime = works.flatMap((work, index) => checkedDowntime(work, works.slice(0, index), input));
   // An earlier run may have installed a version there that does not work.
   for (const host of input.hosts.filter((each) => !works.some((work) => work.host === each))) {
     const reason = faultOf(host, input.health);
@@ -92,7 +97,12 @@ export function planUpdate(input: UpdateInput): UpdatePlan {
     isComplete: true,
     versions: [...versions, ...otherVersions(input)],
     dropped: droppedConnections(works, input.spec),
-    notes: [...notes, ...hostNotes(works, input), ...downtime],
+    notes: [
+      ...notes,
+      ...hostNotes(works, input),
+      ...downtime,
+      ...toleratedProblems(input.health).map((text) => `Check this first: ${text}.`),
+    ],
   };
 }
 
@@ -174,7 +184,7 @@ function rankOf(host: UpdateHost, health: Health): number {
 }
 
 function workOf(host: UpdateHost, targets: ReadonlyMap<string, string>, input: UpdateInput): Work {
-  const { spec, hosts, health, programs, files } = input;
+  const { hosts, health, programs, files } = input;
   const { software, facts } = host;
   const duePrograms = [...targets].filter(([name, version]) => {
     const state = software.packages.get(name);
@@ -201,8 +211,17 @@ function workOf(host: UpdateHost, targets: ReadonlyMap<string, string>, input: U
     units,
     renewed,
     reboots,
-    candidates: handsOver ? successorsOf(host, spec, health).map(({ name }) => name) : [],
+    changesPostgres: software.outdated.includes(UNITS.agent) || changed.some(isPartOfPostgres),
+    candidates: handsOver ? successorsOf(health).map(({ name }) => name) : [],
   };
+}
+
+function isPartOfPostgres({ packages, units }: Program): boolean {
+  return units.includes(UNITS.agent) && !packages.includes(KORNAK_PACKAGE);
+}
+
+function cautionOf({ renewed }: Work): Caution {
+  return renewed.includes(UNITS.agent) ? 'attended' : 'online';
 }
 
 function installs({ packages, packageFile }: Work): boolean {
@@ -213,34 +232,51 @@ function stoppedRoles({ host, renewed }: Work): readonly Role[] {
   return host.roles.filter((role) => renewed.includes(ROLE_UNITS[role]));
 }
 
-/** Returns a note if the user has accepted an interruption. */
-function checkedDowntime(work: Work, { spec, health, allowDowntime }: UpdateInput): readonly string[] {
+/** Throws Refusal unless the cluster can do without the host. Returns a note if the user has accepted an interruption. */
+function checkedDowntime(
+  work: Work,
+  before: readonly Work[],
+  { spec, health, allowDowntime }: UpdateInput,
+): readonly string[] {
   const { host, units, reboots } = work;
   const disabled = units.find((unit) => reboots && host.facts.services.get(unit)?.isEnabled !== true);
-  const trouble = troubleWithout(host, spec, health) ?? (disabled && `${disabled} is not enabled to start at boot`);
+  const earlier = before.filter(({ renewed }) => renewed.includes(UNITS.agent)).map((each) => each.host.name);
+  const trouble =
+    hostObstacle({ caution: cautionOf(work), host, earlier }, spec, health)?.reason ??
+    (disabled && `${disabled} is not enabled to start at boot`);
   if (trouble !== undefined) throw new Refusal(SETUP_ERRORS.notReady({ host: hostLabel(host), reason: trouble }));
-  const reason = downtimeWithout(host, stoppedRoles(work), spec, health).join('; ');
+  const reason = hostDowntime(host, stoppedRoles(work), spec, health).join('; ');
   if (reason === '') return [];
   if (!allowDowntime) throw new Refusal(SETUP_ERRORS.needsDowntime({ host: hostLabel(host), reason }));
   return [`The service is interrupted while ${host.name} is updated: ${reason}.`];
 }
 
-/** Packages are installed while the old programs still run, so a failed installation stops nothing. */
-function actionsOf(work: Work, { health, allowDowntime }: UpdateInput): readonly Action[] {
-  const { host, packages, packageFile, units, renewed, reboots, candidates } = work;
+/** The steps up to the first restart. Packages are installed while the old programs still run, so a failed installation stops nothing. */
+function installationOf(work: Work, { health, allowDowntime }: UpdateInput): readonly Action[] {
+  const { host, packages, packageFile, renewed, candidates, changesPostgres } = work;
   const stopsDatabase = renewed.includes(UNITS.agent);
   const mayLead = !stopsDatabase || leaderOf(health.members)?.name === host.name;
-  const check = { kind: 'checkWithout', stopped: allowDowntime ? [] : stoppedRoles(work), mayLead } as const;
-  const before = [
+  const first = { caution: cautionOf(work), stopped: allowDowntime ? [] : stoppedRoles(work), mayLead };
+  const later = { ...first, mayLead: mayLead && candidates.length === 0 };
+  // Kornak's package replaces the agent. A stop between the two agents would leave PostgreSQL running.
+  const awaitsMember = installs(work) && stopsDatabase && isRunning(host.facts, UNITS.agent);
+  const changes = [
     ...when(candidates.length > 0, { kind: 'switchover', candidates }, { kind: 'waitMember' }),
+    ...when(awaitsMember && !later.mayLead, { kind: 'leaveSync', ...later }),
     ...when(installs(work), { kind: 'install', packages, packageFile }),
-    // Kornak's package replaces the agent. A stop between the two agents would leave PostgreSQL running.
-    ...when(installs(work) && stopsDatabase && isRunning(host.facts, UNITS.agent), { kind: 'waitMember' }),
   ];
+  const last = { ...later, awaitsMember, isOutdated: awaitsMember && changesPostgres };
   return [
-    check,
-    ...before,
-    ...when(before.length > 0 && renewed.length > 0, { ...check, mayLead: mayLead && candidates.length === 0 }),
+    { kind: 'checkWithout', ...first },
+    ...changes,
+    ...when(changes.length > 0 && renewed.length > 0, { kind: 'checkWithout', ...last }),
+  ];
+}
+
+function actionsOf(work: Work, input: UpdateInput): readonly Action[] {
+  const { units, renewed, reboots } = work;
+  return [
+    ...installationOf(work, input),
     ...when(renewed.includes(UNITS.etcd), { kind: 'moveEtcdLeader' }),
     ...when(reboots, ...rebootOf(work)),
     ...renewed.flatMap((unit) => [

@@ -26,7 +26,7 @@ import { PATHS } from '../render/layout.ts';
 import { parseManifest } from '../render/manifest.ts';
 import { WINDOW_SETTINGS, type WindowSettings } from '../render/window-files.ts';
 import { REBOOT_DUE } from '../update/observe.ts';
-import type { NodeContext } from './node-health.ts';
+import type { NodeContext } from './observe.ts';
 import { NodeUpdate } from './node-update.ts';
 import type { RoundView } from './round.ts';
 import type { WindowNode } from './run-window.ts';

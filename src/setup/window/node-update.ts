@@ -1,4 +1,5 @@
 // Plans and runs `setup update --all` for this node alone.
+import { hasFinding } from '../../client/planned-work/findings.ts';
 import type { RunningOperation } from '../../client/record/operation.ts';
 import { operationText } from '../../core/operations/record.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
@@ -16,13 +17,16 @@ import { runningVersion } from '../plan/major-upgrade.ts';
 import { type Action, type Step, stepsOf } from '../plan/step.ts';
 import { script } from '../remote/script.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
-import { checkWithout, keepingAutoMarks, UPDATE_EXECUTORS } from '../update/actions.ts';
+import { keepingAutoMarks, UPDATE_EXECUTORS } from '../update/actions.ts';
+import { type Health, hostObstacle } from '../update/host-verdict.ts';
 import { withExtensions } from '../update/machine.ts';
+import { repairOf } from '../update/next-move.ts';
 import { readMachine, readSoftware } from '../update/observe.ts';
 import { allPrograms } from '../update/packages.ts';
 import { planUpdate, type UpdateInput } from '../update/plan.ts';
-import { type Health, troubleWithout } from '../update/readiness.ts';
-import { anyFault, type NodeContext, ownPoolFault, readNodeHealth, switchoverObstacle } from './node-health.ts';
+import { checkWithout, leaveSync, type ReadHealth, unmarkingOnFailure } from '../update/turn.ts';
+import { switchoverObstacle } from './losses.ts';
+import { type NodeContext, ownPoolFault, readNodeHealth } from './observe.ts';
 import type { FixedVersions } from './round.ts';
 import type { NoTurn, Prepared } from './run-window.ts';
 import { limitVersions, missingVersion, namedPackages, versionsAfter } from './versions.ts';
@@ -52,7 +56,24 @@ export class NodeUpdate {
 
   async prepare(fixed: FixedVersions['packages'] | undefined, isResuming: boolean): Promise<Prepared | NoTurn> {
     const health = await readNodeHealth(this.#context);
-    const survey = (await this.#trouble(health, isResuming)) ?? (await this.#survey(fixed));
+    const trouble = await this.#trouble(health, isResuming);
+    if (trouble !== undefined && isResuming) await this.#relieve(health);
+    return trouble ?? this.#plan(fixed, isResuming, health);
+  }
+
+  /** Hands over if an interrupted turn has left this node as a primary whose sessions fail. The rest of the turn can wait. */
+  async #relieve(health: Health): Promise<void> {
+    const { name } = this.#context.host;
+    const move = hasFinding(health, 'library_unloadable', name) ? repairOf(name, health) : undefined;
+    if (move?.kind === 'switchover') await this.#execute([move]);
+  }
+
+  async #plan(
+    fixed: FixedVersions['packages'] | undefined,
+    isResuming: boolean,
+    health: Health,
+  ): Promise<Prepared | NoTurn> {
+    const survey = await this.#survey(fixed);
     if ('state' in survey) return survey;
     const { host, programs } = survey;
     const steps = stepsFor({ spec: this.#context.spec, hosts: [host], programs, health });
@@ -111,11 +132,12 @@ export class NodeUpdate {
     return { host: { ...seen, machine, software: { ...software, packages: machine.packages } }, programs };
   }
 
+  /** Asks the verdict. A turn that has begun is better finished, so it needs only what its remaining steps check. */
   async #trouble(health: Health, isResuming: boolean): Promise<NoTurn | undefined> {
     const { host, spec } = this.#context;
     const reason =
-      troubleWithout(host, spec, health) ??
-      (isResuming ? undefined : (anyFault(spec, health) ?? (await ownPoolFault(this.#context))));
+      hostObstacle({ caution: isResuming ? 'online' : 'unattended', host }, spec, health)?.reason ??
+      (isResuming ? undefined : await ownPoolFault(this.#context));
     return reason === undefined ? undefined : waiting(reason);
   }
 
@@ -130,16 +152,21 @@ export class NodeUpdate {
   }
 
   #executors(beforeReboot: () => Promise<void>): Partial<Executors> {
+    const read: ReadHealth = (_, asksDoctor) => readNodeHealth(this.#context, asksDoctor);
     return {
+      leaveSync: (runner, step) => unmarkingOnFailure(runner, leaveSync(runner, step, read)),
       checkWithout: async (runner, step) => {
         const other = (): Promise<string | undefined> => overridingOperation().catch(reasonOf);
-        const check = (): Promise<void> => checkWithout(runner, step, () => readNodeHealth(this.#context));
+        const check = (): Promise<void> => checkWithout(runner, step, read);
         // The check can take minutes, in which another operation may start.
         await runner.until(OVERRIDING_MS, async () => (await other()) ?? check().then(other));
       },
       // New package lists could make apt do something else than what was checked.
       install: (runner, { packages }) =>
-        keepingAutoMarks(runner, packages, () => runApt(runner, [script('apply/apt.sh', 'install', ...packages)])),
+        unmarkingOnFailure(
+          runner,
+          keepingAutoMarks(runner, packages, () => runApt(runner, [script('apply/apt.sh', 'install', ...packages)])),
+        ),
       async reboot(runner, step) {
         await beforeReboot();
         await UPDATE_EXECUTORS.reboot(runner, step);

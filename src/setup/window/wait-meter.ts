@@ -9,7 +9,7 @@ import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
 import { column, primarySql, serversOf } from '../observe/node-access.ts';
 import { PATHS } from '../render/layout.ts';
-import type { NodeContext } from './node-health.ts';
+import type { NodeContext } from './observe.ts';
 
 const INTERVAL_MS = 200;
 const LOGIN_MS = 2_000;

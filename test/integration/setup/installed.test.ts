@@ -22,8 +22,8 @@ import type { ShellFor } from '../../../src/setup/remote/connections.ts';
 import { rootShell } from '../../../src/setup/remote/shell.ts';
 import { PATHS } from '../../../src/setup/render/layout.ts';
 import { parseManifest } from '../../../src/setup/render/manifest.ts';
+import { hostObstacle } from '../../../src/setup/update/host-verdict.ts';
 import { readHealth } from '../../../src/setup/update/observe.ts';
-import { troubleWithout } from '../../../src/setup/update/readiness.ts';
 
 const WAIT = { timeout: 90_000, interval: 500 };
 /** These machines have no systemd. */
@@ -114,7 +114,9 @@ describe.skipIf(installedMissing())('on the installed cluster', () => {
 
   test('an update may take a host out only while etcd would keep its majority', async () => {
     const { fixed } = parseManifest(await cluster.at('pg1').run(`cat ${PATHS.manifest}`)) ?? expect.unreachable();
-    const trouble = async () => troubleWithout(hostNamed('pg1'), spec, await readHealth({ spec, fixed, shellFor }));
+    const trouble = async () =>
+      hostObstacle({ caution: 'attended', host: hostNamed('pg1') }, spec, await readHealth({ spec, fixed, shellFor }))
+        ?.reason;
     await expect.poll(trouble, WAIT).toBeUndefined();
     await cluster.at('pg3').stop('kornak-etcd', 'SIGKILL');
     await expect.poll(trouble, WAIT).toMatch(/etcd would lose its majority/);

@@ -44,10 +44,11 @@ test.each([
   ['postgresql1 is not streaming', {}, []],
   ['postgresql1 has not caught up', {}, STREAMING],
 ])('no member is restarted while %s', async (why, keys, replication) => {
+  const replica = { xlog: { replayed_location: why.includes('caught up') ? 8 : 9 } };
   const { code, session } = await runCtl('restart batman --rolling --force'.split(' '), {
     clusters: { batman: { ...BATMAN, ...keys } },
     api: ({ url }) => {
-      const own = url.includes(':38008') ? { replication, xlog: { location: 9 } } : { xlog: { replayed_location: 8 } };
+      const own = url.includes(':38008') ? { replication, xlog: { location: 9 } } : replica;
       return { kind: 'answered', status: 200, body: JSON.stringify({ state: 'running', ...own }) };
     },
   });

@@ -1,15 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { memberStatusFrom } from '../../../src/client/members/status.ts';
+import { factsOf } from '../../../src/client/planned-work/facts.ts';
+import { whyUnprotected } from '../../../src/client/planned-work/verdict.ts';
 import type { ClusterSpec, Host } from '../../../src/setup/cluster-file/cluster-spec.ts';
 import { isolationScript } from '../../../src/setup/drill/fault-scripts.ts';
 import { chooseTarget, selectFaults, type Survey, switchbackFlags } from '../../../src/setup/drill/faults.ts';
 import { measure, type Recording } from '../../../src/setup/drill/measure.ts';
-import { whyUnprotected } from '../../../src/setup/drill/protection.ts';
 import { resultDocument, resultLines } from '../../../src/setup/drill/report.ts';
 import type { Row } from '../../../src/setup/drill/trial.ts';
 import { keepalivedFiles } from '../../../src/setup/render/keepalived-files.ts';
 import { configKey, member, view } from '../../support/core-builders.ts';
 import { blueprintOf, refusalOf, running, specOf } from './fixtures.ts';
+import { healthOf } from './health.ts';
 
 const SPEC = specOf([1, 2, 3], 'proxy: {virtual_ip: 10.0.0.100}');
 const TWO = specOf([1, 2], 'etcd: {hosts: {n1: 10.0.0.1, n2: 10.0.0.2, witness: 10.0.0.9}}');
@@ -18,12 +20,7 @@ const ALL = selectFaults(undefined);
 
 /** n1 is the primary. In synchronous mode, n2 is its standby. */
 function surveyOf(spec: ClusterSpec, config: Record<string, boolean> = { synchronous_mode: true }): Survey {
-  const { etcd, cluster, hosts } = running(spec);
-  const members = (cluster?.members ?? []).map((row) =>
-    row.name === 'n2' && config['synchronous_mode'] ? { ...row, role: 'sync_standby' as const } : row,
-  );
-  const routed = hosts.map(({ name }) => name);
-  const health = { etcd, members, config, routed, primary: { standbyNames: '', catchingUp: [] } };
+  const health = { ...healthOf(running(spec), config['synchronous_mode'] ? ['n2'] : []), config };
   return { spec, health, primary: spec.hosts[0] as Host, virtualIpHolder: undefined, synchronousCommit: 'on' };
 }
 
@@ -101,9 +98,8 @@ it.each([
       state: 'running',
       ...(name === 'a' ? { role: 'primary', replication } : { role: 'replica', replication_state: 'streaming' }),
     });
-  expect(whyUnprotected(cluster, new Map(answering.map((name) => [name, statusOf(name)]))) === undefined).toBe(
-    isProtected,
-  );
+  const facts = factsOf(cluster, new Map(answering.map((name) => [name, statusOf(name)])));
+  expect(whyUnprotected(facts, cluster.sync.value) === undefined).toBe(isProtected);
 });
 
 describe('the result of a fault', () => {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { KornakCapabilities } from '../../../src/core/model/cluster.ts';
 import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.ts';
-import type { Observation } from '../../../src/setup/observe/facts.ts';
 import { UNITS } from '../../../src/setup/render/layout.ts';
 import { parseSoftware, type Software } from '../../../src/setup/update/observe.ts';
 import { allPrograms, compareVersions, type PackageState, selectPrograms } from '../../../src/setup/update/packages.ts';
 import { planUpdate, type UpdateInput, type UpdatePlan } from '../../../src/setup/update/plan.ts';
-import type { Health } from '../../../src/setup/update/readiness.ts';
+import type { Health } from '../../../src/setup/update/host-verdict.ts';
 import { decode, refusalOf, running, specOf, titlesOf, withDown } from './fixtures.ts';
+import { healthOf } from './health.ts';
 
 const SPEC = specOf([1, 2, 3], 'proxy: {virtual_ip: 10.0.0.100}');
 const TWO = specOf([1, 2], 'etcd: {hosts: {n1: 10.0.0.1, n2: 10.0.0.2, witness: 10.0.0.9}}');
@@ -19,19 +19,6 @@ interface Scene extends Partial<Pick<UpdateInput, 'spec' | 'reboot' | 'allowDown
   readonly states?: Readonly<Record<string, Partial<PackageState>>>;
   readonly software?: Readonly<Record<string, Partial<Software>>>;
   readonly health?: Partial<Health>;
-}
-
-/** n1 is the primary, and n2 its synchronous standby. */
-function healthOf({ etcd, cluster, hosts }: Observation): Health {
-  return {
-    etcd,
-    members: (cluster?.members ?? []).map((row) =>
-      row.name === 'n2' ? { ...row, role: 'sync_standby' as const } : row,
-    ),
-    config: cluster?.config,
-    primary: { standbyNames: '', catchingUp: [] },
-    routed: hosts.map(({ name }) => name),
-  };
 }
 
 function planOf({ spec = SPEC, newer = [], states, software, health, ...flags }: Scene): UpdatePlan {
@@ -56,7 +43,8 @@ function planOf({ spec = SPEC, newer = [], states, software, health, ...flags }:
 }
 
 const codeOf = (scene: Scene): string | undefined => refusalOf(() => planOf(scene))?.code;
-const changesOf = (scene: Scene): readonly string[] => titlesOf(planOf(scene), /: (re(boot|start|load)|install|if it)/);
+const changesOf = (scene: Scene): readonly string[] =>
+  titlesOf(planOf(scene), /: (re(boot|start|load)|install|if it is etcd)/);
 const onAll = (state: Partial<PackageState>) => ({ n1: state, n2: state, n3: state });
 
 describe('the plan of an update', () => {
@@ -94,8 +82,9 @@ describe('the plan of an update', () => {
     expect(stages.at(-1)?.steps.filter(({ kind }) => !kind.startsWith('wait'))).toMatchObject([
       { kind: 'checkWithout', mayLead: true },
       { kind: 'switchover', candidates: ['n2', 'n3'] },
+      { kind: 'leaveSync', mayLead: false },
       { kind: 'install', packages: ['postgresql-15=2'] },
-      { kind: 'checkWithout', mayLead: false },
+      { kind: 'checkWithout', mayLead: false, awaitsMember: true, isOutdated: true },
       { kind: 'moveEtcdLeader' },
       { kind: 'reboot' },
     ]);
@@ -201,8 +190,8 @@ describe('an update is refused', () => {
     ['an etcd member is down', { etcd: down.etcd }],
     ['etcd has no quorum', { etcd: undefined }],
     ['a replica is down', { members: down.members }],
-    ['a replica is catching up', { primary: { standbyNames: '', catchingUp: ['n3'] } }],
-    ['no standby is synchronous', { members: running(SPEC).cluster?.members ?? [] }],
+    ['a replica is catching up', { behind: ['n3'] }],
+    ['no standby is synchronous', { members: healthOf(running(SPEC), []).members }],
     ['no node accepts writes', { primary: undefined }],
     ['the cluster is paused', { config: { pause: true } }],
     ['only one proxy has a route', { routed: ['n1'] }],
@@ -211,7 +200,7 @@ describe('an update is refused', () => {
   });
 
   const strict = { config: { synchronous_mode: true, synchronous_mode_strict: true } };
-  const manual = (standbyNames: string) => ({ config: {}, primary: { standbyNames, catchingUp: [] } });
+  const manual = (standbyNames: string) => ({ config: {}, primary: { standbyNames } });
   const unfit =
     'cluster: shop\netcd: {existing: {hosts: e}}\nnodes: {n1: 10.0.0.1, n2: {address: 10.0.0.2, tags: {nofailover: true}}}';
 

@@ -10,6 +10,7 @@ import { allPrograms } from '../../../src/setup/update/packages.ts';
 import { planUpdate } from '../../../src/setup/update/plan.ts';
 import { limitVersions, missingVersion, versionsAfter } from '../../../src/setup/window/versions.ts';
 import { blueprintOf, planFor, refusalOf, running, specOf, titlesOf, withFacts } from './fixtures.ts';
+import { healthOf } from './health.ts';
 
 const withWindow = (keys: string) => specOf([1, 2, 3], `updates: {${keys}}`);
 const filesOf = (keys: string) => windowFiles(blueprintOf(withWindow(keys)));
@@ -51,12 +52,11 @@ function machineWith(versions: Readonly<Record<string, string>>, more: Readonly<
 /** What happens on the primary. */
 function changesFor(machine: Machine, updating?: string): string {
   const spec = specOf([1, 2, 3]);
-  const { hosts, etcd, cluster } = running(spec);
-  const primary = { standbyNames: '', catchingUp: [] };
+  const { hosts } = running(spec);
   const plan = planUpdate({
     spec,
     hosts: hosts.map((host) => ({ ...host, machine, software: { ...parseSoftware(''), packages: machine.packages } })),
-    health: { etcd, members: cluster?.members ?? [], config: {}, primary, routed: ['n1', 'n2', 'n3'], updating },
+    health: { ...healthOf(running(spec)), updating },
     programs: withExtensions(allPrograms(15), [...machine.packages.keys()], 15),
     files: [],
     ownAddresses: [],

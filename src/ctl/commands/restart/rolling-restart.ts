@@ -1,6 +1,7 @@
 import {
   HEALTHY_WITHIN_MS,
   planRollingRestart,
+  reviewRollingRestart,
   runRollingRestart,
   stepText,
 } from '../../../client/operations/rolling-restart.ts';
@@ -14,7 +15,6 @@ import { endDryRun } from '../../plan-options.ts';
 import { runFromTerminal } from '../../run-operation.ts';
 import type { Session } from '../../session.ts';
 import { timeoutMsOf } from '../../time-options.ts';
-import { rollingLosses } from '../../../client/operations/survival.ts';
 
 export interface RollingOptions {
   readonly cluster: string;
@@ -33,8 +33,7 @@ export async function rollingRestart(options: RollingOptions, session: Session):
   const withinMs = timeoutMsOf(timeout, HEALTHY_WITHIN_MS);
   const { view, chosen } = await chosenMembers({ cluster, members: [], role: 'any' }, session);
   const plan = planRollingRestart(cluster, view, { isPending, resumes: !ignoresEarlierRun, withinMs });
-  for (const warning of [...plan.warnings, ...(await rollingLosses(plan, session))])
-    terminal.talk(warningText(warning));
+  for (const warning of await reviewRollingRestart(plan, session)) terminal.talk(warningText(warning));
   if (options.isDryRun === true)
     return endDryRun(
       terminal,

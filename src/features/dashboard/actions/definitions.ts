@@ -16,6 +16,7 @@ import { completedCopies, COPY_WITHIN_MS, planReinit, startReinit } from '../../
 import {
   HEALTHY_WITHIN_MS,
   planRollingRestart,
+  reviewRollingRestart,
   runRollingRestart,
 } from '../../../client/operations/rolling-restart.ts';
 import { planLeaderChange, runLeaderChange } from '../../../client/operations/switchover.ts';
@@ -36,7 +37,7 @@ import type { BackupType } from '../../repository/status.ts';
 import { planSignal, runSignal } from '../../monitor/sessions/signal.ts';
 import { shownProblem } from '../failure.ts';
 import type { Action, ConfigDocument, Overview, Plan } from '../protocol.ts';
-import { rollingLosses, survivalWarnings } from '../../../client/operations/survival.ts';
+import { survivalWarnings } from '../../../client/operations/survival.ts';
 
 export interface ActionFacts {
   readonly cluster: string;
@@ -118,7 +119,7 @@ function rollingRestart(isPending: boolean, { cluster, view, overview, client }:
       ),
       warnings: [
         ...unhealthy.map(({ name, state }) => `${name} is ${state}. The restart waits up to 5 minutes for it.`),
-        ...messagesOf([...plan.warnings, ...(await rollingLosses(plan, client))]),
+        ...messagesOf(await reviewRollingRestart(plan, client)),
       ],
     }),
     run: (options) => runRollingRestart(plan, client, options),
