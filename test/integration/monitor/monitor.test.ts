@@ -1,4 +1,6 @@
-// stats, doctor and logs on a real cluster. test/long/monitor has a test for each finding.
+// stats, doctor, logs and psql on a real cluster. test/long/monitor has a test for each finding.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { STATS_VIEWS } from '../../../src/features/monitor/choices.ts';
@@ -37,6 +39,24 @@ it('reports nothing on a healthy cluster', async () => {
     ) as string,
   });
   expect(await cluster.ctl('doctor', 'other')).toMatchObject({ code: 3, stdout: '' });
+});
+
+it("draws nothing over psql's prompt", async () => {
+  const command = KORNAK.ctl(leader.file, 'psql').join(' ');
+  const terminal = spawn('script', ['-qfec', command, '/dev/null'], {
+    env: { ...process.env, TERM: 'xterm', PAGER: 'cat' },
+  });
+  onTestFinished(() => void terminal.kill());
+  let screen = '';
+  terminal.stdout.on('data', (chunk) => (screen += String(chunk)));
+  await until('psql prompts', () => screen.includes('=# '));
+  screen = '';
+  // The progress line appears after two seconds.
+  terminal.stdin.write("select upper('awake') from pg_sleep(3);\r");
+  await until('psql prompts again', () => /AWAKE[^]*=# /.test(screen));
+  expect(screen).not.toMatch(/\[ *# *\]/);
+  terminal.stdin.write('\\q\r');
+  expect(await once(terminal, 'close')).toEqual([0, null]);
 });
 
 it('serves statistics only to authenticated callers', async () => {

@@ -41,6 +41,8 @@ export async function openPsql(request: PsqlRequest, session: Session): Promise<
     .find(isExecutable);
   if (program === undefined) throw new Refusal(PSQL_ERRORS.cannotRunPsql({ detail: 'it is not installed' }));
   const prompt = `${server.name.replaceAll('%', '%%')}: %/%R%x%# `;
+  // psql has the terminal from here on, and a progress line would erase its prompt.
+  session.terminal.progress(undefined);
   return runPsql({
     program,
     args: [`--set=PROMPT1=${prompt}`, `--set=PROMPT2=${prompt}`, ...request.args],
