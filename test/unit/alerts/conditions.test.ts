@@ -31,6 +31,16 @@ describe('members', () => {
     sync: { value: syncOf('a', voters, quorum), revision: 1 },
   });
 
+  test.each([
+    [1, '', []],
+    [1, 'b', ['no_sync_standby/', 'sync_degraded/']],
+    [11, '', ['no_sync_standby/', 'sync_degraded/']],
+  ])('a cluster that is %i minutes old, and has had the synchronous standbys "%s"', (minutes, voters, keys) => {
+    const event = (kind: string) => ({ kind, wallMs: NOW_MS - minutes * 60_000, evidence: { voters } });
+    const history = { ...NO_HISTORY, events: () => ['cluster.bootstrapped', 'sync.changed'].map(event) };
+    expect(keysOf(verdictFor({ view: healthyView(sync({}, [])), history }))).toEqual(keys);
+  });
+
   test.each<[string, Partial<ClusterView>, string[]]>([
     ['a healthy cluster', {}, []],
     ['a crashed server', withB({ state: 'crashed' }), ['member_down/b', 'no_candidate/']],

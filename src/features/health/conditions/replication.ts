@@ -7,6 +7,9 @@ import { ctl, logsCommand, sentence, sqlFix } from '../fixes.ts';
 import { isUp, leaderOf, limitsOf, memberIn, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
 import { bytesBetween, isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
 
+/** The time that a new cluster has to get its synchronous standbys. */
+const FIRST_STANDBYS_MS = 600_000;
+
 export const REPLICATION_CONDITIONS = {
   commits_blocked: {
     title: 'commits blocked',
@@ -42,7 +45,7 @@ export const REPLICATION_CONDITIONS = {
     heldWith: 'sync_degraded',
     detect: wholeCluster((snapshot) => {
       const isCloning = topologyOf(snapshot).members.some(({ state }) => isBeingCreated(state));
-      const found = isStrict(snapshot) ? [] : fewerStandbysThan(1, snapshot);
+      const found = isStrict(snapshot) ? [] : lostStandbys(1, snapshot);
       return isCloning && found?.length !== 0 ? undefined : found;
     }),
   },
@@ -51,7 +54,7 @@ export const REPLICATION_CONDITIONS = {
     severity: 'warning',
     about: 'cluster',
     hint: 'run "kornakctl list", and bring back the missing replicas',
-    detect: wholeCluster((snapshot) => fewerStandbysThan(Infinity, snapshot)),
+    detect: wholeCluster((snapshot) => lostStandbys(Infinity, snapshot)),
   },
   replica_lagging: {
     title: 'replica lagging',
@@ -85,6 +88,21 @@ export function replicaFailures(snapshot: Snapshot): readonly string[] {
 function isStrict({ view }: Snapshot): boolean {
   if (view?.config.value?.synchronousModeStrict !== true) return false;
   return !['off', 'local'].includes(leaderMember(view)?.data.kornak?.synchronousCommit ?? 'on');
+}
+
+/** A new cluster's replicas must be cloned before they become synchronous, which is no reason to notify anyone. */
+function lostStandbys(limit: number, snapshot: Snapshot): Symptoms {
+  const found = fewerStandbysThan(limit, snapshot);
+  if (found?.[0] === undefined) return found;
+  const wanted = Math.min(limit, snapshot.view?.config.value?.synchronousNodeCount ?? 1);
+  const recent = (snapshot.history?.events() ?? []).filter(
+    ({ wallMs }) => Math.abs(snapshot.nowMs - wallMs) < FIRST_STANDBYS_MS,
+  );
+  const hadThem = recent.some(
+    ({ kind, evidence: { voters } }) =>
+      kind === 'sync.changed' && typeof voters === 'string' && voters.split(',').filter(Boolean).length >= wanted,
+  );
+  return !hadThem && recent.some(({ kind }) => kind === 'cluster.bootstrapped') ? undefined : found;
 }
 
 function fewerStandbysThan(limit: number, snapshot: Snapshot): Symptoms {
