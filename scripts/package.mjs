@@ -40,6 +40,7 @@ const COMPLETIONS = {
 const UNUSED = /(\.(map|ts|mts|cts|tsbuildinfo)|\/(\.[^/]+|(readme|changelog|history)[^/]*))$/i;
 /** With this exit code, the output is the address of Node.js. Setup then asks in its own terminal. */
 const NEEDS_DOWNLOAD = 3;
+const OFFERS_DOWNLOAD = 4;
 
 const output = (program, args, cwd = root) =>
   execFileSync(program, args, { cwd, encoding: 'utf8', maxBuffer: 1e8, stdio: ['ignore', 'pipe', 'inherit'] });
@@ -54,17 +55,28 @@ function copySource(name, target) {
   cpSync(join(root, name), target, { recursive: true, filter: (path) => !basename(path).startsWith('.') });
 }
 
+async function agrees(question) {
+  const reader = createInterface({ input: process.stdin, output: process.stderr, terminal: false });
+  process.stderr.write(`${question} [y/N]: `);
+  const { value: answer = '' } = await reader[Symbol.asyncIterator]().next();
+  reader.close();
+  return /^y(es)?$/i.test(answer.trim());
+}
+
+const hasTerminal = () => process.stdin.isTTY && process.stderr.isTTY;
+
+/** With --offer, the caller asks the user, and runs the build again. */
+async function offerDownload(url, { offer }) {
+  const why = `Node.js ${process.versions.node} gets no more security fixes`;
+  if (!offer) return hasTerminal() && agrees(`${why}. Download ${url} for the package?`);
+  console.log(url);
+  throw Object.assign(new Error(why), { exitCode: OFFERS_DOWNLOAD });
+}
+
 /** Throws unless the user agrees. */
 async function confirmDownload(url, why) {
-  if (process.stdin.isTTY && process.stderr.isTTY) {
-    const reader = createInterface({ input: process.stdin, output: process.stderr, terminal: false });
-    process.stderr.write(`The package needs Node.js for Linux. Download ${url}? [y/N]: `);
-    const { value: answer = '' } = await reader[Symbol.asyncIterator]().next();
-    reader.close();
-    if (/^y(es)?$/i.test(answer.trim())) return;
-  } else {
-    console.log(url);
-  }
+  if (!hasTerminal()) console.log(url);
+  else if (await agrees(`The package needs Node.js for Linux. Download ${url}?`)) return;
   const remedy =
     'Add "--node download" to get a verified Node.js for Linux, or "--node ARCHIVE" for one from nodejs.org.';
   throw Object.assign(new Error(`${why}.\n${remedy}`), { exitCode: NEEDS_DOWNLOAD });
@@ -174,10 +186,13 @@ async function main() {
       node: { type: 'string' },
       arch: { type: 'string' },
       fast: { type: 'boolean' },
+      offer: { type: 'boolean' },
     },
   });
   checkPlatform({ needsLinux: false });
-  const addRuntime = await chooseRuntime(values, build, confirmDownload);
+  const addRuntime = await chooseRuntime(values, build, (url, why) =>
+    why === undefined ? offerDownload(url, values) : confirmDownload(url, why),
+  );
   process.umask(0o022);
   const release = {
     version: values.version ?? JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version,

@@ -15,6 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { judgeNode } from '../setup/node-version.mjs';
 import { checkGivenArchive, download, isDownloaded, pinnedArchive } from './node-download.mjs';
 import { isPackagedVersion, packingObstacle, runningNode } from './running-node.mjs';
 import { hasTool, stripIfPossible } from './tools.mjs';
@@ -36,6 +37,7 @@ const LICENSE_FILES = ['LICENSE', 'share/doc/nodejs/LICENSE', 'share/doc/nodejs/
 /**
  * Returns a function that adds the runtime to a directory. `node` is conda-forge, running, download or an archive. The
  * default is the first of these that works here. Before a download by default, it awaits `confirmDownload(url, why)`.
+ * If the running Node.js could be packed but gets no security fixes, `why` is undefined, and the answer may be false.
  */
 export async function chooseRuntime({ node, arch }, cacheDir, confirmDownload) {
   if (![undefined, 'conda-forge', 'running', 'download'].includes(node)) {
@@ -53,13 +55,23 @@ async function runtimeFromSource(node, cpu, cacheDir, confirmDownload) {
     'conda-forge': [condaObstacle, (stage) => addCondaRuntime(stage, cacheDir, cpu)],
     running: [runningObstacle, addRunningRuntime],
   };
+  const isOutdated = (name) =>
+    name === 'running' && node === undefined && judgeNode(process.version).text !== undefined;
   for (const [name, [obstacleFor, add]] of Object.entries(sources).filter(([each]) => each === (node ?? each))) {
     const obstacle = obstacleFor(cpu);
-    if (obstacle === undefined) return add;
+    if (obstacle === undefined)
+      return (isOutdated(name) && (await newerRuntime(cpu, cacheDir, confirmDownload))) || add;
     if (name === node) throw new Error(`${obstacle}; use --node download`);
   }
   const archive = pinnedArchive(cpu, cacheDir);
   if (node === undefined && !isDownloaded(archive)) await confirmDownload(archive.url, runningObstacle(cpu));
+  const path = await download(archive);
+  return (stage) => addArchiveRuntime(stage, path);
+}
+
+async function newerRuntime(cpu, cacheDir, confirmDownload) {
+  const archive = pinnedArchive(cpu, cacheDir);
+  if (!isDownloaded(archive) && !(await confirmDownload(archive.url))) return undefined;
   const path = await download(archive);
   return (stage) => addArchiveRuntime(stage, path);
 }

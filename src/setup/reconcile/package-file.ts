@@ -24,6 +24,8 @@ type BuildTerminal = Pick<Terminal, 'talk' | 'progress' | 'confirm' | 'isInputTe
 const BUILD_WITHIN_MS = 1_200_000;
 /** The build's exit code if it has no Node.js for the hosts. Its output is then the address of one. */
 const NEEDS_DOWNLOAD = 3;
+/** Likewise, if it has only one that gets no security fixes. */
+const OFFERS_DOWNLOAD = 4;
 
 export function packageName(architecture: string): string {
   return `kornak_${ownVersion()}_${architecture}.deb`;
@@ -54,16 +56,18 @@ export async function buildIfMissing(
   const name = packageName(architecture);
   const build = (...more: readonly string[]): Promise<ProgramResult> => {
     terminal.progress(`building ${name}`);
-    const args = [script, '--fast', ...runtimeArguments(options, architecture), ...more];
+    const args = [script, '--fast', '--offer', ...runtimeArguments(options, architecture), ...more];
     const deadline = deadlineIn(PROCESS_CLOCK, BUILD_WITHIN_MS);
     return runProgram({ program: process.execPath, args, runAs: undefined, inherits: true, deadline });
   };
   let result = await build();
   if (result.code === NEEDS_DOWNLOAD) {
     const url = result.stdout.trim();
-    if (!(await mayDownload(url, options, terminal)))
+    if (!(await mayDownload("The hosts' package needs Node.js for Linux.", url, options, terminal)))
       throw new Refusal(SETUP_ERRORS.noLinuxNode({ url, architecture }));
     result = await build('--node', 'download');
+  } else if (result.code === OFFERS_DOWNLOAD) {
+    result = await buildWithNewerNode(build, result.stdout.trim(), options, terminal);
   }
   if (result.kind !== 'exited' || result.code !== 0)
     throw new Refusal(SETUP_ERRORS.packageNotBuilt({ name, detail: programFailure('the build', result) }));
@@ -71,9 +75,30 @@ export async function buildIfMissing(
   terminal.progress('checking the hosts');
 }
 
-async function mayDownload(url: string, { force, plan }: PackageOptions, terminal: BuildTerminal): Promise<boolean> {
+/** Falls back to the running Node.js, so that an installation needs no access to nodejs.org. */
+async function buildWithNewerNode(
+  build: (...args: readonly string[]) => Promise<ProgramResult>,
+  url: string,
+  options: PackageOptions,
+  terminal: BuildTerminal,
+): Promise<ProgramResult> {
+  const why = `Node.js ${process.versions.node} gets no more security fixes, so the hosts should have a newer one.`;
+  if (await mayDownload(why, url, options, terminal)) {
+    const result = await build('--node', 'download');
+    if (result.code === 0) return result;
+    terminal.talk(`Warning: ${programFailure('the build with that download', result)}`);
+  }
+  return build('--node', 'running');
+}
+
+async function mayDownload(
+  why: string,
+  url: string,
+  { force, plan }: PackageOptions,
+  terminal: BuildTerminal,
+): Promise<boolean> {
   if (force !== true && plan === undefined)
-    return terminal.isInputTerminal && terminal.confirm(`The hosts' package needs Node.js for Linux. Download ${url}?`);
+    return terminal.isInputTerminal && terminal.confirm(`${why} Download ${url}?`);
   terminal.talk(`Downloading ${url} for the hosts' package.`);
   return true;
 }

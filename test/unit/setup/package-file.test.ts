@@ -39,7 +39,7 @@ function clone(architecture: string) {
 test.each([OWN, OTHER])('a missing package for %s is built once', async (architecture) => {
   const { build, messages } = clone(architecture);
   expect(await build({ package: 'misspelled.deb' })).toBeUndefined();
-  expect(await build()).toBe(`--fast --arch ${architecture}`);
+  expect(await build()).toBe(`--fast --offer --arch ${architecture}`);
   await build();
   expect(messages).toHaveLength(1);
 });
@@ -49,7 +49,7 @@ test('another architecture is built from the newest archive for it', async () =>
   const archive = (version: string, cpu: string) => join(root, `node-v${version}-linux-${cpu}.tar.xz`);
   for (const path of [archive('24.9.0', OTHER_CPU), archive('24.11.0', OTHER_CPU), archive('24.12.0', process.arch)])
     writeFileSync(path, '');
-  expect(await build()).toBe(`--fast --node ${archive('24.11.0', OTHER_CPU)}`);
+  expect(await build()).toBe(`--fast --offer --node ${archive('24.11.0', OTHER_CPU)}`);
 });
 
 test.each([
@@ -61,8 +61,24 @@ test.each([
   writeFileSync(script, `${offer}\n${readFileSync(script, 'utf8')}`);
   const problem = { code: 'KN0897', hint: expect.stringContaining('ADDRESS') as unknown };
   for (const refusal of [false, undefined]) await expect(build({}, refusal)).rejects.toMatchObject({ problem });
-  expect(await build(flags, answer)).toBe(`--fast --arch ${OWN} --node download`);
+  expect(await build(flags, answer)).toBe(`--fast --offer --arch ${OWN} --node download`);
 });
+
+test.each([
+  [true, true, 'download'],
+  [true, false, 'running'],
+  [false, true, 'running'],
+  [undefined, true, 'running'],
+])(
+  'with an outdated Node.js, the answer %s and a reachable mirror (%s), the source is %s',
+  async (answer, works, source) => {
+    const { script, build } = clone(OWN);
+    const offer = `if (!process.argv.includes("--node")) process.exit(4);
+    if (process.argv.includes("download") && !${works}) process.exit(1);`;
+    writeFileSync(script, `${offer}\n${readFileSync(script, 'utf8')}`);
+    expect(await build({}, answer)).toContain(`--node ${source}`);
+  },
+);
 
 test('an update needs a build only for an older Kornak that apt cannot replace', () => {
   const old = { installed: '0.9.0', available: ['0.9.1'], isConfigured: true, isHeld: false };

@@ -70,6 +70,6 @@ function* softwareOf({ facts, inspection }: MemberSnapshot): Generator<Software>
   yield {
     name: `Node.js ${major}`,
     lastMonth: NODE_ENDS.get(major),
-    fix: "Update Kornak's Debian package, which includes Node.js. If you installed Kornak with npm, update Node.js.",
+    fix: 'Kornak\'s Debian package keeps the Node.js that it was built with. Build its next version with "npm run package -- --node download". If you installed Kornak with npm, update Node.js.',
   };
 }
