@@ -15,7 +15,6 @@ const INVALID_ANSWERS_MAX = 10;
 
 /** stdin may be a pipe, because scripts answer prompts that way. */
 export class RealTerminal implements Terminal {
-  readonly isOutputTerminal = process.stdout.isTTY;
   #lines: AsyncIterator<string> | undefined;
   #reader: Interface | undefined;
   #isOutputClosed = false;
@@ -29,6 +28,10 @@ export class RealTerminal implements Terminal {
     });
     // Likewise if the terminal is gone. There is nowhere left to report that.
     process.stderr.on('error', () => undefined);
+  }
+
+  get isOutputTerminal(): boolean {
+    return process.stdout.isTTY && this.#sink === undefined;
   }
 
   get isInputTerminal(): boolean {
@@ -83,12 +86,13 @@ export class RealTerminal implements Terminal {
     }
   }
 
-  async confirm(question: string): Promise<boolean> {
+  async confirm(question: string, details?: string): Promise<boolean> {
     for (let tries = 0; tries < INVALID_ANSWERS_MAX; tries += 1) {
       const answer = (await this.#line(`${question} [y/N]`)).trim().toLowerCase();
       if (['y', 'yes'].includes(answer)) return true;
       if (['', 'n', 'no'].includes(answer)) return false;
-      this.talk('Error: invalid input');
+      if (answer === 'd' && details !== undefined) await this.page(details);
+      else this.talk('Error: invalid input');
     }
     throw new Aborted(CTL_ERRORS.invalidAnswers());
   }
@@ -111,8 +115,7 @@ export class RealTerminal implements Terminal {
 
   page(diff: string): Promise<void> {
     return this.#progress.without(() => {
-      const isWatched = process.stdout.isTTY && this.#sink === undefined;
-      if (!isWatched || !paged(diff.split('\n').map(coloured).join('\n'))) this.out(diff);
+      if (!this.isOutputTerminal || !paged(diff.split('\n').map(coloured).join('\n'))) this.out(diff);
     });
   }
 

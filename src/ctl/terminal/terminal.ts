@@ -4,7 +4,7 @@ import { KornakError } from '../../errors/kornak-error.ts';
 export interface Terminal {
   /** The reader of stdout has closed the pipe. */
   readonly isOutputClosed: boolean;
-  /** stdout is a terminal, and not a pipe or a file. */
+  /** Results go to a terminal, and not to a pipe, a file or a JSON document. */
   readonly isOutputTerminal: boolean;
   /** stdin is a terminal, which echoes what `read` gets from it. */
   readonly isInputTerminal: boolean;
@@ -23,8 +23,8 @@ export interface Terminal {
   ask(question: string, fallback?: string): Promise<string>;
   /** Like `ask`, but without echo. */
   askSecret(question: string): Promise<string>;
-  /** The default answer is no. */
-  confirm(question: string): Promise<boolean>;
+  /** The default answer is no. The answer d shows `details` in a pager, and asks again. */
+  confirm(question: string, details?: string): Promise<boolean>;
   /** Reads a file, or stdin for `-`. Throws Refusal if it cannot be read. */
   read(file: string): Promise<string>;
   /** Opens the text in the user's editor and returns the result. */

@@ -13,7 +13,7 @@ import { RECOVER_TITLES } from './recover-steps.ts';
 import { REBUILD_TITLES } from './rebuild-steps.ts';
 import { stateDirOf, UNITS } from '../render/layout.ts';
 import { UPDATE_TITLES } from './update-steps.ts';
-import type { Action, FileChange, Plan, Step } from './step.ts';
+import type { Action, FileChange, Plan, Stage, Step } from './step.ts';
 import { SECRET_TITLES } from './secret-steps.ts';
 
 type Titles = { readonly [Kind in Action['kind']]: (step: Step & { readonly kind: Kind }) => string };
@@ -71,11 +71,15 @@ export function stepTitle(step: Step): string {
   return (TITLES[step.kind] as (step: Step) => string)(step);
 }
 
+export function stageHeading({ title, isParallel }: Stage, index: number): string {
+  return `${index + 1}. ${title}${isParallel ? ' (hosts in parallel)' : ''}`;
+}
+
 /** With `withNewFiles`, also shows the contents of the files that are created. */
 export function planLines({ stages, notes }: Plan, withNewFiles: boolean): readonly string[] {
-  const lines = stages.flatMap(({ title, isParallel, steps }, index) => [
-    `${index + 1}. ${title}${isParallel ? ' (hosts in parallel)' : ''}`,
-    ...steps.flatMap((step) => [
+  const lines = stages.flatMap((stage, index) => [
+    stageHeading(stage, index),
+    ...stage.steps.flatMap((step) => [
       `   ${step.host.name}: ${stepTitle(step)}`,
       ...detailsOf(step, withNewFiles).map((line) => `       ${line}`.trimEnd()),
     ]),
@@ -93,7 +97,7 @@ export function planId(plan: Plan): string {
   return sha256([...planLines(plan, true), ...addresses].join('\n')).slice(0, 10);
 }
 
-function detailsOf(step: Step, withNewFiles: boolean): readonly string[] {
+export function detailsOf(step: Step, withNewFiles: boolean): readonly string[] {
   if (step.kind === 'files') return step.changes.flatMap((change) => fileLines(change, withNewFiles));
   if (step.kind === 'writeConfig') return yamlLines(maskedValue(step.config)).split('\n');
   if (step.kind !== 'editConfig') return [];

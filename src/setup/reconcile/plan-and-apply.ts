@@ -18,6 +18,7 @@ import { kornakctl } from '../observe/live-cluster.ts';
 import { accessProblem } from '../observe/observe.ts';
 import { virtualIpReachProblem } from '../observe/virtual-ip-reach.ts';
 import { planId, planLines, summaryLines } from '../plan/plan-text.ts';
+import { shortPlanLines } from '../plan/short-plan.ts';
 import { unprotectedLines } from '../plan/unprotected.ts';
 import { type PlanOptions, type Prepared, preparePlan } from './prepare-plan.ts';
 import { type ShellFor, withConnections } from '../remote/connections.ts';
@@ -35,6 +36,8 @@ export interface ApplyOptions extends ShowOptions {
 
 type Shown = Pick<Prepared, 'plan' | 'summary'> & { readonly base: Pick<Prepared['base'], 'spec'> };
 
+/** A longer plan would not fit a terminal of 24 lines, together with its summary and the question. */
+const SCREEN_LINES = 18;
 const DOCTOR = { timeoutMs: 60_000, attempts: 4, pauseMs: 2_000, warningExitCode: 1 };
 
 export function showPlan(options: ShowOptions, terminal: Terminal): Promise<number> {
@@ -113,9 +116,10 @@ export async function approve(prepared: Shown, options: ApplyOptions, terminal: 
   const { plan } = prepared;
   if (options.plan !== undefined && options.plan !== planId(plan))
     throw new Refusal(SETUP_ERRORS.planChanged({ current: planId(plan), expected: options.plan }));
-  printPlan(prepared, options, terminal);
   const needsAnswer = plan.stages.length > 0 && options.force !== true && options.plan === undefined;
-  if (needsAnswer && !(await terminal.confirm('Apply this plan?'))) throw new Refusal(SETUP_ERRORS.declined());
+  printPlan(prepared, options, terminal, needsAnswer);
+  if (needsAnswer && !(await terminal.confirm('Apply this plan?', planLines(plan, false).join('\n'))))
+    throw new Refusal(SETUP_ERRORS.declined());
 }
 
 async function withPlan(
@@ -129,13 +133,24 @@ async function withPlan(
   );
 }
 
-export function printPlan({ plan, summary, base }: Shown, { verbose }: ShowOptions, terminal: Terminal): void {
+/** Shortens a long plan in a terminal. A pipe, a file and `--json` get all of it. */
+export function printPlan(
+  { plan, summary, base }: Shown,
+  { verbose = false }: ShowOptions,
+  terminal: Terminal,
+  willAsk = false,
+): void {
   const count = stepsOf(plan.stages).length;
-  for (const line of [...planLines(plan, verbose === true), ...summaryLines(summary)]) terminal.out(line);
+  const all = planLines(plan, verbose);
+  const isLong = terminal.isOutputTerminal && !verbose && all.length > SCREEN_LINES;
+  const shown = isLong ? shortPlanLines(plan) : all;
+  const more =
+    shown.length < all.length ? ` To see each step and file, ${willAsk ? 'answer d' : 'add --verbose'}.` : '';
+  for (const line of [...shown, ...summaryLines(summary)]) terminal.out(line);
   terminal.out(
     count === 0
       ? 'Nothing to change.'
-      : `Plan ${planId(plan)} for ${base.spec.name}: ${count} ${count === 1 ? 'step' : 'steps'}.`,
+      : `Plan ${planId(plan)} for ${base.spec.name}: ${count} ${count === 1 ? 'step' : 'steps'}.${more}`,
   );
 }
 

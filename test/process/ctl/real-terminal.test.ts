@@ -1,7 +1,10 @@
 import { execFile } from 'node:child_process';
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { run } from '../../../src/local/process/run.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
@@ -43,4 +46,30 @@ test('prompts go to stderr while stdout is reserved for JSON', async () => {
     stdout: '',
     stderr: 'Primary [pg1]: Sure? [y/N]: Password: ',
   });
+});
+
+/** Runs a shell command in a pseudo-terminal, and returns all that it drew. */
+async function screenOf(command: string, answers = ''): Promise<string> {
+  const typist = [process.execPath, join(ROOT, 'test/support/type-answers.mjs'), command];
+  return (await run(typist, { input: answers, env: { TERM: 'xterm', PAGER: 'cat' } })).stdout;
+}
+
+function scratchFiles(files: (dir: string) => Record<string, string>): string {
+  const dir = mkdtempSync(join(tmpdir(), 'kornak-terminal-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  chmodSync(dir, 0o755);
+  for (const [name, text] of Object.entries(files(dir))) writeFileSync(join(dir, name), text, { mode: 0o755 });
+  return dir;
+}
+
+test('the answer d shows the details, and the question is asked again', async () => {
+  const dir = scratchFiles(() => ({
+    'ask.mjs': `import { RealTerminal } from '${ROOT}/dist/ctl/terminal/real-terminal.js';
+      const terminal = new RealTerminal();
+      terminal.out(String(await terminal.confirm('Sure?', 'all steps')));
+      await terminal.close();`,
+  }));
+  expect(await screenOf(`${process.execPath} ${dir}/ask.mjs`, 'd\ny\n')).toBe(
+    'Sure? [y/N]: d\nall steps\nSure? [y/N]: y\ntrue\n',
+  );
 });
