@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { type CommandDefinition, withSession } from '../ctl/command-definition.ts';
 import type { InitOptions } from './adopt/init.ts';
 import { addDrill } from './drill/command.ts';
-import type { InitFlags } from './init-questions.ts';
+import type { InitFlags } from './init-interview.ts';
 import { addPlanOptions } from '../ctl/plan-options.ts';
 import { addRecover } from './recover/command.ts';
 import type { RebuildOptions } from './rebuild/rebuild.ts';
@@ -30,7 +30,7 @@ function withPlanOptions(command: Command): Command {
     .option('--to-time <time>', 'with --from-backup: the time to restore (default: the end of the archive)')
     .option('--repo-time <time>', 'with --from-backup: read a bucket with versioning as it was at this time')
     .option('--take-over-archive', 'with --from-backup: confirm that the original is lost, and take its place')
-    .option('--verbose', 'also show the contents of new files')
+    .option('--verbose', 'show every step, and the contents of new files')
     .hook('preAction', () => {
       const { fromBackup, toTime, repoTime, takeOverArchive, local } = command.opts<Flags>();
       if (!fromBackup && (toTime ?? repoTime ?? takeOverArchive) !== undefined)
@@ -79,6 +79,10 @@ function answerOptions(): readonly Option[] {
     new Option('--alert <channel>', 'none, or TYPE[,KEY=VALUE]... for slack, telegram, smtp or webhook'),
     new Option('--maintenance-window <start>', 'when the nodes update themselves, such as "Wed 05:00 UTC", or off'),
     new Option('--pause-tolerance <time>', 'how long a machine may pause without a failover, such as 5s (default: 0)'),
+    new Option(
+      '--move-in <source>',
+      'the database that you will import: its URL without the password, its version, or none',
+    ),
   ];
 }
 

@@ -20,7 +20,9 @@ import { secretLine, type Secrets } from './render/secrets.ts';
 import { accessing } from './cluster-file/accessing.ts';
 import { readSecrets, saveSecrets, secretsDirOf } from './credentials/directory.ts';
 import { unquoted } from './init-machines.ts';
-import { type InitFlags, PASSPHRASE, type Topic, TOPICS } from './init-questions.ts';
+import { PASSPHRASE } from './init-destinations.ts';
+import type { InitFlags, Topic } from './init-interview.ts';
+import { TOPICS } from './init-questions.ts';
 
 interface Request {
   readonly path: string;
@@ -42,7 +44,7 @@ but a failover after a power loss takes about 6 s longer.`;
 const FIREWALL_NOTE = `The firewall is on. It never filters SSH, but it closes other programs' TCP ports to the public network,
 except for those in firewall.public_ports.`;
 
-/** Contacts no host, writes nothing before the last answer, and replaces no file or secret. */
+/** Contacts only the database to import, writes nothing before the last answer, and replaces no file or secret. */
 export async function initNew(request: Request, terminal: Terminal): Promise<void> {
   const { path, isInteractive } = request;
   if (existsSync(path)) throw new Refusal(SETUP_ERRORS.outputExists({ path }));
@@ -67,23 +69,37 @@ export async function initNew(request: Request, terminal: Terminal): Promise<voi
   if (!isInteractive && draft.file['firewall'] !== false) terminal.out(FIREWALL_NOTE);
   terminal.out('If the machines are new, log in to each with ssh once, to accept its host key.');
   terminal.out(`Next, run "kornakctl setup apply ${shellQuote(path)}". It shows its plan, and asks before any change.`);
+  if ('databases' in draft.file)
+    terminal.out(`Then run "kornakctl -c ${shellQuote(path)} import --from URL --database app".`);
 }
 
 /** Asks again after a mistake, unless it may be in a flag. */
 async function withValidAnswer(draft: Draft, topic: Topic, request: Request, terminal: Terminal): Promise<Draft> {
   const canRepeat = request.isInteractive && topic.flags.every((flag) => request.flags[flag] === undefined);
+  try {
+    return await untilValid(() => withAnswer(draft, topic, request, terminal), canRepeat, terminal);
+  } catch (error) {
+    throw new Refusal(SETUP_ERRORS.invalidAnswer({ topic: topic.title, detail: mistakeIn(error) }));
+  }
+}
+
+async function untilValid<T>(questions: () => Promise<T>, canRepeat: boolean, terminal: Terminal): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return await withAnswer(draft, topic, request, terminal);
+      return await questions();
     } catch (error) {
-      if (!(error instanceof InvalidValue || error instanceof Refusal)) throw error;
-      // The first of several lines names a file that does not exist yet.
-      const detail = error instanceof Refusal ? error.problem.message.replace(/^.*\n +/, '') : error.message;
-      const problem = SETUP_ERRORS.invalidAnswer({ topic: topic.title, detail });
-      if (!canRepeat || attempt === ATTEMPTS_MAX) throw new Refusal(problem);
-      terminal.talk(`Error: ${detail}`);
+      if (!canRepeat || attempt === ATTEMPTS_MAX) throw error;
+      terminal.talk(`Error: ${mistakeIn(error)}`);
     }
   }
+}
+
+/** Throws the error again unless an answer caused it. */
+function mistakeIn(error: unknown): string {
+  if (error instanceof InvalidValue) return error.message;
+  if (!(error instanceof Refusal)) throw error;
+  // The first of several lines names a file that does not exist yet.
+  return error.problem.message.replace(/^.*\n +/, '');
 }
 
 /** Throws unless the file is still valid with the answer. */
@@ -95,9 +111,11 @@ async function withAnswer(draft: Draft, topic: Topic, request: Request, terminal
     file: draft.file,
     ask: async (question, fallback = '') =>
       isInteractive ? unquoted(await terminal.ask(question, fallback || undefined)) : fallback,
+    askHidden: async (question) => (isInteractive ? terminal.askSecret(question) : ''),
+    untilValid: (questions) => untilValid(questions, isInteractive, terminal),
     note: (text) => terminal.out(text),
     pathInFile: (given) => (/^[~/]/.test(given) ? given : relative(dirname(path), given)),
-    askSecret: async (name, question, isFile) => {
+    askSecret: async (name, question, isFile, checked) => {
       if (!isInteractive) return;
       const dir = secretsDirOf(path, String(draft.file['cluster']));
       if (secretLine(await readSecrets(dir), name) !== '') return terminal.out(`${question}: using ${join(dir, name)}`);
@@ -112,7 +130,7 @@ async function withAnswer(draft: Draft, topic: Topic, request: Request, terminal
               .replace(/^~(?=\/)/, homedir),
           )
         : answer;
-      secrets.set(name, `${value.trim()}\n`);
+      secrets.set(name, `${checked(value.trim())}\n`);
     },
   });
   const file = { ...draft.file, ...sections };

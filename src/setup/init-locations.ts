@@ -80,6 +80,7 @@ function endpointKeys(answer: string, knownBucket: unknown): Keys {
 
 /** The region that an S3 endpoint's name contains. */
 export function regionOf(endpoint: string): string | undefined {
+  if (endpoint.includes('.r2.cloudflarestorage.com')) return 'auto';
   const match = new RegExp(String.raw`\bs3[.-](?:dualstack\.)?([a-z]{2}(?:-[a-z]+)+-\d+)\.|([\w-]+)${REGIONAL}`).exec(
     endpoint,
   );

@@ -30,6 +30,11 @@ export function wordsOf(text: string): readonly string[] {
     .filter((word) => word !== '');
 }
 
+/** A mistyped IP address would pass for a host name. */
+export function isNameOrAddress(host: string): boolean {
+  return /^[\d.]+$/.test(host) ? isIP(host) !== 0 : isHost(host);
+}
+
 /** Removes the prefix length that `ip address` prints. */
 export function withoutPrefixLength(address: string): string {
   return address.replace(/\/\d{1,3}$/, '');
@@ -47,7 +52,7 @@ export function parseMachines(text: string, prefix: string): { machines: GivenMa
     const [, name = `${prefix}${index + 1}`, user, target = '', address] =
       MACHINE.exec(withoutPrefixLength(word)) ?? [];
     const { host, port } = splitPort(target);
-    if (!isHost(host) || (/^[\d.]+$/.test(host) && isIP(host) === 0))
+    if (!isNameOrAddress(host))
       throw new InvalidValue(`machine ${index + 1} must be an IP address or a host name, with an optional USER@`);
     if (port === '5432') throw new InvalidValue("a port after a machine is for SSH; leave PostgreSQL's out");
     ssh.push(['user', user], ['port', port]);
@@ -68,6 +73,8 @@ export function sshSection(settings: readonly SshSetting[]): Record<string, stri
   for (const [key, value = ''] of settings.filter(([, given]) => given)) {
     if (key === 'user' && (/[\s:]|^-/.test(value) || isIP(value.replace(/.*@/, '')) !== 0))
       throw new InvalidValue('the SSH account must be only a name, such as root or admin');
+    if (key === 'identity_file' && value.endsWith('.ppk'))
+      throw new InvalidValue("ssh cannot read PuTTY's keys; export the key in OpenSSH's format");
     if (String(section[key] ?? value) !== value)
       throw new InvalidValue(`all machines share one SSH ${key}; if they differ, leave it out and use ~/.ssh/config`);
     section[key] = key === 'port' && /^\d+$/.test(value) ? Number(value) : value;

@@ -5,107 +5,17 @@ import { InvalidValue } from '../config/settings/declaration.ts';
 import { hostsWith } from './cluster-file/cluster-spec.ts';
 import { decodeClusterMap, defaultClients } from './cluster-file/read-cluster-file.ts';
 import { parseWindowStart } from './cluster-file/updates-section.ts';
-import { keysOfAnswer, type Location, parseLocation, regionOf } from './init-locations.ts';
-import { type GivenMachine, parseMachines, sshSection, withoutPrefixLength, wordsOf } from './init-machines.ts';
-
-export interface InitFlags {
-  readonly name?: string;
-  readonly node?: readonly string[];
-  readonly etcdHost?: string;
-  readonly sshUser?: string;
-  readonly clients?: readonly string[];
-  readonly virtualIp?: string;
-  readonly loadBalancer?: string;
-  readonly localProxy?: boolean;
-  readonly firewall?: boolean;
-  readonly admins?: readonly string[];
-  readonly publicPorts?: readonly string[];
-  readonly maintenanceWindow?: string;
-  readonly backup?: string;
-  readonly alert?: string;
-  readonly pauseTolerance?: string;
-}
-
-export interface Interview {
-  readonly flags: InitFlags;
-  /** The sections from the earlier answers. */
-  readonly file: JsonRecord;
-  /** Without a terminal, the answer is `fallback`, or empty. */
-  readonly ask: (question: string, fallback?: string) => Promise<string>;
-  /** Says how an answer was understood. */
-  readonly note: (text: string) => void;
-  /** Turns a path from the current directory into one from the cluster file. */
-  readonly pathInFile: (path: string) => string;
-  /** Gets a secret unless it is stored. With `isFile`, the answer is the path of a file that holds it. */
-  readonly askSecret: (name: string, question: string, isFile: boolean) => Promise<void>;
-}
-
-export interface Topic {
-  readonly title: string;
-  readonly flags: readonly (keyof InitFlags)[];
-  /** Throws InvalidValue. */
-  readonly sections: (interview: Interview) => Promise<JsonRecord>;
-}
-
-type Values = Record<string, string | { readonly secret: string }>;
-
-/** A key of a repository or a channel. */
-interface Field {
-  readonly question: string;
-  readonly secret?: 'line' | 'file';
-  /** A field without one is required. */
-  readonly fallback?: string;
-  readonly suggest?: (values: Values) => string | undefined;
-  readonly appliesTo?: (values: Values) => boolean;
-}
-
-type Types = Readonly<Record<string, Readonly<Record<string, Field>>>>;
-
-export const PASSPHRASE = 'backup-passphrase';
-
-const usesKey = ({ key_type: type }: Values): boolean => type !== 'auto' && type !== 'web-id';
-
-const REPOSITORIES: Types = {
-  s3: {
-    bucket: { question: 'Bucket' },
-    endpoint: { question: 'Endpoint, such as s3.eu-central-1.amazonaws.com' },
-    region: {
-      question: 'Region, such as eu-central-1',
-      suggest: ({ endpoint }) => (typeof endpoint === 'string' ? regionOf(endpoint) : undefined),
-    },
-    key: { question: 'Access key ID', secret: 'line', appliesTo: usesKey },
-    key_secret: { question: 'Secret access key', secret: 'line', appliesTo: usesKey },
-  },
-  azure: {
-    account: { question: 'Storage account' },
-    container: { question: 'Container' },
-    key: { question: 'Account key', secret: 'line', appliesTo: usesKey },
-  },
-  gcs: {
-    bucket: { question: 'Bucket' },
-    key: { question: "File with the service account's JSON key", secret: 'file', appliesTo: usesKey },
-  },
-  sftp: {
-    host: { question: "Server, which must be in the nodes' ssh_known_hosts" },
-    user: { question: 'Account' },
-    path: { question: 'Directory on the server' },
-    key: { question: 'File with the private SSH key', secret: 'file' },
-  },
-};
-
-const CHANNELS: Types = {
-  slack: { url: { question: 'URL of the incoming webhook', secret: 'line' } },
-  telegram: { chat_id: { question: 'Chat ID' }, token: { question: 'Bot token', secret: 'line' } },
-  smtp: {
-    host: { question: 'Mail server' },
-    port: { question: 'Port', fallback: '587' },
-    from: { question: 'Sender' },
-    to: { question: 'Recipients' },
-    username: { question: 'User name, if the server needs a login', fallback: '' },
-    password: { question: 'Password', secret: 'line', appliesTo: (values) => 'username' in values },
-  },
-  webhook: { url: { question: 'URL', secret: 'line' } },
-};
+import { alerts, backup } from './init-destinations.ts';
+import { type Interview, required, type Topic } from './init-interview.ts';
+import {
+  type GivenMachine,
+  isNameOrAddress,
+  parseMachines,
+  sshSection,
+  withoutPrefixLength,
+  wordsOf,
+} from './init-machines.ts';
+import { moveIn } from './init-move-in.ts';
 
 const WAYS_IN = `How will applications find a working machine?
   1  A virtual IP. It needs a free address in the machines' subnet, and does not work in most clouds
@@ -133,12 +43,8 @@ export const TOPICS: readonly Topic[] = [
   { title: 'the alert channel', flags: ['alert'], sections: alerts },
   { title: 'the maintenance window', flags: ['maintenanceWindow'], sections: maintenanceWindow },
   { title: 'the pause tolerance', flags: ['pauseTolerance'], sections: pauseTolerance },
+  { title: 'the database to import', flags: ['moveIn'], sections: moveIn },
 ];
-
-function required(answer: string, what: string): string {
-  if (answer === '') throw new InvalidValue(`${what} is required`);
-  return answer;
-}
 
 async function clusterName({ flags, ask }: Interview): Promise<JsonRecord> {
   return { cluster: flags.name ?? (await ask('Name of the cluster', 'my-cluster')) };
@@ -187,6 +93,8 @@ async function hostEntry({ host, address: given }: GivenMachine, { flags, ask, n
     throw new InvalidValue(
       `${host} needs the IP address at which the other machines reach it, as in ${host}/10.0.0.11`,
     );
+  if (/^(2(2[4-9]|3\d|55)\.|f(e80|f\w\w):)/i.test(address))
+    throw new InvalidValue(`${address} is a netmask, a link-local or a multicast address; give the machine's own`);
   if (given === undefined && address === host && !isPrivate(host))
     note(`  The cluster's own traffic will use ${host}. To use a private network instead, give ${host}/PRIVATE_IP.`);
   return address === host ? address : { address, ssh_host: host };
@@ -201,14 +109,22 @@ async function sshAccount({ flags, file, ask }: Interview): Promise<JsonRecord> 
 }
 
 function loadBalancer(answer: string): JsonRecord {
-  return { proxy: { load_balancer: required(answer, 'a name').replaceAll(/^(https?|tcp):\/\/|\/$/g, '') } };
+  // Amazon's console puts the record's type after the name.
+  const name = required(answer, 'a name').replaceAll(/^(https?|tcp):\/\/|[./]$|\s*\(A+ Record\)$/gi, '');
+  if (!isNameOrAddress(name)) throw new InvalidValue('give its DNS name or IP address, without a port');
+  return { proxy: { load_balancer: name } };
+}
+
+function virtualIp(answer: string): JsonRecord {
+  if (/\.0\/(8|16|24)$/.test(answer)) throw new InvalidValue('that is a network; give one free address in it');
+  return { proxy: { virtual_ip: withoutPrefixLength(required(answer, 'an address')) } };
 }
 
 async function wayIn({ flags, ask }: Interview): Promise<JsonRecord> {
-  if (flags.virtualIp !== undefined) return { proxy: { virtual_ip: required(flags.virtualIp, 'an address') } };
+  if (flags.virtualIp !== undefined) return virtualIp(flags.virtualIp);
   if (flags.loadBalancer !== undefined) return loadBalancer(flags.loadBalancer);
   const choice = flags.localProxy === true ? '3' : await ask(WAYS_IN, '3');
-  if (choice === '1') return { proxy: { virtual_ip: required(await ask('  Virtual IP'), 'an address') } };
+  if (choice === '1') return virtualIp(await ask('  Virtual IP'));
   if (choice === '2') return loadBalancer(await ask('  Its DNS name or address'));
   if (choice !== '3') throw new InvalidValue('must be 1, 2 or 3');
   return {};
@@ -220,7 +136,13 @@ async function clients({ flags, file, ask }: Interview): Promise<JsonRecord> {
   const question = `Addresses or networks that ${who} connect from`;
   const networks = wordsOf(flags.clients?.join() ?? (await ask(question, spec.clients.join(' '))));
   required(networks.join(), 'an address or a network (--clients)');
-  return { allowed_clients: networks };
+  return { allowed_clients: networks.map(checkedNetwork) };
+}
+
+/** Without its prefix length, a network would count as one address, and admit nobody. */
+function checkedNetwork(text: string): string {
+  if (!/^(\d+\.\d+\.0\.0|[\da-f:]*::)$/i.test(text)) return text;
+  throw new InvalidValue(`${text} needs its prefix length, as in 10.1.0.0/16`);
 }
 
 async function firewall({ flags, ask }: Interview): Promise<JsonRecord> {
@@ -230,22 +152,9 @@ async function firewall({ flags, ask }: Interview): Promise<JsonRecord> {
   if (admins.toLowerCase() === 'off') return { firewall: false };
   const question = '  TCP ports of other programs on the machines that must stay public, such as 443';
   const ports = listed(flags.publicPorts?.join() ?? (await ask(question, 'none')));
-  return { firewall: { admins: listed(admins), public_ports: ports.map((port) => Number(port) || port) } };
-}
-
-async function backup(interview: Interview): Promise<JsonRecord> {
-  const choices =
-    'the absolute path of a shared directory, an address such as s3://BUCKET/PREFIX, or s3, azure, gcs, sftp, none';
-  const answer = interview.flags.backup ?? (await interview.ask(`Backup repository (${choices})`));
-  const repository = answer.startsWith('/') ? { path: answer } : await typed(answer, REPOSITORIES, choices, interview);
-  return repository === undefined ? {} : { backup: { repository, passphrase: { secret: PASSPHRASE } } };
-}
-
-async function alerts(interview: Interview): Promise<JsonRecord> {
-  const choices = 'one of the words slack, telegram, smtp, webhook, none';
-  const answer = interview.flags.alert ?? (await interview.ask(`Alert channel (${choices})`));
-  const channel = await typed(answer, CHANNELS, choices, interview);
-  return channel === undefined ? {} : { alerts: { channels: [channel] } };
+  return {
+    firewall: { admins: listed(admins).map(checkedNetwork), public_ports: ports.map((port) => Number(port) || port) },
+  };
 }
 
 /** A single node is not asked, because no other could take over during its update. */
@@ -268,52 +177,4 @@ function* windowNotes(file: JsonRecord): Generator<string> {
 
 function pauseTolerance({ flags }: Interview): Promise<JsonRecord> {
   return Promise.resolve(flags.pauseTolerance === undefined ? {} : { pause_tolerance: flags.pauseTolerance });
-}
-
-/** Reads a type or a repository's address, followed by `[,KEY=VALUE]...`. Undefined for `none`. */
-async function typed(text: string, types: Types, choices: string, interview: Interview) {
-  const [word = '', ...pairs] = text.split(/,\s*(?=\w+=)/);
-  const location = types === REPOSITORIES ? parseLocation(word) : undefined;
-  const { type, keys } = location ?? { type: word.toLowerCase(), keys: {} };
-  if (type === 'none') return undefined;
-  const fields = Object.hasOwn(types, type) ? types[type] : undefined;
-  if (fields === undefined) throw new InvalidValue(`must be ${choices}`);
-  const values = understood(keys, word, interview);
-  for (const [key = '', value = ''] of pairs.map((pair) => pair.split(/=(.*)/s, 2))) {
-    if (fields[key]?.secret !== undefined)
-      throw new InvalidValue(`${key} is a secret; leave it out, and init asks for it or names its file`);
-    Object.assign(values, understood(keysOfAnswer(type, key, value, values['bucket']), value, interview));
-  }
-  return { [type]: await withMissingKeys(values, type, fields, interview) };
-}
-
-async function withMissingKeys(
-  given: Values,
-  type: string,
-  fields: Types[string],
-  interview: Interview,
-): Promise<Values> {
-  const values = { ...given };
-  for (const [key, field] of Object.entries(fields)) {
-    if (key in values || field.appliesTo?.(values) === false) continue;
-    const question = `  ${field.question}`;
-    if (field.secret === undefined) {
-      const answer = await interview.ask(question, field.fallback ?? field.suggest?.(values));
-      if (field.fallback === undefined) required(answer, key);
-      Object.assign(values, understood(keysOfAnswer(type, key, answer, values['bucket']), answer, interview));
-    } else {
-      const secret = `${type}-${key.replace('_', '-')}`;
-      await interview.askSecret(secret, question, field.secret === 'file');
-      values[key] = { secret };
-    }
-  }
-  return values;
-}
-
-/** Drops the empty keys, and shows the others unless they only repeat the answer. */
-function understood(keys: Location['keys'], answer: string, { note }: Interview): Values {
-  const entries = Object.entries(keys).flatMap(([key, value]) => (value ? [[key, value] as const] : []));
-  if (entries.some(([, value]) => value !== answer))
-    note(`  Using ${entries.map((entry) => entry.join(' ')).join(', ')}`);
-  return Object.fromEntries(entries);
 }

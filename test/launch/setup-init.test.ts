@@ -32,6 +32,7 @@ test('a terminal shows no secret, and the result needs no editing', async () => 
     ...s3,
     'slack',
     'https://example.com/hidden',
+    'no',
   );
   expect(code, stdout).toBe(0);
   expect(stdout + read('cluster.yml')).not.toMatch(/hidden|Error/);

@@ -16,6 +16,7 @@ export const README_ANSWERS: readonly string[] = [
   'http://10.0.0.5:9000/hidden',
   'Wednesday 05:00',
   'UTC',
+  'no',
 ];
 
 export function readmeBlocks(language: 'sh' | 'yaml'): readonly string[] {

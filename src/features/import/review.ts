@@ -19,7 +19,7 @@ export interface Findings {
 }
 
 /** From this version on, a subscription applies changes as each table's owner. */
-const FOLLOWS_SINCE = 16;
+export const FOLLOWS_SINCE = 16;
 /** These extensions keep their own catalogs, which a copy of the tables would not match. */
 const UNSUPPORTED_EXTENSIONS = new Set(['timescaledb', 'citus']);
 
@@ -63,9 +63,13 @@ export function reviewImport(findings: Findings): ImportPlan {
 }
 
 /** Setup creates only UTF-8 databases, but installs a locale with all of its encodings. */
+export function setupLocale(locale: string): string | undefined {
+  return /^(C|POSIX)(\.|$)/.test(locale) ? undefined : locale.replace(/^([^.@]*)[^@]*/, '$1.UTF-8');
+}
+
 function clusterFileLines(database: string, locale: string, extensions: readonly string[]): readonly string[] {
   const keys = [
-    ...(/^(C|POSIX)(\.|$)/.test(locale) ? [] : [`    locale: ${locale.replace(/^([^.@]*)[^@]*/, '$1.UTF-8')}`]),
+    ...(setupLocale(locale) === undefined ? [] : [`    locale: ${setupLocale(locale)}`]),
     ...(extensions.length === 0 ? [] : [`    extensions: [${extensions.join(', ')}]`]),
   ];
   return keys.length === 0 ? [] : ['databases:', `  ${database}:`, ...keys];

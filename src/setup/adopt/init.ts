@@ -16,6 +16,7 @@ import { PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
 import { type Host, hostLabel, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
+import { SCHEMA_LINE } from '../cluster-file/sample-file.ts';
 import { withoutSecrets } from '../cluster-file/feature-sections.ts';
 import { decodeClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { NAME_PATTERN } from '../cluster-file/value-kinds.ts';
@@ -293,6 +294,5 @@ function fileText(sections: JsonRecord): string {
     ([key, value]) => `${key in COMMENTS ? `# ${COMMENTS[key]}\n` : ''}${yamlLines({ [key]: value })}\n`,
   );
   const backup = '# A directory that all nodes share, or s3.\n#backup: { repository: { path: /mnt/backups } }\n';
-  const schema = '# yaml-language-server: $schema=/usr/lib/kornak/cluster.schema.json';
-  return [schema, ...parts, ...(isRecord(sections['backup']) ? [] : [backup])].join('\n');
+  return [SCHEMA_LINE, ...parts, ...(isRecord(sections['backup']) ? [] : [backup])].join('\n');
 }

@@ -1,15 +1,21 @@
 // The text of the cluster files that `kornakctl setup init` writes.
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { packageRoot } from '../../system/package-root.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
 import { accessing } from './accessing.ts';
 
+/** Lets an editor complete and check the file, with the schema of the kornakctl that writes it. */
+export const SCHEMA_LINE = `# yaml-language-server: $schema=${pathToFileURL(join(packageRoot(), 'cluster.schema.json')).href}`;
+
 /** Lines that start with `#` and no space are settings that can be uncommented. */
-export const SAMPLE_FILE = `# yaml-language-server: $schema=/usr/lib/kornak/cluster.schema.json
+export const SAMPLE_FILE = `${SCHEMA_LINE}
 # A Kornak cluster. Only "cluster" and "nodes" are required.
 # Review the changes with "kornakctl setup plan FILE", and make them with "kornakctl setup apply FILE".
 cluster: my-cluster
@@ -116,13 +122,13 @@ firewall:
 /** A file with these sections, followed by the sample's other sections as comments. */
 export function commentedFile(sections: JsonRecord): string {
   const name = String(sections['cluster']);
-  const [schema] = SAMPLE_FILE.split('\n');
   const secrets = `# {secret: NAME} stands for the contents of the file ${name}.secrets/NAME beside this file.`;
   const stated = yamlLines(sections).replaceAll(/:\n +(secret: [a-z].*)/g, ': { $1 }');
   const others = SAMPLE_FILE.replaceAll('my-cluster', name)
     .split('\n\n')
     .filter((part) => !Object.hasOwn(sections, /^#?(\w+):/m.exec(part)?.[1] ?? ''));
-  return [`${schema}\n${secrets}\n${stated}`, ...others].join('\n\n');
+  const text = [`${SCHEMA_LINE}\n${secrets}\n${stated}`, ...others].join('\n\n');
+  return `${text.trimEnd()}\n`;
 }
 
 /** Returns what to tell the user. Never overwrites a file. */

@@ -2,6 +2,7 @@
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
+import { SCHEMA_LINE } from '../cluster-file/sample-file.ts';
 import { decodeClusterText } from '../cluster-file/read-cluster-file.ts';
 import { type LiveCluster, type Observation, type ObservedHost, ownFile } from '../observe/facts.ts';
 import { PATHS } from '../render/layout.ts';
@@ -17,7 +18,7 @@ export interface AppliedFile {
 /** `unknown` if this version cannot read or reconstruct it. */
 export type Applied = (AppliedFile & { readonly spec: ClusterSpec }) | 'unknown' | undefined;
 
-const RECONSTRUCTED = `# yaml-language-server: $schema=/usr/lib/kornak/cluster.schema.json
+const RECONSTRUCTED = `${SCHEMA_LINE}
 # Reconstructed from the hosts by "kornakctl setup init --from".`;
 
 /** The newest, because the nodes differ after an interrupted apply. `ssh` is added to a reconstructed file. Throws Refusal. */

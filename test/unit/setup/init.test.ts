@@ -5,7 +5,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { passwordHashFrom } from '../../../src/config/values/password-hash.ts';
 import { isPassword } from '../../../src/features/dashboard/server/passwords.ts';
 import { initNew } from '../../../src/setup/init-command.ts';
-import type { InitFlags } from '../../../src/setup/init-questions.ts';
+import type { InitFlags } from '../../../src/setup/init-interview.ts';
 import { connectionLines, dashboardLines } from '../../../src/setup/reconcile/connection-lines.ts';
 import { endpointsOf } from '../../../src/setup/render/endpoints-file.ts';
 import { README_ANSWERS, readmeBlocks } from '../../support/readme.ts';
@@ -20,7 +20,9 @@ const PLACED = {
   clients: ['10.1.0.0/16'],
   firewall: false,
   maintenanceWindow: 'off',
+  moveIn: 'none',
 };
+const GCS_KEY = '{\n"private_key": "k", "client_email": "e"\n}';
 let dir: string;
 
 beforeEach(() => {
@@ -36,7 +38,7 @@ const secret = (name: string): string => readFileSync(join(dir, 'shop.secrets', 
 
 async function init(flags: InitFlags, answers?: readonly string[], name = 'cluster.yml') {
   const terminal = new FakeTerminal(answers);
-  terminal.files = { 'key.json': '{\n"a": 1\n}' };
+  terminal.files = { 'key.json': GCS_KEY };
   await initNew({ path: join(dir, name), flags, isInteractive: answers !== undefined }, terminal);
   const text = readFileSync(join(dir, name), 'utf8');
   return { terminal, text, spec: decode(text) };
@@ -49,6 +51,24 @@ test("answers and flags both give the README's file", async () => {
   const flags = { ...SHOP, node, maintenanceWindow: 'Wednesday 05:00', backup: '/mnt/backups', alert: 'slack' };
   expect((await init(flags, undefined, 'flags.yml')).text).toBe(text);
   expect(decode(text.replaceAll(/^#(?=\w| {2})/gm, '')).databases).toEqual(['shop']);
+});
+
+test('a line can be appended to the file, and its schema is on this machine', async () => {
+  const { text } = await init(SHOP);
+  expect(decode(`${text}pause_tolerance: 5s\n`).pauseToleranceMs).toBe(5_000);
+  expect(statSync(new URL(/\$schema=(\S+)/.exec(text)[1])).isFile()).toBe(true);
+});
+
+test.each([
+  [['yes', '', 'PostgreSQL 17.4-R1', '', 'plpgsql, pg_trgm, aws_s3'], 17],
+  [['y', 'postgres://a:hidden@127.0.0.1:1/b', 'new', 'POSTGRES_18', '', 'pg_trgm'], 18],
+  [['14', '', 'pg_trgm', '13', ''], 16],
+])('a database to import that init cannot reach: %j', async (answers, version) => {
+  const { spec, text, terminal } = await init({ ...PLACED, backup: 'none', alert: 'none', moveIn: undefined }, answers);
+  expect(spec).toMatchObject({ postgres: { version }, locales: [{ database: 'app', locale: 'en_US.UTF-8' }] });
+  expect(spec.extensions.filter(({ database }) => database === 'app')).toMatchObject([{ name: 'pg_trgm' }]);
+  expect(spec.apt.postgresql).toBeDefined();
+  expect(text + terminal.text).not.toContain('hidden');
 });
 
 test('the pause tolerance is explained unless a flag sets it', async () => {
@@ -81,8 +101,9 @@ test('a wrong answer is explained, and asked for again', async () => {
     ['10.1.0.7/24', '10.1.0.7; 10.2.0.0/16'],
     ['office', '', '["198.51.100.7", "10.9.0.0/16"]', '80, 443'],
     ['', 'None'],
-    ['slack', 'example.com/hidden', 'slack', ''],
+    ['slack', 'example.com/hidden', ''],
     ['yes', 'Wed 5:00 pm', 'wed 5:00', 'Europe/Berlin'],
+    [''],
   ];
   const { spec, terminal } = await init({}, answers.flat());
   expect(terminal.talkLines).toHaveLength(9);
@@ -112,7 +133,7 @@ test.each([
   [['db=root@[2001:db8::1]:2222/10.0.0.1'], '2001:db8::1', { port: 2222 }],
   [['2001:db8::1', '10.0.0.1', ''], '2001:db8::1', { user: undefined, port: undefined }],
 ])('the machine %j', async (answers, sshHost, ssh) => {
-  const { spec } = await init({ name: 'shop', backup: 'none', alert: 'none' }, [...answers, '', '', 'off']);
+  const { spec } = await init({ name: 'shop', backup: 'none', alert: 'none' }, [...answers, '', '', 'off', '']);
   expect(spec).toMatchObject({ hosts: [{ address: '10.0.0.1', sshHost }], ssh, firewall: undefined });
 });
 
@@ -164,7 +185,7 @@ test.each([
 test('a terminal asks only for what the flags leave open', async () => {
   const flags = { ...PLACED, backup: 'gcs,bucket=b', alert: 'smtp,host=mail,to=a@example.com,b@example.com' };
   const { spec } = await init(flags, ['key.json', '', 'db@example.com', 'db', 'pass word']);
-  expect(secret('gcs-key')).toBe('{\n"a": 1\n}');
+  expect(secret('gcs-key')).toBe(GCS_KEY);
   expect(secret('smtp-password')).toBe('pass word');
   expect(spec.alerts).toMatchObject({ channels: [{ smtp: { to: 'a@example.com,b@example.com', username: 'db' } }] });
 });
@@ -195,6 +216,15 @@ test.each([
   [{ backup: 'https://a.blob.core.windows.net/c?sig=hidden' }, 'no password'],
   [{ backup: 'https://s3.console.aws.amazon.com/s3/buckets/shop' }, 'console'],
   [{ backup: 's3,bucket=gs://shop' }, 'must be a name'],
+  [{ backup: '/dev/sdb' }, 'mounts'],
+  [{ backup: 's3://shop,endpoint=eu-west-1' }, 'is a region'],
+  [{ loadBalancer: '10.0.0.256' }, 'DNS name'],
+  [{ virtualIp: '10.0.0.0/24' }, 'is a network'],
+  [{ clients: ['0.0.0.0'] }, 'prefix length'],
+  [{ node: ['db.example.com/255.255.255.0'] }, 'netmask'],
+  [{ node: ['ssh -i key.ppk 10.0.0.1'] }, 'PuTTY'],
+  [{ moveIn: 'postgres://a:hidden@127.0.0.1:1/b' }, 'takes no password'],
+  [{ moveIn: '71' }, 'version up to'],
   [{ name: '../shop' }, 'must start with a letter'],
   [{ pauseTolerance: '5min' }, 'at most 30 s'],
   [{ backup: 'backups' }, 'absolute path'],
