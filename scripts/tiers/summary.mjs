@@ -5,7 +5,7 @@ export function printList(heading, items) {
 }
 
 const SKIP_HINT = `To run the skipped tests, work as root, and install their programs with ".ci/install" (for the long tier,
-".ci/install --release"). See "Optional programs" in docs/develop/testing.md.`;
+".ci/install --release"). See "Programs" in docs/develop/testing.md.`;
 
 export const labelOf = ({ failed, skipped }) => (failed > 0 ? 'FAILED ' : skipped > 0 ? 'SKIPPED' : 'ok     ');
 

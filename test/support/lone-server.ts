@@ -6,6 +6,7 @@ import type { Context, Task } from '../../src/features/dump/tools.ts';
 import type { Query, SqlOptions } from '../../src/features/feature.ts';
 import type { Host } from '../../src/features/copies/host.ts';
 import { LoopDisk } from '../../lab/faults/loop-disk.ts';
+import { DEBIAN_MAJOR } from '../../src/local/cluster/product.ts';
 import { AS_POSTGRES, findServerOwner } from '../../src/local/process/postgres-account.ts';
 import { run, runChecked } from '../../src/local/process/run.ts';
 import { view } from './core-builders.ts';
@@ -69,7 +70,7 @@ export class LoneServer {
 
   /** It stops when the current test ends. */
   static async start(
-    version = 15,
+    version = DEBIAN_MAJOR,
     dataDir?: string,
     parameters: Readonly<Record<string, string>> = {},
   ): Promise<LoneServer> {

@@ -22,14 +22,16 @@ export interface Product {
 }
 
 export const PATRONI_PROGRAM = process.env['KORNAK_TEST_PATRONI'] ?? '/usr/bin/patroni';
-/** The programs of the newest PostgreSQL that Debian's packages installed. Patroni does not search for them. */
-export const DEBIAN_BIN_DIR: string = debianBinDir();
+/** The newest PostgreSQL that Debian's packages installed, which is also the one that an agent finds. */
+export const DEBIAN_MAJOR: number = newestDebianMajor();
+/** Patroni does not search for PostgreSQL's programs. */
+export const DEBIAN_BIN_DIR = `/usr/lib/postgresql/${DEBIAN_MAJOR}/bin`;
 
-function debianBinDir(): string {
+function newestDebianMajor(): number {
   const parent = '/usr/lib/postgresql';
   const versions = existsSync(parent) ? readdirSync(parent) : [];
   const servers = versions.filter((version) => existsSync(join(parent, version, 'bin/postgres')));
-  return join(parent, servers.toSorted((a, b) => Number(b) - Number(a))[0] ?? '15', 'bin');
+  return Math.max(0, ...servers.map(Number));
 }
 
 /** Kornak from a built checkout or an installed package. */
