@@ -113,7 +113,7 @@ export const IMPORT_ERRORS = {
   }),
   leftReadOnly: defineError({
     code: 'KN0372',
-    message: 'the finish was interrupted, and the source may still be read-only: {detail}',
+    message: 'the finish was interrupted, and the source may still be read-only and refuse logins: {detail}',
     hint: 'run "kornakctl import --finish" again, or "kornakctl import --abort" to stay with the source',
   }),
   lateWrites: defineError({
@@ -146,5 +146,22 @@ export const IMPORT_ERRORS = {
     code: 'KN0378',
     message: 'another server is reading the slot {slot} at the source',
     hint: 'after a failover, try again in a minute; if this cluster is a restored copy, use --abort --without-source',
+  }),
+  notCopied: defineError({
+    code: 'KN0379',
+    message:
+      'the source has data that the import does not copy, because it belongs to an extension or the provider: {objects}',
+    hint: 'move that data yourself if you need it, and add: {options}',
+  }),
+  viewEmptied: defineError({
+    code: 'KN0380',
+    message: 'materialized views have rows at the source, but none after their refresh here: {views}',
+    hint: 'check whether they depend on the time, a role or data that was left out; if they may be empty, add: {options}',
+  }),
+  pooled: defineError({
+    code: 'KN0381',
+    message:
+      "the source {source} is a connection pooler, where the import's settings would reach the application's sessions",
+    hint: "use the database's direct address; nothing was changed",
   }),
 };

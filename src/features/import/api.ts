@@ -12,6 +12,7 @@ export const IMPORT_REQUEST = z.strictObject({
   follow: z.boolean().optional(),
   jobs: z.int().min(1).max(32).optional(),
   locale: TEXT.optional(),
+  accept_missing: z.array(TEXT).optional(),
   exclude_schemas: z.array(TEXT).optional(),
   exclude_extensions: z.array(TEXT).optional(),
 });
@@ -19,6 +20,7 @@ export type ImportRequest = Shape<typeof IMPORT_REQUEST>;
 
 export const STEP_REQUEST = z.strictObject({
   database: TEXT,
+  accept_missing: z.array(TEXT).optional(),
   discard_late_writes: z.boolean().optional(),
   without_source: z.boolean().optional(),
 });
@@ -59,11 +61,36 @@ const IMPORT_PLAN = z.object({
 });
 export type ImportPlan = Shape<typeof IMPORT_PLAN>;
 
+/** Data of the source that was not found equal here. A materialized view is `refreshed`, and only its rows are counted. */
+const UNEQUAL = z.object({
+  name: z.string(),
+  kind: z.enum(['table', 'materialized_view', 'sequence', 'large_objects']),
+  state: z.enum(['different', 'left_out', 'unchecked', 'refreshed']),
+  /** At the source, without indexes. */
+  bytes: z.number(),
+  rows: z.number().optional(),
+  source_rows: z.number().optional(),
+  detail: z.string(),
+});
+export type Unequal = Shape<typeof UNEQUAL>;
+
+/** The numbers count what is equal. The large objects count as one table. */
+const COMPARED = z.object({
+  tables: z.number(),
+  rows: z.number(),
+  sequences: z.number().optional(),
+  duration_ms: z.number(),
+  unequal: z.array(UNEQUAL).optional(),
+});
+export type Compared = Shape<typeof COMPARED>;
+
 const IMPORT_RESULT = z
   .object({
     database: z.string(),
     outcome: z.enum(['imported', 'following', 'compared', 'finished', 'aborted', 'cleaned']),
-    compared: z.object({ tables: z.number(), rows: z.number(), duration_ms: z.number() }).optional(),
+    compared: COMPARED.optional(),
+    /** The logins that can still connect to the source after the finish. */
+    source_logins: z.array(z.object({ name: z.string(), reason: z.string() })).optional(),
     /** From making the source read-only until the database was ready here. */
     pause_ms: z.number().optional(),
     notes: texts,

@@ -6,7 +6,7 @@ import type { ImportFlags } from './cli/import.ts';
 
 const ACTIONS = {
   compare: 'compare a following import with its source',
-  finish: 'make the source read-only, and put the imported database into service',
+  finish: 'compare, stop the writes at the source, and put the imported database into service',
   abort: 'remove an unfinished import, here and at the source',
   cleanup: 'after --finish: report late writes at the source, and drop its slot',
 };
@@ -31,6 +31,12 @@ const importCommand: CommandDefinition = (program, parts) => {
       new Option(`--${name}`, help).conflicts(['from', ...Object.keys(ACTIONS).filter((it) => it !== name)]),
     );
   command
+    .option(
+      '--accept-missing <name>',
+      'go on although data of this relation, or skipped data in this schema, is missing here; may be repeated',
+      collect,
+      [],
+    )
     .option('--discard-late-writes', 'with --cleanup: drop the slot although the source was written to')
     .option('--without-source', 'with --abort or --cleanup: do not contact the source');
   addPlanOptions(command)

@@ -3,16 +3,13 @@ import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import { atMost } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Query } from '../feature.ts';
-import { errorText } from '../query.ts';
 import type { ImportResult, StepRequest } from './api.ts';
-import { checksumOf } from './copy/compare.ts';
-import { changeDefault, changesAfter, lockSource } from './follow/source-writes.ts';
+import { lateWrites } from './follow/late-writes.ts';
+import { allowWrites, lockSource } from './follow/source-writes.ts';
 import { awaitIdleSlot, isDetached, removalSql } from './follow/subscribe.ts';
 import { namesText } from './lists.ts';
 import { deleteRecord, type ImportRecord, inPhase, saveRecord, withRecord } from './record.ts';
 import { atSource } from './source/session.ts';
-import { changedObjects } from './source/signature.ts';
-import { surveySource } from './source/survey.ts';
 import { tidyAfterRename } from './staging/rename.ts';
 import { dropStaging } from './staging/staging.ts';
 import { asSuperuser, type Primary, type SqlWork } from './target.ts';
@@ -24,7 +21,7 @@ async function visitSource<T>({ deadline }: Primary, { request }: ImportRecord, 
   try {
     return await atSource({ deadline: atMost(deadline, SOURCE_MS) }, request, work);
   } catch (error) {
-    const codes = [IMPORT_ERRORS.unreachable.code, IMPORT_ERRORS.loginRefused.code];
+    const codes = [IMPORT_ERRORS.unreachable.code, IMPORT_ERRORS.loginRefused.code, IMPORT_ERRORS.pooled.code];
     if (!(error instanceof Refusal && codes.includes(error.problem.code))) throw error;
     throw new Refusal({
       ...error.problem,
@@ -49,7 +46,7 @@ export async function discardImport(primary: Primary, record: ImportRecord): Pro
   if (undoReadOnly !== undefined)
     await visitSource(primary, record, async (source) => {
       await lockSource(source);
-      await changeDefault(primary, source, undoReadOnly);
+      await allowWrites(primary, source, record);
     });
   await dropStaging(primary, record);
   if (request.follow === true) await visitSource(primary, record, (source) => removeFromSource(primary, source, name));
@@ -77,7 +74,7 @@ export function abortImport(
   });
 }
 
-/** The source stays read-only. */
+/** The source stays read-only, and closed to the application. */
 export function cleanUpImport(primary: Primary, step: StepRequest): Promise<ImportResult> {
   const { database } = step;
   return withRecord(primary, database, async (found) => {
@@ -98,22 +95,4 @@ export function cleanUpImport(primary: Primary, step: StepRequest): Promise<Impo
     await deleteRecord(primary, record);
     return { database, outcome: 'cleaned', notes };
   });
-}
-
-async function lateWrites(
-  source: Query,
-  { name, request, signature, taken }: ImportRecord,
-): Promise<readonly string[]> {
-  const found = [
-    ...(await changesAfter(source, name, taken?.lsn ?? '0/0').catch((error: unknown) => [
-      `unknown, because the slot cannot be read (${errorText(error)})`,
-    ])),
-    ...(await changedObjects(source, signature)).map((object) => `${object} (definition)`),
-  ];
-  for (const table of (await surveySource(source, request)).tables) {
-    const checksum = taken?.checksums[table.name];
-    if (checksum !== undefined && checksum !== (await checksumOf(source, table, request)))
-      found.push(`${table.name} (other rows)`);
-  }
-  return found;
 }

@@ -24,7 +24,8 @@ import {
   STEP_REQUEST,
 } from './api.ts';
 import { abortImport, cleanUpImport } from './end.ts';
-import { compareImport, finishImport } from './follow/finish.ts';
+import { compareImport } from './follow/compare-live.ts';
+import { finishImport } from './follow/finish.ts';
 import { checkNode } from './node-check.ts';
 import { importProblem, planImport, startImport } from './start.ts';
 import { publishedAddresses, type Target } from './target.ts';

@@ -3,31 +3,43 @@
 import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Query } from '../feature.ts';
-import type { ImportRequest, ImportStatus } from './api.ts';
+import type { ImportRequest, ImportResult, ImportStatus } from './api.ts';
+import type { Finding } from './check/verdict.ts';
 import { HAS_IMPORTS, RECORD_SCHEMA, TABLE } from './record-table.ts';
 import type { Signature } from './source/signature.ts';
 import type { Staging } from './staging/staging.ts';
 import { asSuperuser, type Primary } from './target.ts';
 
-/** `name` also names the subscription, and the slot, the publication and the marker's schema at the source. */
+/** `name` also names the subscription, and the slot and the publication at the source. */
 export interface ImportRecord extends Staging {
-  readonly version: 1;
+  /** Version 2 follows without a marker table at the source, and may have suspended foreign keys here. */
+  readonly version: 1 | 2;
   readonly phase: ImportStatus['phase'];
   /** It has the password only if the import follows the source. */
   readonly request: ImportRequest;
   readonly signature: Signature;
   /** The timeline and the subscription's worker when the copy was last found equal to the source. */
   readonly comparedOn?: { readonly timeline: string; readonly workerStart: string } | undefined;
+  /** The last comparison of the replicated tables after the first copy. */
+  readonly comparison?:
+    | { readonly endedAt: string; readonly durationMs: number; readonly findings: readonly Finding[] }
+    | undefined;
   /** A finish has applied the last change of the read-only source, and may have stopped that worker. */
   readonly hasLastChange?: boolean | undefined;
-  /** Set while the source may be read-only because of us: the statement that reverts that. */
+  /** Set while the source may be read-only because of us: the statements that revert that, and restore its grants. */
   readonly undoReadOnly?: string | undefined;
+  /** The same statements, one by one. */
+  readonly undoSteps?: readonly string[] | undefined;
   /** What the finish took from the source: its WAL up to `lsn`, and these checksums of the unpublished tables. */
   readonly taken?: {
     readonly lsn: string;
     readonly checksums: Readonly<Record<string, string>>;
     /** Whether the finish had time to verify that nothing was written after `lsn`. */
     readonly isChecked: boolean;
+    /** The rows ever written to each table, by the source's statistics. */
+    readonly counters?: Readonly<Record<string, number>>;
+    readonly compared?: ImportResult['compared'];
+    readonly logins?: ImportResult['source_logins'];
   };
 }
 
@@ -39,7 +51,7 @@ export async function readRecords(query: Query): Promise<readonly ImportRecord[]
   const records = (await query(`select record from ${TABLE} order by database`)).map(
     ({ record }) => record as ImportRecord,
   );
-  const newer = records.find(({ version }) => version > 1);
+  const newer = records.find(({ version }) => version > 2);
   if (newer !== undefined) throw wrongPhase(newer.database, 'was started by a newer version of Kornak');
   return records;
 }

@@ -3,6 +3,7 @@ import { sizeText } from '../../core/model/units.ts';
 import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { ImportPlan, ImportRequest, NodeReport } from './api.ts';
+import type { Preview } from './check/preview.ts';
 import { ifAny, namesText } from './lists.ts';
 import { PROVIDER_ROLE } from './source/providers.ts';
 import type { Survey } from './source/survey.ts';
@@ -12,6 +13,7 @@ import type { Destination } from './staging/destination.ts';
 export interface Findings {
   readonly request: ImportRequest;
   readonly survey: Survey;
+  readonly skipped: Preview;
   readonly destination: Destination;
   readonly nodes: readonly NodeReport[];
   /** Why the source refuses a replication connection. */
@@ -34,7 +36,7 @@ export function localeText(options: ImportPlan['locale']): string {
 }
 
 export function reviewImport(findings: Findings): ImportPlan {
-  const { request, survey, destination, nodes } = findings;
+  const { request, survey, skipped, destination, nodes } = findings;
   const { database, owner, version } = destination;
   const locale = localeFor(request, survey, version);
   const extensions = survey.extensions.map(({ name }) => name);
@@ -50,12 +52,17 @@ export function reviewImport(findings: Findings): ImportPlan {
     locale,
     extensions,
     nodes,
-    left_out: leftOut(survey),
+    left_out: [...leftOut(survey), ...skipped.left_out],
     source_changes: follows ? sourceChanges(survey) : [],
-    notes: [...generalNotes(findings, localeText(locale)), ...(follows ? followNotes(survey) : [snapshotNote(survey)])],
+    notes: [
+      ...skipped.notes,
+      ...generalNotes(findings, localeText(locale)),
+      ...(follows ? followNotes(survey) : [snapshotNote(survey)]),
+    ],
     cluster_file: clusterFileLines(database, locale['LC_COLLATE'] ?? 'C', extensions),
     problems: [
       ...copyProblems(findings),
+      ...skipped.problems,
       ...(follows ? followProblems(findings) : []),
       ...nodes.flatMap(({ problems }) => problems),
     ],
@@ -139,13 +146,13 @@ function followNotes({ tables, populatedViews }: Survey): readonly string[] {
   ];
 }
 
-function sourceChanges({ tables, slotLimit }: Survey): readonly string[] {
+function sourceChanges({ tables, slotLimit, user }: Survey): readonly string[] {
   const limit = slotLimit === null ? 'without a limit, since max_slot_wal_keep_size is not set' : `up to ${slotLimit}`;
   return [
-    'a schema kornak_import_ID, with one row that marks how far the import has come',
     `a publication of the ${tables.filter(({ unpublished }) => unpublished === null).length} tables that can replicate; no table is altered`,
     `a replication slot, which retains WAL that has not been imported, ${limit}`,
     'at --finish: default_transaction_read_only is set for the database, and its sessions are ended',
+    `at --finish: CONNECT is revoked, except from ${user}, replication users and the provider's roles; the application should use another login`,
   ];
 }
 

@@ -6,8 +6,11 @@ import type { Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { errorText } from '../query.ts';
 import type { ImportPlan, ImportRequest, ImportResult } from './api.ts';
+import { previewSkipped } from './check/preview.ts';
+import { checkSkipped, completeAndCheck } from './check/stages.ts';
+import { verdictOf } from './check/verdict.ts';
 import { type Copied, copyDatabase } from './copy/first-copy.ts';
-import { awaitStandby, completeData } from './copy/last-steps.ts';
+import { awaitStandby } from './copy/last-steps.ts';
 import { supervised } from './copy/supervise.ts';
 import type { Copy } from './copy/tables.ts';
 import { discardImport } from './end.ts';
@@ -52,7 +55,8 @@ async function examine(target: Target, request: ImportRequest): Promise<Findings
   const replicationError = follows
     ? await atSource(target, request, () => Promise.resolve(undefined), 'database').catch(errorText)
     : undefined;
-  return { request, survey, destination, nodes, replicationError };
+  const skipped = await atSource(target, request, (source) => previewSkipped({ request, survey }, source));
+  return { request, survey, skipped, destination, nodes, replicationError };
 }
 
 async function recordOf(target: Target, database: string): Promise<ImportRecord | undefined> {
@@ -88,7 +92,7 @@ export function startImport(target: Target, request: ImportRequest): Promise<Imp
     if (obstacle !== undefined) throw new Refusal(obstacle);
     const record = await saveRecord(target, {
       ...stagingFor(destination, `kornak_import_${randomBytes(4).toString('hex')}`),
-      version: 1,
+      version: follow ? 2 : 1,
       phase: 'copying',
       request: follow ? request : { database, url: splitPassword(request.url).url },
       signature: survey.signature,
@@ -96,6 +100,7 @@ export function startImport(target: Target, request: ImportRequest): Promise<Imp
     try {
       await createStaging(target, { ...destination, locale }, record.name, survey.extensions);
       const copy = { ...target, request, survey, loader: await openLoader(target, record) };
+      verdictOf(copy, await checkSkipped(copy));
       if (!follow) return { database, outcome: 'imported', ...(await copyOnce(copy, record)) };
       return {
         database,
@@ -111,8 +116,8 @@ export function startImport(target: Target, request: ImportRequest): Promise<Imp
 async function copyOnce(copy: Copy, record: ImportRecord): Promise<Copied> {
   const { compared, notes } = await supervised(copy, async (current) => {
     const copied = await copyDatabase(current);
-    await atSource(current, copy.request, (source) => completeData(current, source));
-    return copied;
+    const check = await atSource(current, copy.request, (source) => completeAndCheck(current, source, copied.check));
+    return { ...copied, compared: verdictOf(copy, check) };
   });
   await readDestination(copy, record.database);
   await copy.passPointOfNoReturn();

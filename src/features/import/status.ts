@@ -4,6 +4,8 @@ import type { Query } from '../feature.ts';
 import { errorText, selectRows } from '../query.ts';
 import type { ImportStatus } from './api.ts';
 import { currentStream, needsComparison } from './follow/continuity.ts';
+import { tablesWrittenTo } from './follow/late-writes.ts';
+import { isPublishing } from './follow/publication.ts';
 import { isDetached } from './follow/subscribe.ts';
 import { ifAny } from './lists.ts';
 import { type ImportRecord, isCommandRunning, readRecords } from './record.ts';
@@ -29,7 +31,7 @@ const SLOT = `select active, pg_current_wal_lsn() - confirmed_flush_lsn as behin
 /** For the phases that last only while a command runs. */
 const INTERRUPTED: Partial<Record<ImportStatus['phase'], string>> = {
   copying: 'its copy was interrupted',
-  finishing: 'its finish was interrupted, and the source may be read-only',
+  finishing: 'its finish was interrupted, and the source may be read-only and refuse logins',
   aborting: 'it has not been removed completely',
 };
 
@@ -62,16 +64,23 @@ export async function readStatuses(
   return Promise.all(statuses);
 }
 
-async function readSource(source: Query, { name, phase, signature }: ImportRecord): Promise<SourceState> {
+async function readSource(source: Query, record: ImportRecord): Promise<SourceState> {
+  const { name, phase, signature } = record;
   const [slot] = await selectRows<Slot>(source, SLOT, [name]);
   if (slot === undefined || slot.retained === null) return { trouble: 'the source has lost its replication slot' };
-  if (phase !== 'following')
-    return {
-      retained_bytes: slot.retained,
-      trouble: slot.retained > FORGOTTEN_BYTES ? 'it has not been cleaned up' : undefined,
-    };
+  if (phase !== 'following') {
+    const [written] = ifAny(
+      await tablesWrittenTo(source, record),
+      (names) => `a client has written to the source since the finish: ${names}`,
+    );
+    const forgotten = slot.retained > FORGOTTEN_BYTES ? 'it has not been cleaned up' : undefined;
+    return { retained_bytes: slot.retained, trouble: written ?? forgotten };
+  }
   const [changed] = ifAny(
-    await changedObjects(source, signature),
+    [
+      ...(await changedObjects(source, signature)),
+      ...((await isPublishing(source, name)) ? [] : [`publication ${name}`]),
+    ],
     (names) => `the source's schema has changed: ${names}`,
   );
   const stopped = slot.active ? undefined : "its subscription is not running; see PostgreSQL's log on the primary";

@@ -3,7 +3,7 @@ import type { RunningOperation } from '../../client/record/operation.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
 import { conninfo } from '../../postgres/sql/conninfo.ts';
-import { SUPERUSER_OPTIONS } from '../../postgres/sql/session-settings.ts';
+import { newerTimeouts, SUPERUSER_OPTIONS } from '../../postgres/sql/session-settings.ts';
 import { type SqlPlace, withConnection } from '../../postgres/sql/sql-connection.ts';
 import { allEnded } from '../../system/all-ended.ts';
 import type { SystemAccount } from '../../system/as-account.ts';
@@ -47,10 +47,18 @@ const SESSION = `SET statement_timeout = 0; SET row_security = off; SET client_e
   SET datestyle = ISO; SET intervalstyle = postgres; SET extra_float_digits = 3; SET bytea_output = hex; SET lc_monetary = 'C';
   SET tcp_keepalives_idle = 20; SET tcp_keepalives_interval = 10; SET tcp_keepalives_count = 4; SET tcp_user_timeout = 60000`;
 
-export function withSession<T>(place: SqlPlace, deadline: Deadline, work: SqlWork<T>): Promise<T> {
+/** `inspect` runs before anything is set in the session. */
+export function withSession<T>(
+  place: SqlPlace,
+  deadline: Deadline,
+  work: SqlWork<T>,
+  inspect?: SqlWork<void>,
+): Promise<T> {
   const login = atMost(deadline, LOGIN_MS);
-  return withConnection(place, 'import', login, async (connection) => {
-    await connection.query(SESSION, login);
+  return withConnection({ ...place, setsOwnTimeouts: true }, 'import', login, async (connection) => {
+    await inspect?.((text) => connection.query(text, login));
+    const timeouts = newerTimeouts(connection.majorVersion).map((name) => `SET ${name} = 0`);
+    await connection.query([...timeouts, SESSION].join('; '), login);
     const result = await work((text, values = []) =>
       connection.query(values.length === 0 ? text : { text, values: [...values] }, deadline),
     );

@@ -23,6 +23,8 @@ export interface SqlPlace {
   readonly majorVersion?: number | undefined;
   /** Leaves the session's settings as an application gets them. PgBouncer accepts no others at login. */
   readonly keepsDefaults?: boolean;
+  /** The caller turns off `newerTimeouts` itself, so that opening the connection runs no statement. */
+  readonly setsOwnTimeouts?: boolean;
 }
 
 /** A named statement is prepared once per connection. */
@@ -115,7 +117,8 @@ export class SqlConnection {
       await client.connect();
       // A physical replication connection accepts no SQL.
       const needsSet = place.replication !== 'true' && place.majorVersion !== connection.majorVersion;
-      const timeouts = needsSet && place.keepsDefaults !== true ? newerTimeouts(connection.majorVersion) : [];
+      const timeouts =
+        needsSet && !place.keepsDefaults && !place.setsOwnTimeouts ? newerTimeouts(connection.majorVersion) : [];
       if (timeouts.length > 0) await client.query(timeouts.map((name) => `SET ${name} = 0`).join('; '));
     };
     await connection

@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { HOSTED } from '../../../lab/import/hosted-database.ts';
 import { IMPORT_ERRORS as ERRORS } from '../../../src/errors/features/import.ts';
 import { abortImport, cleanUpImport } from '../../../src/features/import/end.ts';
-import { compareImport, finishImport } from '../../../src/features/import/follow/finish.ts';
+import { compareImport } from '../../../src/features/import/follow/compare-live.ts';
+import { finishImport } from '../../../src/features/import/follow/finish.ts';
 import { startImport } from '../../../src/features/import/start.ts';
 import { readStatuses } from '../../../src/features/import/status.ts';
 import { alsoStoppedBy, asSuperuser } from '../../../src/features/import/target.ts';
@@ -59,7 +60,10 @@ describeVersions([13, 14, 15, 16, 17, 18], 'from PostgreSQL %i', (from) => {
     expect(await compareImport(target, SHOP)).toMatchObject({ compared: { tables: 4 } });
     expect(await status()).toMatchObject({ phase: 'following', trouble: undefined, needs_comparison: false });
 
-    expect(await finishImport(target, SHOP)).toMatchObject({ outcome: 'finished', compared: undefined });
+    expect(await finishImport(target, SHOP)).toMatchObject({
+      outcome: 'finished',
+      compared: { tables: 9, sequences: 3 },
+    });
 
     await expect(hosted.sql(INSERT)).rejects.toMatchObject({ code: '25006' });
     await orders.expectAllIn((statement) => as('reader', statement));

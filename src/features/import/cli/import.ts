@@ -43,6 +43,7 @@ export interface ImportFlags extends PlanFlags, Partial<Record<Step, boolean>> {
   readonly locale?: string;
   readonly excludeSchema: readonly string[];
   readonly excludeExtension: readonly string[];
+  readonly acceptMissing: readonly string[];
   readonly discardLateWrites?: boolean;
   readonly withoutSource?: boolean;
   readonly json?: boolean;
@@ -69,6 +70,11 @@ function usage(reason: string): WrongUsage {
   return new WrongUsage(IMPORT_ERRORS.usage({ reason }));
 }
 
+/** Kornak 0.6 refuses the field, even if it is empty. */
+function acceptedIn({ acceptMissing }: ImportFlags): readonly string[] | undefined {
+  return acceptMissing.length === 0 ? undefined : acceptMissing;
+}
+
 function checkFlags(flags: ImportFlags): void {
   const forStart = [
     flags.passwordFile,
@@ -80,6 +86,8 @@ function checkFlags(flags: ImportFlags): void {
   ];
   if (flags.from === undefined && forStart.some((value) => value !== undefined))
     throw usage('--follow, --password-file, --jobs, --locale and the --exclude options need --from');
+  if (flags.acceptMissing.length > 0 && ![flags.from, flags.compare, flags.finish].some(Boolean))
+    throw usage('--accept-missing needs --from, --compare or --finish');
   if (flags.discardLateWrites && !flags.cleanup) throw usage('--discard-late-writes needs --cleanup');
   if (flags.withoutSource && !flags.cleanup && !flags.abort) throw usage('--without-source needs --abort or --cleanup');
 }
@@ -108,6 +116,7 @@ async function requestOf(from: string, flags: ImportFlags, { terminal }: Session
     follow: flags.follow,
     jobs: flags.jobs && Number(flags.jobs),
     locale: flags.locale,
+    accept_missing: acceptedIn(flags),
     exclude_schemas: flags.excludeSchema,
     exclude_extensions: flags.excludeExtension,
   });
@@ -156,7 +165,7 @@ async function continueImport(run: Run): Promise<ImportResult | undefined> {
   if (status === undefined) throw usage(`no ${all.length === 0 ? '' : 'such '}import is in progress`);
   if (other !== undefined)
     throw usage(`choose one of ${all.map(({ database }) => database).join(', ')} with --database`);
-  const steps = [...(step === 'finish' && status.needs_comparison ? STEP_PLANS.compare : []), ...STEP_PLANS[step]];
+  const steps = STEP_PLANS[step];
   const shown = {
     lines: [statusText(status), ...steps.map((line) => `  - ${line}`)],
     plan: { ...status, steps },
@@ -165,6 +174,7 @@ async function continueImport(run: Run): Promise<ImportResult | undefined> {
   if (!(await confirmPlan(run, shown, IMPORT_ERRORS.declined()))) return undefined;
   const body = {
     database: status.database,
+    accept_missing: acceptedIn(flags),
     discard_late_writes: flags.discardLateWrites,
     without_source: flags.withoutSource,
   };

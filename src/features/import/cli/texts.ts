@@ -1,7 +1,8 @@
 // What `kornakctl import` prints.
 import { sizeText } from '../../../core/model/units.ts';
 import { shellCommand } from '../../../system/shell-quote.ts';
-import type { ImportPlan, ImportResult, ImportStatus } from '../api.ts';
+import type { Compared, ImportPlan, ImportResult, ImportStatus } from '../api.ts';
+import { unequalText } from '../check/verdict.ts';
 import { statusText } from '../status-text.ts';
 import { localeText } from '../review.ts';
 
@@ -10,16 +11,15 @@ export const STEP_PLANS = {
     'Compare every replicated table with the source. Writes to each table wait there briefly, one table at a time.',
   ],
   finish: [
-    'Make the source database read-only and end its sessions. The application cannot write until you point it at this cluster.',
-    'Wait for the last changes, and bring over sequences, materialized views and the tables that do not replicate.',
-    'Put the database into service here. If an earlier step fails, make the source writable again.',
+    'Compare the replicated tables while the source is in service. A comparison that took over five minutes can count for a day.',
+    "Make the source database read-only, and end its sessions. Revoke CONNECT, except from the import's user, replication users and the provider's roles.",
+    'Wait for the last changes. Bring over and check sequences, materialized views and the tables that do not replicate.',
+    'Put the database into service here. If an earlier step fails, undo the changes at the source.',
   ],
   abort: [
-    "Drop the unfinished copy here, and the import's slot, publication and schema at the source. The source's data stays.",
+    "Drop the unfinished copy here, and the import's slot and publication at the source. The source's data stays.",
   ],
-  cleanup: [
-    "Look for writes at the source since the finish, then drop the import's slot, publication and schema there.",
-  ],
+  cleanup: ["Look for writes at the source since the finish, then drop the import's slot and publication there."],
 };
 
 const NEXT_OPTION = {
@@ -71,6 +71,21 @@ export function statusLines(status: ImportStatus): readonly string[] {
   ];
 }
 
+/** Says that the copy matches only if all of it was compared, and nothing is missing. */
+function comparisonLines(
+  { tables, rows, sequences = 0, unequal = [] }: Compared,
+  isComplete: boolean,
+): readonly string[] {
+  const views = unequal.filter((it) => it.state === 'refreshed' && (it.rows !== 0 || it.source_rows === 0));
+  const others = unequal.filter((it) => !views.includes(it));
+  const counts = `tables ${tables}, rows ${rows}${sequences === 0 ? '' : `, sequences ${sequences}`}`;
+  return [
+    `${isComplete && others.length === 0 ? 'The copy matches the source' : 'Equal to the source'}: ${counts}.`,
+    ...section('Different or left out:', others.map(unequalText)).slice(1),
+    ...section('Materialized views, refreshed here:', views.map(unequalText)).slice(1),
+  ];
+}
+
 export function resultLines(
   { database, outcome, compared, pause_ms: pauseMs, notes }: ImportResult,
   connection: readonly string[],
@@ -81,7 +96,7 @@ export function resultLines(
       `Database ${database} is copied, and follows the source.`,
       `When you are ready to move the application: ${command('--finish', database)}`,
     ],
-    compared: [`The import of ${database} matches the source.`],
+    compared: [`Compared the import of ${database} with the source.`],
     finished: [
       `Database ${database} is in service${pauseMs === undefined ? '' : `, ${(pauseMs / 1000).toFixed(1)} s after writes were stopped`}.`,
       `The source retains WAL until you run this, once the application has moved: ${command('--cleanup', database)}`,
@@ -90,6 +105,6 @@ export function resultLines(
     cleaned: [`Cleaned up the import of ${database}.`],
   }[outcome];
   const proof =
-    compared === undefined ? [] : [`The copy matches the source: tables ${compared.tables}, rows ${compared.rows}.`];
+    compared === undefined ? [] : comparisonLines(compared, outcome === 'imported' || outcome === 'finished');
   return [headline ?? '', ...proof, ...notes.map((note) => `Note: ${note}`), ...connection, ...next];
 }

@@ -3,6 +3,8 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Query } from '../../feature.ts';
 import type { ImportResult } from '../api.ts';
+import { compareSnapshot } from '../check/stages.ts';
+import type { Check } from '../check/verdict.ts';
 import { ifAny } from '../lists.ts';
 import { atSource } from '../source/session.ts';
 import { assertSameSchema } from '../source/signature.ts';
@@ -10,7 +12,6 @@ import type { Table } from '../source/survey.ts';
 import { restoreCommand, selectEntries } from '../staging/archive.ts';
 import { asOwner, completeLoad } from '../staging/staging.ts';
 import { runPipeline } from '../target.ts';
-import { compareTables, inSnapshot, LARGE_OBJECTS } from './compare.ts';
 import { copySettings, forceRowSecurity } from './last-steps.ts';
 import { withGrowth } from './supervise.ts';
 import { type Copy, copyRows, dumpSchema, holdSnapshot, jobsOf } from './tables.ts';
@@ -29,11 +30,11 @@ export async function deleteRows(here: Query, tables: readonly Table[]): Promise
 }
 
 /** The rows are compared before the indexes are built, so that the source's snapshot and locks are released early. */
-export async function copyDatabase(copy: Copy, slot?: SlotSnapshot): Promise<Copied> {
+export async function copyDatabase(copy: Copy, slot?: SlotSnapshot): Promise<Copied & { readonly check: Check }> {
   const { survey, loader } = copy;
   const path = join(copy.dir, 'schema.dump');
   try {
-    const { args, omitted, summary } = await atSource(copy, copy.request, async (source) => {
+    const { args, omitted, check, compared } = await atSource(copy, copy.request, async (source) => {
       copy.progress({ phase: 'copying the schema' });
       const snapshot = await holdSnapshot(source, survey.tables, slot?.id);
       await slot?.release();
@@ -53,8 +54,7 @@ export async function copyDatabase(copy: Copy, slot?: SlotSnapshot): Promise<Cop
         );
       });
       await withGrowth(copy, 'copying rows', (current) => copyRows(current, survey.tables, snapshot));
-      const tables = [...survey.tables, ...(survey.largeObjects > 0 ? [LARGE_OBJECTS] : [])];
-      return { ...entries, ...(await compareTables(copy, tables, inSnapshot(snapshot))) };
+      return { ...entries, ...(await compareSnapshot(copy, source, snapshot)) };
     });
     const indexes = restoreCommand(copy, loader, '--section=post-data', `--jobs=${jobsOf(copy)}`, ...args);
     await withGrowth(copy, 'building indexes', (current) =>
@@ -66,7 +66,7 @@ export async function copyDatabase(copy: Copy, slot?: SlotSnapshot): Promise<Cop
       for (const name of survey.privateRoutines) await here(`REVOKE ALL ON ROUTINE ${name} FROM PUBLIC`);
       return copySettings(here, copy);
     });
-    return { compared: summary, notes: [...ifAny(omitted, (names) => `Left out: ${names}.`), ...notes] };
+    return { check, compared, notes: [...ifAny(omitted, (names) => `Left out: ${names}.`), ...notes] };
   } finally {
     await rm(path, { force: true });
   }

@@ -5,6 +5,9 @@ import type { ImportRecord } from '../record.ts';
 
 type Stream = ImportRecord['comparedOn'];
 
+const LONG_COMPARISON_MS = 300_000;
+const REUSE_MS = 86_400_000;
+
 /** The timeline has the system identifier, because a major upgrade starts again at timeline 1. */
 const STREAM = `
   select system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8) as timeline,
@@ -27,4 +30,10 @@ export function needsComparison(
 ): boolean {
   if (stream === undefined || stream.timeline !== comparedOn?.timeline) return true;
   return !(hasLastChange === true && isSourceReadOnly) && stream.workerStart !== comparedOn.workerStart;
+}
+
+/** A finish repeats a short comparison. It relies on a long one for a day, so that the operator can choose when writes stop. */
+export function reusableComparison({ comparison }: ImportRecord, now: string): ImportRecord['comparison'] {
+  if (comparison === undefined || comparison.durationMs < LONG_COMPARISON_MS) return undefined;
+  return Math.abs(Date.parse(now) - Date.parse(comparison.endedAt)) < REUSE_MS ? comparison : undefined;
 }

@@ -1,15 +1,20 @@
-// Stops the writes at the source with the rights of the database's owner, and finds those that happen nevertheless.
+// Stops the writes at the source with the rights of the database's owner, and allows them again.
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
+import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import { atMost, pause, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';
 import { selectRow, selectRows } from '../../query.ts';
 import { ifAny } from '../lists.ts';
-import { LOCK_CLASS } from '../record.ts';
+import { type ImportRecord, LOCK_CLASS } from '../record.ts';
 import { PROVIDER_ROLE } from '../source/providers.ts';
 import type { Primary } from '../target.ts';
+import { planLockout } from './logins.ts';
+
+type WayBack = Pick<ImportRecord, 'undoReadOnly' | 'undoSteps'>;
 
 const SETTING = 'default_transaction_read_only';
+const UNDEFINED_OBJECT = '42704';
 const EXIT_MS = 10_000;
 /** A session that is logging in has read its settings shortly before it appears in pg_stat_activity. */
 const LOGIN_MS = 100;
@@ -36,14 +41,6 @@ const STATEMENTS = `
       where setdatabase = d.oid and setrole = 0 and setting like '${SETTING}=%'), 'RESET ${SETTING}') as undo
   from pg_database d where datname = current_database()`;
 
-/** In pgoutput's protocol, the first byte is the message's type. A table's OID follows it, in a TRUNCATE after five more bytes. */
-const CHANGES = `
-  with messages as (select lsn, xid::text, chr(get_byte(data, 0)) as type, substr(data, 1, 10) as head
-    from pg_logical_slot_peek_binary_changes($1::text::name, null, 1000000, 'proto_version', '1', 'publication_names', $1::text))
-  select ('x' || encode(substr(head, case type when 'T' then 7 else 2 end, 4), 'hex'))::bit(32)::bigint::oid::regclass::text as name, count(*)
-  from messages where type in ('I', 'U', 'D', 'T') and xid in (select xid from messages where type = 'C' and lsn > $2::pg_lsn)
-  group by 1 order by 1`;
-
 interface SourceSession {
   readonly pid: number;
   readonly user: string;
@@ -55,8 +52,33 @@ export async function lockSource(source: Query): Promise<void> {
   await source(`SET LOCAL lock_timeout = '90s'; select pg_advisory_lock(${LOCK_CLASS}, 0)`);
 }
 
-export function readOnlyStatements(source: Query): Promise<{ readonly stop: string; readonly undo: string }> {
-  return selectRow(source, STATEMENTS);
+function stepsOf({ undoReadOnly, undoSteps }: WayBack): readonly string[] {
+  if (undoReadOnly === undefined) return [];
+  return undoSteps?.join('; ') === undoReadOnly ? undoSteps : [undoReadOnly];
+}
+
+/** Changes nothing. After an interrupted finish, the way back still leads to the state before that one. */
+export async function planStop(source: Query, earlier: WayBack): Promise<WayBack & { readonly stop: string }> {
+  const setting = await selectRow<{ stop: string; undo: string }>(source, STATEMENTS);
+  const { apply, undo } = await planLockout(source);
+  const undoSteps = [
+    ...new Set([...(earlier.undoReadOnly === undefined ? [setting.undo] : stepsOf(earlier)), ...undo]),
+  ];
+  return { stop: [setting.stop, ...apply].join('; '), undoSteps, undoReadOnly: undoSteps.join('; ') };
+}
+
+export async function stopWrites(primary: Primary, source: Query, statements: string): Promise<void> {
+  await source(statements);
+  await endSessions(primary, source);
+}
+
+/** It can be repeated. A role that has been dropped since needs no grant. */
+export async function allowWrites(primary: Primary, source: Query, wayBack: WayBack): Promise<void> {
+  for (const statement of stepsOf(wayBack))
+    await source(statement).catch((error: unknown) => {
+      if (!(error instanceof SqlFailure && error.code === UNDEFINED_OBJECT)) throw error;
+    });
+  await endSessions(primary, source);
 }
 
 /** Whether the database has the default that a finish sets. */
@@ -83,9 +105,8 @@ export async function assertWritesCanStop(source: Query): Promise<void> {
   if (reasons.length > 0) throw new Refusal(IMPORT_ERRORS.stillWriting({ reason: reasons.join('; ') }));
 }
 
-/** Changes the database's default, and ends the sessions that began with the earlier one. */
-export async function changeDefault({ deadline }: Primary, source: Query, statement: string): Promise<void> {
-  await source(statement);
+/** A session keeps the default and the access that it began with. */
+async function endSessions({ deadline }: Primary, source: Query): Promise<void> {
   await pause(LOGIN_MS, deadline);
   const pids = (await selectRows<SourceSession>(source, SESSIONS)).flatMap(({ pid, canEnd }) => (canEnd ? pid : []));
   const end = 'select pg_terminate_backend(pid) from pg_stat_activity where pid = any($1)';
@@ -96,12 +117,4 @@ export async function changeDefault({ deadline }: Primary, source: Query, statem
   );
   if (haveEnded === undefined)
     throw new Refusal(IMPORT_ERRORS.stillWriting({ reason: `a session did not end within ${EXIT_MS / 1000} s` }));
-}
-
-/** Describes the changes to published tables that committed after `lsn`, up to about a million. The slot keeps them. */
-export async function changesAfter(source: Query, slot: string, lsn: string): Promise<readonly string[]> {
-  // Decoding sees only flushed WAL, and this commit flushes that of asynchronous ones.
-  await source(`update ${slot}.marker set serial = serial + 1`);
-  const tables = await selectRows<{ name: string; count: number }>(source, CHANGES, [slot, lsn]);
-  return tables.filter(({ name }) => name !== `${slot}.marker`).map(({ name, count }) => `${name} (changes: ${count})`);
 }

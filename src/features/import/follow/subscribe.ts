@@ -14,7 +14,9 @@ import { sourcePlace } from '../source/url.ts';
 import { asOwner } from '../staging/staging.ts';
 import { asSuperuser, conninfoOf, type Primary } from '../target.ts';
 import { currentStream } from './continuity.ts';
-import { createMarkerSql } from './marker.ts';
+import { blockingKeys, suspendKeys } from './foreign-keys.ts';
+import { WRITE_WAL, writeMarker } from './marker.ts';
+import { publishedTables } from './publication.ts';
 
 const OPEN_TRANSACTIONS_MS = 600_000;
 const RELEASE_MS = 30_000;
@@ -27,9 +29,9 @@ export function copyAndSubscribe(copy: Copy, record: ImportRecord): Promise<Copi
   const { clock } = copy.deadline;
   const published = copy.survey.tables.flatMap((table) => (table.unpublished === null ? `ONLY ${table.name}` : []));
   const work = async (sender: Query): Promise<Copied> => {
-    await sender(
-      `${createMarkerSql(name)}; CREATE PUBLICATION ${name} FOR TABLE ${[`${name}.marker`, ...published].join(', ')}`,
-    );
+    // This shows now, and not at the finish, whether the user may write a marker.
+    await writeMarker(sender);
+    await sender(`CREATE PUBLICATION ${name} ${published.length === 0 ? '' : `FOR TABLE ${published.join(', ')}`}`);
     const [startMs, firstXid] = [clock.bootMs(), await nextXid(sender)];
     copy.progress({ phase: 'creating the slot', waiting_for: "the source's open transactions" });
     await sender(`SET lock_timeout = ${OPEN_TRANSACTIONS_MS}`);
@@ -44,7 +46,15 @@ export function copyAndSubscribe(copy: Copy, record: ImportRecord): Promise<Copi
       release: () => sender(trial),
     });
     const sourceRate = (1000 * ((await nextXid(sender)) - firstXid)) / (clock.bootMs() - startMs);
-    await asOwner(copy, copy.loader, (here) => here(createMarkerSql(name)));
+    const tables = await atSource(copy, copy.request, (source) => publishedTables(source, name));
+    const keys = await blockingKeys(
+      copy,
+      tables.map(({ key }) => key),
+    );
+    await suspendKeys(
+      copy,
+      keys.filter(({ isLarge }) => !isLarge),
+    );
     const rates = ratesNote(sourceRate, await commitRate(copy));
     await sender(`select pg_copy_logical_replication_slot('${name}_copy', '${name}', false)`);
     await asSuperuser(copy, (query) => subscribe(query, record), name);
@@ -60,7 +70,8 @@ export function copyAndSubscribe(copy: Copy, record: ImportRecord): Promise<Copi
 /** With synchronous_commit, the source discards no change that our synchronous standby lacks. */
 async function subscribe(query: Query, { name, request }: ImportRecord): Promise<void> {
   const place = sourcePlace(request);
-  const connection = `${conninfoOf(place)} ${conninfo({ password: place.login.password?.reveal(), sslcertmode: 'disable' })}`;
+  const sslcertmode = place.login.options?.['sslcert'] === undefined ? 'disable' : undefined;
+  const connection = `${conninfoOf(place)} ${conninfo({ password: place.login.password?.reveal(), sslcertmode })}`;
   await query(`CREATE SUBSCRIPTION ${name} CONNECTION ${literal(connection)} PUBLICATION ${name}
     WITH (create_slot = false, copy_data = false, enabled = false, streaming = off, synchronous_commit = 'on', password_required = false)`);
   await query(`ALTER SUBSCRIPTION ${name} OWNER TO ${name}; ALTER SUBSCRIPTION ${name} ENABLE`);
@@ -73,12 +84,11 @@ async function nextXid(source: Query): Promise<number> {
 /** Measures the synchronous commits per second of one session, which is how a subscription applies. */
 function commitRate(copy: Copy): Promise<number> {
   const { clock } = copy.deadline;
-  const write = `UPDATE ${copy.loader.name}.marker SET serial = serial`;
   return asOwner(copy, copy.loader, async (here) => {
     // The first commit waits until the standby has the copy.
-    await here(`SET synchronous_commit = on; ${write}`);
+    await here(`SET synchronous_commit = on; select ${WRITE_WAL}`);
     const startMs = clock.bootMs();
-    await here(`DO 'BEGIN FOR i IN 1..${TRIAL_COMMITS} LOOP ${write}; COMMIT; END LOOP; END'`);
+    await here(`DO $$BEGIN FOR i IN 1..${TRIAL_COMMITS} LOOP PERFORM ${WRITE_WAL}; COMMIT; END LOOP; END$$`);
     return (1000 * TRIAL_COMMITS) / Math.max(1, clock.bootMs() - startMs);
   });
 }
@@ -105,7 +115,7 @@ export async function awaitIdleSlot({ deadline }: Primary, source: Query, name: 
   if (isIdle === undefined) throw new Refusal(IMPORT_ERRORS.slotInUse({ slot: name }));
 }
 
-/** The statements that remove all that the import has created at the source. Each can be repeated. */
+/** The statements that remove all that the import has created at the source. Each can be repeated. Only Kornak 0.6 created a table. */
 export function removalSql(name: string): readonly string[] {
   return [
     `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '${name}'`,

@@ -1,0 +1,66 @@
+// Reduces a relation's data to a value that can be compared. Each server computes its own, so no row is transferred.
+import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
+import { literal, SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import type { Query } from '../../feature.ts';
+import { selectRow } from '../../query.ts';
+import type { ImportRequest } from '../api.ts';
+import { chunksOf } from '../lists.ts';
+import type { Relation } from './inventory.ts';
+
+const PIECE_BYTES = 2 ** 22;
+const SEQUENCES_PER_QUERY = 200;
+
+const sumOf = (hash: string): string => `coalesce(sum(('x' || left(${hash}, 16))::bit(64)::bigint), 0)`;
+
+/** A large object can exceed the size of a value, so it is read in pieces. */
+const LARGE_OBJECTS = `
+  with recursive pieces(id, position, is_last, hash) as (
+    select oid, 0::bigint, false, '' from pg_largeobject_metadata
+    union all select id, position + ${PIECE_BYTES}, length(data) < ${PIECE_BYTES}, md5(data)
+      from pieces, lateral (select lo_get(id, position, ${PIECE_BYTES}) as data offset 0) piece where not is_last)
+  select count(*) filter (where is_last) || ':' || ${sumOf('md5(row(id, position, hash)::text)')} as checksum from pieces`;
+
+export function isLockTimeout(error: unknown): boolean {
+  return error instanceof SqlFailure && error.code === '55P03';
+}
+
+function rowsOf({ name, filter, isBuiltIn }: Relation): string {
+  const declared = `only ${name} ${filter ?? ''}`;
+  return isBuiltIn
+    ? `only ${name} t where not exists (select from (select ctid as id from ${declared}) d where d.id = t.ctid)`
+    : declared;
+}
+
+/** Returns ROWS:SUM, with the sum of the rows' hashes. With another locale, the two encodings may differ. */
+export async function checksumOf(query: Query, relation: Relation, { locale }: ImportRequest): Promise<string> {
+  const row = `row(${relation.columns.map(identifier).join(', ')})::text`;
+  const hash = locale === undefined ? `md5(${row})` : `md5(convert_to(${row}, 'UTF8'))`;
+  const select = `select count(*) || ':' || ${sumOf(hash)} as checksum from ${rowsOf(relation)}`;
+  const [found] = await query(relation.kind === 'large_objects' ? LARGE_OBJECTS : select);
+  return String(found?.['checksum']);
+}
+
+/** Undefined if the user may not read it, or if it stays locked. Call it outside a transaction. */
+export async function countRows(query: Query, relation: Relation): Promise<number | undefined> {
+  const from = relation.kind === 'large_objects' ? 'pg_largeobject_metadata' : rowsOf(relation);
+  if (!relation.isReadable) return relation.bytes === 0 ? 0 : undefined;
+  try {
+    return (await selectRow<{ count: number }>(query, `select count(*) from ${from}`)).count;
+  } catch (error) {
+    if (isLockTimeout(error)) return undefined;
+    throw error;
+  }
+}
+
+/** The value that each sequence returns next, by its key. */
+export async function nextValues(query: Query, sequences: readonly Relation[]): Promise<ReadonlyMap<string, bigint>> {
+  const select = ({ key, name }: Relation): string =>
+    `select ${literal(key)} as key, tableoid as id, last_value, is_called from ${name}`;
+  const values = new Map<string, bigint>();
+  for (const chunk of chunksOf(sequences, SEQUENCES_PER_QUERY)) {
+    const rows = await query(`select key, last_value::numeric + is_called::int * seqincrement as next
+      from (${chunk.map(select).join(' union all ')}) s join pg_sequence on seqrelid = id`);
+    for (const { key, next } of rows) values.set(String(key), BigInt(String(next)));
+  }
+  return values;
+}
