@@ -21,6 +21,9 @@ export type GrayFault =
 export type MachinePause = 'tolerated' | 'replica-ahead' | 'ends-at-takeover';
 
 export type PlannedWork =
+  | 'switchover-with-frozen-spare'
+  | 'switchover-replaced'
+  | 'restart-with-frozen-spare'
   | 'restart'
   | 'restart-both'
   | 'reinitialize'

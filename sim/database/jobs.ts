@@ -1,4 +1,11 @@
-import type { FollowTarget, Job, JobOutcome, ServerSettings } from '../../src/core/model/job.ts';
+import {
+  type AwaitedStandbys,
+  type FollowTarget,
+  type Job,
+  type JobOutcome,
+  OTHER_STANDBYS_MS,
+  type ServerSettings,
+} from '../../src/core/model/job.ts';
 import { lsn } from '../../src/core/model/lsn.ts';
 import { crashRecoveryMs } from './crash-recovery.ts';
 import { type ClusterFiles, type DivergenceNote, newFiles } from './disk.ts';
@@ -187,8 +194,9 @@ async function prePromote(_job: JobOf<'prePromote'>, run: JobRun, place: JobPlac
 }
 
 async function restart(job: JobOf<'restart'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
+  const awaits = job.role === 'primary' ? { names: [] } : undefined;
   const stopped = await stop(
-    { kind: 'stop', mode: 'fast', checkpointFirst: true, patience: job.patience, why: 'to be restarted' },
+    { kind: 'stop', mode: 'fast', checkpointFirst: true, patience: job.patience, awaits, why: 'to be restarted' },
     run,
     place,
   );
@@ -202,6 +210,13 @@ async function restart(job: JobOf<'restart'>, run: JobRun, place: JobPlace): Pro
 /** No simulated checkpoint makes progress for longer than the idle timeout, so the shorter timeout applies. */
 function hasEnded({ patience }: JobOf<'stop'>, run: JobRun, isGone: () => boolean): Promise<boolean> {
   return (patience === undefined ? run : run.within(Math.min(patience.idleMs, patience.totalMs))).until(isGone);
+}
+
+function endLateSenders({ names, idleMs }: AwaitedStandbys, run: JobRun, server: PgServer): void {
+  for (const sender of server.senders) {
+    const limitMs = names.includes(sender.name) ? idleMs : OTHER_STANDBYS_MS;
+    if (limitMs !== undefined) run.process.after(limitMs, () => server.process.run(() => sender.closeSender()));
+  }
 }
 
 async function stop(job: JobOf<'stop'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
@@ -219,6 +234,7 @@ async function stop(job: JobOf<'stop'>, run: JobRun, place: JobPlace): Promise<J
   if (job.checkpointFirst && server.phase === 'up' && !(await run.pass(server.forceCheckpoint()))) return run.end();
   let shutdown: WalEnd | undefined;
   server.process.run(() => server.stopFast((at) => (shutdown = at)));
+  if (job.awaits !== undefined) endLateSenders(job.awaits, run, server);
   if (!(await hasEnded(job, run, () => host.server !== server))) return run.end();
   if (job.asStandby === true && host.disk.files !== undefined) host.disk.files.standbySignal = true;
   if (shutdown === undefined) return DONE;

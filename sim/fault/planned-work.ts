@@ -1,4 +1,4 @@
-// Invariant A8: planned work never empties /sync while a spare replica streams.
+// Invariant A8: planned work never empties /sync while a spare replica streams, and does not wait for one that is frozen.
 import { Convergence } from '../check/convergence.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { SimMember } from '../cluster/member.ts';
@@ -10,6 +10,7 @@ import { Recurring } from './recurring.ts';
 const POLL_MS = 1_000;
 const SETTLE_MS = 10_000;
 const WATCH_MS = 20_000;
+const FROZEN_MS = 8_000;
 
 function restartAfter(cluster: Cluster, first: SimMember, second: SimMember): void {
   const before = first.host.server;
@@ -22,6 +23,34 @@ function restartAfter(cluster: Cluster, first: SimMember, second: SimMember): vo
   look();
 }
 
+/** `next` must be the leader, and the old primary must have stopped, before the spare thaws. */
+function freezeSpare(cluster: Cluster, spare: SimMember, next: SimMember | undefined): void {
+  const before = cluster.leader()?.host.server;
+  spare.host.machine.freeze();
+  cluster.agenda.after(FROZEN_MS, () => {
+    const server = next?.host.server;
+    if (cluster.leader() !== next || server?.role !== 'primary' || server === before)
+      cluster.checker.fail('A8', 'the cluster waited for the frozen spare');
+    spare.host.machine.thaw();
+  });
+}
+
+/** In maintenance mode, a second request names the spare once the primary has stopped without it. */
+function replaceRequest(cluster: Cluster, voter: SimMember, spare: SimMember): void {
+  const { agenda, operator } = cluster;
+  const leader = cluster.leader();
+  const look = (): void => {
+    if (leader?.host.server === undefined) operator.switchoverTo(spare.name);
+    else agenda.after(1, look);
+  };
+  operator.pause(true);
+  agenda.after(POLL_MS, () => {
+    WORK['switchover-with-frozen-spare'](cluster, voter, spare);
+    look();
+  });
+  agenda.after(WATCH_MS, () => operator.resume());
+}
+
 const WORK: Readonly<Record<PlannedWork, (cluster: Cluster, voter: SimMember, spare: SimMember) => void>> = {
   restart: (_, voter) => voter.agent?.askForRestart(undefined, undefined),
   'restart-both': (cluster, voter, spare) => restartAfter(cluster, spare, voter),
@@ -29,12 +58,27 @@ const WORK: Readonly<Record<PlannedWork, (cluster: Cluster, voter: SimMember, sp
   shutdown: (_, voter) => voter.agent?.shutdown(),
   switchover: ({ operator }, voter) => operator.switchoverTo(voter.name),
   'switchover-to-spare': ({ operator }, _, spare) => operator.switchoverTo(spare.name, { allowsAsync: true }),
+  'switchover-with-frozen-spare': (cluster, voter, spare) => {
+    freezeSpare(cluster, spare, voter);
+    cluster.operator.switchoverTo(voter.name);
+  },
+  'switchover-replaced': replaceRequest,
+  'restart-with-frozen-spare': (cluster, _, spare) => {
+    freezeSpare(cluster, spare, cluster.leader());
+    cluster.leader()?.agent?.askForRestart(undefined, undefined);
+  },
 };
+
+const WITHOUT_SPARE = new Set<PlannedWork>([
+  'switchover-with-frozen-spare',
+  'switchover-replaced',
+  'restart-with-frozen-spare',
+]);
 
 /** A synchronous cluster of three, with this work and no fault. */
 export function withOnlyPlannedWork(options: Options, work: PlannedWork): Options {
   const { sites: _, ...calm } = withOnlySiteLosses(options);
-  const behavior = { ...calm.behavior, cloneMsMax: 1_000 };
+  const behavior = { ...calm.behavior, cloneMsMax: 1_000, replicationTimeoutMs: 60_000 };
   return {
     ...calm,
     behavior,
@@ -56,6 +100,7 @@ function check(cluster: Cluster, work: PlannedWork): void {
   WORK[work](cluster, voter, spare);
   agenda.after(WATCH_MS, () => {
     checker.tally.disturbances += 1;
+    if (WITHOUT_SPARE.has(work)) return;
     if (ledger.emptySyncWrites > emptySyncWrites) checker.fail('A8', `/sync was empty during the ${work}`);
     if (ledger.syncWrites === syncWrites || (work === 'switchover-to-spare' && cluster.leader() !== spare))
       checker.fail('A8', `the ${work} did not take place`);

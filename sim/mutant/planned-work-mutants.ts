@@ -1,10 +1,17 @@
 import type { Member } from '../../src/core/model/cluster.ts';
+import type { Step } from '../../src/core/model/plan.ts';
 import { isNeverSync } from '../../src/core/model/sync-tags.ts';
 import { withOnlyPlannedWork } from '../fault/planned-work.ts';
 import type { Mutant } from './mutant.ts';
 
 function stoppedIfLeaving(member: Member): Member {
   return isNeverSync(member.data.tags) ? { ...member, data: { ...member.data, state: 'stopped' } } : member;
+}
+
+function awaitingAll(step: Step): Step {
+  return step.kind === 'startJob' && step.job.kind === 'stop'
+    ? { ...step, job: { ...step.job, awaits: undefined } }
+    : step;
 }
 
 export const PLANNED_WORK_MUTANTS: readonly Mutant[] = [
@@ -41,5 +48,21 @@ export const PLANNED_WORK_MUTANTS: readonly Mutant[] = [
     options: (options) => withOnlyPlannedWork(options, 'switchover'),
     decide: (decide) => (observation, memory) =>
       decide(observation, { ...memory, switchover: memory.switchover && { ...memory.switchover, standbys: [] } }),
+  },
+  {
+    name: 'shutdown-awaits-spare',
+    without: 'disconnecting the standbys that delay the shutdown for a switchover',
+    options: (options) => withOnlyPlannedWork(options, 'switchover-with-frozen-spare'),
+    decide: (decide) => (observation, memory) => {
+      const decision = decide(observation, memory);
+      return { ...decision, plan: { ...decision.plan, steps: decision.plan.steps.map(awaitingAll) } };
+    },
+  },
+  {
+    name: 'replaced-request-kept',
+    without: 'restoring a switchover request that was replaced after the primary stopped',
+    options: (options) => withOnlyPlannedWork(options, 'switchover-replaced'),
+    decide: (decide) => (observation, memory) =>
+      decide(observation, { ...memory, switchover: memory.switchover && { ...memory.switchover, revision: 0 } }),
   },
 ];

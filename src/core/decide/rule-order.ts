@@ -42,7 +42,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   // Conversion to and from a standby cluster.
   'C05', 'C10', 'C15', 'C20', 'C25',
   // Switchover.
-  'S08', 'S10', 'S15', 'S18', 'S20', 'S30', 'S35', 'S37', 'S38', 'S40',
+  'S07', 'S08', 'S10', 'S15', 'S18', 'S20', 'S30', 'S35', 'S37', 'S38', 'S40',
   // Preconditions for leading, then restarts.
   'W20', 'W30', 'P05', 'T50', 'T60', 'T65', 'T70',
   // This member holds the leader lock and is not the primary yet.

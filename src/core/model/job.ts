@@ -45,6 +45,16 @@ export interface StopPatience {
   readonly totalMs: number;
 }
 
+/** The standbys that a primary's shutdown waits for. */
+export interface AwaitedStandbys {
+  readonly names: readonly string[];
+  /** They are disconnected too after this long without progress. If absent, `wal_sender_timeout` applies. */
+  readonly idleMs?: number;
+}
+
+/** How long any other standby may delay that shutdown. */
+export const OTHER_STANDBYS_MS = 500;
+
 /** A long operation on the local PostgreSQL. Jobs run one at a time, and each ends by its deadline, finished or not. */
 export type Job =
   /** Runs initdb, creates roles and stops. Leaves a cleanly shut down primary that has never accepted a TCP connection. */
@@ -115,6 +125,8 @@ export type Job =
        * server then counts as stopped, and the next job on its data directory lets the archiver finish.
        */
       readonly leavesArchiver?: boolean;
+      /** If absent, the shutdown waits for every standby. */
+      readonly awaits?: AwaitedStandbys | undefined;
       /** First asks PgBouncer to hold clients. The job fails, with the server still running, if that cancels the stop. */
       readonly holdsClients?: boolean;
       /** Open transactions cannot cancel the stop. It waits for them no longer than the drain timeout. */

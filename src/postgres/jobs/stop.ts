@@ -6,7 +6,7 @@ import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs, within } 
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { killServer, signal } from '../control/kill-server.ts';
 import { isOnlyArchiving } from '../wal/last-archiving.ts';
-import { endLogicalSenders, logicalSenders } from '../slots/logical-senders.ts';
+import { endLogicalSenders, LateStandbys, NO_SENDERS, walSenders } from '../control/wal-senders.ts';
 import { childrenOf, isAlive, isSameProcess, title } from '../../system/process-table.ts';
 import { checkpointUntilShort } from './checkpoint.ts';
 import { archiveEnd } from '../wal/archive-ready.ts';
@@ -17,9 +17,13 @@ import { assertNotCancelled, type JobContext } from './job-context.ts';
 
 type Stop = Extract<Job, { kind: 'stop' }>;
 
+interface Shutdown extends Pick<Stop, 'patience' | 'leavesArchiver'> {
+  readonly late: LateStandbys | undefined;
+}
+
 const POLL_MS = 5;
-/** How often to check whether only the archiver is left. */
-const ARCHIVER_EVERY_MS = 250;
+/** How often to check what the shutdown is waiting for. */
+const CHECK_EVERY_MS = 250;
 /** Time reserved before the deadline for killing a server that does not stop. */
 const KILL_MS = 1_000;
 /** How long consumers of logical slots get to confirm the last changes, while writes are blocked. */
@@ -46,7 +50,7 @@ export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
 
 async function shutDown(context: JobContext, postmaster: PostmasterId, job: Stop): Promise<void> {
   const { deadline } = context;
-  const senders = job.mode === 'fast' ? await logicalSenders(context, postmaster) : [];
+  const senders = job.mode === 'fast' ? await walSenders(context, postmaster) : NO_SENDERS;
   assertNotCancelled(context);
   context.progress(`stopping PostgreSQL (${job.mode}): ${job.why}`);
   signal(postmaster.pid, job.mode === 'fast' ? 'SIGINT' : 'SIGQUIT');
@@ -57,8 +61,9 @@ async function shutDown(context: JobContext, postmaster: PostmasterId, job: Stop
   );
   const areClientsWaiting = job.leavesArchiver === true || job.holdsClients === true;
   const consumersMs = areClientsWaiting ? CONSUMERS_MS : LAST_CONSUMERS_MS;
-  const cancel = endLogicalSenders(context, senders, Math.min(consumersMs, untilKillMs / 3));
-  await waitOrKill(context, postmaster, job).finally(cancel);
+  const cancel = endLogicalSenders(context, senders.logical, Math.min(consumersMs, untilKillMs / 3));
+  const late = job.awaits && new LateStandbys(context, postmaster, senders, job.awaits);
+  await waitOrKill(context, postmaster, { ...job, late }).finally(cancel);
 }
 
 /** standby.signal comes first: once the archive has the last segment, no more WAL may be written on this timeline. */
@@ -98,7 +103,7 @@ async function holdClients(context: JobContext, isForced: boolean): Promise<void
   if (refusal !== undefined) throw new JobFailure(refusal);
 }
 
-async function waitOrKill(context: JobContext, postmaster: PostmasterId, job: Stop): Promise<void> {
+async function waitOrKill(context: JobContext, postmaster: PostmasterId, job: Shutdown): Promise<void> {
   const { deadline, options } = context;
   const patient = atMost(deadline, Math.max(remainingMs(deadline) - KILL_MS, remainingMs(deadline) / 2));
   if (await endsOrIsLeft(context, postmaster, job, atMost(patient, job.patience?.totalMs ?? Infinity))) return;
@@ -117,16 +122,17 @@ async function waitOrKill(context: JobContext, postmaster: PostmasterId, job: St
 async function endsOrIsLeft(
   context: JobContext,
   postmaster: PostmasterId,
-  job: Stop,
+  job: Shutdown,
   patient: Deadline,
 ): Promise<boolean> {
   const hasEnded = (): true | undefined => (isAlive(postmaster) ? undefined : true);
   const work = new CheckpointWork(patient.clock, postmaster);
   let silent: readonly PostmasterId[] = [];
   while (!isOver(patient) && work.idleMs() < (job.patience?.idleMs ?? Infinity)) {
-    if ((await poll(hasEnded, POLL_MS, atMost(patient, ARCHIVER_EVERY_MS))) === true) return true;
+    if ((await poll(hasEnded, POLL_MS, atMost(patient, CHECK_EVERY_MS))) === true) return true;
     wakeStartup(postmaster);
     silent = endSilentClients(postmaster, silent);
+    await job.late?.check(work.idleMs());
     if (job.leavesArchiver !== true || !(await isOnlyArchiving(context, postmaster))) continue;
     context.options.note?.('PostgreSQL has shut down; its archiver continues in the background');
     context.postmaster.leave(postmaster);

@@ -1,4 +1,4 @@
-// Invariant A8: planned work never empties /sync while a spare replica streams.
+// Invariant A8: planned work never empties /sync while a spare replica streams, and does not wait for one that is frozen.
 import { describe, expect, test } from 'vitest';
 import { withOnlyPlannedWork } from '../../../sim/fault/planned-work.ts';
 import type { Options } from '../../../sim/options.ts';
@@ -11,7 +11,17 @@ const sites = {
   roundTripMs: 2,
   faults: 'none',
 } as const;
-const WORK = ['restart', 'restart-both', 'reinitialize', 'shutdown', 'switchover', 'switchover-to-spare'] as const;
+const WORK = [
+  'restart',
+  'restart-both',
+  'reinitialize',
+  'shutdown',
+  'switchover',
+  'switchover-to-spare',
+  'switchover-with-frozen-spare',
+  'switchover-replaced',
+  'restart-with-frozen-spare',
+] as const;
 
 describe.for([
   { mode: 'priority mode', seed: 1 },

@@ -74,6 +74,11 @@ test('the leader stops without waiting for a slow archiver (known failure 68)', 
   ]);
 });
 
+test('the shutdown waits only for the candidate', () => {
+  const { plan } = run({ name: '', request: { leader: 'a', candidate: 'b' }, rule: 'S40' });
+  expect(plan.steps).toMatchObject([{ job: { awaits: { names: ['b'], idleMs: 5_000 } } }]);
+});
+
 function table(cases: readonly Case[]): void {
   test.each(cases)('$name', (one) => {
     const decision = run(one);
@@ -356,7 +361,19 @@ describe('handing over', () => {
     new Map(['b', 'c'].map((name) => [name, peer({ receivedLsn: at(names.includes(name) ? 1200 : 1000) })]));
   const shut = down({ state: 'shut down', checkpointLsn: at(1100) });
   const request = { candidate: 'c' };
+  const config = configKey({ pause: true });
+  const holding = { more: { postgres: shut, peers: has('c') }, mem: stopped };
+  const released = {
+    cluster: { config, leader: undefined, term: { ...view().term, revision: 10 } },
+    more: { postgres: { ...shut, pauseNoted: true }, lease: { kind: 'none' } },
+    mem: { switchover: { ...stopped.switchover, releasedMs: NOW_MS - 10 } },
+  } as const;
+  const other = { leader: 'a', candidate: 'b' };
   table([
+    { name: 'a replaced request is restored before the release', ...holding, request: other, rule: 'S07' },
+    { name: 'and after it', ...released, request: other, rule: 'S07', steps: ['writeFailover'] },
+    { name: 'a withdrawn request is restored in maintenance mode', ...released, rule: 'S07' },
+    { name: 'a manual failover after the release is kept', ...released, request: { candidate: 'b' }, rule: 'D30' },
     {
       name: 'the requested candidate itself must have all WAL (known failure 53)',
       request,

@@ -11,7 +11,7 @@ import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../context.ts
 import { memberOf, settingsGiven, settingsWith, startJob, syncManner } from '../context.ts';
 import { dueOf } from './due.ts';
 import { LIMITS } from '../limits.ts';
-import { plannedStop } from '../server/planned-stop.ts';
+import { stopForCandidate } from '../server/planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { isStandbyClusterTerm } from '../standby-cluster/remote.ts';
 import { awaitedReplay, isPreparing, readyToStop } from '../server/rules-before-stop.ts';
@@ -106,11 +106,7 @@ function begin(ctx: Context): Ruling | undefined {
     why: `switchover to ${it.name}: stopping PostgreSQL`,
     level: 'DEBUG',
     steps: [
-      plannedStop(ctx, {
-        kind: 'stop',
-        mode: 'fast',
-        checkpointFirst: false,
-        leavesArchiver: true,
+      stopForCandidate(ctx, it.name, {
         // A manual failover names no leader, and must not wait for a proxy.
         holdsClients: it.request.leader !== undefined,
         why: `switchover to ${it.name}`,
@@ -239,6 +235,44 @@ function configureFor(ctx: Context, listed: SyncState): Required<Pick<Ruling, 's
   return { steps: [{ kind: 'applySettings', settings: settingsWith(ctx, names) }], memory: { syncNamesSet: names } };
 }
 
+/** The requested switchover from when its candidate has all WAL, until another term begins or this member stops waiting for that. */
+function committedSwitchover(ctx: Context): Switchover | undefined {
+  const { switchover } = ctx.mem;
+  if (switchover?.shutdownLsn === undefined || switchover.revision === 0) return undefined;
+  if (switchover.releasedMs === undefined)
+    return stoppedForSwitchover(ctx) === undefined || receivedBy(ctx, switchover) === undefined
+      ? undefined
+      : switchover;
+  const isLatest = ctx.view?.term.revision === switchover.term && (ctx.leader?.name ?? ctx.me) === ctx.me;
+  return isLatest && ctx.nowMs - switchover.releasedMs <= LIMITS.switchedAwayMs ? switchover : undefined;
+}
+
+/** Whether the election would leave the lock to another member or, in maintenance mode, to none. */
+function divertsElection(ctx: Context, { leader, candidate, scheduledAt }: FailoverRequest, chosen: string): boolean {
+  // Without a leader, a manual failover is the operator's way past a candidate that has failed.
+  if (leader === undefined && candidate !== undefined && ctx.leader === undefined) return false;
+  return ctx.paused ? candidate !== chosen || scheduledAt !== undefined : (candidate ?? chosen) !== chosen;
+}
+
+/**
+ * Names the candidate again if /failover has changed since PostgreSQL began to stop. The election follows that key, and a member
+ * that this leader has not checked may lack WAL: it would lose commits, or be unable to take over.
+ */
+function restoreRequest(ctx: Context): Ruling | undefined {
+  const candidate = committedSwitchover(ctx)?.candidate;
+  if (candidate === undefined || ctx.view === undefined) return undefined;
+  const { value, revision } = ctx.view.failover;
+  if (!divertsElection(ctx, value ?? {}, candidate)) return undefined;
+  const reason = `${ctx.me} has already stopped for a switchover to ${candidate}`;
+  const isAnother = value !== undefined && value.candidate !== candidate;
+  return {
+    why: `${reason}; restoring that request`,
+    steps: [{ kind: 'writeFailover', value: { leader: ctx.me, candidate }, revision }],
+    events: isAnother ? [refusedEvent(revision, HA_ERRORS.switchoverRefusedByLeader({ reason }))] : [],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
 /** The candidate has the shutdown checkpoint, so releasing the leader lock loses nothing. */
 function handOver(ctx: Context): Ruling | undefined {
   const it = stoppedForSwitchover(ctx);
@@ -363,6 +397,7 @@ export const CANCEL_SWITCHOVER_RULES: readonly Rule[] = [
 ];
 
 export const SWITCHOVER_RULES: readonly Rule[] = [
+  { id: 'S07', title: 'restore a request that was changed after PostgreSQL stopped', match: restoreRequest },
   { id: 'S08', title: 'list the members that have all WAL in /sync', match: listSuccessors },
   { id: 'S10', title: 'release the leader lock once the candidate has all WAL', match: handOver },
   { id: 'S15', title: 'wait for the candidate to receive all WAL', match: askCandidate },

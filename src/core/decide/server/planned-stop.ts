@@ -4,6 +4,8 @@ import type { Step } from '../../model/plan.ts';
 import { type Context, startJob } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 
+type Stop = Extract<Job, { kind: 'stop' }>;
+
 /** As in Patroni, `primary_stop_timeout` applies only with synchronous replication. */
 export function stopPatience({ config, primary }: Context): StopPatience {
   const isLimited = primary !== undefined && config.synchronousMode !== 'off' && config.primaryStopTimeoutMs > 0;
@@ -11,7 +13,13 @@ export function stopPatience({ config, primary }: Context): StopPatience {
   return { idleMs: LIMITS.stopMs, totalMs };
 }
 
-export function plannedStop(ctx: Context, job: Extract<Job, { kind: 'stop' }>): Step {
+export function plannedStop(ctx: Context, job: Stop): Step {
   const patience = stopPatience(ctx);
   return startJob(ctx, { ...job, patience }, patience.idleMs + patience.totalMs);
+}
+
+/** The stop of a switchover, which waits for neither the archiver nor any standby but the candidate. */
+export function stopForCandidate(ctx: Context, candidate: string, job: Pick<Stop, 'why' | 'holdsClients'>): Step {
+  const awaits = { names: [candidate], idleMs: LIMITS.handOverMs };
+  return plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, leavesArchiver: true, awaits, ...job });
 }

@@ -5,7 +5,7 @@ import type { Unfit } from '../../model/memory/server.ts';
 import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { brokenLink } from './broken-link.ts';
-import { plannedStop } from './planned-stop.ts';
+import { stopForCandidate } from './planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { betterOff, storageBarsStart, unfitOf, walFreeMiB } from './unfit.ts';
 import { jobHas } from '../../model/job-kinds.ts';
@@ -180,7 +180,7 @@ function handOver(ctx: Context): Ruling | undefined {
   };
   return {
     why: `switchover to ${candidate}: ${why}`,
-    steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, leavesArchiver: true, why })],
+    steps: [stopForCandidate(ctx, candidate, { why })],
     memory: { switchover, handOverAgainMs: ctx.nowMs + LIMITS.handOverAgainMs },
     events: [unfitEvent(ctx, { ...it, other: candidate })],
     wakeInMs: LIMITS.paceMs,

@@ -1,4 +1,5 @@
 import { JOB_KINDS } from '../../model/job-kinds.ts';
+import type { AwaitedStandbys } from '../../model/job.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { leaveSyncFirst } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
@@ -27,13 +28,20 @@ function leaveSync(ctx: Context): Ruling | undefined {
   return leaveSyncFirst(ctx, 'shutting down');
 }
 
+/** Undefined without a synchronous standby, because any replica may then have to take over. */
+function successors({ view, me }: Context): AwaitedStandbys | undefined {
+  const sync = view?.sync.value;
+  return sync?.leader === me && sync.voters.length > 0 ? { names: sync.voters } : undefined;
+}
+
 function stop(ctx: Context): Ruling | undefined {
   if (!asked(ctx) || ctx.obs.postgres.postmaster === undefined) return undefined;
   const checkpointFirst = ctx.primary !== undefined;
   const why = 'the agent is shutting down';
   // Waiting for a slow archiver would delay the release of the leader lock, and the cluster has no primary until then.
   const leavesArchiver = ctx.held !== undefined;
-  const hold = ctx.primary === undefined ? {} : ({ holdsClients: true, isForced: true } as const);
+  const hold =
+    ctx.primary === undefined ? {} : ({ holdsClients: true, isForced: true, awaits: successors(ctx) } as const);
   return {
     why: 'shutting down: stopping PostgreSQL',
     steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst, leavesArchiver, ...hold, why })],
