@@ -123,7 +123,7 @@ export function roundSummary(round: Round): string | undefined {
   const waits = nodes.flatMap(({ waitMs }) => waitMs ?? []);
   const agentless = list(round.hosts.filter(({ roles }) => !roles.includes('database')));
   return [
-    `the maintenance window updated ${list(updated)} (${packagesText(updated)})`,
+    `the maintenance window updated ${list(updated)} (${installedText(updated)})`,
     `rebooted: ${rebooted || 'none'}`,
     waits.length === 0
       ? "the clients' wait was not measured"
@@ -138,6 +138,25 @@ export function roundSummary(round: Round): string | undefined {
 
 type Packages = Pick<NodeReport, 'packages' | 'packageCount'>;
 
+/** Names once what all of these nodes have installed, and then the rest by node. A node may have held a package back. */
+function installedText(nodes: readonly (Packages & { readonly name: string })[]): string {
+  const common = nodes[0]?.packages?.filter((each) => nodes.every(({ packages }) => packages?.includes(each))) ?? [];
+  const rests = nodes.map(({ name, packages = [], packageCount = 0 }) => ({
+    name,
+    packages: packages.filter((each) => !common.includes(each)),
+    packageCount: packageCount - common.length,
+  }));
+  const [uneven, unnamed] = [
+    rests.filter(({ packages }) => packages.length > 0),
+    Math.min(...rests.map(({ packages, packageCount }) => packageCount - packages.length)),
+  ];
+  const shared = packagesText({ packages: common, packageCount: common.length + unnamed });
+  return [
+    ...(common.length > 0 || uneven.length === 0 ? [shared] : []),
+    ...uneven.map(({ name, packages }) => `on ${name}: ${packages.join(', ')}`),
+  ].join('; ');
+}
+
 /** A resumed turn installs only what is left, and may replace a version that has failed. */
 export function mergedPackages(...attempts: readonly Packages[]): Packages {
   const byName = new Map(
@@ -149,8 +168,7 @@ export function mergedPackages(...attempts: readonly Packages[]): Packages {
   };
 }
 
-export function packagesText(reports: readonly Packages[]): string {
-  const named = [...new Set(reports.flatMap(({ packages = [] }) => packages))];
-  const more = Math.max(...reports.map(({ packageCount = 0 }) => packageCount)) - named.length;
+export function packagesText({ packages: named = [], packageCount = 0 }: Packages): string {
+  const more = packageCount - named.length;
   return named.length === 0 ? 'restarts only' : `${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

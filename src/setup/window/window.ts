@@ -49,7 +49,7 @@ async function showWindow(terminal: Terminal): Promise<void> {
 
 function reportText(report: NodeReport, isOpen: boolean): string {
   const { state, packages, reason } = report;
-  return [state === 'waiting' && !isOpen ? 'skipped' : state, packages && packagesText([report]), reason]
+  return [state === 'waiting' && !isOpen ? 'skipped' : state, packages && packagesText(report), reason]
     .filter(Boolean)
     .join('; ');
 }
