@@ -55,6 +55,8 @@ export async function waitUntilHealthy(
   let mark: bigint | undefined;
   let diagnosis: Diagnosis | undefined;
   let diagnosedMs = nowMs();
+  // A member that was down during the diagnosis has no findings in it.
+  let isCurrent = false;
   const look = async (): Promise<HealthyCluster | Obstacle> => {
     advancing = undefined;
     const reading = await tryRead(check.cluster, client);
@@ -69,13 +71,16 @@ export async function waitUntilHealthy(
     const awaited = facts.members.filter((member) => whyNotReady(member, facts) !== undefined);
     advancing = progress.note(awaited, leaderLsn, nowMs());
     const found = judge(check, view, facts);
-    const isWanted = 'reason' in found ? nowMs() - diagnosedMs > DIAGNOSIS_MS : diagnosis === undefined;
+    const isWanted =
+      'reason' in found ? nowMs() - diagnosedMs > Math.min(DIAGNOSIS_MS, check.withinMs / 2) : !isCurrent;
     if (!isWanted || !memberStates(facts).some(check.isDue)) return found;
     diagnosis = await readDiagnosis(view, client);
-    // The time that doctor takes does not count against the limit.
     diagnosedMs = nowMs();
-    if (!('reason' in found)) limit.isOver(diagnosedMs, true);
-    return judge(check, view, { ...facts, ...diagnosis });
+    const judged = judge(check, view, { ...asked, ...diagnosis, behind });
+    isCurrent = 'states' in judged;
+    // For a healthy cluster, the time that doctor takes does not count against the limit.
+    limit.isOver(diagnosedMs, isCurrent || advancing !== undefined);
+    return judged;
   };
   for (let before: unknown; ; await observer.sleep(PACE_MS)) {
     const found = await look();

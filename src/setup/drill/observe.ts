@@ -30,7 +30,8 @@ export async function surveyCluster(context: UpdateContext): Promise<Survey | Ob
   const primary = nodes.find(({ name }) => name === leaderOf(health.members)?.name);
   if (health.members.some(({ role }) => role === 'standby_leader'))
     return { reason: 'it is a standby cluster, which accepts no writes', fix: 'run the drill on its source cluster' };
-  const obstacle = hostObstacle({ caution: 'drill' }, spec, health);
+  // Doctor notices a duplicate address too, but the message below names the cause.
+  const obstacle = hostObstacle({ caution: holders.length > 1 ? 'online' : 'drill' }, spec, health);
   if (obstacle !== undefined) return obstacle;
   if (primary === undefined) return { reason: 'none of its nodes is the primary', fix: ASK_DOCTOR };
   if (holders.length > 1)

@@ -5,6 +5,7 @@ import { moveEtcdLeader } from '../apply/etcd-actions.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
 import type { Executors, StepRunner } from '../apply/step-runner.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
+import { script } from '../remote/script.ts';
 import { UNITS } from '../render/layout.ts';
 import { unplannedChange } from './machine.ts';
 import { inactiveScript, outdatedScript, readHealth, REBOOT_DUE, routedScript } from './observe.ts';
@@ -16,37 +17,42 @@ type ActionOf<Kind> = Extract<UpdateAction, { readonly kind: Kind }>;
 
 const REBOOT_MS = 1_800_000;
 const LOGIN_MS = 15_000;
+/** One package name on each line. Another format would get another name. */
+const AUTO_MARKS = '/var/lib/kornak-setup/auto-marks.v1';
 
 const readOverSsh: ReadHealth = ({ context }, asksDoctor) => readHealth(context, asksDoctor);
 
 export const UPDATE_EXECUTORS: Executors<UpdateAction> & Pick<Executors, 'install'> = {
   install: (runner, { packages, packageFile }) =>
-    unmarkingOnFailure(
-      runner,
-      keepingAutoMarks(runner, packages, () => install(runner, packages, packageFile)),
-    ),
+    replacePackages(runner, packages, () => install(runner, packages, packageFile)),
   checkPackages,
   download: (runner, { packages }) => download(runner, packages),
   markReboot: (runner) => runner.change(`touch ${REBOOT_DUE}`),
   checkWithout: (runner, check) => checkWithout(runner, check, readOverSsh),
-  leaveSync: (runner, check) => unmarkingOnFailure(runner, leaveSync(runner, check, readOverSsh)),
+  leaveSync: (runner, check) => leaveSync(runner, check, readOverSsh),
   moveEtcdLeader,
   restartMember: (runner) => runner.change(restartScript(UNITS.agent), STOP_MS, UNITS.agent),
   reboot,
   waitServices,
 };
 
-/** apt marks each package that `work` names as installed by hand. "apt autoremove" would then keep old kernels and libraries forever. */
-export async function keepingAutoMarks(
+/** Runs `work`, which installs `packages`, and keeps their automatic marks. */
+export function replacePackages(
   runner: StepRunner,
   packages: readonly string[],
   work: () => Promise<void>,
 ): Promise<void> {
-  const automatic = linesOf(await runner.change('apt-mark showauto')).filter((name) =>
-    packages.some((each) => each.startsWith(`${name}=`)),
-  );
-  await work();
-  if (automatic.length > 0) await runner.change(shellCommand('apt-mark', 'auto', ...automatic));
+  return unmarkingOnFailure(runner, async () => {
+    await runner.change(
+      script('update/auto-marks.sh', AUTO_MARKS, 'save', ...packages.map((each) => each.replace(/=.*/, ''))),
+    );
+    await work();
+    await restoreAutoMarks(runner);
+  });
+}
+
+function restoreAutoMarks(runner: StepRunner): Promise<unknown> {
+  return runner.change(script('update/auto-marks.sh', AUTO_MARKS, 'restore'));
 }
 
 async function checkPackages(runner: StepRunner, { packages }: ActionOf<'checkPackages'>): Promise<void> {
@@ -71,15 +77,17 @@ async function reboot(runner: StepRunner): Promise<void> {
   });
 }
 
-function waitServices(runner: StepRunner, { units, renewed }: ActionOf<'waitServices'>): Promise<void> {
+async function waitServices(runner: StepRunner, { units, renewed }: ActionOf<'waitServices'>): Promise<void> {
+  // A turn that was interrupted at the end of its installation has none to repeat.
+  await restoreAutoMarks(runner);
   const { spec, fixed } = runner.context;
-  const script = sectionsScript({
+  const checks = sectionsScript({
     inactive: inactiveScript(units),
     outdated: outdatedScript(allPrograms(fixed['postgresql.version']), fixed),
     routed: runner.host.roles.includes('proxy') ? routedScript(spec) : 'echo yes',
   });
   return runner.until(READY_MS, async () => {
-    const section = parseSections((await runner.try(script)).stdout);
+    const section = parseSections((await runner.try(checks)).stdout);
     const [inactive] = linesOf(section('inactive'));
     const outdated = renewed.find((unit) => linesOf(section('outdated')).includes(unit));
     if (inactive !== undefined) return `${inactive} is not active`;

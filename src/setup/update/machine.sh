@@ -7,11 +7,17 @@ ls "$@"
 section installed
 dpkg-query -W -f '${Package} ${Version} ${db:Status-Want} ${db:Status-Status}\n'
 section error
-upgrade=$(apt-get --simulate --with-new-pkgs --no-install-recommends upgrade 2>&1) || tail -n 1 <<<"$upgrade"
+simulate() { apt-get --simulate --with-new-pkgs --no-install-recommends "$@" upgrade 2>&1; }
+if ! upgrade=$(simulate); then
+  { grep -m 3 '^ [^ ]* : ' <<<"$upgrade"; tail -n 1 <<<"$upgrade"; } | tr -s '\n ' ' '
+  # An interrupted installation can leave dependencies unmet, and then this lists the packages that it did not reach.
+  upgrade=$(simulate --fix-broken)
+fi
 section upgrade
 echo "$upgrade"
 section policy
-awk '$1 == "Inst" {print $2}' <<<"$upgrade" | xargs apt-cache policy base-files libc6
+# The indented lists also name the packages that apt keeps back.
+awk '$1 == "Inst" {print $2} /^  [a-z0-9][-a-z0-9+.: ]*$/' <<<"$upgrade" | xargs apt-cache policy base-files libc6
 
 section free
 df -B1 --output=avail /usr /var/cache | tail -n +2

@@ -12,6 +12,8 @@ export interface Machine {
   readonly upgrades: ReadonlyMap<string, string>;
   readonly loaded: readonly LoadedFile[];
   readonly asksForReboot: boolean;
+  /** Why apt cannot upgrade the machine as it is. */
+  readonly aptError: string | undefined;
   /** Why nothing may be installed. */
   readonly obstacle: string | undefined;
   /** Why `upgrades` lacks something that the host needs. */
@@ -55,8 +57,7 @@ export function machineOf(section: (name: string) => string, packages: Machine['
   const fullDisk =
     upgrades.length > 0 && freeBytes < FREE_BYTES.any ? '/usr or /var has less than 512 MB free' : undefined;
   const unfinished = [...packages].filter(([, { isConfigured, isHeld }]) => !isConfigured && !isHeld);
-  // Installing what is unfinished can satisfy the dependencies that apt misses.
-  const error = unfinished.length > 0 || section('error') === '' ? undefined : `apt fails: ${section('error')}`;
+  const aptError = section('error') === '' ? undefined : `apt fails: ${section('error')}`;
   return {
     packages,
     upgrades: new Map([
@@ -65,7 +66,9 @@ export function machineOf(section: (name: string) => string, packages: Machine['
     ]),
     loaded: loadedFiles(section),
     asksForReboot: section('reboot') !== '',
-    obstacle: otherRelease(packages) ?? error ?? fullDisk,
+    aptError,
+    // Installing what is unfinished can satisfy the dependencies that apt misses.
+    obstacle: otherRelease(packages) ?? (unfinished.length > 0 ? undefined : aptError) ?? fullDisk,
     omission: omitsKernel ? NO_KERNEL : undefined,
   };
 }

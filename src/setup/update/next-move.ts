@@ -15,17 +15,27 @@ export type Move =
   | { readonly kind: 'restart'; readonly role: 'primary' | 'replica' };
 
 export function nextMove(host: Host, check: HostCheck, spec: ClusterSpec, health: Health): Move {
-  const { caution, stopped, mayLead, isOutdated } = check;
-  const reason = hostObstacle({ caution, host }, spec, health)?.reason ?? hostDowntime(host, stopped, spec, health)[0];
-  const repair = isOutdated === true ? repairOf(host.name, health) : undefined;
-  if (repair !== undefined && (reason !== undefined || !mayLead)) return repair;
+  const { mayLead, isOutdated } = check;
+  const reason = whyWait(host, check, spec, health);
+  const own = health.members.find(({ name }) => name === host.name);
+  // In a healthy cluster, the planned restart comes next.
+  const isHeldUp = reason !== undefined || (own !== undefined && !mayLead && !isFollowing(own, health));
+  const repair = isOutdated === true && isHeldUp ? repairOf(host.name, health) : undefined;
+  return repair ?? plannedMove(reason, !mayLead && own === lockHolder(health), health);
+}
+
+function whyWait(host: Host, { caution, stopped }: HostCheck, spec: ClusterSpec, health: Health): string | undefined {
+  return hostObstacle({ caution, host }, spec, health)?.reason ?? hostDowntime(host, stopped, spec, health)[0];
+}
+
+function plannedMove(reason: string | undefined, mustHandOver: boolean, health: Health): Move {
   if (reason !== undefined) return { kind: 'wait', reason };
-  if (mayLead || lockHolder(health)?.name !== host.name) return { kind: 'continue' };
+  if (!mustHandOver) return { kind: 'continue' };
   return handOver(health) ?? { kind: 'wait', reason: 'it has become the primary, and no replica can take over' };
 }
 
 /**
- * How to load the new packages into a server that has become important while it runs the old ones. It may be unable to load its
+ * How to load the new packages into a server whose turn is held up while it runs the old ones. It may be unable to load its
  * libraries, so this does not wait for the rest of the cluster. It does wait for a leader, because an election may need this member.
  */
 export function repairOf(name: string, health: Health): Move | undefined {

@@ -1,4 +1,4 @@
-// The steps of a host's turn that keep PostgreSQL out of harm's way while its packages change.
+// The steps of a host's turn that keep its PostgreSQL from serving as the primary while its packages change.
 import { rm } from 'node:fs/promises';
 import { isSynchronousStandby } from '../../client/members/roles.ts';
 import { configOf, lockHolder } from '../../client/planned-work/facts.ts';
@@ -40,9 +40,9 @@ function mark(runner: StepRunner, isUpdating: boolean): Promise<void> {
 }
 
 /** Removes the marker if `work` fails, because no restart will then end it. */
-export async function unmarkingOnFailure(runner: StepRunner, work: Promise<void>): Promise<void> {
+export async function unmarkingOnFailure(runner: StepRunner, work: () => Promise<void>): Promise<void> {
   try {
-    await work;
+    await work();
   } catch (error) {
     await mark(runner, false).catch((cause: unknown) =>
       runner.context.warn(`${runner.host.name} may be chosen last in a failover for up to an hour: ${reasonOf(cause)}`),
@@ -79,28 +79,38 @@ export function checkWithout(runner: StepRunner, check: HostCheck, read: ReadHea
   });
 }
 
-/** Asks the leader for another synchronous standby, and waits for that if a spare streams. A failover meanwhile repeats the `check`. */
-export async function leaveSync(runner: StepRunner, check: HostCheck, read: ReadHealth): Promise<void> {
-  const { host, context } = runner;
-  await mark(runner, true);
-  const startMs = performance.now();
-  const now = { mayInstall: true };
-  await runner.until(Infinity, async () => {
-    const health = await read(runner, false);
-    now.mayInstall = nextMove(host, check, context.spec, health).kind === 'continue';
-    if (!now.mayInstall || !isReplaceable(host.name, health)) return undefined;
-    if (performance.now() - startMs < 2 * configOf(health).loopWaitMs + LEAVE_MS) return 'it is still in /sync';
-    context.warn(`${host.name} stays a synchronous standby during its update, as it does with an agent before 0.7.0`);
-    return undefined;
+/** Has the leader choose another synchronous standby. If the cluster gets into trouble meanwhile, it repeats the `check`. */
+export function leaveSync(runner: StepRunner, check: HostCheck, read: ReadHealth): Promise<void> {
+  return unmarkingOnFailure(runner, async () => {
+    for (let tries = 0; tries <= MOVES_MAX; tries += 1) {
+      await mark(runner, true);
+      if (await awaitReplacement(runner, check, read)) return;
+      await mark(runner, false);
+      await checkWithout(runner, check, read);
+    }
+    await runner.fail('the cluster does not stay healthy for long enough');
   });
-  if (now.mayInstall) return;
-  await mark(runner, false);
-  await checkWithout(runner, check, read);
-  await mark(runner, true);
 }
 
-/** Whether the member is a synchronous standby whose place a spare can take. In quorum mode, the spares are in /sync already. */
-export function isReplaceable(name: string, health: Health): boolean {
+/** Waits while a spare could take the member's place in /sync. Returns whether the `check` still passes. */
+async function awaitReplacement(runner: StepRunner, check: HostCheck, read: ReadHealth): Promise<boolean> {
+  const { host, context } = runner;
+  const startMs = performance.now();
+  let mayInstall = false;
+  await runner.until(READY_MS, async () => {
+    const health = await read(runner, false);
+    mayInstall = nextMove(host, check, context.spec, health).kind === 'continue';
+    if (!mayInstall || !isReplaceable(host.name, health)) return undefined;
+    const limitMs = Math.min(2 * configOf(health).loopWaitMs + LEAVE_MS, READY_MS / 2);
+    if (performance.now() - startMs < limitMs) return 'it is still in /sync';
+    context.warn(`${host.name} stays a synchronous standby during its update; its agent may be older than 0.7.0`);
+    return undefined;
+  });
+  return mayInstall;
+}
+
+/** Whether the member is a synchronous standby whose place a spare can take. */
+function isReplaceable(name: string, health: Health): boolean {
   const leader = lockHolder(health)?.name;
   const others = successorsOf(health).filter(
     (member) =>
@@ -108,7 +118,6 @@ export function isReplaceable(name: string, health: Health): boolean {
       (member.data.tags?.['replicatefrom'] ?? leader) === leader &&
       whyNotReady(member, health) === undefined,
   );
-  const { synchronousMode, synchronousNodeCount } = configOf(health);
   const isListed = health.members.some((member) => member.name === name && isSynchronousStandby(member));
-  return isListed && synchronousMode === 'on' && others.length >= synchronousNodeCount;
+  return isListed && others.length >= configOf(health).synchronousNodeCount;
 }

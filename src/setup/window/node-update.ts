@@ -17,14 +17,14 @@ import { runningVersion } from '../plan/major-upgrade.ts';
 import { type Action, type Step, stepsOf } from '../plan/step.ts';
 import { script } from '../remote/script.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
-import { keepingAutoMarks, UPDATE_EXECUTORS } from '../update/actions.ts';
+import { replacePackages, UPDATE_EXECUTORS } from '../update/actions.ts';
 import { type Health, hostObstacle } from '../update/host-verdict.ts';
 import { withExtensions } from '../update/machine.ts';
 import { repairOf } from '../update/next-move.ts';
 import { readMachine, readSoftware } from '../update/observe.ts';
 import { allPrograms } from '../update/packages.ts';
 import { planUpdate, type UpdateInput } from '../update/plan.ts';
-import { checkWithout, leaveSync, type ReadHealth, unmarkingOnFailure } from '../update/turn.ts';
+import { checkWithout, leaveSync, type ReadHealth } from '../update/turn.ts';
 import { switchoverObstacle } from './losses.ts';
 import { type NodeContext, ownPoolFault, readNodeHealth } from './observe.ts';
 import type { FixedVersions } from './round.ts';
@@ -125,9 +125,10 @@ export class NodeUpdate {
     if (seen.facts.files.has(PATHS.adoption) || (runningVersion({ hosts: [seen], leaving: [] }) ?? major) !== major)
       return waiting('an adoption or a major upgrade has yet to be finished with "kornakctl setup apply"');
     const software = await readSoftware(seen, allPrograms(major), context);
-    const machine = limitVersions(await readMachine(seen, context), fixed);
+    const offered = await readMachine(seen, context);
+    const machine = limitVersions(offered, fixed);
     const programs = withExtensions(allPrograms(major), [...machine.packages.keys()], major);
-    const reason = machine.obstacle ?? missingVersion(machine, programs, fixed);
+    const reason = machine.obstacle ?? missingVersion(offered, programs, fixed);
     if (reason !== undefined) return waiting(reason);
     return { host: { ...seen, machine, software: { ...software, packages: machine.packages } }, programs };
   }
@@ -154,7 +155,7 @@ export class NodeUpdate {
   #executors(beforeReboot: () => Promise<void>): Partial<Executors> {
     const read: ReadHealth = (_, asksDoctor) => readNodeHealth(this.#context, asksDoctor);
     return {
-      leaveSync: (runner, step) => unmarkingOnFailure(runner, leaveSync(runner, step, read)),
+      leaveSync: (runner, step) => leaveSync(runner, step, read),
       checkWithout: async (runner, step) => {
         const other = (): Promise<string | undefined> => overridingOperation().catch(reasonOf);
         const check = (): Promise<void> => checkWithout(runner, step, read);
@@ -163,10 +164,7 @@ export class NodeUpdate {
       },
       // New package lists could make apt do something else than what was checked.
       install: (runner, { packages }) =>
-        unmarkingOnFailure(
-          runner,
-          keepingAutoMarks(runner, packages, () => runApt(runner, [script('apply/apt.sh', 'install', ...packages)])),
-        ),
+        replacePackages(runner, packages, () => runApt(runner, [script('apply/apt.sh', 'install', ...packages)])),
       async reboot(runner, step) {
         await beforeReboot();
         await UPDATE_EXECUTORS.reboot(runner, step);

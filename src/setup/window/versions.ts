@@ -26,21 +26,30 @@ export function limitVersions(machine: Machine, fixed: FixedVersions['packages']
   return { ...machine, packages, upgrades };
 }
 
-/** Says which of the cluster's programs would stay behind the first node's. A hold is the operator's choice. */
+/** Says which of the cluster's programs would stay behind the first node's, and why. A hold is the operator's choice. */
 export function missingVersion(
-  { packages, upgrades }: Machine,
+  offered: Machine,
   programs: readonly Program[],
   fixed: FixedVersions['packages'] = {},
 ): string | undefined {
+  const { packages, upgrades } = limitVersions(offered, fixed);
   // A rebuild for one architecture has a suffix of its own.
   const sourceOf = (version: string): string => version.replace(/\+b\d+$/, '');
   const free = programs.filter((program) => !program.packages.some((name) => packages.get(name)?.isHeld));
   for (const name of free.flatMap((program) => program.packages)) {
     const [wanted, reached] = [fixed[name], upgrades.get(name) ?? packages.get(name)?.installed];
     if (wanted !== undefined && reached !== undefined && compareVersions(reached, sourceOf(wanted)) < 0)
-      return `apt does not offer ${name} ${wanted}, which the first node has`;
+      return `cannot install ${name} ${wanted}, which the first node has: ${whyUnavailable(name, wanted, offered)}`;
   }
   return undefined;
+}
+
+function whyUnavailable(name: string, version: string, { packages, upgrades, aptError }: Machine): string {
+  if (aptError !== undefined) return aptError;
+  if (packages.get(name)?.available.includes(version) !== true) return 'apt does not offer that version';
+  return upgrades.has(name)
+    ? 'the window does not change its minor version'
+    : `apt keeps it back ("apt-get --simulate install ${name}=${version}" shows why)`;
 }
 
 /**

@@ -117,7 +117,7 @@ describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 },
     expect(await openWindow()).toMatch(new RegExp(`pg${replica}.*Automatic-Reboot`));
     await down.run('systemctl stop kornak; touch /run/join; systemctl start kornak-update');
     await slowly('a node refuses', async () =>
-      (await states()).some((each) => each?.report.reason?.includes('streaming')),
+      (await states()).some((each) => each?.report.reason?.includes(`pg${replica} is `)),
     );
     const records = await turns(1);
     await down.run('systemctl start kornak');

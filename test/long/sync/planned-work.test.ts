@@ -1,6 +1,11 @@
-import { expect, test } from 'vitest';
+import { rm } from 'node:fs/promises';
+import { expect, onTestFinished, test } from 'vitest';
 import { currentRevision, keyHistory } from '../../../lab/etcd/queries.ts';
 import { decodeSync } from '../../../src/core/layout/sync-key.ts';
+import { UPDATE_MARKER } from '../../../src/postgres/fitness/update-marker.ts';
+import { MARK_UPDATE } from '../../../src/setup/update/turn.ts';
+import { deadlineIn } from '../../../src/system/deadline.ts';
+import { PROCESS_CLOCK } from '../../../src/system/process-clock.ts';
 import { LONG_LEASE, ownCluster, startMembers, startWriter } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { patchConfig, retag, syncKey } from '../../support/sync-cluster.ts';
@@ -58,3 +63,31 @@ test('planned work never empties /sync while a spare replica streams', async () 
   await writer.stop();
   expect(await writer.lost(), LOST_COMMIT).toEqual([]);
 });
+
+test.runIf(process.getuid?.() === 0)(
+  'a standby stays out of /sync from its update to its restart, unless it is needed',
+  async () => {
+    const cluster = await ownCluster({ dcs: { loop_wait: 2, synchronous_mode: true, kornak: LONG_LEASE } });
+    onTestFinished(() => rm(UPDATE_MARKER, { force: true }));
+    await startMembers(cluster);
+    const writer = await startWriter(cluster);
+    const [voter, spare] = await settledReplicas(cluster, 1);
+    const only = ({ name }: TestMember) =>
+      until(`/sync lists only ${name}`, async () => (await votersOf(cluster)).join() === name);
+    const update = async (): Promise<void> => {
+      const context = { deadline: deadlineIn(PROCESS_CLOCK, 10_000), progress: () => undefined };
+      await MARK_UPDATE.run({ dataDir: voter.dataDir, isUpdating: true }, context);
+      await only(spare);
+    };
+    await update();
+    await patchConfig(await cluster.streaming(), { synchronous_mode: 'quorum' });
+    expect(await cluster.ctl('restart', cluster.scope, voter.name, '--force')).toMatchObject({ code: 0 });
+    await settledReplicas(cluster, 2);
+    await update();
+    await spare.killNode();
+    await only(voter);
+    await writer.acknowledges();
+    await writer.stop();
+    expect(await writer.lost(), LOST_COMMIT).toEqual([]);
+  },
+);

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
 import type { Dcs } from '../../../src/client/client.ts';
-import { planRollingRestart, runRollingRestart } from '../../../src/client/operations/rolling-restart.ts';
+import {
+  planRollingRestart,
+  reviewRollingRestart,
+  runRollingRestart,
+} from '../../../src/client/operations/rolling-restart.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
@@ -87,4 +91,35 @@ test('a run that Kornak 0.2 began is resumed, and its key is deleted', async () 
     deleteRolling: (_, revision) => Promise.resolve(void deleted.push(revision)),
   });
   expect([restarts(), deleted]).toEqual([[1, 1, 0], [7]]);
+});
+
+function reporting(cluster: MockCluster, condition: string, member: string, lasts = () => true): void {
+  const finding = { condition, member, severity: 'critical', summary: `${condition} on ${member}` };
+  cluster.routes['GET /kornak/monitor/doctor'] = () => ({ findings: lasts() ? [finding] : [] });
+}
+
+test('with a damaged replica, it warns, and names the good one as the successor', async () => {
+  const { cluster, roll, session } = aCluster();
+  reporting(cluster, 'checksum_failure', 'pg3');
+  const { view } = await session.dcs.read('shop');
+  const plan = planRollingRestart('shop', view, { isPending: false, resumes: false, withinMs: 1 });
+  expect(await reviewRollingRestart(plan, session)).toMatchObject([{ message: 'checksum_failure on pg3' }]);
+  await roll();
+  expect(cluster.calls.find(({ url }) => url.endsWith('/switchover'))?.body).toMatchObject({ candidate: 'pg2' });
+});
+
+test('no member restarts while PostgreSQL could not start again', async () => {
+  const { cluster, roll, restarts } = aCluster();
+  reporting(cluster, 'hba_invalid', 'pg2');
+  await expect(roll()).rejects.toMatchObject(failure(CTL_ERRORS.rollingNotHealthy));
+  expect(restarts()).toEqual([0, 0, 0]);
+});
+
+test('a replica that an update keeps from streaming restarts first, instead of being awaited', async () => {
+  const { cluster, roll, restarts } = aCluster(({ members: { pg2 } }) => pg2.restarts > 0 && (pg2.upstream = 'pg1'));
+  cluster.members.pg2.upstream = undefined;
+  reporting(cluster, 'library_unloadable', 'pg2', () => cluster.members.pg2.restarts === 0);
+  await roll();
+  expect(restarts()).toEqual([1, 1, 1]);
+  expect(cluster.calls.find(({ method }) => method === 'POST')?.url).toContain('pg2');
 });

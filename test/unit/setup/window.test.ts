@@ -8,6 +8,7 @@ import { type Machine, unplannedChange, withExtensions } from '../../../src/setu
 import { parseMachine, parseSoftware } from '../../../src/setup/update/observe.ts';
 import { allPrograms } from '../../../src/setup/update/packages.ts';
 import { planUpdate } from '../../../src/setup/update/plan.ts';
+import { roundSummary } from '../../../src/setup/window/round.ts';
 import { limitVersions, missingVersion, versionsAfter } from '../../../src/setup/window/versions.ts';
 import { blueprintOf, planFor, refusalOf, running, specOf, titlesOf, withFacts } from './fixtures.ts';
 import { healthOf } from './health.ts';
@@ -140,8 +141,7 @@ describe('the versions of a window', () => {
 
   it('follow the first node, but never downwards', () => {
     expect(['3', '2', '1'].map((a) => chosen({ a })['a'])).toEqual(['3', undefined, undefined]);
-    const missing = (haproxy: string) =>
-      missingVersion(limitVersions(machine, { haproxy }), allPrograms(15), { haproxy });
+    const missing = (haproxy: string) => missingVersion(machine, allPrograms(15), { haproxy });
     expect(['2', '4', '3', '3+b1', '0'].map((version) => missing(version) !== undefined)).toEqual([
       true,
       true,
@@ -149,6 +149,25 @@ describe('the versions of a window', () => {
       false,
       false,
     ]);
+  });
+
+  it.each<[string, Record<string, string>]>([
+    ['apt does not offer', {}],
+    ['apt keeps it back', { policy: 'haproxy:\n  Candidate: 2\n     2 500' }],
+    ['Unmet dependencies', { installed: 'haproxy 1 install unpacked', error: 'E: Unmet dependencies' }],
+  ])('that a node cannot reach are explained: %s', (cause, sections) => {
+    const behind = machineWith({}, { installed: 'haproxy 1 install installed', ...sections });
+    expect(missingVersion(behind, allPrograms(15), { haproxy: '2' })).toContain(cause);
+  });
+
+  it('are reported only for the nodes that have installed them', () => {
+    const reportOf = (...packages: string[]) =>
+      ({ version: 1, round: 'r', release: 'd', state: 'updated', packages, packageCount: packages.length }) as const;
+    const state = { version: 1, isClosed: true, report: reportOf('vim 2') } as const;
+    const reports = new Map(Object.entries({ n2: reportOf('libc6 2', 'vim 2'), n3: reportOf('vim 2') }));
+    expect(roundSummary({ name: 'n1', hosts: specOf([1, 2, 3]).hosts, state, reports })).toContain(
+      'updated n1, n2, n3 (vim 2; on n2: libc6 2);',
+    );
   });
 
   it("limit only the cluster's programs if the first node holds a package or is behind", () => {

@@ -1,0 +1,23 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { updateMarkerText, UpdateMarkerWatch } from '../../../src/postgres/fitness/update-marker.ts';
+
+it.each([
+  ['is removed', undefined],
+  ['is over an hour old', updateMarkerText(7, Date.now() - 3_600_001)],
+  ['has another version', updateMarkerText(7, Date.now()).replace('"version":1', '"version":2')],
+  ['is cut short', '{"version":1'],
+])('the marker of an update is a concern for one postmaster, until it %s', async (_, text) => {
+  const dir = await mkdtemp(join(tmpdir(), 'kornak-marker-'));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  const [path, onChange] = [join(dir, 'marker'), vi.fn()];
+  const watch = new UpdateMarkerWatch(onChange, path);
+  await writeFile(path, updateMarkerText(7, Date.now()));
+  await expect.poll(() => watch.consider(7), { timeout: 5_000 }).toMatchObject([{ kind: 'library' }]);
+  expect([watch.consider(8), watch.consider(undefined)]).toEqual([[], []]);
+  await (text === undefined ? rm(path) : writeFile(path, text));
+  await expect.poll(() => watch.consider(7), { timeout: 5_000 }).toEqual([]);
+  expect(onChange).toHaveBeenCalledTimes(2);
+});
