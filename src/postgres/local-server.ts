@@ -104,7 +104,11 @@ export class LocalServer implements Postgres {
     this.#postmaster = new Postmaster(options, () => this.#notifyOutside('stop', 'the postmaster exited'));
     this.#receivers = new ReceiverWatch(options.clock, () => this.#notifyOutside('cutOff', 'the WAL receiver exited'));
     const onLost = (): void => this.#notify('the connection to the server was lost');
-    this.#configuration = new ConfigurationFiles(options, () => this.collations.rejectedRoles);
+    this.#configuration = new ConfigurationFiles(
+      options,
+      () => this.collations.rejectedRoles,
+      () => this.collations.isElected,
+    );
     this.#reader = new StatusReader(options, this.#configuration, this.#receivers, onLost);
     this.#catchUp = new CatchUpWatch(options.clock, this.#reader, () => this.#notify('a standby caught up'));
     this.#directory = new DataDirectoryReader(options);

@@ -18,6 +18,7 @@ import { SWITCH_CAPABILITY } from '../model/cluster-switch.ts';
 import { uncheckedReportOf, walReportOf } from './wal/wal-state.ts';
 import type { WalReport } from '../model/wal-report.ts';
 import { DAMAGE_CAPABILITY, FITNESS_CAPABILITY } from '../model/fitness.ts';
+import { STOPS_WORKERS_CAPABILITY } from '../model/collation-gate.ts';
 import { fitnessReport } from './server/own-fitness.ts';
 import { REPORTS_SLOTS } from '../model/logical-slot.ts';
 import { ASYNC_CANDIDATE_CAPABILITY } from '../operations/leader-change.ts';
@@ -37,6 +38,7 @@ const CAPABILITIES = {
     'handover',
     SWITCH_CAPABILITY,
     FITNESS_CAPABILITY,
+    STOPS_WORKERS_CAPABILITY,
     DAMAGE_CAPABILITY,
     REPORTS_SLOTS,
     ASYNC_CANDIDATE_CAPABILITY,

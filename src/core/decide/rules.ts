@@ -13,6 +13,7 @@ import { BACKOFF_RULES, NEVER_LEAD_RULES, OUTAGE_RULES, RACE_RULES } from './fai
 import { VACANT_RULES } from './failover/rules-vacant.ts';
 import { LEADING_RULES } from './leader/rules-leading.ts';
 import { FENCE_RULES } from './lease/rules-fence.ts';
+import { COLLATION_GATE_RULES } from './lease/rules-collation-gate.ts';
 import { OWN_KEY_RULES } from './lease/rules-own-key.ts';
 import { MAKE_WAY, RESIZE_LEASE } from './lease/rules-upgrade.ts';
 import { WATCHDOG_REST_RULES, WATCHDOG_RULES } from './lease/rules-watchdog.ts';
@@ -81,6 +82,7 @@ const DEFINED: readonly Rule[] = [
   LEADING_RULES,
   FENCE_RULES,
   OWN_KEY_RULES,
+  COLLATION_GATE_RULES,
   MAKE_WAY,
   RESIZE_LEASE,
   WATCHDOG_REST_RULES,

@@ -1,5 +1,7 @@
 // Why a cluster has no primary and what ends the outage, as far as the keys in etcd show. Used by the log and by kornakctl.
 import { type Contender, contenders } from '../election/contenders.ts';
+import { reindexBar } from '../election/reindex-bar.ts';
+import { concernText } from '../model/fitness.ts';
 import { holdsEverything } from '../election/remembered.ts';
 import { unguardedLeaderOf } from '../election/unguarded.ts';
 import { containsName, unionOf } from '../election/union.ts';
@@ -31,7 +33,7 @@ export function whyNoPrimary(view: ClusterView): NoPrimary | undefined {
     restoring(view) ??
     uninitialized(view, name) ??
     suspended(view, name) ??
-    (best ? waiting(view, best) : noCandidate(view, field, name))
+    (best ? waiting(view, best) : (awaitingRebuild(view, field) ?? noCandidate(view, field, name)))
   );
 }
 
@@ -98,6 +100,21 @@ function mostAdvanced(view: ClusterView, field: readonly Contender[]): string | 
       : [];
   });
   return possible.toSorted((a, b) => comparePositions(b.position, a.position))[0]?.name;
+}
+
+/** Only the rebuild keeps a member from leading. Notifications show the reason alone, so it includes the command. */
+function awaitingRebuild(view: ClusterView, field: readonly Contender[]): NoPrimary | undefined {
+  const keyOf = (name: string) => view.members.find((member) => member.name === name)?.data;
+  const gated = field.filter(
+    ({ name, bars }) => bars.length === 1 && reindexBar(view, name, keyOf(name)) !== undefined,
+  );
+  const name = mostAdvanced(view, gated);
+  if (name === undefined) return undefined;
+  const isSafe = view.sync.value.quorum === 0 && containsName(unionOf(view), name);
+  return {
+    reason: `${name} has another collation library, and takes over only if you ${failover(name)} (${concernText(keyOf(name), 'reindex')})`,
+    hint: `start ${view.term.value?.name ?? 'the last leader'}, or ${failover(name)}${isSafe ? '' : ' to accept possible data loss'}; applications then wait until the indexes are rebuilt`,
+  };
 }
 
 function noCandidate(view: ClusterView, field: readonly Contender[], fallback: string | undefined): NoPrimary {

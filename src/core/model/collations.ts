@@ -23,6 +23,8 @@ export interface CollationFindings {
   readonly used: readonly CollationVersion[];
   /** Every database has been read. */
   readonly isComplete: boolean;
+  /** An index or a partition key depends on a library that has changed. It is assumed while unknown. */
+  readonly isAffected?: boolean | undefined;
 }
 
 /** What the rest of the cluster contributes. */
@@ -35,12 +37,16 @@ export interface CollationContext {
     | undefined;
   /** Another member could lead without a rebuild. */
   readonly hasSuccessor: boolean;
+  /** Set while this member holds the leader lock. */
+  readonly ownTerm?: number | undefined;
 }
 
 /** What a member remembers across restarts. */
 export interface CollationMemory {
   readonly major: number;
   readonly needsReindex: boolean;
+  /** The data was written with another library, whether or not an object depends on it. */
+  readonly hasNewLibrary?: boolean | undefined;
   /** Those whose change would require a rebuild. Setup's hook for apt reads this too. */
   readonly providers: readonly Provider[];
   /** Its libraries when it last needed no rebuild. */
@@ -87,14 +93,31 @@ export function judgeCollations(
   role: CollationRole,
 ): CollationMemory {
   const known = withPrimary(memoryFor(found.major, before), found, context, role);
-  const needsReindex = context.isEnabled && requiresRebuild(known, found, context, role);
+  const isNew = context.isEnabled && isLibraryNew(known, found, context, role);
+  const needsReindex = isNew && !maySkipRebuild(known, found, role);
   if (!needsReindex && !found.isComplete) return known;
   const current = changesIn(found);
   const others = known.changes.filter((change) => !current.includes(change));
-  const judged = { ...known, needsReindex, providers: context.isEnabled ? providersOf(found.used) : [] };
-  if (needsReindex) return { ...judged, changes: [...others, ...current].slice(-CHANGES_MAX) };
-  const asPrimary = role === 'standby' ? {} : { primary: undefined, wasPrimary: true };
-  return { ...judged, ...asPrimary, own: found.libraries, changes: others };
+  const changes = isNew ? [...others, ...current].slice(-CHANGES_MAX) : others;
+  const providers = context.isEnabled ? providersOf(found.used) : [];
+  const judged = { ...known, needsReindex, hasNewLibrary: isNew, providers, changes };
+  if (role === 'standby' || needsReindex) return isNew ? judged : { ...judged, own: found.libraries };
+  return { ...judged, primary: undefined, wasPrimary: true, own: found.libraries };
+}
+
+/** A primary that is closed already opens through the rebuild, even an empty one. One that serves only has to record the versions. */
+function maySkipRebuild(known: CollationMemory, found: CollationFindings, role: CollationRole): boolean {
+  if (found.used.some(isMarked) || (role === 'primary' && known.needsReindex)) return false;
+  return role === 'serving' || found.isAffected === false;
+}
+
+/** Those that differ from the catalogs or from the last writer, even if no collation of theirs is known to be in use. */
+export function newProviders(
+  { primary, own }: CollationMemory,
+  { used, libraries }: CollationFindings,
+): readonly Provider[] {
+  const changed = providersOf(used.filter(isChanged));
+  return PROVIDERS.filter((each) => changed.includes(each) || differIn([each], libraries, primary ?? own));
 }
 
 /** A major upgrade rebuilds indexes by itself, so the libraries of another version do not count. */
@@ -119,7 +142,7 @@ function withPrimary(
 }
 
 /** An outdated version in the catalogs is not enough: many clusters have rebuilt their indexes, and never recorded it. */
-function requiresRebuild(
+function isLibraryNew(
   known: CollationMemory,
   found: CollationFindings,
   { primary, isPaused }: CollationContext,
@@ -127,19 +150,29 @@ function requiresRebuild(
 ): boolean {
   const { used, libraries } = found;
   if (used.some(isMarked)) return true;
+  if (role === 'serving') return known.hasNewLibrary === true && used.some(isChanged);
   // In maintenance mode, an operator has started this primary, and it has been open since.
-  if (role === 'serving' || (role === 'primary' && isPaused === true && !known.needsReindex)) return false;
+  if (role === 'primary' && isPaused === true && !isOutdated(known)) return false;
   // A standby's catalogs may not show yet that the primary has begun to rebuild.
   if (role === 'standby' && differIn(providersOf(used), libraries, known.primary)) return true;
   if (role === 'standby' && isAcceptedBy(primary, known)) return false;
-  if (differIn(providersOf(used.filter(isChanged)), libraries, known.primary ?? known.own)) return true;
+  return isChangeNew(known, found);
+}
+
+/** The catalogs differ because of a change that this member has seen. */
+function isChangeNew(known: CollationMemory, found: CollationFindings): boolean {
+  if (differIn(providersOf(found.used.filter(isChanged)), found.libraries, known.primary ?? known.own)) return true;
   return changesIn(found).some((change) => known.changes.includes(change));
 }
 
 /** A standby may notice an outdated version before its primary does, as in a new database from template0. */
-function isAcceptedBy(primary: CollationContext['primary'], { needsReindex }: CollationMemory): boolean {
-  if (primary?.state === 'matching') return primary.libraries !== undefined && !needsReindex;
+function isAcceptedBy(primary: CollationContext['primary'], known: CollationMemory): boolean {
+  if (primary?.state === 'matching') return primary.libraries !== undefined && !isOutdated(known);
   return primary?.state === 'mismatched';
+}
+
+function isOutdated({ needsReindex, hasNewLibrary }: CollationMemory): boolean {
+  return needsReindex || hasNewLibrary === true;
 }
 
 function changesIn({ major, used }: CollationFindings): readonly string[] {

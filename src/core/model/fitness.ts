@@ -1,6 +1,7 @@
 // Whether a member could serve as the primary, apart from its WAL position and its tags (docs/adr/0054-fitness-to-lead.md).
 import type { UnfitKind } from './health.ts';
 import type { Upstream } from './local-postgres.ts';
+import type { GateStep } from './collation-gate.ts';
 import type { SortLibraries } from './collations.ts';
 
 /** The member publishes its concerns, and ranks candidates by theirs. */
@@ -72,10 +73,11 @@ export interface LocalFitness {
   readonly refusedLogins: readonly RefusedLogin[];
   /** On a primary, once it writes indexes with them. */
   readonly sortLibraries?: SortLibraries | undefined;
-  /** One that is enabled. It would write even to a closed primary. */
+  /** One that is enabled. It would write to a closed primary whose agent is older than 0.7.0. */
   readonly subscription?: string | undefined;
   /** Another primary would save the cluster a rebuild that cannot begin, or that no operator has asked for. */
   readonly prefersHandover?: boolean;
+  readonly gate?: GateStep | undefined;
 }
 
 /** The part of a member's key that the answer is based on. */

@@ -1,4 +1,6 @@
 // Keeps applications out of a primary whose indexes are being rebuilt. A session can override a read-only default, but not pg_hba.conf.
+import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import { title } from '../../system/process-table.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import type { PostgresOptions } from '../options.ts';
 import type { Sql } from '../sql/sql-connection.ts';
@@ -7,6 +9,24 @@ const BEGIN = '# Kornak rejects these roles until it has rebuilt the indexes on 
 const END = '# End of the rejected roles.';
 /** pg_hba.conf cannot quote these names. A leading slash starts a regular expression. */
 const UNQUOTABLE = /^\/|[\r\n]/;
+
+/**
+ * These keep subscriptions and schedulers from starting. A hot standby cannot lower max_worker_processes, which would stop them all.
+ * pg_cron runs one job even with cron.max_running_jobs = 0, so it gets a database that has no jobs.
+ */
+const NO_WORKERS = {
+  max_logical_replication_workers: '0',
+  'cron.database_name': 'template1',
+  'timescaledb.max_background_workers': '0',
+  'pg_partman_bgw.dbname': '',
+};
+export const CLOSED_PARAMETERS = { default_transaction_read_only: 'on', ...NO_WORKERS };
+/** The command line also overrides ALTER SYSTEM. */
+export const NO_WORKERS_ARGUMENTS = Object.entries(NO_WORKERS).map(([name, value]) => `--${name}=${value}`);
+
+export function areWorkersStopped({ pid }: PostmasterId): boolean {
+  return title(pid).includes(NO_WORKERS_ARGUMENTS.join(' '));
+}
 
 /** The rules name the other roles, so they can never lock the agent out. */
 function ownRoles({ superuser, replication, rewind = superuser }: PostgresOptions): string[] {

@@ -5,11 +5,16 @@ import {
   hasChangedOn,
   isMarked,
   judgeCollations,
+  newProviders,
   PROVIDERS,
 } from '../../core/model/collations.ts';
+import { gateStep, type GateStep } from '../../core/model/collation-gate.ts';
+import type { PostmasterId, SqlStatus, StandbyStatus } from '../../core/model/local-postgres.ts';
+import { sizeText } from '../../core/model/units.ts';
 import type { Concern, LocalFitness } from '../../core/model/fitness.ts';
 import { REPLICATION_ERRORS } from '../../errors/replication.ts';
 import type { Deadline } from '../../system/deadline.ts';
+import { isSameProcess } from '../../system/process-table.ts';
 import { askProgram } from '../../system/run-program.ts';
 import { directoryVersion } from '../data/data-directory.ts';
 import type { CompatibilityWatch, Findings } from '../fitness/compatibility-watch.ts';
@@ -18,11 +23,14 @@ import { reasonOf } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
 import { withHint } from '../problems.ts';
 import { type CollationRecord, readCollationRecord, writeCollationRecord } from './collation-record.ts';
-import { rebuildIndexes } from './rebuild.ts';
+import { areWorkersStopped } from './closed-primary.ts';
+import { PromotionCheck } from './promotion-check.ts';
+import { acceptVersions, rebuildIndexes } from './rebuild.ts';
+import { RebuildAttempts } from './rebuild-attempts.ts';
+import { Survey } from './survey.ts';
 
-const RETRY_MS = 10_000;
-/** Each change of the progress is a write to etcd. */
-const PROGRESS_MS = 5_000;
+/** How long a rebuilt primary stays closed for the restart that starts its workers. That needs etcd, for example. */
+const OPENING_MS = 10_000;
 /** How long a primary that was upgraded in place waits for a matching member to take over. */
 const HANDOVER_MS = 60_000;
 
@@ -30,6 +38,8 @@ const HANDOVER_MS = 60_000;
 export class CollationProtection {
   readonly #options: PostgresOptions;
   readonly #watch: CompatibilityWatch;
+  readonly #survey: Survey;
+  readonly #attempts: RebuildAttempts;
   #record: CollationRecord | undefined;
   #saved: CollationRecord | undefined;
   #isSaving = false;
@@ -39,15 +49,20 @@ export class CollationProtection {
   #isPrimary = false;
   #isServing = false;
   #closedSinceMs: number | undefined;
-  #running: AbortController | undefined;
-  #retryMs = 0;
-  /** Set once a rebuild has begun on this primary. */
-  #progress: string | undefined;
-  #failure: string | undefined;
+  #clearedMs = -Infinity;
+  #promotion: PromotionCheck | undefined;
+  #server: { readonly postmaster: PostmasterId; readonly areWorkersStopped: boolean } | undefined;
+  /** What getconf said before the last start. */
+  #libc: string | undefined;
 
-  constructor(options: PostgresOptions, watch: CompatibilityWatch) {
+  constructor(options: PostgresOptions, watch: CompatibilityWatch, onChange: () => void) {
     this.#options = options;
     this.#watch = watch;
+    this.#attempts = new RebuildAttempts(options, () => watch.readAgain());
+    this.#survey = new Survey(options, () => {
+      this.#judged = undefined;
+      onChange();
+    });
     this.#record = readCollationRecord(options);
     this.#saved = this.#record;
   }
@@ -57,23 +72,45 @@ export class CollationProtection {
     return this.#record?.needsReindex === true && this.#context?.isEnabled !== false ? this.#record.roles : undefined;
   }
 
+  /** This member holds the leader lock. */
+  get isElected(): boolean {
+    return this.#context?.ownTerm !== undefined;
+  }
+
+  get hasNewLibrary(): boolean {
+    return this.#record?.hasNewLibrary === true;
+  }
+
+  /** Applications that were let in now would lose their connections in the restart. */
+  get awaitsRestart(): boolean {
+    return this.#step() === 'startWorkers' && this.#options.clock.bootMs() - this.#clearedMs < OPENING_MS;
+  }
+
   /** Adds the need for a rebuild to the other concerns. */
-  report(concerns: readonly Concern[]): Pick<LocalFitness, 'concerns' | 'sortLibraries' | 'prefersHandover'> {
-    if (this.rejectedRoles === undefined)
-      return { concerns, sortLibraries: this.#isServing ? this.#record?.own : undefined };
-    const cause = concerns.find(({ kind }) => kind === 'collation')?.detail ?? 'the collation library has changed';
-    const detail = this.#failure ?? this.#progress ?? cause;
+  report(concerns: readonly Concern[]): Pick<LocalFitness, 'concerns' | 'sortLibraries' | 'prefersHandover' | 'gate'> {
+    const { progress, failure } = this.#attempts;
+    const gate = this.#step();
+    if (this.rejectedRoles !== undefined)
+      return {
+        concerns: [...concerns, { kind: 'reindex', detail: failure ?? progress ?? this.#sizeText() }],
+        sortLibraries: progress === undefined ? undefined : this.#watch.findings?.libraries,
+        prefersHandover: this.#prefersHandover(),
+        gate,
+      };
+    // Replicas ignore the libraries of a primary that reports a mismatch.
+    const isRecording = this.#isServing && this.hasNewLibrary;
     return {
-      concerns: [...concerns, { kind: 'reindex', detail }],
-      sortLibraries: this.#progress === undefined ? undefined : this.#watch.findings?.libraries,
-      prefersHandover: this.#prefersHandover(),
+      concerns: concerns.filter(({ kind }) => kind !== 'collation' || !isRecording),
+      sortLibraries: this.#isServing ? this.#record?.own : undefined,
+      gate,
     };
   }
 
   noteCluster(context: CollationContext): void {
     if (isDeepStrictEqual(context, this.#context)) return;
     const isNewPrimary = context.primary !== undefined && !isDeepStrictEqual(context.primary, this.#context?.primary);
-    if (isNewPrimary && this.rejectedRoles !== undefined) this.#watch.readAgain();
+    if (isNewPrimary && (this.rejectedRoles !== undefined || this.hasNewLibrary)) this.#watch.readAgain();
+    if (context.ownTerm !== this.#context?.ownTerm) this.#promotion = undefined;
     this.#context = context;
     this.#judged = undefined;
   }
@@ -82,19 +119,26 @@ export class CollationProtection {
   async beforeStart(deadline: Deadline): Promise<void> {
     this.noteRole(false);
     this.#watch.forget();
+    this.#survey.forget();
     const { dataDir } = this.#options;
     const record = this.#record;
     this.#directory = await identityOf(dataDir);
     if (record === undefined || record.providers.length === 0) return;
     const major = (await directoryVersion(dataDir)) ?? 0;
     const mayBeOld = this.#directory !== record.directory && hasChangedOn(major, record);
-    if (mayBeOld || differIn(record.providers, { c: await installedLibc(deadline) }, record.own))
+    const [before, libc] = [this.#libc, await installedLibc(deadline)];
+    this.#libc = libc;
+    // The restart that opens a primary must not close it again, even if PostgreSQL uses another C library than getconf.
+    const isChecked = libc === before && this.#server?.areWorkersStopped === true;
+    if (mayBeOld || (!isChecked && differIn(record.providers, { c: libc }, record.own)))
       this.#keep({ ...record, needsReindex: true });
   }
 
   /** A server that has stopped is no primary either. */
   noteRole(isPrimary: boolean): void {
     if (isPrimary === this.#isPrimary) return;
+    // After a promotion by hand, the last survey may lack an index.
+    if (this.#promotion?.isOver !== true && this.#survey.result?.isAffected === false) this.#survey.forget();
     this.#isPrimary = isPrimary;
     this.#isServing = false;
     this.#judged = undefined;
@@ -103,69 +147,97 @@ export class CollationProtection {
   }
 
   /** Call it whenever the server has answered. `isClosed`: its files reject the applications. */
-  consider(isClosed: boolean): void {
+  consider(status: SqlStatus, isClosed: boolean): void {
+    if (status.kind === 'standby') this.#checkForPromotion(status);
     const found = this.#watch.findings;
     if (found === undefined) return;
     if (found !== this.#judged) this.#judge(found);
-    if (this.rejectedRoles === undefined) return this.#stopRebuild();
-    if (this.#isPrimary && isClosed && found.isComplete && this.#running === undefined) this.#rebuildIfDue(found);
+    this.#surveyIfDue(found);
+    if (this.rejectedRoles === undefined && !this.hasNewLibrary) this.#stopRebuild();
+    else if (found.isComplete && this.#isServing) this.#attempts.startIfDue(acceptVersions, found);
+    else if (found.isComplete && this.#isPrimary && isClosed) this.#rebuildIfDue(found);
+  }
+
+  /** Call it whenever the server has answered, even during a job. */
+  noteServer(postmaster: PostmasterId): void {
+    if (isSameProcess(postmaster, this.#server?.postmaster)) return;
+    this.#server = { postmaster, areWorkersStopped: areWorkersStopped(postmaster) };
+    this.#promotion = undefined;
+    this.#survey.forget();
+  }
+
+  #checkForPromotion(status: StandbyStatus): void {
+    if (!this.isElected || this.#step() !== 'check') return;
+    const nowMs = this.#options.clock.bootMs();
+    this.#promotion ??= new PromotionCheck(this.#survey, () => this.#watch.readAgain(), nowMs);
+    this.#promotion.advance(status, nowMs);
+    if (!this.#promotion.isOver || this.#survey.result !== undefined || this.#record?.hasNewLibrary !== true) return;
+    this.#keep({ ...this.#record, needsReindex: true });
+  }
+
+  #step(): GateStep | undefined {
+    if (this.#server === undefined) return undefined;
+    return gateStep({
+      role: this.#isPrimary ? 'primary' : this.isElected ? 'elected' : 'standby',
+      needsReindex: this.rejectedRoles !== undefined,
+      isUncertain: this.#isUncertain(),
+      areWorkersStopped: this.#server.areWorkersStopped,
+    });
+  }
+
+  #isUncertain(): boolean {
+    const [record, found] = [this.#record, this.#watch.findings];
+    if (record === undefined || this.#context?.isEnabled === false || this.#promotion?.isOver === true) return false;
+    if (record.needsReindex) return this.#survey.result?.isAffected !== true;
+    if (this.hasNewLibrary) return true;
+    // Only a running server knows the version of ICU.
+    if (found === undefined) return record.providers.includes('i');
+    return !found.isComplete && differIn(record.providers, found.libraries, record.own);
+  }
+
+  #sizeText(): string {
+    const bytes = this.#survey.result?.bytes;
+    return bytes === undefined ? 'the size of the rebuild is not known yet' : `about ${sizeText(bytes)} to rebuild`;
+  }
+
+  #surveyIfDue(found: Findings): void {
+    if (this.#record?.hasNewLibrary !== true) return this.#survey.forget();
+    const isFinal = this.#isPrimary ? this.#survey.result !== undefined : this.#promotion?.isOver === true;
+    if (!isFinal && found.isComplete) this.#survey.consider(found.major, newProviders(this.#record, found));
   }
 
   #rebuildIfDue(found: Findings): void {
+    // The survey decides whether a handover is worthwhile.
+    if (this.#survey.result === undefined) return;
     const nowMs = this.#options.clock.bootMs();
     this.#closedSinceMs ??= nowMs;
     const mayHandOver = this.#prefersHandover() && this.#context?.hasSuccessor !== false;
-    if (nowMs >= Math.max(this.#retryMs, mayHandOver ? this.#closedSinceMs + HANDOVER_MS : 0))
-      void this.#rebuild(found);
+    if (!mayHandOver || nowMs >= this.#closedSinceMs + HANDOVER_MS) this.#attempts.startIfDue(rebuildIndexes, found);
   }
 
   #judge(found: Findings): void {
     const before = this.#record;
     const context = this.#context ?? { isEnabled: true, hasSuccessor: false };
     const role = this.#isServing ? 'serving' : this.#isPrimary ? 'primary' : 'standby';
-    const memory = judgeCollations(before, found, context, role);
+    const memory = judgeCollations(before, { ...found, isAffected: this.#survey.result?.isAffected }, context, role);
     this.#judged = found;
     if (found.isComplete) this.#isServing = this.#isPrimary && !memory.needsReindex;
-    this.#watch.expectChange(memory.needsReindex && isRebuiltFor(found, context));
+    this.#watch.expectChange(memory.hasNewLibrary === true && isRebuiltFor(found, context));
     this.#keep({ ...memory, roles: found.roles, directory: this.#directory ?? before?.directory ?? '' });
   }
 
   /** The indexes are untouched, and either their rebuild cannot begin, or this member was the primary already when its host changed. */
   #prefersHandover(): boolean {
     const [record, found] = [this.#record, this.#watch.findings];
-    if (found?.isComplete !== true || this.#progress !== undefined || found.used.some(isMarked)) return false;
-    if (this.#failure !== undefined) return true;
+    const { progress, failure } = this.#attempts;
+    if (found?.isComplete !== true || progress !== undefined || found.used.some(isMarked)) return false;
+    if (failure !== undefined) return true;
+    if (this.#survey.result?.isAffected !== true) return false;
     return record?.wasPrimary === true && differIn(record.providers, found.libraries, record.own);
   }
 
-  async #rebuild({ major, libraries }: Findings): Promise<void> {
-    const options = this.#options;
-    const running = new AbortController();
-    let shownMs = -Infinity;
-    const progress = (text: string): void => {
-      if (running.signal.aborted || options.clock.bootMs() - shownMs < PROGRESS_MS) return;
-      shownMs = options.clock.bootMs();
-      if (this.#progress === undefined) this.#failure = undefined;
-      this.#progress = text;
-    };
-    this.#running = running;
-    const failure = await rebuildIndexes({ options, major, libraries, signal: running.signal, progress }).then(
-      () => undefined,
-      (error: unknown) => REPLICATION_ERRORS.reindexFailed({ reason: reasonOf(error) }),
-    );
-    if (running.signal.aborted) return;
-    if (failure !== undefined && failure.message !== this.#failure) options.note?.(withHint(failure), 'ERROR');
-    this.#failure = failure?.message;
-    this.#running = undefined;
-    this.#retryMs = options.clock.bootMs() + RETRY_MS;
-    this.#watch.readAgain();
-  }
-
   #stopRebuild(): void {
-    this.#running?.abort();
-    this.#running = undefined;
-    this.#progress = undefined;
-    this.#failure = undefined;
+    this.#attempts.stop();
     this.#closedSinceMs = undefined;
   }
 
@@ -174,7 +246,10 @@ export class CollationProtection {
     const wasNeeded = this.#record?.needsReindex === true;
     this.#record = record;
     if (record.needsReindex && !wasNeeded) note?.(withHint(REPLICATION_ERRORS.reindexNeeded({ member })), 'WARNING');
-    if (wasNeeded && !record.needsReindex) note?.('the indexes on text no longer need a rebuild on this member');
+    if (wasNeeded && !record.needsReindex) {
+      note?.('the indexes on text no longer need a rebuild on this member');
+      this.#clearedMs = this.#options.clock.bootMs();
+    }
     if (!this.#isSaving) void this.#save();
   }
 

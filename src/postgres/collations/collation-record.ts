@@ -20,6 +20,7 @@ const RECORD = z.object({
   version: z.literal(VERSION),
   major: z.int(),
   needsReindex: z.boolean(),
+  hasNewLibrary: z.boolean().optional(),
   providers: z.array(z.enum(PROVIDERS)),
   own: LIBRARIES,
   primary: LIBRARIES.optional(),

@@ -8,12 +8,8 @@ import {
   type SortLibraries,
 } from '../../core/model/collations.ts';
 import { sizeText } from '../../core/model/units.ts';
-import { atMost, type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { defaultCollations, usedCollations } from '../fitness/compatibility-queries.ts';
 import { reasonOf } from '../job-failure.ts';
-import type { PostgresOptions } from '../options.ts';
-import { type SqlConnection, withConnection } from '../sql/sql-connection.ts';
-import { localPlace } from '../sql/sql-places.ts';
 import { type Affected, affectedIn, type Boundary, type Query } from './affected.ts';
 import { endClientSessions } from './closed-primary.ts';
 import {
@@ -21,34 +17,30 @@ import {
   DATABASES,
   objectText,
   rebuildOrder,
-  reindex,
+  type IndexFile,
+  isPartitionKey,
   remedyLine,
   totalBytes,
   assertRoom,
 } from './reindex.ts';
+import { rebuildIndex, removalAdvice } from './one-index.ts';
+import { inDatabase, PURPOSE, type Sessions } from './session.ts';
+import { assertWalRoom } from './wal-room.ts';
 
-interface Rebuild {
-  readonly options: PostgresOptions;
+export interface Rebuild extends Sessions {
   readonly major: number;
   readonly libraries: SortLibraries;
-  readonly signal: AbortSignal;
   /** First called when the hosts with the old libraries are about to stop matching. */
   readonly progress: (text: string) => void;
 }
 
+interface Failure {
+  readonly object: Affected;
+  readonly reason: string;
+}
+
 /** By database. */
 type Changes = ReadonlyMap<string, readonly CollationVersion[]>;
-
-const PURPOSE = 'collations';
-const CONNECT_MS = 30_000;
-const SESSION_MS = 7 * 86_400_000;
-/** Before PostgreSQL 17, an index's functions may rely on the usual search path. */
-const USUAL_PATH = 'pg_catalog, public';
-const SETTINGS = `SET statement_timeout = 0; SET lock_timeout = '30s'; SET client_min_messages = error`;
-/** No application competes for memory or workers. */
-const MORE_RESOURCES = `SELECT set_config('max_parallel_maintenance_workers', current_setting('max_parallel_workers'), false),
-  set_config('maintenance_work_mem', greatest(pg_size_bytes(current_setting('maintenance_work_mem')),
-    least(pg_size_bytes(current_setting('shared_buffers')) / 2, pg_size_bytes('8GB'))) / 1024 || 'kB', false)`;
 
 /** A statement outlives the agent that sent it, and a vacuum against wraparound does not give way to a lock. */
 const END_RIVALS = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
@@ -67,6 +59,10 @@ const PARTITIONS = `SELECT relid::text AS name, pg_get_partition_constraintdef(r
 /** Records the new versions only if every index was rebuilt. Otherwise it throws the first failure, after trying the rest. */
 export async function rebuildIndexes(run: Rebuild): Promise<void> {
   const { options, libraries } = run;
+  await inDatabase(run, options.database, async (query, sql, deadline) => {
+    await endClientSessions(sql, options, deadline);
+    await query(END_RIVALS);
+  });
   const changes = await findChanges(run);
   const prefix = `${REBUILD_MARK}${libraries.c ?? '-'} and ${libraries.i ?? '-'} since `;
   const since = markedBoundary([...changes.values()].flat(), prefix);
@@ -75,20 +71,35 @@ export async function rebuildIndexes(run: Rebuild): Promise<void> {
   await assertPossible(run, affected);
   const work = rebuildOrder(affected, true);
   run.progress(`about ${sizeText(totalBytes(work))} to rebuild`);
-  await recordVersions(run, changes, `${prefix}${xid}/${oid}`);
+  if (work.length > 0) await recordVersions(run, changes, `${prefix}${xid}/${oid}`);
   const [failure, ...others] = await repairAll(run, work);
-  if (failure !== undefined) throw new Error(others.length === 0 ? failure : `${failure} (and ${others.length} more)`);
-  const repaired = new Set(work);
-  for (const object of affected.filter((each) => !repaired.has(each) && !isPartitionKey(each)))
-    options.note?.(`not rebuilt: ${remedyLine(object)}`, 'WARNING');
+  if (failure !== undefined) throw await described(run, failure, others.length);
+  await finish(run, changes, affected);
+}
+
+/** For an open primary that had nothing to rebuild at its promotion. Any index since then has this host's order. */
+export async function acceptVersions(run: Rebuild): Promise<void> {
+  const changes = await findChanges(run);
+  await finish(run, changes, await findAffected(run, changes));
+}
+
+async function finish(run: Rebuild, changes: Changes, affected: readonly Affected[]): Promise<void> {
+  const indexes = new Set(rebuildOrder(affected, true));
+  for (const object of affected.filter((each) => !indexes.has(each) && !isPartitionKey(each)))
+    run.options.note?.(`not rebuilt: ${remedyLine(object)}`, 'WARNING');
   await recordVersions(run, changes, null);
+}
+
+async function described(run: Rebuild, { object, reason }: Failure, others: number): Promise<Error> {
+  const advice = await inDatabase(run, object.database, (query) => removalAdvice(query, object)).catch(
+    (error: unknown) => `Its definition could not be read: ${reasonOf(error)}`,
+  );
+  return new Error(`${objectText(object)}${others === 0 ? '' : ` (and ${others} more)`}: ${reason}. ${advice}`);
 }
 
 async function findChanges(run: Rebuild): Promise<Changes> {
   const { options, major } = run;
   const { defaults, databases } = await inDatabase(run, options.database, async (query, sql, deadline) => {
-    await endClientSessions(sql, options, deadline);
-    await query(END_RIVALS);
     return { defaults: await defaultCollations(sql, major, deadline), databases: await query(DATABASES) };
   });
   const changes = new Map<string, readonly CollationVersion[]>();
@@ -128,6 +139,7 @@ async function recordVersions(run: Rebuild, changes: Changes, version: string | 
 
 /** Throws what would stop the rebuild halfway, while a host with the old libraries can still take over. */
 async function assertPossible(run: Rebuild, affected: readonly Affected[]): Promise<void> {
+  const files: IndexFile[] = [];
   for (const database of new Set(affected.map((each) => each.database)))
     await inDatabase(run, database, async (query) => {
       const objects = affected.filter((each) => each.database === database);
@@ -135,32 +147,28 @@ async function assertPossible(run: Rebuild, affected: readonly Affected[]): Prom
       if (prepared !== undefined)
         throw new Error(`prepared transaction ${String(prepared['gid'])} holds locks in database ${database}`);
       for (const object of [...rebuildOrder(objects, true), ...objects.filter(isPartitionKey)])
-        await (isPartitionKey(object) ? checkPartitions : assertRoom)(query, object.name).catch((error: unknown) => {
-          throw new Error(`${objectText(object)}: ${reasonOf(error)}`);
-        });
+        try {
+          if (isPartitionKey(object)) await checkPartitions(query, object.name);
+          else files.push(await assertRoom(query, object.name));
+        } catch (error) {
+          throw new Error(`${objectText(object)}: ${reasonOf(error)}`, { cause: error });
+        }
     });
+  await inDatabase(run, run.options.database, (query) => assertWalRoom(query, files));
 }
 
-function isPartitionKey({ kind }: Affected): boolean {
-  return kind === 'partition key';
-}
-
-/** Returns the failures. */
-async function repairAll(run: Rebuild, work: readonly Affected[]): Promise<readonly string[]> {
-  const failures: string[] = [];
+async function repairAll(run: Rebuild, work: readonly Affected[]): Promise<readonly Failure[]> {
+  const failures: Failure[] = [];
   let leftBytes = totalBytes(work);
   for (const [done, object] of work.entries()) {
-    const { name, database, bytes } = object;
+    const { database, bytes } = object;
     run.progress(`${done} of ${work.length} done, about ${sizeText(leftBytes)} left`);
     try {
-      await inDatabase(run, database, async (query) => {
-        await query(MORE_RESOURCES);
-        await reindex(query, 'INDEX', name, USUAL_PATH);
-        run.options.note?.(`rebuilt ${objectText(object)}`);
-      });
+      await inDatabase(run, database, (query) => rebuildIndex(query, object));
+      run.options.note?.(`rebuilt ${objectText(object)}`);
     } catch (error) {
       run.signal.throwIfAborted();
-      failures.push(`${objectText(object)}: ${reasonOf(error)}`);
+      failures.push({ object, reason: reasonOf(error) });
     }
     leftBytes -= bytes;
   }
@@ -175,16 +183,4 @@ async function checkPartitions(query: Query, table: string): Promise<void> {
     const misplaced = await query(`SELECT FROM ONLY ${String(name)} WHERE NOT (${bounds}) LIMIT 1`);
     if (misplaced.length > 0) throw new Error(`${String(name)} has rows that now belong to another partition`);
   }
-}
-
-function inDatabase<T>(
-  { options, signal }: Rebuild,
-  database: string,
-  work: (query: Query, sql: SqlConnection, deadline: Deadline) => Promise<T>,
-): Promise<T> {
-  const deadline = deadlineIn(options.clock, SESSION_MS, signal);
-  return withConnection({ ...localPlace(options), database }, PURPOSE, atMost(deadline, CONNECT_MS), async (sql) => {
-    await sql.query(SETTINGS, deadline);
-    return work((text, values = []) => sql.query({ text, values: [...values] }, deadline), sql, deadline);
-  });
 }

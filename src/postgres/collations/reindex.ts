@@ -1,5 +1,5 @@
 // The steps of a rebuild that a major upgrade and a change of collation library share.
-import { statfs } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
 import { sizeText } from '../../core/model/units.ts';
 import { type Affected, BOUNDARY, type Boundary, type Query } from './affected.ts';
 
@@ -35,8 +35,17 @@ export function remedyLine(object: Affected): string {
   return `${objectText(object)} (new ${object.reason}): ${REMEDIES[object.kind](object)}`;
 }
 
+export function isPartitionKey({ kind }: Affected): boolean {
+  return kind === 'partition key';
+}
+
+export interface IndexFile {
+  readonly bytes: number;
+  readonly device: number;
+}
+
 /** A full disk would stop the primary. The copy needs room, and so do its temporary files and its WAL. */
-export async function assertRoom(query: Query, name: string): Promise<void> {
+export async function assertRoom(query: Query, name: string): Promise<IndexFile> {
   const [row] = await query(
     "SELECT current_setting('data_directory') AS dir, pg_relation_filepath($1::regclass) AS file, pg_relation_size($1::regclass)::float8 AS bytes",
     [name],
@@ -45,16 +54,11 @@ export async function assertRoom(query: Query, name: string): Promise<void> {
   const { bavail, bsize } = await statfs(`${dir}/${file}`);
   if (bavail * bsize < 3 * bytes)
     throw new Error(`its disk has ${sizeText(bavail * bsize)} free, and the rebuild may need ${sizeText(3 * bytes)}`);
+  return { bytes, device: (await stat(`${dir}/${file}`)).dev };
 }
 
-export async function reindex(
-  query: Query,
-  how: 'INDEX' | 'INDEX CONCURRENTLY',
-  name: string,
-  searchPath?: string,
-): Promise<void> {
+export async function reindex(query: Query, how: 'INDEX' | 'INDEX CONCURRENTLY', name: string): Promise<void> {
   await assertRoom(query, name);
-  if (searchPath !== undefined) await query(`SET search_path = ${searchPath}`);
   await query(`REINDEX ${how} ${name}`);
 }
 

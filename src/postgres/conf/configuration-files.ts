@@ -29,7 +29,7 @@ import {
 } from './recovery-settings.ts';
 import { type FileTarget, readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
 import { standbySlotsDefault } from '../slots/standby-slots.ts';
-import { rejectingLines } from '../collations/closed-primary.ts';
+import { CLOSED_PARAMETERS, NO_WORKERS_ARGUMENTS, rejectingLines } from '../collations/closed-primary.ts';
 import { reasonOf } from '../job-failure.ts';
 
 /** `keep` leaves the upstream as it is in the files. */
@@ -66,7 +66,6 @@ export interface WrittenConfiguration {
 type RejectedRoles = readonly string[] | undefined;
 
 const SYNC_NAMES = 'synchronous_standby_names';
-const READ_ONLY = 'default_transaction_read_only';
 const CLOSURE_RETRY_MS = 5_000;
 const FEEDBACK = 'hot_standby_feedback';
 
@@ -82,13 +81,22 @@ export class ConfigurationFiles {
   #writes = 0;
   #syncPeriod: number | undefined = 0;
   readonly #rolesToReject: () => RejectedRoles;
+  readonly #isElected: () => boolean;
   #settings: ServerSettings | undefined;
   /** From the last write that the server was signalled to read. */
   #rejectedRoles: RejectedRoles;
   #closureDueMs = 0;
 
-  /** While `rolesToReject` returns a list, a primary rejects those roles, and is read-only by default for the others. */
-  constructor(options: PostgresOptions, rolesToReject: () => RejectedRoles = () => undefined) {
+  /**
+   * While `rolesToReject` returns a list, a primary rejects those roles, and is read-only by default for the others. It starts without
+   * subscriptions and schedulers, and so does a standby that `isElected`.
+   */
+  constructor(
+    options: PostgresOptions,
+    rolesToReject: () => RejectedRoles = () => undefined,
+    isElected = (): boolean => false,
+  ) {
+    this.#isElected = isElected;
     this.#options = options;
     this.#rolesToReject = rolesToReject;
   }
@@ -123,7 +131,7 @@ export class ConfigurationFiles {
     if (!namesStandbys(wanted)) this.#syncPeriod = undefined;
     const writes = this.#writes;
     const written = this.#last.then(async () => {
-      const result = await writeConfiguration(this.#options, wanted, this.#rolesToReject());
+      const result = await writeConfiguration(this.#options, wanted, this.#rolesToReject(), this.#isElected());
       if (result.wasOverridden) this.#syncPeriod = undefined;
       if (writes === this.#writes) this.#written = { wanted, result, isLoaded: false };
       return result;
@@ -193,6 +201,7 @@ async function writeConfiguration(
   options: PostgresOptions,
   wanted: Configuration,
   toReject: RejectedRoles,
+  isElected: boolean,
 ): Promise<WrittenConfiguration> {
   const { settings, role } = wanted;
   const confPath = confPathOf(options);
@@ -229,7 +238,7 @@ async function writeConfiguration(
   ]);
   return {
     confPath,
-    commandLine: texts.filter((found) => found.onCommandLine).map(({ name, text }) => `--${name}=${text}`),
+    commandLine: commandLineOf(texts, isElected && !isPrimary ? toReject : rejectedRoles),
     directories: directoriesOf(parameters),
     hasRemoteArchive: namesRemoteArchive(lines),
     wasOverridden,
@@ -247,10 +256,15 @@ function settingsForRole(
   return { roleSettings: options.roleSettings?.(isPrimary), rejectedRoles: isPrimary && !isNew ? toReject : undefined };
 }
 
+function commandLineOf(parameters: readonly ServerParameter[], rejectedRoles: RejectedRoles): readonly string[] {
+  const fixed = parameters.filter((found) => found.onCommandLine).map(({ name, text }) => `--${name}=${text}`);
+  return rejectedRoles === undefined ? fixed : [...fixed, ...NO_WORKERS_ARGUMENTS];
+}
+
 function withClosure(parameters: ConfText['parameters'], rejectedRoles: RejectedRoles): ConfText['parameters'] {
   return rejectedRoles === undefined
     ? parameters
-    : [...parameters.filter(([name]) => name !== READ_ONLY), [READ_ONLY, 'on']];
+    : [...parameters.filter(([name]) => !(name in CLOSED_PARAMETERS)), ...Object.entries(CLOSED_PARAMETERS)];
 }
 
 function defaultsOf({ exitsAfterCrash }: ServerSettings): ConfText['parameters'] {

@@ -29,7 +29,7 @@ export class FitnessChecks {
     this.volumes = new VolumeWatch(options, () => installation.known?.dir, onChange);
     this.logins = new LoginWatch(options, onChange);
     this.#compatibility = new CompatibilityWatch(options, onChange);
-    this.collations = new CollationProtection(options, this.#compatibility);
+    this.collations = new CollationProtection(options, this.#compatibility, onChange);
     this.#tablespaces = new TablespaceProbe(options.clock, (path) => disks.write(path));
     this.#damage = new DamageWatch(options, onChange);
     this.#isMonitored = options.diskProgram !== undefined;
@@ -42,7 +42,9 @@ export class FitnessChecks {
     files: ConfigurationFiles,
   ): LocalFitness {
     // Applications must not wait for the checkpoint after a promotion.
-    const isIdle = job === undefined || (job === 'checkpoint' && files.isClosed);
+    const isIdle = job === undefined || (job === 'checkpoint' && (files.isClosed || this.collations.hasNewLibrary));
+    if (this.#isMonitored && observed.postmaster && known(observed.sql))
+      this.collations.noteServer(observed.postmaster);
     if (this.#isMonitored && isIdle) this.#start(observed, files);
     return {
       missingVolumes: this.volumes.missing,
@@ -69,7 +71,7 @@ export class FitnessChecks {
     this.#tablespaces.consider(this.volumes.tablespaces);
     if (status === undefined) return;
     this.#compatibility.consider(postmaster);
-    this.collations.consider(files.isClosed);
-    if (status.kind === 'primary') files.updateClosure(() => reload(postmaster));
+    this.collations.consider(status, files.isClosed);
+    if (status.kind === 'primary' && !this.collations.awaitsRestart) files.updateClosure(() => reload(postmaster));
   }
 }

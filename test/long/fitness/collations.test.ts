@@ -61,6 +61,13 @@ const readStatus = async (member: TestMember): Promise<number> => (await member.
 const servesReads = (member: TestMember) =>
   until(`${member.name} serves reads`, async () => (await readStatus(member)) === 200);
 
+/** The processes that start subscriptions, and the shop's scheduled jobs. */
+async function launchers(member: TestMember): Promise<number> {
+  const rows = await member.sql(`SELECT FROM pg_stat_activity
+    WHERE backend_type = 'logical replication launcher' OR backend_type = 'pg_cron launcher' AND datname = 'shop'`);
+  return rows.length;
+}
+
 /** Tries to insert duplicates until the member lets the application write. */
 async function opensIntact(member: TestMember): Promise<void> {
   await until(
@@ -80,7 +87,10 @@ async function opensIntact(member: TestMember): Promise<void> {
 
 beforeAll(async () => {
   createLibraries();
-  cluster = await prepareCluster({ dcs: { kornak: LONG_LEASE, synchronous_mode: true, failsafe_mode: false } });
+  const postgresql = { parameters: { shared_preload_libraries: 'pg_cron', 'cron.database_name': 'shop' } };
+  cluster = await prepareCluster({
+    dcs: { postgresql, kornak: LONG_LEASE, synchronous_mode: true, failsafe_mode: false },
+  });
   [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
   start(a, 'old');
   await cluster.primary();
@@ -149,7 +159,8 @@ test('a failed rebuild keeps the primary closed, also under a new agent, and con
     `CREATE TABLE few AS SELECT unnest('{ä,z}'::text[]) AS name; CREATE UNIQUE INDEX clash ON few ((name < 'm'))`,
   );
   await cluster.ctl('switchover', '--candidate', 'c', '--force');
-  await publishes(c, /public.clash/);
+  await publishes(c, /DROP INDEX public.clash/);
+  expect(await launchers(c)).toBe(0);
   c.signal('SIGUSR2');
   await c.exited();
   start(c, 'new');
@@ -160,6 +171,7 @@ test('a failed rebuild keeps the primary closed, also under a new agent, and con
   await inShop(c, `BEGIN READ WRITE; DELETE FROM few WHERE name = 'z'; COMMIT`);
   await opensIntact(c);
   expect((await c.log()).match(/rebuilt unique index public.names_pkey/g)).toHaveLength(1);
+  await until('the launchers run', async () => (await launchers(c).catch(() => 0)) === 2);
   await servesReads(a);
   expect(await readStatus(b)).toBe(503);
 });
@@ -168,6 +180,39 @@ test('a cluster whose hosts all change at once starts and repairs itself', async
   for (const member of [b, a, c]) await stop(member);
   for (const member of [a, b, c]) start(member, 'old');
   await opensIntact(c);
+  await Promise.all([a, b].map(servesReads));
+});
+
+test('with no affected index, a host with another library takes over without a restart', async () => {
+  await inShop(c, 'DROP TABLE few; ALTER TABLE names DROP CONSTRAINT names_pkey');
+  for (const member of [a, b]) await stop(member);
+  start(a, 'new');
+  await publishes(a, /2\.99 on this host/);
+  await servesReads(a);
+  await until('a is synchronous', async () => (await a.api('/sync')).status === 200);
+  const startedAt = await a.sql('SELECT pg_postmaster_start_time()');
+  await stop(c);
+  await until(
+    'a has recorded its version',
+    async () =>
+      (await a.sql(`SELECT FROM pg_database WHERE datname = 'shop' AND datcollversion = '2.99'`)).length === 1,
+    45_000,
+  );
+  await inShop(a, 'DELETE FROM names WHERE false', APP);
+  expect(await a.sql('SELECT pg_postmaster_start_time()')).toEqual(startedAt);
+});
+
+test('an index from the last moment is found at the promotion', async () => {
+  start(c, 'old');
+  await publishes(c, /2\.99 is recorded/);
+  await servesReads(c);
+  await until('c is synchronous', async () => (await c.api('/sync')).status === 200);
+  await inShop(a, 'ALTER TABLE names ADD PRIMARY KEY (name)');
+  await cluster.ctl('switchover', '--candidate', 'c', '--force');
+  await opensIntact(c);
+  await stop(a);
+  for (const member of [a, b]) start(member, 'old');
+  await cluster.streaming();
   await Promise.all([a, b].map(servesReads));
 });
 

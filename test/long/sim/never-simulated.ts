@@ -9,6 +9,8 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['H45', 'no simulated member loses a volume; test/unit/core/fitness.test.ts tests the rule'],
   ['H47', 'no simulated member loses a volume; test/unit/core/fitness.test.ts tests the rule'],
   ['T65', 'shared memory is not simulated; test/unit/core/fitness.test.ts tests the rule'],
+  ['L37', 'only test/long/sim/library-change.test.ts changes a collation library'],
+  ['T67', 'only test/long/sim/library-change.test.ts changes a collation library'],
   ['Q35', 'major upgrades are not simulated; test/unit/upgrade/recovery.test.ts tests the rule'],
   ['C05', 'only one cluster is simulated; test/unit/core/cluster-switch.test.ts tests the rule'],
   ['V38', 'only one cluster is simulated; test/unit/core/cluster-switch.test.ts tests the rule'],

@@ -24,12 +24,19 @@ function under(c: string | undefined, state: 'matching' | 'mismatched' | 'closed
 const before = judgeCollations(undefined, on(OLD, OLD), under(OLD), 'standby');
 const upgraded = judgeCollations(before, on(NEW, OLD), under(OLD), 'standby');
 const rebuilt = judgeCollations(upgraded, on(NEW, NEW), ALONE, 'primary');
+const NOTHING = { isAffected: false };
+const unaffected = judgeCollations(before, on(NEW, OLD, NOTHING), under(OLD), 'standby');
+const promoted = judgeCollations(unaffected, on(NEW, OLD, NOTHING), ALONE, 'primary');
 
 type Case = [string, CollationMemory | undefined, CollationFindings, CollationContext, CollationRole];
 
 test.each<Case>([
   ['an upgraded replica', before, on(NEW, OLD), under(OLD), 'standby'],
   ['the same under an older agent', before, on(NEW, OLD), under(undefined), 'standby'],
+  ['a first index on text', unaffected, on(NEW, OLD, { isAffected: true }), under(OLD), 'standby'],
+  ['the same after its primary has rebuilt it', unaffected, on(NEW, OLD), under(NEW), 'standby'],
+  ['a closed primary, to record the versions', upgraded, on(NEW, OLD, NOTHING), ALONE, 'primary'],
+  ['a restore of indexes that were dropped before the change', promoted, on(NEW, OLD), ALONE, 'primary'],
   ['a new clone', undefined, on(NEW, OLD), under(OLD), 'standby'],
   ['an upgraded primary', before, on(NEW, OLD), ALONE, 'primary'],
   ['an upgrade of data with an outdated version', before, on(NEW, '2.17'), under(OLD, 'mismatched'), 'standby'],
@@ -43,6 +50,9 @@ test.each<Case>([
 });
 
 test.each<Case>([
+  ['a replica with no affected object', upgraded, on(NEW, OLD, NOTHING), under(OLD), 'standby'],
+  ['its promotion', unaffected, on(NEW, OLD, NOTHING), ALONE, 'primary'],
+  ['an index that it then creates', promoted, on(NEW, OLD, { isAffected: true }), ALONE, 'serving'],
   ['C.UTF-8', before, on(NEW), under(OLD), 'standby'],
   ['a primary that is first seen with an outdated version', undefined, on(NEW, OLD), ALONE, 'primary'],
   ['its replicas', upgraded, on(NEW, OLD), under(undefined, 'mismatched'), 'standby'],

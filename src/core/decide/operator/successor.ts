@@ -18,6 +18,7 @@ import {
   whyUnfit,
   needsReindex,
 } from '../../model/fitness.ts';
+import { STOPS_WORKERS_CAPABILITY } from '../../model/collation-gate.ts';
 
 export type Successor =
   | { readonly kind: 'found'; readonly name: string }
@@ -115,6 +116,7 @@ function ownBar(ctx: Context, name: string): string | undefined {
 function orderBar(ctx: Context, { candidate, leader }: FailoverRequest, name: string): string | undefined {
   if (!needsReindex(memberOf(ctx, name)?.data)) return undefined;
   if (candidate !== name) return 'must rebuild the indexes';
+  if (memberOf(ctx, name)?.data.kornak?.can.includes(STOPS_WORKERS_CAPABILITY) === true) return undefined;
   const subscription = leader === undefined ? undefined : ctx.obs.postgres.fitness?.subscription;
   return subscription && `must rebuild the indexes; disable subscription ${subscription}, and try again after 30 s`;
 }

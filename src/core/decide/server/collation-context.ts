@@ -11,6 +11,7 @@ export function collationContext({ members, leader, config }: ClusterView, me: s
     isEnabled: config.value?.reindexOnCollationChange !== false && config.value?.standbyCluster === undefined,
     isPaused: config.value?.paused === true,
     primary: primary && { libraries: primary.kornak?.sortLibraries, state: stateOf(primary) },
+    ownTerm: leader?.name === me ? leader.term : undefined,
     hasSuccessor: others.some(({ data }) => !needsReindex(data) && !isNeverLeader(data.tags)),
   };
 }

@@ -206,10 +206,32 @@ function restartWhenDue(ctx: Context): Ruling | undefined {
   return why === undefined ? begin(ctx, planned.wish, undefined) : dropped(planned, why);
 }
 
-/** A standby waits until there is a leader, because an election may need its vote. */
+/** A restart that no operator has asked for. A standby waits until there is a leader, because an election may need its vote. */
+function beginUnasked(ctx: Context): Ruling | undefined {
+  const mayBegin = ctx.mem.restart === undefined && ctx.leader !== undefined && ctx.mem.suspicion === undefined;
+  return mayBegin ? begin(ctx, {}, undefined) : undefined;
+}
+
+const GATE_RESTARTS = {
+  stopWorkers: 'restarting PostgreSQL without subscriptions and scheduled jobs until the indexes are rebuilt',
+  startWorkers: 'restarting PostgreSQL to allow subscriptions and scheduled jobs again',
+};
+
+/** Stops or starts the subscriptions and schedulers, which must not write before the indexes are rebuilt. */
+function restartForGate(ctx: Context): Ruling | undefined {
+  const { obs, mem, nowMs } = ctx;
+  const step = obs.postgres.fitness?.gate;
+  if (step === undefined || step === 'check' || (ctx.primary ?? ctx.standby) === undefined) return undefined;
+  if (mem.gateRestart?.step === step && nowMs - mem.gateRestart.atMs < LIMITS.holdOffMaxMs) return undefined;
+  const ruling = beginUnasked(ctx);
+  if (ruling?.memory?.restart === undefined) return ruling;
+  const text = GATE_RESTARTS[step];
+  const memory = { ...ruling.memory, gateRestart: { step, atMs: nowMs } };
+  return { ...ruling, why: text, memory, events: [{ kind: 'restart.started', text }] };
+}
+
 function restartFailing(ctx: Context): Ruling | undefined {
-  if (!needsRestart(ctx) || ctx.mem.restart !== undefined || ctx.leader === undefined) return undefined;
-  const ruling = ctx.mem.suspicion === undefined ? begin(ctx, {}, undefined) : undefined;
+  const ruling = needsRestart(ctx) ? beginUnasked(ctx) : undefined;
   if (ruling?.memory?.restart === undefined) return ruling;
   const problem = REPLICATION_ERRORS.sharedMemoryLost({ detail: failingSessions(ctx) ?? '' });
   return {
@@ -267,5 +289,6 @@ export const RESTART_RULES: readonly Rule[] = [
   { id: 'T50', title: 'restart PostgreSQL on request', match: restartNow },
   { id: 'T60', title: 'restart PostgreSQL as scheduled', match: restartWhenDue },
   { id: 'T65', title: 'restart a server that has lost its shared memory', match: restartFailing },
+  { id: 'T67', title: 'stop or start background writers around a rebuild of the indexes', match: restartForGate },
   { id: 'T70', title: 'release the leader lock after a failed restart', match: giveUp },
 ];

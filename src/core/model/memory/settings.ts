@@ -1,4 +1,6 @@
 import type { DynamicConfig } from '../../settings/dynamic-config.ts';
+import type { GateStep } from '../collation-gate.ts';
+import type { Lsn } from '../lsn.ts';
 import type { PendingRestart } from '../restart.ts';
 
 /** The test of a configuration change, which PostgreSQL must pass before it gets the new settings. */
@@ -28,6 +30,10 @@ export interface SettingsMemory {
   readonly pendingRestart: PendingRestart | undefined;
   /** The latest one. */
   readonly settingsTest: SettingsTest | undefined;
+  /** The end of the WAL before rule L37 restarted the elected standby. */
+  readonly electedWith: { readonly term: number; readonly lsn: Lsn } | undefined;
+  /** The last restart by rule T67. */
+  readonly gateRestart: { readonly step: GateStep; readonly atMs: number } | undefined;
 }
 
 export const INITIAL_SETTINGS_MEMORY: SettingsMemory = {
@@ -39,4 +45,6 @@ export const INITIAL_SETTINGS_MEMORY: SettingsMemory = {
   gaveSettings: false,
   pendingRestart: undefined,
   settingsTest: undefined,
+  electedWith: undefined,
+  gateRestart: undefined,
 };

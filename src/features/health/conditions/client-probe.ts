@@ -1,4 +1,5 @@
 // What the client probe has found. It reports a failure only after that has lasted.
+import { needsReindex } from '../../../core/model/fitness.ts';
 import { PROBE_ERRORS } from '../../../errors/features/probe.ts';
 import {
   blockingEndpoints,
@@ -104,6 +105,12 @@ function ofResults(
   });
 }
 
+/** A primary that rebuilds its indexes rejects the probe too. */
+function closedPrimary({ view }: Snapshot): readonly string[] {
+  const leader = view?.members.find(({ name }) => name === view.leader?.name);
+  return leader !== undefined && needsReindex(leader.data) ? [`primary_incompatible/${leader.name}`] : [];
+}
+
 function symptomOf(shared: SharedFailure, snapshot: Snapshot, moreCauses: readonly string[] = []): Symptom {
   const [{ failure, endpoints }, { clientProbe, cluster }] = [shared, snapshot];
   const hosts = [...new Set(endpoints.map(({ host }) => host))];
@@ -117,6 +124,7 @@ function symptomOf(shared: SharedFailure, snapshot: Snapshot, moreCauses: readon
     ],
     causes: [
       ...(hosts.join() === VIRTUAL_IP ? ['virtual_ip_down/'] : lostMachine(hosts, snapshot)),
+      ...closedPrimary(snapshot),
       ...(CAUSES[failure.hop] ?? []),
       ...moreCauses,
     ],

@@ -27,6 +27,7 @@ export const FITNESS_CONDITIONS = {
     severity: 'critical',
     about: 'member',
     hint: 'if it is rebuilding indexes, wait; otherwise switch over to a member that matches, install the library, or rebuild the indexes on text',
+    hurtsClients: true,
     heldWith: 'no_primary',
     detect: eachKey((name, key, isPrimary) => {
       if (!isPrimary) return [];
@@ -79,7 +80,7 @@ function described(effect: string, detail: string | undefined, causes: readonly 
 function closedPrimary(name: string, key: MemberData): Symptom {
   return {
     summary: `the primary ${name} rejects applications until it has rebuilt the indexes on text: ${concernText(key, 'reindex')}`,
-    fix: 'Wait for the rebuild. If it has failed, repair the cause as the superuser, and it continues by itself.',
+    fix: 'Wait for the rebuild. If it has failed, repair the cause as the superuser or drop the index, and the primary opens by itself.',
     commands: [ctl('alerts', 'runbook', 'primary_incompatible')],
   };
 }
@@ -87,6 +88,7 @@ function closedPrimary(name: string, key: MemberData): Symptom {
 function withdrawnReplica(name: string, key: MemberData): Symptom {
   return {
     summary: `${name} serves no reads, and is not promoted automatically: ${whyMismatched(key)}`,
+    evidence: [`as the primary, it would first reject applications: ${concernText(key, 'reindex')}`],
     causes: ['release_mismatch/'],
     fix: 'Finish the upgrade of all hosts, or give this one the C library and ICU of the primary.',
   };

@@ -1,0 +1,68 @@
+import { REPLICATION_ERRORS } from '../../errors/replication.ts';
+import type { Findings } from '../fitness/compatibility-watch.ts';
+import { reasonOf } from '../job-failure.ts';
+import type { PostgresOptions } from '../options.ts';
+import { withHint } from '../problems.ts';
+import type { Rebuild } from './rebuild.ts';
+
+const RETRY_MS = 10_000;
+/** Each change of the progress is a write to etcd. */
+const PROGRESS_MS = 5_000;
+
+/** Runs one attempt at a time in the background, and keeps what the member reports about it. */
+export class RebuildAttempts {
+  readonly #options: PostgresOptions;
+  readonly #onEnd: () => void;
+  #running: AbortController | undefined;
+  #retryMs = 0;
+  #progress: string | undefined;
+  #failure: string | undefined;
+
+  constructor(options: PostgresOptions, onEnd: () => void) {
+    this.#options = options;
+    this.#onEnd = onEnd;
+  }
+
+  /** Set once a rebuild has begun on this primary. */
+  get progress(): string | undefined {
+    return this.#progress;
+  }
+
+  get failure(): string | undefined {
+    return this.#failure;
+  }
+
+  startIfDue(work: (run: Rebuild) => Promise<void>, found: Findings): void {
+    if (this.#running === undefined && this.#options.clock.bootMs() >= this.#retryMs) void this.#attempt(work, found);
+  }
+
+  stop(): void {
+    this.#running?.abort();
+    this.#running = undefined;
+    this.#progress = undefined;
+    this.#failure = undefined;
+  }
+
+  async #attempt(work: (run: Rebuild) => Promise<void>, { major, libraries }: Findings): Promise<void> {
+    const options = this.#options;
+    const running = new AbortController();
+    let shownMs = -Infinity;
+    const progress = (text: string): void => {
+      if (running.signal.aborted || options.clock.bootMs() - shownMs < PROGRESS_MS) return;
+      shownMs = options.clock.bootMs();
+      if (this.#progress === undefined) this.#failure = undefined;
+      this.#progress = text;
+    };
+    this.#running = running;
+    const failure = await work({ options, major, libraries, signal: running.signal, progress }).then(
+      () => undefined,
+      (error: unknown) => REPLICATION_ERRORS.reindexFailed({ reason: reasonOf(error) }),
+    );
+    if (running.signal.aborted) return;
+    if (failure !== undefined && failure.message !== this.#failure) options.note?.(withHint(failure), 'ERROR');
+    this.#failure = failure?.message;
+    this.#running = undefined;
+    this.#retryMs = options.clock.bootMs() + RETRY_MS;
+    this.#onEnd();
+  }
+}
