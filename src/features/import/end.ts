@@ -7,7 +7,7 @@ import type { ImportResult, StepRequest } from './api.ts';
 import { lateWrites } from './follow/late-writes.ts';
 import { allowWrites, lockSource } from './follow/source-writes.ts';
 import { awaitIdleSlot, isDetached, removalSql } from './follow/subscribe.ts';
-import { namesText } from './lists.ts';
+import { ifAny, namesText } from './lists.ts';
 import { deleteRecord, type ImportRecord, inPhase, saveRecord, withRecord } from './record.ts';
 import { atSource } from './source/session.ts';
 import { tidyAfterRename } from './staging/rename.ts';
@@ -30,17 +30,24 @@ async function visitSource<T>({ deadline }: Primary, { request }: ImportRecord, 
   }
 }
 
-async function removeFromSource(primary: Primary, source: Query, name: string): Promise<void> {
+/** Returns notes. Kornak 0.6 created a marker table, which stops the subscribers of a publication FOR ALL TABLES. */
+async function removeFromSource(primary: Primary, source: Query, name: string): Promise<readonly string[]> {
+  const others = await source('select pubname from pg_publication, pg_namespace where puballtables and nspname = $1', [name]);
   await awaitIdleSlot(primary, source, name);
   for (const statement of removalSql(name)) await source(statement);
+  return ifAny(
+    others.map(({ pubname }) => String(pubname)),
+    (names) =>
+      `The import's table was part of these publications: ${names}. If a subscriber has stopped, run this there, and drop the schema once it has caught up: CREATE SCHEMA ${name}; CREATE TABLE ${name}.marker (id int PRIMARY KEY, serial bigint);`,
+  );
 }
 
 function byHandNote(statements: readonly string[]): string {
   return `Unless the source is gone or another cluster follows it, the slot will fill its disk. Run these there one by one: ${['SET default_transaction_read_only = off', ...statements].join('; ')};`;
 }
 
-/** Removes an unfinished import. Only one that follows has changed the source. */
-export async function discardImport(primary: Primary, record: ImportRecord): Promise<void> {
+/** Removes an unfinished import, and returns notes. Only one that follows has changed the source. */
+export async function discardImport(primary: Primary, record: ImportRecord): Promise<readonly string[]> {
   const { name, request, undoReadOnly } = record;
   await saveRecord(primary, { ...record, phase: 'aborting' });
   if (undoReadOnly !== undefined)
@@ -49,8 +56,9 @@ export async function discardImport(primary: Primary, record: ImportRecord): Pro
       await allowWrites(primary, source, record);
     });
   await dropStaging(primary, record);
-  if (request.follow === true) await visitSource(primary, record, (source) => removeFromSource(primary, source, name));
+  const notes = request.follow === true ? await visitSource(primary, record, (source) => removeFromSource(primary, source, name)) : [];
   await deleteRecord(primary, record);
+  return notes;
 }
 
 export function abortImport(
@@ -69,7 +77,7 @@ export function abortImport(
       // In a cluster that was restored to a time during the copy, only this shows that the original is still copying.
       await visitSource(primary, record, (source) => awaitIdleSlot(primary, source, `${name}_copy`));
     const localPart = { ...record, request: { database, url: request.url }, undoReadOnly: undefined };
-    await discardImport(primary, notes.length === 0 ? record : localPart);
+    notes.push(...(await discardImport(primary, notes.length === 0 ? record : localPart)));
     return { database, outcome: 'aborted', notes };
   });
 }
@@ -83,7 +91,7 @@ export function cleanUpImport(primary: Primary, step: StepRequest): Promise<Impo
     const clean = async (source: Query): Promise<string> => {
       const changes = namesText(await lateWrites(source, record));
       if (changes !== '' && step.discard_late_writes !== true) throw new Refusal(IMPORT_ERRORS.lateWrites({ changes }));
-      await removeFromSource(primary, source, record.name);
+      notes.push(...(await removeFromSource(primary, source, record.name)));
       return changes === ''
         ? 'No imported table was written at the source after the finish.'
         : `Not imported: ${changes}.`;

@@ -116,6 +116,15 @@ describeVersions([17], 'faults on PostgreSQL %i', (version) => {
     await hosted.sql(INSERT);
   });
 
+  test('a subscription that is ahead of its source does not count as caught up', async () => {
+    const { server, target, staging } = await following(15, version);
+    await server.sql(`alter subscription ${staging} disable`, staging);
+    await until('its position has moved', () =>
+      server.sql("select pg_replication_origin_advance(roname, 'F/0') from pg_replication_origin"),
+    );
+    await expect(finishImport(target, SHOP)).rejects.toMatchObject(refusedWith(ERRORS.notCaughtUp, 'lost WAL'));
+  });
+
   test('a failed finish returns the source to service, and the cleanup reports late writes', async () => {
     const { hosted, server, as, target, orders, staging, leftovers } = await following(15, version);
     await hosted.asProvider('create role stranger login');

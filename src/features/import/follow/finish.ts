@@ -8,7 +8,7 @@ import type { ImportResult, StepRequest } from '../api.ts';
 import { awaitStandby } from '../copy/last-steps.ts';
 import { supervised } from '../copy/supervise.ts';
 import type { Copy } from '../copy/tables.ts';
-import { deleteRecord, type ImportRecord, inPhase, saveRecord, withRecord, writeRecord } from '../record.ts';
+import { deleteRecord, type ImportRecord, inPhase, readRecords, saveRecord, withRecord, writeRecord } from '../record.ts';
 import { atSource } from '../source/session.ts';
 import { readDestination } from '../staging/destination.ts';
 import { renameStaging, tidyAfterRename } from '../staging/rename.ts';
@@ -111,18 +111,34 @@ async function switchOver(copy: Copy, record: ImportRecord, control: Query, stop
 async function rollBack(copy: Copy, record: ImportRecord, control: Query, cause: unknown): Promise<Refusal> {
   const problem = importProblem(cause);
   try {
-    await allowWrites(copy, control, record);
+    await control('select').then(
+      () => allowWrites(copy, control, record),
+      () => allowWritesAfterReconnect(forCleanUp(copy), record),
+    );
   } catch (error) {
     return leftReadOnly(`${problem.message}; ${errorText(error)}`);
   }
   const following: ImportRecord = { ...record, phase: 'following', undoReadOnly: undefined, undoSteps: undefined };
   const state = await saveRecord(copy, following)
-    .then(() => followAgain(copy, following, control))
+    .then(() => atSource(copy, copy.request, (source) => followAgain(copy, following, source)))
     .then(
       () => 'and the import follows it',
       (error: unknown) => `but the import may not follow it: ${errorText(error)}`,
     );
   return new Refusal({ ...problem, message: `${problem.message}; the source accepts writes again, ${state}` });
+}
+
+/** The lock at the source ended with its session. Another primary may have finished since, and the source must then stay closed. */
+function allowWritesAfterReconnect(copy: Copy, record: ImportRecord): Promise<void> {
+  return atSource(copy, copy.request, async (source) => {
+    await lockSource(source);
+    const records = await asSuperuser(copy, async (query) =>
+      (await query('select where pg_is_in_recovery()')).length > 0 ? [] : readRecords(query),
+    );
+    if (!records.some(({ name, phase }) => name === record.name && phase === 'finishing'))
+      throw new Error('the import has moved to another primary');
+    await allowWrites(copy, source, record);
+  });
 }
 
 async function conclude(target: Target, record: ImportRecord): Promise<ImportResult> {
