@@ -9,7 +9,8 @@ import { binDirOf } from './postgres-versions.ts';
 import { scratchDirectory } from './restores.ts';
 
 /** Ends the import's sessions, and waits for that. */
-export const END_IMPORT = "select pg_terminate_backend(pid, 5000) from pg_stat_activity where application_name = 'Kornak import'";
+export const END_IMPORT =
+  "select pg_terminate_backend(pid, 5000) from pg_stat_activity where application_name = 'Kornak import'";
 
 /** One table has the user's rows beside the extension's, and pg_dump skips the other. */
 const UNITS = `create table units (id int primary key, note text); create table unit_rules (id int, note text);
@@ -21,8 +22,15 @@ export async function serversWithExtension(version: number, schema: string) {
   const dir = scratchDirectory('extension');
   writeFileSync(`${dir}/extension/units.control`, "default_version = '1'\n");
   writeFileSync(`${dir}/extension/units--1.sql`, UNITS);
-  const settings = { extension_control_path: `$system:${dir}`, wal_retrieve_retry_interval: '200ms', archive_mode: 'off' };
-  const [hosted, server] = await Promise.all([startHosted(version, ''), LoneServer.start(version, undefined, settings)]);
+  const settings = {
+    extension_control_path: `$system:${dir}`,
+    wal_retrieve_retry_interval: '200ms',
+    archive_mode: 'off',
+  };
+  const [hosted, server] = await Promise.all([
+    startHosted(version, ''),
+    LoneServer.start(version, undefined, settings),
+  ]);
   await hosted.asProvider(`set extension_control_path = '${dir}'; create extension units`);
   await hosted.sql(schema);
   return { hosted, server, target: targetOn(server) };
@@ -30,7 +38,10 @@ export async function serversWithExtension(version: number, schema: string) {
 
 /** It blocks this process, so the import waits for it. */
 function psql(binDir: string | undefined, connection: string, statement: string): string {
-  return execFileSync(`${binDir}/psql`, ['-XAtq', '-c', statement, connection], { encoding: 'utf8' }).trim();
+  return execFileSync(`${binDir}/psql`, ['-XAtq', '-c', statement, connection], {
+    encoding: 'utf8',
+    stdio: 'pipe',
+  }).trim();
 }
 
 export function inCopy({ version, dir }: LoneServer, statement: string): string {

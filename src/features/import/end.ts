@@ -32,7 +32,9 @@ async function visitSource<T>({ deadline }: Primary, { request }: ImportRecord, 
 
 /** Returns notes. Kornak 0.6 created a marker table, which stops the subscribers of a publication FOR ALL TABLES. */
 async function removeFromSource(primary: Primary, source: Query, name: string): Promise<readonly string[]> {
-  const others = await source('select pubname from pg_publication, pg_namespace where puballtables and nspname = $1', [name]);
+  const others = await source('select pubname from pg_publication, pg_namespace where puballtables and nspname = $1', [
+    name,
+  ]);
   await awaitIdleSlot(primary, source, name);
   for (const statement of removalSql(name)) await source(statement);
   return ifAny(
@@ -56,7 +58,10 @@ export async function discardImport(primary: Primary, record: ImportRecord): Pro
       await allowWrites(primary, source, record);
     });
   await dropStaging(primary, record);
-  const notes = request.follow === true ? await visitSource(primary, record, (source) => removeFromSource(primary, source, name)) : [];
+  const notes =
+    request.follow === true
+      ? await visitSource(primary, record, (source) => removeFromSource(primary, source, name))
+      : [];
   await deleteRecord(primary, record);
   return notes;
 }

@@ -107,7 +107,11 @@ describeVersions([18], 'PostgreSQL %i', (version) => {
     for (const statements of [
       ["alter table large alter note type text using replace(note, 'a', 'b'), alter note set storage external"],
       [`${publication} drop table large`, change, `${publication} add table large`],
-      [`${publication} set (publish = 'insert')`, change, `${publication} set (publish = 'insert, update, delete, truncate')`],
+      [
+        `${publication} set (publish = 'insert')`,
+        change,
+        `${publication} set (publish = 'insert, update, delete, truncate')`,
+      ],
     ]) {
       const faulty = withFault(target, 'stopping writes', () => statements.map((text) => inSource(hosted, text)));
       await expect(finishImport(faulty, SHOP)).rejects.toMatchObject(refusedWith(ERRORS.differs, 'public.large'));
@@ -116,19 +120,26 @@ describeVersions([18], 'PostgreSQL %i', (version) => {
 
     // A long comparison counts for the finish, which then needs no lock on the table.
     await compareImport(target, SHOP);
-    await server.sql("update kornak_import.imports set record = jsonb_set(record::jsonb, '{comparison,durationMs}', '600000')");
+    await server.sql(
+      "update kornak_import.imports set record = jsonb_set(record::jsonb, '{comparison,durationMs}', '600000')",
+    );
     await (await hosted.connect()).query(`begin; ${change}`);
     const { compared, notes } = await finishImport(target, SHOP);
     expect([compared?.rows, notes[0]]).toEqual([11, expect.stringContaining('were compared at')]);
   });
 
   test('the finish copies the tables that did not replicate, whatever has changed since the start', async () => {
-    const { hosted, server, target } = await serversWithExtension(version, 'create table removed (id int primary key); create table busy (id int primary key)');
+    const { hosted, server, target } = await serversWithExtension(
+      version,
+      'create table removed (id int primary key); create table busy (id int primary key)',
+    );
     await hosted.asProvider(`create role app; create table granted (id int primary key); create table added (id int primary key);
       alter table granted owner to app; alter table added owner to app; grant select on granted, added to public`);
     await startImport(target, requestFor(hosted, { follow: true }));
     const publication = `alter publication ${await hosted.sql('select pubname as value from pg_publication')}`;
-    await hosted.asProvider(`grant app to ${HOSTED.user}; ${publication} add table added; ${publication} drop table removed`);
+    await hosted.asProvider(
+      `grant app to ${HOSTED.user}; ${publication} add table added; ${publication} drop table removed`,
+    );
     for (const name of ['granted', 'added', 'removed', 'busy']) await hosted.sql(`insert into ${name} values (1)`);
     await (await hosted.connect()).query('begin; insert into busy values (2)');
 

@@ -28,7 +28,9 @@ describe.skipIf(!historyHasRelease('0.6.0') || binDirOf(17) === undefined)('an i
       LoneServer.start(17, undefined, { wal_retrieve_retry_interval: '200ms', archive_mode: 'off' }),
     ]);
     await hosted.sql('create table tags (id int primary key); create table tagged (tag int references tags)');
-    await hosted.asProvider('create role app; create table granted (id int primary key); alter table granted owner to app; grant select on granted to public');
+    await hosted.asProvider(
+      'create role app; create table granted (id int primary key); alter table granted owner to app; grant select on granted to public',
+    );
     const target = targetOn(server);
     await released.startImport(target, requestFor(hosted, { follow: true }));
     await hosted.asProvider(`grant app to ${HOSTED.user}; insert into granted values (1)`);

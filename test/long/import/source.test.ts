@@ -60,15 +60,20 @@ describeVersions([17], 'PostgreSQL %i', (version) => {
     const before = await hosted.sql(ACCESS);
     await follow();
 
-    await expect(finishImport(withFault(target, 'copying', () => inSource(hosted, END_IMPORT)), SHOP)).rejects.toMatchObject(
-      refusedWith(ERRORS.failed, 'accepts writes again'),
-    );
+    await expect(
+      finishImport(
+        withFault(target, 'copying', () => inSource(hosted, END_IMPORT)),
+        SHOP,
+      ),
+    ).rejects.toMatchObject(refusedWith(ERRORS.failed, 'accepts writes again'));
     expect(await hosted.sql(ACCESS)).toBe(before);
 
     await hosted.asProvider(`create role leaver; ${connect} leaver`);
     const cutOff = () => inSource(hosted, `begin read write; alter role ${HOSTED.user} nologin; commit; ${END_IMPORT}`);
     for (const _ of ['first', 'repeated']) {
-      await expect(finishImport(withFault(target, 'copying', cutOff), SHOP)).rejects.toMatchObject(refusedWith(ERRORS.leftReadOnly));
+      await expect(finishImport(withFault(target, 'copying', cutOff), SHOP)).rejects.toMatchObject(
+        refusedWith(ERRORS.leftReadOnly),
+      );
       await hosted.asProvider(`alter role ${HOSTED.user} login; drop role if exists leaver`, 'postgres');
     }
     await abortImport(target, SHOP);
@@ -100,7 +105,9 @@ describeVersions([17], 'PostgreSQL %i', (version) => {
       comment on constraint "it's %s" on below is 'it''s old'`,
     );
     const reload = async (id: number): Promise<void> => {
-      const inserts = ['tags', 'keyless', 'unlogged', 'parted', 'below'].map((name) => `insert into ${name} values (${id})`);
+      const inserts = ['tags', 'keyless', 'unlogged', 'parted', 'below'].map(
+        (name) => `insert into ${name} values (${id})`,
+      );
       await hosted.sql(`truncate tags cascade; ${inserts.join('; ')}`);
       await until('the reload arrives', () => inCopy(server, 'table part') === String(id));
     };

@@ -28,8 +28,9 @@ export function checkSkipped(copy: Copy): Promise<Check> {
     if (relations.length === 0) return { relations, findings: [], durationMs: 0 };
     const pairs = await pairsOf(copy, relations);
     const tables = pairs.filter(({ theirs }) => holdsRows(theirs));
+    const progress: Copy['progress'] = (step) => copy.progress({ ...step, phase: 'checking what is not copied' });
     const findings = [
-      ...(await compareRows(copy, tables, inSnapshot())),
+      ...(await compareRows({ ...copy, progress }, tables, inSnapshot())),
       ...(await asOwner(copy, copy.loader, (here) => compareDerived(copy, { source, here }, pairs))),
     ];
     return { relations, findings, durationMs: 0 };

@@ -8,7 +8,15 @@ import type { ImportResult, StepRequest } from '../api.ts';
 import { awaitStandby } from '../copy/last-steps.ts';
 import { supervised } from '../copy/supervise.ts';
 import type { Copy } from '../copy/tables.ts';
-import { deleteRecord, type ImportRecord, inPhase, readRecords, saveRecord, withRecord, writeRecord } from '../record.ts';
+import {
+  deleteRecord,
+  type ImportRecord,
+  inPhase,
+  readRecords,
+  saveRecord,
+  withRecord,
+  writeRecord,
+} from '../record.ts';
 import { atSource } from '../source/session.ts';
 import { readDestination } from '../staging/destination.ts';
 import { renameStaging, tidyAfterRename } from '../staging/rename.ts';

@@ -45,7 +45,9 @@ export function catchUp(copy: Copy, source: Query, limitMs = CATCH_UP_MS): Promi
     if (!(await poll(async () => (await passMarker(copy, source, here)) || undefined, 0, atMost(deadline, limitMs))))
       throw refusal(`it was still more than a second behind after ${limitMs / 1000} s`);
     // A subscription that is ahead of its source passes every marker, and skips every change.
-    const [worker] = await here('select max(received_lsn) as lsn from pg_stat_subscription where subname = $1', [loader.name]);
+    const [worker] = await here('select max(received_lsn) as lsn from pg_stat_subscription where subname = $1', [
+      loader.name,
+    ]);
     if ((await source('select where $1::pg_lsn > pg_current_wal_insert_lsn()', [worker?.['lsn']])).length > 0)
       throw refusal('the source has lost WAL that was imported, so the import must be aborted');
   });
