@@ -60,6 +60,10 @@ const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
 /** An operation can take minutes, but a live host accepts a connection at once. */
 export const CONNECT_MS = 5_000;
 
+/** After this much silence, Node.js sends ten keepalives, a second apart. A host that loses power would otherwise use up the call's budget. */
+const KEEPALIVE_MS = 5_000;
+const DEAD_HOST_CODES = new Set(['ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH']);
+
 /** Never rejects. */
 export type CallApi = (call: ApiCall) => Promise<ApiReply>;
 
@@ -132,7 +136,11 @@ function callOnce(call: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
     let isWaiting = true;
     sent.on('socket', (socket) => {
       if (sent.reusedSocket) isUnsent = false;
-      else socket.once(isTls ? 'secureConnect' : 'connect', () => (isUnsent = false));
+      else
+        socket.once(isTls ? 'secureConnect' : 'connect', () => {
+          isUnsent = false;
+          socket.setKeepAlive(true, KEEPALIVE_MS);
+        });
     });
     const cancel = afterReading(budgetMs, () => {
       isWaiting = false;
@@ -151,6 +159,8 @@ function callOnce(call: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
       const leftMs = Math.max(0, 1000 * (endS - process.uptime()));
       if (sent.reusedSocket && isWaiting)
         resolve(callOnce({ ...call, budgetMs: leftMs, reusesConnection: false }, options));
+      else if (!isUnsent && DEAD_HOST_CODES.has(codeOf(error)))
+        resolve({ kind: 'late', why: 'its host has stopped answering' });
       else resolve({ kind: 'unreachable', why: error.message === '' ? codeOf(error) : error.message, isUnsent });
     });
     sent.on('close', () => {
