@@ -69,12 +69,14 @@ export interface StartedTask<Result> {
   readonly started: TaskRecord;
   /** Called with the latest state after each poll. */
   readonly onTask?: (task: TaskRecord) => void;
+  /** Called after each poll without an answer. It throws to end the wait. */
+  readonly onSilence?: () => Promise<void>;
 }
 
 /** Reports the task's progress until it ends, and returns its result. Throws Refusal unless it succeeded. */
 export async function awaitTask<Result>(
   client: Pick<Client, 'callApi'>,
-  { member, endpoint, started, onTask }: StartedTask<Result>,
+  { member, endpoint, started, onTask, onSilence }: StartedTask<Result>,
   observer: Observer,
 ): Promise<Result> {
   let task = started;
@@ -92,6 +94,7 @@ export async function awaitTask<Result>(
       if (typeof now !== 'string') [task, heardAtMs] = [now, nowMs];
       else if (nowMs - heardAtMs > SILENCE_MS)
         throw new Refusal(HOST_ERRORS.taskLost({ name: member.name, id: task.id, detail: now }));
+      else await onSilence?.();
       onTask?.(task);
     }
   } finally {

@@ -1,13 +1,17 @@
 // Replaces the data of replicas with a new copy. Their old data directories are moved aside.
+import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import { isList, textField } from '../../core/layout/fields.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import { isDamaged } from '../../core/model/fitness.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
+import type { Warning } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { callMember, documentOf, errorOf, type MemberOutcome, statusOf } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
 import { probeMember } from '../members/probe.ts';
+import { followsLeader, promotableStandbys } from '../members/roles.ts';
 import type { MemberStatus } from '../members/status.ts';
 import { memberNames } from '../read-cluster.ts';
 import { lacksSpace } from '../../core/model/healing.ts';
@@ -24,6 +28,7 @@ export interface ReinitRequest {
 export interface ReinitPlan extends ReinitRequest {
   readonly members: readonly Member[];
   readonly hasLeader: boolean;
+  readonly warnings: readonly Warning[];
 }
 
 export const COPY_WITHIN_MS = 24 * 3_600_000;
@@ -48,11 +53,26 @@ export function replicasOf({ members, leader }: ClusterView): readonly Member[] 
   return members.filter(({ name }) => name !== leader?.name);
 }
 
-/** Throws Refusal unless one of the names is a replica. */
+/** Throws Refusal unless one of the names is a replica, or if the request would delete the last copy without damage. */
 export function planReinit(view: ClusterView, request: ReinitRequest): ReinitPlan {
   const members = replicasOf(view).filter(({ name }) => request.names.includes(name));
   if (members.length === 0) throw new Refusal(CTL_ERRORS.noMatchingMember({ role: 'replica' }));
-  return { ...request, members, hasLeader: view.leader !== undefined };
+  const isGood = ({ data }: Member): boolean => followsLeader(data) && !isDamaged(data);
+  /** The names of the good ones among `replicas`, if the request leaves none of them. */
+  const lastOf = (replicas: readonly Member[]): string | undefined => {
+    const good = replicas.filter(isGood);
+    return good.length > 0 && good.every((member) => members.includes(member)) ? memberNames(good) : undefined;
+  };
+  const [leader, copies, successors] = [leaderMember(view), lastOf(replicasOf(view)), lastOf(promotableStandbys(view))];
+  const warnings: Warning[] = [];
+  if (leader !== undefined && isDamaged(leader.data) && copies !== undefined) {
+    const problem = CTL_ERRORS.reinitLastGoodCopy({ leader: leader.name, names: copies });
+    if (request.removesData === true) throw new Refusal(problem);
+    warnings.push(problem);
+  }
+  if (successors !== undefined)
+    warnings.push({ message: `Without ${successors}, no healthy replica can take over until the copy is complete.` });
+  return { ...request, members, hasLeader: view.leader !== undefined, warnings };
 }
 
 /** Throws Refusal if a member reports that it would refuse. Patroni and earlier releases cannot be asked. */

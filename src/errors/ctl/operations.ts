@@ -195,6 +195,11 @@ export const OPERATIONS_ERRORS = {
     message: 'reinitialization of {names} did not complete within {seconds} seconds',
     hint: 'the copy continues; follow it with "kornakctl list", and raise --timeout next time',
   }),
+  reinitLastGoodCopy: defineError({
+    code: 'KN2290',
+    message: 'the primary {leader} has damaged pages, and the only good copy may be on {names}',
+    hint: 'switch over to a member with a good copy, and reinitialize {leader} instead',
+  }),
   noDivergence: defineError({
     code: 'KN2234',
     message: 'no divergence was reported',

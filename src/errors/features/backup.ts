@@ -244,8 +244,8 @@ export const BACKUP_ERRORS = {
   }),
   pageErrors: defineError({
     code: 'KN0148',
-    message: 'backup {label} contains pages with invalid checksums, so the database itself is damaged',
-    hint: 'keep the older backups, and run pg_amcheck on the member that was backed up',
+    message: 'backup {label} contains pages with invalid checksums, so the data on {member} is damaged',
+    hint: 'keep the older backups, and back up another member with "kornakctl backup create --member NAME"; if that succeeds, reinitialize the damaged member',
   }),
   leaderChanged: defineError({
     code: 'KN0149',

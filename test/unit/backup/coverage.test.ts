@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
+import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { lsn } from '../../../src/core/model/lsn.ts';
 import { coverageOf, segmentBytesOf } from '../../../src/features/repository/coverage.ts';
 import { missingFiles } from '../../../src/features/backup/archive/fill.ts';
 import { slotTarget } from '../../../src/features/backup/archive/keep-wal.ts';
 import {
   bestReplica,
+  damagedMembers,
   effectiveType,
   expiryRefusal,
   reasonForBackup,
@@ -137,4 +139,14 @@ test('a backup prefers an asynchronous replica that does not lag', () => {
   ];
   expect(bestReplica([sync, lagging, { ...lagging, name: 'c', lagBytes: 1 }])).toBe('c');
   expect([bestReplica([sync, lagging]), bestReplica([lagging])]).toEqual(['a', undefined]);
+});
+
+test('a backup avoids a member that reports damage, and the one whose last backup had page errors', () => {
+  const members = [
+    { name: 'a', data: { kornak: { concerns: [{ kind: 'damage', detail: 'one page' }] } } },
+    { name: 'b', data: {} },
+  ] as const;
+  const problem = BACKUP_ERRORS.pageErrors({ label: 'F', member: 'b' });
+  expect(damagedMembers(members, { member: 'b', problem })).toEqual(['a', 'b']);
+  expect(damagedMembers(members, { member: 'b', problem: BACKUP_ERRORS.noBackup() })).toEqual(['a']);
 });

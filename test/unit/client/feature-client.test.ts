@@ -3,8 +3,11 @@ import { z } from 'zod';
 import type { CallApi } from '../../../src/api/client.ts';
 import { endpointsOf } from '../../../src/client/endpoint.ts';
 import { awaitTask, callFeature } from '../../../src/client/feature-client.ts';
+import { awaitLeaderTask } from '../../../src/client/leader-task.ts';
 import { memberAt } from '../../../src/client/members/find.ts';
+import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
+import { MockCluster } from '../../support/mock-cluster.ts';
 
 const member = memberAt('pg1', 'http://127.0.0.1:8008/patroni');
 const { endpoint, task } = endpointsOf('dump');
@@ -53,4 +56,15 @@ test("a task's result is checked", async () => {
     );
   expect(await follow({ state: 'ok' })).toEqual({ state: 'ok' });
   await expect(follow({ state: 1 })).rejects.toMatchObject(invalid('state'));
+});
+
+test.each([
+  ['pg2', BACKUP_ERRORS.leaderChanged.code],
+  ['pg1', HOST_ERRORS.taskLost.code],
+  [undefined, HOST_ERRORS.taskLost.code],
+])("with the leader lock on %s, the wait for a silent primary's task ends with %s", async (leader, code) => {
+  const session = Object.assign(new MockCluster(), { leader }).session();
+  const started = { version: 1, id: '1', kind: 'backup', member: 'pg1', state: 'running', started_at: '' } as const;
+  const wait = awaitLeaderTask('shop', session, { member, endpoint: task('/items', ITEM), started }, session.terminal);
+  await expect(wait).rejects.toMatchObject({ problem: { code } });
 });

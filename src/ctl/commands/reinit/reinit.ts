@@ -13,6 +13,7 @@ import { failureDetail } from '../../../client/call-member.ts';
 import { OPERATION_ERRORS } from '../../../errors/operations.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { printedMembers } from '../../output/print-members.ts';
+import { warningText } from '../../output/code-lines.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { endDryRun } from '../../plan-options.ts';
 import { PrintedFailure, runRequest } from '../../run-operation.ts';
@@ -45,6 +46,7 @@ export async function reinit(options: ReinitOptions, session: Session): Promise<
   if (members.length === 0 && isForced) return 0;
   const names = members.length > 0 ? members : [await askForReplica(view, session)];
   const plan = planReinit(view, { names, isForced, fromLeader, removesData });
+  for (const warning of plan.warnings) terminal.talk(warningText(warning));
   if (options.isDryRun === true) return dryRun(plan, session);
   const what = `${memberNames(plan.members)}${removesData === true ? ' and delete their data' : ''}`;
   if (!isForced && !(await terminal.confirm(`Are you sure you want to reinitialize members ${what}?`)))

@@ -3,6 +3,7 @@ import type { TaskEndpoint } from '../../../client/endpoint.ts';
 import type { RepositoryName } from '../../../config/features/backup.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';
+import { awaitLeaderTask } from '../../../client/leader-task.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
 import { followTask } from '../../../ctl/follow-task.ts';
@@ -107,7 +108,8 @@ export function runOperation<Name extends OperationName>(
       terminal.out(isJson ? JSON.stringify({ ok: true, task }) : started);
       return 0;
     }
-    const result = await followTask(session, leader, endpoint, task);
+    const cluster = namedCluster(flags.cluster, session);
+    const result = await awaitLeaderTask(cluster, session, { member: leader, endpoint, started: task }, terminal);
     terminal.out(isJson ? JSON.stringify({ ...result, ok: true }) : lines(result).join('\n'));
     return 0;
   });

@@ -10,7 +10,7 @@ import { fractionFromLine, runPgBackRest } from '../../repository/pgbackrest/run
 import { changeState } from '../records.ts';
 import type { BackupEntry, BackupResult, BackupType } from '../../repository/status.ts';
 import { saveSettings } from '../saved-settings.ts';
-import { effectiveType, expiryRefusal } from './choices.ts';
+import { damagedMembers, effectiveType, expiryRefusal } from './choices.ts';
 import type { Operation } from './start.ts';
 import { chooseReplica, runOnReplica } from './delegate.ts';
 import { expireAfterBackup } from './expire.ts';
@@ -54,7 +54,8 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
     task.progress({ phase: 'checking the backup' });
     const backups = await backupsAfterwards(operation, notes);
     const backup = backups.find((each) => each.label === label);
-    if (backup?.state === 'page_errors') throw new KornakError(BACKUP_ERRORS.pageErrors({ label }));
+    if (backup?.state === 'page_errors')
+      throw new KornakError(BACKUP_ERRORS.pageErrors({ label, member: findings.member }));
     if (backup?.state !== 'ok')
       throw new KornakError(BACKUP_ERRORS.walMissing({ detail: `backup ${label} cannot be restored` }));
     if (suspension !== undefined && suspension.resumed_at === setup.state.suspension?.resumed_at)
@@ -99,8 +100,9 @@ async function copy(
   findings: Findings,
   notes: string[],
 ): Promise<string> {
-  const { context } = operation.setup;
-  const replica = await chooseReplica(operation, member);
+  const { context, state } = operation.setup;
+  const damaged = damagedMembers(context.cluster().view?.members ?? [], state.last_attempt);
+  const replica = await chooseReplica(operation, member, member === undefined ? damaged : []);
   if (replica === undefined) return runBackup(operation, type, []);
   try {
     findings.member = replica.name;

@@ -1,11 +1,12 @@
 // The decisions of backups and expiry. Pure.
 import type { Member } from '../../../core/model/cluster.ts';
 import { isDamaged, needsReindex } from '../../../core/model/fitness.ts';
+import { type FitnessReport, isDamaged } from '../../../core/model/fitness.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { Coverage } from '../../repository/coverage.ts';
 import { currentBackup } from '../archive/listing.ts';
-import type { BackupEntry, BackupType } from '../../repository/status.ts';
+import type { BackupEntry, BackupType, RunRecord } from '../../repository/status.ts';
 
 export interface Standby {
   readonly name: string;
@@ -27,6 +28,15 @@ export function bestReplica(streaming: readonly Standby[]): string | undefined {
   return streaming
     .filter(({ lagBytes }) => lagBytes <= LAG_BYTES_MAX)
     .toSorted((a, b) => Number(a.isSynchronous) - Number(b.isSynchronous) || a.name.localeCompare(b.name))[0]?.name;
+}
+
+/** Those that report damage, and the one on which the last backup found some, because its own next checksum pass can be a week away. */
+export function damagedMembers(
+  members: readonly { readonly name: string; readonly data: FitnessReport }[],
+  lastAttempt: Pick<RunRecord, 'member' | 'problem'> | undefined,
+): readonly string[] {
+  const found = lastAttempt?.problem?.code === BACKUP_ERRORS.pageErrors.code ? lastAttempt.member : undefined;
+  return members.filter(({ name, data }) => name === found || isDamaged(data)).map(({ name }) => name);
 }
 
 /** pgBackRest would build on a backup that is damaged or belongs to an abandoned timeline. */

@@ -3,7 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { failedRequest } from '../../../client/call-member.ts';
 import type { Client, Observer } from '../../../client/client.ts';
 import { mapFromYaml } from '../../../client/config-text.ts';
-import { awaitTask, callFeature } from '../../../client/feature-client.ts';
+import { callFeature } from '../../../client/feature-client.ts';
+import { awaitLeaderTask } from '../../../client/leader-task.ts';
 import {
   overrideWarnings,
   planConfigChange,
@@ -131,6 +132,7 @@ function reinitialize(name: string, facts: ActionFacts): PlannedAction {
   const plan = planReinit(view, { names: [name], isForced: false, fromLeader: false });
   if (!plan.hasLeader) throw new Refusal(CTL_ERRORS.noLeader());
   const isLast = overview.candidates.length === 1 && overview.candidates[0] === name;
+  const warnings = plan.warnings.map(({ message }) => message);
   return {
     preview: () => ({
       steps: [
@@ -138,7 +140,7 @@ function reinitialize(name: string, facts: ActionFacts): PlannedAction {
         `Copy the database to ${name} again. For a large database this can take hours.`,
         `Start ${name} as a replica.`,
       ],
-      warnings: isLast ? [`${name} is the only replica that can take over now.`] : [],
+      warnings: warnings.length === 0 && isLast ? [`${name} is the only replica that can take over now.`] : warnings,
     }),
     run: recorded(
       facts,
@@ -255,7 +257,7 @@ function backup(type: BackupType, { cluster, view, client }: ActionFacts): Plann
       const onTask = (task: TaskRecord): void =>
         onChange?.({ ...task, detail: type, requested_by: requestedBy, excludes: [] });
       onTask(started);
-      await awaitTask(client, { member, endpoint: BACKUP_API.create, started, onTask }, observer);
+      await awaitLeaderTask(cluster, client, { member, endpoint: BACKUP_API.create, started, onTask }, observer);
     },
   };
 }
