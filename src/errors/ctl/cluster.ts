@@ -10,7 +10,7 @@ export const CLUSTER_ERRORS = {
   etcdUnreachable: defineError({
     code: 'KN2102',
     message: 'could not read from etcd: {detail}',
-    hint: 'check that etcd is running and has a quorum, and check the address, TLS settings and credentials in the etcd3 section',
+    hint: 'check that etcd is running and has a quorum, and check the address, TLS settings and credentials in the etcd3 section; "kornakctl doctor" works without etcd',
   }),
   noSrvRecord: defineError({
     code: 'KN2103',

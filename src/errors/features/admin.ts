@@ -159,12 +159,12 @@ export const ADMIN_ERRORS = {
   membersMissing: defineError({
     code: 'KN0750',
     message: 'members are down or unreachable: {names}',
-    hint: 'nothing was changed; start them and try again, or leave out a member that is gone for good with --skip',
+    hint: 'nothing was changed; run "kornakctl doctor", repair them and try again, or leave out a member that is gone for good with --skip',
   }),
   rotationIncomplete: defineError({
     code: 'KN0751',
     message: 'rotation {id} is not complete: {detail}',
-    hint: 'run "kornakctl secrets rotate --resume" when all members are up; if an agent cannot log in to its PostgreSQL, first run "kornakctl secrets activate" on that member',
+    hint: 'run "kornakctl secrets rotate --resume" when all members are up and have caught up; if an agent cannot log in to its PostgreSQL, first run "kornakctl secrets activate" on that member',
   }),
   stageByHand: defineError({
     code: 'KN0752',

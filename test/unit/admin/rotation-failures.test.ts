@@ -157,3 +157,10 @@ test('resuming an abort that stopped halfway continues the abort', async () => {
   await cluster.run({ abort: true });
   await expectPasswords('old');
 });
+
+test('no rotation begins on a member whose disk is full, and the error says so', async () => {
+  const kornak = { protocol: 1, can: [], unfit: 'full' };
+  cluster.keys['members/pg2'] = JSON.stringify({ api_url: 'https://pg2/patroni', state: 'running', kornak });
+  await expect(cluster.run()).rejects.toThrow('pg2 (disk full)');
+  await expectPasswords('old');
+});

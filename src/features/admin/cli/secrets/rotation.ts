@@ -2,6 +2,7 @@
 // See features/admin/secrets/member-rotation.ts.
 import { randomBytes } from 'node:crypto';
 import type { Client } from '../../../../client/client.ts';
+import { fitnessLabels } from '../../../../client/members/trouble.ts';
 import { type RunOptions, runRecorded } from '../../../../client/operations/recorded.ts';
 import { readExisting } from '../../../../client/read-cluster.ts';
 import type { OperationRequest, RunningOperation } from '../../../../client/record/operation.ts';
@@ -36,6 +37,8 @@ export interface RotationRequest {
 export interface RotationFacts {
   readonly cluster: string;
   readonly leader: Member;
+  /** All that have a key. */
+  readonly members: readonly Member[];
   /** The members that answered, leader first. */
   readonly reached: readonly ReachedMember[];
   /** The members that did not, except those to skip. */
@@ -105,7 +108,7 @@ export async function readRotationFacts(
   const unreached = (pending?.members ?? absentMembers(view)).filter((name) => !namesOf(reached).includes(name));
   const missing = [...new Set([...silent, ...unreached])].filter((name) => !skip.includes(name));
   const insecure = namesOf(reached.filter((each) => remoteChannel(client, each) === undefined));
-  return { cluster, leader, reached, missing, insecure, pending };
+  return { cluster, leader, members: view.members, reached, missing, insecure, pending };
 }
 
 /** Changes nothing. Throws Refusal if the request cannot be carried out safely. */
@@ -166,8 +169,13 @@ export async function planStart(facts: RotationFacts, request: RotationRequest, 
   return { ...facts, kind: 'start', id, holders: reached.map(({ member }) => member), usernames, rotation };
 }
 
-function checkReady({ reached, missing }: RotationFacts): void {
-  const down = [...missing, ...namesOf(reached.filter(({ member }) => member.data.state !== 'running'))];
+/** An unfit member, such as one with a full disk, might store the passwords and then be unable to switch to them. */
+function checkReady({ members, reached, missing }: RotationFacts): void {
+  const unwell = reached.filter(({ member: { data } }) => data.state !== 'running' || data.kornak?.unfit !== undefined);
+  const down = [...missing, ...namesOf(unwell)].map((name) => {
+    const labels = members.flatMap((member) => (member.name === name ? fitnessLabels(member.data) : []));
+    return labels.length === 0 ? name : `${name} (${labels.join(', ')})`;
+  });
   if (down.length > 0) throw new Refusal(ADMIN_ERRORS.membersMissing({ names: down.join(', ') }));
   const standbyLeader = reached.find(({ member }) => member.data.role === 'standby_leader')?.member.name;
   if (standbyLeader !== undefined) throw new Refusal(ADMIN_ERRORS.notPrimary({ name: standbyLeader }));
