@@ -5,6 +5,7 @@ import { streamRefusal, whyLastResort, whyUnfit } from '../../core/model/fitness
 import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { followsLeader, isRunningPrimary, isSynchronousStandby, lagsByDesign } from '../members/roles.ts';
+import { fitnessLabels } from '../members/trouble.ts';
 import { type AskedMember, type ClusterFacts, configOf, isFollowing, lockHolder } from './facts.ts';
 import { type Caution, hasFinding, isAtLeast, stops } from './findings.ts';
 import { promotable } from './successors.ts';
@@ -72,6 +73,11 @@ export function awaitingRestart(facts: ClusterFacts): readonly string[] {
 
 /** Undefined if the member leads, or follows the leader and has caught up. */
 export function whyNotReady(member: AskedMember, facts: ClusterFacts): string | undefined {
+  const [symptom, causes] = [symptomOf(member, facts), fitnessLabels(member.data)];
+  return symptom === undefined || causes.length === 0 ? symptom : `${symptom} (${causes.join(', ')})`;
+}
+
+function symptomOf(member: AskedMember, facts: ClusterFacts): string | undefined {
   const { name, data, status } = member;
   if (status === undefined) return `${name} is not answering`;
   if (status.state !== 'running') return `${name} is ${status.state}`;
