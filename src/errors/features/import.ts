@@ -29,7 +29,7 @@ export const IMPORT_ERRORS = {
   unreadable: defineError({
     code: 'KN0355',
     message: 'user "{user}" cannot read all of the source: {objects}',
-    hint: 'connect as their owner, grant SELECT on them, or leave their schema out with --exclude-schema',
+    hint: 'connect as their owner, grant SELECT on them, or leave them out with --exclude-object or --exclude-schema',
   }),
   rowsHidden: defineError({
     code: 'KN0356',
@@ -74,7 +74,7 @@ export const IMPORT_ERRORS = {
   unsupported: defineError({
     code: 'KN0364',
     message: 'cannot import {what}',
-    hint: 'leave it out with --exclude-schema or --exclude-extension, or adopt the server with "kornakctl setup init --from HOST"',
+    hint: 'leave it out with --exclude-object, --exclude-schema or --exclude-extension, or adopt the server with "kornakctl setup init --from HOST"',
   }),
   cannotFollow: defineError({
     code: 'KN0365',
@@ -163,5 +163,15 @@ export const IMPORT_ERRORS = {
     message:
       "the source {source} is a connection pooler, where the import's settings would reach the application's sessions",
     hint: "use the database's direct address; nothing was changed",
+  }),
+  objectsFail: defineError({
+    code: 'KN0390',
+    message: 'these objects cannot be imported, so no row was copied:{objects}',
+    hint: "change each at the source, or leave it out with --exclude-object 'NAME', where NAME is the text before its colon",
+  }),
+  notExcludable: defineError({
+    code: 'KN0391',
+    message: 'cannot exclude {names}: the source has no single object of that name that can be left out',
+    hint: "write it as in 'table public.logs' or 'trigger hook on public.people'; columns, checks and primary keys go only with their table",
   }),
 };

@@ -15,6 +15,8 @@ export const IMPORT_REQUEST = z.strictObject({
   accept_missing: z.array(TEXT).optional(),
   exclude_schemas: z.array(TEXT).optional(),
   exclude_extensions: z.array(TEXT).optional(),
+  exclude_objects: z.array(TEXT).optional(),
+  keep_grants: z.boolean().optional(),
 });
 export type ImportRequest = Shape<typeof IMPORT_REQUEST>;
 

@@ -24,6 +24,13 @@ const importCommand: CommandDefinition = (program, parts) => {
     .option('--follow', 'keep the source in service, and replicate its changes until --finish')
     .option('--jobs <number>', 'tables to copy at once (default: 4)')
     .option('--locale <name>', "use UTF-8 and this locale instead of the source's encoding and sort order")
+    .option('--keep-grants', "keep the source's grants to roles that exist in this cluster")
+    .option(
+      '--exclude-object <name>',
+      'leave out this object, such as "table public.logs"; may be repeated',
+      collect,
+      [],
+    )
     .option('--exclude-schema <name>', 'leave out this schema; may be repeated', collect, [])
     .option('--exclude-extension <name>', 'leave out this extension; may be repeated', collect, []);
   for (const [name, help] of Object.entries(ACTIONS))

@@ -2,9 +2,11 @@
 import { sizeText } from '../../core/model/units.ts';
 import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import type { Problem } from '../../errors/problem.ts';
+import type { Adaptations } from './adapt/adaptations.ts';
 import type { ImportPlan, ImportRequest, NodeReport } from './api.ts';
 import type { Preview } from './check/preview.ts';
 import { ifAny, namesText } from './lists.ts';
+import { type Obstacle, obstaclesText } from './source/exclusions.ts';
 import { PROVIDER_ROLE } from './source/providers.ts';
 import type { Survey } from './source/survey.ts';
 import { sourceText } from './source/url.ts';
@@ -14,6 +16,9 @@ export interface Findings {
   readonly request: ImportRequest;
   readonly survey: Survey;
   readonly skipped: Preview;
+  readonly adaptations: Adaptations;
+  /** The objects that need something that is left out. */
+  readonly dependents: readonly Obstacle[];
   readonly destination: Destination;
   readonly nodes: readonly NodeReport[];
   /** Why the source refuses a replication connection. */
@@ -62,6 +67,7 @@ export function reviewImport(findings: Findings): ImportPlan {
     cluster_file: clusterFileLines(database, locale['LC_COLLATE'] ?? 'C', extensions),
     problems: [
       ...copyProblems(findings),
+      ...objectProblems(findings),
       ...skipped.problems,
       ...(follows ? followProblems(findings) : []),
       ...nodes.flatMap(({ problems }) => problems),
@@ -82,11 +88,11 @@ function clusterFileLines(database: string, locale: string, extensions: readonly
   return keys.length === 0 ? [] : ['databases:', `  ${database}:`, ...keys];
 }
 
-function leftOut({ usedRoles, omittedExtensions, signature, omittedObjects }: Survey): readonly string[] {
+function leftOut({ usedRoles, omittedExtensions, signature, omittedObjects, exclusions }: Survey): readonly string[] {
   return [
     ...ifAny(
       usedRoles.filter((name) => !PROVIDER_ROLE.test(name)),
-      (names) => `roles, with their passwords and grants: ${names}`,
+      (names) => `roles, with their passwords and memberships: ${names}`,
     ),
     ...ifAny(
       usedRoles.filter((name) => PROVIDER_ROLE.test(name)),
@@ -95,10 +101,11 @@ function leftOut({ usedRoles, omittedExtensions, signature, omittedObjects }: Su
     ...omittedExtensions.map((name) => `extension ${name}`),
     ...signature.omittedSchemas.map((name) => `schema ${name}`),
     ...omittedObjects,
+    ...new Set(exclusions.objects.flatMap(({ name, isListed }) => (isListed ? name : []))),
   ];
 }
 
-function generalNotes({ survey, destination }: Findings, locale: string): readonly string[] {
+function generalNotes({ request, survey, destination, adaptations }: Findings, locale: string): readonly string[] {
   const [original, existing] = [localeText(survey.locale), destination.locale && localeText(destination.locale)];
   return [
     ...(original === locale ? [] : [`The source has ${original}, so text may sort differently here.`]),
@@ -117,10 +124,11 @@ function generalNotes({ survey, destination }: Findings, locale: string): readon
         `Policies for ${names} will allow or restrict only this cluster's roles of those names, and their members.`,
     ),
     ...ifAny(
-      survey.privateRoutines,
+      request.keep_grants === true ? [] : survey.privateRoutines,
       (names) => `Only the owner can run these SECURITY DEFINER functions until you grant them: ${names}.`,
     ),
     ...ifAny(survey.unlogged, (names) => `These tables are unlogged, so a failover empties them: ${names}.`),
+    ...adaptations.notes,
     'During the copy, ALTER TABLE and TRUNCATE wait at the source, as they do for pg_dump. Run no migrations.',
   ];
 }
@@ -178,6 +186,13 @@ function copyProblems({ request, survey, destination: { version, catalog, groups
     ...survey.extensions
       .filter(({ name }) => UNSUPPORTED_EXTENSIONS.has(name))
       .map(({ name }) => IMPORT_ERRORS.unsupported({ what: `the extension ${name}` })),
+  ];
+}
+
+function objectProblems({ survey, dependents }: Findings): readonly Problem[] {
+  return [
+    ...ifAny(survey.exclusions.unknown, (names) => IMPORT_ERRORS.notExcludable({ names })),
+    ...(dependents.length === 0 ? [] : [IMPORT_ERRORS.objectsFail({ objects: obstaclesText(dependents) })]),
   ];
 }
 

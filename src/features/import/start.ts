@@ -5,6 +5,7 @@ import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { errorText } from '../query.ts';
+import { readAdaptations } from './adapt/adaptations.ts';
 import type { ImportPlan, ImportRequest, ImportResult } from './api.ts';
 import { previewSkipped } from './check/preview.ts';
 import { checkSkipped, completeAndCheck } from './check/stages.ts';
@@ -13,6 +14,7 @@ import { type Copied, copyDatabase } from './copy/first-copy.ts';
 import { awaitStandby } from './copy/last-steps.ts';
 import { supervised } from './copy/supervise.ts';
 import type { Copy } from './copy/tables.ts';
+import { trySchema } from './copy/trial.ts';
 import { discardImport } from './end.ts';
 import { copyAndSubscribe } from './follow/subscribe.ts';
 import {
@@ -27,12 +29,13 @@ import {
   wrongPhase,
 } from './record.ts';
 import { type Findings, localeFor, reviewImport } from './review.ts';
+import { readDependents } from './source/exclusions.ts';
 import { atSource } from './source/session.ts';
 import { surveySource } from './source/survey.ts';
 import { sourceFiles, splitPassword } from './source/url.ts';
 import { readDestination } from './staging/destination.ts';
 import { renameStaging, tidyAfterRename } from './staging/rename.ts';
-import { createStaging, openLoader, stagingFor } from './staging/staging.ts';
+import { createStaging, dropStaging, openLoader, stagingFor } from './staging/staging.ts';
 import { asSuperuser, forCleanUp, type Target } from './target.ts';
 
 export function importProblem(error: unknown): Problem {
@@ -56,7 +59,12 @@ async function examine(target: Target, request: ImportRequest): Promise<Findings
     ? await atSource(target, request, () => Promise.resolve(undefined), 'database').catch(errorText)
     : undefined;
   const skipped = await atSource(target, request, (source) => previewSkipped({ request, survey }, source));
-  return { request, survey, skipped, destination, nodes, replicationError };
+  const omitted = { schemas: survey.signature.omittedSchemas, extensions: survey.omittedExtensions };
+  const { adaptations, dependents } = await atSource(target, request, async (source) => ({
+    adaptations: await readAdaptations(target, source, { request, survey, destination }),
+    dependents: await readDependents(source, omitted, survey.exclusions),
+  }));
+  return { request, survey, adaptations, dependents, skipped, destination, nodes, replicationError };
 }
 
 async function recordOf(target: Target, database: string): Promise<ImportRecord | undefined> {
@@ -85,7 +93,7 @@ export function startImport(target: Target, request: ImportRequest): Promise<Imp
     target.progress({ phase: 'checking the source' });
     if (earlier !== undefined) await discardImport(target, inPhase(earlier, database, 'copying', 'aborting'));
     const findings = await examine(target, request);
-    const { survey, destination } = findings;
+    const { survey, destination, adaptations } = findings;
     const { problems, locale } = reviewImport(findings);
     // After a failover, the former primary must not keep the copy from starting again.
     const obstacle = problems.find(({ code }) => earlier === undefined || code !== IMPORT_ERRORS.nodeUnchecked.code);
@@ -97,15 +105,25 @@ export function startImport(target: Target, request: ImportRequest): Promise<Imp
       request: follow ? request : { database, url: splitPassword(request.url).url },
       signature: survey.signature,
     });
+    const create = async (groups: typeof destination.groups): Promise<Copy> => {
+      await createStaging(target, { ...destination, locale, groups }, record.name, survey.extensions);
+      return { ...target, request, survey, adaptations, loader: await openLoader(target, record) };
+    };
     try {
-      await createStaging(target, { ...destination, locale }, record.name, survey.extensions);
-      const copy = { ...target, request, survey, loader: await openLoader(target, record) };
-      verdictOf(copy, await checkSkipped(copy));
-      if (!follow) return { database, outcome: 'imported', ...(await copyOnce(copy, record)) };
+      const trial = await create(destination.groups);
+      verdictOf(trial, await checkSkipped(trial));
+      const warnings = await supervised(trial, trySchema);
+      await dropStaging(target, { ...record, newRoles: [] });
+      const copy = await create([]);
+      const { compared, notes } = await (follow
+        ? supervised(copy, (current) => copyAndSubscribe(current, record))
+        : copyOnce(copy, record));
+      // A single copy has refreshed its views by now, which settles the warnings.
       return {
         database,
-        outcome: 'following',
-        ...(await supervised(copy, (current) => copyAndSubscribe(current, record))),
+        outcome: follow ? 'following' : 'imported',
+        compared,
+        notes: [...adaptations.notes, ...(follow ? warnings : []), ...notes],
       };
     } catch (error) {
       throw new Refusal(await undoStart(forCleanUp(target), database, importProblem(error)));

@@ -94,7 +94,10 @@ test('keeps files and settings, also in a URL that 0.6.0 stored', () => {
     String.raw`host=localhost user=a sslrootcert=/a+b sslkey=/k options='-c search_path=x,\\ y --lock-timeout=1s'`,
   );
   expect(sourceFiles(source)).toEqual(['/a+b', '/k']);
-  expect(startupSettings(source)).toEqual(['search_path=x, y', 'lock_timeout=1s']);
+  expect(startupSettings(source)).toEqual([
+    { name: 'search_path', value: 'x, y' },
+    { name: 'lock_timeout', value: '1s' },
+  ]);
   expect(sourceFiles({ url: 'postgis://a@localhost/b?sslrootcert=%2Fmy+ca' })).toEqual(['/my ca']);
 });
 

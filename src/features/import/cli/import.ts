@@ -41,6 +41,8 @@ export interface ImportFlags extends PlanFlags, Partial<Record<Step, boolean>> {
   readonly follow?: boolean;
   readonly jobs?: string;
   readonly locale?: string;
+  readonly keepGrants?: boolean;
+  readonly excludeObject: readonly string[];
   readonly excludeSchema: readonly string[];
   readonly excludeExtension: readonly string[];
   readonly acceptMissing: readonly string[];
@@ -81,11 +83,13 @@ function checkFlags(flags: ImportFlags): void {
     flags.follow,
     flags.jobs,
     flags.locale,
+    flags.keepGrants,
+    ...flags.excludeObject,
     ...flags.excludeSchema,
     ...flags.excludeExtension,
   ];
   if (flags.from === undefined && forStart.some((value) => value !== undefined))
-    throw usage('--follow, --password-file, --jobs, --locale and the --exclude options need --from');
+    throw usage('--follow, --password-file, --jobs, --locale, --keep-grants and the --exclude options need --from');
   if (flags.acceptMissing.length > 0 && ![flags.from, flags.compare, flags.finish].some(Boolean))
     throw usage('--accept-missing needs --from, --compare or --finish');
   if (flags.discardLateWrites && !flags.cleanup) throw usage('--discard-late-writes needs --cleanup');
@@ -117,6 +121,9 @@ async function requestOf(from: string, flags: ImportFlags, { terminal }: Session
     jobs: flags.jobs && Number(flags.jobs),
     locale: flags.locale,
     accept_missing: acceptedIn(flags),
+    keep_grants: flags.keepGrants,
+    // An older primary refuses a field that it does not know.
+    exclude_objects: flags.excludeObject.length > 0 ? flags.excludeObject : undefined,
     exclude_schemas: flags.excludeSchema,
     exclude_extensions: flags.excludeExtension,
   });

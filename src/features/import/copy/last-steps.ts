@@ -1,22 +1,18 @@
 // What both kinds of import do once the rows are final.
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
-import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
-import { literal, SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { atMost, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';
-import { errorText, selectRow } from '../../query.ts';
+import { selectRow } from '../../query.ts';
 import { chunksOf } from '../lists.ts';
-import { EXTENSION_SCHEMAS } from '../source/providers.ts';
 import type { Survey } from '../source/survey.ts';
 import { asOwner } from '../staging/staging.ts';
 import { asSuperuser, type Target } from '../target.ts';
 import type { Copy } from './tables.ts';
+import { refreshViews } from './views.ts';
 
-const NOT_POPULATED = '55000';
 const STANDBY_SILENCE_MS = 30_000;
-const NOT_COPIED =
-  /^(default_transaction_read_only|role|session_authorization|synchronous_commit|default_tablespace|temp_tablespaces|\w+_preload_libraries)$/;
 
 /** Forced row security would keep the owner from loading, comparing and replicating rows, so it is off until the end. */
 export async function forceRowSecurity(here: Query, { forced }: Survey, isForced: boolean): Promise<void> {
@@ -38,47 +34,10 @@ export function completeData(copy: Copy, source: Query): Promise<void> {
       );
     }
     await forceRowSecurity(here, survey, true);
-    await refreshViews(here, survey);
+    await refreshViews(here, survey.populatedViews, (name, error) => {
+      throw new Error(`could not refresh the materialized view ${name}: ${error.message}`);
+    });
   });
-}
-
-/** A view that reads another one fails until that is populated, which gives the order. */
-async function refreshViews(here: Query, survey: Survey): Promise<void> {
-  const settings = settingsOf(survey);
-  await here('SET row_security = on; RESET timezone');
-  await here("select set_config('search_path', $1, false)", [settings.get('search_path') ?? 'public']);
-  const waiting = [...survey.populatedViews];
-  for (const name of waiting) await here(`REFRESH MATERIALIZED VIEW ${name} WITH NO DATA`);
-  let failures = 0;
-  for (let name = waiting.shift(); name !== undefined; name = waiting.shift())
-    try {
-      await here(`REFRESH MATERIALIZED VIEW ${name}; ANALYZE ${name}`);
-      failures = 0;
-    } catch (error) {
-      failures += 1;
-      if (!(error instanceof SqlFailure && error.code === NOT_POPULATED) || failures > waiting.length) throw error;
-      waiting.push(name);
-    }
-}
-
-function settingsOf({ settings, extensions }: Survey): ReadonlyMap<string, string> {
-  const schemas = EXTENSION_SCHEMAS.filter((name) => extensions.some(({ schema }) => schema === name));
-  const all = [...(schemas.length === 0 ? [] : [`search_path="$user", public, ${schemas.join(', ')}`]), ...settings];
-  return new Map(all.map((text) => [text.slice(0, text.indexOf('=')), text.slice(text.indexOf('=') + 1)]));
-}
-
-/** Copies those of the database's settings that its owner may set. Returns notes about the others. */
-export async function copySettings(here: Query, { survey, loader }: Copy): Promise<readonly string[]> {
-  const notes: string[] = [];
-  for (const [name, value] of settingsOf(survey)) {
-    const note = `The source's setting ${name} was not copied`;
-    if (NOT_COPIED.test(name)) notes.push(`${note}.`);
-    else
-      await here(
-        `select set_config(${literal(name)}, ${literal(value)}, true); ALTER DATABASE ${loader.name} SET ${identifier(name)} FROM CURRENT`,
-      ).catch((error: unknown) => notes.push(`${note}: ${errorText(error)}.`));
-  }
-  return notes;
 }
 
 /** Waits until a standby has flushed all WAL so far, also in asynchronous mode. Returns notes. Throws Refusal if none makes progress. */

@@ -3,6 +3,7 @@ import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import type { Query } from '../../feature.ts';
 import { selectRow } from '../../query.ts';
+import type { Adaptations } from '../adapt/adaptations.ts';
 import type { ImportRequest } from '../api.ts';
 import { chunksOf } from '../lists.ts';
 import { OWN_SCHEMAS } from '../source/providers.ts';
@@ -18,6 +19,8 @@ export interface Copy extends Target {
   readonly request: ImportRequest;
   readonly survey: Survey;
   readonly loader: Loader;
+  /** Only the command that creates the database has them. */
+  readonly adaptations?: Adaptations;
 }
 
 /** Keeps a command line within the kernel's limit. */
@@ -42,24 +45,27 @@ export async function holdSnapshot(source: Query, tables: readonly Table[], from
 }
 
 /** pg_dump turns row security off, so it fails instead of leaving out rows. */
-function dumpCommand(copy: Copy, snapshot: string, args: readonly string[]): Command {
+function dumpCommand(copy: Copy, snapshot: string | undefined, args: readonly string[]): Command {
   const options = ['--format=custom', '--compress=0', '--no-sync', '--no-publications', '--no-subscriptions'];
   const encoding = copy.survey.locale['ENCODING'] === 'SQL_ASCII' ? [] : ['--encoding=UTF8'];
   const words = [
     copy.program('pg_dump'),
     ...options,
     ...encoding,
-    `--snapshot=${snapshot}`,
+    ...(snapshot === undefined ? [] : [`--snapshot=${snapshot}`]),
     `--lock-wait-timeout=${LOCK_WAIT_MS}`,
     ...args,
   ];
   return { words, place: sourcePlace(copy.request) };
 }
 
-export async function dumpSchema(copy: Copy, snapshot: string, path: string): Promise<void> {
+export async function dumpSchema(copy: Copy, snapshot: string | undefined, path: string): Promise<void> {
   const excluded = [OWN_SCHEMAS, ...copy.survey.signature.omittedSchemas.map(identifier)].map(
     (name) => `--exclude-schema=${name}`,
   );
+  // pg_dump locks the tables that it describes, which needs the right to read them.
+  for (const { relation, isUnreadable } of copy.survey.exclusions.objects)
+    if (isUnreadable) excluded.push(`--exclude-table=${relation}`);
   await runPipeline(copy, 'pg_dump', dumpCommand(copy, snapshot, ['--schema-only', `--file=${path}`, ...excluded]));
 }
 

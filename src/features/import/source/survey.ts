@@ -2,6 +2,7 @@
 import type { Query } from '../../feature.ts';
 import { jsonRows, selectRow, selectRows } from '../../query.ts';
 import type { ImportRequest } from '../api.ts';
+import { type Exclusions, readExclusions } from './exclusions.ts';
 import { isProviderSchema, OMITTED_EXTENSION } from './providers.ts';
 import { readSignature, SCHEMAS, type Signature } from './signature.ts';
 
@@ -31,8 +32,6 @@ interface Server {
   readonly extensions: readonly Extension[];
   readonly schemas: readonly { readonly name: string; readonly extension: string | null }[];
   readonly roles: Names;
-  /** The database's settings and the user's search path, as NAME=VALUE. Later ones take precedence. */
-  readonly settings: Names;
   readonly otherSessions: number;
   readonly walLevel: string;
   readonly freeSlots: number;
@@ -64,6 +63,7 @@ export interface Survey extends Server, Contents {
   readonly omittedExtensions: Names;
   /** The tables, sequences and materialized views that `exclude_objects` leaves out. */
   readonly excludedRelations: Names;
+  readonly exclusions: Exclusions;
   readonly signature: Signature;
 }
 
@@ -89,20 +89,21 @@ const SERVER = `
     ${jsonRows(EXTENSIONS)} as extensions,
     ${jsonRows(`select nspname as name, ${extensionOf('n')} as extension from pg_namespace n`)} as schemas,
     array(select rolname from pg_roles) as roles,
-    array(select setting from pg_db_role_setting, unnest(setconfig) setting where (setdatabase = d.oid and setrole = 0)
-      or (setdatabase in (0, d.oid) and pg_get_userbyid(setrole) = session_user and setting like 'search_path=%')
-      order by setrole, setdatabase) as settings,
     (select count(*) from pg_stat_activity where datid = d.oid and usesysid is not null and pid <> pg_backend_pid()) as "otherSessions",
     current_setting('wal_level') as "walLevel", nullif(current_setting('max_slot_wal_keep_size', true), '-1') as "slotLimit",
     current_setting('max_replication_slots')::int - (select count(*) from pg_replication_slots) as "freeSlots",
     pg_is_in_recovery() as "isStandby", pg_has_role(datdba, 'usage') as "isOwner"
   from pg_database d where datname = current_database()`;
 
+/** $3 lists the excluded objects. */
+const isKept = (row: string): string => `${row}.tableoid || ' ' || ${row}.oid not in (select unnest($3::text[]))`;
+
 /** $2 lists the imported extensions. Of their relations, only those with the user's data count. */
 const RELATIONS = `relations as (
   select c.*, c.oid::regclass::text as name, filter from pg_class c
     left join (select unnest(extconfig) as oid, unnest(extcondition) as filter from pg_extension where extname = any($2::text[])) e using (oid)
-  where relnamespace in ${SCHEMAS} and relkind in ('r', 'p', 'm', 'S', 'f') and (filter is not null or ${extensionOf('c')} is null))`;
+  where relnamespace in ${SCHEMAS} and ${isKept('c')}
+    and relkind in ('r', 'p', 'm', 'S', 'f') and (filter is not null or ${extensionOf('c')} is null))`;
 
 /**
  * Publishing a table without a replica identity makes its updates fail, and so does a generated column in the identity from
@@ -125,7 +126,7 @@ const TABLES = `with ${RELATIONS}
 
 const relations = (condition: string): string => `array(select name from relations where ${condition} order by 1)`;
 const routines = (condition: string): string => `array(select p.oid::regprocedure::text from pg_proc p
-  where pronamespace in ${SCHEMAS} and ${condition} and ${extensionOf('p')} is null order by 1)`;
+  where pronamespace in ${SCHEMAS} and ${condition} and ${isKept('p')} and ${extensionOf('p')} is null order by 1)`;
 
 const CONTENTS = `with ${RELATIONS}, here as (select oid from pg_database where datname = current_database())
   select (select coalesce(sum(pg_total_relation_size(oid)), 0) from relations) + pg_total_relation_size('pg_largeobject') as bytes,
@@ -137,9 +138,9 @@ const CONTENTS = `with ${RELATIONS}, here as (select oid from pg_database where 
     ${relations("relkind = 'r' and row_security_active(oid)")} as filtered,
     ${relations('relrowsecurity')} as secured,
     ${relations('relforcerowsecurity and filter is null')} as forced,
-    ${relations("oid in (select tgrelid from pg_trigger where tgenabled in ('A', 'R'))")} as "replicaTriggers",
-    array(select distinct rolname from pg_policy join pg_roles r on r.oid = any(polroles)
-      where polrelid in (select oid from relations) order by 1) as "policyRoles",
+    ${relations(`oid in (select tgrelid from pg_trigger t where tgenabled in ('A', 'R') and ${isKept('t')})`)} as "replicaTriggers",
+    array(select distinct rolname from pg_policy p join pg_roles r on r.oid = any(polroles)
+      where ${isKept('p')} and polrelid in (select oid from relations) order by 1) as "policyRoles",
     array(select rolname from pg_roles where rolname !~ '^pg_'
       and oid in (select refobjid from pg_shdepend where dbid = (table here)) order by 1) as "usedRoles",
     ${routines("prosecdef and not has_function_privilege('public', p.oid, 'execute')")} as "privateRoutines",
@@ -167,14 +168,16 @@ export async function surveySource(source: Query, request: ImportRequest): Promi
     .map(({ name }) => name);
   // It is read first, so that a later check of it also covers the lists below.
   const signature = await readSignature(source, omittedSchemas);
-  const values = [omittedSchemas, extensions.map(({ name }) => name)];
+  const exclusions = await readExclusions(source, request.exclude_objects);
+  const values = [omittedSchemas, extensions.map(({ name }) => name), exclusions.objects.map(({ id }) => id)];
   const tables = await selectRows<Table>(source, TABLES, values);
   return {
     ...server,
     ...(await selectRow<Contents>(source, CONTENTS, values)),
     extensions,
     omittedExtensions,
-    excludedRelations: [],
+    exclusions,
+    excludedRelations: [...new Set(exclusions.objects.flatMap(({ relation }) => relation ?? []))],
     tables,
     signature,
   };

@@ -120,11 +120,14 @@ export function sourceFiles({ url }: SourceLogin): readonly string[] {
   return FILES.flatMap((name) => given.get(name) ?? []).filter((path) => path.startsWith('/'));
 }
 
-/** The settings in the parameter `options`, as NAME=VALUE. They describe the application's sessions, and ours do not use them. */
-export function startupSettings({ url }: SourceLogin): readonly string[] {
+/** The settings in the parameter `options`. They describe the application's sessions, and ours do not use them. */
+export function startupSettings({ url }: SourceLogin): readonly { readonly name: string; readonly value: string }[] {
   const options = parseConnectionString(url).get('options') ?? '';
   return [...options.matchAll(/(?:^|\s)(?:-c\s*|--)([\w.-]+)=((?:[^\s\\]|\\.)*)/g)].map(
-    ([, name = '', value = '']) => `${name.replaceAll('-', '_')}=${value.replaceAll(/\\(.)/g, '$1')}`,
+    ([, name = '', value = '']) => ({
+      name: name.toLowerCase().replaceAll('-', '_'),
+      value: value.replaceAll(/\\(.)/g, '$1'),
+    }),
   );
 }
 

@@ -7,12 +7,24 @@ import { asOwner, type Loader } from './staging.ts';
 
 export interface ArchiveEntry {
   readonly id: string;
+  /** The OIDs of its catalog and of itself. The first is 0 for an addition to another object, such as a comment. */
+  readonly object: string;
   /** Its type, schema, name and owner. */
   readonly text: string;
   readonly needs: readonly string[];
 }
 
-const ENTRY = /^(\d+); \d+ \d+ (.*)(?:\n;\tdepends on:(.*))?/gm;
+export interface Selection {
+  readonly entries: readonly ArchiveEntry[];
+  /** pg_restore's arguments for all of the entries. */
+  readonly args: readonly string[];
+  /** The same for some of them, valid until the next call. */
+  readonly argsFor: (entries: readonly ArchiveEntry[]) => Promise<readonly string[]>;
+  /** What is left out without having been asked for. */
+  readonly omitted: readonly string[];
+}
+
+const ENTRY = /^(\d+); (\d+ \d+) (.*)(?:\n;\tdepends on:(.*))?/gm;
 
 /** The types of objects that are left out, as a pattern. */
 export const OMITTED_TYPES =
@@ -20,19 +32,30 @@ export const OMITTED_TYPES =
 
 /** Parses the output of `pg_restore --list`. */
 export function entriesOf(list: string): readonly ArchiveEntry[] {
-  return [...list.matchAll(ENTRY)].map(([, id = '', text = '', needs = '']) => ({ id, text, needs: needs.split(' ') }));
+  return [...list.matchAll(ENTRY)].map(([, id = '', object = '', text = '', needs = '']) => ({
+    id,
+    object,
+    text,
+    needs: needs.split(' '),
+  }));
 }
 
-export function restoreCommand(target: LoadTarget, { place, owner }: Loader, ...args: readonly string[]): Command {
-  const options = [
-    '--exit-on-error',
-    '--no-owner',
-    '--no-acl',
-    '--no-tablespaces',
-    '--no-security-labels',
-    `--role=${owner}`,
-  ];
-  return { words: [target.program('pg_restore'), ...options, ...args], place };
+export function restoreOptions({ owner }: Loader): readonly string[] {
+  return ['--no-owner', '--no-acl', '--no-tablespaces', '--no-security-labels', `--role=${owner}`];
+}
+
+export function restoreCommand(target: LoadTarget, loader: Loader, ...args: readonly string[]): Command {
+  return {
+    words: [target.program('pg_restore'), '--exit-on-error', ...restoreOptions(loader), ...args],
+    place: loader.place,
+  };
+}
+
+function without(objects: ReadonlySet<string>, entries: readonly ArchiveEntry[]): readonly ArchiveEntry[] {
+  const ids = new Set(entries.flatMap(({ id, object }) => (objects.has(object) ? id : [])));
+  return entries.filter(
+    ({ id, object, needs }) => !ids.has(id) && !(object.startsWith('0 ') && needs.some((it) => ids.has(it))),
+  );
 }
 
 /**
@@ -43,9 +66,10 @@ export async function selectEntries(
   target: LoadTarget,
   path: string,
   loader: Loader,
-): Promise<{ readonly args: readonly string[]; readonly omitted: readonly string[] }> {
+  excludedObjects: ReadonlySet<string> = new Set(),
+): Promise<Selection> {
   const words = [target.program('pg_restore'), '--list', '--verbose', path];
-  const entries = entriesOf(await runPipeline(target, 'pg_restore', { words }));
+  const entries = without(excludedObjects, entriesOf(await runPipeline(target, 'pg_restore', { words })));
   const omitted = new Map<string, string>();
   for (const { id, text, needs } of entries) {
     const isDependent = /^(VIEW|COMMENT) /.test(text) && needs.some((needed) => omitted.has(needed));
@@ -60,10 +84,18 @@ export async function selectEntries(
     ...excluded.map((name) => `COMMENT - SCHEMA ${name} `),
   ];
   const kept = entries.filter(({ id, text }) => !omitted.has(id) && !skipped.some((start) => text.startsWith(start)));
-  const list = join(target.dir, 'entries');
-  await writeFileIfChanged({ path: list, mode: 0o600, owner: target.runAs }, kept.map(({ id }) => `${id}\n`).join(''));
+  const listed = async (file: string, chosen: readonly ArchiveEntry[]): Promise<readonly string[]> => {
+    const list = join(target.dir, file);
+    await writeFileIfChanged(
+      { path: list, mode: 0o600, owner: target.runAs },
+      chosen.map(({ id }) => `${id}\n`).join(''),
+    );
+    return [`--use-list=${list}`, ...excluded.map((name) => `--exclude-schema=${name}`), path];
+  };
   return {
-    args: [`--use-list=${list}`, ...excluded.map((name) => `--exclude-schema=${name}`), path],
+    entries: kept,
+    args: await listed('entries', kept),
+    argsFor: (chosen) => listed('some-entries', chosen),
     omitted: [...omitted.values()]
       .filter((text) => !/^(COMMENT|USER MAPPING|PUBLICATION TABLES?) /.test(text))
       .map((text) => text.replaceAll(/ -(?= )| \S*$/g, '')),

@@ -5,6 +5,7 @@ import { Redacted } from '../../../core/model/redacted.ts';
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
 import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { scramVerifier } from '../../../postgres/sql/password-verifier.ts';
+import { newerTimeouts } from '../../../postgres/sql/session-settings.ts';
 import { literal, SqlFailure, type SqlPlace } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { accessStatements, groupName } from '../../admin/roles/plan-database.ts';
@@ -29,6 +30,21 @@ export interface Loader extends Staging {
   readonly place: SqlPlace;
 }
 
+const LOADER_SETTINGS = [
+  // No trigger fires on copied rows, and only the last commit waits for a standby.
+  'session_replication_role = replica',
+  'synchronous_commit = local',
+  // The database's settings must not change how rows are read, or stop pg_restore or the subscription.
+  "lc_monetary = 'C'",
+  'array_nulls = on',
+  'xmloption = content',
+  'transform_null_equals = off',
+  'quote_all_identifiers = off',
+  "default_transaction_isolation = 'read committed'",
+  'statement_timeout = 0',
+  'lock_timeout = 0',
+];
+
 const HAS_DEPENDENTS = '2BP01';
 const SUBSCRIPTIONS = `SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = $1`;
 const IS_TRUSTED = `select from pg_available_extension_versions join pg_available_extensions using (name)
@@ -41,7 +57,7 @@ export function stagingFor({ database, owner, groups }: Destination, name: strin
 /** Default privileges give the read-write and read-only roles their rights on all that is loaded later. */
 export async function createStaging(
   primary: Primary,
-  { database, owner, groups, locale, catalog }: Destination,
+  { database, owner, groups, locale, catalog, version }: Destination,
   name: string,
   extensions: readonly Extension[],
 ): Promise<void> {
@@ -51,8 +67,7 @@ export async function createStaging(
   const roles = [
     ...groups.flatMap(({ statements }) => statements),
     `CREATE ROLE ${name} LOGIN IN ROLE ${identifier(owner)}`,
-    // No trigger fires on copied rows, and only the last commit waits for a standby.
-    ...['session_replication_role = replica', 'synchronous_commit = local', "lc_monetary = 'C'"].map(
+    ...[...LOADER_SETTINGS, ...newerTimeouts(version).map((timeout) => `${timeout} = 0`)].map(
       (setting) => `ALTER ROLE ${name} SET ${setting}`,
     ),
   ];

@@ -1,0 +1,71 @@
+// What the copy needs beyond pg_dump's output, so that the application behaves as it did at the source.
+import type { Query } from '../../feature.ts';
+import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
+import type { ImportRequest } from '../api.ts';
+import { ifAny } from '../lists.ts';
+import { EXTENSION_SCHEMAS, PROVIDER_ROLE } from '../source/providers.ts';
+import { SCHEMAS } from '../source/signature.ts';
+import type { Survey } from '../source/survey.ts';
+import { sourcePlace, startupSettings } from '../source/url.ts';
+import type { Destination } from '../staging/destination.ts';
+import { asSuperuser, type Primary } from '../target.ts';
+import { type Grants, readGrants } from './grants.ts';
+import { type FixedPath, readFixedPaths } from './search-path.ts';
+import { planSettings, type StoredSetting } from './settings-plan.ts';
+import { readSessionSettings, readStoredSettings } from './settings.ts';
+
+export interface Adaptations {
+  readonly settings: readonly StoredSetting[];
+  readonly fixedPaths: readonly FixedPath[];
+  readonly grants: Grants;
+  readonly notes: readonly string[];
+}
+
+interface Sides {
+  readonly request: ImportRequest;
+  readonly survey: Survey;
+  readonly destination: Destination;
+}
+
+const ROLES_WITH_SCHEMA = `select rolname from pg_roles join pg_namespace n on nspname = rolname where rolcanlogin and n.oid in ${SCHEMAS}`;
+
+export async function readAdaptations(
+  primary: Primary,
+  source: Query,
+  { request, survey, destination }: Sides,
+): Promise<Adaptations> {
+  const { user } = survey;
+  const place = sourcePlace(request);
+  const ownRoles = [
+    ...destination.catalog.roles.filter(
+      ({ name, attributes }) => name !== AUTH_USER && !attributes.includes('SUPERUSER'),
+    ),
+    ...destination.groups,
+  ].map(({ name }) => name);
+  const storedHere = await asSuperuser(primary, (query) => readStoredSettings(query, destination.database));
+  const settings = planSettings({
+    user,
+    ownRoles,
+    startup: startupSettings(request),
+    source: {
+      session: await readSessionSettings(primary, place),
+      stored: await readStoredSettings(source, place.database, user),
+    },
+    here: {
+      session: await readSessionSettings(primary, primary.place),
+      stored: storedHere.filter(({ role }) => role === null || ownRoles.includes(role)),
+    },
+    rolesWithSchema: (await source(ROLES_WITH_SCHEMA, [survey.signature.omittedSchemas]))
+      .map(({ rolname }) => String(rolname))
+      .filter((name) => name === user || !PROVIDER_ROLE.test(name)),
+    extensionSchemas: EXTENSION_SCHEMAS.filter((name) => survey.extensions.some(({ schema }) => schema === name)),
+  });
+  const fixedPaths = await readFixedPaths(source, survey, settings.searchPath, destination.version);
+  const grants = await readGrants(source, survey, ownRoles, request.keep_grants === true);
+  const aboutPaths = ifAny(
+    fixedPaths.map(({ name }) => name),
+    (names) =>
+      `These functions get a fixed search_path, because PostgreSQL also runs them without the session's: ${names}.`,
+  );
+  return { settings: settings.carried, fixedPaths, grants, notes: [...settings.notes, ...aboutPaths, ...grants.notes] };
+}

@@ -1,0 +1,88 @@
+// Keeps the source's grants to PUBLIC and to the roles that also exist here.
+import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
+import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import type { Query } from '../../feature.ts';
+import { selectRows } from '../../query.ts';
+import { ifAny } from '../lists.ts';
+import { PROVIDER_ROLE } from '../source/providers.ts';
+import { SCHEMAS } from '../source/signature.ts';
+import { extensionOf, type Survey } from '../source/survey.ts';
+
+export interface Grants {
+  /** The roles that keep theirs. */
+  readonly roles: readonly string[];
+  readonly statements: readonly string[];
+  readonly notes: readonly string[];
+}
+
+/** The object is one of those that are left out. */
+const UNDEFINED_OBJECT = /^(42P01|42883|42704|3F000)$/;
+
+const imported = (schema: string): string => `${schema} in ${SCHEMAS} and ${extensionOf('o')} is null`;
+
+/**
+ * `is_open` marks the kinds that PUBLIC may use by default. All owners become one here, so only the default privileges of the user
+ * and of the database's owner count.
+ */
+const ACLS = `all_acls(prefix, object, columns, owner, acl, is_open) as (
+    select '', 'SCHEMA ' || oid::regnamespace, '', nspowner, nspacl, false from pg_namespace o where ${imported('o.oid')}
+    union all select '', case relkind when 'S' then 'SEQUENCE ' else 'TABLE ' end || oid::regclass, '', relowner, relacl, false
+      from pg_class o where relacl is not null and ${imported('relnamespace')}
+    union all select '', 'TABLE ' || oid::regclass, format(' (%I)', attname), relowner, attacl, false
+      from pg_class o join pg_attribute on attrelid = oid where attacl is not null and not attisdropped and ${imported('relnamespace')}
+    union all select '', 'ROUTINE ' || oid::regprocedure, '', proowner, proacl, true from pg_proc o
+      where proacl is not null and ${imported('pronamespace')}
+        and not exists (select from pg_depend where classid = o.tableoid and objid = o.oid and deptype = 'i')
+    union all select '', 'TYPE ' || oid::regtype, '', typowner, typacl, true from pg_type o
+      where typacl is not null and ${imported('typnamespace')}
+    union all select 'ALTER DEFAULT PRIVILEGES ' || coalesce('IN SCHEMA ' || nullif(defaclnamespace, 0)::regnamespace || ' ', ''),
+        case defaclobjtype when 'r' then 'TABLES' when 'S' then 'SEQUENCES' when 'f' then 'ROUTINES' when 'T' then 'TYPES' when 'n' then 'SCHEMAS' end,
+        '', defaclrole, defaclacl, defaclnamespace = 0 and defaclobjtype in ('f', 'T')
+      from pg_default_acl join pg_database on datname = current_database()
+      where (defaclrole = datdba or pg_get_userbyid(defaclrole) = session_user) and (defaclnamespace = 0 or defaclnamespace in ${SCHEMAS})),
+  acls as (select * from all_acls where object is not null),
+  grants as (select acls.*, a.*, rolname from acls, aclexplode(acl) a left join pg_roles r on r.oid = grantee where grantee <> owner)`;
+
+const GRANTEES = `with ${ACLS} select distinct rolname as name from grants where rolname !~ '^pg_' order by 1`;
+
+/** Before PostgreSQL 15, PUBLIC may create in the schema public, which would include our read-only users. */
+const STATEMENTS = `with ${ACLS}
+  select format('%sREVOKE ALL ON %s FROM PUBLIC', prefix, object) as text from acls
+    where is_open and not exists (select from aclexplode(acl) where grantee = 0)
+  union all select format('%sGRANT %s ON %s TO %s%s', prefix, string_agg(privilege_type || columns, ', '), object,
+      coalesce(quote_ident(rolname), 'PUBLIC'), case when is_grantable then ' WITH GRANT OPTION' end)
+    from grants where rolname = any($2::name[]) or grantee = 0 and (object, privilege_type) <> ('SCHEMA public', 'CREATE')
+    group by prefix, object, rolname, is_grantable`;
+
+export async function readGrants(
+  source: Query,
+  { signature, user }: Survey,
+  ownRoles: readonly string[],
+  isWanted: boolean,
+): Promise<Grants> {
+  const grantees = (await selectRows<{ name: string }>(source, GRANTEES, [signature.omittedSchemas])).map(
+    ({ name }) => name,
+  );
+  const roles = isWanted ? grantees.filter((name) => ownRoles.includes(name)) : [];
+  const lost = grantees.filter((name) => !roles.includes(name) && name !== user && !PROVIDER_ROLE.test(name));
+  const statements = isWanted
+    ? await selectRows<{ text: string }>(source, STATEMENTS, [signature.omittedSchemas, roles])
+    : [];
+  const notes = [
+    ...ifAny(roles, (names) => `The grants to ${names} are kept. Memberships in these roles are not imported.`),
+    ...ifAny(
+      lost,
+      (names) => `The grants to ${names} are lost. To keep them, create those roles here and use --keep-grants.`,
+    ),
+  ];
+  return { roles, statements: statements.map(({ text }) => text), notes };
+}
+
+/** `here` is a session of the owner, after the whole schema has been restored. */
+export async function applyGrants(here: Query, staging: string, { roles, statements }: Grants): Promise<void> {
+  for (const role of roles) await here(`GRANT CONNECT ON DATABASE ${staging} TO ${identifier(role)}`);
+  for (const statement of statements)
+    await here(statement).catch((error: unknown) => {
+      if (!(error instanceof SqlFailure && UNDEFINED_OBJECT.test(error.code ?? ''))) throw error;
+    });
+}

@@ -1,0 +1,97 @@
+import { expect, test } from 'vitest';
+import { IMPORT_ERRORS as ERRORS } from '../../../src/errors/features/import.ts';
+import { finishImport } from '../../../src/features/import/follow/finish.ts';
+import { importProblem, planImport, startImport } from '../../../src/features/import/start.ts';
+import { LEFTOVERS, prepareShop, requestFor, startHosted, targetOn } from '../../support/imports.ts';
+import { LoneServer } from '../../support/lone-server.ts';
+import { describeVersions } from '../../support/postgres-versions.ts';
+
+/** The objects in a message, as --exclude-object takes them. */
+function namedIn(message = ''): string[] {
+  return [...message.matchAll(/^ {4}(.*?): /gm)].map(([, name = '']) => name).toSorted();
+}
+
+/** Newer servers could not have built these either, so the functions lose their path afterwards. */
+const SEARCHING = `create extension unaccent;
+  create function plain(text) returns text immutable language sql set search_path = public as 'select unaccent($1)';
+  create function helper(text) returns text immutable language plpgsql set search_path = public as 'begin return plain($1); end';
+  create function sort_key(text) returns text immutable language sql as 'select lower(public.helper($1))';
+  create function twice(int) returns int immutable language sql as 'select 2 * $1';
+  create table people (id int primary key, name text, ascii text generated always as (plain(name)) stored);
+  create index on people (sort_key(name), twice(id));
+  insert into people values (1, 'Zoë');
+  create function headcount() returns bigint language sql set search_path = public as 'select count(*) from people';
+  create view counted as select headcount();
+  create materialized view share as select 100 / headcount as percent from counted;
+  create materialized view report as table share;
+  alter function plain reset all; alter function helper reset all; alter function headcount reset all`;
+
+describeVersions([13, 18], 'PostgreSQL %i', (version) => {
+  const follow = version >= 16;
+
+  test('functions find what the search path gave them, and a view that needs rows only warns', async () => {
+    const [hosted, server] = await Promise.all([startHosted(version, SEARCHING), LoneServer.start(version)]);
+    await hosted.asProvider(
+      `create extension earthdistance cascade; create index on people using gist (ll_to_earth(id, id))`,
+    );
+    const as = await prepareShop(server);
+    const { notes } = await startImport(targetOn(server), requestFor(hosted, { follow }));
+    if (follow) {
+      expect(notes).toContainEqual(expect.stringMatching(/public.share .*division by zero/));
+      await hosted.sql("update people set name = 'Zoé'");
+      await finishImport(targetOn(server), { database: 'shop' });
+    }
+    await as('shop', "set search_path = ''; reindex table public.people; analyze public.people");
+    expect(
+      await as('reader', "select ascii || percent as value from people, report where sort_key(name) = 'zoe'"),
+    ).toBe('Zoe100');
+    expect(await as('reader', "select proconfig as value from pg_proc where proname = 'twice'")).toBe('null');
+  });
+
+  test('all failing objects are named before a row is copied, and can be excluded', async () => {
+    const [hosted, server] = await Promise.all([startHosted(version), LoneServer.start(version)]);
+    await hosted.asProvider(`create function _heroku.notify() returns trigger language plpgsql as 'begin return new; end';
+      create trigger "it's" after insert on "Odd.schema"."it's ""a*$" for each row execute function _heroku.notify();
+      comment on trigger "it's" on "Odd.schema"."it's ""a*$" is 'calls home';
+      create cast (point as bytea) with inout;
+      create function sealed(int) returns int immutable leakproof language sql as 'select $1';
+      create table secrets (id serial primary key)`);
+    await hosted.sql(`create index by_seal on orders (sealed(customer));
+      create table seals (id serial primary key check (sealed(id) > 0)); insert into seals default values;
+      create index on seals (abs(id)); comment on table seals is 'old'; create view all_seals as table seals;
+      alter table orders add seal int references seals;
+      create table texts (words tsvector);
+      create materialized view vocabulary as select * from ts_stat('select words from public.texts');
+      alter table texts rename to documents`);
+    const phases: unknown[] = [];
+    const target = targetOn(server, { progress: ({ phase }) => void phases.push(phase) });
+    const without = (...names: string[]) =>
+      requestFor(hosted, { follow, exclude_objects: ['public.secrets', ...names] });
+
+    const { problems } = await planImport(target, without('orders_pkey on public.orders'));
+    expect(problems).toMatchObject([{ code: ERRORS.notExcludable.code }, { code: ERRORS.objectsFail.code }]);
+    const planned = namedIn(problems[1]?.message);
+    expect(planned).toEqual([`trigger "it's" on "Odd.schema"."it's ""a*$"`]);
+
+    const problem = await startImport(target, without(...planned)).then(() => undefined, importProblem);
+    const tried = namedIn(problem?.message);
+    expect(tried, problem?.message).toEqual([
+      'cast (pg_catalog.point AS pg_catalog.bytea)',
+      'function public.sealed(integer)',
+      'index public.by_seal',
+      'materialized view public.vocabulary',
+      'table public.seals',
+    ]);
+    expect(phases).not.toContain('copying rows');
+    expect([await server.sql(LEFTOVERS), await hosted.sql(LEFTOVERS)]).toEqual(['0', '0']);
+
+    const request = without(...planned, ...tried);
+    expect((await planImport(target, request)).left_out).toEqual(
+      expect.arrayContaining(['view public.all_seals', 'table constraint orders_seal_fkey on public.orders']),
+    );
+    const started = await startImport(target, request);
+    const { compared } = follow ? await finishImport(target, { database: 'shop' }) : started;
+    expect(JSON.stringify(compared)).toContain('public.seals');
+    expect(await server.sql("select concat(count(*), to_regclass('seals')) as value from orders", 'shop')).toBe('100');
+  });
+});
