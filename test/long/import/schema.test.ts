@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { IMPORT_ERRORS as ERRORS } from '../../../src/errors/features/import.ts';
-import { finishImport } from '../../../src/features/import/follow/finish.ts';
+import { compareImport, finishImport } from '../../../src/features/import/follow/finish.ts';
 import { importProblem, planImport, startImport } from '../../../src/features/import/start.ts';
 import { LEFTOVERS, prepareShop, requestFor, startHosted, targetOn } from '../../support/imports.ts';
 import { LoneServer } from '../../support/lone-server.ts';
@@ -17,8 +17,9 @@ const SEARCHING = `create extension unaccent;
   create function helper(text) returns text immutable language plpgsql set search_path = public as 'begin return plain($1); end';
   create function sort_key(text) returns text immutable language sql as 'select lower(public.helper($1))';
   create function twice(int) returns int immutable language sql as 'select 2 * $1';
-  create table people (id int primary key, name text, ascii text generated always as (plain(name)) stored);
-  create index on people (sort_key(name), twice(id));
+  create table people (id int primary key, name text, ascii text generated always as (plain(name)) stored,
+    kind regclass default 'people');
+  create index on people (sort_key(name), twice(id), plain(name));
   insert into people values (1, 'Zoë');
   create function headcount() returns bigint language sql set search_path = public as 'select count(*) from people';
   create view counted as select headcount();
@@ -39,6 +40,7 @@ describeVersions([13, 18], 'PostgreSQL %i', (version) => {
     if (follow) {
       expect(notes).toContainEqual(expect.stringMatching(/public.share .*division by zero/));
       await hosted.sql("update people set name = 'Zoé'");
+      await compareImport(targetOn(server), { database: 'shop' });
       await finishImport(targetOn(server), { database: 'shop' });
     }
     await as('shop', "set search_path = ''; reindex table public.people; analyze public.people");
