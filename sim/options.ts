@@ -20,6 +20,9 @@ export type GrayFault =
 
 export type MachinePause = 'tolerated' | 'replica-ahead' | 'ends-at-takeover';
 
+/** With `no-index` and `late-index` the primary is lost. `lost-wal` is a switchover whose candidate loses WAL as it restarts. */
+export type LibraryChange = 'switchover' | 'no-index' | 'late-index' | 'lost-wal';
+
 export type PlannedWork =
   | 'switchover-with-frozen-spare'
   | 'switchover-replaced'
@@ -90,6 +93,8 @@ export interface Options {
   readonly grantAnswerMs?: number;
   /** Happens once, and is checked by invariant A8. */
   readonly plannedWork?: PlannedWork;
+  /** Happens once, and is checked by invariant I12. */
+  readonly libraryChange?: LibraryChange;
   /** Mean time between voters returning with an empty disk. Absent: never. */
   readonly disksLostEveryMs?: number;
   /** The occasions on which WAL is damaged. Absent: never. */

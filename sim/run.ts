@@ -6,6 +6,7 @@ import { primaryCrashes } from './fault/primary-crashes.ts';
 import { grayLinks } from './fault/gray-links.ts';
 import { Injector } from './fault/injector.ts';
 import { lostDisks } from './fault/lost-disks.ts';
+import { changeLibrary } from './fault/library-change.ts';
 import { plannedWork } from './fault/planned-work.ts';
 import { ProgramPauses } from './fault/program-pauses.ts';
 import { RareFaults } from './fault/rare.ts';
@@ -108,6 +109,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const restoring = restores(cluster, new Chance(options.seed ^ 0x71374491));
   const siteFaults = options.sites && new SiteFaults(cluster, new Chance(options.seed ^ 0x923f82a4), options.sites);
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
+  changeLibrary(cluster);
   const events = {
     count: 0,
     atRest: request.atRest ?? ((goOnNow) => void cluster.settler.settle().then(goOnNow)),

@@ -21,6 +21,9 @@ const DONE: JobOutcome = { kind: 'done', facts: {} };
 
 /** The PostgreSQL port of one agent, over the simulated server on its machine. */
 export class SimPostgres implements Postgres {
+  readonly collations: NonNullable<Postgres['collations']> = {
+    noteCluster: (context) => this.host.collations?.noteCluster(context),
+  };
   private readonly host: PgHost;
   private readonly world: PgWorld;
   private readonly process: Process;

@@ -112,6 +112,7 @@ async function start(request: StartRequest, run: JobRun, place: JobPlace): Promi
   files.backupLabel = false;
   files.standbySignal = request.isStandby;
   if (request.keepUpstream !== true) files.follow = request.follow;
+  host.collations?.noteStart();
   const server = new Server(host, world, files);
   host.server = server;
   place.started(server);

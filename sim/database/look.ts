@@ -33,6 +33,7 @@ export function lookAt(host: PgHost): LocalPostgres {
     health: healthOf(host, host.machine.agenda.nowMs),
     trouble: troubleOf(server),
     pauseNoted: disk.pauseNoted,
+    ...(host.collations && { fitness: host.collations.fitness() }),
   };
 }
 

@@ -1,3 +1,5 @@
+import type { CollationContext } from '../../src/core/model/collations.ts';
+import type { LocalFitness } from '../../src/core/model/fitness.ts';
 import type { FollowTarget, ServerSettings } from '../../src/core/model/job.ts';
 import type { PostmasterId } from '../../src/core/model/local-postgres.ts';
 import type { Network } from '../network.ts';
@@ -20,6 +22,14 @@ export interface PgHost {
   server: PgServer | undefined;
   /** Backends that have not noticed yet that their postmaster is gone. */
   orphans: PgServer | undefined;
+  /** Only in a run that changes the collation library. */
+  collations?: HostCollations;
+}
+
+export interface HostCollations {
+  noteCluster(context: CollationContext): void;
+  noteStart(): void;
+  fitness(): LocalFitness;
 }
 
 /** A running PostgreSQL server, as seen by the rest of the simulation. `Server` implements and documents it. */

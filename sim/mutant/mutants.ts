@@ -8,6 +8,7 @@ import { configUncompared, syncWrittenBlindly, timelineUnclaimed } from './trans
 import { compareOnly, deadlineFromReply, guardOff, keepAliveAlone, refusalBorne } from './lease-mutants.ts';
 import { filledAsVoter, givenUpAsVoter, givenUpUnrecorded, halfDoneStarted } from './healing-mutants.ts';
 import { acceptedByMost, ledUnlisted, grantNotKept, grantNotOnDisk, grantedFromAnswer } from './failsafe-mutants.ts';
+import { COLLATION_MUTANTS } from './collation-mutants.ts';
 import { CRASH_MUTANTS } from './crash-mutants.ts';
 import { GRAY_MUTANTS } from './gray-mutants.ts';
 import { leftoversUnseen, storageUnjudged } from './health-mutants.ts';
@@ -107,6 +108,7 @@ export const MUTANTS: readonly Mutant[] = [
   ledUnlisted,
   storageUnjudged,
   leftoversUnseen,
+  ...COLLATION_MUTANTS,
   ...CRASH_MUTANTS,
   ...GRAY_MUTANTS,
   ...MACHINE_PAUSE_MUTANTS,
