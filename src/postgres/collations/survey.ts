@@ -88,7 +88,8 @@ export class Survey {
       options.note?.(`could not list the indexes that depend on the collation library: ${found}`, 'WARNING');
     const nowMs = options.clock.bootMs();
     this.#hasFailed = hasFailed;
-    this.#result = hasFailed ? { isAffected: true } : found;
+    // A routine survey that fails, as in a conflict with recovery, must not withdraw a replica.
+    if (!hasFailed || !this.#isCurrent) this.#result = hasFailed ? { isAffected: true } : found;
     this.#isCurrent = true;
     this.#running = undefined;
     this.#dueMs = nowMs + Math.max(EVERY_MS, hasFailed ? 0 : PAUSE_FACTOR * (nowMs - startedMs));
