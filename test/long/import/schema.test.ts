@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { IMPORT_ERRORS as ERRORS } from '../../../src/errors/features/import.ts';
-import { compareImport, finishImport } from '../../../src/features/import/follow/finish.ts';
+import { compareImport } from '../../../src/features/import/follow/compare-live.ts';
+import { finishImport } from '../../../src/features/import/follow/finish.ts';
 import { importProblem, planImport, startImport } from '../../../src/features/import/start.ts';
 import { LEFTOVERS, prepareShop, requestFor, startHosted, targetOn } from '../../support/imports.ts';
 import { LoneServer } from '../../support/lone-server.ts';
