@@ -8,6 +8,7 @@ import { CompatibilityWatch } from './compatibility-watch.ts';
 import { DamageWatch } from './damage-watch.ts';
 import { LoginWatch } from './login-watch.ts';
 import { TablespaceProbe } from './tablespace-probe.ts';
+import { UpdateMarkerWatch } from './update-marker.ts';
 import { VolumeWatch } from './volume-watch.ts';
 import type { Installation } from '../control/installation.ts';
 import { CollationProtection } from '../collations/collation-protection.ts';
@@ -22,6 +23,7 @@ export class FitnessChecks {
   readonly #compatibility: CompatibilityWatch;
   readonly #tablespaces: TablespaceProbe;
   readonly #damage: DamageWatch;
+  readonly #update: UpdateMarkerWatch;
   readonly #isMonitored: boolean;
 
   constructor(options: PostgresOptions, disks: Disks, installation: Installation, notify: (what: string) => void) {
@@ -32,6 +34,7 @@ export class FitnessChecks {
     this.collations = new CollationProtection(options, this.#compatibility, onChange);
     this.#tablespaces = new TablespaceProbe(options.clock, (path) => disks.write(path));
     this.#damage = new DamageWatch(options, onChange);
+    this.#update = new UpdateMarkerWatch(onChange);
     this.#isMonitored = options.diskProgram !== undefined;
   }
 
@@ -53,6 +56,7 @@ export class FitnessChecks {
         ...this.#compatibility.concerns,
         ...this.#tablespaces.concerns,
         ...this.#damage.concerns,
+        ...this.#update.consider(observed.postmaster?.pid),
       ]),
       subscription: this.#compatibility.findings?.subscription,
       refusedLogins: this.logins.refused,
