@@ -118,13 +118,21 @@ describeVersions([18], 'PostgreSQL %i', (version) => {
       await hosted.sql("update large set note = 'a' where id = 1");
     }
 
-    // A long comparison counts for the finish, which then needs no lock on the table.
+    inCopy(server, change);
+    await expect(finishImport(target, SHOP)).rejects.toMatchObject(refusedWith(ERRORS.differs, 'public.large'));
+    await hosted.sql(change);
+
+    // A long comparison counts for the finish, which then reads the table neither before nor after the writes stop.
     await compareImport(target, SHOP);
     await server.sql(
       "update kornak_import.imports set record = jsonb_set(record::jsonb, '{comparison,durationMs}', '600000')",
     );
-    await (await hosted.connect()).query(`begin; ${change}`);
-    const { compared, notes } = await finishImport(target, SHOP);
+    const read: unknown[] = [];
+    const { compared, notes } = await finishImport(
+      { ...target, progress: ({ detail }) => void read.push(detail) },
+      SHOP,
+    );
+    expect([read.includes('public.units'), read.includes('public.large')]).toEqual([true, false]);
     expect([compared?.rows, notes[0]]).toEqual([11, expect.stringContaining('were compared at')]);
   });
 

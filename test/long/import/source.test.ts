@@ -148,13 +148,12 @@ describeVersions([17], 'PostgreSQL %i', (version) => {
     writeFileSync(file, lines.join('\n'));
     const pooler = spawn(PGBOUNCER, [file], { ...findServerOwner(), stdio: 'ignore' });
     onTestFinished(() => void pooler.kill('SIGKILL'));
-    await until('the pooler listens', () => existsSync(`${hosted.dir}/.s.PGSQL.${port}`));
     const settings = () =>
       valueAt(
         { host: hosted.dir, port, database: HOSTED.database },
         "select concat(pg_backend_pid(), array_agg(name)) as value from pg_settings where source = 'session' and name <> 'application_name'",
       );
-    const before = await settings();
+    const before = await until('the pooler answers', settings);
 
     const url = `postgres://${HOSTED.user}@127.0.0.1:${port}/${HOSTED.database}?sslmode=disable`;
     await expect(planImport(target, requestFor(hosted, { url }))).rejects.toMatchObject(refusedWith(ERRORS.pooled));

@@ -33,7 +33,10 @@ export function needsComparison(
 }
 
 /** A finish repeats a short comparison. It relies on a long one for a day, so that the operator can choose when writes stop. */
-export function reusableComparison({ comparison }: ImportRecord, now: string): ImportRecord['comparison'] {
+export function reusableComparison(
+  { comparison }: Pick<ImportRecord, 'comparison'>,
+  now: string,
+): ImportRecord['comparison'] {
   if (comparison === undefined || comparison.durationMs < LONG_COMPARISON_MS) return undefined;
   return Math.abs(Date.parse(now) - Date.parse(comparison.endedAt)) < REUSE_MS ? comparison : undefined;
 }
