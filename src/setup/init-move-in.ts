@@ -4,8 +4,9 @@ import type { JsonRecord } from '../core/model/json-record.ts';
 import { NEWEST_MAJOR, OLDEST_MANAGED_MAJOR } from '../core/model/major-versions.ts';
 import { IMPORT_ERRORS } from '../errors/features/import.ts';
 import { FOLLOWS_SINCE, setupLocale } from '../features/import/review.ts';
+import { parseConnectionString } from '../features/import/source/connection-string.ts';
+import { readSource } from '../features/import/source/defaults.ts';
 import { isImportedExtension, readRequirements, type Requirements } from '../features/import/source/requirements.ts';
-import { splitPassword } from '../features/import/source/url.ts';
 import { deadlineIn } from '../system/deadline.ts';
 import { PROCESS_CLOCK } from '../system/process-clock.ts';
 import { Refusal } from '../system/refusal.ts';
@@ -39,7 +40,8 @@ async function describeSource(interview: Interview): Promise<Requirements | unde
   const answer = flags.moveIn ?? (await ask('Will you import an existing database (yes or no)', 'no'));
   if (NO.test(answer)) return undefined;
   if (VERSION.test(answer)) return fromAnswers(interview, answer);
-  if (!/^y(es)?$/i.test(answer)) return fromSource(answer, interview);
+  if (/[:=]/.test(answer)) return fromSource(answer, interview);
+  if (!/^y(es)?$/i.test(answer)) throw new InvalidValue('must be yes, no, a version or a connection string');
   return untilValid(async () => {
     const text = await askHidden('  Its connection string (not shown or stored; empty to give its version instead)');
     return text.trim() === '' ? fromAnswers(interview) : fromSource(text, interview);
@@ -48,10 +50,10 @@ async function describeSource(interview: Interview): Promise<Requirements | unde
 
 /** A hosted database often admits only its own network, so an unreachable one is no mistake. */
 async function fromSource(text: string, interview: Interview): Promise<Requirements> {
-  const { url, password: given } = splitPassword(text);
-  if (given !== undefined && text === interview.flags.moveIn)
+  const { url, password: given } = await readSource(text);
+  if (text === interview.flags.moveIn && parseConnectionString(text).get('password'))
     throw new InvalidValue('--move-in takes no password; leave it out, and type it or set PGPASSWORD');
-  const password = given ?? process.env['PGPASSWORD'] ?? (await interview.askHidden('  Its password (not shown)'));
+  const password = given ?? (await interview.askHidden('  Its password (not shown)'));
   try {
     return await readRequirements({ url, password: password || undefined }, deadlineIn(PROCESS_CLOCK, READ_MS));
   } catch (error) {
