@@ -1,7 +1,6 @@
 // The decisions of backups and expiry. Pure.
 import type { Member } from '../../../core/model/cluster.ts';
-import { isDamaged, needsReindex } from '../../../core/model/fitness.ts';
-import { type FitnessReport, isDamaged } from '../../../core/model/fitness.ts';
+import { type FitnessReport, isDamaged, needsReindex } from '../../../core/model/fitness.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { Coverage } from '../../repository/coverage.ts';
