@@ -18,6 +18,7 @@ import {
   judgeView,
   obstacleOf,
   type Pair,
+  summaryOf,
   verdictOf,
 } from './verdict.ts';
 
@@ -49,7 +50,9 @@ export async function compareSnapshot(
   const tables = relations.filter(holdsRows);
   const findings = await compareRows(copy, await pairsOf(copy, tables), inSnapshot(snapshot));
   const check = { relations, findings, durationMs: clock.bootMs() - startMs };
-  return { check, compared: verdictOf(copy, { ...check, relations: tables }) };
+  // Rows that a skipped table has gained during the copy need not cost the copy if a finish follows, where the user can accept them.
+  verdictOf(copy, { ...check, relations: tables.filter((table) => !copy.request.follow || !isSkipped(copy, table)) });
+  return { check, compared: summaryOf({ ...check, relations: tables }) };
 }
 
 /** Sets the sequences and refreshes the views, and adds them to the check. */

@@ -135,8 +135,10 @@ export function problemsOf(choices: Choices, check: Check): readonly Problem[] {
   const skipped = lost.filter((entry) => isSkipped(choices, entry));
   const emptied = lost.filter((entry) => entry.state === 'refreshed' && !skipped.includes(entry));
   const faulty = lost.filter((entry) => entry.state !== 'refreshed' && !skipped.includes(entry));
+  const nameOf = ({ name, schema }: Relation): string =>
+    choices.survey.signature.omittedSchemas.includes(schema) ? schema : name;
   const options = (entries: readonly Relation[]): string =>
-    [...new Set(entries.map(({ name }) => shellCommand('--accept-missing', name)))].join(' ');
+    [...new Set(entries.map((entry) => shellCommand('--accept-missing', nameOf(entry))))].join(' ');
   return [
     ...ifAny(faulty.map(unequalText), (tables) => IMPORT_ERRORS.differs({ tables })),
     ...ifAny(skipped.map(unequalText), (objects) => IMPORT_ERRORS.notCopied({ objects, options: options(skipped) })),
@@ -144,7 +146,7 @@ export function problemsOf(choices: Choices, check: Check): readonly Problem[] {
   ];
 }
 
-function summaryOf(check: Check): Compared {
+export function summaryOf(check: Check): Compared {
   const entries = entriesOf(check);
   const equal = entries.filter((entry) => entry.state === 'equal' && !entry.isBuiltIn);
   const tables = equal.filter(holdsRows);
