@@ -20,14 +20,16 @@ const CONCERNS: Readonly<Record<Concern['kind'], string>> = {
   library: 'library missing',
   restarted: 'shared memory was lost',
   tablespace: 'tablespace unhealthy',
+  updating: 'being updated',
 };
 
 export function fitnessLabels({ kornak }: MemberData): readonly string[] {
   const { unfit, concerns = [], refusedLogins = [] } = kornak ?? {};
   const isExplained = unfit === 'failing' && concerns.some(({ kind }) => kind === 'volume' || kind === 'sessions');
+  const isUpdating = concerns.some(({ kind }) => kind === 'updating');
   return [
     ...(unfit === undefined || isExplained ? [] : [UNFIT[unfit]]),
-    ...concerns.map(({ kind }) => CONCERNS[kind]),
+    ...concerns.filter(({ kind }) => !(isUpdating && kind === 'library')).map(({ kind }) => CONCERNS[kind]),
     ...refusedLogins.map((login) => loginLabel(login)),
   ];
 }

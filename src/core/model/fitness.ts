@@ -14,6 +14,7 @@ export const DAMAGE_CAPABILITY = 'damage';
  * collation, library: the host does not match the data, so the member is chosen last.
  * damage: a query or a checksum pass has found damaged pages. It is chosen last too, also as the source of a copy.
  * reindex: the host sorts text differently from the one that wrote the indexes. See `needsReindex`.
+ * updating: setup is replacing its packages. It only explains the `library` that comes with it, which 0.6.0 understands too.
  * tablespace: one is slow or accepts no writes. restarted: the agent has just repaired failing sessions. Both only raise an alert.
  */
 export const CONCERN_KINDS = [
@@ -25,6 +26,7 @@ export const CONCERN_KINDS = [
   'restarted',
   'reindex',
   'damage',
+  'updating',
 ] as const;
 
 export interface Concern {

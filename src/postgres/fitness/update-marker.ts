@@ -9,8 +9,12 @@ export const UPDATE_MARKER = '/run/kornak-setup.updating';
 
 /** For an update that was killed before it restarted PostgreSQL. */
 const VALID_MS = 3_600_000;
-/** Older leaders know this kind. Its meaning fits too: the server may be unable to load the libraries on disk. */
-const UPDATING: Concern = { kind: 'library', detail: 'its packages are being updated' };
+const DETAIL = 'its packages are being updated';
+/** `library` is the one that counts: the server may be unable to load the libraries on disk. */
+const CONCERNS: readonly Concern[] = [
+  { kind: 'library', detail: DETAIL },
+  { kind: 'updating', detail: DETAIL },
+];
 
 /** The marker's contents. It applies to one postmaster, so the restart that loads the new packages ends it. */
 export function updateMarkerText(pid: number, nowMs: number): string {
@@ -33,7 +37,7 @@ export class UpdateMarkerWatch {
   consider(pid: number | undefined): readonly Concern[] {
     if (pid === undefined) return [];
     if (!this.#isReading) void this.#read();
-    return pid === this.#markedPid ? [UPDATING] : [];
+    return pid === this.#markedPid ? CONCERNS : [];
   }
 
   async #read(): Promise<void> {
