@@ -158,12 +158,13 @@ describeVersions([18], 'PostgreSQL %i', (version) => {
   test('data that stays behind is named, and needs acceptance unless the user has excluded it', async () => {
     const { hosted, target } = await serversWithExtension(
       version,
-      `create schema old; create table old.logs as select 1 as id; create table queue as select generate_series(1, 30) as id;
+      `create table unwanted as select 1 as id; create schema old; create table old.logs as select 1 as id; create table queue as select generate_series(1, 30) as id;
       create table idle_queue (); create table due as select 1 as id; create materialized view stale as table due; delete from due`,
     );
     await hosted.asProvider(`alter extension units add table queue; alter extension units add table idle_queue;
       create table _heroku.secrets as select 1 as id`);
-    const accepting = (...names: string[]) => requestFor(hosted, { exclude_schemas: ['old'], accept_missing: names });
+    const accepting = (...names: string[]) =>
+      requestFor(hosted, { exclude_schemas: ['old'], exclude_objects: ['public.unwanted'], accept_missing: names });
 
     const plan = await planImport(target, accepting('typo'));
     expect(plan.notes.join(' ')).toContain('public.queue');
@@ -186,6 +187,7 @@ describeVersions([18], 'PostgreSQL %i', (version) => {
       'public.idle_queue left_out 0',
       'public.queue left_out 8192',
       'public.stale refreshed 8192',
+      'public.unwanted left_out 8192',
     ]);
     expect(resultLines(result, []).join('\n')).not.toContain('matches');
   });

@@ -2,9 +2,9 @@
 import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { literal, SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import type { Query } from '../../feature.ts';
-import { selectRow } from '../../query.ts';
 import type { ImportRequest } from '../api.ts';
 import { chunksOf } from '../lists.ts';
+import { scanTable } from '../source/scan.ts';
 import type { Relation } from './inventory.ts';
 
 const PIECE_BYTES = 2 ** 22;
@@ -36,16 +36,20 @@ export async function checksumOf(query: Query, relation: Relation, { locale }: I
   const row = `row(${relation.columns.map(identifier).join(', ')})::text`;
   const hash = locale === undefined ? `md5(${row})` : `md5(convert_to(${row}, 'UTF8'))`;
   const select = `select count(*) || ':' || ${sumOf(hash)} as checksum from ${rowsOf(relation)}`;
-  const [found] = await query(relation.kind === 'large_objects' ? LARGE_OBJECTS : select);
+  const [found] = await (relation.kind === 'large_objects'
+    ? query(LARGE_OBJECTS)
+    : scanTable(query, relation.name, select));
   return String(found?.['checksum']);
 }
 
 /** Undefined if the user may not read it, or if it stays locked. Call it outside a transaction. */
 export async function countRows(query: Query, relation: Relation): Promise<number | undefined> {
-  const from = relation.kind === 'large_objects' ? 'pg_largeobject_metadata' : rowsOf(relation);
   if (!relation.isReadable) return relation.bytes === 0 ? 0 : undefined;
   try {
-    return (await selectRow<{ count: number }>(query, `select count(*) from ${from}`)).count;
+    const [found] = await (relation.kind === 'large_objects'
+      ? query('select count(*) from pg_largeobject_metadata')
+      : scanTable(query, relation.name, `select count(*) from ${rowsOf(relation)}`));
+    return Number(found?.['count']);
   } catch (error) {
     if (isLockTimeout(error)) return undefined;
     throw error;

@@ -38,7 +38,7 @@ export interface Check {
 export interface Choices {
   readonly request: Pick<ImportRequest, 'accept_missing' | 'exclude_schemas' | 'exclude_extensions'>;
   readonly survey: {
-    readonly excludedRelations?: readonly string[];
+    readonly excludedRelations: readonly string[];
     readonly signature: { readonly omittedSchemas: readonly string[] };
     readonly omittedExtensions: readonly string[];
   };
@@ -46,7 +46,7 @@ export interface Choices {
 
 /** Whether it is left out by name, or with its schema or extension. */
 export function isOmitted({ survey }: Choices, { name, schema, extension }: Relation): boolean {
-  if (survey.signature.omittedSchemas.includes(schema) || survey.excludedRelations?.includes(name)) return true;
+  if (survey.signature.omittedSchemas.includes(schema) || survey.excludedRelations.includes(name)) return true;
   return extension !== null && survey.omittedExtensions.includes(extension.name);
 }
 
@@ -60,7 +60,7 @@ export function isExcluded({ request, survey }: Choices, { name, schema, extensi
   return [
     request.exclude_schemas?.includes(schema),
     request.exclude_extensions?.includes(extension?.name ?? ''),
-    survey.excludedRelations?.includes(name),
+    survey.excludedRelations.includes(name),
   ].includes(true);
 }
 

@@ -137,7 +137,10 @@ function withLocks<T>(
       try {
         await locker(`BEGIN; LOCK ONLY ${name} IN SHARE MODE`);
         if (!(await passMarker(copy, source, here))) return false;
-        await Promise.all([source, here].map((query) => query(`${BEGIN_SNAPSHOT}; select from only ${name} limit 0`)));
+        // The first SELECT takes the snapshot.
+        await Promise.all(
+          [source, here].map((query) => query(`${BEGIN_SNAPSHOT}; LOCK ONLY ${name} IN ACCESS SHARE MODE; select`)),
+        );
         return true;
       } catch (error) {
         if (!isLockTimeout(error)) throw error;
