@@ -23,6 +23,20 @@ export type MachinePause = 'tolerated' | 'replica-ahead' | 'ends-at-takeover';
 /** With `no-index` and `late-index` the primary is lost. `lost-wal` is a switchover whose candidate loses WAL as it restarts. */
 export type LibraryChange = 'switchover' | 'no-index' | 'late-index' | 'lost-wal';
 
+export const PAGE_DAMAGE_SCENARIOS = [
+  'standby',
+  'next-standby',
+  'failover',
+  'switchover',
+  'older-rival',
+  'full-disk',
+  'crash',
+  'last-resort',
+  'clone-source',
+  'clone-leader',
+] as const;
+export type PageDamage = (typeof PAGE_DAMAGE_SCENARIOS)[number] | 'random';
+
 export type PlannedWork =
   | 'switchover-with-frozen-spare'
   | 'switchover-replaced'
@@ -95,6 +109,9 @@ export interface Options {
   readonly plannedWork?: PlannedWork;
   /** Happens once, and is checked by invariant I12. */
   readonly libraryChange?: LibraryChange;
+
+  /** A scenario happens once, and is checked by invariant A9. Random damage comes and goes throughout the run. */
+  readonly pageDamage?: PageDamage;
   /** Mean time between voters returning with an empty disk. Absent: never. */
   readonly disksLostEveryMs?: number;
   /** The occasions on which WAL is damaged. Absent: never. */

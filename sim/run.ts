@@ -23,6 +23,7 @@ import { optionsOf } from './swarm.ts';
 import type { Options } from './options.ts';
 import { Chance } from './time/chance.ts';
 import { disturbances } from './fault/disturbances.ts';
+import { damagedPages } from './fault/damaged-pages.ts';
 import { damagedWal, withDamagedWal } from './fault/damaged-wal.ts';
 import { machinePauses } from './fault/machine-pauses.ts';
 
@@ -106,6 +107,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   const disturbing = disturbances(cluster, new Chance(options.seed ^ 0x428a2f98));
   const pausing = machinePauses(cluster, new Chance(options.seed ^ 0x12835b01));
   const working = plannedWork(cluster, new Chance(options.seed ^ 0x243185be));
+  const pageDamage = damagedPages(cluster, new Chance(options.seed ^ 0x550c7dc3));
   const restoring = restores(cluster, new Chance(options.seed ^ 0x71374491));
   const siteFaults = options.sites && new SiteFaults(cluster, new Chance(options.seed ^ 0x923f82a4), options.sites);
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
@@ -130,7 +132,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
     siteFaults,
   ])
     faults?.end();
-  for (const faults of [gray, pausing]) faults.end();
+  for (const faults of [gray, pageDamage, pausing]) faults.end();
   injector.heal();
   const healedAtMs = cluster.agenda.nowMs;
   await untilHealthy(cluster, healedAtMs + options.healingMs, events);

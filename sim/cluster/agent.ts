@@ -18,6 +18,7 @@ import type { GrantFile, GrantGiven } from '../../src/ports/grants.ts';
 import type { Store, Txn } from '../../src/ports/store.ts';
 import { createRuntime, type Runtime } from '../../src/runtime/runtime.ts';
 import { GuardLine } from '../guard.ts';
+import { decideWithoutDamage } from './older-agent.ts';
 import type { Decide, Mutant } from '../mutant/mutant.ts';
 import { keyOfRenewal } from '../mutant/renewal-txn.ts';
 import { SimPostgres } from '../database/adapter.ts';
@@ -170,7 +171,7 @@ export class Agent implements MemberAgent {
   private watched(decision: Decide): Decide {
     const { rules, trace } = this.cluster;
     return (observation, memory) => {
-      const made = decision(observation, memory);
+      const made = (this.member.ignoresDamage === true ? decideWithoutDamage : decision)(observation, memory);
       rules.set(made.rule, (rules.get(made.rule) ?? 0) + 1);
       if (made.rule !== this.lastRule || this.situation === undefined || differs(this.situation, made.situation))
         this.noteSituation(made);

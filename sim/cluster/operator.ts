@@ -52,13 +52,18 @@ export class Operator {
     if (leader === undefined) return;
     const candidate = chance.pick(this.cluster.members.map((each) => each.name).filter((name) => name !== leader));
     if (candidate === undefined) return;
-    if (chance.happens(0.5)) this.write(this.cluster.keys.failover, encodeFailover({ leader }));
+    if (chance.happens(0.5)) this.switchoverToAny();
     else this.switchoverTo(candidate, this.cluster.options.seed % 2 === 0 ? {} : { allowsAsync: true });
   }
 
   switchoverTo(candidate: string, more: FailoverRequest = {}): void {
     const leader = this.cluster.leader()?.name;
     if (leader !== undefined) this.write(this.cluster.keys.failover, encodeFailover({ leader, candidate, ...more }));
+  }
+
+  switchoverToAny(): void {
+    const leader = this.cluster.leader()?.name;
+    if (leader !== undefined) this.write(this.cluster.keys.failover, encodeFailover({ leader }));
   }
 
   switchoverToSite(site: string): void {

@@ -82,6 +82,10 @@ async function clone(job: JobOf<'clone'>, run: JobRun, place: JobPlace): Promise
     if (reach(job.from, place) !== source) return failed('connection to the source lost');
     run.control.progress({ text: 'copying', percent: (100 * step) / steps });
   }
+  if (source.files.pageDamage !== undefined) {
+    source.files.pageDamage = 'failed a clone';
+    return failed('checksum verification failed');
+  }
   const files = newFiles(source.files.systemId, source.log(), job.settings);
   files.standbySignal = true;
   files.control = 'in production';

@@ -1,3 +1,4 @@
+import type { LocalFitness } from '../../src/core/model/fitness.ts';
 import type { ServerTrouble } from '../../src/core/model/healing.ts';
 import { lsn } from '../../src/core/model/lsn.ts';
 import type {
@@ -18,6 +19,12 @@ import type { PgHost, PgServer } from './world.ts';
 
 const OLDEST_VERSION = 130_016;
 const VERSION = 150018;
+const DAMAGED: LocalFitness = {
+  missingVolumes: [],
+  isCheckingVolumes: false,
+  concerns: [{ kind: 'damage', detail: 'a page has a wrong checksum' }],
+  refusedLogins: [],
+};
 
 /** The current state of one PostgreSQL, as reported by status queries, pg_control and the process table. */
 export function lookAt(host: PgHost): LocalPostgres {
@@ -34,6 +41,7 @@ export function lookAt(host: PgHost): LocalPostgres {
     trouble: troubleOf(server),
     pauseNoted: disk.pauseNoted,
     ...(host.collations && { fitness: host.collations.fitness() }),
+    ...(disk.files?.pageDamage !== undefined && { fitness: DAMAGED }),
   };
 }
 

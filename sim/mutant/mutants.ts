@@ -46,6 +46,7 @@ import {
   takenBlindly,
 } from './takeover-mutants.ts';
 import { DAMAGE_MUTANTS } from './damage-mutants.ts';
+import { PAGE_DAMAGE_MUTANTS } from './page-damage-mutants.ts';
 import { PLANNED_WORK_MUTANTS } from './planned-work-mutants.ts';
 import { PROGRESS_MUTANTS } from './progress-mutants.ts';
 import { MACHINE_PAUSE_MUTANTS } from './machine-pause-mutants.ts';
@@ -83,6 +84,7 @@ export const MUTANTS: readonly Mutant[] = [
   grantedUnwritten,
   lossUnnoticed,
   ...SLOW_GRANT_MUTANTS,
+  ...PAGE_DAMAGE_MUTANTS,
   ...PLANNED_WORK_MUTANTS,
   votedBeforeReplay,
   timelineOfUpstream,
