@@ -36,6 +36,13 @@ export interface Extracted {
   readonly discarded?: { readonly beyond: string; readonly problem: Problem } | undefined;
 }
 
+/** The result of comparing the roles of a copy with those of the cluster. */
+export interface Passwords {
+  /** The current passwords that the copy gets. Absent if they could not be read. */
+  readonly kept?: readonly { readonly name: string; readonly verifier: string | null }[];
+  readonly notes: readonly string[];
+}
+
 /** The state of a parked copy. */
 export interface CopyState {
   readonly label: string;
@@ -48,6 +55,8 @@ export interface CopyState {
   /** The backups from which the target was not reached. */
   readonly missed: readonly string[];
   readonly extracted?: Extracted | undefined;
+  /** Only for a restore in place. They are stored because a stopped cluster cannot be asked again. */
+  readonly passwords?: Passwords;
 }
 
 export interface Journal extends CopyState {

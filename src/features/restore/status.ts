@@ -51,8 +51,10 @@ export const RESTORE_OUTCOME = z
     stopped: z.string().nullable(),
     /** The directory that keeps the replaced data. */
     kept: z.string().nullable(),
-    /** What was turned off in a copy of another cluster. */
+    /** What was turned off in a copy of another cluster, or how the roles have changed. */
     notes: z.array(z.string()).optional(),
+    /** The users that kept their passwords. Absent if the roles were not compared with those from before the restore. */
+    kept_passwords: z.array(z.string()).optional(),
     /** What was repaired for clients, and whether each endpoint works. */
     probe: PROBE_RUN.optional(),
     /** Why that is unknown. */
@@ -100,6 +102,8 @@ const LAST_SWITCH = z.object({
   wal_archive: z.string().optional(),
   /** Null if it undid a restore. */
   target: TARGET.nullable(),
+  /** As in the outcome. */
+  kept_passwords: z.array(z.string()).optional(),
   kept: z.string().nullable(),
 });
 export type LastSwitch = Shape<typeof LAST_SWITCH>;

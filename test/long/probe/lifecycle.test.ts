@@ -47,11 +47,14 @@ describe.skipIf(installedMissing())('the probe of an installed cluster', { timeo
     await primary.run('install -d -o postgres -g postgres /run/lab/backups');
     await until('a backup succeeds', () => primary.run('kornakctl backup create'), WITHIN_MS);
     await primary.sql(`ALTER ROLE kornak_pgbouncer PASSWORD 'earlier'; ALTER ROLE kornak_probe PASSWORD 'earlier';
-      SELECT pg_create_restore_point('target')`);
+      ALTER ROLE shop PASSWORD 'earlier'; CREATE USER colleague`);
+    await primary.sql("SELECT pg_create_restore_point('target')");
+    await primary.sql(`ALTER ROLE shop PASSWORD '${cluster.password}'; DROP USER colleague`);
     await primary.run('kornakctl probe --repair');
     await cluster.at('pg3').stop('kornak-pgbouncer');
     const output = await primary.run('kornakctl restore --to-name target --force');
     expect(output).toContain('reset the login of role kornak_pgbouncer');
+    expect(output).toContain('dropped roles exist again: "colleague"');
     expect(output).toMatch(/8 of 9 endpoints work, and a commit took/);
     expect(output).toMatch(new RegExp(`KN0594.*${cluster.at('pg3').address}:6432`));
     expect(await cluster.sql(cluster.url(cluster.at('pg1').address, 6432), 'SELECT 1')).toBe('1');

@@ -122,10 +122,9 @@ describe.skipIf(machinesMissing())('replacing every secret under load', { timeou
     expect(stderr).not.toContain('Warning');
   });
 
-  it('restores a backup from before, and keeps the new passwords of the cluster', async () => {
+  it('restores a backup from before, and keeps the new passwords', async () => {
     await lab.operator.run(`${CTL} restore --to-time '${target}' --force`);
-    expect((await lab.plan(FILE)).stderr).toContain('PostgreSQL has another password for app');
-    await lab.operator.run(`${CTL} user password app --password-file shop.secrets/users/app.password --force`);
+    expect((await lab.plan(FILE)).stderr).not.toContain('PostgreSQL has another password');
     expect(await client.onPort(6432).sql('SELECT count(*) FROM load')).toBe('0');
     for (const name of Object.keys(ROLES) as (keyof typeof ROLES)[])
       expect(await logIn(name, 1, 5000), name).toEqual([true, false]);

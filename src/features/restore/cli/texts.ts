@@ -97,7 +97,11 @@ export function outcomeLines(cluster: string, result: RestoreOutcome): readonly 
   return [
     done,
     `${member} is the primary on timeline ${timeline}, and all running replicas follow it. Take a new backup now.`,
-    'Users have the passwords that they had in this data. Set any that changed since with "kornakctl user password".',
+    ...(result.kept_passwords === undefined
+      ? [
+          'Users have the passwords that they had in this data. Set any that changed since with "kornakctl user password".',
+        ]
+      : []),
     ...(kept === null
       ? []
       : [

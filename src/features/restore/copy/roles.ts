@@ -9,7 +9,7 @@ import { isVerifierOf } from '../../../postgres/sql/password-verifier.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
 
 /** Event triggers would run users' code, or need a library that is not loaded. Extensions must not record a password. */
-const UNOBSERVED = [
+export const UNOBSERVED = [
   'SET session_replication_role = replica',
   "SET pgaudit.log = 'none'",
   'SET pg_stat_statements.track_utility = off',

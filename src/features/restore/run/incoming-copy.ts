@@ -6,7 +6,7 @@ import { CopyServer } from '../../copies/copy-server.ts';
 import { parked } from '../../copies/places.ts';
 import { discardCopy, type Preparation, prepareCopy, serverOn } from '../copy/prepare.ts';
 import { assertCanServe, finishInterruptedPromotion, isPromoted, promote } from '../copy/promote.ts';
-import type { Host } from '../../copies/host.ts';
+import { type Host, readView } from '../../copies/host.ts';
 import { type CopyState, writeRecord } from '../records.ts';
 import {
   DETACH_SUBSCRIPTIONS,
@@ -16,6 +16,8 @@ import {
   separationNotes,
   turnOffSchedulers,
 } from '../side-effects.ts';
+import { isOfUpgradedCluster } from '../versions.ts';
+import { passwordStatements, readPasswords } from './passwords.ts';
 
 /** A copy that is held at its target. */
 export interface Recovered {
@@ -36,24 +38,38 @@ export interface IncomingCopy {
   discard(state: CopyState): Promise<void>;
 }
 
+/** Does nothing for the data of another cluster, whose applications have that cluster's passwords. */
+async function recordPasswords(server: CopyServer, { state, update }: Preparation): Promise<void> {
+  const { undone, passwords: earlier } = state();
+  // The restore that is being undone may have brought back old passwords.
+  if (undone !== undefined && undone.kept_passwords === undefined) return;
+  const view = await readView(server.host);
+  const { systemId } = (await server.control()).control;
+  if (undone === undefined && systemId !== view.initialize.value && !isOfUpgradedCluster(view, systemId)) return;
+  const passwords = await readPasswords(server, view);
+  if (passwords.kept !== undefined || earlier === undefined) await update({ passwords });
+}
+
 export function incomingCopy(host: Host, { label, request }: CopyState): IncomingCopy {
   const { scope } = host.context;
   const isOther = (request?.from_cluster ?? scope) !== scope;
   const isSeparate = ({ extracted }: CopyState): boolean => extracted?.isSeparate ?? isOther;
-  const changesFor = (state: CopyState): readonly string[] => (isSeparate(state) ? [DETACH_SUBSCRIPTIONS] : []);
+  const changesFor = (state: CopyState): readonly string[] =>
+    isSeparate(state) ? [DETACH_SUBSCRIPTIONS] : passwordStatements(state.passwords);
   return {
     async recover(preparation) {
       const { server, stopped } = await prepareCopy(host, preparation);
-      const state = preparation.state();
       await assertCanServe(server);
       // The promotion would otherwise write them while the cluster is stopped.
       if (request !== undefined && host.member.status()?.leader !== undefined) {
         preparation.progress({ phase: 'writing the buffers to disk' });
         await server.flush();
       }
+      if (!isSeparate(preparation.state())) await recordPasswords(server, preparation);
+      const state = preparation.state();
       const notes = isSeparate(state)
         ? separationNotes(replicationFrom(await server.sql(REPLICATION)), await schedulersOf(host, server.dir))
-        : undefined;
+        : state.passwords?.notes;
       const { checkpointTimeline, minRecoveryEndTimeline } = (await server.control()).control;
       const archived = state.extracted?.highestTimeline ?? 0;
       const highestTimeline = Math.max(archived, checkpointTimeline, minRecoveryEndTimeline);

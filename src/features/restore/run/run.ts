@@ -104,6 +104,7 @@ export class Run {
       stopped,
       kept: await this.#keptDir(),
       notes,
+      kept_passwords: this.#keptPasswords,
       ...(await access.verify()),
     };
   }
@@ -204,6 +205,7 @@ export class Run {
       leader_position: leaderPositionIn(view),
       wal_archive: request?.from_cluster === undefined ? (request ?? this.#journal.undone)?.wal_archive : undefined,
       target: request?.target ?? null,
+      kept_passwords: this.#keptPasswords,
       kept: await this.#keptDir(),
     });
     await this.#stop.commit(promoted);
@@ -226,6 +228,10 @@ export class Run {
     await work.catch((error: unknown) => {
       throw new Refusal(RESTORE_ERRORS.interrupted({ member: this.#host.context.name, detail: reasonOf(error) }));
     });
+  }
+
+  get #keptPasswords(): readonly string[] | undefined {
+    return this.#journal.passwords?.kept?.map(({ name }) => name);
   }
 
   async #keptDir(): Promise<string | null> {
