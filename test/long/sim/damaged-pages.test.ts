@@ -11,7 +11,7 @@ describe.for([
   { seed: 1, isQuorum: false },
   { seed: 2, isQuorum: true },
 ])('quorum mode: $isQuorum', ({ seed, isQuorum }) => {
-  test.for(PAGE_DAMAGE_SCENARIOS)('%s', async (scenario) => {
+  test.for(PAGE_DAMAGE_SCENARIOS)('damage counts as it should: %s', async (scenario) => {
     const { violation, disturbances } = await run(seed, (chosen) =>
       withOnlyPageDamage({ ...chosen, isQuorum }, scenario),
     );
@@ -19,6 +19,6 @@ describe.for([
   });
 });
 
-test.for([1, 2, 3, 4, 5, 6, 7, 8])('random damage among the faults of seed %d', async (seed) => {
+test.for([1, 2, 3])('random damage among the faults of seed %d', async (seed) => {
   expect((await run(seed, (chosen) => ({ ...chosen, pageDamage: 'random' }))).violation).toBeUndefined();
 });

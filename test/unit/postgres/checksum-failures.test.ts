@@ -2,7 +2,9 @@ import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { DamageWatch } from '../../../src/postgres/fitness/damage-watch.ts';
 import { type DamagedDatabase, recordChecksumFailures } from '../../../src/postgres/health/checksum-failures.ts';
+import { realClock } from '../../support/real-clock.ts';
 
 let dir: string;
 let errors: unknown[];
@@ -38,6 +40,20 @@ test.for([[[210]], [[null, 210]]])(
     expect(await counts({ reset: 300 }, afterCrash)).toEqual([]);
   },
 );
+
+test('the agent publishes a failure until it ends', async () => {
+  let nowMs = 0;
+  const clock = { ...realClock, bootMs: () => (nowMs += 10_000) };
+  const watch = new DamageWatch({ clock, dataDir: dir, stateDir: dir }, () => undefined);
+  const kinds = (): readonly string[] => {
+    watch.consider();
+    return watch.concerns.map(({ kind }) => kind);
+  };
+  await counts(DAMAGED);
+  await expect.poll(kinds, { timeout: 10_000 }).toEqual(['damage']);
+  await counts({ reset: 200 });
+  await expect.poll(kinds, { timeout: 10_000 }).toEqual([]);
+});
 
 test('a new data directory ends it, but files that are overwritten in place do not', async () => {
   await counts(DAMAGED);
