@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ChecksumRecord } from '../../../src/features/checksums/record.ts';
 import { TURN, Verifier } from '../../../src/features/checksums/verifier.ts';
+import { knownDamage } from '../../../src/postgres/health/known-damage.ts';
 import { overwrite, PAGE_BYTES } from '../../support/overwrite.ts';
 
 const MB = 2 ** 20;
@@ -154,6 +155,26 @@ test("another member's damaged pages are read at once, and its record expires af
   expect(rig.record.damaged).toEqual([{ file: FILE, block: 9 }]);
   await rig.run(91 * DAY_MS);
   expect(rig.stored.get('members/b')).toBeUndefined();
+});
+
+test.each<[string, (rig: Rig) => unknown]>([
+  [
+    'a pass has seen the repair',
+    (rig) => {
+      rig.write(3, 0);
+      return rig.run();
+    },
+  ],
+  ['the data directory is replaced', (rig) => renameSync(join(rig.dir, 'base/5/t3_100'), join(rig.dir, 'PG_VERSION'))],
+])('the agent knows of damage until %s', async (_, repair) => {
+  const rig = await Rig.create();
+  const place = { dataDir: rig.dir, stateDir: rig.dir };
+  expect(await knownDamage(place)).toBeUndefined();
+  rig.write(3, 1);
+  await rig.run();
+  expect(await knownDamage(place)).toBeDefined();
+  await repair(rig);
+  expect(await knownDamage(place)).toBeUndefined();
 });
 
 test('a new data directory is unchecked', async () => {

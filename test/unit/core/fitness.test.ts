@@ -6,11 +6,12 @@ import { decide } from '../../../src/core/decide/decide.ts';
 import { contenders } from '../../../src/core/election/contenders.ts';
 import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
 import type { ClusterView, MemberData } from '../../../src/core/model/cluster.ts';
-import type { LocalFitness } from '../../../src/core/model/fitness.ts';
+import { type Concern, drawbackOf, fitnessRank, type LocalFitness } from '../../../src/core/model/fitness.ts';
 import { NO_HEALTH, NO_SERVER_HEALTH, type SessionFault } from '../../../src/core/model/health.ts';
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import { chosenStandbys, planSync } from '../../../src/core/sync/plan-sync.ts';
+import { unsuitableReplicas } from '../../../src/features/backup/operations/choices.ts';
 import { sessionFaultOf } from '../../../src/postgres/fitness/session-fault.ts';
 import { TablespaceProbe } from '../../../src/postgres/fitness/tablespace-probe.ts';
 import { SqlFailure } from '../../../src/postgres/sql/sql-connection.ts';
@@ -121,6 +122,14 @@ test('a mismatch, a slow tablespace and a refused login are published, and do no
   expect(kornak?.unfit).toBeUndefined();
 });
 
+/** The best candidate, if b has the higher priority and is at position 1000. */
+function winner(b: Partial<MemberData>, c: Partial<MemberData>, positionOfC: number) {
+  const cluster = view({ members: [member('b', { ...b, tags: { failover_priority: 9 } }), member('c', c)] });
+  const term = cluster.term.revision;
+  const votes = [voteOf('b', 1000, { term }), voteOf('c', positionOfC, { term })];
+  return contenders({ view: { ...cluster, votes }, peers: new Map(), maximumLagBytes: 1e6, checkTimeline: false })[0];
+}
+
 describe('a member that does not match its data', () => {
   test.each<[string, Partial<MemberData>, number, string]>([
     ['loses a tie despite its priority', MATCHING, 1000, 'c'],
@@ -128,17 +137,7 @@ describe('a member that does not match its data', () => {
     ['is ranked as an older agent ranks it', OLDER, 1000, 'b'],
     ['wins if no other can', { ...MATCHING, tags: { nofailover: true } }, 1000, 'b'],
   ])('%s', (_, c, position, name) => {
-    const members = [member('b', { ...MISMATCHED, tags: { failover_priority: 9 } }), member('c', c)];
-    const cluster = view({ members });
-    const term = cluster.term.revision;
-    const votes = [voteOf('b', 1000, { term }), voteOf('c', position, { term })];
-    const [first] = contenders({
-      view: { ...cluster, votes },
-      peers: new Map(),
-      maximumLagBytes: 1e6,
-      checkTimeline: false,
-    });
-    expect(first).toMatchObject({ name, rank: 1 });
+    expect(winner(MISMATCHED, c, position)).toMatchObject({ name, rank: 1 });
   });
 
   const members = [syncMember('b', { drawback: 1, priority: 9 }), syncMember('c')];
@@ -173,6 +172,61 @@ describe('a member that does not match its data', () => {
     const pair = led({ members: led().members.slice(0, 2) });
     const { steps } = planRollingRestart('shop', pair, { isPending: false, resumes: false, withinMs: 1 });
     expect(steps.map(({ kind }) => kind)).toEqual(['restart', 'restart']);
+  });
+});
+
+describe('a member with damaged pages', () => {
+  const reporting = (...kinds: Concern['kind'][]): Partial<MemberData> => ({
+    ...OLDER,
+    kornak: {
+      protocol: 1,
+      can: ['pledge', 'fitness', 'damage'],
+      concerns: kinds.map((kind) => ({ kind, detail: kind })),
+    },
+  });
+
+  test.each<[string, Partial<MemberData>, number, string]>([
+    ['loses a tie despite its priority', reporting(), 1000, 'c'],
+    ['loses a tie with a mismatched member', reporting('library'), 1000, 'c'],
+    ['wins with more WAL', reporting(), 999, 'b'],
+    ['is ranked as 0.6.0 ranks it', MATCHING, 1000, 'b'],
+    ['wins if no other can', { ...reporting(), tags: { nofailover: true } }, 1000, 'b'],
+  ])('in an election %s', (_, c, position, name) => {
+    expect(winner(reporting('damage'), c, position)).toMatchObject({ name, rank: 1 });
+  });
+
+  test.each<[Concern['kind'][], Concern['kind'][], string]>([
+    [['damage'], [], 'c'],
+    [['damage', 'collation'], ['collation'], 'c'],
+    [['damage'], ['reindex'], 'b'],
+  ])('is synchronous only if no better one could take over: %j against %j', (b, c, name) => {
+    const members = [
+      syncMember('b', { drawback: drawbackOf(reporting(...b)), priority: 9 }),
+      syncMember('c', { drawback: drawbackOf(reporting(...c)) }),
+    ];
+    for (const mode of ['on', 'quorum'] as const)
+      expect(chosenStandbys(syncInput({ mode, members, primary: waiting('', 'b', 'c') }))).toEqual([name]);
+  });
+
+  const members = [member('a', { role: 'primary' }), member('b', reporting('damage')), member('c', reporting())];
+
+  test('gets the primary only by name, and with a warning', () => {
+    const change = { action: 'switchover', cluster: 'shop', view: led({ members }) } as const;
+    expect(planLeaderChange(change, { candidate: 'b' }).warnings).toMatchObject([{ code: 'KN8229' }]);
+    expect(planLeaderChange(change, {}).warnings).toEqual([]);
+  });
+
+  test('is not chosen for a backup', () => {
+    expect(unsuitableReplicas(members)).toEqual(['b']);
+  });
+
+  test('keeps running as the primary', () => {
+    const { rule, plan } = asLeader(found(serving, { concerns: [{ kind: 'damage', detail: 'one page' }] }));
+    expect(rule).toBe(asLeader(serving).rule);
+    expect(fitnessRank(decodeMember(encodeMember(plan.publish ?? memberData())).value)).toEqual({
+      isDamaged: true,
+      isMismatched: false,
+    });
   });
 });
 

@@ -564,6 +564,18 @@ describe('the clone source', () => {
     expect(source(withOffer(each))).toEqual(['b', 'a']);
   });
 
+  test('has no damaged pages, unless every usable member has', () => {
+    const kornak = { protocol: 1, can: [], concerns: [{ kind: 'damage', detail: 'one page' }] } as const;
+    const ledByDamaged = (each: ReturnType<typeof member>) =>
+      ledByB({ members: [member('b', { role: 'primary', timeline: 2, kornak }), each] });
+    expect(source(withOffer(offer({ kornak })))[0]).toBe('b');
+    expect(source(ledByDamaged(offer({ tags: {} })))[0]).toBe('c');
+    expect(source(ledByDamaged(offer({ kornak })))[0]).toBe('b');
+    expect(source(ledByDamaged(offer({ tags: {}, kornak: { protocol: 1, can: [], replayStall: 'delayed' } })))[0]).toBe(
+      'b',
+    );
+  });
+
   test('is the leader on request, and after a failure', () => {
     const asked = { reclone: { cause: 'reinitialize', why: 'w', fromLeader: true } } as const;
     expect(source(withOffer(offer()), asked)[0]).toBe('b');

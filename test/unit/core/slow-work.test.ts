@@ -51,11 +51,16 @@ const synchronous = {
   sync: { value: syncOf('a', ['b']), revision: 30 },
 };
 
+const DAMAGED = { kornak: { protocol: 1, can: [], concerns: [{ kind: 'damage', detail: 'one page' }] } } as const;
+const damagedStandby = { ...synchronous, members: [member('a'), member('b', DAMAGED)] };
+
 test.each([
   ['within primary_start_timeout', {}, 60_000, 'renew'],
   ['beyond it', {}, 301_000, 'withhold'],
   ['beyond it, alone', { members: [member('a')] }, 301_000, 'renew'],
   ['with a standby that has all WAL', synchronous, 6_000, 'withhold'],
+  ['with a damaged standby', damagedStandby, 6_000, 'renew'],
+  ['with a damaged standby, beyond primary_start_timeout', damagedStandby, 301_000, 'withhold'],
 ])('the lease during recovery from a backend crash, %s', (_, cluster, forMs, verdict) => {
   const mem = { answeredMs: NOW_MS - forMs, synchronousCommit: 'on' };
   expect(leading({ postgres: postgres({ recovers: true }) }, cluster, mem).plan.verdict.kind).toBe(verdict);

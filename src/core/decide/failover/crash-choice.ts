@@ -49,7 +49,7 @@ function isFormerPrimaryRejoining({ view, mem, me }: Context): boolean {
 export function prefersStandby(ctx: Context): boolean {
   const { data } = ctx.obs.postgres;
   const voters = ctx.view?.sync.value.voters ?? [];
-  if (data.kind !== 'cluster' || voters.length === 0) return false;
+  if (data.kind !== 'cluster' || voters.every((name) => servesWorse(ctx, memberOf(ctx, name)?.data))) return false;
   return isHandoverEnabled(ctx, data.control) && !isFormerPrimaryRejoining(ctx);
 }
 
@@ -118,7 +118,7 @@ function mayTake(ctx: Context, name: string, choice: CrashChoice): boolean {
 }
 
 /** A restart is better than a successor with damaged pages, another collation or a missing library. */
-function servesWorse(ctx: Context, data: MemberData): boolean {
+function servesWorse(ctx: Context, data: MemberData | undefined): boolean {
   return isWorseThan(data, memberOf(ctx, ctx.me)?.data);
 }
 
