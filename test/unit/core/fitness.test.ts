@@ -11,7 +11,6 @@ import { NO_HEALTH, NO_SERVER_HEALTH, type SessionFault } from '../../../src/cor
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import { chosenStandbys, planSync } from '../../../src/core/sync/plan-sync.ts';
-import { unsuitableReplicas } from '../../../src/features/backup/operations/choices.ts';
 import { sessionFaultOf } from '../../../src/postgres/fitness/session-fault.ts';
 import { TablespaceProbe } from '../../../src/postgres/fitness/tablespace-probe.ts';
 import { SqlFailure } from '../../../src/postgres/sql/sql-connection.ts';
@@ -214,10 +213,6 @@ describe('a member with damaged pages', () => {
     const change = { action: 'switchover', cluster: 'shop', view: led({ members }) } as const;
     expect(planLeaderChange(change, { candidate: 'b' }).warnings).toMatchObject([{ code: 'KN8229' }]);
     expect(planLeaderChange(change, {}).warnings).toEqual([]);
-  });
-
-  test('is not chosen for a backup', () => {
-    expect(unsuitableReplicas(members)).toEqual(['b']);
   });
 
   test('keeps running as the primary', () => {

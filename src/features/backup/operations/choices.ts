@@ -1,6 +1,5 @@
 // The decisions of backups and expiry. Pure.
-import type { Member } from '../../../core/model/cluster.ts';
-import { type FitnessReport, isDamaged, needsReindex } from '../../../core/model/fitness.ts';
+import { type FitnessReport, isDamaged } from '../../../core/model/fitness.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { Coverage } from '../../repository/coverage.ts';
@@ -16,11 +15,6 @@ export interface Standby {
 
 /** pgBackRest gives a standby one minute to replay up to the start of the backup. */
 const LAG_BYTES_MAX = 64 * 2 ** 20;
-
-/** Those that are used only on request. A backup would copy damaged pages, and with another sort order, a drill would report damaged indexes. */
-export function unsuitableReplicas(members: readonly Member[]): readonly string[] {
-  return members.filter(({ data }) => isDamaged(data) || needsReindex(data)).map(({ name }) => name);
-}
 
 /** Prefers a replica whose load cannot slow down commits. */
 export function bestReplica(streaming: readonly Standby[]): string | undefined {

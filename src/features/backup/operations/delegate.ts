@@ -9,8 +9,9 @@ import { isOver, pause } from '../../../system/deadline.ts';
 import { logFailure } from '../../host/problem-of.ts';
 import type { Setup } from '../member/setup.ts';
 import { putRecord, recordAt } from '../records.ts';
-import { bestReplica, unsuitableReplicas } from './choices.ts';
+import { bestReplica } from './choices.ts';
 import type { Operation } from './start.ts';
+import { needsReindex } from '../../../core/model/fitness.ts';
 
 const SQL_MS = 5_000;
 const POLL_MS = 200;
@@ -37,8 +38,9 @@ export async function chooseReplica(
       isSynchronous: row['is_synchronous'] === true,
     }))
     .filter(({ name }) => readiness(name) === null && (wanted === undefined || name === wanted));
-  const avoided = [...except, ...(wanted === undefined ? unsuitableReplicas(members) : [])];
-  const best = bestReplica(streaming.filter(({ name }) => !avoided.includes(name)));
+  // With another sort order, a drill would report damaged indexes.
+  const unsorted = members.filter(({ name, data }) => name !== wanted && needsReindex(data)).map(({ name }) => name);
+  const best = bestReplica(streaming.filter(({ name }) => ![...except, ...unsorted].includes(name)));
   const replica = members.find(({ name }) => name === best);
   if (replica !== undefined || wanted === undefined) return replica;
   const isMember = members.some(({ name }) => name === wanted);
