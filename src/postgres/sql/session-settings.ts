@@ -36,9 +36,15 @@ export function newerTimeouts(majorVersion: number): readonly string[] {
 }
 
 /** In the form of `PGOPTIONS`. A `statementTimeoutMs` of 0 means no limit. */
-export function sessionOptions(statementTimeoutMs: number, majorVersion = 0): string {
+export function sessionOptions(
+  statementTimeoutMs: number,
+  majorVersion = 0,
+  searchPath: string = EVERY_VERSION.search_path,
+): string {
   const settings = [
-    ...Object.entries(EVERY_VERSION).map(([name, value]) => `${name}=${value.replaceAll(' ', String.raw`\ `)}`),
+    ...Object.entries({ ...EVERY_VERSION, search_path: searchPath }).map(
+      ([name, value]) => `${name}=${value.replaceAll(/[\s\\]/g, String.raw`\$&`)}`,
+    ),
     ...newerTimeouts(majorVersion).map((name) => `${name}=0`),
     `statement_timeout=${statementTimeoutMs}`,
   ];

@@ -23,6 +23,8 @@ export interface SqlPlace {
   readonly majorVersion?: number | undefined;
   /** Leaves the session's settings as an application gets them. PgBouncer accepts no others at login. */
   readonly keepsDefaults?: boolean;
+  /** Replaces pg_catalog as the path that the session starts with. */
+  readonly searchPath?: string;
   /** The caller turns off `newerTimeouts` itself, so that opening the connection runs no statement. */
   readonly setsOwnTimeouts?: boolean;
 }
@@ -268,7 +270,9 @@ function clientConfig(place: SqlPlace, purpose: string, socket: Socket): ClientC
     application_name: `Kornak ${purpose}`,
     stream: () => socket,
     enableChannelBinding: place.login.options?.['channel_binding'] === 'require',
-    ...(place.keepsDefaults !== true && { options: sessionOptions(STATEMENT_TIMEOUT_MS, place.majorVersion) }),
+    ...(place.keepsDefaults !== true && {
+      options: sessionOptions(STATEMENT_TIMEOUT_MS, place.majorVersion, place.searchPath),
+    }),
     replication: place.replication,
   };
   return config;

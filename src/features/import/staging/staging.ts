@@ -12,7 +12,7 @@ import { accessStatements, groupName } from '../../admin/roles/plan-database.ts'
 import type { Query } from '../../feature.ts';
 import { errorText, selectRows } from '../../query.ts';
 import { AUTH_FUNCTION_SQL, AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
-import { type Extension, EXTENSIONS } from '../source/survey.ts';
+import { type Extension, extensionOf, EXTENSIONS } from '../source/survey.ts';
 import { asSuperuser, inParallel, type LoadTarget, type Primary, type SqlWork, withSession } from '../target.ts';
 import type { Destination } from './destination.ts';
 
@@ -49,6 +49,10 @@ const HAS_DEPENDENTS = '2BP01';
 const SUBSCRIPTIONS = `SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = $1`;
 const IS_TRUSTED = `select from pg_available_extension_versions join pg_available_extensions using (name)
   where name = $1 and version = default_version and trusted and requires is null`;
+const EXTENSION_TABLES = `select c.oid::regclass::text as relation,
+    case when c.oid = any(extconfig) then 'SELECT, INSERT, UPDATE, DELETE' else 'SELECT' end as privileges
+  from pg_extension, pg_class c
+  where extname = $1 and (c.oid = any(extconfig) or relkind in ('r', 'p', 'S') and ${extensionOf('c')} = extname)`;
 
 export function stagingFor({ database, owner, groups }: Destination, name: string): Staging {
   return { name, database, owner, newRoles: groups.map((group) => group.name) };
@@ -79,20 +83,23 @@ export async function createStaging(
   const inherited = catalog.databases.some((it) => it.name === database) ? await extensionsIn(primary, database) : [];
   const all = [...extensions, ...inherited.filter((it) => it.name !== 'pg_cron')];
   const prepare = async (query: Query): Promise<void> => {
+    await query('SET search_path = pg_catalog');
     await admitPgbouncer(query);
     await query(
       [`ALTER SCHEMA public OWNER TO ${identifier(owner)}`, ...accessStatements(database, owner, name)].join('; '),
     );
     for (const extension of all) await createExtension(query, extension, owner);
   };
-  await asSuperuser(primary, prepare, name);
+  // The script of PostGIS's geocoder looks for the other extensions in the path that the session started with.
+  const searchPath = [...new Set(['pg_catalog', ...all.map(({ schema }) => schema)])].map(identifier).join(',');
+  await asSuperuser({ ...primary, place: { ...primary.place, searchPath } }, prepare, name);
 }
 
 export function extensionsIn(primary: Primary, database: string): Promise<readonly Extension[]> {
   return asSuperuser(primary, (query) => selectRows<Extension>(query, EXTENSIONS), database);
 }
 
-/** The owner gets a trusted extension, and may write to the tables in which any extension keeps the user's data. */
+/** The owner gets a trusted extension. It may read the tables of any extension, and write to those that keep the user's data. */
 async function createExtension(query: Query, { name, schema }: Extension, owner: string): Promise<void> {
   if ((await query('select from pg_extension where extname = $1', [name])).length > 0) return;
   const statements = [
@@ -100,13 +107,11 @@ async function createExtension(query: Query, { name, schema }: Extension, owner:
     schema === 'pg_catalog' ? '' : `CREATE SCHEMA IF NOT EXISTS ${identifier(schema)}`,
     (await query(IS_TRUSTED, [name])).length > 0 ? '' : 'SET LOCAL ROLE NONE',
     `CREATE EXTENSION ${identifier(name)} SCHEMA ${identifier(schema)} CASCADE`,
+    'SET search_path = pg_catalog',
   ];
   await query(statements.join('; '));
-  for (const { relation } of await query(
-    'select unnest(extconfig)::regclass::text as relation from pg_extension where extname = $1',
-    [name],
-  ))
-    await query(`GRANT SELECT, INSERT, UPDATE, DELETE ON ${String(relation)} TO ${identifier(owner)}`);
+  for (const { relation, privileges } of await query(EXTENSION_TABLES, [name]))
+    await query(`GRANT ${String(privileges)} ON ${String(relation)} TO ${identifier(owner)}`);
 }
 
 /** Neither template0 nor a dump has PgBouncer's lookup function. */
