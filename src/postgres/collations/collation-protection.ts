@@ -48,6 +48,8 @@ export class CollationProtection {
   #directory: string | undefined;
   #isPrimary = false;
   #isServing = false;
+  /** The last start ended a rebuild. Replicas with the old libraries must not lose sight of the new ones meanwhile. */
+  #isReopened = false;
   #closedSinceMs: number | undefined;
   #clearedMs = -Infinity;
   #promotion: PromotionCheck | undefined;
@@ -101,7 +103,8 @@ export class CollationProtection {
     const isRecording = this.#isServing && this.hasNewLibrary;
     return {
       concerns: concerns.filter(({ kind }) => kind !== 'collation' || !isRecording),
-      sortLibraries: this.#isServing ? this.#record?.own : undefined,
+      sortLibraries:
+        this.#isServing || (this.#isReopened && this.#record?.wasPrimary === true) ? this.#record?.own : undefined,
       gate,
     };
   }
@@ -117,6 +120,8 @@ export class CollationProtection {
 
   /** Assumes that a rebuild is needed if the C library has changed, or if data from before a rebuild may have been restored. */
   async beforeStart(deadline: Deadline): Promise<void> {
+    const wereWorkersStopped = this.#server?.areWorkersStopped === true;
+    this.#isReopened = this.#isServing && wereWorkersStopped;
     this.noteRole(false);
     this.#watch.forget();
     this.#survey.forget();
@@ -129,7 +134,7 @@ export class CollationProtection {
     const [before, libc] = [this.#libc, await installedLibc(deadline)];
     this.#libc = libc;
     // The restart that opens a primary must not close it again, even if PostgreSQL uses another C library than getconf.
-    const isChecked = libc === before && this.#server?.areWorkersStopped === true;
+    const isChecked = libc === before && wereWorkersStopped;
     if (mayBeOld || (!isChecked && differIn(record.providers, { c: libc }, record.own)))
       this.#keep({ ...record, needsReindex: true });
   }

@@ -207,9 +207,13 @@ test('an index from the last moment is found at the promotion', async () => {
   await publishes(c, /2\.99 is recorded/);
   await servesReads(c);
   await until('c is synchronous', async () => (await c.api('/sync')).status === 200);
+  const offset = (await a.log()).length;
   await inShop(a, 'ALTER TABLE names ADD PRIMARY KEY (name)');
   await cluster.ctl('switchover', '--candidate', 'c', '--force');
   await opensIntact(c);
+  await publishes(a, /"reindex"/);
+  await publishes(c, /sort_libraries/);
+  expect((await a.log()).slice(offset)).not.toContain('no longer need a rebuild');
   await stop(a);
   for (const member of [a, b]) start(member, 'old');
   await cluster.streaming();
