@@ -6,7 +6,7 @@ list=$1
 
 case $2 in
   save)
-    mkdir -p -m 755 "$(dirname "$list")"
+    (umask 022 && mkdir -p "$(dirname "$list")")
     automatic=$(apt-mark showauto)
     grep -Fx -f <(printf '%s\n' "${@:3}") <<<"$automatic" >>"$list" || [ $? = 1 ]
     sync "$list" "$(dirname "$list")"

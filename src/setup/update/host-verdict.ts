@@ -26,16 +26,22 @@ export interface HostWork {
   readonly earlier?: readonly string[];
 }
 
+/** Leaves out the asynchronous replicas that the file does not list, such as a temporary copy. They are neither awaited nor promoted. */
+export function withinSpec({ hosts }: ClusterSpec, health: Health): Health {
+  const members = health.members.filter(
+    ({ name, role }) => role !== 'replica' || hosts.some((host) => host.name === name),
+  );
+  return { ...health, members };
+}
+
 /** What must change before the work begins. Undefined if it may go ahead. */
 export function hostObstacle(work: HostWork, spec: ClusterSpec, health: Health): Obstacle | undefined {
   if (health.updating !== undefined)
     return { reason: `the maintenance window is updating ${health.updating}`, fix: 'wait until it has finished' };
   const expected = hostsWith('database', spec.hosts).map(({ name }) => name);
-  // A member that is not in the file may be anything, such as a temporary copy.
-  const members = health.members.filter(({ name, role }) => expected.includes(name) || role !== 'replica');
   return (
     obstacle(spec.existingEtcd === undefined ? etcdProblem(work, health) : undefined) ??
-    obstacleTo({ caution: work.caution, expected, stopping: excused(work, health) }, { ...health, members }) ??
+    obstacleTo({ caution: work.caution, expected, stopping: excused(work, health) }, health) ??
     obstacle(health.primary ? proxyProblem(work, spec, health) : 'the cluster has no primary that accepts writes')
   );
 }

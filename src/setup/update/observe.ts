@@ -23,7 +23,7 @@ import { SERVICES } from '../remote/services.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
-import type { Health } from './host-verdict.ts';
+import { type Health, withinSpec } from './host-verdict.ts';
 import { type Machine, machineOf } from './machine.ts';
 import { compareVersions, type PackageState, type Program } from './packages.ts';
 
@@ -96,7 +96,7 @@ export async function readHealth({ spec, fixed, shellFor }: UpdateContext, asksD
       (await ask(host, routedScript(spec))) === '' ? [] : [host.name],
     ),
   ]);
-  return { ...(cluster ?? UNREAD), etcd, routed: routed.flat() };
+  return withinSpec(spec, { ...(cluster ?? UNREAD), etcd, routed: routed.flat() });
 }
 
 /** Prints something only on a proxy host that can take clients. */

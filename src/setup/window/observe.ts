@@ -10,7 +10,7 @@ import type { ApplyContext } from '../apply/step-runner.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { nodeClient, serversOf } from '../observe/node-access.ts';
 import { tryCall, valueOf } from '../remote/call-host.ts';
-import type { Health } from '../update/host-verdict.ts';
+import { type Health, withinSpec } from '../update/host-verdict.ts';
 import { READ_REPLICATION, UNREAD } from '../update/observe.ts';
 
 export interface NodeContext extends ApplyContext {
@@ -31,7 +31,7 @@ export async function readNodeHealth(context: NodeContext, asksDoctor = true): P
     ),
   );
   // The only turn that can be in progress is this node's own.
-  return { ...cluster, updating: undefined, etcd, routed: routed.flat() };
+  return withinSpec(context.spec, { ...cluster, updating: undefined, etcd, routed: routed.flat() });
 }
 
 async function etcdMembers(): Promise<Health['etcd']> {

@@ -28,8 +28,8 @@ function found(condition: ConditionName, ...members: readonly string[]): { reado
 function withKeys(names: readonly string[], change: Partial<MemberData>): Health {
   const observation = running(SPEC);
   const cluster = observation.cluster ?? expect.unreachable();
-  const members = cluster.members.map((it) =>
-    names.includes(it.name) ? { ...it, data: { ...it.data, ...change } } : it,
+  const members = cluster.members.map((row) =>
+    names.includes(row.name) ? { ...row, data: { ...row.data, ...change } } : row,
   );
   return healthOf({ ...observation, cluster: { ...cluster, members } });
 }
@@ -40,7 +40,7 @@ const damaged = (...names: readonly string[]): Health =>
   withKeys(names, { kornak: { protocol: 1, can: [], concerns: [{ kind: 'damage', detail: 'a bad page' }] } });
 
 describe('the verdict', () => {
-  const frozen = HEALTHY.members.map((it) => (it.name === 'n2' ? { ...it, status: undefined } : it));
+  const frozen = HEALTHY.members.map((row) => (row.name === 'n2' ? { ...row, status: undefined } : row));
 
   it('names only conditions of the catalog', () => {
     expect(Object.keys(STOPPED_WORK).filter((name) => !isConditionName(name))).toEqual([]);
