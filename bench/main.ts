@@ -33,6 +33,7 @@ import { measureRouting, ROUTING_PARTS } from './routing/measure.ts';
 import { measureStack, STACK_WORKLOADS } from './routing/stack.ts';
 import { SHOP_EVENT_IDS } from './shop/events.ts';
 import { measureShop } from './shop/measure.ts';
+import { FAILOVER_IDS, measureSwitchovers } from './shop/switchovers.ts';
 import { SETUPS } from './stability/disturbances.ts';
 import { measureStability } from './stability/measure.ts';
 import { INSTALLED_DISTURBANCES, measureInstalledStability } from './stability/virtual-ip.ts';
@@ -45,6 +46,7 @@ const DISTURBANCE_IDS = [...SETUPS.flatMap(({ disturbances }) => disturbances), 
 const LOSS_IDS = LOSSES.map(({ id }) => id);
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy] [--pooled]
        npm run bench -- shop     [--peer patroni] [--runs N] [--baseline CHECKOUT] [--fault EVENT]... [--seconds S]
+       npm run bench -- switchover [--runs N] [--baseline CHECKOUT] [--failovers N] [--fault ${FAILOVER_IDS.join('|')}]...
        npm run bench -- drivers  [--runs N] [--pooled] [--routed]
        npm run bench -- power    [--peer patroni] [--runs N] [--fault ${LOSS_IDS.join('|')}]... [--wal MB]
        npm run bench -- crash    [--peer patroni] [--runs N] [--fault ${CRASH_IDS.join('|')}]...
@@ -87,6 +89,7 @@ KORNAK_TEST_PATRONI names another Patroni program, with patronictl in the same d
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
 shop runs transactions on a network with delay. Its --baseline makes single inserts, and --seconds is the time of lossy-network.
 Events: ${SHOP_EVENT_IDS.join(', ')}
+switchover makes ten switchovers of a quiet shop, and then three failovers after a power loss or each --fault.
 drivers --routed puts the nodes in three subnets, and compares the local proxy with the virtual IP.
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
 The vip- disturbances run on the installed cluster, where a move of the virtual IP or a client's error counts too.
@@ -106,6 +109,7 @@ const { positionals, values } = parseArgs({
     pooled: { type: 'boolean', default: false },
     'peer-runs': { type: 'string' },
     runs: { type: 'string' },
+    failovers: { type: 'string', default: '3' },
     seconds: { type: 'string' },
     mode: { type: 'string', multiple: true },
     fault: { type: 'string', multiple: true, default: [] },
@@ -219,6 +223,15 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
       baseline: values.baseline,
       lossySeconds: count(values.seconds ?? '300', '--seconds'),
       traceDir: join(dirname(values.journal), 'traces'),
+      journal,
+      say,
+    }),
+  switchover: () =>
+    measureSwitchovers({
+      runs: count(values.runs ?? '10', '--runs'),
+      failovers: count(values.failovers, '--failovers', 0),
+      faults: values.fault.length === 0 ? ['power-primary'] : faults(FAILOVER_IDS),
+      baseline: values.baseline,
       journal,
       say,
     }),

@@ -92,7 +92,7 @@ export async function observeEvent(shop: Shop, event: ShopEvent): Promise<ShopRu
   };
 }
 
-async function awaitSales(writers: readonly DriverWriter[]): Promise<void> {
+export async function awaitSales(writers: readonly DriverWriter[]): Promise<void> {
   const idle = await stalled(writers, RECOVERY_MS);
   if (idle.length > 0) throw new Error(`clients do not write: ${idle.join('; ')}`);
 }

@@ -13,6 +13,7 @@ export class DriverWriter {
   /** When each request of `errors` was sent. */
   readonly failedSentMs: number[] = [];
   firstErrorMs: number | undefined;
+  readonly #failedMs: number[] = [];
   #isStopped = false;
 
   /** `lineFor` gives the request that stores an id. `pauseMs` follows each request that succeeds. */
@@ -33,6 +34,10 @@ export class DriverWriter {
     return Math.max(0, ...times.map((atMs, index) => (atMs > sinceMs ? atMs - (times[index - 1] ?? sinceMs) : 0)));
   }
 
+  errorsSince(sinceMs: number): readonly string[] {
+    return this.errors.filter((_, index) => (this.#failedMs[index] ?? 0) > sinceMs);
+  }
+
   /** A request that is still running is not counted. */
   stop(): void {
     this.#isStopped = true;
@@ -40,6 +45,7 @@ export class DriverWriter {
 
   #noteError(error: unknown, sentMs: number): void {
     this.failedSentMs.push(sentMs);
+    this.#failedMs.push(performance.now());
     this.firstErrorMs ??= performance.now();
     this.errors.push(String(error));
   }
