@@ -1,4 +1,4 @@
-// Asks the routing feature to hold clients in PgBouncer during a switchover, a restart or a shutdown of the primary.
+// Asks the routing feature to hold clients in the proxies during a switchover, a restart or a shutdown of the primary.
 import { featureSettingsOf, type FeatureSources } from '../../config/features/feature-settings.ts';
 import { DEFAULT_DRAIN_MS, drainLimitMs } from '../../config/features/routing.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
@@ -23,8 +23,8 @@ export interface ClientHoldOptions {
 }
 
 const LOOKUP_MS = 1_000;
-/** The longest drain_timeout, and time for the feature host to start. */
-const CALL_MS = 20_000;
+/** The longest drain_timeout, and time for the feature host to start and the routers to prepare. */
+const CALL_MS = 25_000;
 /** Time for the feature host's answer to arrive. */
 const REPLY_MS = 100;
 
@@ -59,15 +59,15 @@ export class ClientHold {
     const { store, keys, clock, log } = this.#options;
     const deadlineMs = clock.bootMs() + (isForced ? this.#drainMs() : LOOKUP_MS + CALL_MS);
     const leftMs = (): number => Math.max(1, Math.round(deadlineMs - clock.bootMs()));
-    // Without a registered PgBouncer, this one read is all that a planned stop pays.
-    const online = await store.range(`${keys.features}/routing/online/pgbouncer`, {
+    // Without a registered proxy, this one read is all that a planned stop pays.
+    const online = await store.range(`${keys.features}/routing/online/`, {
       budgetMs: Math.min(LOOKUP_MS, leftMs()),
     });
     if (online.kind !== 'ok' || online.keyValues.length === 0) return { wasAsked: false };
     // This starts the feature host, so that the time for the drain is known. A failure repeats in the next call.
     if (isForced) await this.#call('GET', '/status', leftMs());
     const body = isForced ? { forceAfterMs: Math.max(0, leftMs() - REPLY_MS) } : {};
-    const { status, json } = await this.#call('POST', '/hold', leftMs(), body);
+    const { status, json } = await this.#call('POST', '/hold', leftMs(), { ...body, includesLogins: true });
     if (status === 200) return { wasAsked: true };
     const reply = recordFromJson(json) ?? {};
     if (!isForced && reply['code'] === ROUTING_ERRORS.notDrained.code)

@@ -72,7 +72,8 @@ export class LeaderNotChanged extends Refusal {
 /** The API answers when the leader lock has moved, or after 30 s + 2 * max(10 s, loop_wait). */
 const REQUEST_MS = 180_000;
 const PROBE_MS = 3_000;
-const POLL_FIRST_MS = 25;
+/** Each poll reads the cluster and calls the member that is being promoted, so faster ones would delay it. */
+const POLL_FIRST_MS = 400;
 const POLL_MAX_MS = 1_000;
 /** One WAL segment of the default size. Less than that is normally replayed within a second. */
 const NOTICEABLE_BYTES = 16n * 1024n * 1024n;

@@ -4,6 +4,7 @@ import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Redacted } from '../../core/model/redacted.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { FeatureContext } from '../feature.ts';
+import { SwitchoverQuiet } from '../host/switchover-quiet.ts';
 import { runningPrimary } from '../routing/members.ts';
 import { Commits, replicationOf } from './commits.ts';
 import { type Endpoint, endpointsOf, isStandby, type Leader, leaderIn } from './endpoints.ts';
@@ -23,6 +24,7 @@ export class Prober {
   password: Redacted<string>;
   readonly #context: FeatureContext<'probe'>;
   readonly #recorder: Recorder;
+  readonly #quiet = new SwitchoverQuiet();
   #installed: { readonly endpoints: Endpoints | undefined; readonly readAtMs: number } | undefined;
   /** The last one, while there is none. */
   #leader: Leader | undefined;
@@ -85,8 +87,10 @@ export class Prober {
     this.tracker.setEndpoints(endpointsOf({ ...sources, isStandbyCluster: isStandby(view) }), nowMs);
     if (!mayWrite(context)) this.commits.suspend();
     this.#note();
-    if (this.#isReconnecting) return;
-    for (const endpoint of this.tracker.start(nowMs, isPoolPaused(context))) void this.#attempt(endpoint, nowMs);
+    const isQuiet = this.#quiet.isQuiet(view, nowMs);
+    if (this.#isReconnecting || (isQuiet && this.#primary === undefined)) return;
+    for (const endpoint of this.tracker.start(nowMs, isPoolPaused(context), isQuiet))
+      void this.#attempt(endpoint, nowMs);
   }
 
   async save(): Promise<void> {

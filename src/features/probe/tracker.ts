@@ -2,7 +2,7 @@
 import { loginFailure } from './diagnose.ts';
 import { type Endpoint, endpointKey } from './endpoints.ts';
 import type { Login } from './session.ts';
-import { blockingEndpoints, type EndpointStatus } from './status.ts';
+import { blockingEndpoints, type EndpointStatus, isSharedAddress } from './status.ts';
 
 export interface Timing {
   readonly intervalMs: number;
@@ -111,7 +111,7 @@ export class Tracker {
   }
 
   /** The endpoints to try now. While all work, that is at most one of each kind per interval, because a login is expensive for the primary. */
-  start(nowMs: number, isPoolPaused: boolean): readonly Endpoint[] {
+  start(nowMs: number, isPoolPaused: boolean, isQuiet = false): readonly Endpoint[] {
     const isPaused = ({ endpoint }: Tracked): boolean => isPoolPaused && endpoint.kind === 'pool';
     for (const entry of this.#all.filter(isPaused)) Object.assign(entry, { isRunning: false, isDue: true });
     const isSlow = ({ isRunning, streak, startedMs }: Tracked): boolean =>
@@ -120,7 +120,7 @@ export class Tracker {
       this.#sweptAtMs = nowMs;
       this.sweep();
     }
-    const postponed = this.#postpone(nowMs);
+    const postponed = [...this.#postpone(nowMs), ...(isQuiet ? this.#beyondOutage() : [])];
     const idle = this.#all.filter((entry) => !entry.isRunning && !isPaused(entry) && !postponed.includes(entry));
     const turn = this.#turn(idle, nowMs);
     const retryMs = nowMs - this.#primaryAtMs < NEW_PRIMARY.forMs ? NEW_PRIMARY.retryMs : RETRY_MS;
@@ -201,6 +201,13 @@ export class Tracker {
       entry.streak ??= { sinceMs: nowMs, isConfirmed: true };
     }
     return waiting;
+  }
+
+  /** All but the fewest endpoints that can show the end of a switchover's outage: each shared address, and one host. */
+  #beyondOutage(): readonly Tracked[] {
+    const writers = this.used.filter(({ endpoint }) => endpoint.mustWrite && endpoint.kind !== 'pool');
+    const onHost = writers.find(({ endpoint }) => !isSharedAddress(endpoint.host));
+    return this.#all.filter((it) => it !== onHost && !(writers.includes(it) && isSharedAddress(it.endpoint.host)));
   }
 
   #turn(idle: readonly Tracked[], nowMs: number): readonly Tracked[] {

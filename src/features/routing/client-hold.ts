@@ -1,17 +1,27 @@
-// The leader's side of a pause: asks every registered PgBouncer to hold its clients, and waits for their answers.
+// The leader's side of a pause: announces it, asks the registered proxies to hold their clients, and waits for their answers.
 import { randomUUID } from 'node:crypto';
-import { drainLimitMs } from '../../config/features/routing.ts';
+import { DEFAULT_DRAIN_MS, drainLimitMs } from '../../config/features/routing.ts';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
-import type { FeatureContext } from '../feature.ts';
+import type { FeatureContext, HeldKey } from '../feature.ts';
 import { type Hold, proxyName, registeredProxies, VERSION } from './records.ts';
 import type { ProxyStatus } from './status.ts';
 
+export interface HoldOptions {
+  /** The call returns by then, and open transactions cancel nothing. */
+  readonly forceAfterMs?: number | undefined;
+  readonly pauseMs?: number | undefined;
+  readonly includesLogins?: boolean | undefined;
+}
+
+/** How long the paused clients wait for an HAProxy's answer. */
+const LOGINS_MS = 500;
+
 export class ClientHold {
   readonly #context: FeatureContext<'routing'>;
-  #release: (() => Promise<void>) | undefined;
+  #request: { readonly hold: Hold; readonly keys: HeldKey[]; timer?: NodeJS.Timeout } | undefined;
   /** Aborted by the next change in etcd. */
   #change: AbortController | undefined;
 
@@ -25,24 +35,26 @@ export class ClientHold {
     context.signal.addEventListener('abort', wake);
   }
 
-  /**
-   * Returns the proxies that hold their clients. Throws KornakError if the planned stop must be cancelled. With `forceAfterMs`, it
-   * returns by then, and open transactions cancel nothing.
-   */
-  async begin(forceAfterMs: number | undefined, pauseMs: number): Promise<readonly string[]> {
+  /** Returns the PgBouncers that hold their clients. Throws KornakError if the planned stop must be cancelled. */
+  async begin({ forceAfterMs, pauseMs, includesLogins = false }: HoldOptions): Promise<readonly string[]> {
     const { clock } = this.#context;
     const forceAtMs = clock.bootMs() + (forceAfterMs ?? Infinity);
     await this.end();
     const settings = this.#context.settings();
     const leader = this.#context.cluster().view?.leader;
     if (leader?.name !== this.#context.name) throw new KornakError(ROUTING_ERRORS.notLeader());
-    const hold = { id: randomUUID(), term: leader.term, pauseMs: Math.round(pauseMs) };
+    const hold = {
+      id: randomUUID(),
+      term: leader.term,
+      pauseMs: Math.round(pauseMs ?? settings.pauseTimeoutMs),
+      includesLogins,
+    };
     const drainMs = drainLimitMs(settings);
-    const release = await this.#request(hold);
-    this.#release = release;
-    const proxies = await this.#awaitAnswers(hold, Math.min(clock.bootMs() + drainMs, forceAtMs));
+    this.#request = { hold, keys: [] };
+    await this.#ask(hold, drainMs, () => forceAtMs - clock.bootMs());
     // The request was withdrawn, or replaced by one that this call must not end.
-    if (this.#release !== release) return [];
+    if (!this.#isCurrent(hold)) return [];
+    const proxies = registeredProxies(this.#context.keys).filter(({ kind }) => kind === 'pgbouncer');
     const namesIn = (state: string): readonly string[] =>
       proxies.filter((proxy) => answerOf(proxy, hold) === state).map(proxyName);
     if (namesIn('draining').length > 0) {
@@ -62,32 +74,52 @@ export class ClientHold {
 
   /** Withdraws the request. Each router resumes once a primary is running. */
   async end(): Promise<void> {
-    const release = this.#release;
-    this.#release = undefined;
-    await release?.();
+    const { keys = [], timer } = this.#request ?? {};
+    this.#request = undefined;
+    clearTimeout(timer);
+    await Promise.all(keys.map((key) => key.release()));
   }
 
-  /** Returns the function that withdraws the request. */
-  async #request(hold: Hold): Promise<() => Promise<void>> {
-    const key = await this.#context.keys.hold(`holds/${hold.id}`, { version: VERSION, ...hold });
-    const timer = setTimeout(() => void key?.release(), hold.pauseMs).unref();
-    return async () => {
-      clearTimeout(timer);
-      await key?.release();
-    };
+  #isCurrent(hold: Hold): boolean {
+    return this.#request?.hold === hold;
   }
 
-  async #awaitAnswers(hold: Hold, deadlineMs: number): Promise<readonly ProxyStatus[]> {
+  /** A router that does not answer the notice is not awaited again, so a frozen machine delays the stop but holds no client. */
+  async #ask(hold: Hold, drainMs: number, leftMs: () => number): Promise<void> {
+    const isUnprepared = ({ preparedFor }: ProxyStatus): boolean => (preparedFor ?? hold.id) !== hold.id;
+    const isDraining = (proxy: ProxyStatus): boolean =>
+      proxy.kind === 'pgbouncer' && !isUnprepared(proxy) && (answerOf(proxy, hold) ?? 'draining') === 'draining';
+    const admitsLogins = ({ kind, preparedFor, holdsLoginsFor }: ProxyStatus): boolean =>
+      kind === 'haproxy' && preparedFor === hold.id && holdsLoginsFor !== hold.id;
+    await this.#write('notices', hold);
+    await this.#awaitNone(hold, isUnprepared, Math.min(drainMs, DEFAULT_DRAIN_MS, leftMs() / 2));
+    await this.#write('holds', hold);
+    const isDrained = await this.#awaitNone(hold, isDraining, Math.min(drainMs, leftMs()));
+    if (isDrained && hold.includesLogins === true)
+      await this.#awaitNone(hold, admitsLogins, Math.min(LOGINS_MS, leftMs()));
+  }
+
+  /** The request is withdrawn `pauseMs` after its last key was written. */
+  async #write(folder: 'notices' | 'holds', hold: Hold): Promise<void> {
+    if (!this.#isCurrent(hold)) return;
+    const key = await this.#context.keys.hold(`${folder}/${hold.id}`, { version: VERSION, ...hold });
+    if (this.#request?.hold !== hold) return key?.release();
+    if (key !== undefined) this.#request.keys.push(key);
+    clearTimeout(this.#request.timer);
+    this.#request.timer = setTimeout(() => void this.end(), hold.pauseMs).unref();
+  }
+
+  /** Returns false if a proxy is still pending at the end. */
+  async #awaitNone(hold: Hold, isPending: (proxy: ProxyStatus) => boolean, withinMs: number): Promise<boolean> {
     const { keys, clock, signal } = this.#context;
-    const isPending = (proxy: ProxyStatus): boolean =>
-      proxy.state !== 'offline' && (answerOf(proxy, hold) ?? 'draining') === 'draining';
-    for (;;) {
-      const proxies = registeredProxies(keys).filter(({ kind }) => kind === 'pgbouncer');
-      if (!proxies.some(isPending) || clock.bootMs() >= deadlineMs || signal.aborted) return proxies;
+    const deadlineMs = clock.bootMs() + withinMs;
+    while (registeredProxies(keys).some((proxy) => proxy.state !== 'offline' && isPending(proxy))) {
       const leftMs = deadlineMs - clock.bootMs();
+      if (leftMs <= 0 || signal.aborted || !this.#isCurrent(hold)) return false;
       this.#change ??= new AbortController();
       await pause(leftMs, deadlineIn(clock, leftMs, this.#change.signal));
     }
+    return true;
   }
 
   #warn(problem: Problem): void {

@@ -34,13 +34,13 @@ export const routingFeature: Feature<'routing', Routing> = {
     }),
     route({
       ...ROUTING_API.hold,
-      doc: 'Pauses every registered PgBouncer, for at most `pauseMs` or pause_timeout. The leader calls it before a planned stop.',
+      doc: 'Pauses every registered PgBouncer, for at most `pauseMs` or pause_timeout. With `includesLogins`, HAProxy briefly holds new logins too. The leader calls it before a planned stop.',
       body: z.object({
         forceAfterMs: z.number().min(0).optional(),
         pauseMs: z.number().min(1).max(86_400_000).optional(),
+        includesLogins: z.boolean().optional(),
       }),
-      handle: async ({ body }, { hold, context }) =>
-        ok({ paused: await hold.begin(body.forceAfterMs, body.pauseMs ?? context.settings().pauseTimeoutMs) }),
+      handle: async ({ body }, { hold }) => ok({ paused: await hold.begin(body) }),
     }),
     route({
       ...ROUTING_API.endHold,

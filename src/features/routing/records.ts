@@ -1,6 +1,7 @@
 // The feature's keys in etcd. Routers and the leader communicate only through them, so a router needs no listening port.
 //   proxies/ID     what a router last reported about a proxy
 //   online/ID      exists while that router is alive
+//   notices/ID     the leader is about to ask routers to hold clients
 //   holds/ID       the leader's request to hold clients
 //   reconnects/ID  a request to replace PgBouncer's server connections
 import { countField, textField } from '../../core/layout/fields.ts';
@@ -22,9 +23,11 @@ export interface Hold {
   readonly term: number;
   /** Each router measures this from when it sees the request, so clocks need not agree. */
   readonly pauseMs: number;
+  /** PostgreSQL stops as soon as the proxies have answered, so HAProxy makes new logins wait too. */
+  readonly includesLogins?: boolean;
 }
 
-/** Starts with the kind, because the agent looks for `online/pgbouncer` before a planned stop. */
+/** Starts with the kind, because agents before version 0.7 look for `online/pgbouncer`. */
 export function proxyId({ kind, router, address }: ProxyIdentity): string {
   return [kind, router, address].map(encodeURIComponent).join(',');
 }
@@ -46,12 +49,22 @@ export function registeredProxies(keys: RoutingKeys): readonly ProxyStatus[] {
     .toSorted((a, b) => `${a.router} ${a.kind}`.localeCompare(`${b.router} ${b.kind}`));
 }
 
+function newest(keys: RoutingKeys, prefix: string): JsonRecord {
+  const value = keys.list(prefix).toSorted((a, b) => b.revision - a.revision)[0]?.value;
+  return value?.['version'] === VERSION ? value : {};
+}
+
+/** The id of the request that was last announced. */
+export function currentNotice(keys: RoutingKeys): string | undefined {
+  return textField(newest(keys, 'notices/'), 'id');
+}
+
 /** The newest request. */
 export function currentHold(keys: RoutingKeys): Hold | undefined {
-  const value = keys.list('holds/').toSorted((a, b) => b.revision - a.revision)[0]?.value;
-  if (value?.['version'] !== VERSION) return undefined;
+  const value = newest(keys, 'holds/');
   const [id, term, pauseMs] = [textField(value, 'id'), countField(value, 'term'), countField(value, 'pauseMs')];
-  return id === undefined || term === undefined || pauseMs === undefined ? undefined : { id, term, pauseMs };
+  if (id === undefined || term === undefined || pauseMs === undefined) return undefined;
+  return { id, term, pauseMs, includesLogins: value['includesLogins'] === true };
 }
 
 export function reconnectRequests(keys: RoutingKeys): readonly string[] {
@@ -67,7 +80,7 @@ function withState(proxy: ProxyIdentity & ProxyReport, isOnline: boolean): Proxy
 }
 
 function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefined {
-  const { version, kind, readsFrom, reconnects, knownPrimary } = value;
+  const { version, kind, readsFrom, reconnects, knownPrimary, preparedFor } = value;
   const [router, address] = [textField(value, 'router'), textField(value, 'address')];
   if (version !== VERSION || (kind !== 'haproxy' && kind !== 'pgbouncer')) return undefined;
   if (router === undefined || address === undefined) return undefined;
@@ -86,6 +99,8 @@ function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefin
     waitTimeoutSeconds: countField(value, 'waitTimeoutSeconds'),
     longestWaitSeconds: countField(value, 'longestWaitSeconds'),
     reconnects: Array.isArray(reconnects) ? reconnects.map(String) : undefined,
+    preparedFor: typeof preparedFor === 'string' ? preparedFor : undefined,
+    holdsLoginsFor: textField(value, 'holdsLoginsFor'),
     hold: decodeAnswer(value['hold']),
     problem: decodeProblem(value['problem']),
   };

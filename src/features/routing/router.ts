@@ -3,10 +3,11 @@ import type { FeatureContext } from '../feature.ts';
 import type { DriverContext, ProxyDriver } from './driver.ts';
 import { HaproxyDriver } from './haproxy/driver.ts';
 import { PgbouncerDriver } from './pgbouncer/driver.ts';
+import { registeredProxies } from './records.ts';
 import type { ProxyKind } from './status.ts';
 import { ProxyWorker, type Siblings } from './worker.ts';
 
-/** Changes in the cluster act at once. This interval notices a proxy that was restarted or reloaded. */
+/** Changes of `inputsOf` act at once. This interval notices the rest, and a proxy that was restarted or reloaded. */
 const POLL_MS = 1_000;
 
 export class Router {
@@ -16,10 +17,15 @@ export class Router {
     localHaproxy: () => this.#running.get('haproxy')?.worker.report,
     onRouteChange: () => this.#running.get('pgbouncer')?.worker.wake(),
   };
+  #inputs = '';
 
   constructor(context: FeatureContext<'routing'>) {
     this.#context = context;
-    context.onChange(() => this.#wakeAll());
+    context.onChange(() => {
+      const before = this.#inputs;
+      this.#inputs = inputsOf(context);
+      if (this.#inputs !== before) this.#wakeAll();
+    });
     context.repeat(POLL_MS, async () => {
       await this.#configure();
       this.#wakeAll();
@@ -58,4 +64,18 @@ export class Router {
     const worker = new ProxyWorker(this.#context, this.#siblings, (context) => new Driver(wanted, context));
     this.#running.set(kind, { settings, worker });
   }
+}
+
+/** What the proxies must follow without delay. Most writes to etcd during a change of leader concern none of it. */
+function inputsOf(context: FeatureContext<'routing'>): string {
+  const { keys } = context;
+  const { view, isCurrent } = context.cluster();
+  const hasOwnHaproxy = context.settings().haproxy !== undefined;
+  return JSON.stringify([
+    isCurrent,
+    view?.leader,
+    view?.members.map(({ name, data }) => [name, data.role === 'primary', data.state, data.connUrl, data.apiUrl]),
+    ['notices/', 'holds/', 'reconnects/', 'online/'].flatMap((prefix) => keys.list(prefix).map(({ key }) => key)),
+    registeredProxies(keys).map((it) => (hasOwnHaproxy ? it.state === 'draining' : [it.isReady, it.writesTo])),
+  ]);
 }

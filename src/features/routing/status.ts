@@ -19,6 +19,10 @@ const PROXY_REPORT = z.object({
   readsFrom: z.array(z.string()).optional(),
   /** PgBouncer: the address that it connects to. */
   upstream: z.string().optional(),
+  /** The last notice of a planned stop that the router is ready for, or empty text. Absent if it takes no notices. */
+  preparedFor: z.string().optional(),
+  /** HAProxy: the request for which it makes new logins wait. */
+  holdsLoginsFor: z.string().optional(),
   /** PgBouncer: its answer to the leader's request to hold clients. */
   hold: z.object({ id: z.string(), state: z.enum(['draining', 'paused', 'failed']) }).optional(),
   /** PgBouncer: the open requests to replace its server connections that it has carried out. */

@@ -3,9 +3,10 @@ import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
 import type { FeatureContext, HeldKey } from '../feature.ts';
 import { logFailure } from '../host/problem-of.ts';
+import { SwitchoverQuiet } from '../host/switchover-quiet.ts';
 import { type DriverContext, problemOf, type ProxyDriver } from './driver.ts';
 import { runningPrimary } from './members.ts';
-import { proxyId, proxyName, VERSION } from './records.ts';
+import { proxyId, proxyName, registeredProxies, VERSION } from './records.ts';
 import type { ProxyIdentity, ProxyReport } from './status.ts';
 
 /** How the workers of one router learn from each other. */
@@ -21,6 +22,7 @@ export class ProxyWorker {
   /** These run independently, so that a slow etcd never delays an update of the proxy. */
   readonly #syncs = new Coalesced(() => this.#sync());
   readonly #publications = new Coalesced(() => this.#publish());
+  readonly #quiet = new SwitchoverQuiet();
   #report: ProxyReport | undefined;
   #registration: HeldKey | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -81,7 +83,23 @@ export class ProxyWorker {
     this.#report = report;
     if (report.isReady !== before?.isReady || report.writesTo !== before?.writesTo) this.#siblings.onRouteChange();
     this.#announce(before, report);
-    this.#publications.request();
+    if (!this.#quiet.isQuiet(view, this.#context.clock.bootMs()) || this.#isAwaited(report))
+      this.#publications.request();
+  }
+
+  /** Whether the leader or another router waits for this report. The others follow after a switchover, because each wakes every process. */
+  #isAwaited({ preparedFor, hold, holdsLoginsFor, isReady }: ProxyReport): boolean {
+    const proxies = registeredProxies(this.#context.keys);
+    const stored = proxies.find((it) => proxyId(it) === this.#id);
+    if (stored === undefined || preparedFor !== stored.preparedFor) return true;
+    if (hold !== undefined) return hold.id !== stored.hold?.id || hold.state !== stored.hold.state;
+    if (
+      holdsLoginsFor !== stored.holdsLoginsFor &&
+      (holdsLoginsFor !== undefined || proxies.some(({ state }) => state === 'draining'))
+    )
+      return true;
+    const withHaproxy = new Set(proxies.filter(({ kind }) => kind === 'haproxy').map(({ router }) => router));
+    return isReady === true && proxies.some(({ router }) => !withHaproxy.has(router));
   }
 
   /** Otherwise a router with a mistyped scope would wait in silence. */

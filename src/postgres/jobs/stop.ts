@@ -30,6 +30,8 @@ const KILL_MS = 1_000;
 const CONSUMERS_MS = 1_000;
 /** The same where the slots may not outlive the stop, as when the cluster is demoted or upgraded. */
 const LAST_CONSUMERS_MS = 10_000;
+/** How long logins that have already reached PostgreSQL get to finish. */
+const LOGINS_MS = 250;
 const NAMED_PROCESSES_MAX = 10;
 
 /** Stops the server by the deadline, with SIGKILL if necessary. */
@@ -40,7 +42,10 @@ export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
     if (job.checkpointFirst) await checkpointWhileServing(serving);
     if (context.deadline.signal.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
     await beforeStop(serving);
-    if (job.holdsClients === true) await holdClients(serving, job.isForced === true);
+    if (job.holdsClients === true) {
+      await holdClients(serving, job.isForced === true);
+      await finishLogins(serving, postmaster);
+    }
     await shutDown(context, postmaster, job);
   }
   const facts = await shutdownFacts(context);
@@ -97,10 +102,18 @@ async function holdClients(context: JobContext, isForced: boolean): Promise<void
   const { options, deadline } = context;
   if (options.holdClients === undefined) return;
   assertNotCancelled(context);
-  context.progress('waiting for PgBouncer to hold clients');
+  context.progress('waiting for the proxies to hold clients');
   const refusal = await within(options.holdClients(isForced), deadline);
   assertNotCancelled(context);
   if (refusal !== undefined) throw new JobFailure(refusal);
+}
+
+/** A backend has the postmaster's title until it has read the client's first message. */
+async function finishLogins({ deadline }: JobContext, postmaster: PostmasterId): Promise<void> {
+  const inherited = title(postmaster.pid);
+  const isLogin = (text: string): boolean => text === inherited || /[)\]] (?:authentication|startup)$/.test(text);
+  const logins = childrenOf(postmaster, isLogin);
+  await poll(() => logins.every(({ pid }) => !isLogin(title(pid))) || undefined, POLL_MS, atMost(deadline, LOGINS_MS));
 }
 
 async function waitOrKill(context: JobContext, postmaster: PostmasterId, job: Shutdown): Promise<void> {

@@ -126,11 +126,10 @@ class TermWatch {
     if (term !== this.leader.term) return;
     const isNews = state !== this.said;
     this.said = state;
-    if (state !== 'leads') {
-      if (isNews) this.parts.wake(`the leader heartbeat reports: ${state}`);
-      return;
-    }
-    this.beat = { atMs: this.parts.clock.bootMs(), renewMs };
+    if (state !== 'leads' && isNews) this.parts.wake(`the leader heartbeat reports: ${state}`);
+    // No probe can end a term while the leader announces a planned stop, and each would cost its successor a cycle.
+    if (state !== 'leads' && state !== 'stopping') return;
+    if (state === 'leads') this.beat = { atMs: this.parts.clock.bootMs(), renewMs };
     const wasOverdue = this.overdueMs !== undefined;
     this.stopProbing();
     this.later('overdue', OVERDUE_MS, () => this.suspectBeats());

@@ -107,6 +107,33 @@ describe.skipIf(NEEDS_PROXIES[0])('a login', () => {
     await served([client]);
   });
 
+  test.for(['cancelled', 'completed'])(
+    'waits for a planned stop that is then %s, while sessions continue',
+    async (end) => {
+      const { rig, a, b, driver, send } = await setUp();
+      const session = send('session');
+      await once(session, 'data');
+      rig.show([{ ...a, data: { ...a.data, state: 'stopping' } }, b]);
+      rig.keys = [
+        {
+          key: 'holds/1',
+          revision: 1,
+          value: { version: 1, id: '1', term: 10, pauseMs: 30_000, includesLogins: true },
+        },
+      ];
+      expect(await driver.sync()).toMatchObject({ holdsLoginsFor: '1' });
+      const client = send();
+      await expectWaiting([client]);
+      session.write('commit');
+      await once(session, 'data');
+      if (end === 'cancelled') rig.keys = [];
+      else rig.show([b, a], 11);
+      await driver.sync();
+      await served([client]);
+      expect((end === 'cancelled' ? a : b).received).toContain('login');
+    },
+  );
+
   test('is closed if too many wait, or if no primary comes', async () => {
     const { socket, send } = await setUp();
     await runCommands(socket, ['set server primary/a health down']);

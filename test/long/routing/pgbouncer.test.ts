@@ -75,6 +75,20 @@ describe.skipIf(NEEDS_PROXIES[0])('PgBouncer', () => {
     expect(rig.events).toEqual(['KN0455']);
   });
 
+  test('is not paused by a notice, and is resumed by the process that the notice started', async () => {
+    const { rig, pgbouncer, newDriver, requestHold, resumes } = await setUp();
+    const driver = newDriver();
+    const notice = { key: 'notices/1', revision: 1, value: { version: 1, id: '1' } };
+    rig.keys = [notice];
+    expect(await driver.sync()).toMatchObject({ preparedFor: '1', hold: undefined });
+    expect(pgbouncer.log()).not.toContain('PAUSE');
+    requestHold(4_000);
+    rig.keys = [notice, ...rig.keys];
+    await reaches(driver, 'paused');
+    driver.close();
+    await until('it is resumed', () => resumes() === 1);
+  });
+
   test('connects to a new primary without waiting for server_login_retry, and keeps that setting', async () => {
     const { rig, a, pgbouncer, login, newDriver } = await setUp({
       server_login_retry: '3600',

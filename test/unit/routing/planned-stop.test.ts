@@ -107,7 +107,7 @@ describe('the agent', () => {
     return { hold, calls, look, time };
   }
 
-  test('does not start the feature host if no PgBouncer is registered', async () => {
+  test('does not start the feature host if no proxy is registered', async () => {
     const { hold, calls, look } = rig(false);
     expect(await hold.begin()).toBeUndefined();
     await look();

@@ -222,3 +222,14 @@ test('the same leader is watched only once, and undefined stops the watch', () =
   expect(peers.streams[0]?.isClosed).toBe(true);
   expect(watch.signs()).toBeUndefined();
 });
+
+test('a leader in a planned stop is probed only once its beats end', async () => {
+  sink().onBeat(BEAT);
+  for (let beats = 0; beats < 8; beats += 1) {
+    await clock.advance(250);
+    sink().onBeat({ ...BEAT, state: 'stopping' });
+  }
+  expect(leaseAsked).toEqual([]);
+  await clock.advance(500);
+  expect(leaseAsked).not.toEqual([]);
+});

@@ -29,11 +29,17 @@ export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[]
   });
 }
 
-/** Only one standby can take over, so the answers would change nothing. They are requested if that does not happen soon. */
+/** Only one standby can or should take over, so the answers would change nothing. They are requested if that does not happen soon. */
 function isSuccessorKnown(ctx: Context): boolean {
   const { view, mem } = ctx;
-  if (view?.sync.value.voters.length !== 1 || mem.suspicion !== undefined || !allowsHandover(ctx)) return false;
+  const isOne = view?.sync.value.voters.length === 1 || isSwitchingOver(ctx);
+  if (!isOne || mem.suspicion !== undefined || !allowsHandover(ctx)) return false;
   return deferralMs(ctx, isHandedOver(ctx) ? mem.candidateSinceMs : mem.notStreamingSinceMs) > 0;
+}
+
+function isSwitchingOver({ view }: Context): boolean {
+  const { leader, candidate, scheduledAt } = view?.failover.value ?? {};
+  return leader !== undefined && candidate !== undefined && scheduledAt === undefined;
 }
 
 function mayMatter({ standby, leader, held, mem, nowMs, me }: Context): boolean {

@@ -5,8 +5,10 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { type ClientUsage, type DriverContext, LOAD_INTERVAL_MS, problemOf, type ProxyDriver } from '../driver.ts';
 import { routedMembers, runningPrimary } from '../members.ts';
+import { currentNotice } from '../records.ts';
 import type { ProxyIdentity, ProxyReport } from '../status.ts';
 import { BACKENDS, CHECK_OPTIONS, LOCAL_BACKEND } from './config.ts';
+import { LoginHold } from './login-hold.ts';
 import { ATTEMPT_MS } from './login-wait.ts';
 import { NameCache } from './name-cache.ts';
 import {
@@ -33,6 +35,8 @@ export interface HaproxySettings {
 const RECENT_MS = 3_000;
 /** How long a former primary drains before its sessions end. */
 const DRAIN_MS = ATTEMPT_MS.oneSite + 20;
+/** A check that passes admits logins again, so a hold is renewed this often until PostgreSQL has stopped. */
+const RENEW_HOLD_MS = 40;
 
 export class HaproxyDriver implements ProxyDriver {
   readonly identity: ProxyIdentity;
@@ -40,6 +44,8 @@ export class HaproxyDriver implements ProxyDriver {
   readonly #context: DriverContext;
   readonly #names = new NameCache();
   readonly #silentAgents: SilentAgents;
+  readonly #loginHold = new LoginHold();
+  #noticeId = '';
   #pid: number | undefined;
   #load: { readonly usage: ClientUsage; readonly atMs: number } = { usage: {}, atMs: -Infinity };
   #roles = { text: '', sinceMs: 0 };
@@ -71,7 +77,13 @@ export class HaproxyDriver implements ProxyDriver {
       situation = { ...situation, servers: await this.#read() };
     }
     const problem = await this.#updateMembers(situation).then(() => this.#problemIn(situation), problemOf);
-    return { ...reportOf(situation), ...this.#load.usage, pid: this.#pid, problem };
+    if (situation.logins === 'hold' && mayPassCheck(situation)) this.#context.wake(RENEW_HOLD_MS);
+    return { ...reportOf(situation), ...this.#load.usage, ...this.#answers(), pid: this.#pid, problem };
+  }
+
+  #answers(): Pick<ProxyReport, 'preparedFor' | 'holdsLoginsFor'> {
+    this.#noticeId = currentNotice(this.#context.keys) ?? this.#noticeId;
+    return this.#loginWait === undefined ? {} : { preparedFor: this.#noticeId, holdsLoginsFor: this.#loginHold.id };
   }
 
   async #read(): Promise<readonly Server[]> {
@@ -115,6 +127,7 @@ export class HaproxyDriver implements ProxyDriver {
       isChangeRecent,
       isPrimaryNew,
       loginWait: this.#loginWait,
+      logins: this.#loginWait && this.#loginHold.next(this.#context.keys, view, nowMs),
     };
   }
 
@@ -157,6 +170,11 @@ export class HaproxyDriver implements ProxyDriver {
     const reason = server.isDisabled ? 'its server is in maintenance or drain mode' : 'its health check fails';
     return ROUTING_ERRORS.primaryNotServed({ member, reason });
   }
+}
+
+function mayPassCheck(situation: Situation): boolean {
+  const leader = situation.view.members.find(({ name }) => name === situation.view.leader?.name);
+  return leader?.data.role === 'primary' && writeServerOf(leader.name, situation)?.lastCheck === 'passed';
 }
 
 function reportOf(situation: Situation): ProxyReport {

@@ -4,6 +4,7 @@ import type { HostPort } from '../../../config/values/address.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type RoutedMember, runningPrimary } from '../members.ts';
 import { BACKENDS, CHECK_OPTIONS, serverArguments, serverName } from './config.ts';
+import type { LoginOrder } from './login-hold.ts';
 import type { Server } from './runtime-socket.ts';
 
 export interface Situation {
@@ -19,6 +20,8 @@ export interface Situation {
   readonly isPrimaryNew: boolean;
   /** Present if HAProxy makes logins wait for a primary. */
   readonly loginWait?: LoginWait | undefined;
+  /** What a planned stop asks for the leader's new logins. */
+  readonly logins?: LoginOrder;
 }
 
 interface LoginWait {
@@ -53,7 +56,9 @@ export function healthCommands(situation: Situation): readonly string[] {
   const servers = situation.servers.filter(({ isDisabled }) => !isDisabled);
   const primary = writeServerOf(runningPrimary(situation.view), situation);
   const down = servers.filter((server) => server.isUp && shouldGoDown(server, primary, situation));
-  const up = servers.filter((server) => server === primary && shouldGoUp(server, situation));
+  const up = servers.filter(
+    (server) => isReleased(server, situation) || (server === primary && shouldGoUp(server, situation)),
+  );
   // A router of Kornak 0.5 or earlier takes that server for a former primary.
   if (situation.loginWait?.server.isUp === false) up.push(situation.loginWait.server);
   const draining = servers.filter((it) =>
@@ -72,16 +77,25 @@ function mayHaveLogins(server: Server, { loginWait }: Situation): boolean {
   return !loginWait.drainedPaths.includes(pathOf(server));
 }
 
-/** Logins wait for such a leader, because a PostgreSQL that is starting would accept their connections and then reject them. */
+/** Logins wait for such a leader, because a PostgreSQL that is starting or stopping would accept their connections and then reject them. */
 function isLeaderWithoutPostgres(server: Server, situation: Situation): boolean {
   const { view, loginWait, isChangeRecent } = situation;
   if (loginWait === undefined || !server.isUp || server !== writeServerOf(view.leader?.name, situation)) return false;
+  if (situation.logins === 'hold') return true;
   const state = view.members.find(({ name }) => name === view.leader?.name)?.data.state ?? 'running';
   if (server.lastCheck === 'denied') return state !== 'running';
   return isChangeRecent && ['crashed', 'stopped', 'starting'].includes(state);
 }
 
-function shouldGoUp({ isUp, isDraining, lastCheck }: Server, { isPrimaryNew }: Situation): boolean {
+function isReleased(server: Server, situation: Situation): boolean {
+  if (situation.logins !== 'release' || !server.isDraining || server.lastCheck !== 'passed') return false;
+  return (
+    server === writeServerOf(situation.view.leader?.name, situation) && !isLeaderWithoutPostgres(server, situation)
+  );
+}
+
+function shouldGoUp({ isUp, isDraining, lastCheck }: Server, { isPrimaryNew, logins }: Situation): boolean {
+  if (logins === 'hold') return false;
   return isUp ? isPrimaryNew && (isDraining || lastCheck !== 'passed') : isPrimaryNew || lastCheck === 'none';
 }
 

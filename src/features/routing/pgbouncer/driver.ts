@@ -13,13 +13,14 @@ import {
   type ProxyDriver,
 } from '../driver.ts';
 import { routedMembers, runningPrimary } from '../members.ts';
-import { currentHold, reconnectRequests, registeredProxies } from '../records.ts';
+import { currentHold, currentNotice, reconnectRequests, registeredProxies } from '../records.ts';
 import type { ProxyIdentity, ProxyReport } from '../status.ts';
 import { AuthFileWatch } from './auth-file-watch.ts';
 import { AdminConsole, type ConsoleLogin } from './console.ts';
 import { pointFileAt } from './databases-file.ts';
 import { Pause, type PauseOptions } from './pause.ts';
 import { machineMs, readPauseRecord } from './pause-record.ts';
+import { Preparation } from './preparation.ts';
 
 export interface PgbouncerSettings extends ConsoleLogin {
   readonly databasesFile: string | undefined;
@@ -59,11 +60,18 @@ export class PgbouncerDriver implements ProxyDriver {
     this.#databasesFile = databasesFile;
     this.#context = context;
     const hash = createHash('sha256').update(this.identity.address).digest('hex').slice(0, 12);
-    this.#pauseOptions = { login, context, recordFile: pauseFile ?? join(context.dir, `pause-${hash}.json`) };
+    this.#pauseOptions = {
+      login,
+      context,
+      preparation: new Preparation(login),
+      recordFile: pauseFile ?? join(context.dir, `pause-${hash}.json`),
+    };
   }
 
   async sync(): Promise<ProxyReport> {
     this.#lastHoldId ??= await this.#adopt();
+    const { preparation } = this.#pauseOptions;
+    await preparation.follow(currentNotice(this.#context.keys));
     this.#takeUpHold();
     const id = this.#pause?.record.id;
     try {
@@ -75,7 +83,7 @@ export class PgbouncerDriver implements ProxyDriver {
       await this.#readQueue(admin, id !== undefined);
       if (id === undefined) await this.#authFile.check(admin, this.#context.clock.bootMs());
       const hold = id === undefined || state === undefined ? undefined : { id, state };
-      return { ...report, ...this.#queue, hold, reconnects: await this.#reconnect(admin) };
+      return { ...report, ...this.#queue, hold, preparedFor: preparation.id, reconnects: await this.#reconnect(admin) };
     } catch (error) {
       const isHolding = id !== undefined && (this.#pause?.leftMs ?? 0) > 0;
       if (isHolding) this.#context.wake(RETRY_MS);
@@ -90,6 +98,7 @@ export class PgbouncerDriver implements ProxyDriver {
 
   close(): void {
     this.#admin?.close();
+    this.#pauseOptions.preparation.discard();
     this.#pause?.disconnect();
   }
 

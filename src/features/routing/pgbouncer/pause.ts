@@ -2,14 +2,17 @@
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
+import { deadlineIn, within } from '../../../system/deadline.ts';
 import type { DriverContext } from '../driver.ts';
-import { AdminConsole, type ConsoleLogin } from './console.ts';
+import type { AdminConsole, ConsoleLogin } from './console.ts';
 import { machineMs, type PauseRecord, writePauseRecord } from './pause-record.ts';
-import { startResumer } from './start-resumer.ts';
+import type { Preparation } from './preparation.ts';
+import type { Resumer } from './start-resumer.ts';
 
 export interface PauseOptions {
   readonly login: ConsoleLogin;
   readonly recordFile: string;
+  readonly preparation: Preparation;
   readonly context: DriverContext;
 }
 
@@ -20,6 +23,8 @@ interface Attempt {
 }
 
 const POLL_MS = 50;
+/** A shorter drain is not reported, which saves a write to etcd and keeps logins waiting. */
+const QUICK_DRAIN_MS = 250;
 
 export class Pause {
   readonly record: PauseRecord;
@@ -27,7 +32,7 @@ export class Pause {
   /** A PAUSE of ours may be in effect. One that an operator has issued is not ours to end. */
   #isOurs: boolean;
   #attempt: Attempt | undefined;
-  #dismissResumer: (() => void) | undefined;
+  #resumer: Resumer | undefined;
 
   constructor(record: PauseRecord, options: PauseOptions, isOurs: boolean) {
     this.record = record;
@@ -78,11 +83,14 @@ export class Pause {
   }
 
   async #send(): Promise<Attempt> {
-    const { login, context } = this.#options;
+    const { preparation, context } = this.#options;
     await this.#arm();
-    const attempt: Attempt = { admin: await AdminConsole.open(login), outcome: 'waiting' };
+    const attempt: Attempt = { admin: await preparation.takeConsole(), outcome: 'waiting' };
     void attempt.admin.ended.then(() => context.wake());
-    void this.#awaitAnswer(attempt).then(() => context.wake());
+    await within(
+      this.#awaitAnswer(attempt).then(() => context.wake()),
+      deadlineIn(context.clock, QUICK_DRAIN_MS),
+    );
     return attempt;
   }
 
@@ -102,11 +110,13 @@ export class Pause {
   }
 
   async #arm(): Promise<void> {
-    const { login, recordFile } = this.#options;
-    if (this.#dismissResumer !== undefined) return;
+    const { login, recordFile, preparation } = this.#options;
+    if (this.#resumer !== undefined) return;
     try {
       await writePauseRecord(recordFile, this.record);
-      this.#dismissResumer = await startResumer({ login, recordFile, id: this.record.id, delayMs: this.leftMs });
+      const resumer = await preparation.takeResumer();
+      await resumer.order({ login, recordFile, id: this.record.id, delayMs: this.leftMs });
+      this.#resumer = resumer;
     } catch (error) {
       throw new KornakError(ROUTING_ERRORS.resumerFailed({ detail: reasonOf(error) }));
     }
@@ -115,8 +125,8 @@ export class Pause {
   }
 
   async #disarm(): Promise<void> {
-    this.#dismissResumer?.();
-    this.#dismissResumer = undefined;
+    this.#resumer?.dismiss();
+    this.#resumer = undefined;
     // If this fails, the next router sends a needless RESUME.
     await writePauseRecord(this.#options.recordFile, { ...this.record, isOver: true }).catch(() => undefined);
   }

@@ -1,6 +1,6 @@
-// A separate program that ends a pause at its deadline, because PgBouncer stays paused if the router dies. It reads its order
-// from stdin, prints one line when it is ready, and exits early once the router has recorded the end of the pause.
-import { json } from 'node:stream/consumers';
+// A separate program that ends a pause at its deadline, because PgBouncer stays paused if the router dies. It prints one line
+// when it is ready, reads its order from stdin, and exits early once the router has recorded the end of the pause.
+import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AdminConsole } from './console.ts';
 import { machineMs, readPauseRecord } from './pause-record.ts';
@@ -10,12 +10,14 @@ const POLL_MS = 250;
 const RETRY_MS = 1_000;
 const TRIES_MAX = 60;
 
-const { login, recordFile, id, delayMs } = (await json(process.stdin)) as ResumerOrder;
-// performance.now() counts from the start of this process, so the time that it took to load is included.
-let deadlineMs = delayMs;
+let deadlineMs = Infinity;
 // A service manager that stops the router signals this process too.
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => (deadlineMs = 0));
 process.stdout.on('error', () => undefined).write('ready\n');
+const order = await text(process.stdin);
+if (order === '') process.exit(0);
+const { login, recordFile, id, delayMs } = JSON.parse(order) as ResumerOrder;
+deadlineMs = Math.min(deadlineMs, performance.now() + delayMs);
 
 for (let tries = 0; tries < TRIES_MAX;) {
   // An unreadable record is no reason to leave clients waiting.

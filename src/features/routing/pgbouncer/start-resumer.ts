@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { finished } from 'node:stream/promises';
 import { resumerProgram } from '../../own-programs.ts';
 import type { ConsoleLogin } from './console.ts';
 
@@ -9,26 +10,35 @@ export interface ResumerOrder {
   readonly delayMs: number;
 }
 
+export interface Resumer {
+  /** Rejects if the process has ended. */
+  order(order: ResumerOrder): Promise<void>;
+  dismiss(): void;
+}
+
 const READY_WITHIN_MS = 5_000;
 
-/** Resolves once the resumer is running in its own session, with a function that ends it. */
-export function startResumer(order: ResumerOrder): Promise<() => void> {
+/** Resolves once the resumer is running in its own session. Without an order, it exits with this process. */
+export function startResumer(): Promise<Resumer> {
   const child = spawn(process.execPath, [resumerProgram], {
     cwd: '/',
     detached: true,
     stdio: ['pipe', 'pipe', 'ignore'],
   });
-  const dismiss = (): void => void child.kill('SIGKILL');
-  const timer = setTimeout(dismiss, READY_WITHIN_MS);
+  const resumer: Resumer = {
+    // The order has the password, so it is not passed as an argument.
+    order: (order) => finished(child.stdin.end(JSON.stringify(order)), { readable: false }),
+    dismiss: () => void child.kill('SIGKILL'),
+  };
+  const timer = setTimeout(() => resumer.dismiss(), READY_WITHIN_MS);
   child.unref();
-  // The order has the password, so it is not passed as an argument.
-  child.stdin.on('error', () => undefined).end(JSON.stringify(order));
-  return new Promise<() => void>((resolve, reject) => {
+  child.stdin.on('error', () => undefined); // `order` reports it.
+  return new Promise<Resumer>((resolve, reject) => {
     child.on('error', reject);
     child.once('exit', (code, signal) => reject(new Error(`it ended with ${signal ?? `code ${code}`}`)));
     child.stdout.once('data', () => {
       child.stdout.destroy();
-      resolve(dismiss);
+      resolve(resumer);
     });
   }).finally(() => clearTimeout(timer));
 }
