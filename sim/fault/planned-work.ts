@@ -11,6 +11,13 @@ const POLL_MS = 1_000;
 const SETTLE_MS = 10_000;
 const WATCH_MS = 20_000;
 const FROZEN_MS = 8_000;
+const TAKEOVER_MS = 4_500;
+const FIRST_COMMITS_MS = 800;
+
+function when(cluster: Cluster, holds: () => boolean, act: () => void): void {
+  if (holds()) act();
+  else cluster.agenda.after(1, () => when(cluster, holds, act));
+}
 
 function restartAfter(cluster: Cluster, first: SimMember, second: SimMember): void {
   const before = first.host.server;
@@ -39,16 +46,43 @@ function freezeSpare(cluster: Cluster, spare: SimMember, next: SimMember | undef
 function replaceRequest(cluster: Cluster, voter: SimMember, spare: SimMember): void {
   const { agenda, operator } = cluster;
   const leader = cluster.leader();
-  const look = (): void => {
-    if (leader?.host.server === undefined) operator.switchoverTo(spare.name);
-    else agenda.after(1, look);
-  };
   operator.pause(true);
   agenda.after(POLL_MS, () => {
     WORK['switchover-with-frozen-spare'](cluster, voter, spare);
-    look();
+    when(
+      cluster,
+      () => leader?.host.server === undefined,
+      () => operator.switchoverTo(spare.name),
+    );
   });
   agenda.after(WATCH_MS, () => operator.resume());
+}
+
+/** The leader's machine stops in the middle of its shutdown. */
+function freezeLeader(cluster: Cluster, voter: SimMember): void {
+  const host = cluster.leader()?.host;
+  const freeze = (): void => {
+    host?.machine.freeze();
+    cluster.agenda.after(TAKEOVER_MS, () => {
+      if (cluster.leader() !== voter) cluster.checker.fail('A8', 'the candidate kept waiting for a frozen leader');
+      host?.machine.thaw();
+    });
+  };
+  cluster.operator.switchoverTo(voter.name);
+  when(cluster, () => host?.server?.phase !== 'up', freeze);
+}
+
+function switchOver(cluster: Cluster, voter: SimMember): void {
+  const host = cluster.leader()?.host;
+  const expectDown = (): void => {
+    if (host?.server !== undefined) cluster.checker.fail('A8', 'the old primary started before the first commits');
+  };
+  cluster.operator.switchoverTo(voter.name);
+  when(
+    cluster,
+    () => cluster.leader() === voter,
+    () => void cluster.agenda.after(FIRST_COMMITS_MS, expectDown),
+  );
 }
 
 const WORK: Readonly<Record<PlannedWork, (cluster: Cluster, voter: SimMember, spare: SimMember) => void>> = {
@@ -56,7 +90,8 @@ const WORK: Readonly<Record<PlannedWork, (cluster: Cluster, voter: SimMember, sp
   'restart-both': (cluster, voter, spare) => restartAfter(cluster, spare, voter),
   reinitialize: (_, voter) => voter.agent?.askToReinitialize({ force: false, fromLeader: false }),
   shutdown: (_, voter) => voter.agent?.shutdown(),
-  switchover: ({ operator }, voter) => operator.switchoverTo(voter.name),
+  switchover: switchOver,
+  'switchover-with-frozen-leader': freezeLeader,
   'switchover-to-spare': ({ operator }, _, spare) => operator.switchoverTo(spare.name, { allowsAsync: true }),
   'switchover-with-frozen-spare': (cluster, voter, spare) => {
     freezeSpare(cluster, spare, voter);
@@ -69,7 +104,8 @@ const WORK: Readonly<Record<PlannedWork, (cluster: Cluster, voter: SimMember, sp
   },
 };
 
-const WITHOUT_SPARE = new Set<PlannedWork>([
+const WITH_FROZEN_MEMBER = new Set<PlannedWork>([
+  'switchover-with-frozen-leader',
   'switchover-with-frozen-spare',
   'switchover-replaced',
   'restart-with-frozen-spare',
@@ -100,7 +136,7 @@ function check(cluster: Cluster, work: PlannedWork): void {
   WORK[work](cluster, voter, spare);
   agenda.after(WATCH_MS, () => {
     checker.tally.disturbances += 1;
-    if (WITHOUT_SPARE.has(work)) return;
+    if (WITH_FROZEN_MEMBER.has(work)) return;
     if (ledger.emptySyncWrites > emptySyncWrites) checker.fail('A8', `/sync was empty during the ${work}`);
     if (ledger.syncWrites === syncWrites || (work === 'switchover-to-spare' && cluster.leader() !== spare))
       checker.fail('A8', `the ${work} did not take place`);

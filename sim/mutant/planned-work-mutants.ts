@@ -65,4 +65,11 @@ export const PLANNED_WORK_MUTANTS: readonly Mutant[] = [
     decide: (decide) => (observation, memory) =>
       decide(observation, { ...memory, switchover: memory.switchover && { ...memory.switchover, revision: 0 } }),
   },
+  {
+    name: 'old-primary-starts-at-once',
+    without: "the old primary's wait for its successor's first commits",
+    options: (options) => withOnlyPlannedWork(options, 'switchover'),
+    decide: (decide) => (observation, memory) =>
+      decide(observation, { ...memory, termSeen: memory.termSeen && { ...memory.termSeen, sinceMs: 0 } }),
+  },
 ];

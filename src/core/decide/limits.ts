@@ -23,6 +23,8 @@ export const LIMITS = {
   namedCandidateWaitMs: 3_000,
   /** For this long in each phase of a change of leader, members put off work that the successor does not need. */
   successorFirstMs: 500,
+  /** How long a former primary stays down after its successor has acquired the lock, unless it is needed as a standby. */
+  firstCommitsMs: 1_500,
   /** How long a named candidate that is not in /sync waits for the members that are. */
   outsiderWaitMs: 15_000,
   /** A leader may be suspected after this long without a sign of life: three heartbeats. */

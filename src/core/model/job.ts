@@ -127,6 +127,8 @@ export type Job =
       readonly leavesArchiver?: boolean;
       /** If absent, the shutdown waits for every standby. */
       readonly awaits?: AwaitedStandbys | undefined;
+      /** First starts a new WAL segment, if that lets the standbys follow a successor sooner. */
+      readonly switchesWal?: boolean;
       /** First asks PgBouncer to hold clients. The job fails, with the server still running, if that cancels the stop. */
       readonly holdsClients?: boolean;
       /** Open transactions cannot cancel the stop. It waits for them no longer than the drain timeout. */

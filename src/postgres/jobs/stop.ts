@@ -10,6 +10,7 @@ import { endLogicalSenders, LateStandbys, NO_SENDERS, walSenders } from '../cont
 import { childrenOf, isAlive, isSameProcess, title } from '../../system/process-table.ts';
 import { checkpointUntilShort } from './checkpoint.ts';
 import { archiveEnd } from '../wal/archive-ready.ts';
+import { startFreshSegment } from '../wal/fresh-segment.ts';
 import { putStandbySignal } from '../conf/signal-files.ts';
 import { wakeStartup } from '../control/startup-process.ts';
 import { runHook } from './hook.ts';
@@ -40,6 +41,7 @@ export async function stop(context: JobContext, job: Stop): Promise<JobFacts> {
   if (postmaster !== undefined) {
     const serving = { ...context, deadline: atMost(context.deadline, job.patience?.idleMs ?? Infinity) };
     if (job.checkpointFirst) await checkpointWhileServing(serving);
+    if (job.switchesWal === true) await startFreshSegment(serving, postmaster);
     if (context.deadline.signal.aborted) throw new JobFailure(POSTGRES_ERRORS.cancelled());
     await beforeStop(serving);
     if (job.holdsClients === true) {

@@ -70,3 +70,22 @@ test('a healthy standby stays connected while the shutdown waits for another pro
   await freeze(primary, 'background writer', 2_000);
   expect(await stopCleanly({ names: [] })).toBeLessThan((await standby.standbyStatus()).receivedLsn);
 });
+
+test('a switchover leaves a used WAL segment before the shutdown, but not a nearly empty one', async () => {
+  const offsetAfter = async (megabytes: number): Promise<bigint> => {
+    await primary.sql(
+      'SELECT pg_switch_wal()',
+      `SELECT pg_logical_emit_message(true, 'test', repeat('x', ${megabytes} << 20))`,
+    );
+    const { shutdownLsn = -1n } = await primary.done({
+      kind: 'stop',
+      mode: 'fast',
+      checkpointFirst: false,
+      switchesWal: true,
+      why: 'test',
+    });
+    await primary.done({ kind: 'startPrimary', settings: SETTINGS });
+    return (shutdownLsn >> 20n) % 16n;
+  };
+  expect([await offsetAfter(8), await offsetAfter(1)]).toEqual([0n, 1n]);
+});

@@ -20,6 +20,7 @@ const WORK = [
   'switchover-to-spare',
   'switchover-with-frozen-spare',
   'switchover-replaced',
+  'switchover-with-frozen-leader',
   'restart-with-frozen-spare',
 ] as const;
 

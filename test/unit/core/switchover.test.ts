@@ -713,3 +713,14 @@ describe('the other replica of a synchronous cluster', () => {
     expect(run({ ...base, request: { ...request, allowsAsync: true } }).rule).toBe('S40');
   });
 });
+
+test('the old primary lets the first commits pass, unless they need it', () => {
+  const kornak = { protocol: 1, can: ['pledge', 'handover'] };
+  const waits = (standbys: readonly string[], sinceMs: number): boolean => {
+    const members = ['a', 'b', 'c'].map((name) => member(name, { kornak }));
+    const cluster = view({ leader: leaderKey('b'), members, sync: { value: syncOf('b', standbys), revision: 30 } });
+    const mem = memory({ role: 'primary', termSeen: { revision: cluster.term.revision, sinceMs } });
+    return decide(observation({ postgres: down({ state: 'shut down' }), cluster }), mem).rule === 'D30';
+  };
+  expect([waits(['a', 'c'], NOW_MS), waits(['a'], NOW_MS), waits(['c'], NOW_MS - 1_500)]).toEqual([true, false, false]);
+});

@@ -109,6 +109,7 @@ function begin(ctx: Context): Ruling | undefined {
       stopForCandidate(ctx, it.name, {
         // A manual failover names no leader, and must not wait for a proxy.
         holdsClients: it.request.leader !== undefined,
+        switchesWal: it.request.leader !== undefined && ctx.config.synchronousMode !== 'off',
         why: `switchover to ${it.name}`,
       }),
     ],

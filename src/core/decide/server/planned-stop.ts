@@ -19,7 +19,11 @@ export function plannedStop(ctx: Context, job: Stop): Step {
 }
 
 /** The stop of a switchover, which waits for neither the archiver nor any standby but the candidate. */
-export function stopForCandidate(ctx: Context, candidate: string, job: Pick<Stop, 'why' | 'holdsClients'>): Step {
+export function stopForCandidate(
+  ctx: Context,
+  candidate: string,
+  job: Pick<Stop, 'why' | 'holdsClients' | 'switchesWal'>,
+): Step {
   const awaits = { names: [candidate], idleMs: LIMITS.handOverMs };
   return plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, leavesArchiver: true, awaits, ...job });
 }

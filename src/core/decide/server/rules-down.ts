@@ -15,6 +15,7 @@ import {
   syncManner,
 } from '../context.ts';
 import { isFailoverPossible } from '../failover/failover-possible.ts';
+import { allowsHandover } from '../failover/handover.ts';
 import { LIMITS } from '../limits.ts';
 import { mayOthersLead } from '../failover/may-others-lead.ts';
 import { healing } from '../replica/healing.ts';
@@ -131,6 +132,22 @@ function awaitSuccessor(ctx: Context): Ruling | undefined {
   return { why: `waiting for ${ctx.mem.switchover?.candidate} to become the leader`, wakeInMs: LIMITS.primaryQuietMs };
 }
 
+/**
+ * A former primary that shut down cleanly lets the waiting clients go first, because its start makes the new leader send WAL. It does
+ * not wait if /sync lacks a standby without it.
+ */
+function awaitFirstCommits(ctx: Context): Ruling | undefined {
+  const { leader, view, mem, me } = ctx;
+  if (controlOf(ctx)?.state !== 'shut down' || mem.role !== 'primary' || mem.crashRecovered || !allowsHandover(ctx))
+    return undefined;
+  if (leader === undefined || leader.name === me || view?.sync.value.leader !== leader.name) return undefined;
+  if (view.sync.value.voters.filter((name) => name !== me).length < ctx.config.synchronousNodeCount) return undefined;
+  const wakeInMs = (mem.termSeen?.sinceMs ?? -Infinity) + LIMITS.firstCommitsMs - ctx.nowMs;
+  return wakeInMs > 0
+    ? { why: `letting ${leader.name} serve its clients before rejoining`, level: 'DEBUG', wakeInMs }
+    : undefined;
+}
+
 function holdOff(ctx: Context): Ruling | undefined {
   if (controlOf(ctx) === undefined || ctx.nowMs >= ctx.mem.holdOffMs) return undefined;
   const { lastError } = ctx.obs.postgres;
@@ -227,7 +244,11 @@ export function mayStream(ctx: Context): boolean {
 export const DOWN_RULES: readonly Rule[] = [
   { id: 'D10', title: 'start a newly initialized cluster', match: startNewCluster },
   { id: 'D20', title: 'restart a crashed primary under its lease', match: restartCrashed },
-  { id: 'D30', title: 'stay down until the switchover candidate is the leader', match: awaitSuccessor },
+  {
+    id: 'D30',
+    title: 'stay down until the switchover candidate has taken over',
+    match: (ctx) => awaitSuccessor(ctx) ?? awaitFirstCommits(ctx),
+  },
   { id: 'D40', title: 'wait before retrying after a failure', match: holdOff },
   { id: 'D50', title: 'run crash recovery to find the end of the WAL', match: recoverCrash },
   { id: 'D70', title: 'start as a standby, or restart a standby that cannot finish starting', match: startStandby },
