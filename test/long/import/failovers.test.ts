@@ -120,7 +120,7 @@ describeVersions([17], 'PostgreSQL %i', (version) => {
     await succeeds(kornakctl(leader, 'failover', '--candidate', leader.name, '--force'));
     await until('the new primary answers', async () => (await kornakctl(leader, 'import')).code === 0);
     expect((await kornakctl(leader, 'import', '--finish', '--force')).stderr).toContain(
-      'public.orders (101 rows instead of 102)',
+      'public.orders (101 rows instead of 102;',
     );
 
     await succeeds(kornakctl(leader, 'import', '--abort', '--force'));

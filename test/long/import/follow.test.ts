@@ -9,6 +9,7 @@ import { startImport } from '../../../src/features/import/start.ts';
 import { readStatuses } from '../../../src/features/import/status.ts';
 import { alsoStoppedBy, asSuperuser } from '../../../src/features/import/target.ts';
 import { DETACH_SUBSCRIPTIONS } from '../../../src/features/restore/side-effects.ts';
+import { inSource, withFault } from '../../support/import-faults.ts';
 import {
   LEFTOVERS,
   prepareShop,
@@ -88,6 +89,12 @@ describeVersions([17], 'faults on PostgreSQL %i', (version) => {
     expect((await status())?.trouble).toContain('public.added');
     await expect(finishImport(target, SHOP)).rejects.toMatchObject(refusedWith(ERRORS.schemaChanged, 'public.added'));
     await hosted.sql('drop table added');
+
+    const session = await hosted.connect();
+    const migrated = withFault(target, 'comparing rows', () => inSource(hosted, 'create schema added'));
+    await expect(finishImport(migrated, SHOP)).rejects.toMatchObject(refusedWith(ERRORS.schemaChanged, 'added'));
+    await session.query('select');
+    await hosted.asProvider('drop schema added');
 
     await server.sql('delete from orders where id = 7', staging);
     for (const step of [compareImport, finishImport])

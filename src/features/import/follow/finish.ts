@@ -23,8 +23,7 @@ import { renameStaging, tidyAfterRename } from '../staging/rename.ts';
 import { importProblem } from '../start.ts';
 import { asSuperuser, forCleanUp, type Target } from '../target.ts';
 import { compareLive } from './compare-live.ts';
-import { takeTheRest } from './last-changes.ts';
-import { catchUp } from './marker.ts';
+import { assertReady, takeTheRest } from './last-changes.ts';
 import { followAgain, resume, SURVEY_MS } from './resume.ts';
 import { allowWrites, assertWritesCanStop, lockSource, planStop, stopWrites } from './source-writes.ts';
 
@@ -81,9 +80,8 @@ async function prepare(target: Target, record: ImportRecord, step: StepRequest, 
   // Dropping the empty database waits for a checkpoint, which is short after this one.
   if (locale !== null) await asSuperuser(copy, (query) => query('CHECKPOINT'));
   await awaitStandby(copy, record.database);
-  await catchUp(copy, control);
-  // The comparison may have taken hours.
-  await assertWritesCanStop(control);
+  // The comparison may have taken hours. What has gone wrong meanwhile must not cost the application its sessions.
+  await assertReady(copy, compared.record, control);
   return { copy, ...compared };
 }
 

@@ -32,15 +32,20 @@ const QUERY_CANCELED = '57014';
 /** Each table costs a few round trips, however small it is. */
 const SAMPLE_TABLES = 32;
 
-export async function takeTheRest(copy: Copy, record: ImportRecord, source: Query): Promise<Taken> {
+/** Catches up. Throws Refusal if writes cannot be stopped, or if the comparison no longer holds. */
+export async function assertReady(copy: Copy, record: ImportRecord, source: Query, limitMs?: number): Promise<void> {
   const { database, signature } = record;
-  const stoppedMs = copy.deadline.clock.bootMs();
   await assertWritesCanStop(source);
   await assertSameSchema(source, signature);
-  if (needsComparison(record, await liveStream(copy, source, LAST_MARKER_MS)))
+  if (needsComparison(record, await liveStream(copy, source, limitMs)))
     throw new Refusal(
       IMPORT_ERRORS.notCaughtUp({ database, reason: 'it has reconnected, and must be compared again' }),
     );
+}
+
+export async function takeTheRest(copy: Copy, record: ImportRecord, source: Query): Promise<Taken> {
+  const stoppedMs = copy.deadline.clock.bootMs();
+  await assertReady(copy, record, source, LAST_MARKER_MS);
   await saveRecord(copy, { ...record, hasLastChange: true });
   const lsn = await stopApplying(copy);
   const counters = await finalCounters(copy, source, stoppedMs);
