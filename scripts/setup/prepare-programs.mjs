@@ -33,21 +33,20 @@ function obstacle(mode, installer, saysYes) {
   return `There is no terminal to ask for permission. To install them with sudo, ${retry}.`;
 }
 
-/** An optional program is installed only together with a required one, so it never causes a question by itself. */
+/** An optional program is installed together with a required one, or with --yes, so it never causes a question by itself. */
 export async function preparePrograms(mode, { saysYes, log }) {
   const missing = missingPrograms(mode);
-  if (missing.every(({ isOptional }) => isOptional)) return;
-  console.error(listOf(missing));
+  if (missing.length === 0) return;
   const installer = [process.execPath, INSTALLER, ...missing.map(({ name }) => name)];
   const advice = obstacle(mode, installer, saysYes);
+  const canDoWithout = missing.every(({ isOptional }) => isOptional);
+  if (canDoWithout && (advice !== undefined || !saysYes)) return;
+  console.error(listOf(missing));
   if (advice !== undefined) throw new SetupError(advice);
   if (!saysYes && hasTerminal() && !(await agrees())) throw new SetupError('Nothing was installed.');
 
   const sudo = hasTerminal() ? ['sudo'] : ['sudo', '--non-interactive'];
   const [command, ...args] = isRoot() ? installer : [...sudo, ...installer];
   const { status } = deafToInterrupts(() => spawnSync(command, args, { stdio: ['inherit', log.open(), 'inherit'] }));
-  const left = missingPrograms(mode);
-  if (status === 0 && left.length === 0) return;
-  if (left.length === 0 || left.some(({ isOptional }) => !isOptional)) throw log.failure('The installation');
-  console.error(`Could not install ${left.map(({ title }) => title).join(' or ')}. The demo runs without proxies.`);
+  if (status !== 0 || missingPrograms(mode).length > 0) throw log.failure('The installation');
 }

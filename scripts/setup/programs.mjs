@@ -17,6 +17,7 @@ export const PROGRAMS = [
   { name: 'procps', title: 'procps', programs: ['ps', 'pgrep'] },
   { name: 'curl', title: 'curl' },
   { name: 'openssl', title: 'OpenSSL' },
+  { name: 'git', title: 'git' },
   { name: 'perl', title: 'Perl' },
 ];
 

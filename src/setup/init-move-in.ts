@@ -67,11 +67,18 @@ async function fromAnswers({ ask, untilValid }: Interview, version?: string): Pr
   const askVersion = async (): Promise<number> => parseVersion(await ask('  Its PostgreSQL version, such as 17'));
   return {
     version: version === undefined ? await untilValid(askVersion) : parseVersion(version),
-    locale: await ask(String.raw`  Its locale, which psql's \l shows as Collate`, 'en_US.UTF-8'),
+    locale: await untilValid(async () =>
+      parseLocale(await ask(String.raw`  Its locale, which psql's \l shows as Collate`, 'en_US.UTF-8')),
+    ),
     extensions: wordsOf(await ask(String.raw`  Its extensions, which \dx lists`, 'none')).filter(
       (name) => !NO.test(name) && isImportedExtension(name),
     ),
   };
+}
+
+function parseLocale(text: string): string {
+  if (/^(C|POSIX|[a-z]{2,3}_[A-Z]{2})(\.[\w-]+)?(@\w+)?$/.test(text)) return text;
+  throw new InvalidValue('give a locale such as en_US.UTF-8 or C');
 }
 
 function parseVersion(text: string): number {

@@ -5,7 +5,17 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { repository } from './scratch-repo.ts';
 import { buildScratchPackage, echoProgram, type Outcome, type ScratchPackage } from './scratch-package.ts';
 
-const programs = ['etcd', 'postgres', 'initdb', 'pg_ctl', 'pg_basebackup', 'pg_rewind', 'pg_controldata'];
+const programs = [
+  'etcd',
+  'haproxy',
+  'pgbouncer',
+  'postgres',
+  'initdb',
+  'pg_ctl',
+  'pg_basebackup',
+  'pg_rewind',
+  'pg_controldata',
+];
 const lock = { packages: { '': {}, 'node_modules/a': { version: '1.0.0', integrity: 'sha512-a' } } };
 
 /** A fake npm that creates the output of `npm ci` and `npm run build`, and records the command it received. */

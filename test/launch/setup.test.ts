@@ -56,7 +56,7 @@ describe.skipIf(!existsSync('/usr/bin/apt-get'))('with sudo and no terminal', ()
   });
 
   test("with --yes, sudo runs once and asks for no password, and apt's output goes to the log", () => {
-    const programs = 'etcd haproxy pgbouncer pgbackrest ps pgrep curl openssl perl';
+    const programs = 'etcd haproxy pgbouncer pgbackrest ps pgrep curl openssl git perl';
     provideSudo(`echo "$1"; for name in ${programs}; do /bin/ln -s /bin/true "$PATH/$name"; done`);
     expect(launch('install', '--yes')).toMatchObject({ status: 0, stdout: '' });
     expect(readFileSync(join(scratch.root, 'build/install.log'), 'utf8')).toBe('--non-interactive\n');

@@ -88,6 +88,9 @@ async function buildWithNewerNode(
     if (result.code === 0) return result;
     terminal.talk(`Warning: ${programFailure('the build with that download', result)}`);
   }
+  terminal.talk(
+    `The package gets Node.js ${process.versions.node}. To be offered a newer one again, delete the package.`,
+  );
   return build('--node', 'running');
 }
 

@@ -62,7 +62,7 @@ test('a line can be appended to the file, and its schema is on this machine', as
 test.each([
   [['yes', '', 'PostgreSQL 17.4-R1', '', 'plpgsql, pg_trgm, aws_s3'], 17],
   [['y', 'postgres://a:hidden@127.0.0.1:1/b', 'new', 'POSTGRES_18', '', 'pg_trgm'], 18],
-  [['14', '', 'pg_trgm', '13', ''], 16],
+  [['14', 'UTF8', '', 'pg_trgm', '13', ''], 16],
 ])('a database to import that init cannot reach: %j', async (answers, version) => {
   const { spec, text, terminal } = await init({ ...PLACED, backup: 'none', alert: 'none', moveIn: undefined }, answers);
   expect(spec).toMatchObject({ postgres: { version }, locales: [{ database: 'app', locale: 'en_US.UTF-8' }] });
