@@ -116,6 +116,11 @@ test('completes a string from the service file, the environment and the password
   });
   expect(await readSource('shop', env)).toEqual({ url: 'postgresql://a@127.0.0.2:7/shop' });
   expect(await readSource('postgres://a@localhost/c', env)).toEqual({ url: 'postgresql://a@localhost/c' });
+  const verifying = { ...env, PGSSLMODE: 'verify-full', PGSSLROOTCERT: 'system' };
+  expect((await readSource('postgres://a@localhost/c', verifying)).url).toMatch(/verify-full&sslrootcert=system$/);
+  expect((await readSource('postgres://a@localhost/c?ssl=true', { ...env, PGSSLMODE: 'disable' })).url).toMatch(
+    /require$/,
+  );
   await expect(readSource('service=typo', env)).rejects.toMatchObject({
     problem: { code: IMPORT_ERRORS.invalidUrl.code },
   });

@@ -56,5 +56,8 @@ test("a user's value wins over the database's, even if it is this cluster's defa
     { role: null, name: 'statement_timeout', value: '5s' },
     { role: 'app', name: 'statement_timeout', value: '0' },
   ];
-  expect(plan({ source: server({}, stored) }).carried).toEqual(['statement_timeout = 0']);
+  expect(plan({ source: server({}, stored) })).toEqual({
+    carried: ['statement_timeout = 0'],
+    notes: [expect.any(String), expect.stringContaining('other users have: statement_timeout = 5s')],
+  });
 });

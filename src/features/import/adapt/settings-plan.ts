@@ -135,6 +135,13 @@ function note(title: string, settings: readonly StoredSetting[]): readonly strin
   return settings.length === 0 ? [] : [`${title}: ${settings.map(settingText).join('; ')}.`];
 }
 
+/** The database's settings that the user overrides. If the application logs in as another role, it had these. */
+function displaced({ source, user, startup }: SettingsFacts): readonly StoredSetting[] {
+  const own = byName([...source.stored.filter(({ role }) => role === user), ...startup]);
+  const shared = byName(source.stored.filter(({ role }) => role === null));
+  return [...shared.values()].filter(({ name, value }) => (own.get(name)?.value ?? value) !== value);
+}
+
 export function planSettings(facts: SettingsFacts): SettingsPlan {
   const { source, here, user } = facts;
   const searchPath = searchPathOf(facts);
@@ -159,6 +166,7 @@ export function planSettings(facts: SettingsFacts): SettingsPlan {
       'These settings of the source are not carried over',
       open.filter((it) => !carried.includes(it)),
     ),
+    ...note(`The settings of ${user} replace these, which the source's other users have`, displaced(facts)),
     ...note("These settings of this cluster stay, and override the source's", winners),
   ];
   return { carried, searchPath: searchPath.filter((name) => name !== USER), notes };

@@ -25,7 +25,7 @@ const FAILS_WITH_ANY_ROWS = /^(42(?!601)|3F|0A|58)/;
 export async function trySchema(copy: Copy): Promise<readonly string[]> {
   copy.progress({ phase: 'trying the schema without rows' });
   await asSuperuser(copy, (query) => query(`ALTER ROLE ${copy.loader.name} SET synchronous_commit = off`));
-  const uncreated = await tryObjects(copy).finally(() => removeArchive(copy));
+  const uncreated = await tryObjects(copy);
   const views = await tryViews(copy);
   // If nothing else has failed, the unpopulated view that it reads is unpopulated at the source too.
   const isSure = ({ code = '' }: SqlFailure): boolean =>
@@ -45,11 +45,17 @@ export async function trySchema(copy: Copy): Promise<readonly string[]> {
 
 async function tryObjects(copy: Copy): Promise<readonly Obstacle[]> {
   const failures: Failures = new Map();
-  const schema = await fetchSchema(copy);
-  await createTables(copy, schema, (args) => restorePastErrors(copy, args, failures));
-  await restorePastErrors(copy, ['--section=post-data', ...schema.args], failures);
-  const failed = schema.entries.filter(({ id }) => failures.has(id));
-  return failed.length === 0 ? [] : atSource(copy, copy.request, (source) => obstaclesOf(source, failed, failures));
+  try {
+    const schema = await fetchSchema(copy);
+    await createTables(copy, schema, (args) => restorePastErrors(copy, args, failures));
+    await restorePastErrors(copy, ['--section=post-data', ...schema.args], failures);
+    const failed = schema.entries.filter(({ id }) => failures.has(id));
+    return failed.length === 0
+      ? []
+      : await atSource(copy, copy.request, (source) => obstaclesOf(source, failed, failures));
+  } finally {
+    await removeArchive(copy);
+  }
 }
 
 /** Adds to `failures`. Only with --verbose does pg_restore say which entry an error belongs to. */

@@ -9,25 +9,25 @@ import { loginFrom, type SourceLogin, sourcePlace } from './url.ts';
 
 type Environment = Readonly<NodeJS.ProcessEnv>;
 
-const VARIABLES = {
+const ADDRESS_VARIABLES = {
   service: 'PGSERVICE',
   host: 'PGHOST',
   hostaddr: 'PGHOSTADDR',
   port: 'PGPORT',
   dbname: 'PGDATABASE',
   user: 'PGUSER',
+};
+const TLS_VARIABLES = {
   sslmode: 'PGSSLMODE',
   sslrootcert: 'PGSSLROOTCERT',
   sslcert: 'PGSSLCERT',
   sslkey: 'PGSSLKEY',
-  channel_binding: 'PGCHANNELBINDING',
 };
 
 /** Returns a URL that means the same on every machine, and the password if there is one. Throws WrongUsage. */
 export async function readSource(pasted: string, env: Environment = process.env): Promise<SourceLogin> {
   const given = parseConnectionString(pasted);
-  // The variables often describe the new cluster, so they must not redirect a complete string.
-  const inherited = variablesIn(['host', 'user', 'dbname'].every((name) => given.has(name)) ? {} : env);
+  const inherited = variablesFor(given, env);
   const service = given.get('service') ?? inherited.get('service');
   const all = new Map([...inherited, ...(service ? await readService(service, env) : []), ...given]);
   all.delete('service');
@@ -36,8 +36,16 @@ export async function readSource(pasted: string, env: Environment = process.env)
   return { ...login, password: login.password ?? (await storedPassword(login, { ...env, PGPASSFILE })) };
 }
 
-function variablesIn(env: Environment): Keywords {
-  const pairs = Object.entries(VARIABLES).map(([name, variable]) => [name, env[variable] ?? ''] as const);
+/** The variables often describe the new cluster, so they change neither a complete address nor a string's own choice of TLS. */
+function variablesFor(given: Keywords, env: Environment): Keywords {
+  const isComplete = ['host', 'user', 'dbname'].every((name) => given.has(name));
+  const choosesTls = given.has('ssl') || given.has('requiressl') || /^(?!verify)./.test(given.get('sslmode') ?? '');
+  const variables = {
+    ...(!isComplete && ADDRESS_VARIABLES),
+    ...(!choosesTls && TLS_VARIABLES),
+    channel_binding: 'PGCHANNELBINDING',
+  };
+  const pairs = Object.entries(variables).map(([name, variable]) => [name, env[variable] ?? ''] as const);
   return new Map([['user', env['USER'] ?? env['LOGNAME'] ?? ''], ...pairs.filter(([, value]) => value !== '')]);
 }
 

@@ -16,7 +16,10 @@ const PATH = `select concat_ws(', ', 'pg_catalog',
     and prolang = (select oid from pg_language where lanname = 'sql') and proconfig is null
   having count(*) > 0`;
 
-/** Runs `select`, inside or outside a transaction. A cursor lets it be planned with one path, and print its values with ours. */
+/**
+ * Runs `select`, inside or outside a transaction. A cursor lets it be planned with one path, and print its values with ours.
+ * Its functions and operators must get their exact argument types, or an overload in the application's schemas could be chosen.
+ */
 export async function scanTable(query: Query, table: string, select: string): ReturnType<Query> {
   const [needed] = await query(PATH, [table]);
   if (needed === undefined) return query(select);
