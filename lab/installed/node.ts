@@ -89,6 +89,8 @@ export class InstalledNode {
       const paths = files.filter(({ owner }) => owner === user).map(({ path }) => join(this.disk, path));
       await runChecked(['chown', `${user}:`, ...paths]);
     }
+    // As after `setup apply`, the agent can replace its certificates and passwords.
+    await runChecked(['chown', 'postgres:', ...['tls', 'secrets'].map((dir) => join(this.disk, 'etc/kornak', dir))]);
     await useAvailablePostgres(files.map(({ path }) => join(this.disk, path)));
     await mkdir(join(this.disk, 'services'));
     for (const unit of services) {

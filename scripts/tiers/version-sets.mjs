@@ -18,7 +18,7 @@ const FIXED = [
   // These take programs from fixed paths, or install packages that are made for Debian 12.
   [/^(interfaces\/clients|hardware\/watchdog|import\/installed|upgrade\/older-setup)$|^packaging\/(?!systemd$)/, [12]],
   // These install updates of Debian 12's packages.
-  [/^setup\/(package-updates|window)$/, [12]],
+  [/^setup\/(package-updates|window)$|^troubles\/window$/, [12]],
   // This one always boots Debian 13.
   [/^disasters\/emptied-bucket$/, [13]],
   // The guest boots the kernel of Debian 12.
