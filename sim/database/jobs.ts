@@ -199,7 +199,7 @@ async function prePromote(_job: JobOf<'prePromote'>, run: JobRun, place: JobPlac
 }
 
 async function restart(job: JobOf<'restart'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
-  const awaits = job.role === 'primary' ? { names: [] } : undefined;
+  const { awaits } = job;
   const stopped = await stop(
     { kind: 'stop', mode: 'fast', checkpointFirst: true, patience: job.patience, awaits, why: 'to be restarted' },
     run,

@@ -1,4 +1,5 @@
 // Invariant A8: planned work never empties /sync while a spare replica streams, and does not wait for one that is frozen.
+import { LIMITS } from '../../src/core/decide/limits.ts';
 import { Convergence } from '../check/convergence.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { SimMember } from '../cluster/member.ts';
@@ -31,10 +32,10 @@ function restartAfter(cluster: Cluster, first: SimMember, second: SimMember): vo
 }
 
 /** `next` must be the leader, and the old primary must have stopped, before the spare thaws. */
-function freezeSpare(cluster: Cluster, spare: SimMember, next: SimMember | undefined): void {
+function freezeSpare(cluster: Cluster, spare: SimMember, next: SimMember | undefined, extraMs = 0): void {
   const before = cluster.leader()?.host.server;
   spare.host.machine.freeze();
-  cluster.agenda.after(FROZEN_MS, () => {
+  cluster.agenda.after(FROZEN_MS + extraMs, () => {
     const server = next?.host.server;
     if (cluster.leader() !== next || server?.role !== 'primary' || server === before)
       cluster.checker.fail('A8', 'the cluster waited for the frozen spare');
@@ -99,7 +100,8 @@ const WORK: Readonly<Record<PlannedWork, (cluster: Cluster, voter: SimMember, sp
   },
   'switchover-replaced': replaceRequest,
   'restart-with-frozen-spare': (cluster, _, spare) => {
-    freezeSpare(cluster, spare, cluster.leader());
+    // In quorum mode the spare is in /sync, and a restart gives it time.
+    freezeSpare(cluster, spare, cluster.leader(), cluster.options.isQuorum ? LIMITS.handOverMs : 0);
     cluster.leader()?.agent?.askForRestart(undefined, undefined);
   },
 };

@@ -49,7 +49,7 @@ export interface StopPatience {
 export interface AwaitedStandbys {
   readonly names: readonly string[];
   /** They are disconnected too after this long without progress. If absent, `wal_sender_timeout` applies. */
-  readonly idleMs?: number;
+  readonly idleMs?: number | undefined;
 }
 
 /** How long any other standby may delay that shutdown. */
@@ -144,6 +144,7 @@ export type Job =
       readonly follow: FollowTarget | undefined;
       readonly settings: ServerSettings;
       readonly patience: StopPatience;
+      readonly awaits?: AwaitedStandbys | undefined;
       /** If the server is not up within this time, the restart counts as failed, but the server keeps starting. */
       readonly startWithinMs: number;
     }

@@ -4,7 +4,7 @@ import { type AwaitedStandbys, OTHER_STANDBYS_MS } from '../../core/model/job.ts
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { CancelTimer } from '../../ports/clock.ts';
 import { atMost } from '../../system/deadline.ts';
-import { childrenOf, isAlive, readProcess, title } from '../../system/process-table.ts';
+import { bytesTransferred, childrenOf, isAlive, readProcess, title } from '../../system/process-table.ts';
 import type { JobContext } from '../jobs/job-context.ts';
 import { signal } from './kill-server.ts';
 
@@ -71,8 +71,8 @@ export class LateStandbys {
   readonly #ended = new Set<WalSender>();
   /** When the shutdown was last seen to have other work. */
   #busyMs: number;
-  /** The titles of the awaited senders, which show how far they have sent. */
-  #progress = { titles: '', atMs: 0 };
+  /** How far the awaited senders have got: their titles, and the bytes read in case update_process_title is off. */
+  #progress = { marks: '', atMs: 0 };
 
   constructor(context: JobContext, postmaster: PostmasterId, senders: WalSenders, awaited: AwaitedStandbys) {
     this.#context = context;
@@ -99,8 +99,8 @@ export class LateStandbys {
     const { names, idleMs = Infinity } = this.#awaited;
     const running = this.#senders.physical.filter(isAlive);
     const awaited = running.filter((sender) => names.some((name) => name.toLowerCase() === sender.name.toLowerCase()));
-    const titles = awaited.map(({ pid }) => title(pid)).join();
-    if (titles !== this.#progress.titles) this.#progress = { titles, atMs: nowMs };
+    const marks = awaited.map(({ pid }) => `${title(pid)} ${bytesTransferred(pid)}`).join();
+    if (marks !== this.#progress.marks) this.#progress = { marks, atMs: nowMs };
     const isStalled = Math.min(waitedMs, nowMs - this.#progress.atMs) >= idleMs;
     return running.filter((sender) => (awaited.includes(sender) ? isStalled : waitedMs >= OTHER_STANDBYS_MS));
   }

@@ -8,8 +8,7 @@ type Restart = Extract<Job, { kind: 'restart' }>;
 
 export async function restart(context: JobContext, job: Restart): Promise<JobFacts> {
   const { follow, settings, patience } = job;
-  // No standby takes over, so none needs the last WAL before the start.
-  const asPrimary = job.role === 'primary' && { holdsClients: true, awaits: { names: [] } };
+  const asPrimary = job.role === 'primary' && { holdsClients: true, awaits: job.awaits };
   await stop(context, { kind: 'stop', mode: 'fast', checkpointFirst: true, ...asPrimary, patience, why: 'restart' });
   const starting = { ...context, deadline: atMost(context.deadline, job.startWithinMs) };
   if (job.role === 'primary') return startPrimary(starting, { kind: 'startPrimary', settings });

@@ -353,3 +353,12 @@ describe('a restart right after a configuration change', () => {
     expect(restarts(decide(after(30_000, tested, {}), first.memory))).toBe(true);
   });
 });
+
+test("a primary's restart waits for every replica that could take over if the start fails", () => {
+  const jobWith = (voters: readonly string[]): Job | undefined => {
+    const cluster = { ...leaderView, sync: { value: { leader: 'a', voters, quorum: 0 }, revision: 30 } };
+    return startedJob(decide(leading({ ...now(), cluster }), serving));
+  };
+  expect(jobWith([])).toMatchObject({ kind: 'restart', awaits: undefined });
+  expect(jobWith(['b'])).toMatchObject({ awaits: { names: ['b'] } });
+});

@@ -1,5 +1,5 @@
 // Time limits for a planned stop. Killing a server in its shutdown checkpoint costs more recovery time than it saves.
-import type { Job, StopPatience } from '../../model/job.ts';
+import type { AwaitedStandbys, Job, StopPatience } from '../../model/job.ts';
 import type { Step } from '../../model/plan.ts';
 import { type Context, startJob } from '../context.ts';
 import { LIMITS } from '../limits.ts';
@@ -26,4 +26,13 @@ export function stopForCandidate(
 ): Step {
   const awaits = { names: [candidate], idleMs: LIMITS.handOverMs };
   return plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, leavesArchiver: true, awaits, ...job });
+}
+
+/**
+ * For a stop after which a standby may take over, as one does if a restart fails. Undefined without a synchronous standby, because
+ * any replica may then need the last commits.
+ */
+export function awaitedVoters({ view, me }: Context, idleMs?: number): AwaitedStandbys | undefined {
+  const sync = view?.sync.value;
+  return sync?.leader === me && sync.voters.length > 0 ? { names: sync.voters, idleMs } : undefined;
 }

@@ -10,7 +10,7 @@ import { settingsGiven, settingsWith, startJob } from '../context.ts';
 import { suspected } from '../failover/suspicion.ts';
 import { endLeavingSync, leaveSyncFirst, leavingDelayMs } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
-import { stopPatience } from './planned-stop.ts';
+import { awaitedVoters, stopPatience } from './planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { leadsStandby, remoteText } from '../standby-cluster/remote.ts';
 import { leaderToStartWith, syncNamesOfTerm } from './rules-down.ts';
@@ -146,7 +146,8 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
   const withinMs = startWithinMs(ctx, wish);
   const patience = stopPatience(ctx);
   const settings = settingsWith(ctx, syncNames);
-  const job = { kind: 'restart', role: isPrimary ? 'primary' : 'standby', follow, settings } as const;
+  const awaits = isPrimary ? awaitedVoters(ctx, LIMITS.handOverMs) : undefined;
+  const job = { kind: 'restart', role: isPrimary ? 'primary' : 'standby', follow, settings, awaits } as const;
   const text = `restarting PostgreSQL as ${requestId === undefined ? 'scheduled' : 'requested'}`;
   const events: readonly EventDraft[] = [{ kind: 'restart.started', text, evidence: { startWithinMs: withinMs } }];
   return {

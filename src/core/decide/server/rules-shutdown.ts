@@ -1,9 +1,8 @@
 import { JOB_KINDS } from '../../model/job-kinds.ts';
-import type { AwaitedStandbys } from '../../model/job.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { leaveSyncFirst } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';
-import { plannedStop } from './planned-stop.ts';
+import { awaitedVoters, plannedStop } from './planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 
 function asked(ctx: Context): boolean {
@@ -28,12 +27,6 @@ function leaveSync(ctx: Context): Ruling | undefined {
   return leaveSyncFirst(ctx, 'shutting down');
 }
 
-/** Undefined without a synchronous standby, because any replica may then have to take over. */
-function successors({ view, me }: Context): AwaitedStandbys | undefined {
-  const sync = view?.sync.value;
-  return sync?.leader === me && sync.voters.length > 0 ? { names: sync.voters } : undefined;
-}
-
 function stop(ctx: Context): Ruling | undefined {
   if (!asked(ctx) || ctx.obs.postgres.postmaster === undefined) return undefined;
   const checkpointFirst = ctx.primary !== undefined;
@@ -41,7 +34,7 @@ function stop(ctx: Context): Ruling | undefined {
   // Waiting for a slow archiver would delay the release of the leader lock, and the cluster has no primary until then.
   const leavesArchiver = ctx.held !== undefined;
   const hold =
-    ctx.primary === undefined ? {} : ({ holdsClients: true, isForced: true, awaits: successors(ctx) } as const);
+    ctx.primary === undefined ? {} : ({ holdsClients: true, isForced: true, awaits: awaitedVoters(ctx) } as const);
   return {
     why: 'shutting down: stopping PostgreSQL',
     steps: [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst, leavesArchiver, ...hold, why })],
