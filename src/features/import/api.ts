@@ -109,6 +109,8 @@ export const IMPORT_STATUS = z
     behind_bytes: z.number().optional(),
     retained_bytes: z.number().optional(),
     needs_comparison: z.boolean(),
+    /** Absent on a primary with Kornak 0.6, whose finish neither checks all data nor revokes CONNECT. */
+    has_full_check: z.boolean().optional(),
     /** Why it needs an operator. */
     trouble: z.string().optional(),
   })

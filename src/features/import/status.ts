@@ -53,6 +53,7 @@ export async function readStatuses(
       database,
       phase,
       source: sourceText(request),
+      has_full_check: true,
       needs_comparison: phase === 'following' && needsComparison(record, await currentStream(query, name)),
     };
     statuses.push(

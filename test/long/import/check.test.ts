@@ -96,7 +96,11 @@ describeVersions([18], 'PostgreSQL %i', (version) => {
       await hosted.sql('update keyless set id = id');
       inCopy(server, repair);
     }
-    expect(await finishImport(target, SHOP)).toMatchObject({ compared: { tables: 6, rows: 54, sequences: 1 } });
+    const late = () => inSource(hosted, "begin read write; insert into keyless values (nextval('tickets')); commit");
+    await expect(finishImport(withFault(target, 'setting sequences', late), SHOP)).rejects.toMatchObject(
+      refusedWith(ERRORS.stillWriting, 'public.tickets'),
+    );
+    expect(await finishImport(target, SHOP)).toMatchObject({ compared: { tables: 6, rows: 55, sequences: 1 } });
   }, 900_000);
 
   test('a table is compared again after a change that does not replicate', async () => {

@@ -8,6 +8,7 @@ import {
   judgeView,
   problemsOf,
 } from '../../../src/features/import/check/verdict.ts';
+import { resultLines, stepPlan } from '../../../src/features/import/cli/texts.ts';
 import { reusableComparison } from '../../../src/features/import/follow/continuity.ts';
 
 const ORDERS: Relation = {
@@ -46,13 +47,13 @@ test("an extension's built-in rows may differ only between its versions", () => 
 });
 
 test.each([
-  [5n, 5n, 5n, 'equal', false],
-  [5n, 6n, 9n, 'different', false],
-  [-5n, -6n, -9n, 'different', false],
-  [5n, 1n, 9n, 'different', true],
-  [5n, 6n, 5n, 'different', true],
-])('a sequence at %s is copied as %s, and is then at %s', (before, here, after, state, isLoss) => {
-  expect(judgeSequence(ORDERS, before, here, after)).toMatchObject({ state, isLoss });
+  [5n, 5n, 5n, { state: 'equal', isLoss: false }],
+  [5n, 6n, 9n, { state: 'different', isLoss: false }],
+  [-5n, -6n, -9n, { state: 'different', isLoss: false }],
+  [5n, 1n, 9n, { state: 'different', isLoss: true }],
+  [5n, 6n, 5n, { state: 'different', isLoss: true }],
+])('a sequence at %s is copied as %s, and is then at %s', (before, here, after, expected) => {
+  expect(judgeSequence(ORDERS, before, here, after)).toMatchObject(expected);
 });
 
 test.each([
@@ -71,4 +72,14 @@ test.each([
 ])('a comparison of %i ms counts at %s: %s', (durationMs, now, counts) => {
   const comparison = { endedAt: '2030-01-01T00:00:00Z', durationMs, findings: [] };
   expect(reusableComparison({ comparison }, now) !== undefined).toBe(counts);
+});
+
+test('kornakctl promises no more than a primary with 0.6.0 does', () => {
+  const status = { database: 'shop', source: 'old/shop', phase: 'following', needs_comparison: false } as const;
+  expect(stepPlan('finish', status).join(' ')).not.toContain('CONNECT');
+  expect(stepPlan('finish', { ...status, has_full_check: true }).join(' ')).toContain('CONNECT');
+  const compared = { tables: 1, rows: 1, duration_ms: 1 };
+  expect(resultLines({ database: 'shop', outcome: 'imported', compared, notes: [] }, []).join(' ')).not.toContain(
+    'matches',
+  );
 });

@@ -34,8 +34,9 @@ function rowsOf({ name, filter, isBuiltIn }: Relation): string {
 /** Returns ROWS:SUM, with the sum of the rows' hashes. With another locale, the two encodings may differ. */
 export async function checksumOf(query: Query, relation: Relation, { locale }: ImportRequest): Promise<string> {
   const row = `row(${relation.columns.map(identifier).join(', ')})::text`;
-  const hash = locale === undefined ? `md5(${row})` : `md5(convert_to(${row}, 'UTF8'))`;
-  const select = `select count(*) || ':' || ${sumOf(hash)} as checksum from ${rowsOf(relation)}`;
+  const hash = locale === undefined ? `md5(${row})` : `md5(convert_to(${row}, 'UTF8'::name))`;
+  // With exact types, no overload in the search path of scanTable can win.
+  const select = `select count(*)::text || ':' || ${sumOf(hash)}::text as checksum from ${rowsOf(relation)}`;
   const [found] = await (relation.kind === 'large_objects'
     ? query(LARGE_OBJECTS)
     : scanTable(query, relation.name, select));

@@ -55,13 +55,21 @@ export async function compareSnapshot(
   return { check, compared: summaryOf({ ...check, relations: tables }) };
 }
 
+/** The next values of the sequences that are copied. */
+export function sourceSequences(
+  copy: Copy,
+  source: Query,
+  relations: readonly Relation[],
+): ReturnType<typeof nextValues> {
+  return nextValues(
+    source,
+    relations.filter((it) => it.kind === 'sequence' && it.isReadable && !isSkipped(copy, it)),
+  );
+}
+
 /** Sets the sequences and refreshes the views, and adds them to the check. */
 export async function completeAndCheck(copy: Copy, source: Query, check: Check): Promise<Check> {
-  const isCopied = (relation: Relation): boolean => relation.isReadable && !isSkipped(copy, relation);
-  const before = await nextValues(
-    source,
-    check.relations.filter((relation) => relation.kind === 'sequence' && isCopied(relation)),
-  );
+  const before = await sourceSequences(copy, source, check.relations);
   await completeData(copy, source);
   copy.progress({ phase: 'checking the complete copy' });
   const pairs = await pairsOf(copy, check.relations);

@@ -30,7 +30,7 @@ import { statusText } from '../status-text.ts';
 import { readSource } from '../source/defaults.ts';
 import { sourcePlace } from '../source/url.ts';
 import { acrossFailovers } from './failovers.ts';
-import { planLines, resultLines, statusLines, STEP_PLANS } from './texts.ts';
+import { planLines, resultLines, statusLines, STEP_PLANS, stepPlan } from './texts.ts';
 
 type Step = keyof typeof STEP_PLANS;
 
@@ -172,7 +172,7 @@ async function continueImport(run: Run): Promise<ImportResult | undefined> {
   if (status === undefined) throw usage(`no ${all.length === 0 ? '' : 'such '}import is in progress`);
   if (other !== undefined)
     throw usage(`choose one of ${all.map(({ database }) => database).join(', ')} with --database`);
-  const steps = STEP_PLANS[step];
+  const steps = stepPlan(step, status);
   const shown = {
     lines: [statusText(status), ...steps.map((line) => `  - ${line}`)],
     plan: { ...status, steps },

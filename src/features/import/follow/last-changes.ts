@@ -6,7 +6,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';
 import { compareRows, inSnapshot, pairsOf, SMALL_BYTES } from '../check/compare.ts';
 import { byKey, holdsRows, smallest } from '../check/inventory.ts';
-import { completeAndCheck } from '../check/stages.ts';
+import { completeAndCheck, sourceSequences } from '../check/stages.ts';
 import { type Check, verdictOf } from '../check/verdict.ts';
 import { deleteRows } from '../copy/first-copy.ts';
 import { type Copy, copyRows, holdSnapshot } from '../copy/tables.ts';
@@ -15,7 +15,7 @@ import { type ImportRecord, saveRecord } from '../record.ts';
 import { assertSameSchema } from '../source/signature.ts';
 import { asOwner } from '../staging/staging.ts';
 import { asSuperuser } from '../target.ts';
-import { dueTables, liveStream, readReplication } from './compare-live.ts';
+import { dueTables, liveStream, readReplication, type Replication } from './compare-live.ts';
 import { needsComparison } from './continuity.ts';
 import { restoreKeys } from './foreign-keys.ts';
 import { changesAfter, finalCounters } from './late-writes.ts';
@@ -49,12 +49,18 @@ export async function takeTheRest(copy: Copy, record: ImportRecord, source: Quer
   await saveRecord(copy, { ...record, hasLastChange: true });
   const lsn = await stopApplying(copy);
   const counters = await finalCounters(copy, source, stoppedMs);
-  const { check, checksums } = await copyAndCompare(copy, record, source);
+  const replication = await readReplication(copy, source);
+  const before = await sourceSequences(copy, source, replication.relations);
+  const { check, checksums } = await copyAndCompare(copy, record, source, replication);
   // A client that still writes also causes differences and broken references, so it is reported first.
   const complete = async () => {
     verdictOf(copy, { ...check, relations: check.relations.filter(holdsRows) });
     await restoreKeys(copy, 'all');
-    return verdictOf(copy, await completeAndCheck(copy, source, check));
+    const completed = await completeAndCheck(copy, source, check);
+    // This also shows most inserts into unpublished tables, which the slot does not.
+    const after = await sourceSequences(copy, source, check.relations);
+    assertUnwritten(check.relations.flatMap(({ key, name }) => (before.get(key) === after.get(key) ? [] : name)));
+    return verdictOf(copy, completed);
   };
   const compared = await complete().catch(async (error: unknown) => {
     await assertNoChangesAfter(copy, source, lsn);
@@ -86,9 +92,9 @@ async function copyAndCompare(
   copy: Copy,
   { comparison }: ImportRecord,
   source: Query,
+  replication: Replication,
 ): Promise<Pick<Taken, 'checksums'> & { readonly check: Check }> {
   const { findings: earlier = [], durationMs = 0 } = comparison ?? {};
-  const replication = await readReplication(copy, source);
   const replicated = replication.replicated.map(({ theirs }) => theirs);
   const names = new Set(replicated.map(({ name }) => name));
   const tables = copy.survey.tables.filter(({ name }) => !names.has(name));
@@ -129,7 +135,12 @@ async function assertNoChangesAfter(copy: Copy, source: Query, lsn: string): Pro
     if (error instanceof SqlFailure && error.code === QUERY_CANCELED) return undefined;
     throw error;
   });
-  if (changes === undefined || changes.length === 0) return changes !== undefined;
+  assertUnwritten(changes ?? []);
+  return changes !== undefined;
+}
+
+function assertUnwritten(changes: readonly string[]): void {
+  if (changes.length === 0) return;
   const reason = `a client overrides the read-only default, and wrote to ${namesText(changes)}`;
   throw new Refusal(IMPORT_ERRORS.stillWriting({ reason }));
 }
