@@ -217,7 +217,9 @@ function hasEnded({ patience }: JobOf<'stop'>, run: JobRun, isGone: () => boolea
   return (patience === undefined ? run : run.within(Math.min(patience.idleMs, patience.totalMs))).until(isGone);
 }
 
-function endLateSenders({ names, idleMs }: AwaitedStandbys, run: JobRun, server: PgServer): void {
+function endLateSenders(awaits: AwaitedStandbys | undefined, run: JobRun, server: PgServer): void {
+  if (awaits === undefined) return;
+  const { names, idleMs } = awaits;
   for (const sender of server.senders) {
     const limitMs = names.includes(sender.name) ? idleMs : OTHER_STANDBYS_MS;
     if (limitMs !== undefined) run.process.after(limitMs, () => server.process.run(() => sender.closeSender()));
@@ -239,7 +241,7 @@ async function stop(job: JobOf<'stop'>, run: JobRun, place: JobPlace): Promise<J
   if (job.checkpointFirst && server.phase === 'up' && !(await run.pass(server.forceCheckpoint()))) return run.end();
   let shutdown: WalEnd | undefined;
   server.process.run(() => server.stopFast((at) => (shutdown = at)));
-  if (job.awaits !== undefined) endLateSenders(job.awaits, run, server);
+  endLateSenders(job.awaits, run, server);
   if (!(await hasEnded(job, run, () => host.server !== server))) return run.end();
   if (job.asStandby === true && host.disk.files !== undefined) host.disk.files.standbySignal = true;
   if (shutdown === undefined) return DONE;

@@ -12,12 +12,16 @@ export class SwitchoverQuiet {
   /** True from the leader's decision to stop until just after a primary runs again. Call it at every change of the cluster. */
   isQuiet(view: ClusterView | undefined, nowMs: number): boolean {
     if (nowMs >= (this.#period?.endMs ?? Infinity)) this.#period = undefined;
-    const leader = view?.members.find(({ name }) => name === view.leader?.name);
-    if (leader?.data.state === 'stopping' && view?.failover.value?.leader === leader.name)
-      this.#period ??= { sinceMs: nowMs, endMs: Infinity };
+    const stage = view && stageOf(view);
+    if (stage === 'stopping') this.#period ??= { sinceMs: nowMs, endMs: Infinity };
     if (this.#period === undefined) return false;
-    if (leader?.data.state === 'running' && leader.data.role === 'primary')
-      this.#period.endMs = Math.min(this.#period.endMs, nowMs + LOGINS_MS);
+    if (stage === 'serving') this.#period.endMs = Math.min(this.#period.endMs, nowMs + LOGINS_MS);
     return nowMs - this.#period.sinceMs < LIMIT_MS;
   }
+}
+
+function stageOf({ leader, members, failover }: ClusterView): 'stopping' | 'serving' | undefined {
+  const { state, role } = members.find(({ name }) => name === leader?.name)?.data ?? {};
+  if (state === 'stopping' && failover.value?.leader === leader?.name) return 'stopping';
+  return state === 'running' && role === 'primary' ? 'serving' : undefined;
 }

@@ -54,12 +54,16 @@ export class ClientHold {
     await this.#ask(hold, drainMs, () => forceAtMs - clock.bootMs());
     // The request was withdrawn, or replaced by one that this call must not end.
     if (!this.#isCurrent(hold)) return [];
+    return this.#conclude(hold, drainMs, settings.onDrainTimeout === 'cancel' && forceAfterMs === undefined);
+  }
+
+  async #conclude(hold: Hold, drainMs: number, mayCancel: boolean): Promise<readonly string[]> {
     const proxies = registeredProxies(this.#context.keys).filter(({ kind }) => kind === 'pgbouncer');
     const namesIn = (state: string): readonly string[] =>
       proxies.filter((proxy) => answerOf(proxy, hold) === state).map(proxyName);
     if (namesIn('draining').length > 0) {
       const values = { proxies: namesIn('draining').join(', '), seconds: drainMs / 1_000 };
-      if (settings.onDrainTimeout === 'cancel' && forceAfterMs === undefined) {
+      if (mayCancel) {
         await this.end();
         throw new KornakError(ROUTING_ERRORS.notDrained(values));
       }

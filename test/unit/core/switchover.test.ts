@@ -363,7 +363,7 @@ describe('handing over', () => {
   const request = { candidate: 'c' };
   const config = configKey({ pause: true });
   const holding = { more: { postgres: shut, peers: has('c') }, mem: stopped };
-  const released = {
+  const afterRelease = {
     cluster: { config, leader: undefined, term: { ...view().term, revision: 10 } },
     more: { postgres: { ...shut, pauseNoted: true }, lease: { kind: 'none' } },
     mem: { switchover: { ...stopped.switchover, releasedMs: NOW_MS - 10 } },
@@ -371,9 +371,9 @@ describe('handing over', () => {
   const other = { leader: 'a', candidate: 'b' };
   table([
     { name: 'a replaced request is restored before the release', ...holding, request: other, rule: 'S07' },
-    { name: 'and after it', ...released, request: other, rule: 'S07', steps: ['writeFailover'] },
-    { name: 'a withdrawn request is restored in maintenance mode', ...released, rule: 'S07' },
-    { name: 'a manual failover after the release is kept', ...released, request: { candidate: 'b' }, rule: 'D30' },
+    { name: 'and after it', ...afterRelease, request: other, rule: 'S07', steps: ['writeFailover'] },
+    { name: 'a withdrawn request is restored in maintenance mode', ...afterRelease, rule: 'S07' },
+    { name: 'a manual failover after the release is kept', ...afterRelease, request: { candidate: 'b' }, rule: 'D30' },
     {
       name: 'the requested candidate itself must have all WAL (known failure 53)',
       request,

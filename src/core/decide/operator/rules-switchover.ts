@@ -236,6 +236,10 @@ function configureFor(ctx: Context, listed: SyncState): Required<Pick<Ruling, 's
   return { steps: [{ kind: 'applySettings', settings: settingsWith(ctx, names) }], memory: { syncNamesSet: names } };
 }
 
+function isLatestTerm({ view, leader, me }: Context, term: number): boolean {
+  return view?.term.revision === term && (leader?.name ?? me) === me;
+}
+
 /** The requested switchover from when its candidate has all WAL, until another term begins or this member stops waiting for that. */
 function committedSwitchover(ctx: Context): Switchover | undefined {
   const { switchover } = ctx.mem;
@@ -244,8 +248,9 @@ function committedSwitchover(ctx: Context): Switchover | undefined {
     return stoppedForSwitchover(ctx) === undefined || receivedBy(ctx, switchover) === undefined
       ? undefined
       : switchover;
-  const isLatest = ctx.view?.term.revision === switchover.term && (ctx.leader?.name ?? ctx.me) === ctx.me;
-  return isLatest && ctx.nowMs - switchover.releasedMs <= LIMITS.switchedAwayMs ? switchover : undefined;
+  return isLatestTerm(ctx, switchover.term) && ctx.nowMs - switchover.releasedMs <= LIMITS.switchedAwayMs
+    ? switchover
+    : undefined;
 }
 
 /** Whether the election would leave the lock to another member or, in maintenance mode, to none. */

@@ -32,7 +32,9 @@ export function stopForCandidate(
  * For a stop after which a standby may take over, as one does if a restart fails. Undefined without a synchronous standby, because
  * any replica may then need the last commits.
  */
-export function awaitedVoters({ view, me }: Context, idleMs?: number): AwaitedStandbys | undefined {
+export function awaitedVoters({ view, me, held }: Context, idleMs?: number): AwaitedStandbys | undefined {
   const sync = view?.sync.value;
-  return sync?.leader === me && sync.voters.length > 0 ? { names: sync.voters, idleMs } : undefined;
+  return held !== undefined && sync?.leader === me && sync.voters.length > 0
+    ? { names: sync.voters, idleMs }
+    : undefined;
 }

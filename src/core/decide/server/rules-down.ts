@@ -132,14 +132,17 @@ function awaitSuccessor(ctx: Context): Ruling | undefined {
   return { why: `waiting for ${ctx.mem.switchover?.candidate} to become the leader`, wakeInMs: LIMITS.primaryQuietMs };
 }
 
+function isCleanFormerPrimary(ctx: Context): boolean {
+  return controlOf(ctx)?.state === 'shut down' && ctx.mem.role === 'primary' && !ctx.mem.crashRecovered;
+}
+
 /**
  * A former primary that shut down cleanly lets the waiting clients go first, because its start makes the new leader send WAL. It does
  * not wait if /sync lacks a standby without it.
  */
 function awaitFirstCommits(ctx: Context): Ruling | undefined {
   const { leader, view, mem, me } = ctx;
-  if (controlOf(ctx)?.state !== 'shut down' || mem.role !== 'primary' || mem.crashRecovered || !allowsHandover(ctx))
-    return undefined;
+  if (!isCleanFormerPrimary(ctx) || !allowsHandover(ctx)) return undefined;
   if (leader === undefined || leader.name === me || view?.sync.value.leader !== leader.name) return undefined;
   if (view.sync.value.voters.filter((name) => name !== me).length < ctx.config.synchronousNodeCount) return undefined;
   const wakeInMs = (mem.termSeen?.sinceMs ?? -Infinity) + LIMITS.firstCommitsMs - ctx.nowMs;

@@ -146,7 +146,7 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
   const withinMs = startWithinMs(ctx, wish);
   const patience = stopPatience(ctx);
   const settings = settingsWith(ctx, syncNames);
-  const awaits = isPrimary ? awaitedVoters(ctx, LIMITS.handOverMs) : undefined;
+  const awaits = awaitedVoters(ctx, LIMITS.handOverMs);
   const job = { kind: 'restart', role: isPrimary ? 'primary' : 'standby', follow, settings, awaits } as const;
   const text = `restarting PostgreSQL as ${requestId === undefined ? 'scheduled' : 'requested'}`;
   const events: readonly EventDraft[] = [{ kind: 'restart.started', text, evidence: { startWithinMs: withinMs } }];
