@@ -98,3 +98,15 @@ describeVersions([13, 18], 'PostgreSQL %i', (version) => {
     expect(await server.sql("select concat(count(*), to_regclass('seals')) as value from orders", 'shop')).toBe('100');
   });
 });
+
+test('an excluded partition takes the foreign keys to its table with it, but not those from its table', async () => {
+  const schema = `create table shops (id int primary key);
+    create table orders (id int primary key, shop int references shops) partition by list (id);
+    create table old_orders partition of orders for values in (1); create table new_orders partition of orders default;
+    create table items (id int references orders); insert into orders values (1), (2); insert into items values (1)`;
+  const [hosted, server] = await Promise.all([startHosted(15, schema), LoneServer.start(15)]);
+  await startImport(targetOn(server), requestFor(hosted, { exclude_objects: ['table public.old_orders'] }));
+  const keys = "select string_agg(distinct conname, ',') as value from pg_constraint where contype = 'f'";
+  expect(await server.sql(keys, 'shop')).toBe('orders_shop_fkey');
+  expect(await server.sql('select array_agg(id) as value from orders', 'shop')).toBe('2');
+});

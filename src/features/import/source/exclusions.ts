@@ -53,11 +53,14 @@ const WHOLE_OR_SELF = `(select coalesce(w.classid, o.classid) as classid, coales
 /** The objects that are dropped with `o` even without CASCADE. */
 const PARTS = `select classid, objid from pg_depend
   where (refclassid, refobjid) = (o.classid, o.objid) and objsubid = 0 and deptype in ('a', 'i', 'e', 'P', 'S')`;
+/** A foreign key to a partitioned table has a child for each partition, and cannot be created without one of them. */
 const VIEWS_AND_KEYS = `select coalesce(v.tableoid, k.tableoid), coalesce(v.oid, k.oid) from pg_depend d
     left join pg_rewrite r on (r.tableoid, r.oid) = (d.classid, d.objid) and ev_type = '1'
     left join pg_class v on v.oid = ev_class and relkind = 'v'
     left join pg_constraint k on (k.tableoid, k.oid) = (d.classid, d.objid) and contype = 'f'
-  where (refclassid, refobjid) = (o.classid, o.objid) and deptype = 'n' and coalesce(v.oid, k.oid) is not null`;
+  where (refclassid, refobjid) = (o.classid, o.objid) and deptype = 'n' and coalesce(v.oid, k.oid) is not null
+  union all select parent.tableoid, parent.oid from pg_constraint child join pg_constraint parent on parent.oid = child.conparentid
+    where (child.tableoid, child.oid) = (o.classid, o.objid) and parent.conrelid = child.conrelid`;
 
 const NAMED = `select given, min(${idOf('o')}) as id
   from (select classid, objid from pg_depend where objid >= 16384 union select tableoid, oid from pg_cast where oid >= 16384) o,
