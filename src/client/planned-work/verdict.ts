@@ -1,7 +1,14 @@
 // Decides whether the cluster can spare a member now. Rolling restarts, updates, the maintenance window and the drill all ask here. It
 // does no I/O. See docs/operate/operations.md.
 import type { SyncState } from '../../core/model/cluster.ts';
-import { streamRefusal, whyLastResort, whyUnfit } from '../../core/model/fitness.ts';
+import {
+  isDamaged,
+  isWorseThan,
+  needsReindex,
+  streamRefusal,
+  whyLastResort,
+  whyUnfit,
+} from '../../core/model/fitness.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { followsLeader, isRunningPrimary, isSynchronousStandby, lagsByDesign } from '../members/roles.ts';
@@ -120,7 +127,9 @@ function isDirect({ data }: AskedMember, leader: AskedMember): boolean {
 /** The findings that stop the work, and the members' own concerns, which are known even without a report from doctor. */
 function reportedProblems(caution: Caution, facts: ClusterFacts): readonly (string | undefined)[] {
   const concerns = facts.members.map(({ name, data }) => {
-    const concern = whyUnfit(data) ?? whyLastResort(data);
+    // A switchover does not worsen a mismatch that the leader has too, such as an old collation version in the catalogs.
+    const counts = isDamaged(data) || needsReindex(data) || isWorseThan(data, lockHolder(facts)?.data);
+    const concern = whyUnfit(data) ?? (counts ? whyLastResort(data) : undefined);
     return concern && `${name} is not fit to be the primary: ${concern}`;
   });
   return [

@@ -26,11 +26,13 @@ export interface HostWork {
   readonly earlier?: readonly string[];
 }
 
-/** Leaves out the asynchronous replicas that the file does not list, such as a temporary copy. They are neither awaited nor promoted. */
+/** Leaves out the replicas that the file does not list, such as a temporary copy. A synchronous one stays, but is no successor. */
 export function withinSpec({ hosts }: ClusterSpec, health: Health): Health {
-  const members = health.members.filter(
-    ({ name, role }) => role !== 'replica' || hosts.some((host) => host.name === name),
-  );
+  const members = health.members.flatMap((member) => {
+    const { name, role, data } = member;
+    if (hosts.some((host) => host.name === name)) return [member];
+    return role === 'replica' ? [] : [{ ...member, data: { ...data, tags: { ...data.tags, nofailover: true } } }];
+  });
   return { ...health, members };
 }
 

@@ -73,10 +73,17 @@ export function checkWithout(runner: StepRunner, check: HostCheck, read: ReadHea
       await switchover(runner, move.candidates);
     } else {
       context.warn(`restarting PostgreSQL on ${host.name} early, so that it loads the new packages`);
-      await runner.change(kornakctl('restart', context.spec.name, host.name, '--role', move.role, '--force'), STOP_MS);
+      await runner.change(earlyRestartScript(context.spec.name, host.name, move.role), STOP_MS);
     }
     return { why: 'its PostgreSQL has just restarted', progress: String(moves) };
   });
+}
+
+/** Restarts only PostgreSQL. It refuses while a package is half installed, because the server might not start again. */
+export function earlyRestartScript(cluster: string, name: string, role: 'primary' | 'replica'): string {
+  return `if dpkg-query -W -f '\${db:Status-Status}\\n' | grep -x half-installed >/dev/null; then
+    echo 'PostgreSQL needs a restart, but a package is half installed ("dpkg --audit" names it)' >&2; exit 1; fi
+    ${kornakctl('restart', cluster, name, '--role', role, '--force')}`;
 }
 
 /** Has the leader choose another synchronous standby. If the cluster gets into trouble meanwhile, it repeats the `check`. */

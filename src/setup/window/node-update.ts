@@ -6,6 +6,7 @@ import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { STOP_MS } from '../apply/cluster-actions.ts';
 import { executePlan } from '../apply/execute-plan.ts';
 import { runApt } from '../apply/host-actions.ts';
 import { UNRECORDED } from '../apply/recorded.ts';
@@ -24,7 +25,7 @@ import { repairOf } from '../update/next-move.ts';
 import { readMachine, readSoftware } from '../update/observe.ts';
 import { allPrograms } from '../update/packages.ts';
 import { planUpdate, type UpdateInput } from '../update/plan.ts';
-import { checkWithout, leaveSync, type ReadHealth } from '../update/turn.ts';
+import { checkWithout, earlyRestartScript, leaveSync, type ReadHealth } from '../update/turn.ts';
 import { switchoverObstacle } from './losses.ts';
 import { type NodeContext, ownPoolFault, readNodeHealth } from './observe.ts';
 import type { FixedVersions } from './round.ts';
@@ -61,11 +62,14 @@ export class NodeUpdate {
     return trouble ?? this.#plan(fixed, isResuming, health);
   }
 
-  /** Hands over if an interrupted turn has left this node as a primary whose sessions fail. The rest of the turn can wait. */
+  /** Hands over or restarts if an interrupted turn has left this node's sessions failing. The rest of the turn can wait. */
   async #relieve(health: Health): Promise<void> {
     const { name } = this.#context.host;
     const move = hasFinding(health, 'library_unloadable', name) ? repairOf(name, health) : undefined;
     if (move?.kind === 'switchover') await this.#execute([move]);
+    if (move?.kind !== 'restart') return;
+    const restart = earlyRestartScript(this.#context.spec.name, name, move.role);
+    await this.#execute([{ kind: 'runScript', title: 'restart PostgreSQL', script: restart, timeoutMs: STOP_MS }]);
   }
 
   async #plan(

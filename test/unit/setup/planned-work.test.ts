@@ -6,10 +6,11 @@ import type { MemberData } from '../../../src/core/model/cluster.ts';
 import { type ConditionName, CONDITIONS, isConditionName } from '../../../src/features/health/catalog.ts';
 import { StepRunner } from '../../../src/setup/apply/step-runner.ts';
 import type { Host } from '../../../src/setup/cluster-file/cluster-spec.ts';
+import { READ_STATUS } from '../../../src/setup/observe/live-cluster.ts';
 import type { HostCheck } from '../../../src/setup/plan/update-steps.ts';
-import { type Health, hostObstacle } from '../../../src/setup/update/host-verdict.ts';
+import { type Health, hostObstacle, withinSpec } from '../../../src/setup/update/host-verdict.ts';
 import { nextMove } from '../../../src/setup/update/next-move.ts';
-import { leaveSync } from '../../../src/setup/update/turn.ts';
+import { checkWithout, leaveSync } from '../../../src/setup/update/turn.ts';
 import { blueprintOf, running, specOf, withDown } from './fixtures.ts';
 import { healthOf } from './health.ts';
 
@@ -38,6 +39,8 @@ const notStreaming = (...names: readonly string[]): Health =>
   withKeys(names, { replicationState: 'in archive recovery' });
 const damaged = (...names: readonly string[]): Health =>
   withKeys(names, { kornak: { protocol: 1, can: [], concerns: [{ kind: 'damage', detail: 'a bad page' }] } });
+const mismatched = (...names: readonly string[]): Health =>
+  withKeys(names, { kornak: { protocol: 1, can: [], concerns: [{ kind: 'collation', detail: '2.31' }] } });
 
 describe('the verdict', () => {
   const frozen = HEALTHY.members.map((row) => (row.name === 'n2' ? { ...row, status: undefined } : row));
@@ -53,6 +56,8 @@ describe('the verdict', () => {
     ['an invalid pg_hba.conf', 'attended', found('hba_invalid', 'n3')],
     ['damage that doctor finds', 'unattended', found('checksum_failure', 'n2')],
     ['damage that only a key shows', 'unattended', damaged('n2')],
+    ['a mismatch of one replica', 'unattended', mismatched('n2')],
+    ['a mismatch that all members share', undefined, mismatched('n1', 'n2', 'n3')],
     ['a full disk', 'unattended', found('disk_full', 'n1')],
     ['a fault of the host itself', 'unattended', notStreaming('n3')],
     ['a proxy that is down', 'unattended', { routed: ['n2', 'n3'] }],
@@ -76,6 +81,7 @@ describe('the verdict', () => {
     ['a damaged standby', damaged('n2'), ['n3']],
     ['damage on older agents', found('checksum_failure', 'n2', 'n3'), []],
     ['damage everywhere', damaged('n1', 'n2', 'n3'), ['n2', 'n3']],
+    ['a synchronous standby outside the file', withinSpec({ ...SPEC, hosts: [N1, N3] }, HEALTHY), ['n3']],
     ['one good copy', found('checksum_failure', 'n1', 'n2'), ['n3']],
     ['one full disk', found('disk_full', 'n2'), ['n3']],
     ['only full disks', found('disk_full', 'n2', 'n3'), ['n2', 'n3']],
@@ -113,6 +119,30 @@ describe('a turn that has replaced the packages of a running PostgreSQL', () => 
 
 it('a promoted host whose PostgreSQL is unchanged hands over only in a healthy cluster', () => {
   expect([N3_LOST, HEALTHY].map((health) => nextMove(N1, CHECK, SPEC, health).kind)).toEqual(['wait', 'switchover']);
+});
+
+it('a turn switches over once after its promotion, and continues when the lost member is back', async () => {
+  const swapped: Readonly<Record<string, string>> = { n1: 'n2', n2: 'n1' };
+  const after = {
+    ...HEALTHY,
+    members: HEALTHY.members.map((row) => ({ ...row, name: swapped[row.name] ?? row.name })),
+  };
+  const commands: string[] = [];
+  const now = (): Health => (commands.length === 0 ? N3_LOST : after);
+  const context = { ...blueprintOf(SPEC), shellFor: vi.fn(), nodes: SPEC.hosts, warn: vi.fn() };
+  const runner = new StepRunner({ kind: 'checkWithout', ...CHECK, host: N1 }, context, new AbortController().signal);
+  vi.spyOn(runner, 'try').mockImplementation((command) => {
+    commands.push(command);
+    return Promise.resolve({ isOk: true, stdout: '', why: 'exit code 0' });
+  });
+  vi.spyOn(runner, 'tryCall').mockImplementation(({ name }) =>
+    Promise.resolve({
+      kind: 'answered',
+      value: name === READ_STATUS.name ? now() : { unit: 'active', member: after.members[1] },
+    }),
+  );
+  await checkWithout(runner, { ...CHECK, isOutdated: true }, () => Promise.resolve(now()));
+  expect(commands).toEqual([expect.stringContaining('switchover --leader n1 --candidate n2')]);
 });
 
 describe('leaving /sync', () => {
