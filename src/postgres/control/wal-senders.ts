@@ -59,6 +59,12 @@ export function endLogicalSenders(
   return () => cancel();
 }
 
+/** The processes that wait for a client's first message. They still have the postmaster's title. */
+export function unnamedClients(postmaster: PostmasterId): readonly PostmasterId[] {
+  const inherited = title(postmaster.pid);
+  return childrenOf(postmaster, (text) => text !== '' && text === inherited);
+}
+
 /**
  * Disconnects standbys while the shutdown waits for nothing else, so that a long checkpoint costs no healthy standby its
  * connection. That can also be before the checkpoint, which a sender with a full socket keeps from starting.
@@ -93,6 +99,13 @@ export class LateStandbys {
       this.#ended.add(sender);
       signal(sender.pid, 'SIGTERM');
     }
+  }
+
+  /** A standby reconnects as soon as its stream ends, and the postmaster would stay for a TLS handshake only to reject it. */
+  endReconnections(): void {
+    const { physical } = this.#senders;
+    if (physical.length === 0 || this.#ended.size > 0 || physical.some(isAlive)) return;
+    for (const { pid } of unnamedClients(this.#postmaster)) signal(pid, 'SIGTERM');
   }
 
   #late(waitedMs: number, nowMs: number): readonly WalSender[] {

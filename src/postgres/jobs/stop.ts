@@ -6,7 +6,7 @@ import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs, within } 
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { killServer, signal } from '../control/kill-server.ts';
 import { isOnlyArchiving } from '../wal/last-archiving.ts';
-import { endLogicalSenders, LateStandbys, NO_SENDERS, walSenders } from '../control/wal-senders.ts';
+import { endLogicalSenders, LateStandbys, NO_SENDERS, unnamedClients, walSenders } from '../control/wal-senders.ts';
 import { childrenOf, isAlive, isSameProcess, title } from '../../system/process-table.ts';
 import { checkpointUntilShort } from './checkpoint.ts';
 import { archiveEnd } from '../wal/archive-ready.ts';
@@ -140,7 +140,11 @@ async function endsOrIsLeft(
   job: Shutdown,
   patient: Deadline,
 ): Promise<boolean> {
-  const hasEnded = (): true | undefined => (isAlive(postmaster) ? undefined : true);
+  const hasEnded = (): true | undefined => {
+    if (!isAlive(postmaster)) return true;
+    if (job.leavesArchiver === true) job.late?.endReconnections();
+    return undefined;
+  };
   const work = new CheckpointWork(patient.clock, postmaster);
   let silent: readonly PostmasterId[] = [];
   while (!isOver(patient) && work.idleMs() < (job.patience?.idleMs ?? Infinity)) {
@@ -157,13 +161,12 @@ async function endsOrIsLeft(
 }
 
 /**
- * Returns the processes that wait for a client's first message, and ends those that already did `before`. They still
- * have the postmaster's title. If such a client connected while the server was starting or stopping, PostgreSQL 17 and
+ * Returns the processes that wait for a client's first message, and ends those that already did `before`.
+ * If such a client connected while the server was starting or stopping, PostgreSQL 17 and
  * older would wait for it until `authentication_timeout`.
  */
 function endSilentClients(postmaster: PostmasterId, before: readonly PostmasterId[]): readonly PostmasterId[] {
-  const inherited = title(postmaster.pid);
-  const silent = childrenOf(postmaster, (text) => text !== '' && text === inherited);
+  const silent = unnamedClients(postmaster);
   for (const child of silent) if (before.some((each) => isSameProcess(each, child))) signal(child.pid, 'SIGTERM');
   return silent;
 }

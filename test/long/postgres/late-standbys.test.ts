@@ -42,6 +42,7 @@ async function stopCleanly(awaits: AwaitedStandbys): Promise<bigint> {
     kind: 'stop',
     mode: 'fast',
     checkpointFirst: false,
+    leavesArchiver: true,
     awaits,
     why: 'test',
   });

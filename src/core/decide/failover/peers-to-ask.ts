@@ -32,9 +32,17 @@ export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[]
 /** Only one standby can or should take over, so the answers would change nothing. They are requested if that does not happen soon. */
 function isSuccessorKnown(ctx: Context): boolean {
   const { view, mem } = ctx;
+  if (mem.suspicion !== undefined || !allowsHandover(ctx)) return false;
+  // The successor has just acquired the lock, and a request would only delay its promotion.
+  if (isJustElected(ctx)) return true;
   const isOne = view?.sync.value.voters.length === 1 || isSwitchingOver(ctx);
-  if (!isOne || mem.suspicion !== undefined || !allowsHandover(ctx)) return false;
+  if (!isOne) return false;
   return deferralMs(ctx, isHandedOver(ctx) ? mem.candidateSinceMs : mem.notStreamingSinceMs) > 0;
+}
+
+function isJustElected(ctx: Context): boolean {
+  const role = ctx.leader && memberOf(ctx, ctx.leader.name)?.data.role;
+  return (role === 'replica' || role === 'promoted') && deferralMs(ctx, ctx.mem.termSeen?.sinceMs) > 0;
 }
 
 function isSwitchingOver({ view }: Context): boolean {
