@@ -1,5 +1,5 @@
 // The adapter's side of the collation gate. It makes the real decisions, on catalogs that all servers share.
-import { gateStep } from '../../src/core/model/collation-gate.ts';
+import { type GateState, gateStep } from '../../src/core/model/collation-gate.ts';
 import { type CollationContext, type CollationMemory, judgeCollations } from '../../src/core/model/collations.ts';
 import type { LocalFitness } from '../../src/core/model/fitness.ts';
 import type { HostCollations, PgHost, PgServer } from './world.ts';
@@ -47,7 +47,6 @@ export class SimGate implements HostCollations {
     const { server } = this.host;
     if (server?.phase === 'up') this.judge(server);
     const { needsReindex = false, hasNewLibrary = false } = this.memory ?? {};
-    const standby = this.context.ownTerm === undefined ? 'standby' : 'elected';
     return {
       missingVolumes: [],
       isCheckingVolumes: false,
@@ -55,12 +54,17 @@ export class SimGate implements HostCollations {
       concerns: needsReindex ? [{ kind: 'reindex', detail: 'one index' }] : [],
       sortLibraries: server !== undefined && server === this.serving ? { c: this.library } : undefined,
       gate: gateStep({
-        role: server?.role === 'primary' ? 'primary' : standby,
+        role: this.role(),
         needsReindex,
         isUncertain: hasNewLibrary && !needsReindex && this.survey.atMs < this.checkDueMs,
         areWorkersStopped: this.areWorkersStopped,
       }),
     };
+  }
+
+  private role(): GateState['role'] {
+    if (this.host.server?.role === 'primary') return 'primary';
+    return this.context.ownTerm === undefined ? 'standby' : 'elected';
   }
 
   private judge(server: PgServer): void {

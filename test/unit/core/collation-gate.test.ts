@@ -61,6 +61,15 @@ ruleTable([
   },
 ]);
 
+test('the lease is renewed through a long replay after the restart, but not if it stalls', () => {
+  const obs = { ...leading(elected(false)), lease: { ...held(), takenMs: NOW_MS - 600_000 } };
+  const verdict = (lsn: number): string => {
+    const progress = { receivedLsn: at(lsn), replayedLsn: at(lsn), atMs: NOW_MS - 600_000 };
+    return decide(obs, memory({ ...RESTARTED, progress })).plan.verdict.kind;
+  };
+  expect([verdict(500), verdict(1000)]).toEqual(['renew', 'withhold']);
+});
+
 test('a restart that was refused is not repeated at once', () => {
   const mem = memory({ ...SERVING, gateRestart: { step: 'startWorkers', atMs: NOW_MS - 1000 } });
   expect(decide(leading(primary(), 'startWorkers'), mem).rule).not.toBe('T67');

@@ -51,12 +51,20 @@ function isKeyGone({ held, view, leader }: Context): boolean {
   return leader?.term !== held.term;
 }
 
+/** Rule L37 has restarted the standby, which replays its WAL before the promotion begins. */
+function isRestartedWinner({ mem: { electedWith }, held }: Context): boolean {
+  return electedWith !== undefined && electedWith.term === held?.term;
+}
+
 function whileStandby(ctx: Context, takenMs: number): LeaseVerdict {
   const isPromoting = ctx.obs.job?.job.kind === 'promote';
   if (ctx.config.standbyCluster !== undefined && !isPromoting) return RENEW;
   const bound = Math.max(LIMITS.takeUpMs, ctx.config.primaryStartTimeoutMs);
   // A server that is being promoted receives no more WAL, so its replay is finite.
-  const sinceMs = Math.max(takenMs, (isPromoting ? ctx.mem.progress?.atMs : ctx.mem.standbyLedMs) ?? 0);
+  const sinceMs = Math.max(
+    takenMs,
+    (isPromoting || isRestartedWinner(ctx) ? ctx.mem.progress?.atMs : ctx.mem.standbyLedMs) ?? 0,
+  );
   return ctx.nowMs - sinceMs <= bound ? RENEW : withhold('PostgreSQL was not promoted in time');
 }
 
