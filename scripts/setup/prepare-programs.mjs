@@ -33,6 +33,13 @@ function obstacle(mode, installer, saysYes) {
   return `There is no terminal to ask for permission. To install them with sudo, ${retry}.`;
 }
 
+function runAsRoot(installer, log) {
+  const sudo = hasTerminal() ? ['sudo'] : ['sudo', '--non-interactive'];
+  const [command, ...args] = isRoot() ? installer : [...sudo, ...installer];
+  const { status } = deafToInterrupts(() => spawnSync(command, args, { stdio: ['inherit', log.open(), 'inherit'] }));
+  return status;
+}
+
 /** An optional program is installed together with a required one, or with --yes, so it never causes a question by itself. */
 export async function preparePrograms(mode, { saysYes, log }) {
   const missing = missingPrograms(mode);
@@ -44,9 +51,6 @@ export async function preparePrograms(mode, { saysYes, log }) {
   console.error(listOf(missing));
   if (advice !== undefined) throw new SetupError(advice);
   if (!saysYes && hasTerminal() && !(await agrees())) throw new SetupError('Nothing was installed.');
-
-  const sudo = hasTerminal() ? ['sudo'] : ['sudo', '--non-interactive'];
-  const [command, ...args] = isRoot() ? installer : [...sudo, ...installer];
-  const { status } = deafToInterrupts(() => spawnSync(command, args, { stdio: ['inherit', log.open(), 'inherit'] }));
+  const status = runAsRoot(installer, log);
   if (status !== 0 || missingPrograms(mode).length > 0) throw log.failure('The installation');
 }
