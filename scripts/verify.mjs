@@ -32,14 +32,16 @@ const plans = {
   test: [...check, [onBuild(vitest('real servers', '--project', 'integration', '--maxWorkers=3', ...ESSENTIALS))]],
   all: [
     ...check,
-    [onBuild(project('process')), simulation('seeds')],
-    [script('dead-code'), project('launch'), project('contract')],
+    [onBuild(project('process', '--maxWorkers=2')), simulation('seeds')],
+    [script('dead-code'), onBuild(project('launch', '--maxWorkers=2')), onBuild(project('contract'))],
     [onBuild(project('integration', '--maxWorkers=3'))],
   ],
 };
 
 /** Returns the exit code. With --plain-total in `args`, the last line does not count the skipped tests. */
 export async function verify(plan, args) {
+  // No test here downloads anything, and with this variable each of their many Node.js processes would first parse every CA.
+  delete process.env.NODE_EXTRA_CA_CERTS;
   const start = startOfRun();
   const startedMs = performance.now();
   const deadlineMs = startedMs + RUN_MS_MAX;

@@ -1,4 +1,4 @@
-// The restarts around a rebuild of the indexes, and what an operator is told when it blocks a failover.
+// The restarts around a rebuild of the indexes, and what is reported when it blocks a failover.
 import { expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { whyNoPrimary } from '../../../src/core/explain/no-primary.ts';

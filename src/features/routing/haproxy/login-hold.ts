@@ -11,7 +11,7 @@ export type LoginOrder = 'hold' | 'release' | undefined;
 export class LoginHold {
   #held: { readonly id: string; readonly term: number; readonly sinceMs: number } | undefined;
 
-  /** The request for which logins were told to wait. */
+  /** The request for which logins are waiting. */
   get id(): string | undefined {
     return this.#held?.id;
   }
