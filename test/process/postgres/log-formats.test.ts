@@ -2,7 +2,6 @@ import { appendFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { DEBIAN_BIN_DIR, DEBIAN_MAJOR } from '../../../src/local/cluster/product.ts';
 import { TroubleReader } from '../../../src/postgres/diagnosis/server-trouble.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { realClock } from '../../support/real-clock.ts';
@@ -14,7 +13,7 @@ const STAMP = '2026-11-26 04:10:00.123 UTC';
 async function follow(format: string) {
   const dir = mkdtempSync(join(tmpdir(), 'kornak-log-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const binaries = { dir: DEBIAN_BIN_DIR, majorVersion: DEBIAN_MAJOR };
+  const binaries = { dir: '/usr/lib/postgresql/15/bin', majorVersion: 15 };
   const reader = new TroubleReader({ stateDir: dir, dataDir: dir }, () => binaries);
   const log = (text: string, file = 'first.log') => {
     writeFileSync(join(dir, 'current_logfiles'), `${format} ${file}\n`);
@@ -42,7 +41,7 @@ test.each([`ERROR:  ${REMOVED}`, `LOG:  statement: select '${REMOVED}'`, `STATEM
   },
 );
 
-test.skipIf(!existsSync(`/usr/share/locale/de/LC_MESSAGES/postgres-${DEBIAN_MAJOR}.mo`)).each([
+test.skipIf(!existsSync('/usr/share/locale/de/LC_MESSAGES/postgres-15.mo')).each([
   [
     'walRemoved',
     'FATAL:  konnte keine Daten vom WAL-Stream empfangen: FEHLER:  das angeforderte WAL-Segment 000000010000000000000003 wurde schon entfernt',
