@@ -76,7 +76,7 @@ test('a second start installs and builds nothing', () => {
 
 test('a changed source is rebuilt without reinstalling', () => {
   start([]);
-  scratch.write('src/demo/main.ts', '', new Date(Date.now() + 60_000));
+  scratch.write('dist/.built', '', new Date('2025-01-01T12:00:00Z'));
   expect(npmCommand()).toBe('run');
 });
 
