@@ -158,7 +158,7 @@ export async function shopCluster(options: ShopClusterOptions = {}): Promise<Tes
   const postgresql = { use_pg_rewind: true, parameters: realisticParameters(version) };
   const cluster = await ownCluster({
     members: ['a', 'b'],
-    seed: version === 15,
+    seed: version === DEBIAN_MAJOR,
     ...(disks !== undefined && { command: ownDisks(disks, rest.members ?? ['a', 'b']) }),
     ...rest,
     dcs: { kornak: LONG_LEASE, postgresql, ...dcs },
