@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import type { Query } from '../../src/features/feature.ts';
 import { bootstrapWithBackups } from '../../lab/backup/repository.ts';
 import type { Settings } from '../../lab/cluster/member-config.ts';
+import { DEBIAN_MAJOR } from '../../src/local/cluster/product.ts';
 import { useSmallSegments } from './backups.ts';
 import { LONG_LEASE, ownCluster } from './cluster-fixtures.ts';
 import { type ClusterOptions, kornakCommand, type TestCluster, until } from './kornak-cluster.ts';
@@ -76,7 +77,7 @@ export function extensionsOf(version: number): readonly string[] {
 }
 
 /** The server needs these. In a cluster, they belong in `postgresql.parameters` of the dynamic configuration. */
-export function realisticParameters(version = 15): Readonly<Record<string, string>> {
+export function realisticParameters(version = DEBIAN_MAJOR): Readonly<Record<string, string>> {
   const extensions = extensionsOf(version);
   return {
     shared_preload_libraries: extensions.join(','),
@@ -99,7 +100,7 @@ export function inShop({ target }: Server, statement: string, database = SHOP): 
 }
 
 /** Another server, which publishes its table `prices` until the current test ends. */
-export async function startPublisher(version = 15): Promise<LoneServer> {
+export async function startPublisher(version = DEBIAN_MAJOR): Promise<LoneServer> {
   const publisher = await LoneServer.start(version, undefined, { wal_level: 'logical', archive_mode: 'off' });
   await publisher.sql('create table prices (id int primary key); insert into prices select generate_series(1, 10)');
   await publisher.sql('create publication prices for table prices');
@@ -137,7 +138,7 @@ export async function addTablespace(server: Server, dir: string): Promise<void> 
 }
 
 /** A lone server with the database `shop`. */
-export async function startLoneShop(version = 15, publisher?: LoneServer): Promise<LoneServer> {
+export async function startLoneShop(version = DEBIAN_MAJOR, publisher?: LoneServer): Promise<LoneServer> {
   const server = await LoneServer.start(version, undefined, realisticParameters(version));
   await createShop(server, publisher);
   return server;
@@ -154,7 +155,7 @@ export interface ShopClusterOptions extends ClusterOptions {
 
 /** A cluster with backups and the parameters for `createShop`. No agent is running yet. */
 export async function shopCluster(options: ShopClusterOptions = {}): Promise<TestCluster> {
-  const { version = 15, pgBackRest: program = 'pgbackrest', backup, disks, dcs, ...rest } = options;
+  const { version = DEBIAN_MAJOR, pgBackRest: program = 'pgbackrest', backup, disks, dcs, ...rest } = options;
   const postgresql = { use_pg_rewind: true, parameters: realisticParameters(version) };
   const cluster = await ownCluster({
     members: ['a', 'b'],
