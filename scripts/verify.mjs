@@ -23,8 +23,8 @@ const check = [
     simulation('sim'),
   ],
 ];
-/** What `npm test` runs on real servers. These files need neither root nor namespaces. */
-const ESSENTIALS = ['cluster/failover', 'routing/proxies', 'backup/backup', 'restore/restore'].map(
+/** What `npm test` runs on real servers, without root or namespaces. The first has a switchover and a failover under writes. */
+const ESSENTIALS = ['routing/proxies', 'backup/backup', 'restore/restore'].map(
   (name) => `test/integration/${name}.test.ts`,
 );
 const plans = {
