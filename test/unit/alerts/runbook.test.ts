@@ -35,7 +35,7 @@ test("Debian's layout works with and without /usr/share/doc", async () => {
   await expect(runbookText('failover', root)).rejects.toMatchObject({
     problem: { code: ALERTS_ERRORS.runbookUnreadable.code },
   });
-  cpSync('docs/operate/alerts.md', join(root, 'docs/operate/alerts.md'));
+  cpSync('docs/operate/runbook.md', join(root, 'docs/operate/runbook.md'));
   expect(await runbookText('failover', root)).toContain('see What can be lost.');
   cpSync('docs/explain', join(usr, 'share/doc/kornak/docs/explain'), { recursive: true });
   expect(await runbookText('failover', root)).toContain(join(usr, 'share/doc/kornak/docs/explain/what-can-be-lost.md'));

@@ -12,7 +12,7 @@ const PAGE_DIRECTORIES = ['docs/operate', '../../share/doc/kornak/docs/operate']
 
 /** Every entry if `alert` is undefined. Throws Refusal if there is no such entry. */
 export async function runbookText(alert: string | undefined, root = packageRoot()): Promise<string> {
-  const path = join(root, PAGE_DIRECTORIES[0], 'alerts.md');
+  const path = join(root, PAGE_DIRECTORIES[0], 'runbook.md');
   const page = await readFile(path, 'utf8').catch((error: unknown) => {
     throw new Refusal(ALERTS_ERRORS.runbookUnreadable({ detail: error instanceof Error ? error.message : path }));
   });
@@ -33,8 +33,7 @@ function spellingsOf(name: string): readonly string[] {
 }
 
 function entriesOf(page: string): readonly { readonly name: string; readonly body: string }[] {
-  const runbook = page.split(/^## /m).find((section) => section.startsWith('Runbook\n')) ?? '';
-  return runbook
+  return page
     .split(/^### /m)
     .slice(1)
     .map((entry) => {
