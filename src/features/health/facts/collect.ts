@@ -12,6 +12,7 @@ import type { MemberFacts } from './member-facts.ts';
 import { postgresFacts } from './postgres-facts.ts';
 import { outdatedPrograms } from './programs.ts';
 import { unsafeSubscriptions } from './subscriptions.ts';
+import { CURRENT_TRENDS } from './trends.ts';
 import { updateFacts } from './updates.ts';
 import { workloadFacts } from './workload.ts';
 
@@ -58,6 +59,7 @@ export async function collectMemberFacts(member: LocalMember): Promise<MemberFac
     crashes,
     ...server,
     ...imports,
+    trends: CURRENT_TRENDS.get(member),
   };
 }
 

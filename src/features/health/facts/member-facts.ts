@@ -5,6 +5,7 @@ import { IMPORT_STATUS } from '../../import/api.ts';
 import { COLLATION_FACTS } from './collations.ts';
 import { OUTDATED_PROGRAM } from './programs.ts';
 import { SUBSCRIPTION } from './subscriptions.ts';
+import { TRENDS } from './trends.ts';
 import { UPDATE_FACTS } from './updates.ts';
 import { WORKLOAD_FACTS } from './workload.ts';
 
@@ -156,6 +157,8 @@ export const MEMBER_FACTS = z
     crashes: z.array(CRASH).optional(),
     /** Absent without `postgres.has_imports`, and until their sources have been read. */
     imports: z.array(IMPORT_STATUS).optional(),
+    /** Absent while the load history is off, and in Kornak 0.6. */
+    trends: TRENDS.optional(),
     /** Why `workload` or `collations` is absent although PostgreSQL answered. */
     query_errors: z.array(z.string()).optional(),
     /** The alerts have taken `workload` from the previous reading. */

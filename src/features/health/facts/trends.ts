@@ -1,0 +1,42 @@
+// What a member's load history says about the recent past. The history feature runs in the same process, and provides it from memory.
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
+import type { LocalMember } from '../../feature.ts';
+
+export const GROWTH = z
+  .object({
+    /** The time between the first and the last measurement. */
+    observed_ms: z.number(),
+    disks: z.array(
+      z.object({
+        path: z.string(),
+        total_bytes: z.number(),
+        free_bytes: z.number(),
+        /** Null until there are enough days, and 0 without steady growth. */
+        bytes_per_day: z.number().nullable(),
+        full_at_ms: z.number().nullable(),
+      }),
+    ),
+    /** The tables that have grown most in `observed_ms`. */
+    tables: z.array(z.object({ database: z.string(), table: z.string(), bytes: z.number(), grown_bytes: z.number() })),
+  })
+  .meta({ id: 'Growth' });
+export type Growth = Shape<typeof GROWTH>;
+
+export const TRENDS = z.object({
+  /** The machine's averages for each of the last 15 minutes, oldest first. There are fewer after a start. */
+  minutes: z.array(
+    z.object({
+      cpu_percent: z.number().optional(),
+      memory_percent: z.number().optional(),
+      /** Active sessions that waited for nothing but a core. */
+      cpu_sessions: z.number().optional(),
+    }),
+  ),
+  cores: z.number(),
+  growth: GROWTH.optional(),
+});
+export type Trends = Shape<typeof TRENDS>;
+
+/** It has no entry while the history is off. */
+export const CURRENT_TRENDS = new WeakMap<LocalMember, Trends>();
