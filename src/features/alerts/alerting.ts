@@ -79,7 +79,7 @@ export class Alerting {
 
   /** Nothing is about to fire, to resolve or to be sent. */
   get isCalm(): boolean {
-    const isIdle = this.outboxes.every((outbox) => outbox.status().queued === 0);
+    const isIdle = this.outboxes.every((outbox) => outbox.isIdle);
     return this.#observer.hasPrimary && this.#pending.length === 0 && isIdle;
   }
 
@@ -237,6 +237,7 @@ export class Alerting {
       update: (ledger) => this.#store(ledger),
       sender: () => this.sender,
       findings: () => [...this.findings, ...this.peers.reports.flatMap(({ findings }) => findings)],
+      delayMs: () => this.context.settings().delayMs,
       position: (channelId) => this.peers.positionFor(channelId),
     };
   }

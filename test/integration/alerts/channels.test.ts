@@ -152,6 +152,16 @@ describe('SMTP', () => {
     expect(mail?.body).toContain(SHOWN);
   });
 
+  test('the mails of an incident form a thread', async () => {
+    const smtp = await closing(startSmtpReceiver());
+    const conversation = { id: 'first', subject: '', lines: [] };
+    await send({ smtp: smtpSettings(smtp) }, { ...NOTIFICATION, status: 'resolved', conversation });
+    expect(smtp.mails[0]?.headers).toMatchObject({
+      'in-reply-to': '<abc.firing@kornak>',
+      references: '<first.firing@kornak> <abc.firing@kornak>',
+    });
+  });
+
   test('the server is greeted with a qualified name, or with helo', async () => {
     const names: string[] = [];
     const onMailFrom = (_: unknown, session: { hostNameAppearsAs: string }, done: () => void) => {

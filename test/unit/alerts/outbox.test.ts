@@ -45,6 +45,7 @@ function setUp(incidents: readonly Incident[], position = 0) {
       update: (changed) => void (world.ledger = changed),
       sender: () => ({ scope: 'main', name: 'a', runbookUrl: '' }),
       findings: () => [],
+      delayMs: () => 0,
       position: () => position,
     },
   );

@@ -41,6 +41,11 @@ export function channelOf(settings: ChannelSettings, clock: Clock): Channel {
   };
 }
 
+/** People get the alerts of an incident together. A program gets each one. */
+export function isForPeople({ type }: Channel): boolean {
+  return type !== 'webhook' && type !== 'command';
+}
+
 function transportOf({ type, target, timeoutMs }: ChannelSettings, clock: Clock): Transport {
   if (type === 'webhook') return webhook(target);
   if (type === 'slack') return slack(target);

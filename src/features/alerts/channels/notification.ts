@@ -30,6 +30,8 @@ export interface Notification {
   readonly sent_by: string;
   /** Only in a reminder: the open alerts, the most urgent first. */
   readonly alerts?: readonly Notification[];
+  /** Only on a channel for people: the incident's first alert, and what its other alerts add to the subject and the text. */
+  readonly conversation?: { readonly id: string; readonly subject: string; readonly lines: readonly string[] };
 }
 
 export interface Sender {
@@ -124,9 +126,9 @@ export function testNotification(id: string, at: string, { scope, name, runbookU
 
 /** One line, such as `[CRITICAL] main: no primary`. */
 export function subjectOf(notification: Notification): string {
-  const { status, severity, cluster } = notification;
+  const { status, severity, cluster, conversation } = notification;
   const label = (status === 'firing' ? severity : status).toUpperCase();
-  return oneLine(`[${label}] ${cluster}: ${titleWithMember(notification)}`);
+  return oneLine(`[${label}] ${cluster}: ${titleWithMember(notification)}${conversation?.subject ?? ''}`);
 }
 
 function titleWithMember({ title, member }: Notification): string {
@@ -151,5 +153,6 @@ export function textOf(notification: Notification): string {
     end === null
       ? [...problemLines(notification), `Hint: ${hint}`, `Runbook: ${runbook}`]
       : [`Was: ${summary}`, `Since: ${start}`, `Status: resolved at ${end}`];
-  return [subjectOf(notification), ...body, `Alert ${id}, sent by ${sender}`].map(oneLine).join('\n');
+  const others = notification.conversation?.lines ?? [];
+  return [subjectOf(notification), ...body, ...others, `Alert ${id}, sent by ${sender}`].map(oneLine).join('\n');
 }

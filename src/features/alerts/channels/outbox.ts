@@ -4,12 +4,14 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { FailingChannel } from '../../health/facts/failing-channel.ts';
 import type { Finding } from '../../health/verdict.ts';
+import { type Digest, digestDueMs, digestsOf, isUrgent, withDigestSent } from '../ledger/conversations.ts';
 import { type Ledger, STAGE } from '../ledger/ledger.ts';
 import { type QueuedNotification, queueOf, withSent } from '../ledger/queue.ts';
 import { dueReminder, isOlderThanADay, type Reminder, wasReminded, withReminded } from '../ledger/reminders.ts';
 import type { ChannelStatus, TestResult } from '../status.ts';
 import { type Attempt, NO_ATTEMPTS, withAttempt } from './attempt.ts';
-import type { Channel } from './channel.ts';
+import { type Channel, isForPeople } from './channel.ts';
+import { digestNotification } from './digest.ts';
 import { type Notification, notificationOf, reminderNotification, type Sender } from './notification.ts';
 import { isActive, isOutage } from '../ledger/transitions.ts';
 
@@ -21,11 +23,21 @@ export interface OutboxParts {
   readonly sender: () => Sender;
   /** What the members see now. */
   readonly findings: () => readonly Finding[];
+  /** The alerts' `delay`. */
+  readonly delayMs: () => number;
   /** The number of reachable members that get the chance to send on this channel before this one. */
   readonly position: (channelId: string) => number;
 }
 
-type Message = QueuedNotification | Reminder;
+type Item = QueuedNotification | Reminder;
+type Message = Item | Digest;
+
+interface Scheduled {
+  readonly message: Message;
+  /** Those of its items. */
+  readonly entries: readonly Entry[];
+  readonly dueMs: number;
+}
 
 /** The failed attempts since any member last delivered a notification. */
 interface Failures {
@@ -44,6 +56,8 @@ interface Entry {
 
 /** Each member waits this much longer than the one before it, and sends only what is still queued by then. */
 const TURN_MS = 2_000;
+/** The same for a message that is in no hurry. Members may have learned of its alerts seconds apart. */
+const SLOW_TURN_MS = 10_000;
 const TURNS_MAX = 3;
 const RETRY_FIRST_MS = 1_000;
 const RETRY_MAX_MS = 30_000;
@@ -67,7 +81,12 @@ export class Outbox {
   }
 
   get hasDue(): boolean {
-    return this.#due().some(([notification]) => this.#hasRoomFor(notification));
+    return this.#due().some(({ message }) => this.#hasRoomFor(message));
+  }
+
+  /** Nothing is queued, except for messages that are in no hurry. */
+  get isIdle(): boolean {
+    return this.#sending === 0 && this.#schedule().every(({ message }) => canWait(message));
   }
 
   /** See `Subscriber`. */
@@ -86,8 +105,7 @@ export class Outbox {
 
   /** Starts the attempts that are due, without waiting for them. */
   flush(): void {
-    for (const [notification, entry] of this.#due())
-      if (this.#hasRoomFor(notification)) void this.#send(notification, entry);
+    for (const { message, entries } of this.#due()) if (this.#hasRoomFor(message)) void this.#send(message, entries);
   }
 
   async test(notification: Notification): Promise<TestResult> {
@@ -105,37 +123,49 @@ export class Outbox {
 
   /** A backlog on a slow receiver must not hold up the most urgent alert. */
   #hasRoomFor(message: Message): boolean {
-    return (
-      this.#sending < (message.status !== 'reminder' && isOutage(message.incident) ? 2 * SENDING_MAX : SENDING_MAX)
-    );
+    return this.#sending < (newsOf(message).some(({ incident }) => isOutage(incident)) ? 2 * SENDING_MAX : SENDING_MAX);
   }
 
   get #wallMs(): number {
     return Date.parse(this.#parts.clock.wallAt());
   }
 
-  #queue(): readonly Message[] {
+  #queue(): readonly Item[] {
     const [ledger, nowMs] = [this.#parts.ledger(), this.#wallMs];
     const reminder = dueReminder(ledger, this.channel, nowMs);
     return [...queueOf(ledger, this.channel.id, nowMs), ...(reminder === undefined ? [] : [reminder])];
   }
 
-  #due(): readonly (readonly [Message, Entry])[] {
-    const { clock, position } = this.#parts;
-    const nowMs = clock.bootMs();
-    const queue = new Map(
-      this.#queue().map((each) => [
-        each.status === 'reminder' ? REMINDER_KEY : `${each.incident.id}/${each.status}`,
-        each,
-      ]),
-    );
-    for (const key of this.#entries.keys()) if (!queue.has(key)) this.#forget(key);
-    return [...queue].flatMap(([key, notification]) => {
-      const entry = this.#entries.get(key) ?? { queuedMs: nowMs, failures: 0, retryAtMs: 0, isSending: false };
-      this.#entries.set(key, entry);
-      const turnMs = entry.queuedMs + TURN_MS * Math.min(position(this.channel.id), TURNS_MAX);
-      return entry.isSending || nowMs < Math.max(turnMs, entry.retryAtMs) ? [] : [[notification, entry] as const];
+  #due(): readonly Scheduled[] {
+    return this.#schedule().filter(({ dueMs }) => dueMs <= this.#parts.clock.bootMs());
+  }
+
+  /** The messages for the queued items that are not being sent. */
+  #schedule(): readonly Scheduled[] {
+    const [{ position, delayMs }, { id }, queue] = [this.#parts, this.channel, this.#queue()];
+    const keys = new Set(queue.map(keyOf));
+    for (const key of this.#entries.keys()) if (!keys.has(key)) this.#forget(key);
+    const queuedMs = (item: Item): number => this.#entryOf(item).queuedMs;
+    return this.#messagesFor(queue.filter((item) => !this.#entryOf(item).isSending)).map((message) => {
+      const entries = (message.status === 'digest' ? message.news : [message]).map((item) => this.#entryOf(item));
+      const readyMs = message.status === 'digest' ? digestDueMs(message, id, delayMs(), queuedMs) : queuedMs(message);
+      const turnMs = readyMs + (canWait(message) ? SLOW_TURN_MS : TURN_MS) * Math.min(position(id), TURNS_MAX);
+      return { message, entries, dueMs: Math.max(turnMs, Math.min(...entries.map(({ retryAtMs }) => retryAtMs))) };
     });
+  }
+
+  #messagesFor(items: readonly Item[]): readonly Message[] {
+    if (!isForPeople(this.channel)) return items;
+    const digests = digestsOf(this.#parts.ledger(), this.channel.id, items.flatMap(newsOf));
+    const messages = [...digests, ...items.filter(({ status }) => status === 'reminder')];
+    return messages.toSorted((a, b) => Number(canWait(a)) - Number(canWait(b)));
+  }
+
+  #entryOf(item: Item): Entry {
+    const queuedMs = this.#parts.clock.bootMs();
+    const entry = this.#entries.get(keyOf(item)) ?? { queuedMs, failures: 0, retryAtMs: 0, isSending: false };
+    this.#entries.set(keyOf(item), entry);
+    return entry;
   }
 
   /** The notification has left the queue: it was delivered by some member, or discarded. */
@@ -157,31 +187,38 @@ export class Outbox {
   #withDelivered(message: Message): Ledger {
     const [ledger, { id }, nowMs] = [this.#parts.ledger(), this.channel, this.#wallMs];
     if (message.status === 'reminder') return withReminded(ledger, id, nowMs);
-    const isLate = isActive(message.incident) && isOlderThanADay(message.incident, nowMs);
-    return withSent(isLate ? withReminded(ledger, id, nowMs) : ledger, message, id);
+    const isLate = newsOf(message).some(({ incident }) => isActive(incident) && isOlderThanADay(incident, nowMs));
+    const reminded = isLate ? withReminded(ledger, id, nowMs) : ledger;
+    return message.status === 'digest' ? withDigestSent(reminded, message, id) : withSent(reminded, message, id);
   }
 
-  async #send(message: Message, entry: Entry): Promise<void> {
-    const { clock, update, sender, findings } = this.#parts;
-    const notification =
-      message.status === 'reminder'
-        ? reminderNotification(message, findings(), sender())
-        : notificationOf(message, sender());
-    entry.isSending = true;
+  #notificationOf(message: Message): Notification {
+    const { sender, findings } = this.#parts;
+    if (message.status === 'reminder') return reminderNotification(message, findings(), sender());
+    if (message.status === 'digest') return digestNotification(message, findings(), sender());
+    return notificationOf(message, sender());
+  }
+
+  async #send(message: Message, entries: readonly Entry[]): Promise<void> {
+    const { clock, update } = this.#parts;
+    const notification = this.#notificationOf(message);
+    for (const entry of entries) entry.isSending = true;
     this.#sending += 1;
     const { isDelivered, error = '' } = this.#record(await this.channel.send(notification));
     this.#sending -= 1;
-    entry.isSending = false;
+    for (const entry of entries) entry.isSending = false;
     if (isDelivered) {
       update(this.#withDelivered(message));
       return;
     }
     // Another member may have delivered it during this attempt.
-    if (![...this.#entries.values()].includes(entry)) return;
+    if (![...this.#entries.values()].some((entry) => entries.includes(entry))) return;
     const earlier = this.#failures ?? { count: 0, firstMs: clock.bootMs(), since: clock.wallAt() };
     this.#failures = { ...earlier, count: earlier.count + 1, error };
-    entry.retryAtMs = clock.bootMs() + Math.min(RETRY_FIRST_MS * 2 ** entry.failures, RETRY_MAX_MS);
-    entry.failures += 1;
+    for (const entry of entries) {
+      entry.retryAtMs = clock.bootMs() + Math.min(RETRY_FIRST_MS * 2 ** entry.failures, RETRY_MAX_MS);
+      entry.failures += 1;
+    }
   }
 
   #record(result: Attempt): Attempt {
@@ -199,4 +236,17 @@ export class Outbox {
     }
     return result;
   }
+}
+
+function keyOf(item: Item): string {
+  return item.status === 'reminder' ? REMINDER_KEY : `${item.incident.id}/${item.status}`;
+}
+
+function newsOf(message: Message): readonly QueuedNotification[] {
+  if (message.status === 'reminder') return [];
+  return message.status === 'digest' ? message.news : [message];
+}
+
+function canWait(message: Message): boolean {
+  return message.status === 'digest' && !isUrgent(message);
 }

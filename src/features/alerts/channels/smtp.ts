@@ -29,6 +29,15 @@ export function greetingName(hostName: string, from: string): string {
   return names.find((name) => /\.[a-z]/.test(name) && !/^localhost\.|\.local(domain)?$/.test(name)) ?? hostName;
 }
 
+/** All mails of an incident refer to its first alert, so that a mail program can show them as one thread. */
+function threadOf({ id, status, conversation }: Notification) {
+  const messageId = `<${id}.${status}@kornak>`;
+  const earlier = new Set([...(conversation ? [conversation.id] : []), ...(status === 'resolved' ? [id] : [])]);
+  const references = [...earlier].map((each) => `<${each}.firing@kornak>`).filter((each) => each !== messageId);
+  const inReplyTo = references.at(-1);
+  return { messageId, ...(inReplyTo !== undefined && { inReplyTo, references }) };
+}
+
 /** Rejects if the message should be sent again. Returns a warning if some recipients were refused for good. */
 export async function sendMail(
   smtp: Smtp,
@@ -46,14 +55,12 @@ export async function sendMail(
     const auth = user === undefined ? {} : { auth: { user, pass: password?.reveal() ?? '' } };
     const name = smtp.helo ?? greetingName(hostname(), from);
     const transport = createTransport({ name, host, port, connection, tls, ...security, ...auth });
-    const { id, status } = notification;
     const { rejectedErrors = [] } = await transport.sendMail({
       from,
       to: [...to],
       subject: subjectOf(notification),
       text: `${textOf(notification)}\n`,
-      messageId: `<${id}.${status}@kornak>`,
-      ...(status === 'resolved' && { inReplyTo: `<${id}.firing@kornak>`, references: `<${id}.firing@kornak>` }),
+      ...threadOf(notification),
       headers: { 'Auto-Submitted': 'auto-generated' },
     });
     if (rejectedErrors.length === 0) return undefined;

@@ -1,0 +1,71 @@
+// The text of a message about several alerts. The most urgent one is given in full, and each other one gets a line.
+import { CONDITIONS } from '../../health/catalog.ts';
+import { byCause, type Finding, keyOf } from '../../health/verdict.ts';
+import { type Digest, isCritical, isEvent, isOpen } from '../ledger/conversations.ts';
+import type { Incident } from '../ledger/ledger.ts';
+import { isActive, plainSummary } from '../ledger/transitions.ts';
+import { headingOf, type Notification, notificationOf, type Sender } from './notification.ts';
+
+/** These keep a message within Telegram's 4096 characters. */
+const LINES_LENGTH_MAX = 2_000;
+const STILL_OPEN_LENGTH_MAX = 300;
+
+/** `findings` say which alert explains another. */
+export function digestNotification(
+  { news, incidents }: Digest,
+  findings: readonly Finding[],
+  sender: Sender,
+): Notification {
+  const all = news.map(({ incident }) => ({
+    ...incident,
+    causes: findings.find((each) => keyOf(each) === keyOf(incident))?.causes,
+  }));
+  const groups = byCause(all.filter(isActive));
+  const active = groups.flatMap(({ cause, consequences }) => [cause, ...consequences]);
+  const ended = all.filter((each) => !isActive(each));
+  // The causes of an alert that has ended are no longer known, but a lost member is the usual one.
+  const mainEnded = ended.find((each) => isCritical(each) || each.alert === 'member_down') ?? ended[0];
+  // A new problem must not be hidden below the subject "resolved".
+  const lead =
+    active.find(({ alert }) => CONDITIONS[alert].severity !== 'info') ?? mainEnded ?? active[0] ?? news[0].incident;
+  const consequences = groups.find(({ cause }) => cause === lead)?.consequences ?? [];
+  const unrelated = active.filter((each) => !consequences.includes(each));
+  const section = (heading: string, items: readonly Incident[]): readonly string[] => {
+    const lines = items
+      .filter((each) => each !== lead)
+      .map((each) => plainSummary(lineOf(each), Math.floor(LINES_LENGTH_MAX / all.length)));
+    return lines.length === 0 ? [] : [heading, ...lines];
+  };
+  const earlier = incidents.filter((each) => isOpen(each) && !all.some(({ id }) => id === each.id)).map(nameOf);
+  const lines = [
+    ...section('Consequences:', consequences),
+    ...section('Also open:', unrelated.filter(isOpen)),
+    ...section('Events:', unrelated.filter(isEvent)),
+    ...section('Resolved:', ended),
+    ...(earlier.length === 0 ? [] : [plainSummary(`Still open: ${earlier.join(', ')}`, STILL_OPEN_LENGTH_MAX)]),
+  ];
+  return {
+    ...notificationOf({ incident: lead, status: isActive(lead) ? 'firing' : 'resolved' }, sender),
+    conversation: { id: (incidents[0] ?? lead).id, subject: subjectEnd(lead, all, incidents), lines },
+  };
+}
+
+/** The name is the one that the runbook and silences use. */
+function nameOf({ alert, member }: Incident): string {
+  return member === '' ? alert : `${alert} (${member})`;
+}
+
+function lineOf(incident: Incident): string {
+  const { alert, summary } = incident;
+  return `- ${CONDITIONS[alert].severity.toUpperCase()} ${nameOf(incident)}${isActive(incident) ? '' : ', was'}: ${summary}`;
+}
+
+/** A phone shows only the subject, so that says whether the worst is over, and whether anything is left. */
+function subjectEnd(lead: Incident, news: readonly Incident[], incidents: readonly Incident[]): string {
+  const others = news.filter((each) => isActive(each) === isActive(lead)).length - 1;
+  const more = others === 0 ? '' : `, and ${others} more`;
+  const open = incidents.filter(isOpen);
+  if (!isActive(lead)) return open.length === 0 ? more : `${more}; ${open.length} still open`;
+  const over = open.some(isCritical) ? undefined : news.find((each) => !isActive(each) && isCritical(each));
+  return over === undefined ? more : `${more}; resolved: ${headingOf(over).title}`;
+}
