@@ -22,6 +22,8 @@ import { reasonOf } from '../postgres/job-failure.ts';
 import { LocalServer } from '../postgres/local-server.ts';
 import type { PostgresOptions } from '../postgres/options.ts';
 import { ServedAddress } from '../postgres/control/served-address.ts';
+import { MemoryLimiter } from '../postgres/control/memory-limiter.ts';
+import { localPlace } from '../postgres/sql/sql-places.ts';
 import { CrashWatch } from '../postgres/crashes/crash-watch.ts';
 import { createRuntime, type Runtime } from '../runtime/runtime.ts';
 import { AuditTrail } from '../store/audit-trail.ts';
@@ -138,7 +140,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   return {
     runtime,
     async start(isOver) {
-      void crashes.run(isOver);
+      watchServer(crashes, new MemoryLimiter({ ...around, place: () => localPlace(postgres) }), runtimeApi, isOver);
       const { found, isAwaited } = await checkBeforeStart(initial, ports, isOver);
       await gate.begin(found, isAwaited);
       if (isOver()) return;
@@ -160,6 +162,16 @@ export function compose(initial: InitialState, owner: Owner): Agent {
       for (const part of [ports.postgres, ports.guard, store]) part.close();
     },
   };
+}
+
+function watchServer(crashes: CrashWatch, limiter: MemoryLimiter, runtimeApi: RuntimeApi, isOver: () => boolean): void {
+  const server = () => {
+    const { observation, config } = runtimeApi.snapshot() ?? {};
+    const { postmaster, sql } = observation?.postgres ?? {};
+    return { postmaster, isAnswering: sql?.kind === 'seen', limit: config?.sessionMemoryLimit };
+  };
+  void crashes.run(() => server().postmaster, isOver);
+  void limiter.run(server, isOver);
 }
 
 /** If the guard was faster than the agent, only the loss of the lease is reported. */

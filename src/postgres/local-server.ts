@@ -123,7 +123,8 @@ export class LocalServer implements Postgres {
     this.#checksums = new ChecksumWatch(options);
     const isWatched = options.diskProgram !== undefined;
     const postmasterNow = (): PostmasterId | undefined => this.#postmaster.find();
-    this.#probe = isWatched ? new ServerProbe(options.clock, localPlace(options), postmasterNow) : undefined;
+    const standing = (postmaster: PostmasterId): Sql => this.#reader.sql(postmaster);
+    this.#probe = isWatched ? new ServerProbe(options.clock, localPlace(options), postmasterNow, standing) : undefined;
     const state = (): DisksState => this.#disksState(postmasterNow());
     this.#disks = new Disks(options, state, (what) => this.#notify(what));
     this.#fitness = new FitnessChecks(options, this.#disks, this.#installation, (what) => this.#notify(what));

@@ -57,16 +57,18 @@ export function isSameProcess(one: PostmasterId | undefined, other: PostmasterId
 /** The running children whose title matches. */
 export function childrenOf(parent: PostmasterId, fits: (title: string) => boolean): readonly ProcessStat[] {
   const isChild = (found: ProcessStat): boolean => found.parentPid === parent.pid && isRunning(found);
-  const among =
-    listedChildren(parent) ??
-    allProcesses()
-      .filter(isChild)
-      .map(({ pid }) => pid);
-  return among
+  return childPids(parent)
     .filter((pid) => fits(title(pid)))
     .map((pid) => readProcess(pid))
     .filter((found) => found !== undefined)
     .filter(isChild);
+}
+
+/** It may include children that have just exited. */
+export function childPids(parent: PostmasterId): readonly number[] {
+  return (
+    listedChildren(parent) ?? allProcesses().flatMap(({ pid, parentPid }) => (parentPid === parent.pid ? [pid] : []))
+  );
 }
 
 /**
@@ -180,6 +182,13 @@ export function hasPidfdFor(pid: number, targetPid: number): boolean {
 /** The first word of a line of /proc/PID/status. */
 export function statusField(pid: number, field: string): string | undefined {
   return new RegExp(`^${field}:\\s*(\\S+)`, 'm').exec(readProc(`${pid}/status`) ?? '')?.[1];
+}
+
+/** The soft limit on the process's private memory, in bytes. Undefined if it has exited. */
+export function dataLimit(pid: number): number | undefined {
+  const text = /^Max data size +(\w+)/m.exec(readProc(`${pid}/limits`, 'at once') ?? '')?.[1];
+  if (text === undefined) return undefined;
+  return text === 'unlimited' ? Infinity : Number(text);
 }
 
 /** Whether the process has not yet taken the signal. True if its status cannot be read. */

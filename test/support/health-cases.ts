@@ -367,6 +367,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   connections_exhausted: load({ connections: { ...CALM.connections, used: 100 } }),
   connections_high: load({ connections: { ...CALM.connections, used: 90 } }),
   lock_queue: load({ lock_queue: { waiting: 5, wait_seconds: 9, blocker: SESSION, is_blocker_prepared: false } }),
+  lock_table_filling: load({ lock_table: { used: 90, limit: 100, holder: SESSION, held: 80, held_advisory: 80 } }),
   idle_transaction: load({ longest_idle_transaction: SESSION }),
   long_transaction: load({ oldest_transaction: SESSION }),
   prepared_transaction: load({ oldest_prepared: { gid: 'g', owner: 'app', database: 'shop', seconds: 601, total: 1 } }),

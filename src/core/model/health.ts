@@ -24,7 +24,7 @@ export interface VolumeHealth {
 
 /** A server error that fails the sessions of every role and database. */
 export interface SessionFault {
-  readonly kind: 'sharedMemory' | 'sharedCatalog';
+  readonly kind: 'sharedMemory' | 'sharedCatalog' | 'lockTable';
   readonly why: string;
   /** The first and the last of the consecutive connections that it has failed. */
   readonly sinceMs: number;

@@ -9,6 +9,7 @@ import { LEADER_TTL } from './leader-ttl.ts';
 import { PAUSE_TOLERANCE } from './pause-tolerance.ts';
 import { integerFromText } from './quantity.ts';
 import { note, type SettingMap, type SettingReader, valueOf } from './read-settings.ts';
+import { SESSION_MEMORY_LIMIT } from './session-memory.ts';
 import { SLOT_SETTINGS } from './slot-settings.ts';
 import { STANDBY_CLUSTER } from './standby-section.ts';
 import { TIMINGS } from './timings.ts';
@@ -177,6 +178,7 @@ export const DYNAMIC_SETTINGS = {
     description:
       "A replica that is further behind gets no new connections on HAProxy's read port. If unset or 0, there is no limit.",
   }),
+  sessionMemoryLimit: SESSION_MEMORY_LIMIT,
   preferredSite: {
     key: 'kornak.preferred_site',
     types: ['text'],

@@ -3,11 +3,14 @@ import type { Affected, Query } from './affected.ts';
 import { assertRoom } from './reindex.ts';
 import { assertWalRoom } from './wal-room.ts';
 
+/** Half of what `kornak.session_memory_limit` allows this session, or null. */
+const WITHIN_LIMIT = `substring(pg_read_file('/proc/self/limits', 0, 4096, true) FROM 'Max data size +([0-9]+)')::bigint / 2`;
+
 /** No application competes for memory, workers or temporary files. */
 const MORE_RESOURCES = `SELECT set_config('max_parallel_maintenance_workers', current_setting('max_parallel_workers'), false),
   set_config('temp_file_limit', '-1', false),
   set_config('maintenance_work_mem', greatest(pg_size_bytes(current_setting('maintenance_work_mem')),
-    least(pg_size_bytes(current_setting('shared_buffers')) / 2, pg_size_bytes('8GB'))) / 1024 || 'kB', false)`;
+    least(pg_size_bytes(current_setting('shared_buffers')) / 2, pg_size_bytes('8GB'), ${WITHIN_LIMIT})) / 1024 || 'kB', false)`;
 
 /**
  * Sets the search path that a session of the table's owner gets, because before PostgreSQL 17 an index's functions may rely on it.

@@ -4,18 +4,23 @@ import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { collectorFile, type LogFile } from '../diagnosis/log-files.ts';
 import { messagesIn } from '../diagnosis/log-messages.ts';
+import { withoutLiterals } from '../sql/without-literals.ts';
 import { CRASHES_MAX, type ProcessEnd } from './crash-record.ts';
 
 const CHUNK_BYTES = 262_144;
 /** A server logs little after a crash, so the end of a flood is enough. */
 const BACKLOG_BYTES_MAX = 64 * 2 ** 20;
 const LINE_BYTES_MAX = 1_024;
+/** Enough for a message and the start of its statement. */
+const RECORD_BYTES_MAX = 4_096;
+const STATEMENT_LENGTH_MAX = 300;
 const FILE_CLOCK_LAG_MS = 1_000;
 const CHILD = /^([\p{L}\d '/-]{1,60}?(?: "[^"]{1,96}")?) ?\(PID:? (\d+)\)(.*)$/u;
 /** Translations keep the signal's number, and a colon before its description. */
 const SIGNAL = /^\D{1,60}(\d{1,2})[^\d:]{0,30}: \S/;
 /** The codes 0 and 1 are ordinary ends. */
 const EXIT = /^ exited with exit code ([2-9]|\d{2,3})$/;
+const DETAIL = /^(D[EÉ]TAIL|DETALLE|DETTAGLI|ПОДРОБНОСТИ)$/;
 const NOT_THE_POSTMASTER = /^(ERROR|FATAL|WARNING|NOTICE|INFO|DEBUG|DETAIL|HINT|CONTEXT|STATEMENT|QUERY)$/;
 
 export class CrashLog {
@@ -83,15 +88,33 @@ function* endsIn(lines: Buffer, format: LogFile['format']): Generator<ProcessEnd
     const end = lines.indexOf('\n', at);
     const line = lines.toString('utf8', start, format === 'jsonlog' ? end : Math.min(end, start + LINE_BYTES_MAX));
     const found = endOf(line, format);
-    if (found !== undefined) yield found;
+    if (found !== undefined) {
+      const record = format === 'jsonlog' ? line : lines.toString('utf8', start, start + RECORD_BYTES_MAX);
+      yield { ...found, statement: statementIn(record, format) };
+    }
     at = lines.indexOf('(PID', end);
   }
 }
 
+/** A CSV record may be cut off within its statement. */
+function closed(text: string, format: LogFile['format']): string {
+  return format === 'csvlog' && text.split('"').length % 2 === 0 ? `${text}"` : text;
+}
+
+/** From the detail of the first message: "Failed process was running: …". */
+function statementIn(record: string, format: LogFile['format']): string | undefined {
+  // In plain text, a statement continues on the lines that begin with a tab. Its line breaks matter, because they end comments.
+  const text = format === 'stderr' ? record.replaceAll(/\n\t|\r/g, '\0') : closed(record, format);
+  const [, detail] = messagesIn(text, format);
+  if (detail === undefined || !DETAIL.test(detail.severity)) return undefined;
+  const statement = withoutLiterals(/: (.*)/s.exec(detail.text)?.[1]?.replaceAll('\0', '\n') ?? '');
+  return statement.length > STATEMENT_LENGTH_MAX
+    ? `${statement.slice(0, STATEMENT_LENGTH_MAX)}…`
+    : statement || undefined;
+}
+
 function endOf(line: string, format: LogFile['format']): ProcessEnd | undefined {
-  // The statement in a CSV record may continue on the next line.
-  const isOpen = format === 'csvlog' && line.split('"').length % 2 === 0;
-  const [message] = messagesIn(isOpen ? `${line}"` : line, format);
+  const [message] = messagesIn(closed(line, format), format);
   if (message === undefined || line.startsWith('\t') || NOT_THE_POSTMASTER.test(message.severity)) return undefined;
   return parseEnd(message.text);
 }

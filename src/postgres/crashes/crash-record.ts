@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { countField, isList, recordFromJson, textField } from '../../core/layout/fields.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import { type FileOwner, readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
+import type { SessionOwner } from '../control/server-children.ts';
 
 /** Both `signal` and `exit_code` are unknown for a postmaster that an earlier agent started. */
 export interface ProcessEnd {
@@ -11,9 +12,11 @@ export interface ProcessEnd {
   readonly pid: number;
   readonly signal?: number | undefined;
   readonly exit_code?: number | undefined;
+  /** The start of what it was running, without literal values. */
+  readonly statement?: string | undefined;
 }
 
-export interface Crash extends ProcessEnd {
+export interface Crash extends ProcessEnd, SessionOwner {
   readonly at_ms: number;
   /** Whether the kernel's out-of-memory killer explains it. Undefined if the kernel does not say. */
   readonly is_out_of_memory?: boolean | undefined;
@@ -32,6 +35,9 @@ export async function readCrashes(stateDir: string): Promise<readonly Crash[]> {
     pid: countField(entry, 'pid') ?? 0,
     signal: countField(entry, 'signal'),
     exit_code: countField(entry, 'exit_code'),
+    statement: textField(entry, 'statement'),
+    user: textField(entry, 'user'),
+    database: textField(entry, 'database'),
     at_ms: countField(entry, 'at_ms') ?? 0,
     is_out_of_memory: typeof entry['is_out_of_memory'] === 'boolean' ? entry['is_out_of_memory'] : undefined,
   }));
@@ -50,7 +56,10 @@ export async function addCrashes(
 }
 
 export function crashText(crash: Crash): string {
-  return `${crash.process} (PID ${crash.pid}) ${endText(crash)}, ${memoryText(crash)}`;
+  const { process, pid, user, database, statement } = crash;
+  const owner = user === undefined ? '' : `, user ${user}, database ${database}`;
+  const work = statement === undefined ? '' : `; its last statement was: ${statement}`;
+  return `${process} (PID ${pid}${owner}) ${endText(crash)}, ${memoryText(crash)}${work}`;
 }
 
 function endText({ signal, exit_code: code }: ProcessEnd): string {

@@ -3,10 +3,12 @@ import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import { type FileOwner, readIfPresent } from '../../system/write-file.ts';
 import { pidFrom } from '../control/find-postmaster.ts';
+import { type ServerChild, serverChildren } from '../control/server-children.ts';
 import { reasonOf } from '../job-failure.ts';
 import { CrashLog } from './crash-log.ts';
 import { addCrashes, type Crash, CRASHES_MAX, crashText, type ProcessEnd } from './crash-record.ts';
@@ -32,6 +34,8 @@ export class CrashWatch {
   #oomKills: number | undefined;
   #oomKillMs = -Infinity;
   #exits: readonly { readonly end: ProcessEnd; readonly atMs: number }[] = [];
+  /** From the last two checks. The log does not name the user of a crashed process, and its title is gone by then. */
+  #children: readonly ReadonlyMap<number, ServerChild>[] = [];
   #unsaved: readonly Crash[] = [];
 
   constructor(parts: Parts, readOomKills = oomKills) {
@@ -41,10 +45,10 @@ export class CrashWatch {
   }
 
   /** Never rejects. A failure is logged once while it repeats. */
-  async run(isOver: () => boolean): Promise<void> {
+  async run(postmaster: () => PostmasterId | undefined, isOver: () => boolean): Promise<void> {
     let reported: string | undefined;
     while (!isOver()) {
-      const failure = await this.check().then(() => undefined, reasonOf);
+      const failure = await this.check(postmaster()).then(() => undefined, reasonOf);
       if (failure !== undefined && reported === undefined)
         this.#parts.log.log('WARNING', `could not record the crashes of PostgreSQL: ${failure}`);
       reported = failure;
@@ -63,13 +67,18 @@ export class CrashWatch {
   }
 
   /** What cannot be saved, as on a full disk, is saved by a later call. */
-  async check(): Promise<void> {
+  async check(postmaster?: PostmasterId): Promise<void> {
     const { stateDir, runAs, clock, log } = this.#parts;
     const ends = [...(await this.#log.next()), ...this.#takeExits()];
     const kills = this.#readOomKills();
     if (kills !== undefined && kills > (this.#oomKills ?? kills)) this.#oomKillMs = clock.bootMs();
     this.#oomKills = kills;
-    const crashes = ends.map((end) => ({ ...end, at_ms: Date.now(), is_out_of_memory: this.#isOutOfMemory(end) }));
+    const crashes = ends.map((end) => {
+      const { user, database } = this.#children.find((each) => each.has(end.pid))?.get(end.pid) ?? {};
+      return { ...end, user, database, at_ms: Date.now(), is_out_of_memory: this.#isOutOfMemory(end) };
+    });
+    const [last = new Map<number, ServerChild>()] = this.#children;
+    if (postmaster !== undefined) this.#children = [serverChildren(postmaster, last), last];
     for (const crash of crashes) log.log('WARNING', `PostgreSQL's ${crashText(crash)}`);
     this.#unsaved = [...this.#unsaved, ...crashes].slice(-CRASHES_MAX);
     if (this.#unsaved.length > 0) await addCrashes(stateDir, runAs, this.#unsaved);

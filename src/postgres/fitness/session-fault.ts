@@ -3,13 +3,17 @@ import { SqlFailure } from '../sql/sql-connection.ts';
 
 /** undefined_file, io_error, insufficient_privilege and data_corrupted. */
 const FILE_ERRORS = new Set(['58P01', '58030', '42501', 'XX001']);
+const OUT_OF_MEMORY = '53200';
 
 /**
  * Recognizes the server errors that fail a session of any role in any database. Messages may be translated, so only the SQLSTATE
- * and the file's name count. Errors that load can cause, such as a lack of memory or connections, are not listed.
+ * and the name of a file or a parameter count. Errors that pass with the load, such as a lack of memory or connections, are not listed.
+ * A transaction that overflows the lock table frees its locks, so that error lasts only if they have leaked.
  */
 export function sessionFaultOf(error: unknown): SessionFault['kind'] | undefined {
-  if (!(error instanceof SqlFailure) || !FILE_ERRORS.has(error.code ?? '')) return undefined;
+  if (!(error instanceof SqlFailure)) return undefined;
+  if (error.code === OUT_OF_MEMORY && error.hint?.includes('max_locks_per_transaction') === true) return 'lockTable';
+  if (!FILE_ERRORS.has(error.code ?? '')) return undefined;
   if (/\/PostgreSQL\.\d+|pg_dynshmem\/mmap\.\d+/.test(error.message)) return 'sharedMemory';
   return /(?<![\w/])global\/(?:\d+|pg_filenode\.map)/.test(error.message) ? 'sharedCatalog' : undefined;
 }

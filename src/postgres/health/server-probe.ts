@@ -8,11 +8,14 @@ import { assertServedBy } from '../control/served-by.ts';
 import {
   cannotConnectNow,
   isTooManyConnections,
+  type Sql,
   SqlConnection,
   type SqlPlace,
   withConnection,
 } from '../sql/sql-connection.ts';
 import { sessionFaultOf } from '../fitness/session-fault.ts';
+import { reasonOf } from '../job-failure.ts';
+import { lockHolderText } from './lock-holder.ts';
 
 const EVERY_MS = 2_000;
 /** Timeout for one connection and its statement. The decision rules judge whether a timeout is a fault. */
@@ -46,6 +49,7 @@ export class ServerProbe {
   readonly #clock: Clock;
   readonly #place: SqlPlace;
   readonly #postmaster: () => PostmasterId | undefined;
+  readonly #standing: ((postmaster: PostmasterId) => Sql) | undefined;
   #cancelTimer: CancelTimer | undefined;
   #server: string | undefined;
   #sentMs: number | undefined;
@@ -56,7 +60,14 @@ export class ServerProbe {
   #logDirectory: string | undefined;
   #majorVersion: number | undefined;
 
-  constructor(clock: Clock, place: SqlPlace, postmaster: () => PostmasterId | undefined) {
+  /** `standing` is a connection that stays open, for when new ones fail. */
+  constructor(
+    clock: Clock,
+    place: SqlPlace,
+    postmaster: () => PostmasterId | undefined,
+    standing?: (postmaster: PostmasterId) => Sql,
+  ) {
+    this.#standing = standing;
     this.#clock = clock;
     this.#place = place;
     this.#postmaster = postmaster;
@@ -123,15 +134,24 @@ export class ServerProbe {
       this.#sentMs = undefined;
       await this.#judgeCommits(row);
     } catch (error) {
-      this.#noteFailure(error, sentMs, isNew);
+      this.#noteFailure(error, await this.#describe(error, postmaster), sentMs, isNew);
     }
     this.#sentMs = undefined;
   }
 
-  #noteFailure(error: unknown, sentMs: number, isNew: boolean): void {
+  /** Adds the holder to the error of a full lock table. It is looked up once, so that the reported text stays the same. */
+  async #describe(error: unknown, postmaster: PostmasterId): Promise<string> {
+    if (sessionFaultOf(error) !== 'lockTable' || this.#standing === undefined) return reasonOf(error);
+    if (this.#health.fault?.kind === 'lockTable') return this.#health.fault.why;
+    const holder = await lockHolderText(this.#standing(postmaster), deadlineIn(this.#clock, EVERY_MS)).catch(
+      (failure: unknown) => `the holder is unknown (${reasonOf(failure)})`,
+    );
+    return `${reasonOf(error)}: the lock table is full, and ${holder}`;
+  }
+
+  #noteFailure(error: unknown, why: string, sentMs: number, isNew: boolean): void {
     const { answeredMs, silentSinceMs } = this.#health;
     const isSilence = this.#clock.bootMs() - sentMs >= PATIENCE_MS;
-    const why = error instanceof Error ? error.message : String(error);
     // Startup, shutdown and refused logins are reported elsewhere. A new postmaster may not be listening yet.
     const isReportedElsewhere = isNew || isLoginRefusal(error) || cannotConnectNow(error);
     const isAnswer = isTooManyConnections(error) && sentMs - (this.#saturatedSinceMs ??= sentMs) <= SATURATED_MS;

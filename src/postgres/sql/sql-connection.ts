@@ -43,9 +43,12 @@ export class SqlFailure extends Error {
   override readonly name = 'SqlFailure';
   /** SQLSTATE or the system's code (ECONNREFUSED, ENOENT); undefined for a missed deadline. With `keepsDefaults`, a silent host gives ETIMEDOUT. */
   readonly code: string | undefined;
+  /** The server's hint. */
+  readonly hint: string | undefined;
 
-  constructor(message: string, code: string | undefined) {
+  constructor(message: string, code: string | undefined, hint?: string) {
     super(message);
+    this.hint = hint;
     this.code = code;
   }
 }
@@ -316,7 +319,8 @@ function mayBeTheTransport(error: unknown): boolean {
 }
 
 function failureFrom(error: unknown): SqlFailure {
-  return new SqlFailure(reasonOf(error), codeOf(error));
+  const hint = error instanceof Error && 'hint' in error && typeof error.hint === 'string' ? error.hint : undefined;
+  return new SqlFailure(reasonOf(error), codeOf(error), hint);
 }
 
 function codeOf(error: unknown): string | undefined {

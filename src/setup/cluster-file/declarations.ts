@@ -1,4 +1,5 @@
 // Every key of the cluster file. The reader and the JSON Schema derive from this.
+import { SESSION_MEMORY_VALUES, sessionMemoryLimitFrom } from '../../core/settings/session-memory.ts';
 import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
 import { BACKUP_SETTINGS } from '../../config/features/backup.ts';
 import { CHECKSUMS_SETTINGS } from '../../config/features/checksums.ts';
@@ -86,6 +87,12 @@ const synchronousMode = kind({ types: ['text', 'boolean'] }, (value) => {
   return word;
 });
 
+const memoryLimit = kind({ types: ['text', 'boolean', 'integer'] }, (value) => {
+  const limit = sessionMemoryLimitFrom(value);
+  if (limit === undefined) throw new InvalidValue(SESSION_MEMORY_VALUES);
+  return typeof value === 'string' ? value : String(limit);
+});
+
 const POSTGRESQL = plainSection({
   version: integer({
     key: 'version',
@@ -108,6 +115,11 @@ const POSTGRESQL = plainSection({
   synchronousMode: synchronousMode({
     key: 'synchronous_mode',
     description: 'on, quorum or off. A new cluster starts with on.',
+  }),
+  sessionMemoryLimit: memoryLimit({
+    key: 'session_memory_limit',
+    description:
+      'The memory that one session may use: auto, off or a size such as 4GB. A new cluster starts with auto.',
   }),
   crossSite: oneOf(...CROSS_SITE_POLICIES)({
     key: 'synchronous_cross_site',

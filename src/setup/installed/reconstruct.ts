@@ -158,6 +158,7 @@ function postgresOf({ manifest: { fixed, cluster, hosts }, stated, member }: Evi
     data_dir: dataDir === defaultDataDir(version, cluster) && cluster !== 'main' ? undefined : dataDir,
     synchronous_mode: isImpliedOff ? undefined : stated['synchronous_mode'],
     synchronous_cross_site: stated['synchronous_cross_site'],
+    session_memory_limit: valueAt(stated, ['kornak', 'session_memory_limit']),
     preferred_site: valueAt(stated, ['kornak', 'preferred_site']),
     parameters: Object.fromEntries(parameters),
   };

@@ -73,8 +73,13 @@ function statedConfig({ postgres, hosts, backup, proxy, pauseToleranceMs }: Clus
     ...siteConfig(postgres, hosts),
     postgresql: { parameters: { ...(backup !== undefined && { archive_mode: 'on' }), ...forPauses, ...parameters } },
   };
-  return Object.entries({ max_read_lag: proxy.maxReadLagMs, pause_tolerance: pauseToleranceMs }).reduce<JsonRecord>(
-    (map, [key, ms]) => (ms === undefined ? map : withValue(map, ['kornak', key], ms / 1000)),
+  const own = {
+    max_read_lag: proxy.maxReadLagMs && proxy.maxReadLagMs / 1000,
+    pause_tolerance: pauseToleranceMs && pauseToleranceMs / 1000,
+    session_memory_limit: postgres.sessionMemoryLimit,
+  };
+  return Object.entries(own).reduce<JsonRecord>(
+    (map, [key, value]) => (value === undefined ? map : withValue(map, ['kornak', key], value)),
     config,
   );
 }

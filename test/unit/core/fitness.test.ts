@@ -249,8 +249,8 @@ describe('a server that fails every new session', () => {
     },
   ]);
 
-  test('hands over to the matching member if a restart would not help', () => {
-    expect(asLeader(failing(serving, 'sharedCatalog')).memory.switchover?.candidate).toBe('c');
+  test.each(['sharedCatalog', 'lockTable'] as const)('hands over to the matching member: %s', (kind) => {
+    expect(asLeader(failing(serving, kind)).memory.switchover?.candidate).toBe('c');
   });
 
   test.each([
@@ -266,6 +266,7 @@ describe('a server that fails every new session', () => {
     ['58P01', 'konnte Datei »global/1262« nicht öffnen', 'sharedCatalog'],
     ['53100', 'could not resize shared memory segment "/PostgreSQL.42"', undefined],
     ['53000', 'could not open file "global/1262": Too many open files in system', undefined],
+    ['53200', 'out of memory', undefined],
     ['53300', 'sorry, too many clients already', undefined],
     ['58P01', 'could not open file "base/5/1259"', undefined],
     ['28P01', 'password authentication failed', undefined],

@@ -35,6 +35,8 @@ test.each([
   [`LOG:  statement: select '${KILLED}'`, []],
   [`LOG:  statement: select '\n\tLOG:  ${KILLED}'`, []],
   [`ERROR:  ${KILLED}`, []],
+  [`LOG:  ${KILLED}\nDETAIL:  Failed process was running: select 'a\n\tb', 'cut`, [{ statement: 'select ?, …' }]],
+  [`LOG:  ${KILLED}\nLOG:  statement: select other`, [{ statement: undefined }]],
 ])('%s', async (line, crashes) => {
   const { after } = await watched();
   expect(await after(`2026-01-01 00:00:00.000 UTC [1] ${line}\n`)).toMatchObject(crashes);
@@ -42,11 +44,11 @@ test.each([
 
 test.each([
   ['csvlog', `2026-01-01 00:00:00.000 UTC,,,1,,s,1,,t,,0,LOG,00000,"${KILLED}","Failed process: select\n1",,\n`],
-  ['jsonlog', `${JSON.stringify({ error_severity: 'LOG', message: KILLED })}\n`],
+  ['jsonlog', `${JSON.stringify({ error_severity: 'LOG', message: KILLED, detail: 'Failed process: select\n1' })}\n`],
 ])('a new %s file of the logging collector is read from its start', async (format, text) => {
   const { dir, after } = await watched();
   await writeFile(join(dir, 'current_logfiles'), `${format} collected\n`);
-  expect(await after(text, join(dir, 'collected'))).toMatchObject([{ pid: 7, signal: 9 }]);
+  expect(await after(text, join(dir, 'collected'))).toMatchObject([{ pid: 7, signal: 9, statement: 'select ?' }]);
 });
 
 test('a crash counts once, in a flood, in a half-written line and across a rotation', async () => {

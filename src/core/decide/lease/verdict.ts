@@ -88,11 +88,13 @@ function mayContinueRecovery(ctx: Context, forMs: number): boolean {
 }
 
 function whileSilent(ctx: Context): LeaseVerdict {
-  const { postmaster, starting } = ctx.obs.postgres;
+  const { postmaster, starting, health } = ctx.obs.postgres;
   if (postmaster === undefined || starting) return whileDown(ctx);
   const silentMs = ctx.nowMs - ctx.mem.answeredMs;
   if (silentMs <= ctx.config.healthTimeoutMs || mayContinueRecovery(ctx, silentMs)) return RENEW;
-  return withhold(`PostgreSQL has not answered for ${Math.round(silentMs / 1000)} s`);
+  const [{ refusal }, seconds] = [health.server, Math.round(silentMs / 1000)];
+  if (refusal !== undefined) return withhold(`PostgreSQL has failed its health checks for ${seconds} s: ${refusal}`);
+  return withhold(`PostgreSQL has not answered for ${seconds} s`);
 }
 
 /**

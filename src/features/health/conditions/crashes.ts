@@ -6,7 +6,7 @@ import { type Conditions, eachServer, listText } from '../condition.ts';
 import { logsCommand } from '../fixes.ts';
 
 const FREE_MEMORY =
-  'Lower work_mem or the number of sessions, or add memory. The log names the statement that was running.';
+  'If one statement took the memory, set or lower kornak.session_memory_limit. Otherwise lower work_mem or the number of sessions, or add memory.';
 
 export const CRASH_CONDITIONS = {
   postgres_crashed: {

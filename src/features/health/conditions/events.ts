@@ -6,6 +6,8 @@ import type { History } from '../snapshot.ts';
 import { pauseAdvice, pausedLeader, pausedLeaderText } from '../../../core/explain/paused-leader.ts';
 
 const PAUSE_SHOWN_MS = 7 * 86_400_000;
+/** A primary that stepped down this close to a promotion has caused it. */
+const STEP_DOWN_MS = 60_000;
 
 export const EVENT_CONDITIONS = {
   failover: {
@@ -45,7 +47,12 @@ function failover(view: ClusterView, { events, windowMs }: History, nowMs: numbe
   const isPatroni = view.members.some(({ name, data }) => name === newLeader && data.kornak === undefined);
   const previous = isPatroni ? 'the previous primary' : unplannedFrom(events(), newLeader, atMs);
   if (previous === undefined) return [];
-  const summary = `${newLeader} took over from ${previous} at ${new Date(atMs).toISOString()}`;
+  const unfit = events().findLast(
+    ({ kind, member, wallMs }) =>
+      kind === 'member.unfit' && member === previous && Math.abs(atMs - wallMs) < STEP_DOWN_MS,
+  );
+  const reason = unfit === undefined ? '' : `, after the event "${unfit.text}"`;
+  const summary = `${newLeader} took over from ${previous} at ${new Date(atMs).toISOString()}${reason}`;
   const event = `${view.initialize.value ?? ''}/${ended}`;
   return [{ summary, event }];
 }

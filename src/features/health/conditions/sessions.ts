@@ -32,6 +32,13 @@ export const SESSION_CONDITIONS = {
     hurtsClients: true,
     detect: ofSessions(({ member, workload }, limits) => workload && lockQueue(member, workload, limits)),
   },
+  lock_table_filling: {
+    title: 'lock table nearly full',
+    severity: 'warning',
+    about: 'member',
+    hint: 'end the session that holds the locks with "kornakctl sessions end", before logins and writes fail',
+    detect: ofSessions(({ member, workload }) => workload && lockTable(member, workload)),
+  },
   idle_transaction: {
     title: 'idle transaction',
     severity: 'warning',
@@ -73,6 +80,7 @@ export const SESSION_CONDITIONS = {
   },
 } satisfies Conditions;
 
+const LOCK_TABLE_PERCENT = 80;
 const KEEPS_LOCKS = 'it keeps its locks, and may keep vacuum from removing dead rows';
 const END_SESSION = 'Check what the session does, and end it if it is not needed. That rolls back its transaction.';
 
@@ -106,7 +114,7 @@ function ofSessions(
   );
 }
 
-function ownerOf({ user, database, application }: SessionFacts): string {
+export function ownerOf({ user, database, application }: SessionFacts): string {
   return Object.entries({ user, database, application })
     .flatMap(([what, name]) => (name === null ? [] : [`${what} ${name}`]))
     .join(', ');
@@ -175,4 +183,24 @@ function blockerOf(queue: LockQueue): { readonly who: string; readonly fix: stri
   const age = durationText(1000 * (blocker.transaction_seconds ?? 0));
   const who = `session ${blocker.pid} (${blocker.state}, transaction open for ${age}, ${ownerOf(blocker)})`;
   return { who, fix: END_SESSION, culprit: blocker };
+}
+
+function lockTable(member: string, { lock_table: table }: WorkloadFacts): readonly SessionSymptom[] {
+  if (!table || 100 * table.used < LOCK_TABLE_PERCENT * table.limit) return [];
+  const { used, limit, holder, held, held_advisory: advisory } = table;
+  const culprit = holder === null || holder.state === 'startup' ? undefined : holder;
+  const other = holder === null ? 'a prepared transaction' : 'WAL replay, for a transaction on the primary,';
+  const who = culprit === undefined ? other : `session ${culprit.pid} (${ownerOf(culprit)})`;
+  const isLeak = 2 * advisory > held;
+  const locks = isLeak ? `${advisory} advisory locks` : `${held} locks`;
+  return [
+    {
+      summary: `the lock table of ${member} has ${used} entries, and is sized for ${limit}; ${who} holds ${locks}`,
+      evidence: ['when it is full, logins and writes fail with "out of shared memory"'],
+      fix: isLeak
+        ? 'End the session, and make the application release its advisory locks, or use pg_advisory_xact_lock.'
+        : 'If so many locks are normal, as with many partitions, raise max_locks_per_transaction. Otherwise end the transaction.',
+      culprit,
+    },
+  ];
 }

@@ -125,6 +125,10 @@ const CRASH = z.object({
   signal: z.number().optional(),
   exit_code: z.number().optional(),
   is_out_of_memory: z.boolean().optional(),
+  /** Without literal values. Kornak 0.6 lacks this and the next two fields. */
+  statement: z.string().optional(),
+  user: z.string().optional(),
+  database: z.string().optional(),
 });
 
 export const MEMBER_FACTS = z

@@ -31,7 +31,7 @@ const CONNECTION_LIMIT = z.object({
   limit: z.number(),
 });
 
-const SESSION_FACTS = z
+export const SESSION_FACTS = z
   .object({
     pid: z.number(),
     user: z.string().nullable(),
@@ -54,6 +54,16 @@ const LOCK_QUEUE = z.object({
   is_blocker_prepared: z.boolean(),
 });
 export type LockQueue = Shape<typeof LOCK_QUEUE>;
+
+const LOCK_TABLE = z.object({
+  /** The number of locked objects, and how many PostgreSQL guarantees room for. */
+  used: z.number(),
+  limit: z.number(),
+  /** The session with the most locks. Null if that is a prepared transaction, or has just ended. */
+  holder: SESSION_FACTS.nullable(),
+  held: z.number(),
+  held_advisory: z.number(),
+});
 
 const PREPARED_FACTS = z.object({
   gid: z.string(),
@@ -90,6 +100,8 @@ export const WORKLOAD_FACTS = z.object({
   fullest_limit: CONNECTION_LIMIT.nullable(),
   /** Null if no session has waited for a second. */
   lock_queue: LOCK_QUEUE.nullable(),
+  /** Null while it is less than half full. Kornak 0.6 lacks it. */
+  lock_table: LOCK_TABLE.nullish(),
   /** Both leave out vacuum, index builds, backups and dumps. */
   oldest_transaction: SESSION_FACTS.nullable(),
   longest_idle_transaction: SESSION_FACTS.nullable(),
@@ -105,7 +117,7 @@ export const WORKLOAD_FACTS = z.object({
 });
 export type WorkloadFacts = Shape<typeof WORKLOAD_FACTS>;
 
-function firstRow(select: string): string {
+export function firstRow(select: string): string {
   return `(select to_json(r) from (${select} limit 1) r)`;
 }
 
@@ -130,13 +142,13 @@ const FULLEST_LIMIT = `
     from activity where backend_type = 'client backend') clients using (kind, name)
   where allowed >= ${CONNECTION_LIMIT_MIN} group by kind, name, allowed order by count(*)::float / allowed desc`;
 
-const SESSIONS = `
+export const SESSIONS = `
   select pid, usename as user, datname as database, nullif(application_name, '') as application,
     coalesce(state, backend_type) as state,
     ${seconds('now() - xact_start')} as transaction_seconds, ${seconds('now() - state_change')} as state_seconds
   from activity`;
 
-const TRANSACTIONS = `${SESSIONS}
+export const TRANSACTIONS = `${SESSIONS}
   where backend_type = 'client backend' and xact_start is not null
     and application_name !~ '^(pg_dump|pg_restore|pg_amcheck|pgBackRest|Kornak )'
     and pid not in (select p.pid from unnest(array['VACUUM', 'CREATE INDEX']) command, pg_stat_get_progress_info(command) p)`;
@@ -173,6 +185,23 @@ const LOCK_QUEUE_SQL = `
     ${firstRow(`${SESSIONS} where pid = (select pid from chain where depth > 0 order by depth desc limit 1)`)} as blocker,
     exists (select from chain where pid = 0) as is_blocker_prepared
   from median`;
+
+/** Each process that can take locks adds its share to the table. The 1 is the autovacuum launcher. */
+const LOCK_LIMIT = `
+  select current_setting('max_locks_per_transaction')::int * (sum(current_setting(name)::int) + 1
+    + coalesce(current_setting('autovacuum_worker_slots', true), current_setting('autovacuum_max_workers'))::int) as size
+  from unnest(array['max_connections', 'max_prepared_transactions', 'max_worker_processes', 'max_wal_senders']) name`;
+
+/** The table has room for two holders for each object. Fast-path and predicate locks are kept elsewhere. */
+const LOCK_TABLE_SQL = `
+  with locks as materialized (select * from pg_lock_status() where not fastpath and mode <> 'SIReadLock'),
+  objects as (select count(distinct virtualtransaction) as holders from locks
+    group by locktype, database, relation, page, tuple, virtualxid, transactionid::text, classid, objid, objsubid),
+  top as (select pid, count(*) as held, count(*) filter (where locktype = 'advisory') as advisory
+    from locks group by pid order by held desc limit 1)
+  select (select greatest(count(*), sum(holders)::bigint / 2) from objects) as used, size as limit,
+    ${firstRow(`${SESSIONS} where pid = top.pid`)} as holder, held, advisory as held_advisory
+  from (${LOCK_LIMIT}) room, top where (select count(*) from locks) >= size / 2`;
 
 const PREPARED = `
   select gid, owner, database, ${seconds('now() - prepared')} as seconds, count(*) over () as total
@@ -213,6 +242,7 @@ const WORKLOAD = `
   select ${firstRow(CONNECTIONS)} as connections,
     ${firstRow(FULLEST_LIMIT)} as fullest_limit,
     ${firstRow(LOCK_QUEUE_SQL)} as lock_queue,
+    ${firstRow(LOCK_TABLE_SQL)} as lock_table,
     ${blockedCommits('activity')} as blocked_commits,
     ${firstRow('select * from transactions order by transaction_seconds desc')} as oldest_transaction,
     ${firstRow(`select * from transactions where state like 'idle in transaction%' order by state_seconds desc`)} as longest_idle_transaction,
