@@ -200,6 +200,11 @@ export const OPERATIONS_ERRORS = {
     message: 'the primary {leader} has damaged pages, and the only good copy may be on {names}',
     hint: 'switch over to a member with a good copy, and reinitialize {leader} instead',
   }),
+  spareBehind: defineError({
+    code: 'KN2291',
+    message: 'without {names}, all commits would wait for {spare}, which is {lag} behind',
+    hint: 'run the command again when "kornakctl list" shows that {spare} has caught up, or tag {spare} with nosync so that commits never wait for it',
+  }),
   noDivergence: defineError({
     code: 'KN2234',
     message: 'no divergence was reported',

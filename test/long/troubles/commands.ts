@@ -65,7 +65,7 @@ const ROLLING_RESTART: Operation = {
 /** Of the synchronous standby, which leaves the primary alone with the spare. */
 const REINIT: Operation = {
   name: 'reinit',
-  needsSpare: false,
+  needsSpare: true,
   async prepare(roles) {
     const { standby } = roles;
     // A member keeps at most three old copies.

@@ -1,5 +1,6 @@
 import type { Observer } from '../../../client/client.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import { awaitSpare } from '../../../client/operations/await-spare.ts';
 import {
   checkReinit,
   completedCopies,
@@ -51,6 +52,7 @@ export async function reinit(options: ReinitOptions, session: Session): Promise<
   const what = `${memberNames(plan.members)}${removesData === true ? ' and delete their data' : ''}`;
   if (!isForced && !(await terminal.confirm(`Are you sure you want to reinitialize members ${what}?`)))
     throw new Refusal(CTL_ERRORS.declined({ action: 'reinitialize' }));
+  await awaitSpare(plan.members, view, session, terminal);
   const detail = `${memberNames(plan.members)}${options.waits ? '' : ' (only the request; the copy is not awaited)'}`;
   return runRequest(session, { cluster, kind: 'reinitialize', detail }, async (observer) => {
     const begun: Member[] = [];

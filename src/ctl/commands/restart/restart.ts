@@ -1,4 +1,5 @@
 // restart: the questions that patronictl asks, then one request to each member.
+import { awaitSpare } from '../../../client/operations/await-spare.ts';
 import {
   planRestart,
   restartMember,
@@ -42,7 +43,10 @@ export async function restart(options: RestartOptions, session: Session): Promis
   const version = options.version ?? (isForced ? '' : await askVersion(session));
   const plan = { ...planned, belowVersion: version === '' ? undefined : version };
   let hasFailed = false;
-  for (const member of plan.members) hasFailed = !(await restartOne(member, plan, session)) || hasFailed;
+  for (const member of plan.members) {
+    if (schedule === undefined) await awaitSpare([member], view, session, session.terminal);
+    hasFailed = !(await restartOne(member, plan, session)) || hasFailed;
+  }
   return hasFailed ? refusedExit(session) : 0;
 }
 

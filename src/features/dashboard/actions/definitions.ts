@@ -13,6 +13,7 @@ import {
 } from '../../../client/operations/config-change.ts';
 import { awaitPause, type PauseAction, planPause, runPause } from '../../../client/operations/pause.ts';
 import { type RunOptions, runRecorded } from '../../../client/operations/recorded.ts';
+import { awaitSpare } from '../../../client/operations/await-spare.ts';
 import { completedCopies, COPY_WITHIN_MS, planReinit, startReinit } from '../../../client/operations/reinit.ts';
 import {
   HEALTHY_WITHIN_MS,
@@ -146,6 +147,7 @@ function reinitialize(name: string, facts: ActionFacts): PlannedAction {
       facts,
       { kind: 'reinitialize', detail: name, withoutEtcd: 'continue' },
       async (operation, observer) => {
+        await awaitSpare(plan.members, view, client, observer);
         await operation.passPointOfNoReturn();
         for (const member of plan.members) {
           const { kind, reply } = await startReinit(member, plan, client);
