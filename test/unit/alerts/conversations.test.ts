@@ -65,7 +65,7 @@ test('a lost primary is three messages for people, and each alert for a program'
   expect(subjects).toEqual([
     '5 [CRITICAL] main: no primary',
     expect.stringMatching(/^110 \[WARNING] main: member down \(a\), and 4 more; resolved: no primary$/),
-    expect.stringMatching(/^920 \[RESOLVED] main: member down \(a\), and 4 more$/),
+    expect.stringMatching(/^895 \[RESOLVED] main: member down \(a\), and 4 more$/),
   ]);
   expect(texts[1]).toContain('Consequences:\n- WARNING etcd_member_down: x\n');
   expect(texts[1]).toContain('Events:\n- INFO failover: x\nResolved:\n- CRITICAL no_primary, was: x\n');
@@ -74,7 +74,7 @@ test('a lost primary is three messages for people, and each alert for a program'
 
 test('another member continues the conversation', async () => {
   const { subjects } = await messagesOf(LOST_PRIMARY, { failsFrom: 50 });
-  expect(subjects.map((subject = '') => Number.parseInt(subject, 10))).toEqual([5, 120, 930]);
+  expect(subjects.map((subject = '') => Number.parseInt(subject, 10))).toEqual([5, 120, 905]);
 });
 
 test.each<[string, Story, readonly RegExp[]]>([

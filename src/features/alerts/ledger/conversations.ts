@@ -44,12 +44,16 @@ export function isUrgent({ news }: Digest): boolean {
   return news.some(({ status, incident }) => status === 'firing' && isCritical(incident));
 }
 
-/** One for each conversation that has something in `queue`. */
+/** Groups the items of `queue` by conversation. */
 export function digestsOf(ledger: Ledger, channel: string, queue: readonly QueuedNotification[]): readonly Digest[] {
   if (queue.length === 0) return [];
   return conversationsOf(ledger.incidents.filter(({ stages }) => channel in stages)).flatMap((incidents) => {
-    const [first, ...others] = queue.filter(({ incident }) => incidents.includes(incident)).slice(0, NEWS_MAX);
-    return first === undefined ? [] : [{ status: 'digest', news: [first, ...others], incidents }];
+    const items = queue.filter(({ incident }) => incidents.includes(incident));
+    return items.flatMap((first, at): Digest[] =>
+      at % NEWS_MAX === 0
+        ? [{ status: 'digest', news: [first, ...items.slice(at + 1, at + NEWS_MAX)], incidents }]
+        : [],
+    );
   });
 }
 
