@@ -70,10 +70,11 @@ export const MEMBER_CONDITIONS = {
     ids: ['postgres-down'],
     heldWith: 'member_down',
     hint: 'run "kornakctl logs" to see why the superuser cannot log in',
-    detect: eachServer(({ member, postgres, postgres_timeout_ms: limitMs, is_full: isFull }, _, snapshot) => {
+    detect: eachServer((own, _, snapshot) => {
+      const { member, postgres, postgres_error: error, postgres_timeout_ms: limitMs, is_full: isFull } = own;
       if (postgres !== null) return [];
       const isRefused = limitMs === undefined && isFull !== true && isUp(stateOf(member, snapshot));
-      return isRefused ? [serverSymptom(member, 'does not answer queries', snapshot)] : undefined;
+      return isRefused ? [serverSymptom(member, `refuses queries: ${error ?? 'no answer'}`, snapshot)] : undefined;
     }),
   },
   postgres_slow: {
