@@ -24,6 +24,7 @@ import { measureMonitoring } from './cost/monitoring.ts';
 import { measureProbe } from './cost/probe.ts';
 import { measureRest } from './cost/rest.ts';
 import { measureSupervise } from './cost/supervise.ts';
+import { measureTableChecks } from './cost/table-checks.ts';
 import { measureTables } from './cost/tables.ts';
 import { outage } from './outage.ts';
 import { LOSSES } from './power/losses.ts';
@@ -70,6 +71,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
        npm run bench -- stack    [--runs N] [--seconds S] [--fault ${STACK_WORKLOADS.join('|')}]...
        npm run bench -- tables   [--runs N] [--sizes 20000]
+       npm run bench -- table-checks [--sizes 10000]
        npm run bench -- tune     [--seconds S] [--fault ${TUNE_VARIANTS.join('|')}]...
        npm run bench -- upgrade  [--sizes 1,10 (GB)] [--fault data] [--baseline CHECKOUT [--runs N]]
        npm run bench -- import   [--runs N] [--sizes 200,2048 (MB)]
@@ -296,6 +298,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
   stack: () => measureStack({ runs, seconds, only: faults(STACK_WORKLOADS), journal, say }),
   tables: () => measureTables({ sizes: sizes([20_000]), runs, journal, say }),
+  'table-checks': () => measureTableChecks({ sizes: sizes([10_000]), journal, say }),
   tune: () =>
     values.runs === undefined
       ? measureTuning({ seconds, only: faults(TUNE_VARIANTS), journal, say })

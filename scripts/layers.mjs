@@ -77,6 +77,7 @@ export const FEATURE_LEVELS = [
   ['restore'],
   ['backup'],
   ['health'],
+  ['tables'],
   ['alerts', 'consul', 'dump', 'locks', 'migrate', 'monitor', 'upgrade'],
   ['dashboard'],
 ];

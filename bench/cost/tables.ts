@@ -58,14 +58,14 @@ async function repeated(runs: number, timed: () => Promise<number>): Promise<str
 }
 
 /** Each table has a primary key and a row. */
-async function createTables(primary: Member, count: number): Promise<void> {
+export async function createTables(primary: Member, count: number, keyType = 'int'): Promise<void> {
   const client = primary.client(BATCH_MS);
   await client.connect();
   try {
     for (let first = 0; first < count; first += TABLES_PER_TRANSACTION) {
       const numbers = Array.from({ length: Math.min(TABLES_PER_TRANSACTION, count - first) }, (_, at) => first + at);
       await client.query(
-        numbers.map((n) => `create table t${n} (id int primary key); insert into t${n} values (1)`).join(';'),
+        numbers.map((n) => `create table t${n} (id ${keyType} primary key); insert into t${n} values (1)`).join(';'),
       );
     }
   } finally {

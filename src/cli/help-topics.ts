@@ -111,6 +111,7 @@ export const EXAMPLES: Readonly<Record<string, string | readonly string[]>> = {
   'alerts runbook': 'no_primary',
   'alerts forget': 'pg4',
   'stats replication': '--watch 2s',
+  'stats advice': '--unused-for 30d',
   'stats wal': '',
   'stats slots': '',
   'stats connections': '-m pg2',

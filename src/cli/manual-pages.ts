@@ -17,6 +17,7 @@ export const MANUAL_PAGES: Readonly<Record<string, string>> = {
   dump: 'docs/backup/dumps.md',
   dashboard: 'docs/watch/dashboard.md',
   alerts: 'docs/operate/alerts.md',
+  'stats advice': 'docs/watch/tables.md#advice',
   stats: 'docs/watch/sessions.md#statistics',
   explain: 'docs/incidents/failover.md#reviewing-the-last-failover',
   events: 'docs/operate/security.md#audit-log',

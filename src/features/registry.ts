@@ -10,6 +10,7 @@ export const FEATURES: Required<Registry> = {
   upgrade: async () => (await import('./upgrade/feature.ts')).upgradeFeature,
   dump: async () => (await import('./dump/feature.ts')).dumpFeature,
   checksums: async () => (await import('./checksums/feature.ts')).checksumsFeature,
+  tables: async () => (await import('./tables/feature.ts')).tablesFeature,
   import: async () => (await import('./import/feature.ts')).importFeature,
   routing: async () => (await import('./routing/feature.ts')).routingFeature,
   locks: async () => (await import('./locks/feature.ts')).locksFeature,

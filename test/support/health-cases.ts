@@ -11,6 +11,8 @@ import type { BackupEntry, BackupStatus, RunRecord } from '../../src/features/re
 import type { ChecksumRecord } from '../../src/features/checksums/record.ts';
 import type { ConditionName } from '../../src/features/health/catalog.ts';
 import type { EndpointHealth } from '../../src/features/health/etcd/etcd-health.ts';
+import type { HolderFacts } from '../../src/features/health/facts/holders.ts';
+import type { SchemaFacts } from '../../src/features/health/facts/schema-scan.ts';
 import type { HbaRule, Inspection, VirtualIpFacts } from '../../src/features/health/facts/inspection.ts';
 import type { DiskFacts, MemberFacts, PostgresFacts } from '../../src/features/health/facts/member-facts.ts';
 import type { WorkloadFacts } from '../../src/features/health/facts/workload.ts';
@@ -264,6 +266,27 @@ const event = (kind: string): StoredEvent => ({
   evidence: { previous: 'b' },
 });
 
+export function holders(more: Partial<HolderFacts>, unreadBytes = 0): MemberChange {
+  const queue = { bytes: unreadBytes, max_bytes: 8 * GB, stuck_listener: SESSION };
+  return {
+    facts: { holders: { oldest_snapshot: null, idle_snapshot: null, horizons: [], notify_queue: queue, ...more } },
+  };
+}
+
+export function inSchema(more: Partial<SchemaFacts>): Change {
+  return { a: { facts: { schema: { sequences: [], invalid_indexes: [], unchecked: [], errors: [], ...more } } } };
+}
+
+function sequenceAt(percent: number): Change {
+  const named = { database: 'shop', oid: 1, name: 'public.s', limit: '100', is_descending: false, columns: [] };
+  return inSchema({ sequences: [{ ...named, last_value: String(percent), own_percent: percent, percent }] });
+}
+
+export function machineUse(length: number, cpu: number, memory: number, sessions = 4): Change {
+  const minutes = Array.from({ length }, () => ({ cpu_percent: cpu, memory_percent: memory, cpu_sessions: sessions }));
+  return facts({ trends: { minutes, cores: 2 } });
+}
+
 function slot(gb: number, status = 'reserved'): Change {
   const row = {
     name: 'cdc',
@@ -371,6 +394,16 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   idle_transaction: load({ longest_idle_transaction: SESSION }),
   long_transaction: load({ oldest_transaction: SESSION }),
   prepared_transaction: load({ oldest_prepared: { gid: 'g', owner: 'app', database: 'shop', seconds: 601, total: 1 } }),
+  vacuum_held_back: { c: holders({ oldest_snapshot: SESSION }) },
+  notify_queue: { a: holders({}, GB) },
+  sequence_limit: sequenceAt(75),
+  sequence_limit_imminent: sequenceAt(95),
+  invalid_index: inSchema({
+    invalid_indexes: [{ database: 'shop', name: 'public.i', table: 'public.t', is_unique: true, is_leftover: false }],
+  }),
+  cpu_exhausted: machineUse(15, 99, 50),
+  cpu_busy: machineUse(1, 99, 50),
+  memory_exhausted: machineUse(15, 50, 97),
   proxy_failing: { c: { proxy: { writesTo: 'b' } } },
   proxy_offline: { c: { proxy: { state: 'offline' } } },
   proxy_full: { c: { proxy: { clientLimit: 2000, clientsUsedPercent: 100 } } },

@@ -50,6 +50,8 @@ export const STOPPED_WORK: Readonly<Record<string, Caution | 'none'>> = {
   // Who may log in has no bearing on a failover.
   api_exposed: 'none',
   hba_trust: 'none',
+  // It is the same on every member.
+  sequence_limit_imminent: 'none',
 };
 
 /** The fields of doctor's findings that the verdict reads. Kornak 0.3 names no condition. */

@@ -128,7 +128,8 @@ export const ALERTS_SETTINGS = plainSection({
     key: 'long_transaction',
     default: '1h',
     min: 1,
-    description: 'Age of a transaction on the primary above which `long_transaction` fires.',
+    description:
+      'Age of a transaction on the primary above which `long_transaction` fires. `vacuum_held_back` uses it and `idle_transaction` too.',
   }),
   wraparoundAge: integer({
     key: 'wraparound_age',
@@ -136,6 +137,21 @@ export const ALERTS_SETTINGS = plainSection({
     min: 1,
     max: 2_000_000_000,
     description: 'Age of the oldest transaction or multixact ID above which `wraparound` fires.',
+  }),
+  cpuUsedPercent: integer({
+    key: 'cpu_used_percent',
+    default: 95,
+    min: 1,
+    max: 100,
+    description: "Average use of a machine's CPU over 15 minutes above which `cpu_exhausted` fires. 100 turns it off.",
+  }),
+  memoryUsedPercent: integer({
+    key: 'memory_used_percent',
+    default: 95,
+    min: 1,
+    max: 100,
+    description:
+      "Average use of a machine's memory over 15 minutes above which `memory_exhausted` fires. 100 turns it off.",
   }),
   poolWaitMs: duration({
     key: 'pool_wait',

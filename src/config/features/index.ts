@@ -15,6 +15,7 @@ import { MONITOR_SETTINGS } from './monitor.ts';
 import { PROBE_SETTINGS } from './probe.ts';
 import { RESTORE_SETTINGS } from './restore.ts';
 import { ROUTING_SETTINGS } from './routing.ts';
+import { TABLES_SETTINGS } from './tables.ts';
 import { UPGRADE_SETTINGS } from './upgrade.ts';
 
 export const FEATURE_SETTINGS = {
@@ -23,6 +24,7 @@ export const FEATURE_SETTINGS = {
   upgrade: UPGRADE_SETTINGS,
   dump: DUMP_SETTINGS,
   checksums: CHECKSUMS_SETTINGS,
+  tables: TABLES_SETTINGS,
   import: IMPORT_SETTINGS,
   routing: ROUTING_SETTINGS,
   locks: LOCKS_SETTINGS,

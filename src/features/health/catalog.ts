@@ -14,6 +14,7 @@ import { EVENT_CONDITIONS } from './conditions/events.ts';
 import { FAILOVER_DIFFERENCE_CONDITIONS } from './conditions/failover-differences.ts';
 import { FEATURE_HOST_CONDITIONS } from './conditions/feature-host.ts';
 import { FEED_CONDITIONS } from './conditions/feeds.ts';
+import { HOLDER_CONDITIONS } from './conditions/holders.ts';
 import { IMPORT_CONDITIONS } from './conditions/imports.ts';
 import { INTEGRITY_CONDITIONS } from './conditions/integrity.ts';
 import { NAME_CONDITIONS } from './conditions/isolation.ts';
@@ -24,6 +25,8 @@ import { PACKAGE_CONDITIONS } from './conditions/packages.ts';
 import { PRIMARY_CONDITIONS } from './conditions/primary.ts';
 import { PROXY_CONDITIONS } from './conditions/proxies.ts';
 import { REPLICATION_CONDITIONS } from './conditions/replication.ts';
+import { RESOURCE_CONDITIONS } from './conditions/resources.ts';
+import { SCHEMA_CONDITIONS } from './conditions/schema.ts';
 import { SECURITY_CONDITIONS } from './conditions/security.ts';
 import { SESSION_CONDITIONS } from './conditions/sessions.ts';
 import { SET_ASIDE_CONDITIONS } from './conditions/set-aside.ts';
@@ -63,6 +66,9 @@ const DECLARED = {
   ...IMPORT_CONDITIONS,
   ...INTEGRITY_CONDITIONS,
   ...CHECKSUM_CONDITIONS,
+  ...RESOURCE_CONDITIONS,
+  ...SCHEMA_CONDITIONS,
+  ...HOLDER_CONDITIONS,
   ...FEATURE_HOST_CONDITIONS,
   ...BACKUP_CONDITIONS,
   ...PACKAGE_CONDITIONS,

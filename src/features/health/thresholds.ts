@@ -17,6 +17,8 @@ const NAMES = [
   'idleTransactionMs',
   'longTransactionMs',
   'wraparoundAge',
+  'cpuUsedPercent',
+  'memoryUsedPercent',
   'poolWaitMs',
   'pauseAgeMs',
   'failoverWindowMs',

@@ -23,6 +23,7 @@ import {
   TABLE_SORTS,
 } from './choices.ts';
 import { psqlCommand } from './cli/psql/command.ts';
+import type { AdviceFlags } from './cli/show-advice.ts';
 import type { DoctorOptions } from './cli/show-doctor.ts';
 import type { LogsOptions } from './cli/show-logs.ts';
 import type { SessionsOptions, SignalOptions } from './cli/show-sessions.ts';
@@ -57,7 +58,27 @@ const statsCommand: CommandDefinition = (program, parts) => {
       ),
     );
   }
+  addAdviceCommand(stats, program, parts);
 };
+
+function addAdviceCommand(stats: Command, ...[program, parts]: Parameters<CommandDefinition>): void {
+  stats
+    .command('advice [cluster]')
+    .description('Suggest indexes to add or drop and tables to compact, from the statistics of all members')
+    .option('--database <name>', 'show only this database')
+    .addOption(
+      durationOption('--unused-for <duration>', 'how long every member must have seen no use of an index', '7d'),
+    )
+    .option('-n, --limit <count>', 'number of suggestions of each kind', countUpTo(LIMIT_MAX), DEFAULT_LIMIT)
+    .option('-m, --member <name>', 'let this member ask the others, instead of the leader')
+    .option('--json', 'print a JSON object')
+    .addOption(memberUrlOption())
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined, flags: AdviceFlags) =>
+        (await import('./cli/show-advice.ts')).showAdvice({ ...flags, cluster }, session),
+      ),
+    );
+}
 
 const sessionsCommand: CommandDefinition = (program, parts) => {
   const sessions = program.command('sessions').description('Show who blocks whom, cancel a query or end a session');

@@ -75,7 +75,8 @@ export const OPERATION_CONDITIONS = {
     ids: ['checks-incomplete'],
     quiet: 'covered',
     hint: 'run doctor again',
-    detect: eachServer(({ member, query_errors: evidence = [] }) => {
+    detect: eachServer(({ member, query_errors: errors = [], schema }) => {
+      const evidence = [...errors, ...(schema?.errors ?? [])];
       const summary = `some queries on ${member} failed, so problems may have been missed`;
       return evidence.length === 0 ? [] : [{ summary, evidence, commands: [] }];
     }),

@@ -7,10 +7,12 @@ import { fromDisk } from './from-disk.ts';
 import { certificateFacts } from './certificates.ts';
 import { collationFacts } from './collations.ts';
 import { diskFacts } from './disks.ts';
+import { holderFacts } from './holders.ts';
 import { libraryErrors } from './libraries.ts';
 import type { MemberFacts } from './member-facts.ts';
 import { postgresFacts } from './postgres-facts.ts';
 import { outdatedPrograms } from './programs.ts';
+import { type Pace, SchemaScan } from './schema-scan.ts';
 import { unsafeSubscriptions } from './subscriptions.ts';
 import { CURRENT_TRENDS } from './trends.ts';
 import { updateFacts } from './updates.ts';
@@ -29,12 +31,13 @@ type ServerFacts = Pick<
   | 'is_full'
   | 'workload'
   | 'collations'
+  | 'holders'
   | 'unsafe_subscriptions'
   | 'query_errors'
 >;
 
-/** Costs one connection, up to four queries and a few file system calls, so it can run every few seconds. Never rejects. */
-export async function collectMemberFacts(member: LocalMember): Promise<MemberFacts> {
+/** Costs one connection, a few queries and a few file system calls, so it can run every few seconds. Never rejects. */
+export async function collectMemberFacts(member: LocalMember, pace: Pace = 'routine'): Promise<MemberFacts> {
   const config = member.config();
   const unreadable = { disks: [] as string[], certificates: [] as string[] };
   const [disks, programs, updates, crashes, server] = await Promise.all([
@@ -48,6 +51,7 @@ export async function collectMemberFacts(member: LocalMember): Promise<MemberFac
     unreadable.certificates.push(path),
   );
   const imports = server.postgres?.has_imports === true ? await importFacts(member, server) : {};
+  const schema = await schemaFacts(member, server, pace);
   return {
     member: config.name,
     clock_ms: Date.now(),
@@ -57,10 +61,27 @@ export async function collectMemberFacts(member: LocalMember): Promise<MemberFac
     ...programs,
     updates,
     crashes,
+    schema,
     ...server,
     ...imports,
     trends: CURRENT_TRENDS.get(member),
   };
+}
+
+const scans = new WeakMap<LocalMember, SchemaScan>();
+
+/** The alerts and doctor share one scan. It takes none of the connections that are reserved for superusers. */
+async function schemaFacts(
+  member: LocalMember,
+  { postgres, workload }: ServerFacts,
+  pace: Pace,
+): Promise<MemberFacts['schema']> {
+  if (postgres?.is_in_recovery === true) scans.delete(member);
+  if (postgres?.is_in_recovery !== false) return undefined;
+  const scan = scans.get(member) ?? new SchemaScan(member);
+  scans.set(member, scan);
+  if (workload !== undefined && workload.connections.used < workload.connections.limit) await scan.refresh(pace);
+  return scan.facts;
 }
 
 /** Few clusters have an import, so its code is loaded only here. */
@@ -109,7 +130,16 @@ export async function serverFacts(query: Query, place: RecordPlace): Promise<Ser
   await query(`set lock_timeout = ${LOCK_MS}`);
   const postgres = await postgresFacts(query);
   const workload = await workloadFacts(query, place, failed('checksum failures')).catch(failed('sessions'));
+  const holders = await holderFacts(query, place).catch(failed('oldest snapshots'));
   const collations = await collationFacts(query, postgres.version).catch(failed('collations'));
   const unsafe = postgres.is_in_recovery ? undefined : await unsafeSubscriptions(query).catch(failed('subscriptions'));
-  return { postgres, postgres_error: null, workload, collations, unsafe_subscriptions: unsafe, query_errors: errors };
+  return {
+    postgres,
+    postgres_error: null,
+    workload,
+    holders,
+    collations,
+    unsafe_subscriptions: unsafe,
+    query_errors: errors,
+  };
 }

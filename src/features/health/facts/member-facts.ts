@@ -3,7 +3,9 @@ import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
 import { IMPORT_STATUS } from '../../import/api.ts';
 import { COLLATION_FACTS } from './collations.ts';
+import { HOLDER_FACTS } from './holders.ts';
 import { OUTDATED_PROGRAM } from './programs.ts';
+import { SCHEMA_FACTS } from './schema-scan.ts';
 import { SUBSCRIPTION } from './subscriptions.ts';
 import { TRENDS } from './trends.ts';
 import { UPDATE_FACTS } from './updates.ts';
@@ -157,6 +159,9 @@ export const MEMBER_FACTS = z
     updates: UPDATE_FACTS.optional(),
     /** On a primary. */
     unsafe_subscriptions: z.array(SUBSCRIPTION).optional(),
+    /** On a primary. Kornak 0.6 lacks this and the next field. */
+    schema: SCHEMA_FACTS.optional(),
+    holders: HOLDER_FACTS.optional(),
     /** The last crashes of PostgreSQL's processes, oldest first. Kornak 0.4 lacks it. */
     crashes: z.array(CRASH).optional(),
     /** Absent without `postgres.has_imports`, and until their sources have been read. */

@@ -144,7 +144,7 @@ async function examineMember(member: Member, run: Run): Promise<MemberSnapshot> 
       subject: `disks, slots, archiving, clock and security of ${member.name}`,
       reason: inspected.why,
     });
-  run.skipped.push(...unreadDatabases(inspected.inspection));
+  run.skipped.push(...unreadDatabases(inspected.inspection), ...unreadSchemas(inspected.inspection));
   const document = documentOf(explained);
   const explanation = explanationFrom(document);
   return {
@@ -165,6 +165,13 @@ function unreadDatabases(inspection: MemberSnapshot['inspection']): readonly Ski
   const names = inspection.unlogged_tables?.unchecked;
   const where = names === undefined ? 'some databases' : databasesText(names);
   return [{ subject: `unlogged tables and password lookups in ${where}`, reason: PARTLY_READ }];
+}
+
+function unreadSchemas(inspection: MemberSnapshot['inspection']): readonly Skipped[] {
+  const names = inspection?.facts.schema?.unchecked ?? [];
+  return names.length === 0
+    ? []
+    : [{ subject: `sequences and indexes in ${databasesText(names)}`, reason: PARTLY_READ }];
 }
 
 /** The clock is read afterwards, because the first request may have to wait for the feature host to start. */

@@ -1,10 +1,8 @@
 // Answers an inspection request on the local member.
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { callMember, documentOf } from '../../../client/call-member.ts';
-import { memberAt } from '../../../client/members/find.ts';
 import { ownVersion } from '../../../client/own-version.ts';
-import { featureSettingsOf, isFeatureConfigured } from '../../../config/features/feature-settings.ts';
+import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
 import { hostPortText } from '../../../config/values/address.ts';
 import { recordField } from '../../../core/layout/fields.ts';
@@ -14,10 +12,10 @@ import { checksumRecords } from '../../checksums/record.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { alteredSettings } from '../../health/facts/altered-settings.ts';
 import { collectMemberFacts } from '../../health/facts/collect.ts';
-import { FAILING_CHANNEL } from '../../health/facts/failing-channel.ts';
 import { fencedHosts } from '../../health/facts/fenced-hosts.ts';
+import { fromAlerts } from '../../health/facts/from-alerts.ts';
 import { fromDisk } from '../../health/facts/from-disk.ts';
-import { type ApiProtection, type Inspection, ROSTER } from '../../health/facts/inspection.ts';
+import type { ApiProtection, Inspection } from '../../health/facts/inspection.ts';
 import { platformFacts } from '../../health/facts/platform.ts';
 import { setAsideCopies } from '../../health/facts/set-aside.ts';
 import { unmanagedPrimaries } from '../../health/facts/unmanaged-primaries.ts';
@@ -33,7 +31,6 @@ import { accountForNamedPrograms } from '../../../system/named-programs.ts';
 
 type Context = FeatureContext<'monitor'>;
 
-const ROSTER_MS = 1_500;
 const SCAN_MS = 3_000;
 
 export async function inspectMember(context: Context, member: LocalMember, scan: DatabaseScan): Promise<Inspection> {
@@ -45,7 +42,7 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
   const places = servicePlaces(process.env, ownUnit());
   const [facts, startup, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, alerting] = await Promise.all(
     [
-      collectMemberFacts(member),
+      collectMemberFacts(member, 'fresh'),
       startupFacts(context, member),
       hasSetupEtcd(places),
       fromDisk('inspection copy', () => inspectionCopy(member)),
@@ -90,20 +87,6 @@ async function inspectDatabases(scan: DatabaseScan): Promise<Pick<Inspection, 'u
   return {
     unsafe_lookups: { databases: result?.unsafeLookups ?? [], is_complete: result?.unlogged.unchecked.length === 0 },
     unlogged_tables: result?.unlogged,
-  };
-}
-
-/** The alerts remember a dead member for longer than etcd does. A request would start them if they are not configured. */
-async function fromAlerts(
-  context: Context,
-  { name, restapi }: LocalConfig,
-): Promise<Pick<Inspection, 'roster' | 'failing_channels'>> {
-  if (!isFeatureConfigured(context.sources(), 'alerts')) return {};
-  const call = { method: 'GET', path: '/kornak/alerts/report', budgetMs: ROSTER_MS } as const;
-  const report = documentOf(await callMember(memberAt(name, restapi.apiUrl), call, context));
-  return {
-    roster: ROSTER.safeParse(recordField(report, 'ledger')['roster']).data,
-    failing_channels: FAILING_CHANNEL.array().safeParse(report?.['failingChannels']).data,
   };
 }
 

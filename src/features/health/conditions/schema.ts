@@ -1,0 +1,112 @@
+// The conditions in the applications' schemas: sequences that run out, and invalid indexes.
+import { type Condition, type Conditions, type Symptom, wholeCluster } from '../condition.ts';
+import type { InvalidIndex, SchemaFacts } from '../facts/schema-scan.ts';
+import type { SequenceFacts } from '../facts/sequences.ts';
+import { sqlFix } from '../fixes.ts';
+
+const IMMINENT_PERCENT = 95;
+const BIGINT_LIMITS: ReadonlySet<string> = new Set(['9223372036854775807', '-9223372036854775808']);
+
+export const SCHEMA_CONDITIONS = {
+  sequence_limit_imminent: {
+    title: 'sequence almost used up',
+    severity: 'critical',
+    about: 'cluster',
+    hint: 'run "kornakctl doctor" for the statement that widens it; inserts fail at the limit',
+    detect: ofSchema(({ sequences }) =>
+      sequences.filter(({ percent }) => percent >= IMMINENT_PERCENT).map(usedSequence),
+    ),
+  },
+  sequence_limit: {
+    title: 'sequence nearing its limit',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'run "kornakctl doctor" for the statement that widens it, and plan a quiet time for that',
+    detect: ofSchema(({ sequences }) => sequences.map(usedSequence)),
+  },
+  invalid_index: {
+    title: 'invalid index',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'run "kornakctl doctor" for the statement that rebuilds or drops it',
+    detect: ofSchema(({ invalid_indexes: indexes }) => indexes.map(invalidIndex)),
+  },
+} satisfies Conditions;
+
+/** A symptom, with the statement that cures it. */
+interface SchemaSymptom extends Symptom {
+  readonly database: string;
+  readonly fix: string;
+  readonly sql?: string;
+}
+
+/** A new primary resolves no alert before it has read every database. */
+function ofSchema(find: (schema: SchemaFacts) => readonly SchemaSymptom[]): Condition['detect'] {
+  return wholeCluster((snapshot) => {
+    const { member = '', schema } = snapshot.members.find(({ facts }) => facts?.schema !== undefined)?.facts ?? {};
+    if (schema === undefined) return undefined;
+    const symptoms = find(schema).map(({ database, sql, ...symptom }) => ({
+      ...symptom,
+      ...(sql !== undefined && sqlFix(snapshot, member, { fix: symptom.fix, sql, database })),
+    }));
+    return symptoms.length === 0 && schema.unchecked.length > 0 ? undefined : symptoms;
+  });
+}
+
+function usedSequence(sequence: SequenceFacts): SchemaSymptom {
+  const { database, name, columns, percent } = sequence;
+  const [fullest] = columns;
+  const range =
+    fullest?.percent === percent ? `the range of ${fullest.type} column ${fullest.table}.${fullest.name}` : 'its range';
+  return {
+    database,
+    topic: `sequence ${sequence.oid} ${database}`,
+    summary: `sequence ${name} in database ${database} has used ${percent}% of ${range}`,
+    evidence: [
+      `it has reached ${sequence.last_value}, and its own limit is ${sequence.limit}`,
+      ...columns.map((column) => `${column.table}.${column.name} stores its values as ${column.type}`),
+    ],
+    ...widening(sequence),
+  };
+}
+
+function widening(sequence: SequenceFacts): Pick<SchemaSymptom, 'fix' | 'sql'> {
+  const { name, columns, limit, own_percent: ownPercent, is_descending: isDescending } = sequence;
+  const statements = columns.map((column) => `ALTER TABLE ${column.table} ALTER COLUMN ${column.name} TYPE bigint`);
+  if (ownPercent > 0 && !BIGINT_LIMITS.has(limit))
+    statements.push(`ALTER SEQUENCE ${name} AS bigint NO ${isDescending ? 'MINVALUE' : 'MAXVALUE'}`);
+  if (statements.length === 0)
+    return { fix: 'No sequence can be wider. Move it to an unused range with ALTER SEQUENCE ... RESTART WITH.' };
+  const fix =
+    columns.length === 0
+      ? 'Raise the limit, if the application can handle larger values. That takes only a moment.'
+      : 'Change the type to bigint at a quiet time. That blocks all reads and writes of each table while it is rewritten, and needs room for a copy. For a large table, first read "kornakctl alerts runbook sequence_limit".';
+  return { fix, sql: ['SET lock_timeout = 5000', ...statements].join('; ') };
+}
+
+function invalidIndex({
+  database,
+  name,
+  table,
+  is_unique: isUnique,
+  is_leftover: isLeftover,
+}: InvalidIndex): SchemaSymptom {
+  const summary = `index ${name} on ${table} in database ${database} is invalid`;
+  if (isLeftover) {
+    const evidence = ['an interrupted REINDEX or DROP INDEX has left it behind'];
+    return {
+      database,
+      summary,
+      evidence,
+      fix: 'Drop it. Reads and writes continue.',
+      sql: `DROP INDEX CONCURRENTLY ${name}`,
+    };
+  }
+  return {
+    database,
+    summary: isUnique ? `unique ${summary}, so the table may accept duplicates` : `${summary}, so no query uses it`,
+    evidence: ['no session is building it, and CREATE INDEX IF NOT EXISTS skips it'],
+    fix: `${isUnique ? 'Remove any duplicate rows, and rebuild' : 'Rebuild'} it. Reads and writes continue. If it is not needed, drop it instead.`,
+    sql: `REINDEX INDEX CONCURRENTLY ${name}`,
+  };
+}

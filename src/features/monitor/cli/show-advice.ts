@@ -1,0 +1,33 @@
+import { callFeature } from '../../../client/feature-client.ts';
+import type { Session } from '../../../ctl/session.ts';
+import { type Advice, TABLES_API } from '../../tables/api.ts';
+import { type MemberChoice, showView } from './show-stats.ts';
+
+export interface AdviceFlags extends MemberChoice {
+  readonly database?: string;
+  readonly limit: number;
+  /** In milliseconds. */
+  readonly unusedFor: number;
+  readonly json?: boolean;
+}
+
+export function showAdvice(flags: AdviceFlags, session: Session): Promise<number> {
+  const { database, limit, unusedFor } = flags;
+  const call = { ...TABLES_API.advice, params: { database, limit, unused_seconds: unusedFor / 1000 } };
+  const options = { ...flags, view: 'advice', format: 'pretty', everyMs: undefined } as const;
+  return showView(options, session, (member) => callFeature(session, member, call), adviceLines);
+}
+
+function adviceLines({ members, rows, notes }: Advice): readonly string[] {
+  return [
+    ...rows.flatMap(({ database, summary, evidence, fix, sql }) => [
+      `Database ${database}: ${summary}`,
+      ...evidence.map((line) => `  - ${line}`),
+      `  ${fix}`,
+      ...(sql === null ? [] : [`    ${sql};`]),
+      '',
+    ]),
+    ...notes,
+    `Read the statistics of ${members.join(', ')}. ${rows.length === 0 ? 'There is no advice.' : 'Nothing was changed.'}`,
+  ];
+}
