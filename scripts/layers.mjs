@@ -73,7 +73,7 @@ export const FEATURE_LEVELS = [
   ['host', 'repository', 'copies'],
   ['routing'],
   ['admin'],
-  ['checksums', 'import', 'probe'],
+  ['checksums', 'disk', 'import', 'probe'],
   ['restore'],
   ['backup'],
   ['health'],

@@ -29,6 +29,8 @@ export function serviceScript(name: string, unit: string): string {
     });
   return [
     `exec >>/var/log/${name}.log 2>&1; export HOME=~${user}`,
+    // The machines share one file system, often in memory, so a reserve must not be sized from it.
+    ...(name === 'kornak' ? ['export KORNAK_DISK_RESERVE=16MB'] : []),
     // The nice value of the service's session stands in for the weight of its cgroup.
     ...(values('CPUWeight').at(-1) === '1000' ? ['echo -10 >/proc/self/autogroup'] : []),
     ...Object.entries(DIRECTORIES).flatMap(([key, parent]) =>

@@ -28,6 +28,9 @@ printf 'deb [trusted=yes] file:%s ./\n' ${REPOSITORY} ${SHARED}/packages > etc/a
 install -D -m 600 "$keys/user_key" root/.ssh/id_ed25519
 echo "* $(cat "$keys/host_key.pub")" > root/.ssh/known_hosts
 printf 'User admin\nKexAlgorithms curve25519-sha256\n' > root/.ssh/config
+# The machines share one file system, often in memory, so a reserve must not be sized from it.
+mkdir -p etc/systemd/system.conf.d
+printf '[Manager]\nDefaultEnvironment=KORNAK_DISK_RESERVE=16MB\n' > etc/systemd/system.conf.d/lab.conf
 ln -s /dev/null etc/systemd/system/console-getty.service`;
 
 /** For a machine without cloud-init. */

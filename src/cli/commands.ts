@@ -3,6 +3,7 @@ import { CLUSTER_COMMANDS } from '../ctl/commands/index.ts';
 import { ALERTS_COMMANDS } from '../features/alerts/commands.ts';
 import { BACKUP_COMMANDS } from '../features/backup/commands.ts';
 import { DASHBOARD_COMMANDS } from '../features/dashboard/commands.ts';
+import { DISK_COMMANDS } from '../features/disk/commands.ts';
 import { DUMP_COMMANDS } from '../features/dump/commands.ts';
 import { IMPORT_COMMANDS } from '../features/import/commands.ts';
 import { MIGRATE_COMMANDS } from '../features/migrate/commands.ts';
@@ -20,6 +21,7 @@ export const COMMANDS: readonly CommandDefinition[] = [
   ...MONITOR_COMMANDS,
   ...ALERTS_COMMANDS,
   ...PROBE_COMMANDS,
+  ...DISK_COMMANDS,
   ...BACKUP_COMMANDS,
   ...RESTORE_COMMANDS,
   ...UPGRADE_COMMANDS,

@@ -31,6 +31,7 @@ export const MANUAL_PAGES: Readonly<Record<string, string>> = {
   reinit: 'docs/incidents/repairing-a-replica.md#reinitializing-a-replica',
   divergence: 'docs/incidents/repairing-a-replica.md#diverged-wal',
   'accept-gap': 'docs/operate/change-feeds.md#gaps',
+  'release-reserve': 'docs/incidents/disk-full.md',
   pause: 'docs/operate/switchover.md#maintenance-mode',
   resume: 'docs/operate/switchover.md#maintenance-mode',
   flush: 'docs/operate/switchover.md',

@@ -15,6 +15,7 @@ import { BACKUP_ERRORS } from './features/backup.ts';
 import { CONSUL_ERRORS } from './features/consul.ts';
 import { DASHBOARD_ERRORS } from './features/dashboard.ts';
 import { DRILL_ERRORS } from './features/drill.ts';
+import { DISK_ERRORS } from './features/disk.ts';
 import { DUMP_ERRORS } from './features/dump.ts';
 import { HOST_ERRORS } from './features/host.ts';
 import { IMPORT_ERRORS } from './features/import.ts';
@@ -73,6 +74,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Alerts', prefix: 'KN05', errors: ALERTS_ERRORS },
   { title: 'The client probe', prefix: 'KN05', errors: PROBE_ERRORS },
   { title: 'Statistics, logs and doctor', prefix: 'KN06', errors: MONITOR_ERRORS },
+  { title: 'Full disks', prefix: 'KN06', errors: DISK_ERRORS },
   { title: 'Tuning, users, TLS and firewall', prefix: 'KN07', errors: ADMIN_ERRORS },
   { title: 'Installation', prefix: 'KN08', errors: SETUP_ERRORS },
   { title: 'The dashboard', prefix: 'KN09', errors: DASHBOARD_ERRORS },

@@ -11,6 +11,7 @@ export const FEATURES: Required<Registry> = {
   dump: async () => (await import('./dump/feature.ts')).dumpFeature,
   checksums: async () => (await import('./checksums/feature.ts')).checksumsFeature,
   tables: async () => (await import('./tables/feature.ts')).tablesFeature,
+  disk: async () => (await import('./disk/feature.ts')).diskFeature,
   import: async () => (await import('./import/feature.ts')).importFeature,
   routing: async () => (await import('./routing/feature.ts')).routingFeature,
   locks: async () => (await import('./locks/feature.ts')).locksFeature,

@@ -149,7 +149,7 @@ export class LocalServer implements Postgres {
     const sql = this.#refused.filter(status, this.#stalls.orLogged(await this.#trouble.lookAgain(deadline)));
     if (postmaster !== undefined && sql.kind === 'seen') this.#catchUp.consider(postmaster, sql.value);
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
-    this.#disks.note(this.#disksState(postmaster));
+    this.#disks.note(this.#disksState(postmaster), sql);
     const brokenSlots = this.#logicalSlots.broken(postmaster);
     const trouble = this.#ahead.consider({ data, sql }, await this.#troubleIn({ data, postmaster, sql }, deadline));
     const hasCrashed = postmaster === undefined && isCrashedPrimary(data);
@@ -367,6 +367,7 @@ export class LocalServer implements Postgres {
     return {
       server: this.#probe?.health() ?? NO_SERVER_HEALTH,
       storage: this.#disks.health(),
+      walRoomBytes: this.#disks.walRoom.bytes,
       leftovers: isGone ? serverProcesses(this.#options.dataDir, undefined).length : 0,
     };
   }

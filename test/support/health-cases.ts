@@ -418,6 +418,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   keepalived_stopped: { c: { virtualIp: { is_keepalived_stopped: true } } },
   disk_full: facts({ disks: [disk(5)] }),
   disk_filling: facts({ disks: [disk(15)] }),
+  limits_unset: { a: { postgres: { has_temp_file_limit: false } } },
   wal_exceeds_disk: { c: { postgres: { wal: wal(52) } } },
   slot_filling_disk: slot(51),
   slot_retention: slot(3),

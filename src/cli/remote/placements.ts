@@ -37,7 +37,7 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
   ...all('reads', '', 'list topology history events connect dsn version show-config recover explain'),
   ...all('reads', '', 'doctor logs check firewall dashboard'),
   ...all('changes', '', 'query edit-config switchover failover reinit accept-gap restart reload flush pause resume'),
-  ...all('changes', '', 'demote-cluster promote-cluster remove probe restore upgrade import tune psql'),
+  ...all('changes', '', 'demote-cluster promote-cluster remove probe restore upgrade import tune psql release-reserve'),
   ...all('oneNode', '', 'bootstrap'),
   ...all('local', '', 'setup hash-password completion complete'),
   'setup window': { instead: 'run it on a database node, with sudo' },

@@ -1,5 +1,6 @@
 // What a member does and may do, for operations and health checks. The functions accept a member's key in etcd, its status, or a
 // host of a cluster file. An election also compares WAL positions, which is decided in core.
+import { slotNameOf } from '../../core/layout/slot-name.ts';
 import type { ClusterView, KornakCapabilities, Member } from '../../core/model/cluster.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { allowsSite, siteOf, sitePolicyOf } from '../../core/model/sites.ts';
@@ -69,4 +70,12 @@ export function canTakeOver(
 export function promotableStandbys({ members, leader, config }: ClusterView): readonly Member[] {
   const leaderSite = siteOf(members, leader?.name);
   return members.filter(({ name, data }) => name !== leader?.name && canTakeOver(data, config.value, leaderSite));
+}
+
+/** Members whose key has expired, but which the leader still remembers. */
+export function absentMembers({ members, failsafe, sync, status }: ClusterView): readonly string[] {
+  const present = members.map(({ name }) => name);
+  const named = [...new Set([...present, ...Object.keys(failsafe.value ?? {}), ...sync.value.voters])];
+  const slots = named.map(slotNameOf);
+  return [...named.slice(present.length), ...status.retainSlots.filter((slot) => !slots.includes(slot))];
 }

@@ -8,6 +8,7 @@ import { BACKUP_SETTINGS } from './backup.ts';
 import { CHECKSUMS_SETTINGS } from './checksums.ts';
 import { CONSUL_SETTINGS } from './consul.ts';
 import { DASHBOARD_SETTINGS } from './dashboard.ts';
+import { DISK_SETTINGS } from './disk.ts';
 import { DUMP_SETTINGS } from './dump.ts';
 import { LOCKS_SETTINGS } from './locks.ts';
 import { IMPORT_SETTINGS } from './import.ts';
@@ -25,6 +26,7 @@ export const FEATURE_SETTINGS = {
   dump: DUMP_SETTINGS,
   checksums: CHECKSUMS_SETTINGS,
   tables: TABLES_SETTINGS,
+  disk: DISK_SETTINGS,
   import: IMPORT_SETTINGS,
   routing: ROUTING_SETTINGS,
   locks: LOCKS_SETTINGS,

@@ -13,7 +13,7 @@ import { withLeaving } from './leader/leave-sync.ts';
 import { leadsStandby } from './standby-cluster/remote.ts';
 import { catalogXmins, failoverSlots } from './slots/slots-ready.ts';
 import { guardKills, unfencedCount } from './lease/unfenced.ts';
-import { unfitOf, walFreeMiB } from './server/unfit.ts';
+import { unfitOf, walRoomMiB } from './server/unfit.ts';
 import { SWITCH_CAPABILITY } from '../model/cluster-switch.ts';
 import { uncheckedReportOf, walReportOf } from './wal/wal-state.ts';
 import type { WalReport } from '../model/wal-report.ts';
@@ -117,7 +117,7 @@ function positions(ctx: Context): Partial<MemberData> {
 
 function kornakOf(ctx: Context): KornakCapabilities {
   const unfit = unfitOf(ctx);
-  const free = walFreeMiB(ctx);
+  const free = walRoomMiB(ctx);
   const unfenced = unfencedCount(ctx);
   return {
     protocol: CAPABILITIES.protocol,

@@ -47,6 +47,8 @@ export interface ServerHealth {
 export interface LocalHealth {
   readonly server: ServerHealth;
   readonly storage: Seen<readonly VolumeHealth[]>;
+  /** The space that the WAL's disk would have without temporary files. It is measured only while there are logical slots. */
+  readonly walRoomBytes?: number | undefined;
   /** The number of processes that use the data directory without a postmaster. After a kill, these are the ones in state D. */
   readonly leftovers: number;
 }

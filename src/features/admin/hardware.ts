@@ -12,6 +12,8 @@ export const HARDWARE = z.object({
   storage: z.enum(['ssd', 'hdd', 'unknown']),
   /** The size of the file system that holds pg_wal. */
   walDiskBytes: z.number().optional(),
+  /** Likewise for the data. If it is absent, the WAL's disk is assumed. */
+  dataDiskBytes: z.number().optional(),
 });
 export type Hardware = Shape<typeof HARDWARE>;
 
@@ -29,11 +31,13 @@ export async function readHardware(dataDir: string): Promise<Hardware> {
   const groups = (await readText(`/proc/${pid}/cgroup`)) ?? (await readText('/proc/self/cgroup')) ?? '';
   const limits = await cgroupLimits(groups, readText);
   const walDisk = await statfs(join(dataDir, 'pg_wal')).catch(() => undefined);
+  const dataDisk = await statfs(dataDir).catch(() => undefined);
   return {
     memoryBytes: Math.min(totalmem(), limits.memoryBytes),
     cores: Math.min(availableParallelism(), limits.cores),
     storage: await storageOf(dataDir).catch(() => 'unknown' as const),
     walDiskBytes: walDisk && walDisk.blocks * walDisk.bsize,
+    dataDiskBytes: dataDisk && dataDisk.blocks * dataDisk.bsize,
   };
 }
 

@@ -8,7 +8,7 @@ import { copyToolEnvironment } from '../../postgres/clone/copy-programs.ts';
 import { findMemberBinaries } from '../../postgres/control/binaries.ts';
 import { programIn } from '../../postgres/options.ts';
 import { conninfo } from '../../postgres/sql/conninfo.ts';
-import { SUPERUSER_OPTIONS } from '../../postgres/sql/session-settings.ts';
+import { NO_TEMP_FILE_LIMIT, SUPERUSER_OPTIONS } from '../../postgres/sql/session-settings.ts';
 import { withConnection } from '../../postgres/sql/sql-connection.ts';
 import { withToolLogin } from '../../postgres/sql/tool-login.ts';
 import { type Deadline, deadlineIn } from '../../system/deadline.ts';
@@ -97,7 +97,7 @@ export async function withTools<T>(
           ...args,
         ],
         async run([program = '', ...args], name = basename(program)) {
-          const variables = { ...copyToolEnvironment(env), PGOPTIONS: SUPERUSER_OPTIONS };
+          const variables = { ...copyToolEnvironment(env), PGOPTIONS: `${SUPERUSER_OPTIONS} -c ${NO_TEMP_FILE_LIMIT}` };
           const run = { program, args, runAs: member.runAs, deadline, env: variables };
           const result = await runWatched(run, name, fills);
           return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(name, result);

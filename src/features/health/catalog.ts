@@ -9,6 +9,7 @@ import { CHECKSUM_CONDITIONS } from './conditions/checksums.ts';
 import { CLIENT_PROBE_CONDITIONS } from './conditions/client-probe.ts';
 import { CONSISTENCY_CONDITIONS } from './conditions/consistency.ts';
 import { CRASH_CONDITIONS } from './conditions/crashes.ts';
+import { DISK_SPACE_CONDITIONS } from './conditions/disk-space.ts';
 import { ETCD_CONDITIONS } from './conditions/etcd.ts';
 import { EVENT_CONDITIONS } from './conditions/events.ts';
 import { FAILOVER_DIFFERENCE_CONDITIONS } from './conditions/failover-differences.ts';
@@ -59,6 +60,7 @@ const DECLARED = {
   ...PROXY_CONDITIONS,
   ...VIRTUAL_IP_CONDITIONS,
   ...CLIENT_PROBE_CONDITIONS,
+  ...DISK_SPACE_CONDITIONS,
   ...STORAGE_CONDITIONS,
   ...SET_ASIDE_CONDITIONS,
   ...UNLOGGED_CONDITIONS,

@@ -3,7 +3,7 @@ import type { RunningOperation } from '../../client/record/operation.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
 import { conninfo } from '../../postgres/sql/conninfo.ts';
-import { newerTimeouts, SUPERUSER_OPTIONS } from '../../postgres/sql/session-settings.ts';
+import { newerTimeouts, NO_TEMP_FILE_LIMIT, SUPERUSER_OPTIONS } from '../../postgres/sql/session-settings.ts';
 import { type SqlPlace, withConnection } from '../../postgres/sql/sql-connection.ts';
 import { allEnded } from '../../system/all-ended.ts';
 import type { SystemAccount } from '../../system/as-account.ts';
@@ -70,7 +70,7 @@ export function withSession<T>(
 /** Its statements may hold passwords, so they are not logged. It must run no code that came from the source. */
 export function asSuperuser<T>({ place, deadline }: Primary, work: SqlWork<T>, database = place.database): Promise<T> {
   return withSession({ ...place, database }, deadline, async (query) => {
-    await query([...QUIET, 'SET synchronous_commit = on'].join('; '));
+    await query([...QUIET, 'SET synchronous_commit = on', `SET ${NO_TEMP_FILE_LIMIT}`].join('; '));
     return work(query);
   });
 }

@@ -1,6 +1,7 @@
 // The steps of a rebuild that a major upgrade and a change of collation library share.
 import { stat, statfs } from 'node:fs/promises';
 import { sizeText } from '../../core/model/units.ts';
+import { NO_TEMP_FILE_LIMIT } from '../sql/session-settings.ts';
 import { type Affected, BOUNDARY, type Boundary, type Query } from './affected.ts';
 
 export const DATABASES = 'SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1';
@@ -59,6 +60,7 @@ export async function assertRoom(query: Query, name: string): Promise<IndexFile>
 
 export async function reindex(query: Query, how: 'INDEX' | 'INDEX CONCURRENTLY', name: string): Promise<void> {
   await assertRoom(query, name);
+  await query(`SET ${NO_TEMP_FILE_LIMIT}`);
   await query(`REINDEX ${how} ${name}`);
 }
 

@@ -1,5 +1,6 @@
 import { atMost, type Deadline, deadlineIn } from '../../system/deadline.ts';
 import type { PostgresOptions } from '../options.ts';
+import { NO_TEMP_FILE_LIMIT } from '../sql/session-settings.ts';
 import { type SqlConnection, withConnection } from '../sql/sql-connection.ts';
 import { localPlace } from '../sql/sql-places.ts';
 import type { Query } from './affected.ts';
@@ -22,7 +23,7 @@ export function inDatabase<T>(
   work: (query: Query, sql: SqlConnection, deadline: Deadline) => Promise<T>,
 ): Promise<T> {
   const deadline = deadlineIn(options.clock, limitMs, signal);
-  const settings = `SET statement_timeout = ${limitMs}; SET lock_timeout = '30s'; SET client_min_messages = error`;
+  const settings = `SET statement_timeout = ${limitMs}; SET lock_timeout = '30s'; SET client_min_messages = error; SET ${NO_TEMP_FILE_LIMIT}`;
   return withConnection({ ...localPlace(options), database }, PURPOSE, atMost(deadline, CONNECT_MS), async (sql) => {
     await sql.query(settings, deadline);
     return work((text, values = []) => sql.query({ text, values: [...values] }, deadline), sql, deadline);

@@ -1,6 +1,6 @@
 import { isAbsolute, join } from 'node:path';
 import type { VolumeHealth } from '../../core/model/health.ts';
-import type { DataDirectory } from '../../core/model/local-postgres.ts';
+import type { DataDirectory, SqlStatus } from '../../core/model/local-postgres.ts';
 import { known, type Seen, unknown } from '../../core/model/seen.ts';
 import { StorageWatch, type Watched } from '../health/storage-watch.ts';
 import type { PostgresOptions } from '../options.ts';
@@ -8,6 +8,7 @@ import { DiskHelper } from './disk-helper.ts';
 import { look } from './look.ts';
 import type { DirectoryFacts, WriteProbe } from './protocol.ts';
 import { ReserveKeeper } from './reserve-keeper.ts';
+import { WalRoomWatch } from './wal-room-watch.ts';
 
 /** Determines which directories are monitored. */
 export interface DisksState {
@@ -22,6 +23,7 @@ export interface DisksState {
  * agent.
  */
 export class Disks {
+  readonly walRoom: WalRoomWatch;
   readonly #options: PostgresOptions;
   readonly #state: () => DisksState;
   readonly #helper: DiskHelper | undefined;
@@ -34,6 +36,7 @@ export class Disks {
     this.#options = options;
     this.#state = state;
     this.#reserve = new ReserveKeeper(options);
+    this.walRoom = new WalRoomWatch(options);
     this.#helper = diskProgram === undefined ? undefined : new DiskHelper(diskProgram, clock);
     this.#watch = this.#helper && new StorageWatch(this.#helper, clock, () => this.#watched(), onChange);
   }
@@ -50,11 +53,16 @@ export class Disks {
   }
 
   /** Call it with each observation, so that a new directory is probed at once. */
-  note(state: DisksState): void {
+  note(state: DisksState, sql: Seen<SqlStatus>): void {
     const before = this.#noted;
     this.#noted = state;
     if (before?.runs !== state.runs || before.data !== state.data || before.logs !== state.logs) this.#watch?.tick();
-    this.#reserve.note(state.runs ? known(this.health())?.find(({ use }) => use === 'data') : undefined);
+    const volumes = state.runs ? known(this.health()) : undefined;
+    this.#reserve.note(volumes?.find(({ use }) => use === 'data'));
+    // The last measurement stays while a busy server does not answer.
+    if (sql.kind !== 'seen' || volumes === undefined) return;
+    const hasFeeds = sql.value.slots.some(({ confirmedFlushLsn }) => confirmedFlushLsn !== undefined);
+    this.walRoom.note(hasFeeds ? volumes.find(({ use }) => use === 'wal') : undefined);
   }
 
   health(): Seen<readonly VolumeHealth[]> {

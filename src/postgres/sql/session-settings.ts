@@ -15,6 +15,9 @@ export const SUPERUSER_OPTIONS = Object.entries(AS_SUPERUSER)
   .map(([name, value]) => `-c ${name}=${value}`)
   .join(' ');
 
+/** For work on whole tables, such as a restore. Only a superuser may set it, so it is not among the settings of every session. */
+export const NO_TEMP_FILE_LIMIT = 'temp_file_limit=-1';
+
 const EVERY_VERSION = {
   ...AS_SUPERUSER,
   search_path: 'pg_catalog',

@@ -121,6 +121,7 @@ export interface ClusterSpec {
   readonly proxy: ProxySpec;
   /** Undefined if the file has no `pause_tolerance`, which the proxies treat as 0. */
   readonly pauseToleranceMs: number | undefined;
+  readonly disk: JsonRecord | undefined;
   readonly deadPeers: { readonly endsSessions: boolean; readonly setsSysctl: boolean };
   readonly databases: readonly string[];
   /** The locales of the databases that specify one. */

@@ -3,6 +3,7 @@ import { SESSION_MEMORY_VALUES, sessionMemoryLimitFrom } from '../../core/settin
 import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
 import { BACKUP_SETTINGS } from '../../config/features/backup.ts';
 import { CHECKSUMS_SETTINGS } from '../../config/features/checksums.ts';
+import { DISK_SETTINGS } from '../../config/features/disk.ts';
 import { PROBE_SETTINGS } from '../../config/features/probe.ts';
 import { InvalidValue, kind, type LocalSetting, type Place, plainSection } from '../../config/settings/declaration.ts';
 import { duration, flag, freeMap, integer, lines, oneOf, parseText, text } from '../../config/settings/kinds.ts';
@@ -314,6 +315,10 @@ export const CLUSTER_FILE = plainSection({
   backup: featureSection(BACKUP_SETTINGS, "As kornak.backup in a member's file. Write each secret as {secret: NAME}."),
   alerts: featureSection(ALERTS_SETTINGS, "As kornak.alerts in a member's file. Write each secret as {secret: NAME}."),
   checksums: featureSection(CHECKSUMS_SETTINGS, "As kornak.checksums in a member's file."),
+  disk: featureSection(
+    DISK_SETTINGS,
+    'As kornak.disk in the dynamic configuration. A new cluster has both protections on.',
+  ),
   probe: featureSection(PROBE_SETTINGS, "As kornak.probe in a member's file, except that enabled is true by default."),
   updates: UPDATES_SECTION,
   dashboard: DASHBOARD_SECTION,

@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
 import { BACKUP_SETTINGS, hasRepository } from '../../config/features/backup.ts';
 import { CHECKSUMS_SETTINGS } from '../../config/features/checksums.ts';
+import { DISK_SETTINGS } from '../../config/features/disk.ts';
 import { PROBE_NAME, PROBE_SETTINGS } from '../../config/features/probe.ts';
 import { finding, formatFinding, type Path } from '../../config/finding.ts';
 import { refuse, type Report } from '../../config/report.ts';
@@ -102,6 +103,7 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
   checkFeatureSection(ALERTS_SETTINGS, spec.alerts, report);
   checkFeatureSection(PROBE_SETTINGS, spec.probe, report);
   checkFeatureSection(CHECKSUMS_SETTINGS, spec.checksums, report);
+  checkFeatureSection(DISK_SETTINGS, spec.disk, report);
   const checks = [
     databaseMistakes,
     userMistakes,
@@ -171,6 +173,7 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     alerts,
     probe: file.probe,
     checksums: file.checksums,
+    disk: file.disk,
     deadPeers: file.deadPeers,
     window: windowOf(file.updates),
     dashboard,

@@ -253,7 +253,7 @@ function proxyOf(evidence: Evidence): JsonRecord {
   });
 }
 
-function featuresOf({ member }: Evidence): JsonRecord {
+function featuresOf({ member, stated }: Evidence): JsonRecord {
   const { backup, alerts, checksums, probe } = mapAt(member, ['kornak']);
   const { listen, users, host_names: hostNames } = mapAt(member, ['kornak', 'dashboard']);
   const logins = [users].flat().filter(isRecord);
@@ -265,6 +265,7 @@ function featuresOf({ member }: Evidence): JsonRecord {
   const others = withoutEmpty({
     probe: isDeepStrictEqual(probe, { enabled: true }) ? undefined : probe,
     checksums: isDeepStrictEqual(checksums, { enabled: true }) ? undefined : checksums,
+    disk: valueAt(stated, ['kornak', 'disk']),
     dashboard,
     watchdog: member['watchdog'],
     log: withoutPaths(mapAt(member, ['log']), pathsOf('dir')),

@@ -9,6 +9,7 @@ import { finalBlueprint, hostSetup, KORNAK_PACKAGE, unitsOf } from '../render/ho
 import { type Unit, UNITS } from '../render/layout.ts';
 import { accessActions, applicationActions, cleanupActions, settingsActions } from './cluster-steps.ts';
 import { connectionNotes } from './connection-notes.ts';
+import { archiveNotes } from './disk-notes.ts';
 import { EtcdModel } from './etcd-model.ts';
 import { stopAtOldAddress } from './new-address.ts';
 import { HostModel } from './host-model.ts';
@@ -19,6 +20,7 @@ import { accountActions } from './postgres-account.ts';
 import { siteNotes } from './site-notes.ts';
 import { type Plan, type Stage, type Step, stepsOf } from './step.ts';
 import { checkOneHost, checkTransition, type Transition, transitionOf } from './transition.ts';
+import { configAfter } from './unprotected.ts';
 import { updateNotes } from './update-notes.ts';
 
 export interface PlanInput {
@@ -421,6 +423,7 @@ class Planner {
       );
     this.#notes.push(...connectionNotes(this.#final, this.#input.observation.cluster));
     this.#notes.push(...siteNotes(this.#interim, this.#input.observation.cluster?.config));
+    this.#notes.push(...archiveNotes(this.#stages, configAfter({ stages: this.#stages }, this.#input)));
     this.#notes.push(...updateNotes(this.#input.observation.hosts, spec));
     return {
       stages: this.#stages,

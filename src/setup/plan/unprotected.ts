@@ -30,7 +30,7 @@ export function unprotectedLines(plan: Plan, input: Input, ctl: string): readonl
   return ['', 'Still unprotected:', ...gaps.flatMap(([risk, remedy]) => [`  - ${risk}`, `    ${remedy}`])];
 }
 
-function configAfter({ stages }: Plan, { base, observation }: Input): JsonRecord {
+export function configAfter({ stages }: Pick<Plan, 'stages'>, { base, observation }: Input): JsonRecord {
   let config = observation.cluster?.config ?? initialConfig(base);
   for (const step of stages.flatMap(({ steps }) => steps)) {
     if (step.kind === 'writeConfig') config = step.config;

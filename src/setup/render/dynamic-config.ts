@@ -6,6 +6,7 @@ import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { KEEPALIVES, serverKeepaliveCount } from '../../features/routing/keepalives.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { extensionParameters } from '../cluster-file/extensions.ts';
+import { LIMITS } from '../../features/admin/tune/limits.ts';
 import { proposeTuning } from '../../features/admin/tune/propose.ts';
 import { leafPaths, mapAt, type Path, valueAt, withValue } from '../cluster-file/setting-paths.ts';
 import type { Blueprint } from './blueprint.ts';
@@ -61,7 +62,7 @@ function siteConfig({ crossSite, preferredSite }: ClusterSpec['postgres'], hosts
   };
 }
 
-function statedConfig({ postgres, hosts, backup, proxy, pauseToleranceMs }: ClusterSpec): JsonRecord {
+function statedConfig({ postgres, hosts, backup, disk = {}, proxy, pauseToleranceMs }: ClusterSpec): JsonRecord {
   // A single node has no standby. This counts as stated, so that the default returns with the second node.
   const { parameters, synchronousMode = hostsWith('database', hosts).length === 1 ? 'off' : undefined } = postgres;
   const count = serverKeepaliveCount(pauseToleranceMs);
@@ -77,6 +78,7 @@ function statedConfig({ postgres, hosts, backup, proxy, pauseToleranceMs }: Clus
     max_read_lag: proxy.maxReadLagMs && proxy.maxReadLagMs / 1000,
     pause_tolerance: pauseToleranceMs && pauseToleranceMs / 1000,
     session_memory_limit: postgres.sessionMemoryLimit,
+    disk: Object.keys(disk).length === 0 ? undefined : disk,
   };
   return Object.entries(own).reduce<JsonRecord>(
     (map, [key, value]) => (value === undefined ? map : withValue(map, ['kornak', key], value)),
@@ -139,10 +141,11 @@ export function initialConfig(source: ConfigSource): JsonRecord {
     synchronous_mode: true,
     ...(siteNames(hostsWith('database', spec.hosts)).length > 1 && { synchronous_cross_site: 'prefer_remote' }),
     failsafe_mode: true,
-    kornak: { max_read_lag: MAX_READ_LAG_S, carry_logical_slots: true },
+    kornak: { max_read_lag: MAX_READ_LAG_S, carry_logical_slots: true, disk: { drop_unarchived_wal: true } },
     postgresql: { use_pg_rewind: true, parameters },
   };
-  return withExtensions(mergePatch(defaults, statedConfig(spec)).value, {}, spec);
+  const limited = LIMITS.reduce<JsonRecord>((map, { name, value }) => withValue(map, name.split('.'), value), defaults);
+  return withExtensions(mergePatch(limited, statedConfig(spec)).value, {}, spec);
 }
 
 /** Adds what the extensions need, and `current` would still lack after `patch`. */

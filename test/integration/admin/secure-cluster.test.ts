@@ -66,9 +66,12 @@ test('rotating every password and certificate under load fails no transaction an
 
 test('tune applies its proposal once, and names the file that overrides a value', async () => {
   const args = ['tune', '--memory=1GB', '--cores=2', '--storage=ssd', '--apply', '--force'];
+  await cluster.ctl('edit-config', '--set=kornak.disk.reserve=16MB', '--force');
   const first = await cluster.ctl(...args);
   expect(first).toMatchObject({ code: 0 });
   expect(first.stdout).toMatch(/effective_cache_size +\| 4GB +\| 768MB +\| reload +\| 75% of RAM/);
+  expect(first.stdout).toMatch(/temp_file_limit +\| -1 /);
+  expect(first.stdout).not.toContain('kornak.disk.reserve');
   expect(first.stderr).toMatch(new RegExp(`shared_buffers.*${cluster.member('b').file}`));
   for (const member of cluster.members)
     await until('the setting is in effect', async () => (await member.show('effective_cache_size')) === '768MB');

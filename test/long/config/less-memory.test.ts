@@ -17,7 +17,7 @@ test.skipIf(grantsAnyAmount)('the error names tune, which works without a primar
     await until('a restart is pending', async () => (await member.api('/patroni')).json['pending_restart'] === true);
     member.signal('SIGTERM');
     await member.exited();
-    await member.edit({ kornak: { try_settings: true } });
+    await member.edit({ kornak: { try_settings: true, disk: { reserve: '16MB' } } });
   }
   for (const member of cluster.members) member.start();
   await until('explain names the remedy', async () =>

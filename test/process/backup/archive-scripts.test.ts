@@ -1,6 +1,6 @@
 // The archiving scripts in a real shell, with a stand-in for pgBackRest.
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -70,6 +70,25 @@ it('keeps WAL during a hold, up to the limit', () => {
   expect(archive().status).toBe(1);
   put(`pg_wal/${WAL}`, 'x'.repeat(1001));
   expect(archive()).toMatchObject({ status: 0, stderr: expect.stringContaining('keep_unarchived_wal') as string });
+});
+
+it.each([
+  ['drops the oldest WAL as the last resort', { dropsWal: true, freeGb: 9, waiting: 30, done: 0 }, 0],
+  ['drops nothing unless it is allowed to', { dropsWal: false, freeGb: 0, waiting: 30, done: 0 }, 1],
+  ['drops nothing while the disk has room', { dropsWal: true, freeGb: 11, waiting: 30, done: 0 }, 1],
+  ['drops no more than the next checkpoint must free', { dropsWal: true, freeGb: 9, waiting: 30, done: 2 }, 1],
+  ['drops nothing if something else fills the disk', { dropsWal: true, freeGb: 0, waiting: 3, done: 0 }, 1],
+])('%s', (_, { dropsWal, freeGb, waiting, done }, status) => {
+  put('broken');
+  put('bin/stat', `#!/bin/sh\necho "$3" | sed 's/%a/${freeGb}/; s/%b/100/; s/%S/${2 ** 30}/g'`);
+  put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(place(), { ...LIMITS, dropsWal }));
+  for (let number = 1; number <= waiting + done; number += 1) {
+    const name = WAL.slice(0, -2) + String(number).padStart(2, '0');
+    put(`pg_wal/archive_status/${name}.${number <= waiting ? 'ready' : 'done'}`);
+    put(`pg_wal/${name}`);
+    truncateSync(join(dir, 'pg_wal', name), 2 ** 30);
+  }
+  expect(sh('-c', `PATH=bin:$PATH sh pgbackrest archive-push pg_wal/${WAL}`).status).toBe(status);
 });
 
 it.each(['broken', HOLD, `${SECOND}/broken`, `${SECOND}/${HOLD}`])('waits for both repositories with %s', (marker) => {

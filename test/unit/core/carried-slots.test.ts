@@ -63,16 +63,18 @@ interface Given {
   readonly server?: Partial<PrimaryStatus>;
   readonly mem?: Partial<Memory>;
   readonly freeBytes?: number;
+  readonly walRoomBytes?: number;
 }
 
-function leading({ slots = [feed()], record, config = CARRY, cluster, server, mem, freeBytes }: Given): Decision {
+function leading(given: Given): Decision {
+  const { slots = [feed()], record, config = CARRY, cluster, server, mem, freeBytes, walRoomBytes } = given;
   const storage = seen(
     [{ use: 'wal', path: '/wal', state: 'ok', sinceMs: 0, freeBytes, why: undefined } as const],
     NOW_MS,
   );
   return decide(
     observation({
-      postgres: { ...primary({ slots, ...server }), health: { ...NO_HEALTH, storage } },
+      postgres: { ...primary({ slots, ...server }), health: { ...NO_HEALTH, storage, walRoomBytes } },
       lease: held(10, { takenMs: NOW_MS - 60_000 }),
       cluster: view({
         leader: leaderKey('a'),
@@ -221,6 +223,7 @@ describe('an inactive slot', () => {
 
   test.for<[string, Given]>([
     ['the disk has room', { freeBytes: 3 * GB, slots: [feed({ catalogXminAge: 1e9 })] }],
+    ['temporary files take the room', { freeBytes: 0, walRoomBytes: 75 * GB }],
     ['a large disk has room', { freeBytes: 100 * GB, server: { flushLsn: at(2000 * GB) } }],
     ['something else fills the disk', { freeBytes: 0, server: { flushLsn: at(GB / 16) } }],
     ['a member needs the same WAL', { slots: [feed(), physicalSlot('b')] }],

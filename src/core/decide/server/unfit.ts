@@ -108,6 +108,12 @@ export function walFreeMiB(ctx: Context): number | undefined {
   return free === undefined ? undefined : Math.floor(free / MIB);
 }
 
+/** Like `walFreeMiB`, but temporary files count as free, because a full disk ends their statement and so deletes them. */
+export function walRoomMiB(ctx: Context): number | undefined {
+  const free = walFreeMiB(ctx);
+  return free === undefined ? undefined : Math.max(free, Math.floor((ctx.obs.postgres.health.walRoomBytes ?? 0) / MIB));
+}
+
 /** Members that could be promoted and have published no health problem. A last resort comes last. */
 export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
   const { view } = ctx;

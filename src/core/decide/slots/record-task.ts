@@ -8,7 +8,7 @@ import { nextRecord, type RecordInput } from '../../slots/next-record.ts';
 import { type Context, type EventDraft, startJob } from '../context.ts';
 import type { Leading, Task } from '../leader/leading.ts';
 import { LIMITS } from '../limits.ts';
-import { walFreeMiB } from '../server/unfit.ts';
+import { walRoomMiB } from '../server/unfit.ts';
 
 /** Undefined unless this member is a primary that has, or has had, logical slots. */
 export function recordInputOf(ctx: Context): RecordInput | undefined {
@@ -38,7 +38,7 @@ function wasHandedOver({ last: { value: last }, term }: ClusterView, stored: Slo
 /** Copies retain as much WAL on the replicas. One replica that runs out of space is no reason to end a feed, but all of several are. */
 function freeBytes(ctx: Context, { members }: ClusterView): number {
   const replicas = members.filter(({ name }) => name !== ctx.me).map(({ data }) => data.kornak?.walFreeMiB ?? Infinity);
-  return Math.min(walFreeMiB(ctx) ?? Infinity, replicas.length < 2 ? Infinity : Math.max(...replicas)) * 2 ** 20;
+  return Math.min(walRoomMiB(ctx) ?? Infinity, replicas.length < 2 ? Infinity : Math.max(...replicas)) * 2 ** 20;
 }
 
 /** Must precede a new leader's first write of /status, which replaces the evidence of a clean handover. */

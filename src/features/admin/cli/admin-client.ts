@@ -4,7 +4,6 @@ import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { httpUrlFrom } from '../../../api/client.ts';
 import { errorCode } from '../../../config/checks/observed.ts';
-import { slotNameOf } from '../../../core/layout/slot-name.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import type { JsonRecord } from '../../../core/model/json-record.ts';
 import type { Client } from '../../../client/client.ts';
@@ -84,14 +83,6 @@ export async function collectAnswers<Answer>(
     answers: results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
     silent: members.filter((_, index) => results[index]?.status === 'rejected').map(({ name }) => name),
   };
-}
-
-/** Members whose key has expired, but which the leader still remembers. */
-export function absentMembers({ members, failsafe, sync, status }: ClusterView): readonly string[] {
-  const present = members.map(({ name }) => name);
-  const named = [...new Set([...present, ...Object.keys(failsafe.value ?? {}), ...sync.value.voters])];
-  const slots = named.map(slotNameOf);
-  return [...named.slice(present.length), ...status.retainSlots.filter((slot) => !slots.includes(slot))];
 }
 
 export function leaderOf(cluster: string, { members, leader }: ClusterView): Member {

@@ -31,16 +31,26 @@ const BY_WORKLOAD = {
 export function smallestHardware(members: readonly Hardware[]): Hardware {
   const kinds = members.map(({ storage }) => storage);
   const walDisks = members.flatMap(({ walDiskBytes }) => walDiskBytes ?? []);
+  const dataDisks = members.flatMap(({ dataDiskBytes }) => dataDiskBytes ?? []);
   return {
     memoryBytes: Math.min(...members.map(({ memoryBytes }) => memoryBytes)),
     cores: Math.min(...members.map(({ cores }) => cores)),
     storage: kinds.includes('hdd') ? 'hdd' : kinds.includes('unknown') ? 'unknown' : 'ssd',
     walDiskBytes: walDisks.length === 0 ? undefined : Math.min(...walDisks),
+    ...(dataDisks.length > 0 && { dataDiskBytes: Math.min(...dataDisks) }),
   };
 }
 
 export function proposeTuning(input: TuningInput): readonly Proposal[] {
-  return [...memory(input), ...wal(input), ...diskCosts(input), ...parallelism(input), ...autovacuum(input)];
+  const diskBytes = input.hardware.dataDiskBytes ?? input.hardware.walDiskBytes ?? 0;
+  const limits = diskBytes > 0 ? [temporaryFileLimit(diskBytes)] : [];
+  return [...memory(input), ...wal(input), ...diskCosts(input), ...parallelism(input), ...autovacuum(input), ...limits];
+}
+
+/** PostgreSQL accepts no value of 2 TB or more. */
+export function temporaryFileLimit(diskBytes: number): Proposal {
+  const value = sizeSetting(clamp(diskBytes / MB / 10, 16, 1024 * GB_IN_MB));
+  return { name: 'temp_file_limit', value, reason: '10% of the data disk, for each process' };
 }
 
 /** Sizes of 1 GB and more are rounded down to 64 MB, so that small differences in the reported RAM change nothing. */

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Runs pgBackRest for one repository, and is the archive_command. Kornak overwrites changes to an installed copy.
 # Usage: pgbackrest archive-push PATH | stop-archiver | ARGUMENT...
-# Settings: DIR, CONFIG, COMMAND (quoted words), REPOSITORIES (1 or 2), QUEUE_MAX_BYTES (0: no limit), HELD_MAX_BYTES
+# Settings: DIR, CONFIG, COMMAND (quoted words), REPOSITORIES (1 or 2), QUEUE_MAX_BYTES (0: no limit), HELD_MAX_BYTES,
+#   DROPS_WAL (true or false)
 
 # Reports $file as archived if more than $1 bytes are waiting. Before 2.59, pgBackRest does not count the segments
 # behind one that keeps failing. A dropped history file stays in pg_wal, and is archived at the next search for gaps.
@@ -14,9 +15,34 @@ drop_beyond() {
   exit 0
 }
 
+count_names() { find "$1/" -maxdepth 1 -name "$2" | wc -l; }
+
+# Reports $file as archived if the backlog has left too little room for new WAL. Segments that no longer wait count as
+# room, because the next checkpoint reuses them. So it drops one segment for each new one, and keeps the rest.
+drop_as_last_resort() {
+  wal=${file%/*} name=${file##*/} segment='????????????????????????'
+  space=$(stat -f -c '%a * %S:%b * %S / 10' "$wal/") || return
+  free=$((${space%:*})) margin=$((${space#*:}))
+  margin=$((margin < 1 << 28 ? 1 << 28 : margin > 1 << 35 ? 1 << 35 : margin))
+  [ "$free" -lt "$margin" ] || return
+  # One of two repositories has it, so suspending the other one is enough.
+  for stored in "$DIR"/spool/archive/*/out/"$name.ok" "$DIR"/second/spool/archive/*/out/"$name.ok"; do
+    [ ! -f "$stored" ] || return
+  done
+  size=$(find "$wal/" -maxdepth 1 -name "$segment" -printf %s -quit)
+  waiting=$(count_names "$wal/archive_status" "$segment.ready")
+  room=$((free + ($(count_names "$wal" "$segment") - waiting) * size))
+  # Dropping a small backlog would not save a disk that something else fills.
+  [ "$room" -lt "$margin" ] && [ "$waiting" -gt 8 ] && [ $((waiting * size)) -gt $((2 * room)) ] || return
+  echo "kornak: dropped WAL file $name, because the unarchived WAL would fill the disk" >&2
+  echo "$name" >"$DIR/archive-dropped"
+  exit 0
+}
+
 if [ "$1" = archive-push ]; then
   file=$2
   [ "$QUEUE_MAX_BYTES" = 0 ] || drop_beyond "$QUEUE_MAX_BYTES" archive_queue_max
+  [ "$DROPS_WAL" = false ] || drop_as_last_resort
   if [ -f "$DIR/archive-hold" ] && { [ "$REPOSITORIES" = 1 ] || [ -f "$DIR/second/archive-hold" ]; }; then
     drop_beyond "$HELD_MAX_BYTES" keep_unarchived_wal
     drop_beyond $(($(stat -f -c '%a * %S' "$file"))) 'the free disk space'

@@ -20,10 +20,10 @@ export const SECOND = 'second';
 /** The scripts that exist only with two repositories. */
 export const PAIR_SCRIPTS = { archive: 'archive-wal', restoreFirst: 'restore-wal.first' } as const;
 
-/** Runs pgBackRest, and applies both limits on unarchived WAL. */
+/** Runs pgBackRest, and applies the limits on unarchived WAL. */
 export function wrapperScript(
   place: Place,
-  limits: Pick<BackupSettings, 'keepWalBytes' | 'queueMaxBytes'>,
+  limits: Pick<BackupSettings, 'keepWalBytes' | 'queueMaxBytes'> & { readonly dropsWal?: boolean },
   isPaired = false,
 ): string {
   const { dir, env, program } = place;
@@ -34,6 +34,7 @@ export function wrapperScript(
     REPOSITORIES: isPaired ? 2 : 1,
     QUEUE_MAX_BYTES: limits.queueMaxBytes,
     HELD_MAX_BYTES: heldWalBytes(limits),
+    DROPS_WAL: String(limits.dropsWal === true),
   });
 }
 

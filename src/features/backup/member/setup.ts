@@ -9,6 +9,7 @@ import {
   heldWalBytes,
   type RepositoryName,
 } from '../../../config/features/backup.ts';
+import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -187,7 +188,9 @@ export class Setup {
       await this.put(PAIR_SCRIPTS.archive, archivePairScript(dir, stanza, backlogLimit(settings)));
       await this.put(PAIR_SCRIPTS.restoreFirst, restoreWal);
     }
-    await this.put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(place, settings, isPaired), 0o750);
+    const disk = featureSettingsOf(this.feature.sources(), 'disk');
+    const dropsWal = 'settings' in disk && disk.settings.dropsWal;
+    await this.put(BACKUP_SCRIPTS.pgbackrest, wrapperScript(place, { ...settings, dropsWal }, isPaired), 0o750);
     await this.put(BACKUP_SCRIPTS.restoreWal, isPaired ? restorePairScript(dir, dataDir) : restoreWal);
   }
 

@@ -10,7 +10,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import { realPath } from '../../../postgres/control/find-postmaster.ts';
 import { directoryVersion } from '../../../postgres/data/data-directory.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
-import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
+import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { type SqlPlace, withConnection } from '../../../postgres/sql/sql-connection.ts';
 import { type Deadline, isOver, remainingMs } from '../../../system/deadline.ts';
 import { removeTree } from '../../../system/file-tree.ts';
@@ -169,7 +169,7 @@ async function runAmcheck({ setup, task, deadline }: Operation, program: string,
       PGPORT: String(port),
       PGUSER: login.username,
       PGDATABASE: undefined,
-      PGOPTIONS: `${sessionOptions(0, await directoryVersion(setup.member.dataDir))} -c session_replication_role=replica`,
+      PGOPTIONS: `${sessionOptions(0, await directoryVersion(setup.member.dataDir))} -c session_replication_role=replica -c ${NO_TEMP_FILE_LIMIT}`,
     },
     runAs: setup.member.runAs,
     deadline,
@@ -195,7 +195,7 @@ async function runCheck(
   const failed = (detail: string): KornakError =>
     new KornakError(BACKUP_ERRORS.checkFailed({ sql: sql.replaceAll(/\s+/g, ' ').slice(0, 200), detail }));
   const rows = await withConnection({ ...place, database }, 'drill', deadline, async (connection) => {
-    await connection.query('SET statement_timeout = 0', deadline);
+    await connection.query(`SET statement_timeout = 0; SET ${NO_TEMP_FILE_LIMIT}`, deadline);
     await connection.query('SET search_path = "$user", public', deadline);
     // A prepared statement cannot hold several commands, whose results would go unchecked.
     return connection.query({ name: 'drill', text: sql }, deadline);

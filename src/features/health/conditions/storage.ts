@@ -1,4 +1,4 @@
-// Disk space, and what makes WAL accumulate.
+// What makes WAL accumulate.
 import { slotNameOf } from '../../../core/layout/slot-name.ts';
 import { isRecord } from '../../../core/model/json-record.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
@@ -14,15 +14,12 @@ import {
 import type { DiskFacts, MemberFacts, SlotRow } from '../facts/member-facts.ts';
 import { bySetup, ctl, editCommand, logsCommand, sqlFix } from '../fixes.ts';
 import { memberIn, type Snapshot } from '../snapshot.ts';
-import { isArchiverStalled, type Thresholds, usedPercent } from '../thresholds.ts';
+import { isArchiverStalled, type Thresholds } from '../thresholds.ts';
 import { topologyOf } from '../topology.ts';
 import { isSlotStalled, QUIET_FEED_FIX } from './feeds.ts';
 
-const DISK_CRITICAL_PERCENT = 95;
-/** A slot that retains less is not worth naming as the cause of a full disk. */
-const RETAINED_BYTES_MIN = 16 * 1024 * 1024;
+const BACKLOG_FILES_MIN = 8;
 const XMIN_AGE_MAX = 10_000_000;
-const FREE_SPACE = 'run "kornakctl stats wal" and free space, but never delete files in pg_wal';
 const SLOW_CONSUMER_FIX =
   "Find out why the slot's consumer does not keep up. A copy on a replica follows the slot on the leader.";
 const SLOT = {
@@ -31,26 +28,6 @@ const SLOT = {
 } as const;
 
 export const STORAGE_CONDITIONS = {
-  disk_full: {
-    title: 'disk nearly full',
-    severity: 'critical',
-    about: 'member',
-    ids: ['disk-space'],
-    hint: FREE_SPACE,
-    isNeverHeld: true,
-    detect: fullDisks(
-      (disk) => usedPercent(disk) >= DISK_CRITICAL_PERCENT && disk.uses.some((use) => use !== 'log' && use !== 'state'),
-    ),
-  },
-  disk_filling: {
-    title: 'disk filling',
-    severity: 'warning',
-    about: 'member',
-    ids: ['disk-space'],
-    hint: FREE_SPACE,
-    isNeverHeld: true,
-    detect: fullDisks(() => true),
-  },
   wal_exceeds_disk: {
     title: 'max_wal_size exceeds the disk',
     severity: 'warning',
@@ -66,7 +43,7 @@ export const STORAGE_CONDITIONS = {
     ids: ['slot-retention', 'slot-abandoned'],
     detect: slots(
       ({ bytes, isOverLimit, isAbandoned, isStalled }, own) =>
-        (isOverLimit || isAbandoned || isStalled) && bytes > (walDisk(own)?.free_bytes ?? Infinity),
+        (isOverLimit || isAbandoned || isStalled) && bytes > walRoom(own),
     ),
   },
   slot_retention: {
@@ -119,35 +96,16 @@ function walDisk({ disks }: MemberFacts): DiskFacts | undefined {
   return disks.find(({ uses }) => uses.includes('wal'));
 }
 
-function fullDisks(counts: (disk: DiskFacts) => boolean): Condition['detect'] {
-  return eachServer(({ member, disks, unreadable, postgres }, limits, { cluster }) => {
-    const full = disks.filter((disk) => usedPercent(disk) >= limits.diskUsedPercent && counts(disk));
-    const isComplete = disks.length > 0 && (unreadable?.disks ?? []).length === 0;
-    if (full.length === 0 && !isComplete) return undefined;
-    const slot = postgres?.slots.find((each) => (each.retained_bytes ?? 0) >= RETAINED_BYTES_MIN);
-    return full.map((disk) => ({
-      topic: `disk ${member} ${disk.path}`,
-      summary: `the file system of ${disk.path} on ${member} is ${usedPercent(disk)}% full, with ${sizeText(disk.free_bytes)} free`,
-      evidence: [
-        `it has ${sizeText(disk.total_bytes)}, and is used for: ${disk.uses.join(', ')}`,
-        ...(slot && disk.uses.includes('wal')
-          ? [`slot ${slot.name} retains ${sizeText(slot.retained_bytes ?? 0)} of WAL`]
-          : []),
-      ],
-      fix: 'Enlarge the disk or free space. Look at WAL, tables and old data directories. Never delete files in pg_wal.',
-      commands: [
-        ctl('stats', 'wal', cluster, '--member', member),
-        ctl('stats', 'tables', cluster, '--member', member, '--sort', 'size'),
-        ctl('divergence', 'list', cluster),
-      ],
-    }));
-  });
+/** Temporary files count as free space, so that nothing else is blamed for them. Infinity if it is unknown. */
+function walRoom(own: MemberFacts): number {
+  const disk = walDisk(own);
+  return (disk?.free_bytes ?? Infinity) + (disk?.usage?.find(({ kind }) => kind === 'temporary')?.bytes ?? 0);
 }
 
 function walExceedsDisk(own: MemberFacts, _: Thresholds, snapshot: Snapshot): Symptoms {
   const [{ member }, disk, wal] = [own, walDisk(own), own.postgres?.wal];
   if (disk === undefined || wal === undefined) return undefined;
-  const roomBytes = disk.free_bytes + wal.size_bytes;
+  const roomBytes = walRoom(own) + wal.size_bytes;
   if (wal.max_bytes <= roomBytes) return [];
   const size = `${Math.max(wal.segment_bytes / 2 ** 19, Math.floor(roomBytes / 2 ** 21))}MB`;
   return [
@@ -228,10 +186,14 @@ function abandonedSlot(slot: SlotRow, member: string, snapshot: Snapshot): Parti
   };
 }
 
-function failingArchiver({ member, postgres }: MemberFacts, _: Thresholds, { cluster }: Snapshot): Symptoms {
+function failingArchiver(own: MemberFacts, _: Thresholds, { cluster }: Snapshot): Symptoms {
+  const { member, postgres } = own;
   if (postgres === null) return undefined;
   const { archiver } = postgres;
-  if (!archiver.is_failing && !isArchiverStalled(archiver)) return [];
+  const waitingBytes = archiver.waiting_files * (postgres.wal?.segment_bytes ?? 0);
+  // A slow repository must page well before WAL is dropped, or the disk is full.
+  const isFilling = archiver.waiting_files > BACKLOG_FILES_MIN && waitingBytes > walRoom(own) / 2;
+  if (!archiver.is_failing && !isArchiverStalled(archiver) && !isFilling) return [];
   const problem = archiver.is_failing
     ? `archiving of ${archiver.last_failed_wal ?? 'WAL'} failed`
     : 'archiving is not keeping up';

@@ -6,6 +6,7 @@ import { errorText } from '../../query.ts';
 import { fromDisk } from './from-disk.ts';
 import { certificateFacts } from './certificates.ts';
 import { collationFacts } from './collations.ts';
+import { withUsage } from './disk-usage.ts';
 import { diskFacts } from './disks.ts';
 import { holderFacts } from './holders.ts';
 import { libraryErrors } from './libraries.ts';
@@ -41,7 +42,9 @@ export async function collectMemberFacts(member: LocalMember, pace: Pace = 'rout
   const config = member.config();
   const unreadable = { disks: [] as string[], certificates: [] as string[] };
   const [disks, programs, updates, crashes, server] = await Promise.all([
-    diskFacts(config, (path) => unreadable.disks.push(path)),
+    diskFacts(config, (path) => unreadable.disks.push(path)).then((found) =>
+      unreadable.disks.length === 0 ? withUsage(member, found) : found,
+    ),
     programFacts(member),
     fromDisk('updates', updateFacts),
     fromDisk('crashes', () => readCrashes(member.stateDir)),

@@ -14,6 +14,16 @@ import { WORKLOAD_FACTS } from './workload.ts';
 const DISK_USE = z.enum(['data', 'wal', 'tablespace', 'state', 'log']);
 export type DiskUse = Shape<typeof DISK_USE>;
 
+/** Something that takes space on a disk. */
+const SPACE_USER = z.object({
+  kind: z.enum(['table', 'wal', 'temporary', 'copy', 'reserve']),
+  name: z.string(),
+  bytes: z.number(),
+  /** The session with the most temporary files. */
+  pid: z.number().optional(),
+});
+export type SpaceUser = Shape<typeof SPACE_USER>;
+
 /** One file system. */
 const DISK_FACTS = z.object({
   path: z.string(),
@@ -21,6 +31,8 @@ const DISK_FACTS = z.object({
   /** Both exclude the space that is reserved for root. */
   total_bytes: z.number(),
   free_bytes: z.number(),
+  /** Largest first. Until a disk is 70% full, it has only temporary files and the reserve. Kornak 0.6 lacks it. */
+  usage: z.array(SPACE_USER).optional(),
 });
 export type DiskFacts = Shape<typeof DISK_FACTS>;
 
@@ -115,6 +127,8 @@ const POSTGRES_FACTS = z.object({
   wal: z.object({ max_bytes: z.number(), size_bytes: z.number(), segment_bytes: z.number() }).optional(),
   /** Whether it is a primary with an import that has not been cleaned up. Kornak 0.5 lacks it. */
   has_imports: z.boolean().optional(),
+  /** Kornak 0.6 lacks it. */
+  has_temp_file_limit: z.boolean().optional(),
   /** The TLS files that the server uses, by parameter name. */
   tls_files: z.record(z.string(), z.string()),
 });

@@ -64,6 +64,7 @@ const FACTS = `
     pg_is_in_recovery() as is_in_recovery,
     case when pg_is_in_recovery() then pg_is_wal_replay_paused() else false end as is_replay_paused,
     not pg_is_in_recovery() and ${HAS_IMPORTS} as has_imports,
+    current_setting('temp_file_limit') <> '-1' as has_temp_file_limit,
     ${jsonRows(REPLICATION)} as replication,
     ${jsonRows(RECEIVER)} -> 0 as receiver,
     ${jsonRows(SLOTS)} as slots,

@@ -5,7 +5,7 @@ import { Redacted } from '../../../core/model/redacted.ts';
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
 import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { scramVerifier } from '../../../postgres/sql/password-verifier.ts';
-import { newerTimeouts } from '../../../postgres/sql/session-settings.ts';
+import { newerTimeouts, NO_TEMP_FILE_LIMIT } from '../../../postgres/sql/session-settings.ts';
 import { literal, SqlFailure, type SqlPlace } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { accessStatements, groupName } from '../../admin/roles/plan-database.ts';
@@ -43,6 +43,7 @@ const LOADER_SETTINGS = [
   "default_transaction_isolation = 'read committed'",
   'statement_timeout = 0',
   'lock_timeout = 0',
+  NO_TEMP_FILE_LIMIT,
 ];
 
 const HAS_DEPENDENTS = '2BP01';

@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { basename, join } from 'node:path';
 import { masked } from '../../../core/settings/mask.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
+import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { lastLines, type ProgramResult } from '../../../system/run-program.ts';
 import { copyOwned, ensureDirectory, exists, writeFileIfChanged } from '../../../system/write-file.ts';
@@ -42,7 +42,7 @@ export async function pgUpgrade(upgrade: PgUpgrade): Promise<number> {
   const startedMs = old.context.clock.bootMs();
   const noSync = next.binaries.majorVersion >= 15 ? ['--no-sync'] : [];
   const args = [`--old-port=${PORT}`, `--old-options=${await workshop.options(old, oldDir)}`, ...noSync];
-  await run(upgrade, args, { PGOPTIONS: sessionOptions(0, old.binaries.majorVersion) });
+  await run(upgrade, args, { PGOPTIONS: `${sessionOptions(0, old.binaries.majorVersion)} -c ${NO_TEMP_FILE_LIMIT}` });
   return Math.round(old.context.clock.bootMs() - startedMs);
 }
 

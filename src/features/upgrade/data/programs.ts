@@ -2,7 +2,7 @@
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { type Binaries, binDirCandidates, findBinaries, usualBinDirs } from '../../../postgres/control/binaries.ts';
 import { withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
-import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
+import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/sql/session-settings.ts';
 import { withToolLogin } from '../../../postgres/sql/tool-login.ts';
 import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
 import { isExecutable } from '../../../system/executable.ts';
@@ -101,7 +101,7 @@ export function withMemberLogin<T>(
       PGPORT: String(upstream.port),
       PGUSER: login.username,
       PGCONNECT_TIMEOUT: '10',
-      PGOPTIONS: sessionOptions(0, binaries.majorVersion),
+      PGOPTIONS: `${sessionOptions(0, binaries.majorVersion)} -c ${NO_TEMP_FILE_LIMIT}`,
     }),
   );
 }

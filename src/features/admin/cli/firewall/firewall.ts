@@ -1,6 +1,7 @@
 // kornakctl firewall: finds the hosts and ports of a running cluster, and prints their rules.
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { absentMembers } from '../../../../client/members/roles.ts';
 import { errorCode } from '../../../../config/checks/observed.ts';
 import { isWildcard } from '../../../../config/values/address.ts';
 import type { ClusterView, Member } from '../../../../core/model/cluster.ts';
@@ -11,7 +12,7 @@ import { ADMIN_API } from '../../api.ts';
 import type { PortFacts } from '../../status.ts';
 import { HAPROXY_DEFAULTS } from '../../../routing/haproxy/config.ts';
 import { Refusal } from '../../../../system/refusal.ts';
-import { absentMembers, askMembers, getAdmin } from '../admin-client.ts';
+import { askMembers, getAdmin } from '../admin-client.ts';
 import { type Endpoint, endpointsOf, etcdHosts, hostsOfMember } from '../cluster-hosts.ts';
 import { type FirewallFormat, firewallText } from '../../firewall/formats.ts';
 import { checkedNetwork, type FirewallHost, firewallRules, type Service } from '../../firewall/rules.ts';

@@ -1,6 +1,7 @@
 // Plans and runs a password rotation. The passwords and each member's phase are on the members, so any machine can resume.
 // See features/admin/secrets/member-rotation.ts.
 import { randomBytes } from 'node:crypto';
+import { absentMembers } from '../../../../client/members/roles.ts';
 import type { Client } from '../../../../client/client.ts';
 import { fitnessLabels } from '../../../../client/members/trouble.ts';
 import { type RunOptions, runRecorded } from '../../../../client/operations/recorded.ts';
@@ -14,7 +15,6 @@ import type { NewPasswords } from '../../secrets/rotation-file.ts';
 import type { RotationStatus } from '../../status.ts';
 import { Refusal } from '../../../../system/refusal.ts';
 import {
-  absentMembers,
   collectAnswers,
   leaderOf,
   postAdmin,

@@ -1,5 +1,6 @@
 // kornakctl tls init: writes a CA and certificates to a directory. It changes nothing on the members.
 import { join } from 'node:path';
+import { absentMembers } from '../../../../client/members/roles.ts';
 import type { ClusterView } from '../../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../../client/read-cluster.ts';
 import type { Session } from '../../../../ctl/session.ts';
@@ -7,7 +8,7 @@ import { ADMIN_ERRORS } from '../../../../errors/features/admin.ts';
 import { certificateDefect, checkAuthority, type KeyPair } from '../../tls/certificates.ts';
 import { Refusal } from '../../../../system/refusal.ts';
 import { exists } from '../../../../system/write-file.ts';
-import { absentMembers, isConfirmed } from '../admin-client.ts';
+import { isConfirmed } from '../admin-client.ts';
 import { etcdHosts, hostsOfMember } from '../cluster-hosts.ts';
 import { createAuthority, dnsName, isFrom, issueCertificate } from '../../tls/authority.ts';
 import {

@@ -1,4 +1,5 @@
 // Collects the certificates in use: those that the members report, and those that etcd presents.
+import { absentMembers } from '../../../../client/members/roles.ts';
 import type { ClusterView } from '../../../../core/model/cluster.ts';
 import type { Session } from '../../../../ctl/session.ts';
 import { ADMIN_API } from '../../api.ts';
@@ -6,7 +7,7 @@ import type { InstalledCertificate } from '../../status.ts';
 import { certificatesIn, summaryOf, validityDefect } from '../../tls/certificates.ts';
 import { servedCertificate } from '../../tls/served.ts';
 import { readTls } from '../../../../store/tls-material.ts';
-import { absentMembers, askMembers, getAdmin, reach, type ReachedMember } from '../admin-client.ts';
+import { askMembers, getAdmin, reach, type ReachedMember } from '../admin-client.ts';
 import { etcdHosts, hostsOfMember } from '../cluster-hosts.ts';
 
 export interface Entry extends InstalledCertificate {

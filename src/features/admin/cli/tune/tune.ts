@@ -1,4 +1,5 @@
 // kornakctl tune: compares the proposal with the settings in effect, and applies it like edit-config.
+import { absentMembers } from '../../../../client/members/roles.ts';
 import type { ClusterView } from '../../../../core/model/cluster.ts';
 import { sizeText } from '../../../../core/model/units.ts';
 import type { SettingMap } from '../../../../core/settings/read-settings.ts';
@@ -17,8 +18,9 @@ import type { Hardware } from '../../hardware.ts';
 import type { TuningFacts } from '../../status.ts';
 import { Refusal } from '../../../../system/refusal.ts';
 import { shellQuote } from '../../../../system/shell-quote.ts';
-import { absentMembers, askMembers, getAdmin } from '../admin-client.ts';
+import { askMembers, getAdmin } from '../admin-client.ts';
 import { compareTuning, shareOfMachine, type TuningRow } from '../../tune/compare.ts';
+import { LIMITS, unsetLimits } from '../../tune/limits.ts';
 import { proposeTuning, sizeSetting, smallestHardware, type Workload } from '../../tune/propose.ts';
 
 export interface TuneFlags {
@@ -34,7 +36,7 @@ export interface TuneFlags {
 
 type MemberFacts = TuningFacts & { readonly name: string };
 
-const SAMPLE: Hardware = { memoryBytes: 2 ** 30, cores: 1, storage: 'ssd', walDiskBytes: undefined };
+const SAMPLE: Hardware = { memoryBytes: 2 ** 30, cores: 1, storage: 'ssd', walDiskBytes: 2 ** 30 };
 const NAMES = proposeTuning({ hardware: SAMPLE, workload: 'oltp', maxConnections: 1 }).map(({ name }) => name);
 const COLUMNS = ['Parameter', 'Current', 'Proposed', 'Change', 'Reason'];
 
@@ -50,13 +52,13 @@ export async function tune(named: string | undefined, flags: TuneFlags, session:
     maxConnections: Number(parameters['max_connections']) || 100,
     workerProcesses: Number(parameters['max_worker_processes']) || 8,
   });
-  const rows = compareTuning(proposals, parameters, members);
+  const rows = [...compareTuning(proposals, parameters, members), ...limitRows(view)];
   terminal.talk(`Sized for ${hardwareText(hardware)}, with the workload ${flags.workload}`);
   terminal.out(tableOf(rows, flags.format));
   const changes = rows.filter(({ isToWrite }) => isToWrite);
   // edit-config reports the overrides of what it writes.
   const unreported = rows.filter(({ isToWrite }) => !(isToWrite && flags.apply));
-  const paths = unreported.map(({ name }) => `postgresql.parameters.${name}`);
+  const paths = unreported.map(({ name }) => pathOf(name));
   for (const warning of [
     ...(await overrideWarnings({ cluster, view, paths }, session)),
     ...alteredSettings(members, rows),
@@ -104,6 +106,19 @@ function withOverrides(measured: readonly Hardware[], flags: TuneFlags): Hardwar
   };
 }
 
+function limitRows({ config }: ClusterView): readonly TuningRow[] {
+  const change = { current: 'off', isDifferent: true, needsRestart: false, isToWrite: true };
+  return unsetLimits(config.raw ?? {}).map((limit) => ({ ...limit, ...change, key: limit.name }));
+}
+
+function isLimit(key: string): boolean {
+  return LIMITS.some(({ name }) => name === key);
+}
+
+function pathOf(key: string): string {
+  return isLimit(key) ? key : `postgresql.parameters.${key}`;
+}
+
 function parametersOf(view: ClusterView): SettingMap {
   return view.config.value?.parameters ?? {};
 }
@@ -147,13 +162,15 @@ async function write(
   flags: TuneFlags,
   session: Session,
 ): Promise<boolean> {
-  const pairs = changes.map(({ key, value }) => `postgresql.parameters.${key}=${value}`);
+  const pairs = changes.map(({ key, value }) => `${pathOf(key)}=${value}`);
   await editConfig(
     { cluster, pairs, isQuiet: true, isForced: flags.force === true, replaceFile: undefined, applyFile: undefined },
     session,
   );
-  const stored = parametersOf((await session.dcs.read(cluster)).view);
-  return changes.every(({ key, value }) => String(stored[key]) === String(value));
+  const { view } = await session.dcs.read(cluster);
+  const isStored = ({ key, value }: TuningRow): boolean =>
+    isLimit(key) ? limitRows(view).length === 0 : String(parametersOf(view)[key]) === String(value);
+  return changes.every(isStored);
 }
 
 async function offerRestart(cluster: string, { restart, force }: TuneFlags, session: Session): Promise<number> {

@@ -1,0 +1,51 @@
+// Decides how large a reserve should be now. Pure.
+import { absentMembers, followsLeader } from '../../client/members/roles.ts';
+import type { ReserveSetting } from '../../config/features/disk.ts';
+import type { ClusterView } from '../../core/model/cluster.ts';
+import type { Volume } from '../../system/disk-space.ts';
+import type { ReserveFile } from './reserve-file.ts';
+import type { ReservePlace } from './reserve-places.ts';
+
+export interface ReserveSituation {
+  readonly setting: ReserveSetting;
+  readonly use: ReservePlace['use'];
+  readonly volume: Pick<Volume, 'totalBytes' | 'freeBytes'>;
+  readonly file: ReserveFile | undefined;
+  /** The cluster is healthy, and runs no operation that may need the space. */
+  readonly isSettled: boolean;
+  readonly nowMs: number;
+}
+
+const MB = 2 ** 20;
+/** etcd allocates two files of 64 MB, and a start of PostgreSQL needs a few WAL segments. */
+const START_BYTES = 192 * MB;
+const AUTO_BYTES_MAX = 8192 * MB;
+/** The time to begin whatever the reserve was released for. */
+const RELEASED_MS = 60_000;
+
+/** 0 deletes the file, and undefined leaves it alone. A disk that fills never shrinks it, because the writer would take the space. */
+export function nextReserveBytes(situation: ReserveSituation): number | undefined {
+  const { volume, file, isSettled, nowMs } = situation;
+  const [wanted, held] = [wantedBytes(situation), file?.bytes ?? 0];
+  if (wanted === 0) return file && 0;
+  // The size of a pooled file system varies all the time.
+  if (Math.abs(wanted - held) <= wanted / 20) return undefined;
+  if (held > wanted) return situation.setting === 'auto' && volume.freeBytes < held ? undefined : wanted;
+  if (file?.bytes === 0 && (!isSettled || Math.abs(nowMs - file.changedAtMs) < RELEASED_MS)) return undefined;
+  return volume.freeBytes - (wanted - held) >= Math.max(wanted, volume.totalBytes / 10) ? wanted : undefined;
+}
+
+function wantedBytes({ setting, use, volume: { totalBytes } }: ReserveSituation): number {
+  const bytes = setting === 'auto' ? Math.min(START_BYTES + totalBytes / 100, AUTO_BYTES_MAX) : setting;
+  const most = { postgres: Infinity, etcd: START_BYTES, none: 0 }[use];
+  return Math.floor(Math.min(bytes, most, totalBytes / 5) / MB) * MB;
+}
+
+/** Every member is present, and either leads or follows. */
+export function isClusterHealthy(view: ClusterView): boolean {
+  if (view.leader === undefined || absentMembers(view).length > 0) return false;
+  return view.members.every(
+    ({ name, data }) =>
+      data.kornak?.unfit === undefined && (name === view.leader?.name ? data.state === 'running' : followsLeader(data)),
+  );
+}

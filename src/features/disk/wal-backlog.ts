@@ -1,0 +1,49 @@
+// Follows up on the archiver of a primary whose disk is nearly full.
+import { join } from 'node:path';
+import { backupDirOf } from '../../config/features/backup-commands.ts';
+import { DISK_ERRORS } from '../../errors/features/disk.ts';
+import { volumeOf } from '../../system/disk-space.ts';
+import { readIfPresent, removeFile } from '../../system/write-file.ts';
+import type { FeatureContext, LocalMember } from '../feature.ts';
+import { selectRow } from '../query.ts';
+
+/** pgbackrest.sh writes the name of the last dropped file into it, and has the same margin. */
+const DROPPED = 'archive-dropped';
+const MARGIN = { share: 1 / 10, minBytes: 2 ** 28, maxBytes: 2 ** 35 };
+const SQL_MS = 10_000;
+const CHECKPOINT_MS = 3_600_000;
+
+/** The archived segments that neither a slot nor wal_keep_size keeps, if pg_wal has outgrown max_wal_size. */
+const REMOVABLE = `
+  with wal as materialized (select pg_size_bytes(current_setting('wal_segment_size')) as segment,
+    least((select min(restart_lsn - '0/0') from pg_replication_slots),
+      pg_current_wal_lsn() - '0/0' - coalesce(pg_size_bytes(current_setting('wal_keep_size', true)), 0)) as kept_from)
+  select coalesce(sum(segment), 0) as bytes
+  from wal, pg_ls_dir('pg_wal/archive_status') name
+  where case when name ~ '^[0-9A-F]{24}[.]done$' then kept_from >=
+      ('x' || substr(name, 9, 8))::bit(32)::bigint * 4294967296::numeric + (('x' || substr(name, 17, 8))::bit(32)::bigint + 2) * segment end
+    and segment * (select count(*) from pg_ls_dir('pg_wal')) > pg_size_bytes(current_setting('max_wal_size'))`;
+
+/** Runs a checkpoint if that frees much of the remaining space. Only a checkpoint removes WAL, and the next regular one may come too late. */
+export async function removeArchivedWal(member: LocalMember, signal: AbortSignal): Promise<void> {
+  const status = member.status();
+  if (status?.isPrimary !== true || status.state !== 'running') return;
+  const { totalBytes, freeBytes } = await volumeOf(join(member.dataDir, 'pg_wal'));
+  if (freeBytes >= Math.min(Math.max(totalBytes * MARGIN.share, MARGIN.minBytes), MARGIN.maxBytes)) return;
+  const { bytes } = await member.sql({ timeoutMs: SQL_MS, signal }, (query) =>
+    selectRow<{ bytes: number }>(query, REMOVABLE),
+  );
+  if (bytes > freeBytes / 2) await member.sql({ timeoutMs: CHECKPOINT_MS, signal }, (query) => query('CHECKPOINT'));
+}
+
+/** Publishes an event if archive_command has dropped WAL since the last call. */
+export async function reportDroppedWal(context: FeatureContext<'disk'>, { stateDir }: LocalMember): Promise<void> {
+  const path = join(backupDirOf(stateDir), DROPPED);
+  const text = await readIfPresent(path);
+  if (text === undefined || !context.cluster().isCurrent) return;
+  await removeFile(path);
+  // The file is empty if the disk was full.
+  const file = /^[\w.]{8,48}/.exec(text)?.[0] ?? 'an unknown segment';
+  const problem = DISK_ERRORS.walDropped({ member: context.name, file });
+  context.publish({ kind: 'archive.dropped', text: problem.message, problem, level: 'ERROR', evidence: { file } });
+}

@@ -1,0 +1,23 @@
+import { featureSettingsOf } from '../../config/features/feature-settings.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
+import { PATHS } from '../render/layout.ts';
+import type { Stage } from './step.ts';
+
+const BACKUP_SECTION = '\n  backup:\n';
+
+/** States the choice between a gap and an outage, in a plan that turns backups on for a node. `config` is the one after the plan. */
+export function archiveNotes(stages: readonly Stage[], config: JsonRecord): readonly string[] {
+  const startsBackups = stages
+    .flatMap(({ steps }) => steps.flatMap((step) => (step.kind === 'files' ? step.changes : [])))
+    .some(
+      ({ path, before, after }) =>
+        path === PATHS.member &&
+        after?.content.includes(BACKUP_SECTION) === true &&
+        before?.content.includes(BACKUP_SECTION) !== true,
+    );
+  const disk = featureSettingsOf({ local: {}, shared: config }, 'disk');
+  if (!startsBackups || !('settings' in disk && disk.settings.dropsWal)) return [];
+  return [
+    'If archiving fails until the disk is nearly full, Kornak drops WAL to keep the database running, which leaves a gap in the backups. To stop instead, set disk.drop_unarchived_wal to false.',
+  ];
+}

@@ -1,0 +1,52 @@
+// A looping job fills every machine's disk, which etcd and the logs share. The page "The disk is full" must lead back to a healthy cluster.
+import { expect, onTestFinished, test } from 'vitest';
+import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { until } from '../../../src/local/wait.ts';
+import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
+import { runSection } from './page.ts';
+
+const VOLUME = '/var/lib/postgresql';
+const FILE = clusterFile([1, 2, 3], 'alerts: {collect_interval: 5}');
+/** It also turns the lab's small reserve off. */
+const ONE_DISK = `systemctl set-environment KORNAK_DISK_RESERVE=
+  for dir in /var/lib/kornak-etcd /var/lib/kornak-agent /var/log/kornak; do
+    mkdir -p $dir ${VOLUME}/system$dir; mount --bind ${VOLUME}/system$dir $dir
+  done`;
+/** What other programs do to the last free blocks. */
+const TAKE_THE_REST = `install -d -m 1777 ${VOLUME}/tmp; mount --bind ${VOLUME}/tmp /tmp; cat /dev/zero >/tmp/log || true`;
+
+test.skipIf(machinesMissing())('the runbook repairs full disks, and no row is lost', { timeout: 900_000 }, async () => {
+  const lab = await SetupLab.create(3, { volumeMB: 2400 });
+  onTestFinished(() => lab.remove());
+  const onAll = (script: string) => Promise.all([1, 2, 3].map((node) => lab.node(node).run(script)));
+  const follow = (heading: string) => runSection(lab.room, heading, {}, 'docs/incidents/disk-full.md');
+  const reservesExist = () =>
+    until('each node has its reserve', () => onAll(`test -s ${VOLUME}/*/shop.kornak/disk-reserve`), 150_000);
+  await onAll(ONE_DISK);
+  const client = lab.client(await lab.apply(FILE));
+  await client.startWriting();
+  await reservesExist();
+
+  // Setup needs 2 GB, which would take long to fill.
+  await onAll(`fallocate --length 1000M ${VOLUME}/other-data`);
+  const job = client.onPort(5000);
+  await expect(
+    job.sql(
+      "WITH wide AS MATERIALIZED (SELECT repeat('x', 1000000) || g FROM generate_series(1, 5000) g) SELECT count(*) FROM wide",
+    ),
+  ).rejects.toThrow('temp_file_limit');
+  await job.sql('CREATE TABLE audit (line text); ALTER TABLE audit ALTER line SET STORAGE PLAIN');
+  const insert = "INSERT INTO audit SELECT repeat('x', 7900) FROM generate_series(1, 1000); SELECT pg_sleep(0.2);\n";
+  await expect(job.sql(insert.repeat(1000))).rejects.toThrow('exited');
+  await onAll(TAKE_THE_REST);
+  await follow('1. See what takes the space');
+
+  // Nothing may depend on a process that was started while there was room.
+  await onAll('systemctl restart --no-block kornak-etcd');
+  await lab.node(3).run('systemctl kill --kill-whom=main --signal=KILL kornak');
+  await until('etcd is down', () => onAll('! kornakctl show-config'), 60_000);
+  for (const heading of ['3. Release the reserve', '4. Free space', '5. Check the cluster']) await follow(heading);
+  await client.acknowledges();
+  expect(await client.lost()).toEqual([]);
+  await reservesExist();
+});
