@@ -200,6 +200,12 @@ export const BACKUP_ERRORS = {
     message: 'the backup repository {repository} had no stanza {stanza}',
     hint: 'give --repo-time a time after the first backup and before the deletion; the bucket must have had versioning then',
   }),
+  cannotSearch: defineError({
+    code: 'KN0175',
+    message:
+      'the backup repository {repository} has no stanza {stanza} in its usual place, and the key may not search the subdirectories',
+    hint: "a restore with --repo-time moves the backups to a subdirectory; let the key list and read the whole path, and check the cluster's name",
+  }),
 
   // Operations.
   busy: defineError({

@@ -66,6 +66,8 @@ export const BACKUP_LISTING = z
     gaps: z.array(ARCHIVE_GAP),
     /** WAL segments that have not been checked for gaps yet, if any. The states and ranges assume that they exist. */
     unchecked_segments: z.number().optional(),
+    /** Why the repository may have more than is listed. */
+    notes: z.array(z.string()).optional(),
   })
   .meta({ id: 'BackupListing' });
 export type BackupListing = Shape<typeof BACKUP_LISTING>;

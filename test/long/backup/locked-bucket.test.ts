@@ -1,11 +1,16 @@
 // A bucket with versioning and object lock, which the members use with the manual's policy.
+import { createHash } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
 import { newerPrograms } from '../../../lab/debian/newer-programs.ts';
+import { localReaders } from '../../../src/features/backup/cli/local-listing.ts';
 import { locateInBucket } from '../../../src/features/repository/pgbackrest/bucket-history.ts';
 import { writeRepository } from '../../../src/features/repository/pgbackrest/repository.ts';
 import { settingsFor } from '../../../src/features/repository/settings.ts';
 import { findServerOwner } from '../../../src/local/process/postgres-account.ts';
+import { describeSource } from '../../../src/setup/rebuild/on-node.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { backupJson, backupsReady, hasPgBackRest, NEWEST_PGBACKREST, writeSegments } from '../../support/backups.ts';
 import { startPair } from '../../support/cluster-fixtures.ts';
@@ -19,6 +24,47 @@ async function startBucket(policy?: string) {
   const { s3, request } = await startMinio('unused');
   const bucket = await createLockedBucket(request, s3, policy);
   return { ...bucket, s3: { ...s3, bucket: 'backups', ...bucket.keys } };
+}
+
+const MOVED = 'restored-20240116T130000Z';
+const OWN_DIRECTORIES = ['archive/*', 'backup/*'];
+
+/** The key may read only pgBackRest's own directories, and by default list only those. */
+async function startNarrowBucket({ listsAll = false } = {}) {
+  const [Effect, Resource] = ['Allow', 'arn:aws:s3:::backups'];
+  const Statement = [
+    {
+      Effect,
+      Action: 's3:ListBucket',
+      Resource,
+      ...(!listsAll && { Condition: { StringLike: { 's3:prefix': OWN_DIRECTORIES } } }),
+    },
+    { Effect, Action: 's3:GetObject', Resource: OWN_DIRECTORIES.map((path) => `${Resource}/${path}`) },
+  ];
+  const { s3, asAdministrator } = await startBucket(JSON.stringify({ Version: '2012-10-17', Statement }));
+  return { asAdministrator, backup: { program: NEWEST_PGBACKREST, repository: { s3 } } };
+}
+
+/** A backup.info or archive.info without backups. Its checksum is that of the same sections as JSON. */
+function stanzaInfo(): string {
+  const database = {
+    'db-catalog-version': 202_209_061,
+    'db-control-version': 1300,
+    'db-id': 1,
+    'db-system-id': 1,
+    'db-version': '15',
+  };
+  const sections = {
+    backrest: { 'backrest-format': 5, 'backrest-version': '2.45' },
+    db: database,
+    'db:history': { 1: database },
+  };
+  const checksum = createHash('sha1').update(JSON.stringify(sections)).digest('hex');
+  const lines = Object.entries(sections).flatMap(([name, values]) => [
+    `[${name}]`,
+    ...Object.entries(values).map(([key, value]) => `${key}=${JSON.stringify(value)}`),
+  ]);
+  return [...lines, '[backrest]', `backrest-checksum="${checksum}"`, ''].join('\n');
 }
 
 async function locate(backup: object, time?: string) {
@@ -55,18 +101,40 @@ describe.skipIf(!hasServer('minio') || !hasPgBackRest(NEWEST_PGBACKREST, '2.60')
       expect(await versions()).toEqual([marker, locked]);
     });
 
-    test("a key that may list only pgBackRest's own directories reads the configured path", async () => {
-      const Condition = { StringLike: { 's3:prefix': ['archive/*', 'backup/*'] } };
-      const Statement = [{ Effect: 'Allow', Action: 's3:ListBucket', Resource: 'arn:aws:s3:::backups', Condition }];
-      const { s3 } = await startBucket(JSON.stringify({ Version: '2012-10-17', Statement }));
-      const backup = { program: NEWEST_PGBACKREST, repository: { s3 } };
-
-      expect(await locate(backup)).toMatchObject({
-        location: 's3://backups',
-        notes: [expect.stringContaining('may not list')],
+    test('a narrow key does not take an emptied or overwritten path for the whole repository', async () => {
+      const { backup, asAdministrator } = await startNarrowBucket();
+      await asAdministrator('PUT', `/${MOVED}/backup/demo/backup.info`, stanzaInfo());
+      const refusal = { problem: { code: 'KN0175' } };
+      await expect(locate(backup)).rejects.toMatchObject(refusal);
+      await expect(
+        describeSource({ cluster: 'demo', backup: { ...backup, program: 'pgbackrest' } }),
+      ).rejects.toMatchObject(refusal);
+      await asAdministrator('PUT', '/backup/demo/backup.info', 'overwritten');
+      await expect(locate(backup)).rejects.toMatchObject({
+        problem: { hint: expect.stringContaining('may not list') },
       });
       await expect(locate(backup, new Date().toISOString())).rejects.toThrow('403');
-      await expect(locate({ ...backup, subdirectory: 'restored-20240116T130000Z' })).rejects.toThrow('403');
+      await expect(locate({ ...backup, subdirectory: MOVED })).rejects.toThrow('403');
+    });
+
+    test('a narrow key reads the stanza in the configured path, with a warning', async () => {
+      const { backup, asAdministrator } = await startNarrowBucket();
+      await asAdministrator('PUT', '/backup/demo/backup.info', stanzaInfo());
+      await asAdministrator('PUT', '/archive/demo/archive.info', stanzaInfo());
+      const notes = [expect.stringContaining('may not list')];
+      expect(await locate(backup)).toMatchObject({ location: 's3://backups', notes });
+      const file = join(scratchDirectory(), 'kornak.yml');
+      await writeFile(file, JSON.stringify({ scope: 'demo', kornak: { backup } }));
+      expect(await (await localReaders({}, file)).first()).toMatchObject({ notes });
+    });
+
+    test('a narrow key that sees the new path but cannot read it does not fall back to the old one', async () => {
+      const { backup, asAdministrator } = await startNarrowBucket({ listsAll: true });
+      for (const path of ['', `/${MOVED}`]) {
+        await asAdministrator('PUT', `${path}/backup/demo/backup.info`, stanzaInfo());
+        await asAdministrator('PUT', `${path}/archive/demo/archive.info`, stanzaInfo());
+      }
+      await expect(locate(backup)).rejects.toThrow('403');
     });
 
     test('an older pgBackRest gets an error with the remedy', async () => {

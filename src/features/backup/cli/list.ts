@@ -157,5 +157,6 @@ function listingLines(listing: BackupListing): readonly string[] {
     `Repository ${repository}, stanza ${stanza}${encrypted ? ', encrypted' : ''}`,
     rows.length === 0 ? 'No backups yet; run "kornakctl backup create"' : prettyTable(COLUMNS, rows),
     ...rangeLines(listing),
+    ...(listing.notes ?? []).map((note) => `Note: ${note}`),
   ];
 }

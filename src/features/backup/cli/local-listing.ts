@@ -158,5 +158,6 @@ async function listingFrom(found: Repository, time: string | undefined): Promise
   if (time !== undefined && repository === configured)
     throw new Refusal(BACKUP_ERRORS.repoTimeUnusable({ reason: `${found.location} is not a bucket` }));
   const catalog = await readCatalog(repository, deadlineIn(PROCESS_CLOCK, READING_MS));
-  return listingOf(repository, catalog, coverageOf(catalog));
+  const { notes } = repository;
+  return { ...listingOf(repository, catalog, coverageOf(catalog)), ...(notes && { notes }) };
 }

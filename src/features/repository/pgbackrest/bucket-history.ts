@@ -12,7 +12,7 @@ import { checkProgram, isAtLeast } from './run.ts';
 
 export interface LocatedRepository extends Repository {
   readonly subdirectory?: string | undefined;
-  /** Warnings for the plan of a restore. */
+  /** Warnings for a listing, and for the plan of a restore. */
   readonly notes?: readonly string[];
 }
 
@@ -49,8 +49,7 @@ export async function locateInBucket(
     const hasMoved = subdirectoryTimeMs(basename(path)) !== undefined;
     if (!isDenied || hasMoved || time !== undefined) throw error;
   });
-  // A key may be limited to pgBackRest's own directories. If it has no access at all, the next read reports that.
-  if (listing === undefined) return { ...top, notes: [unsearchedNote(top)] };
+  if (listing === undefined) return unsearched(top, deadline);
   const names = listing.split('\n').filter((name) => subdirectoryTimeMs(name) !== undefined);
   if (time === undefined && names.length === 0) return top;
   const found = await lastUsed([...names.map(placeOf), top], deadline);
@@ -58,8 +57,22 @@ export async function locateInBucket(
   throw new KornakError(BACKUP_ERRORS.noStanzaThen({ repository: top.location, stanza: top.stanza }));
 }
 
-function unsearchedNote({ location }: Repository): string {
-  return `The key may not list ${location}. If this cluster was ever restored with --repo-time, allow that first: its later commits are in a subdirectory, and would be missing.`;
+/**
+ * Returns the configured path with a warning, for a key that is limited to pgBackRest's own directories. Throws KornakError if that
+ * path has no readable stanza. A move usually leaves it so, and callers would skip it as an empty repository.
+ */
+async function unsearched(top: LocatedRepository, deadline: Deadline): Promise<LocatedRepository> {
+  const { location, stanza } = top;
+  const note = `The key may not list ${location}. If this cluster was ever restored with --repo-time, allow that first: its later commits are in a subdirectory, and would be missing.`;
+  await readInfo(top, deadline).catch((error: unknown) => {
+    const problem = error instanceof KornakError ? error.problem : undefined;
+    if (problem?.code === BACKUP_ERRORS.noStanza.code)
+      throw new KornakError(BACKUP_ERRORS.cannotSearch({ repository: location, stanza }));
+    if (problem?.code === BACKUP_ERRORS.wrongPassphrase.code)
+      throw new KornakError({ ...problem, hint: `${problem.hint}. ${note}` });
+    throw error;
+  });
+  return { ...top, notes: [note] };
 }
 
 async function assertReadsVersions(repository: Repository, time: string, deadline: Deadline): Promise<void> {
