@@ -3,6 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { REMOTE_ERRORS } from '../../errors/ctl/remote.ts';
+import { WINDOW_PATHS } from '../../features/health/facts/window.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../../setup/cluster-file/cluster-spec.ts';
 import { RECORD_PATH } from '../../setup/observe/recovery-record.ts';
 import type { ShellFor } from '../../setup/remote/connections.ts';
@@ -15,6 +16,7 @@ const SURVEY_MS = 30_000;
 /** How long the other hosts get once a node is usable. One of them may know that a recovery has left that node out. */
 const GRACE_MS = 3_000;
 const RECOVERY = z.object({ id: z.string(), lost: z.array(z.object({ address: z.string() })) });
+const WINDOW = z.object({ report: z.object({ round: z.string() }), turn: z.object({}).optional() });
 
 interface Answer {
   readonly host: Host;
@@ -24,6 +26,7 @@ interface Answer {
   readonly readsEtcd?: boolean;
   readonly hasAgent?: boolean;
   readonly recovery?: z.infer<typeof RECOVERY> | undefined;
+  readonly window?: z.infer<typeof WINDOW> | undefined;
 }
 
 interface Wish {
@@ -31,6 +34,8 @@ interface Wish {
   readonly on: string | undefined;
   readonly version: string;
   readonly mayChange: boolean;
+  /** The command shows or resumes the maintenance window. */
+  readonly isForWindow?: boolean;
 }
 
 /** Throws Refusal if no node is usable. */
@@ -43,12 +48,20 @@ export async function chooseNode(wish: Wish, shellFor: ShellFor, warn: (text: st
   const answers = await survey(on === undefined ? spec.hosts : wanted, wish, shellFor);
   const rank = ({ readsEtcd, hasAgent, version }: Answer): number =>
     4 * Number(readsEtcd) + 2 * Number(hasAgent) + Number(version === wish.version);
-  const [chosen] = answers.filter(isUsable).toSorted((a, b) => rank(b) - rank(a));
+  const [chosen] = answers
+    .filter(isUsable)
+    .toSorted((a, b) => windowOf(b, wish).localeCompare(windowOf(a, wish)) || rank(b) - rank(a));
   const defects = answers.flatMap(({ host, defect }) => (defect === undefined ? [] : `${hostLabel(host)}: ${defect}`));
   if (chosen === undefined)
     throw new Refusal(REMOTE_ERRORS.noNode({ cluster: spec.name, detail: defects.map((it) => `\n  ${it}`).join('') }));
   if (defects.length > 0) warn(`running on ${chosen.host.name}; skipped ${defects.join('; ')}`);
   return chosen;
+}
+
+/** The start of the latest maintenance window that the node can show or resume. Only the node whose update stopped can resume it. */
+function windowOf({ window, readsEtcd }: Answer, { mayChange }: Wish): string {
+  if (window === undefined) return '';
+  return (mayChange ? window.turn !== undefined : readsEtcd === true) ? window.report.round : '';
 }
 
 function isUsable({ host, defect }: Answer): boolean {
@@ -57,7 +70,8 @@ function isUsable({ host, defect }: Answer): boolean {
 
 async function survey(hosts: readonly Host[], wish: Wish, shellFor: ShellFor): Promise<readonly Answer[]> {
   const answers = hosts.map((host): Answer => ({ host, defect: 'no answer in time' }));
-  const script = nodeScript('cli/remote/survey.sh', PATHS.manifest, RECORD_PATH, PATHS.member);
+  const windowState = wish.isForWindow === true ? [WINDOW_PATHS.state] : [];
+  const script = nodeScript('cli/remote/survey.sh', PATHS.manifest, RECORD_PATH, PATHS.member, ...windowState);
   const asked = hosts.map(async (host, index) => {
     answers[index] = answerOf(host, wish.spec.name, await shellFor(host).run(script, SURVEY_MS));
   });
@@ -83,7 +97,7 @@ function withRecovery(answers: readonly Answer[]): readonly Answer[] {
 
 function answerOf(host: Host, cluster: string, result: ShellResult): Answer {
   if (result.kind !== 'exited' || result.code !== 0) return { host, defect: failureOf(result) };
-  const [manifest = '', recovery = '', versionLine = '', etcd, agent] = result.stdout.split('\0');
+  const [manifest = '', recovery = '', versionLine = '', etcd, agent, window = ''] = result.stdout.split('\0');
   const installed = recordFromJson(manifest);
   if (installed?.['cluster'] !== cluster || installed['host'] !== host.name)
     return { host, defect: `setup has not installed it as ${host.name} of ${cluster}` };
@@ -95,5 +109,6 @@ function answerOf(host: Host, cluster: string, result: ShellResult): Answer {
     readsEtcd: etcd === 'yes',
     hasAgent: agent === 'yes',
     recovery: RECOVERY.safeParse(recordFromJson(recovery)).data,
+    window: WINDOW.safeParse(recordFromJson(window)).data,
   };
 }

@@ -18,7 +18,7 @@ import { secretsDirOf } from '../../setup/credentials/directory.ts';
 import { PATHS } from '../../setup/render/layout.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { hasOption, type Invocation } from './invocation.ts';
-import { PATH_USES, type PathUse, placementOf } from './placements.ts';
+import { PATH_USES, type PathUse, type Placement, placementOf } from './placements.ts';
 
 export interface Request extends Invocation {
   /** The cluster file. */
@@ -75,12 +75,19 @@ function globalArguments({ insecure, strictExit }: GlobalOptions): readonly stri
 
 function mayChange(request: Request): boolean {
   if (request.name === 'stats queries') return hasOption(request, '--enable');
+  if (request.name === 'setup window') return hasOption(request, '--resume');
   return placementOf(request.name) !== 'reads' && !hasOption(request, '--dry-run');
+}
+
+function placementFor(request: Request): Placement {
+  if (request.name === 'setup window' && hasOption(request, '--run'))
+    return { instead: 'leave out --run, which is only for kornak-update.service' };
+  return placementOf(request.name) ?? { instead: 'run it as root on a node' };
 }
 
 function checkPlacement(request: Request): void {
   const { name, command, globals } = request;
-  const placement = placementOf(name) ?? { instead: 'run it as root on a node' };
+  const placement = placementFor(request);
   if (typeof placement === 'object') throw new Refusal(REMOTE_ERRORS.notFromHere({ what: name, ...placement }));
   if ((globals.dcs ?? globals.dcsUrl) !== undefined)
     throw new Refusal(REMOTE_ERRORS.notFromHere({ what: '-d', instead: 'leave out -d, and unset DCS_URL' }));

@@ -40,7 +40,7 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
   ...all('changes', '', 'demote-cluster promote-cluster remove probe restore upgrade import tune psql release-reserve'),
   ...all('oneNode', '', 'bootstrap'),
   ...all('local', '', 'setup hash-password completion complete'),
-  'setup window': { instead: 'run it on a database node, with sudo' },
+  'setup window': 'reads',
   ...all('reads', 'operations', 'list show follow'),
   ...all('changes', 'operations', 'cancel resume undo'),
   ...all('reads', 'divergence', 'list show'),

@@ -40,7 +40,7 @@ export async function runOnNode(request: Request, terminal: Terminal): Promise<n
   const spec = await readClusterFile(request.file);
   const job = await prepareJob(request, spec.name, terminal);
   const warn = (text: string): void => terminal.talk(`Warning: ${text}`);
-  const wish = { spec, on: request.globals.on, version: ownVersion() };
+  const wish = { spec, on: request.globals.on, version: ownVersion(), isForWindow: request.name === 'setup window' };
   return withConnections(spec.ssh, false, async (shellFor, controlDir) => {
     terminal.progress('connecting to the nodes');
     const { host, version } = await chooseNode({ ...wish, mayChange: job.mayChange }, shellFor, warn);

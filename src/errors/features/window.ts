@@ -9,7 +9,7 @@ export const WINDOW_ERRORS = {
   noWindow: defineError({
     code: 'KN2951',
     message: 'this machine has no maintenance window',
-    hint: 'run the command on a database node; to turn the window on, set updates.window in the cluster file, and apply it',
+    hint: 'run the command on a database node, or with -c and the cluster file; to turn the window on, set updates.window in the cluster file, and apply it',
   }),
   needsRoot: defineError({
     code: 'KN2952',
@@ -34,6 +34,6 @@ export const WINDOW_ERRORS = {
   turnInProgress: defineError({
     code: 'KN2956',
     message: 'cannot restart services while the maintenance window is updating {host}',
-    hint: 'repeat the command when "kornakctl setup window" on a node shows that the window has finished',
+    hint: 'repeat the command when "kornakctl setup window" shows that the window has finished',
   }),
 };

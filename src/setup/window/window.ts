@@ -73,6 +73,6 @@ async function resumeTurn(terminal: Terminal): Promise<void> {
   await saveState({ ...state, turn: { phase: 'retrying', starts: 0 } });
   await runCommand(SERVICES.start(WINDOW_SERVICE), deadline);
   terminal.out(
-    `Resuming the update of ${name}, which may reboot it. "journalctl -fu ${WINDOW_SERVICE}" shows the steps.`,
+    `Resuming the update of ${name}, which may reboot it. "journalctl -fu ${WINDOW_SERVICE}" there shows the steps.`,
   );
 }

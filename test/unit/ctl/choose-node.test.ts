@@ -20,3 +20,22 @@ it('waits for a slow survivor before a change, instead of using a machine that h
   const { host } = await chooseNode({ spec, on: undefined, version: '1', mayChange: true }, shellFor, vi.fn());
   expect(host.name).toBe('n3');
 });
+
+it.each([
+  { action: 'shows', mayChange: false, node: 'n2' },
+  { action: 'resumes', mayChange: true, node: 'n3' },
+])('$action the window on $node, although n1 has an abandoned turn, and n3 no agent', async ({ mayChange, node }) => {
+  const spec = specOf([1, 2, 3]);
+  const shellFor: ShellFor = ({ name }) => {
+    const state = {
+      report: { round: name === 'n1' ? '2030-01-01' : '2030-01-08' },
+      turn: name === 'n2' ? undefined : {},
+    };
+    const manifest = JSON.stringify({ cluster: spec.name, host: name });
+    const stdout = [manifest, '', 'version 1', 'yes', name === 'n3' ? '' : 'yes', JSON.stringify(state)].join('\0');
+    const run = () => Promise.resolve({ kind: 'exited', code: 0, stdout, stderr: '' } as const);
+    return { run, open: vi.fn(), upload: vi.fn(), close: vi.fn() };
+  };
+  const wish = { spec, on: undefined, version: '1', mayChange, isForWindow: true };
+  expect((await chooseNode(wish, shellFor, vi.fn())).host.name).toBe(node);
+});

@@ -93,6 +93,7 @@ test.each([
 
 test.each([
   ['tls renew', 'KN2034'],
+  ['setup window --run', 'KN2034'],
   ['-d etcd3://other.test list', 'KN2034'],
   ['operations resume -- cluster.yml', 'KN2034'],
   ['bootstrap shop', 'KN2035'],
