@@ -174,6 +174,7 @@ export const EXAMPLES: Readonly<Record<string, string | readonly string[]>> = {
   'setup apply': 'cluster.yml',
   'setup replace-ca': 'cluster.yml',
   'setup replace-secrets': 'cluster.yml',
+  'setup sync-secrets': 'cluster.yml',
   'setup update': 'cluster.yml --all',
   'setup window': '--resume',
   'setup render': 'cluster.yml --out ./hosts',

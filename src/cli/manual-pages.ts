@@ -59,6 +59,7 @@ export const MANUAL_PAGES: Readonly<Record<string, string>> = {
   'setup replace-ca': 'docs/operate/security.md#change-the-ca',
   'setup window': 'docs/operate/updates.md',
   'setup replace-secrets': 'docs/operate/secrets.md',
+  'setup sync-secrets': 'docs/operate/team.md',
   'setup update': 'docs/operate/updates.md',
   'setup recover': 'docs/incidents/disasters.md',
   'setup drill': 'docs/operate/drill.md',

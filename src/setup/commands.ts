@@ -9,6 +9,7 @@ import type { RebuildOptions } from './rebuild/rebuild.ts';
 import type { ReplaceCaOptions } from './replace-ca.ts';
 import type { ReplaceSecretsOptions } from './replace-secrets.ts';
 import { SECRET_KINDS } from './credentials/secret-kinds.ts';
+import type { SyncFlags } from './sync-secrets.ts';
 import type { UpdateOptions } from './update/update.ts';
 import { addWindow } from './window/command.ts';
 
@@ -17,6 +18,17 @@ type Context = Pick<Parameters<CommandDefinition>[1], 'terminal' | 'done'>;
 
 function collect(value: string, others: readonly string[] | undefined): readonly string[] {
   return [...(others ?? []), value];
+}
+
+function olderKornakctlOption(): Option {
+  return new Option(
+    '--allow-older-kornakctl',
+    "write this version's files and package although the hosts have a newer Kornak",
+  );
+}
+
+async function usingSecrets(file: string, terminal: Context['terminal'], run: () => Promise<number>): Promise<number> {
+  return (await import('./sync-secrets.ts')).withSharingNotes(file, terminal, run);
 }
 
 function withPlanOptions(command: Command): Command {
@@ -30,6 +42,8 @@ function withPlanOptions(command: Command): Command {
     .option('--to-time <time>', 'with --from-backup: the time to restore (default: the end of the archive)')
     .option('--repo-time <time>', 'with --from-backup: read a bucket with versioning as it was at this time')
     .option('--take-over-archive', 'with --from-backup: confirm that the original is lost, and take its place')
+    .option('--allow-older-secrets', 'continue although the hosts were given newer secrets than the encrypted file has')
+    .addOption(olderKornakctlOption())
     .option('--verbose', 'show every step, and the contents of new files')
     .hook('preAction', () => {
       const { fromBackup, toTime, repoTime, takeOverArchive, local } = command.opts<Flags>();
@@ -40,10 +54,12 @@ function withPlanOptions(command: Command): Command {
     });
 }
 
-async function planOrApply(options: RebuildOptions & Flags, terminal: Context['terminal']): Promise<number> {
-  if (options.fromBackup === true) return (await import('./rebuild/rebuild.ts')).rebuild(options, terminal);
-  const { apply, showPlan } = await import('./reconcile/plan-and-apply.ts');
-  return (options.isDryRun === true ? showPlan : apply)(options, terminal);
+function planOrApply(options: RebuildOptions & Flags, terminal: Context['terminal']): Promise<number> {
+  return usingSecrets(options.file, terminal, async () => {
+    if (options.fromBackup === true) return (await import('./rebuild/rebuild.ts')).rebuild(options, terminal);
+    const { apply, showPlan } = await import('./reconcile/plan-and-apply.ts');
+    return (options.dryRun === true ? showPlan : apply)(options, terminal);
+  });
 }
 
 /** `--from-backup` of release 0.4 runs these on a node. */
@@ -131,11 +147,12 @@ function addReplaceCa(setup: Command, { terminal, done }: Context): void {
     .option('--finish', 'all clients have the new ca.crt: install the new certificates, and stop trusting the old CA')
     .option('--ca-cert <file>', 'use your own CA instead of creating one')
     .option('--ca-key <file>', 'the unencrypted key of your CA')
+    .addOption(olderKornakctlOption())
     .action(async (file: string, flags: Omit<ReplaceCaOptions, 'file'>) => {
       if ((flags.caCert === undefined) !== (flags.caKey === undefined))
         setup.error('error: --ca-cert and --ca-key must be used together', { exitCode: 2 });
       const { replaceCa } = await import('./replace-ca.ts');
-      done(await replaceCa({ ...flags, file }, terminal));
+      done(await usingSecrets(file, terminal, () => replaceCa({ ...flags, file }, terminal)));
     });
 }
 
@@ -144,9 +161,20 @@ function addReplaceSecrets(setup: Command, { terminal, done }: Context): void {
     .description("Replace the cluster's own passwords; then, with --finish, the CA and the users' passwords")
     .option('--finish', 'the applications have the new ca.crt, and are ready for their new passwords')
     .addOption(new Option('--only <kinds...>', 'replace only these').choices(SECRET_KINDS))
+    .addOption(olderKornakctlOption())
     .action(async (file: string, flags: Omit<ReplaceSecretsOptions, 'file'>) => {
       const { replaceSecrets } = await import('./replace-secrets.ts');
-      done(await replaceSecrets({ ...flags, file }, terminal));
+      done(await usingSecrets(file, terminal, () => replaceSecrets({ ...flags, file }, terminal)));
+    });
+}
+
+function addSyncSecrets(setup: Command, { terminal, done }: Context): void {
+  addPlanOptions(setup.command('sync-secrets <file>'))
+    .description('Decrypt the shared secrets into their directory, and encrypt your changes, without contacting a host')
+    .option('--remove <name>', 'delete this file of the secrets directory for everyone; repeat it for each', collect)
+    .action(async (file: string, flags: SyncFlags) => {
+      const { syncSecrets } = await import('./sync-secrets.ts');
+      done(await syncSecrets(file, flags, terminal));
     });
 }
 
@@ -172,19 +200,21 @@ const setupCommand: CommandDefinition = (program, parts) => {
   addRebuildCalls(setup, program, parts);
   withPlanOptions(setup.command('plan <file>'))
     .description('Check the hosts, and show what apply would change')
+    .addOption(new Option('--exit-code', 'exit with code 3 if there are changes').conflicts('fromBackup'))
     .action(async (file: string, flags: Flags) => {
-      done(await planOrApply({ ...flags, file, isDryRun: true }, terminal));
+      done(await planOrApply({ ...flags, file, dryRun: true }, terminal));
     });
   withPlanOptions(setup.command('apply <file>'))
     .description('Show the plan, and carry it out over SSH')
     .option('--force', 'do not prompt')
     .option('--plan <id>', 'do not prompt, but refuse unless the plan still has this id')
     .option('--dry-run', 'only show the plan, like "setup plan"')
-    .action(async (file: string, { dryRun, ...flags }: Flags & { readonly dryRun?: boolean }) => {
-      done(await planOrApply({ ...flags, file, isDryRun: dryRun === true }, terminal));
+    .action(async (file: string, flags: Flags) => {
+      done(await planOrApply({ ...flags, file }, terminal));
     });
   addReplaceCa(setup, { terminal, done });
   addReplaceSecrets(setup, { terminal, done });
+  addSyncSecrets(setup, { terminal, done });
   addRecover(setup, { terminal, done });
   withUpdateOptions(setup.command('update <file>'))
     .description('Install new versions of the programs, one host at a time')
@@ -200,7 +230,7 @@ const setupCommand: CommandDefinition = (program, parts) => {
     .requiredOption('--out <dir>', 'a new or empty directory')
     .action(async (file: string, { out }: { readonly out: string }) => {
       const { render } = await import('./render-command.ts');
-      done(await render(file, out, terminal));
+      done(await usingSecrets(file, terminal, () => render(file, out, terminal)));
     });
 };
 

@@ -9,7 +9,8 @@ import { Refusal } from '../system/refusal.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
 import { completeSecrets } from './credentials/complete-secrets.ts';
 import { accessing } from './cluster-file/accessing.ts';
-import { readSecrets, saveSecrets, secretsDirOf } from './credentials/directory.ts';
+import { secretsDirOf } from './credentials/directory.ts';
+import { loadSecrets, storeSecrets } from './credentials/store.ts';
 import { type Blueprint, fixedSettings } from './render/blueprint.ts';
 import { checkConfigs } from './render/check-configs.ts';
 import { finalBlueprint, hostSetup } from './render/host-setup.ts';
@@ -23,11 +24,11 @@ export async function render(file: string, out: string, terminal: Terminal): Pro
     throw new Refusal(SETUP_ERRORS.outputExists({ path: out }));
   const { hosts } = spec;
   const dir = secretsDirOf(file, spec.name);
-  const secrets = await completeSecrets({ spec, dir, stored: await readSecrets(dir), hosts, now: new Date() });
+  const secrets = await completeSecrets({ spec, dir, stored: await loadSecrets(dir, spec), hosts, now: new Date() });
   const fixed = fixedSettings(spec, spec.postgres.version ?? ASSUMED_VERSION);
   const blueprint = finalBlueprint({ spec, fixed, secrets, hardware: undefined });
   checkConfigs(blueprint);
-  await saveSecrets(dir, secrets);
+  await storeSecrets(dir, spec, secrets);
   await accessing(out, () => writeHosts(blueprint, out));
   terminal.out(
     `Wrote the files of ${hosts.map(({ name }) => name).join(', ')} to ${out}. They contain passwords and private keys.`,

@@ -26,7 +26,8 @@ import {
 } from './credentials/ca-replacement.ts';
 import { type Secrets, vitalCertificatesOf } from './render/secrets.ts';
 import { accessing } from './cluster-file/accessing.ts';
-import { readSecrets, saveSecrets, secretsDirOf } from './credentials/directory.ts';
+import { secretsDirOf } from './credentials/directory.ts';
+import { loadSecrets, storeSecrets } from './credentials/store.ts';
 import { recoverSecrets } from './credentials/from-hosts.ts';
 import { ownFile } from './observe/facts.ts';
 import { jsonOf, kornakctl } from './observe/live-cluster.ts';
@@ -44,6 +45,7 @@ import { unreadyHosts } from './reconcile/replace-passwords.ts';
 export interface ReplaceCaOptions extends PlanFlags {
   readonly file: string;
   readonly finish?: boolean;
+  readonly allowOlderKornakctl?: boolean | undefined;
   readonly caCert?: string;
   readonly caKey?: string;
   /** The command that runs this, and has shown a plan of its own. */
@@ -86,7 +88,7 @@ export async function advanceCaReplacement(
 ): Promise<{ readonly dir: string; readonly outcome: 'shown' | 'trusted' | 'replaced' }> {
   const spec = await readClusterFile(options.file);
   const dir = secretsDirOf(options.file, spec.name);
-  const saved = await readSecrets(dir);
+  const saved = await loadSecrets(dir, spec);
   const hosts = saved.has('ca.key')
     ? []
     : await withConnections(spec.ssh, false, (shellFor) => readHosts(spec.hosts, { spec, shellFor }, terminal));
@@ -108,7 +110,7 @@ export async function advanceCaReplacement(
   });
   if (!isApplied) return { dir, outcome: 'shown' };
   if (!isExpired && phases.at(-1) !== 'retire') return { dir, outcome: 'trusted' };
-  await saveSecrets(dir, replacementRecord(replacement, 'done'));
+  await storeSecrets(dir, spec, replacementRecord(replacement, 'done'));
   return { dir, outcome: 'replaced' };
 }
 
@@ -150,11 +152,16 @@ async function givenAuthority({ caCert, caKey }: ReplaceCaOptions, now: Date): P
   throw new Refusal(ADMIN_ERRORS.unusableAuthority({ reason }));
 }
 
+function prepareWith(unsaved: Secrets, { options, observer, terminal }: Run): Promise<Prepared> {
+  const { file, dryRun, allowOlderKornakctl } = options;
+  return preparePlan({ file, unsaved, dryRun, allowOlderKornakctl }, observer, terminal);
+}
+
 /** Returns false if it only showed the plan. */
 async function runPhase(phase: Phase, run: Run): Promise<boolean> {
-  const { options, replacement, observer, terminal } = run;
+  const { replacement, observer, terminal } = run;
   const record = replacementRecord(replacement, phase);
-  const prepared = await preparePlan({ file: options.file, unsaved: record }, observer, terminal);
+  const prepared = await prepareWith(record, run);
   checkSameVersion(prepared);
   checkReady(prepared);
   if (phase === 'retire' && replacement.phase !== phase) await checkServed(observer, prepared.base.secrets);
@@ -168,7 +175,7 @@ async function runPhase(phase: Phase, run: Run): Promise<boolean> {
 /** Nothing trusts an expired CA, so the phases would keep no connection working. Returns false if it only showed the plan. */
 async function replaceAtOnce(run: Run, mayRepeat = true): Promise<boolean> {
   const record = replacementRecord(run.replacement, 'retire');
-  const prepared = await preparePlan({ file: run.options.file, unsaved: record }, run.observer, run.terminal);
+  const prepared = await prepareWith(record, run);
   checkSameVersion(prepared);
   if (mayRepeat) run.terminal.out('The certificates have expired, so the CA is replaced in one phase.');
   if (!(await showAndApply(prepared, record, run))) return false;
@@ -188,10 +195,14 @@ async function showAndApply(
   const hasSteps = plan.stages.length > 0;
   if (options.partOf === undefined)
     for (const line of [...planLines(plan, false), ...summaryLines(prepared.summary)]) terminal.out(line);
+  if (!prepared.base.secrets.has('ca.key') && options.finish !== true)
+    terminal.talk(
+      `Warning: ${secretsDir} lacks the CA's key. If you only need that key, get the secrets from a colleague instead: a new CA cuts off every client that keeps the old ca.crt.`,
+    );
   if (options.dryRun === true) return false;
   if (hasSteps && options.force !== true && !(await terminal.confirm('Apply this plan?')))
     throw new Refusal(SETUP_ERRORS.declined());
-  await saveSecrets(secretsDir, record);
+  await storeSecrets(secretsDir, observer.spec, record);
   await carryOut(prepared, observer.shellFor, terminal, options.partOf ?? 'replace-ca');
   return true;
 }

@@ -10,7 +10,8 @@ import { shellCommand, shellQuote } from '../system/shell-quote.ts';
 import { hostsWith } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
 import { replacementIn } from './credentials/ca-replacement.ts';
-import { readSecrets, removeSecrets, saveSecrets, secretsDirOf } from './credentials/directory.ts';
+import { secretsDirOf } from './credentials/directory.ts';
+import { loadSecrets, storeSecrets } from './credentials/store.ts';
 import { REPLACEMENT_FILE } from './credentials/names.ts';
 import { SECRET_KINDS, type SecretKind } from './credentials/secret-kinds.ts';
 import {
@@ -44,12 +45,11 @@ import { advanceCaReplacement } from './replace-ca.ts';
 export interface ReplaceSecretsOptions extends PlanFlags {
   readonly file: string;
   readonly finish?: boolean;
+  readonly allowOlderKornakctl?: boolean;
   readonly only?: readonly SecretKind[];
 }
 
-interface Run extends PasswordRun, ReplaceSecretsOptions {
-  readonly dir: string;
-}
+type Run = PasswordRun & ReplaceSecretsOptions & { readonly dir: string };
 
 const TITLES: Readonly<Record<SecretKind, string>> = {
   restapi: "Replace the REST API's password",
@@ -69,7 +69,7 @@ const RESUME_MS = 300_000;
 export async function replaceSecrets(options: ReplaceSecretsOptions, terminal: Terminal): Promise<number> {
   const spec = await readClusterFile(options.file);
   const dir = secretsDirOf(options.file, spec.name);
-  const begun = replacementToContinue(options, await readSecrets(dir), dir);
+  const begun = replacementToContinue(options, await loadSecrets(dir, spec), dir);
   await withConnections(spec.ssh, false, async (shellFor) => {
     const run = { ...options, dir, terminal, observer: { spec, shellFor } };
     if (begun?.remaining[0]?.kind === 'postgresql' && options.dryRun !== true) await resumeRotation(run);
@@ -79,11 +79,11 @@ export async function replaceSecrets(options: ReplaceSecretsOptions, terminal: T
     if (options.dryRun === true) return;
     if (options.force !== true && !(await terminal.confirm('Apply this plan?')))
       throw new Refusal(SETUP_ERRORS.declined());
-    await saveSecrets(dir, new Map([...prepared.base.secrets, ...replacementFiles(replacement)]));
+    await storeSecrets(dir, spec, new Map([...prepared.base.secrets, ...replacementFiles(replacement)]));
     const waiting = await replaceParts(replacement, run);
     if (waiting.length > 0) return printNextSteps(waiting, run);
-    await removeSecrets(dir, [REPLACEMENT_FILE]);
-    printEnd(replacement, await readSecrets(dir), run);
+    await storeSecrets(dir, spec, new Map(), [REPLACEMENT_FILE]);
+    printEnd(replacement, await loadSecrets(dir, spec), run);
   });
   return 0;
 }
@@ -137,6 +137,7 @@ async function begin(prepared: Prepared, { only = SECRET_KINDS, observer }: Run)
 /** Returns the parts that wait for `--finish`. */
 async function replaceParts(replacement: SecretsReplacement, run: Run): Promise<readonly Part[]> {
   const { dir, finish = false, terminal } = run;
+  const { spec } = run.observer;
   let { remaining } = replacement;
   for (const part of replacement.remaining) {
     const waits = concernsApplications(part) && !finish;
@@ -145,9 +146,8 @@ async function replaceParts(replacement: SecretsReplacement, run: Run): Promise<
     else if (!waits) await PASSWORD_REPLACERS[part.kind](filesOf(part), run);
     if (waits) continue;
     remaining = remaining.filter((each) => each !== part);
-    await saveSecrets(dir, filesOf(part));
-    await removeSecrets(dir, Object.keys(part.files).map(nextName));
-    await saveSecrets(dir, replacementFiles({ ...replacement, remaining }));
+    await storeSecrets(dir, spec, filesOf(part), Object.keys(part.files).map(nextName));
+    await storeSecrets(dir, spec, replacementFiles({ ...replacement, remaining }));
     terminal.out(
       `Replaced: ${part.kind === 'ca' ? 'the CA and all certificates' : Object.keys(part.files).join(', ')}`,
     );
@@ -159,10 +159,10 @@ async function replaceParts(replacement: SecretsReplacement, run: Run): Promise<
 
 async function replaceAuthority(
   replacement: SecretsReplacement,
-  { file, dir, finish = false, terminal }: Run,
+  { file, dir, finish = false, allowOlderKornakctl, observer: { spec }, terminal }: Run,
 ): Promise<void> {
-  if (caState(replacement, await readSecrets(dir), dir) === 'new') return;
-  await advanceCaReplacement({ file, finish, force: true, partOf: REPLACE_SECRETS }, terminal);
+  if (caState(replacement, await loadSecrets(dir, spec), dir) === 'new') return;
+  await advanceCaReplacement({ file, finish, allowOlderKornakctl, force: true, partOf: REPLACE_SECRETS }, terminal);
 }
 
 function titleOf({ kind }: Part, { finish }: Run): string {
@@ -211,9 +211,8 @@ function printNextSteps(waiting: readonly Part[], { file, dir, terminal }: Run):
 
 function printEnd({ kinds }: SecretsReplacement, secrets: Secrets, run: Run): void {
   const { dir, terminal } = run;
-  terminal.out(
-    `\nThe replacement is complete. Back up ${shellQuote(dir)} again, and share it with the other operators.`,
-  );
+  const advice = ` Back up ${shellQuote(dir)} again, and share it with the other operators.`;
+  terminal.out(`\nThe replacement is complete.${run.observer.spec.recipients.length === 0 ? advice : ''}`);
   if (kinds.includes('ca') && !hasGivenAuthority(secrets))
     terminal.out('Its ca.crt now has only the new CA. Give it to the clients.');
   for (const line of limitLines(kinds, secrets, run)) terminal.out(line);

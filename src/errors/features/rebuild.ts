@@ -5,7 +5,7 @@ export const REBUILD_ERRORS = {
   authorityKeyLost: defineError({
     code: 'KN2701',
     message: '{host} needs a new certificate, but {dir} does not have the key of the CA',
-    hint: 'put ca.key there, or first run "kornakctl setup replace-ca" with the file that was last applied; if a host is lost too, see "Disasters" in the manual',
+    hint: 'get the secrets from a colleague or a backup: see "Working as a team" in the manual; only if every copy is lost, replace the CA as "Disasters" describes',
   }),
   noNodeAnswers: defineError({
     code: 'KN2702',

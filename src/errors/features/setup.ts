@@ -58,7 +58,7 @@ export const SETUP_ERRORS = {
   secretMissing: defineError({
     code: 'KN0804',
     message: 'the cluster file names secrets that are missing or empty in {dir}: {names}',
-    hint: 'create the directory with mode 0700, and write each value into a file of that name there',
+    hint: 'if a colleague has them, get them from there; otherwise create the directory with mode 0700, and write each value into a file of that name',
   }),
   otherAuthority: defineError({
     code: 'KN0805',

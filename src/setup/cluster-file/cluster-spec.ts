@@ -8,6 +8,7 @@ import type { GroupAccess } from '../../features/admin/roles/plan-database.ts';
 import type { Workload } from '../../features/admin/tune/propose.ts';
 import type { AdoptSpec } from './adopt-section.ts';
 import type { AptSpec } from './apt-section.ts';
+import type { Recipient } from './secrets-section.ts';
 import type { ExtensionSpec } from './extensions.ts';
 import type { MaintenanceWindow } from './updates-section.ts';
 
@@ -147,6 +148,8 @@ export interface ClusterSpec {
     | undefined;
   readonly log: JsonRecord | undefined;
   readonly apt: AptSpec;
+  /** Empty unless the secrets are shared in an encrypted file. */
+  readonly recipients: readonly Recipient[];
   /** Without `publicPorts`, the ports of other programs are not filtered. */
   readonly firewall:
     | { readonly admins: readonly string[]; readonly publicPorts?: readonly number[] | undefined }

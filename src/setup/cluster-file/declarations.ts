@@ -19,6 +19,7 @@ import { APT_SECTION } from './apt-section.ts';
 import { CLIENTS_MAX } from './cluster-spec.ts';
 import { DATABASES_SECTION, USERS_SECTION } from './database-sections.ts';
 import { nodeTags } from './node-tags.ts';
+import { SECRETS_SECTION } from './secrets-section.ts';
 import {
   DASHBOARD_SECTION,
   LOG_SECTION,
@@ -328,6 +329,7 @@ export const CLUSTER_FILE = plainSection({
   log: LOG_SECTION,
   firewall: FIREWALL({ key: 'firewall', description: 'The firewall. It is off without this section.' }),
   deadPeers: DEAD_PEERS({ key: 'dead_peers', default: {}, description: 'Freeing the locks of a dead machine.' }),
+  secrets: SECRETS_SECTION,
   ssh: SSH({ key: 'ssh', default: {}, description: 'How to reach the hosts. The defaults come from ~/.ssh/config.' }),
 })({ key: '', isRequired: true, description: 'A Kornak cluster, for kornakctl setup.' });
 

@@ -167,6 +167,7 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     hosts,
     adopt: file.adopt,
     apt: file.apt,
+    recipients: file.secrets.recipients ?? [],
     pauseToleranceMs: file.pauseToleranceMs,
     proxy: { ...proxy, healthPort: proxy.healthPort ?? defaultHealthPort(file) },
     backup,

@@ -6,8 +6,8 @@ import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { certificatesIn, type KeyPair } from '../../features/admin/tls/certificates.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Secrets } from '../render/secrets.ts';
+import { CA_REPLACEMENT_FILE } from './names.ts';
 
-const FILE = 'ca-replacement.json';
 const PAIR = z.object({ certificate: z.string(), key: z.string() });
 
 /** Trust both CAs, issue certificates from the new one, and retire the old one. A phase begins only after all hosts have the one before. */
@@ -41,12 +41,15 @@ export interface Authorities {
 
 /** Undefined unless one is in progress. Throws Refusal if the record is unreadable. */
 export function replacementIn(secrets: Secrets, dir: string): CaReplacement | undefined {
-  const text = secrets.get(FILE);
+  const text = secrets.get(CA_REPLACEMENT_FILE);
   if (text === undefined) return undefined;
   const { data } = RECORD.safeParse(recordFromJson(text));
   if (data === undefined)
     throw new Refusal(
-      SETUP_ERRORS.cannotAccess({ path: `${dir}/${FILE}`, detail: 'it is damaged, or from a newer version' }),
+      SETUP_ERRORS.cannotAccess({
+        path: `${dir}/${CA_REPLACEMENT_FILE}`,
+        detail: 'it is damaged, or from a newer version',
+      }),
     );
   return data.phase === 'done'
     ? undefined
@@ -54,7 +57,9 @@ export function replacementIn(secrets: Secrets, dir: string): CaReplacement | un
 }
 
 export function replacementRecord({ previous, next, isAtOnce }: CaReplacement, phase: Phase | 'done'): Secrets {
-  return new Map([[FILE, `${JSON.stringify({ version: 1, phase, previous, next, isAtOnce }, null, 2)}\n`]]);
+  return new Map([
+    [CA_REPLACEMENT_FILE, `${JSON.stringify({ version: 1, phase, previous, next, isAtOnce }, null, 2)}\n`],
+  ]);
 }
 
 /** Judges the first certificate in the text. */

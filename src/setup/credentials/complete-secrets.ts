@@ -112,7 +112,7 @@ export function authorityNotes(secrets: Secrets, dir: string, now: Date): readon
     ];
   if (!secrets.has('ca.key'))
     return [
-      `${dir} lacks the CA's key, so no host can be added and no certificate renewed. Run "kornakctl setup replace-ca".`,
+      `${dir} lacks the CA's key, so no host can be added and no certificate renewed. Get the secrets from a colleague or a backup: see "Working as a team" in the manual. Only if every copy is lost, run "kornakctl setup replace-ca", after which all clients need a new ca.crt.`,
     ];
   return certificatesIn(secrets.get('ca.crt') ?? '')
     .slice(0, 1)

@@ -9,11 +9,10 @@ import { accessing } from '../cluster-file/accessing.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
 import { sha256 } from '../observe/host-facts.ts';
 import { RECORDED_HOSTS, recordedHosts } from '../render/manifest.ts';
-import { SECOND_API_PASSWORD, type Secrets } from '../render/secrets.ts';
+import { APPLIED_REVISIONS, SECOND_API_PASSWORD, type Secrets } from '../render/secrets.ts';
+import { APPLIED_FILE, HOSTS_FILE } from './names.ts';
 
-const HOSTS_FILE = 'hosts.json';
 const HOSTS = z.object({ version: z.literal(1), hosts: RECORDED_HOSTS });
-const APPLIED_FILE = 'applied.json';
 const APPLIED = z.object({ version: z.literal(1), sha256: z.array(z.string()) });
 const APPLIED_MAX = 200;
 
@@ -40,7 +39,7 @@ export function saveSecrets(dir: string, secrets: Secrets): Promise<void> {
     await chmod(dir, 0o700);
     const before = await readSecrets(dir);
     for (const [name, content] of new Map([['.gitignore', '*\n'], ...secrets])) {
-      if (before.get(name) === content || name === SECOND_API_PASSWORD) continue;
+      if (before.get(name) === content || [SECOND_API_PASSWORD, APPLIED_REVISIONS].includes(name)) continue;
       await ensureDirectory(dirname(join(dir, name)), undefined);
       await writeFileIfChanged({ path: join(dir, name), mode: 0o600, owner: undefined }, content);
     }
@@ -58,9 +57,9 @@ export function knownHosts(secrets: Secrets): readonly Host[] {
   return HOSTS.safeParse(recordFromJson(secrets.get(HOSTS_FILE) ?? '')).data?.hosts ?? [];
 }
 
-export function saveKnownHosts(dir: string, hosts: readonly Host[]): Promise<void> {
+export function knownHostsRecord(hosts: readonly Host[]): Secrets {
   const text = JSON.stringify({ version: 1, hosts: recordedHosts(hosts) }, null, 2);
-  return saveSecrets(dir, new Map([[HOSTS_FILE, `${text}\n`]]));
+  return new Map([[HOSTS_FILE, `${text}\n`]]);
 }
 
 /** The checksums of the cluster files that were applied with this directory, oldest first. */

@@ -12,7 +12,7 @@ import { PATHS } from '../render/layout.ts';
 import { certificatesOf, HISTORY_FILE, secretLine, type Secrets } from '../render/secrets.ts';
 import { passwordsOnHosts, userPasswordName } from './complete-secrets.ts';
 import { namedSecrets } from './from-hosts.ts';
-import { CLUSTER_PASSWORDS, dashboardLogins, secretNamesIn } from './names.ts';
+import { CLUSTER_PASSWORDS, dashboardLogins, KEPT_DIR, secretNamesIn } from './names.ts';
 import { isVerifierOf, saltOf } from '../../postgres/sql/password-verifier.ts';
 import { nextName } from './secrets-replacement.ts';
 
@@ -37,7 +37,6 @@ type History = readonly string[];
 const HISTORY = z.object({ version: z.literal(1), entries: z.array(z.string()) });
 /** As in a SCRAM verifier, because people choose some of the values. */
 const ITERATIONS = 4096;
-const KEPT_DIR = 'replaced';
 
 /**
  * Gives the `completed` secrets the hosts' value of each outdated one, then those in `replacing`, and the history. Keeps a copy of
@@ -170,5 +169,9 @@ function historyIn(text: string | undefined): History {
 }
 
 function entryOf(secrets: Secrets, name: string): string {
-  return `${pbkdf2Sync(secretLine(secrets, name), `kornak ${name}`, ITERATIONS, 8, 'sha256').toString('hex')} ${name}`;
+  return `${fingerprint(secretLine(secrets, name), name)} ${name}`;
+}
+
+export function fingerprint(value: string, salt: string): string {
+  return pbkdf2Sync(value, `kornak ${salt}`, ITERATIONS, 8, 'sha256').toString('hex');
 }

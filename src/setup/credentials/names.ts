@@ -20,6 +20,13 @@ export const CLUSTER_PASSWORDS: ReadonlyMap<string, SecretKind> = new Map<string
 ]);
 
 export const REPLACEMENT_FILE = 'secrets-replacement.json';
+export const CA_REPLACEMENT_FILE = 'ca-replacement.json';
+export const HOSTS_FILE = 'hosts.json';
+export const APPLIED_FILE = 'applied.json';
+export const REVISIONS_FILE = 'secrets-revisions.json';
+export const RECIPIENTS_FILE = 'secrets-recipients.json';
+/** Holds the previous contents of the files that setup has overwritten. */
+export const KEPT_DIR = 'replaced';
 
 /** Those of the file's `{secret: NAME}` references. */
 export function secretNamesIn(spec: ClusterSpec): readonly string[] {

@@ -1,10 +1,12 @@
 // The versions of the programs that setup installs, and the oldest ones that work.
 import { ownVersion } from '../../client/own-version.ts';
 import { versionFacts } from '../../core/model/major-versions.ts';
+import { SECRETS_ERRORS } from '../../errors/features/secrets.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { versionNeededBy } from '../../features/repository/pgbackrest/storage.ts';
+import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { repositoriesIn } from '../cluster-file/repositories.ts';
 import { type HostProbe, isRunning, type LeavingHost, type ObservedHost, ownData } from './facts.ts';
@@ -49,6 +51,25 @@ export function getsKornakFromApt({ apt }: ClusterSpec, probe: HostProbe | undef
   const offered = probe?.candidates?.get(KORNAK_PACKAGE);
   if (offered === undefined) return probe?.sourcesError !== undefined;
   return isAtLeast(upstreamVersion(offered), upstreamVersion(ownVersion()));
+}
+
+/** The first host whose Kornak is newer than this kornakctl. */
+export function newerKornak(hosts: readonly LeavingHost[]): Record<'host' | 'version', string> | undefined {
+  return hosts
+    .map(({ name, facts }) => ({ host: name, version: upstreamVersion(facts?.packages.get(KORNAK_PACKAGE) ?? '0') }))
+    .find(({ version }) => !isAtLeast(upstreamVersion(ownVersion()), version));
+}
+
+export interface VersionFlags {
+  readonly allowOlderKornakctl?: boolean | undefined;
+  readonly dryRun?: boolean | undefined;
+}
+
+/** Throws Refusal if this kornakctl is about to write its files or its package to a cluster with a newer Kornak. */
+export function checkOwnVersion(hosts: readonly LeavingHost[], { allowOlderKornakctl, dryRun }: VersionFlags): void {
+  const newer = newerKornak(hosts);
+  if (newer !== undefined && allowOlderKornakctl !== true && dryRun !== true)
+    throw new Refusal(SECRETS_ERRORS.olderKornakctl({ ...newer, own: ownVersion() }));
 }
 
 /** A program that the cluster already uses is no reason to refuse a change, which may be a repair. */

@@ -5,6 +5,7 @@ import { masked } from '../../core/settings/mask.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
 import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { repositoriesIn } from '../cluster-file/repositories.ts';
+import { recipientLines } from '../cluster-file/secrets-section.ts';
 import { leafPaths, pathsOf, valueAt, withoutPaths } from '../cluster-file/setting-paths.ts';
 import type { Applied } from '../installed/applied-file.ts';
 import { hasPendingRestart, type Observation, ownSystemId } from '../observe/facts.ts';
@@ -101,6 +102,7 @@ function changeLines(steps: readonly Step[], { spec, applied, observation }: Sum
       ...[...changed, ...settings.filter(({ isRemoved }) => !isRemoved)].map(({ name }) => name),
       ...steps.flatMap(changedBy),
     ]),
+    ...recipientLines(previous.recipients, spec.recipients),
   ];
 }
 

@@ -3,7 +3,7 @@ import { ownVersion } from '../../client/own-version.ts';
 import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import type { ObservedHost } from '../observe/facts.ts';
-import { upstreamVersion } from '../observe/versions.ts';
+import { newerKornak, upstreamVersion } from '../observe/versions.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 
 /** The first release that can run a window. */
@@ -13,12 +13,9 @@ export function* updateNotes(hosts: readonly ObservedHost[], spec: ClusterSpec):
   const rebooting = hosts.flatMap(({ name, facts }) => (facts.rebootsUnattended === true ? name : [])).join(', ');
   if (rebooting !== '')
     yield `unattended-upgrades on ${rebooting} has Automatic-Reboot on, which can reboot all hosts at once. Turn it off in /etc/apt/apt.conf.d; updates.window in the cluster file reboots one at a time.`;
-  const newer = hosts.find(
-    ({ facts }) =>
-      !isAtLeast(upstreamVersion(ownVersion()), upstreamVersion(facts.packages.get(KORNAK_PACKAGE) ?? '0')),
-  );
+  const newer = newerKornak(hosts);
   if (newer !== undefined)
-    yield `Kornak on ${newer.name} is newer than this kornakctl (${ownVersion()}), whose files may lack newer settings. Update kornakctl before you apply.`;
+    yield `Kornak on ${newer.host} is newer than this kornakctl (${ownVersion()}), whose files may lack newer settings. Update kornakctl before you apply.`;
   if (spec.window !== undefined) yield* windowNotes(hosts, spec.hosts);
 }
 

@@ -17,7 +17,9 @@ import { type ClusterSpec, hostLabel, type Rebuild } from '../cluster-file/clust
 import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { decodeClusterText, readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { checkNamedSecrets } from '../credentials/complete-secrets.ts';
-import { readSecrets, secretsDirOf } from '../credentials/directory.ts';
+import { secretsDirOf } from '../credentials/directory.ts';
+import { loadSecrets } from '../credentials/store.ts';
+import { checkOwnVersion } from '../observe/versions.ts';
 import { databaseSections } from '../installed/reconstruct.ts';
 import { type ObservedHost, ownSystemId } from '../observe/facts.ts';
 import type { Observer } from '../observe/observe.ts';
@@ -43,7 +45,6 @@ export interface RebuildOptions extends ApplyOptions {
   readonly repoTime?: string;
   readonly takeOverArchive?: boolean;
   /** For `setup plan`. */
-  readonly isDryRun?: boolean;
 }
 
 interface Run extends Observer {
@@ -66,10 +67,12 @@ export async function rebuild(options: RebuildOptions, terminal: Terminal): Prom
   const isRehearsal = options.takeOverArchive !== true;
   if (!isRehearsal && describesCopy(mapOf(spec))) throw new Refusal(REBUILD_ERRORS.readOnlyFile());
   const wanted: Rebuild = { version: 1, isRehearsal, time, repoTime, hasSavedSettings: false, isRestored: false };
-  const secrets = await readSecrets(secretsDirOf(options.file, spec.name));
+  const secrets = await loadSecrets(secretsDirOf(options.file, spec.name), spec);
   return withConnections(spec.ssh, false, async (shellFor) => {
     const hosts = await readHosts(spec.hosts, { spec, shellFor }, terminal);
-    const run = { options, terminal, spec, shellFor, hosts, secrets };
+    checkOwnVersion(hosts, options);
+    // A newer Kornak that this run installs from apt must not stop the restore halfway.
+    const run = { options: { ...options, allowOlderKornakctl: true }, terminal, spec, shellFor, hosts, secrets };
     const record = (await earlierRun(wanted, hosts, run)) ?? wanted;
     if (record.isRestored) return applyAgain(record, run);
     const hasData = hosts.some(({ facts }) => ownSystemId(facts) !== undefined);
@@ -82,9 +85,9 @@ export async function rebuild(options: RebuildOptions, terminal: Terminal): Prom
 }
 
 async function isApproved(shown: Parameters<typeof approve>[0], { options, terminal }: Run): Promise<boolean> {
-  if (options.isDryRun === true) printPlan(shown, options, terminal);
+  if (options.dryRun === true) printPlan(shown, options, terminal);
   else await approve(shown, options, terminal);
-  return options.isDryRun !== true;
+  return options.dryRun !== true;
 }
 
 async function applyAgain(record: Rebuild, run: Run): Promise<number> {
@@ -186,7 +189,7 @@ async function withSavedFile(
   const { file, added, leftOut } = completeFile(mapOf(spec), source, secrets);
   const isCompleted = added.length > 0 && spec.text?.startsWith(COMPLETED) !== true;
   const omitted = isCompleted ? leftOut : [...added, ...leftOut];
-  if (omitted.length > 0 && saved !== undefined && options.isDryRun !== true)
+  if (omitted.length > 0 && saved !== undefined && options.dryRun !== true)
     await accessing(copy, () => writeFile(copy, `${yamlLines(saved.file)}\n`, { mode: 0o600 }));
   const notes = [
     saved === undefined &&
@@ -203,10 +206,10 @@ function mapOf({ text = '' }: ClusterSpec): JsonRecord {
 }
 
 /** The operator's own version is kept beside it. */
-async function rewriteFile(map: JsonRecord, { file, isDryRun }: RebuildOptions): Promise<ClusterSpec> {
+async function rewriteFile(map: JsonRecord, { file, dryRun }: RebuildOptions): Promise<ClusterSpec> {
   const [text, kept] = [`${COMPLETED}\n${yamlLines(map)}\n`, `${file}.orig`];
   const spec = decodeClusterText(text, file);
-  if (isDryRun !== true)
+  if (dryRun !== true)
     await accessing(file, async () => {
       await copyFile(file, existsSync(kept) ? `${kept}.${Date.now()}` : kept);
       await writeFile(file, text);

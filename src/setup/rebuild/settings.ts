@@ -50,6 +50,7 @@ const NEVER_TAKEN = pathsOf(
   'cluster',
   'nodes',
   'ssh',
+  'secrets',
   'postgresql.version',
   ...[...PER_REPOSITORY, ...REPOSITORY_ACCESS, 'second'].map((key) => `backup.${key}`),
 );

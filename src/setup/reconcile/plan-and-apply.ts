@@ -13,7 +13,8 @@ import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { stepsOf } from '../plan/step.ts';
 import { connectionLines, dashboardLines, disasterLines } from './connection-lines.ts';
 import { authorityNotes } from '../credentials/complete-secrets.ts';
-import { saveKnownHosts, saveSecrets, withAppliedFile } from '../credentials/directory.ts';
+import { knownHostsRecord, withAppliedFile } from '../credentials/directory.ts';
+import { storeSecrets } from '../credentials/store.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import { accessProblem } from '../observe/observe.ts';
 import { virtualIpReachProblem } from '../observe/virtual-ip-reach.ts';
@@ -26,6 +27,7 @@ import { endpointsOf } from '../render/endpoints-file.ts';
 
 export interface ShowOptions extends PlanOptions {
   readonly verbose?: boolean;
+  readonly exitCode?: boolean;
 }
 
 export interface ApplyOptions extends ShowOptions {
@@ -38,13 +40,15 @@ type Shown = Pick<Prepared, 'plan' | 'summary'> & { readonly base: Pick<Prepared
 
 /** A longer plan would not fit a terminal of 24 lines, together with its summary and the question. */
 const SCREEN_LINES = 18;
+/** For `--exit-code`. 1 means an error, and 2 wrong usage. */
+const HAS_CHANGES = 3;
 const DOCTOR = { timeoutMs: 60_000, attempts: 4, pauseMs: 2_000, warningExitCode: 1 };
 
 export function showPlan(options: ShowOptions, terminal: Terminal): Promise<number> {
   return withPlan(options, terminal, (prepared) => {
     printPlan(prepared, options, terminal);
     warnAboutAuthority(prepared, terminal);
-    return Promise.resolve(0);
+    return Promise.resolve(options.exitCode === true && prepared.plan.stages.length > 0 ? HAS_CHANGES : 0);
   });
 }
 
@@ -70,7 +74,8 @@ export async function applyPrepared(
   const [node] = hostsWith('database', observation.hosts);
   if (!plan.isComplete || node === undefined) return 0;
   // A rehearsal may share the directory with its original.
-  if (base.spec.rebuild?.isRehearsal !== true) await saveKnownHosts(secretsDir, base.spec.hosts);
+  if (base.spec.rebuild?.isRehearsal !== true)
+    await storeSecrets(secretsDir, base.spec, knownHostsRecord(base.spec.hosts));
   const uncarried = await virtualIpReachProblem(observation.hosts, { spec: base.spec, shellFor });
   const doEndpointsWork = await runFinalProbe(node, shellFor, terminal, options.local !== undefined);
   const isHealthy = await runDoctor(node, hasSteps, shellFor, terminal);
@@ -95,7 +100,7 @@ export async function carryOut(
   terminal: Terminal,
   command?: string,
 ): Promise<void> {
-  await saveSecrets(secretsDir, withAppliedFile(base.secrets, base.spec.text ?? ''));
+  await storeSecrets(secretsDir, base.spec, withAppliedFile(base.secrets, base.spec.text ?? ''));
   const nodes = hostsWith('database', [
     ...base.spec.hosts,
     ...observation.leaving.filter(({ facts }) => facts !== undefined),

@@ -1,5 +1,6 @@
 // The part that `plan` and `apply` share: observe, check and plan.
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { SECRETS_ERRORS } from '../../errors/features/secrets.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { formatProblem, type Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -11,9 +12,13 @@ import { type Executors } from '../apply/step-runner.ts';
 import { type ClusterSpec, type Host, hostLabel, isSameHost, type Rebuild } from '../cluster-file/cluster-spec.ts';
 import { completeSecrets } from '../credentials/complete-secrets.ts';
 import { secretLine, type Secrets } from '../render/secrets.ts';
-import { appliedHistory, knownHosts, readSecrets, secretsDirOf } from '../credentials/directory.ts';
+import { appliedHistory, knownHosts, secretsDirOf } from '../credentials/directory.ts';
 import { recoverSecrets } from '../credentials/from-hosts.ts';
 import { reconcileSecrets } from '../credentials/history.ts';
+import { newerOnHosts, withAppliedRevisions } from '../credentials/revisions.ts';
+import { loadSecrets } from '../credentials/store.ts';
+import { wasCommitted } from '../installed/git-history.ts';
+import { sha256 } from '../observe/host-facts.ts';
 import { type Applied, appliedBefore } from '../installed/applied-file.ts';
 import { type HostProbe, type Observation, type ObservedHost, ownFile } from '../observe/facts.ts';
 import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from '../observe/observe.ts';
@@ -29,7 +34,7 @@ import { aptQuery } from '../plan/source-steps.ts';
 import type { Plan } from '../plan/step.ts';
 import { planSummary } from '../plan/summary.ts';
 import { transitionOf } from '../plan/transition.ts';
-import { getsKornakFromApt, programVersions } from '../observe/versions.ts';
+import { checkOwnVersion, getsKornakFromApt, programVersions, type VersionFlags } from '../observe/versions.ts';
 import { checkRecovery, withFence } from '../recover/fence.ts';
 import { specDuring, specOnHosts } from '../observe/rebuild-record.ts';
 import { fixedSettings } from '../render/blueprint.ts';
@@ -39,7 +44,8 @@ import { PATHS } from '../render/layout.ts';
 import { smallestHardware } from '../../features/admin/tune/propose.ts';
 import { pauseProblems } from '../plan/pause-problems.ts';
 
-export interface PlanOptions extends PackageOptions {
+export interface PlanOptions extends PackageOptions, VersionFlags {
+  readonly allowOlderSecrets?: boolean;
   /** The name of this machine in the file. */
   readonly local?: string | undefined;
   /** Files that count as if they were in the secrets directory. */
@@ -92,6 +98,10 @@ async function survey(options: PlanOptions, given: Observer, stored: Secrets, te
     await Promise.all(former.map((host) => readLeaving(host, observer))),
   );
   checkRecovery([...hosts, ...leaving]);
+  checkOwnVersion([...hosts, ...leaving], options);
+  const newer = spec.recipients.length === 0 ? [] : newerOnHosts(stored, [...hosts, ...leaving]);
+  if (newer.length > 0 && options.allowOlderSecrets !== true)
+    throw new Refusal(SECRETS_ERRORS.olderSecrets({ dir: secretsDir, names: newer.join(', ') }));
   const [version = 0] = valuesOf<number>([postgresVersion(spec, { hosts, leaving })]);
   const [recorded] = [...hosts, ...leaving].flatMap(({ facts }) => facts?.manifest?.fixed['postgresql.data_dir'] ?? []);
   const fixed = fixedSettings(spec, version, recorded);
@@ -109,7 +119,7 @@ async function survey(options: PlanOptions, given: Observer, stored: Secrets, te
 /** Changes nothing on a host. Throws Refusal if a check fails. */
 export async function preparePlan(options: PlanOptions, given: Observer, terminal: Terminal): Promise<Prepared> {
   const secretsDir = secretsDirOf(options.file, given.spec.name);
-  const stored = new Map([...(await readSecrets(secretsDir)), ...(options.unsaved ?? [])]);
+  const stored = new Map([...(await loadSecrets(secretsDir, given.spec)), ...(options.unsaved ?? [])]);
   const { spec, fixed, probes, observation: seen } = await survey(options, given, stored, terminal);
   const observer = { ...given, spec };
   const adoption = spec.rebuild
@@ -144,8 +154,22 @@ export async function preparePlan(options: PlanOptions, given: Observer, termina
     return { observation, base, secretsDir, summary, plan: planAdoption(adoption, input), executors: ADOPT_EXECUTORS };
   }
   const plan = (options.planner ?? ordinaryPlan)(input);
-  const summary = planSummary(plan, { spec, observation, applied, history: appliedHistory(stored) });
+  const history = await knownFiles(options.file, spec, applied, stored);
+  const summary = planSummary(plan, { spec, observation, applied, history });
   return { observation, base, secretsDir, summary, plan };
+}
+
+/** The checksums of the cluster files that this one builds on. A colleague's counts once it has been pulled. */
+async function knownFiles(
+  file: string,
+  spec: ClusterSpec,
+  applied: Applied,
+  stored: Secrets,
+): Promise<readonly string[]> {
+  const history = appliedHistory(stored);
+  if (spec.recipients.length === 0 || typeof applied !== 'object' || history.includes(sha256(applied.text)))
+    return history;
+  return (await wasCommitted(file, applied.text)) ? [...history, sha256(applied.text)] : history;
 }
 
 function ordinaryPlan(input: PlanInput): Plan {
@@ -184,7 +208,7 @@ async function baseOf(
   const base = {
     spec,
     fixed,
-    secrets,
+    secrets: spec.recipients.length === 0 ? secrets : withAppliedRevisions(secrets),
     versions,
     installedPool,
     hardware: nodes.length === 0 ? undefined : smallestHardware(nodes),

@@ -17,6 +17,7 @@ import type { SecretKind } from '../credentials/secret-kinds.ts';
 import { isReady } from '../observe/facts.ts';
 import { serversOf } from '../observe/node-access.ts';
 import type { Observer } from '../observe/observe.ts';
+import type { VersionFlags } from '../observe/versions.ts';
 import { stepTitle } from '../plan/plan-text.ts';
 import type { SecretAction } from '../plan/secret-steps.ts';
 import { type Step, stepsOf } from '../plan/step.ts';
@@ -25,7 +26,7 @@ import { secretLine, type Secrets } from '../render/secrets.ts';
 import { carryOut } from './plan-and-apply.ts';
 import { type Prepared, preparePlan, readHosts } from './prepare-plan.ts';
 
-export interface PasswordRun {
+export interface PasswordRun extends VersionFlags {
   readonly file: string;
   readonly observer: Observer;
   readonly terminal: Terminal;
@@ -70,8 +71,9 @@ export function rolesOf({ observation }: Prepared): readonly string[] {
 }
 
 /** Throws Refusal unless the cluster is complete, and the file has no larger change. */
-export async function prepareReady({ file, observer, terminal }: PasswordRun, replacing?: Secrets): Promise<Prepared> {
-  const prepared = await preparePlan({ file, replacing }, observer, terminal);
+export async function prepareReady(run: PasswordRun, replacing?: Secrets): Promise<Prepared> {
+  const { file, observer, terminal, dryRun, allowOlderKornakctl } = run;
+  const prepared = await preparePlan({ file, replacing, dryRun, allowOlderKornakctl }, observer, terminal);
   const names = unreadyHosts(prepared);
   const other = stepsOf(prepared.plan.stages).find(({ kind }) => !TOLERATED.has(kind));
   const [reason] = [

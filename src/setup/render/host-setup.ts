@@ -1,6 +1,6 @@
 // Turns a blueprint into one host's packages, files and services.
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
-import { certificatesOf } from './secrets.ts';
+import { APPLIED_REVISIONS, certificatesOf } from './secrets.ts';
 import { agentFiles, etcdAccessFiles, routerFiles } from './agent-files.ts';
 import { aptFiles } from './apt-files.ts';
 import { type Blueprint, runsGate } from './blueprint.ts';
@@ -77,7 +77,7 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
     restarts: { units: [UNITS.agent, UNITS.router] },
   };
   const files = [
-    ...originFiles(host, spec),
+    ...originFiles(host, blueprint),
     ...certificateFiles(host, blueprint),
     ...(isNode || isProxy ? [authority, endpointsFile(blueprint), ...etcdAccessFiles(blueprint)] : []),
     ...(host.roles.includes('etcd') ? etcdFiles(host, blueprint) : []),
@@ -107,8 +107,10 @@ export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
   };
 }
 
-function originFiles({ roles }: Host, { rebuild, text }: ClusterSpec): readonly ManagedFile[] {
+function originFiles({ roles }: Host, { spec: { rebuild, text }, secrets }: Blueprint): readonly ManagedFile[] {
+  const revisions = roles.includes('database') ? secrets.get(APPLIED_REVISIONS) : undefined;
   return [
+    ...(revisions === undefined ? [] : [privateFile(PATHS.secretsRevisions, revisions, 'root')]),
     ...(rebuild === undefined ? [] : [privateFile(PATHS.rebuild, `${JSON.stringify(rebuild)}\n`, 'root')]),
     ...(text === undefined || !roles.includes('database') ? [] : [privateFile(PATHS.clusterFile, text)]),
   ];

@@ -18,6 +18,7 @@ export const PATHS = {
   rebuild: `${CONFIG_DIR}/rebuild.json`,
   clusterFile: `${CONFIG_DIR}/${APPLIED_FILE_NAME}`,
   secretsHistory: `${CONFIG_DIR}/secrets-history.json`,
+  secretsRevisions: `${CONFIG_DIR}/applied-secrets.json`,
   member: `${CONFIG_DIR}/kornak.yml`,
   router: `${CONFIG_DIR}/router.yml`,
   haproxy: `${CONFIG_DIR}/haproxy.cfg`,

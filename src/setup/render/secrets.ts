@@ -11,6 +11,8 @@ export type Secrets = ReadonlyMap<string, string>;
 export const HISTORY_FILE = 'secrets-history.json';
 /** The nodes accept it too while the REST API's password changes. It comes from them, and is never saved. */
 export const SECOND_API_PASSWORD = '/restapi.second_password';
+/** The nodes' record of the shared secrets that they were given. It is not saved either. */
+export const APPLIED_REVISIONS = '/applied-secrets.json';
 
 export interface HostCertificate {
   /** Without .crt or .key, in the secrets directory and on the host. */

@@ -21,6 +21,8 @@ const FILE = clusterFile(
   NODES,
   `proxy: {virtual_ip: ${ADDRESS}}\nfirewall: true\nalerts: {delay: 15s, channels: [{command: /usr/bin/tee -a ${PAGES}}]}\n`,
 );
+/** The first window updates Kornak on the nodes, but not on the operator's machine. */
+const APPLY_FLAGS = '--force --allow-older-kornakctl';
 const REAL = 'postgresql-15 postgresql-client-15 libpq5 libc6 libc-bin';
 const FETCH_UPDATES = `${downloadScript('libpq5', '$base', '$servers/var/lib/dpkg/status')}
 security=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian-Security' 'Identifier: Packages' | sed -n 1p)
@@ -77,7 +79,10 @@ describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 },
   async function openWindow(more = ''): Promise<string> {
     startMs += 60_000;
     await onAll(`rm -f ${PAGES}`);
-    return lab.apply(`${file}updates: {window: daily ${new Date(startMs).toISOString().slice(11, 16)}${more}}`);
+    return lab.apply(
+      `${file}updates: {window: daily ${new Date(startMs).toISOString().slice(11, 16)}${more}}`,
+      APPLY_FLAGS,
+    );
   }
 
   /** Debian's security updates, or repacked ones if a point release has just absorbed them, and a signed Kornak. */
@@ -200,7 +205,7 @@ describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 },
   });
 
   it('is turned off again', async () => {
-    await lab.apply(file);
+    await lab.apply(file, APPLY_FLAGS);
     expect(
       await onAll('systemctl list-units --no-legend kornak-update.timer; find /etc -name "kornak-update*"'),
     ).toEqual(['', '', '']);

@@ -35,5 +35,6 @@ test('"setup apply --dry-run" runs only the scripts of "setup plan", and writes 
     return readFileSync(log, 'utf8');
   };
   expect(await scriptsOf('apply', '--dry-run', '--force')).toBe(await scriptsOf('plan'));
+  expect((await runCtl(['setup', 'plan', file, '--package', deb, '--exit-code'])).code).toBe(3);
   expect(readdirSync(dir).toSorted()).toEqual(['cluster.yml', 'kornak.deb', 'ssh', 'ssh.log']);
 }, 120_000);

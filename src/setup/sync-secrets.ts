@@ -1,0 +1,93 @@
+// `kornakctl setup sync-secrets`, and what the other commands say about the encrypted file.
+import { existsSync } from 'node:fs';
+import type { PlanFlags } from '../ctl/plan-options.ts';
+import type { Terminal } from '../ctl/terminal/terminal.ts';
+import { SECRETS_ERRORS } from '../errors/features/secrets.ts';
+import { SETUP_ERRORS } from '../errors/features/setup.ts';
+import { Refusal } from '../system/refusal.ts';
+import { shellCommand } from '../system/shell-quote.ts';
+import { readIfPresent } from '../system/write-file.ts';
+import { readClusterFile } from './cluster-file/read-cluster-file.ts';
+import { recipientLines, recipientsOnlyIn } from './cluster-file/secrets-section.ts';
+import { secretsDirOf } from './credentials/directory.ts';
+import { encryptedFileOf } from './credentials/encrypted-file.ts';
+import { KEPT_DIR, RECIPIENTS_FILE, REVISIONS_FILE } from './credentials/names.ts';
+import { revised, sharedPart } from './credentials/revisions.ts';
+import { isUpToDate, readCopies, storeSecrets } from './credentials/store.ts';
+import type { Secrets } from './render/secrets.ts';
+
+export interface SyncFlags extends PlanFlags {
+  readonly remove?: readonly string[];
+}
+
+/** Brings the directory and the encrypted file up to date with each other. It contacts no host. */
+export async function syncSecrets(file: string, flags: SyncFlags, terminal: Terminal): Promise<number> {
+  const spec = await readClusterFile(file);
+  if (spec.recipients.length === 0) throw new Refusal(SECRETS_ERRORS.noRecipients({ file }));
+  const dir = secretsDirOf(file, spec.name);
+  const { local, shared, current, lastRecipients } = await readCopies(dir, spec);
+  if (namesIn(current).length === 0) throw new Refusal(SECRETS_ERRORS.nothingToShare({ dir }));
+  const { remove = [] } = flags;
+  const kept = keptCopies(current, remove, dir);
+  const next = revised(current, remove);
+  for (const line of [
+    ...changeLines(dir, local, next),
+    ...changeLines(encryptedFileOf(dir), shared, next),
+    ...recipientLines(lastRecipients, spec.recipients),
+  ])
+    terminal.out(line);
+  if (flags.dryRun === true) return 0;
+  const needsAnswer = remove.length + recipientsOnlyIn(spec.recipients, lastRecipients).length > 0;
+  if (needsAnswer && flags.force !== true && !(await terminal.confirm('Apply this plan?')))
+    throw new Refusal(SETUP_ERRORS.declined());
+  await storeSecrets(dir, spec, new Map([...current, ...kept]), remove);
+  terminal.out(isUpToDate(shared, next) ? `${dir} and its encrypted file have the same secrets.` : commitLine(dir));
+  return 0;
+}
+
+/** Runs a command that uses the secrets. Then says what to do about the encrypted file, also if the command has failed. */
+export async function withSharingNotes(file: string, terminal: Terminal, run: () => Promise<number>): Promise<number> {
+  const spec = await readClusterFile(file);
+  const dir = secretsDirOf(file, spec.name);
+  const path = encryptedFileOf(dir);
+  if (spec.recipients.length === 0) {
+    if (existsSync(path)) terminal.talk(`Warning: ${path} is not used, because ${file} has no secrets.recipients.`);
+    return run();
+  }
+  const { lastRecipients } = await readCopies(dir, spec);
+  const before = await readIfPresent(path);
+  const code = await run().finally(async () => {
+    if ((await readIfPresent(path)) === before) return;
+    for (const line of [...recipientLines(lastRecipients, spec.recipients), commitLine(dir)]) terminal.talk(line);
+  });
+  const { local, shared, current } = await readCopies(dir, spec);
+  if ([local, shared].some((copy) => copy.size > 0 && !isUpToDate(copy, current)))
+    terminal.talk(
+      `Note: ${isUpToDate(shared, current) ? dir : path} is out of date. Applying updates it, and so does: ${shellCommand('kornakctl', 'setup', 'sync-secrets', file)}`,
+    );
+  return code;
+}
+
+function commitLine(dir: string): string {
+  return `Updated ${encryptedFileOf(dir)}. Commit and push it, together with the cluster file.`;
+}
+
+/** A copy of each secret that is to be removed. Throws Refusal if one does not exist. */
+function keptCopies(secrets: Secrets, names: readonly string[], dir: string): Secrets {
+  const unknown = names.find((name) => !namesIn(secrets).includes(name));
+  if (unknown !== undefined)
+    throw new Refusal(SETUP_ERRORS.cannotAccess({ path: `${dir}/${unknown}`, detail: 'it is not a shared secret' }));
+  return new Map(names.map((name) => [`${KEPT_DIR}/${name}`, secrets.get(name) ?? '']));
+}
+
+function namesIn(secrets: Secrets): readonly string[] {
+  return [...sharedPart(secrets).keys()].filter((name) => ![RECIPIENTS_FILE, REVISIONS_FILE].includes(name)).toSorted();
+}
+
+function* changeLines(path: string, before: Secrets, after: Secrets): Generator<string> {
+  const changed = namesIn(after).filter((name) => before.get(name) !== after.get(name));
+  const removed = namesIn(before).filter((name) => !after.has(name));
+  const shown = new Set(changed.map((name) => name.replace(/^(hosts\/[^/]+\/).*/, '$1')));
+  if (changed.length > 0) yield `${path} gets: ${[...shown].join(', ')}`;
+  if (removed.length > 0) yield `${path} loses: ${removed.join(', ')}`;
+}
