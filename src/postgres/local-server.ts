@@ -435,10 +435,8 @@ export class LocalServer implements Postgres {
   }
 
   #withSql(purpose: string, budgetMs: number, work: SqlWork): Promise<JobOutcome> {
-    const shared = (): Sql | undefined => {
-      const postmaster = this.#postmaster.find();
-      return postmaster && this.#reader.sql(postmaster);
-    };
+    const shared = (postmaster = this.#postmaster.find()): Sql | undefined =>
+      postmaster && this.#reader.sql(postmaster);
     return this.#briefly(budgetMs, (deadline) => onOwnConnection(this.#options, { purpose, deadline, shared }, work));
   }
 

@@ -140,13 +140,13 @@ export class ServerProbe {
   }
 
   /** Adds the holder to the error of a full lock table. It is looked up once, so that the reported text stays the same. */
-  async #describe(error: unknown, postmaster: PostmasterId): Promise<string> {
-    if (sessionFaultOf(error) !== 'lockTable' || this.#standing === undefined) return reasonOf(error);
+  async #describe(refusal: unknown, postmaster: PostmasterId): Promise<string> {
+    if (sessionFaultOf(refusal) !== 'lockTable' || this.#standing === undefined) return reasonOf(refusal);
     if (this.#health.fault?.kind === 'lockTable') return this.#health.fault.why;
     const holder = await lockHolderText(this.#standing(postmaster), deadlineIn(this.#clock, EVERY_MS)).catch(
       (failure: unknown) => `the holder is unknown (${reasonOf(failure)})`,
     );
-    return `${reasonOf(error)}: the lock table is full, and ${holder}`;
+    return `${reasonOf(refusal)}: the lock table is full, and ${holder}`;
   }
 
   #noteFailure(error: unknown, why: string, sentMs: number, isNew: boolean): void {

@@ -10,10 +10,7 @@ import { incident, ledger } from '../../support/alert-builders.ts';
 type Story = readonly (readonly [alert: ConditionName, member: string, from: number, to?: number])[];
 
 /** Two members share the ledger. The first can send only until `failsFrom`. */
-async function messagesOf(
-  story: Story,
-  { type = 'slack' as Channel['type'], failsFrom = Infinity, summary = 'x' } = {},
-) {
+async function messagesOf(story: Story, { isWebhook = false, failsFrom = Infinity, summary = 'x' } = {}) {
   const world = { second: 0, ledger: ledger(), sent: [] as string[] };
   const outboxes = [0, 1].map((position) => {
     const send: Channel['send'] = (notification) => {
@@ -23,7 +20,7 @@ async function messagesOf(
     };
     const bootMs = () => 1000 * world.second;
     return new Outbox(
-      { id: 'c', name: 'chat', type, target: '', minSeverity: 'info', send },
+      { id: 'c', name: 'chat', type: isWebhook ? 'webhook' : 'slack', target: '', minSeverity: 'info', send },
       {
         clock: { bootMs, wallAt: () => new Date(bootMs()).toISOString(), after: () => () => undefined },
         log: { log: () => undefined },
@@ -69,7 +66,7 @@ test('a lost primary is three messages for people, and each alert for a program'
   ]);
   expect(texts[1]).toContain('Consequences:\n- WARNING etcd_member_down: x\n');
   expect(texts[1]).toContain('Events:\n- INFO failover: x\nResolved:\n- CRITICAL no_primary, was: x\n');
-  expect((await messagesOf(LOST_PRIMARY, { type: 'webhook' })).texts).toHaveLength(2 * LOST_PRIMARY.length);
+  expect((await messagesOf(LOST_PRIMARY, { isWebhook: true })).texts).toHaveLength(2 * LOST_PRIMARY.length);
 });
 
 test('another member continues the conversation', async () => {
