@@ -260,41 +260,47 @@ describe.skipIf(NEEDS_PROXIES[0] || findProgram('nft') === undefined || namespac
       await leadsTo(a);
     });
 
-    test('the file that release 0.5.0 printed routes, avoids a closed port, and follows a failover', async () => {
-      const printed = await readFile(new URL('../../fixtures/release-0.5.0/local-proxy.cfg', import.meta.url), 'utf8');
-      const { network, a, b, member, successor, reports, open, leadsTo, nft } = await setUp({
-        printed,
-        primaryOn: 'a',
-        hasSuccessor: true,
-      });
-      const ports = [WRITE, 5001, POOL];
-      const sessions = ports.map((port) => open(port));
-      expect(await Promise.all(sessions.map(via))).toEqual(ports.map(() => a.address));
+    test.each(['0.5.0', '0.6.0'])(
+      'the file of release %s routes, avoids a closed port, and follows a failover',
+      async (version) => {
+        const printed = await readFile(
+          new URL(`../../fixtures/release-${version}/local-proxy.cfg`, import.meta.url),
+          'utf8',
+        );
+        const { network, a, b, member, successor, reports, open, leadsTo, nft } = await setUp({
+          printed,
+          primaryOn: 'a',
+          hasSuccessor: true,
+        });
+        const ports = [WRITE, 5001, POOL];
+        const sessions = ports.map((port) => open(port));
+        expect(await Promise.all(sessions.map(via))).toEqual(ports.map(() => a.address));
 
-      await nft(refusalRules('gate', [WRITE], 60));
-      await reports('503 200 200');
-      expect(await via(open(WRITE))).toBe(b.address);
-      expect(await Promise.all(sessions.map(via))).toEqual(ports.map(() => a.address));
-      await nft(removalRules('gate'));
-      await leadsTo(a);
+        await nft(refusalRules('gate', [WRITE], 60));
+        await reports('503 200 200');
+        expect(await via(open(WRITE))).toBe(b.address);
+        expect(await Promise.all(sessions.map(via))).toEqual(ports.map(() => a.address));
+        await nft(removalRules('gate'));
+        await leadsTo(a);
 
-      await network.setCable(a, false);
-      await until('the sessions have ended', () => sessions.every(({ closed }) => closed), ANSWER_MS);
-      const moved = ports.map((port) => open(port));
-      expect(await Promise.all(moved.map(via))).toEqual(ports.map(() => b.address));
+        await network.setCable(a, false);
+        await until('the sessions have ended', () => sessions.every(({ closed }) => closed), ANSWER_MS);
+        const moved = ports.map((port) => open(port));
+        expect(await Promise.all(moved.map(via))).toEqual(ports.map(() => b.address));
 
-      member.role.isPrimary = false;
-      await until('the former primary has lost its writer', () => moved[0]?.closed, 15_000);
-      const before = successor.seen.connections;
-      const login = open(WRITE);
-      // The proxy host holds the login for longer than the file's own four attempts of 300 ms.
-      await sleep(1_500);
-      successor.role.isPrimary = true;
-      expect([await via(login), successor.seen.connections]).toEqual([b.address, before + 1]);
+        member.role.isPrimary = false;
+        await until('the former primary has lost its writer', () => moved[0]?.closed, 15_000);
+        const before = successor.seen.connections;
+        const login = open(WRITE);
+        // The proxy host holds the login for longer than the file's own four attempts of 300 ms.
+        await sleep(1_500);
+        successor.role.isPrimary = true;
+        expect([await via(login), successor.seen.connections]).toEqual([b.address, before + 1]);
 
-      await network.setCable(a, true);
-      await leadsTo(a);
-    });
+        await network.setCable(a, true);
+        await leadsTo(a);
+      },
+    );
 
     test('the local proxy keeps sessions through a short outage, a closed port and a frozen HAProxy', async () => {
       const { a, b, onA, open, leadsTo, nft } = await setUp();
