@@ -2,7 +2,6 @@
 // host is counted. The postmaster accounts for the backends once they have exited.
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { prepareCluster } from '../../lab/cluster/cluster.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
 import type { LocalMember } from '../../src/features/feature.ts';
 import { holderFacts } from '../../src/features/health/facts/holders.ts';
@@ -10,9 +9,10 @@ import { SchemaScan } from '../../src/features/health/facts/schema-scan.ts';
 import { sqlOn } from '../../src/features/host/run-sql.ts';
 import { readUsage } from '../../src/features/tables/advice/usage.ts';
 import { dueTables } from '../../src/features/tables/analyze/session.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
 import { KORNAK } from '../../src/local/cluster/product.ts';
 import { cpuMs } from './process-cost.ts';
-import { createTables, type TablesOrder } from './tables.ts';
+import { type TablesOrder, withTables } from './tables.ts';
 
 const HOUR_MS = 3_600_000;
 /** The default `collect_interval`. */
@@ -22,56 +22,46 @@ const EXIT_MS = 300;
 
 type Server = Pick<LocalMember, 'sql' | 'dataDir' | 'status'>;
 
-export async function measureTableChecks({ sizes, journal, say }: Omit<TablesOrder, 'runs'>): Promise<void> {
-  const parameters = { fsync: 'off', shared_buffers: '128MB', autovacuum: 'on', autovacuum_naptime: '1d' };
-  for (const tables of sizes) {
-    const cluster = await prepareCluster({
-      members: ['a'],
-      seed: true,
-      parameters,
-      dcs: { kornak: { leader_ttl: 20 } },
-    });
-    try {
-      cluster.startAll();
-      const primary = await cluster.primary(SQL_MS);
-      await createTables(primary, tables, 'serial');
-      // Only a sequence with a large value has its columns looked up.
-      await primary.sql(
-        'do $$ declare s oid; begin for s in select seqrelid from pg_sequence loop perform setval(s, 1000000); commit; end loop; end $$',
-        [],
-        SQL_MS,
-      );
-      await primary.sql(
-        'vacuum analyze pg_class, pg_depend, pg_attribute, pg_attrdef, pg_sequence, pg_index, pg_constraint, pg_type',
-        [],
-        SQL_MS,
-      );
-      const { host, port, user, password } = primary.target;
-      const login = { username: user, password: new Redacted(password) };
-      const sql = sqlOn({ host, port, database: 'postgres', login }, 'bench');
-      const server = { sql, dataDir: primary.dataDir, status: () => undefined };
-      const measure = async (part: string, work: () => Promise<unknown>): Promise<number> => {
-        const cost = await costOf(server, work);
-        journal.add('table-checks', KORNAK, { tables, part, ...cost });
-        say(`${tables} tables, ${part}: ${Math.round(cost.tookMs)} ms, with ${Math.round(cost.usedMs)} ms of CPU`);
-        return cost.usedMs;
-      };
-      await measure('one scan', () => new SchemaScan(server).refresh('fresh', SQL_MS));
-      await measure('advice', async () => {
-        const [skipped] = (await readUsage(server, 'a')).skipped;
-        if (skipped !== undefined) throw new Error(skipped.reason);
-      });
-      await measure('listing the tables to analyze', () => dueTables(server, 'postgres'));
-      for (const findings of [0, 1]) {
-        if (findings > 0) await primary.sql(`select setval('t0_id_seq', 2000000000)`);
-        const usedMs = await measure(`the checks of an hour, findings: ${findings}`, () =>
-          checkForAnHour(server, findings),
-        );
-        say(`  ${((100 * usedMs) / HOUR_MS).toFixed(2)}% of a core`);
-      }
-    } finally {
-      await cluster.stop();
-    }
+type Order = Omit<TablesOrder, 'runs'>;
+
+export async function measureTableChecks(order: Order): Promise<void> {
+  for (const tables of order.sizes) await withTables(tables, 'serial', (primary) => measureOn(primary, tables, order));
+}
+
+async function measureOn(primary: Member, tables: number, { journal, say }: Order): Promise<void> {
+  // Only a sequence with a large value has its columns looked up.
+  await primary.sql(
+    'do $$ declare s oid; begin for s in select seqrelid from pg_sequence loop perform setval(s, 1000000); commit; end loop; end $$',
+    [],
+    SQL_MS,
+  );
+  await primary.sql(
+    'vacuum analyze pg_class, pg_depend, pg_attribute, pg_attrdef, pg_sequence, pg_index, pg_constraint, pg_type',
+    [],
+    SQL_MS,
+  );
+  const { host, port, user, password } = primary.target;
+  const login = { username: user, password: new Redacted(password) };
+  const sql = sqlOn({ host, port, database: 'postgres', login }, 'bench');
+  const server = { sql, dataDir: primary.dataDir, status: () => undefined };
+  const measure = async (part: string, work: () => Promise<unknown>): Promise<number> => {
+    const cost = await costOf(server, work);
+    journal.add('table-checks', KORNAK, { tables, part, ...cost });
+    say(`${tables} tables, ${part}: ${Math.round(cost.tookMs)} ms, with ${Math.round(cost.usedMs)} ms of CPU`);
+    return cost.usedMs;
+  };
+  await measure('one scan', () => new SchemaScan(server).refresh('fresh', SQL_MS));
+  await measure('advice', async () => {
+    const [skipped] = (await readUsage(server, 'a')).skipped;
+    if (skipped !== undefined) throw new Error(skipped.reason);
+  });
+  await measure('listing the tables to analyze', () => dueTables(server, 'postgres'));
+  for (const findings of [0, 1]) {
+    if (findings > 0) await primary.sql(`select setval('t0_id_seq', 2000000000)`);
+    const usedMs = await measure(`the checks of an hour, findings: ${findings}`, () =>
+      checkForAnHour(server, findings),
+    );
+    say(`  ${((100 * usedMs) / HOUR_MS).toFixed(2)}% of a core`);
   }
 }
 

@@ -21,18 +21,8 @@ const BATCH_MS = 120_000;
 
 /** From the start of kornakctl until it exits. The first run also starts the feature host. */
 export async function measureTables({ sizes, runs, journal, say }: TablesOrder): Promise<void> {
-  const parameters = { fsync: 'off', shared_buffers: '128MB', autovacuum: 'off' };
-  for (const tables of sizes) {
-    const cluster = await prepareCluster({
-      members: ['a'],
-      seed: true,
-      parameters,
-      dcs: { kornak: { leader_ttl: 20 } },
-    });
-    try {
-      cluster.startAll();
-      const primary = await cluster.primary(120_000);
-      await createTables(primary, tables);
+  for (const tables of sizes)
+    await withTables(tables, 'int', async (primary) => {
       const timed = async (sort: string, isFirst = false): Promise<number> => {
         const fromMs = performance.now();
         const text = await runChecked(KORNAK.ctl(primary.file, 'stats', 'tables', '--json', '--sort', sort));
@@ -45,9 +35,24 @@ export async function measureTables({ sizes, runs, journal, say }: TablesOrder):
       say(`${tables} tables, first request: ${summaryToText(summarise([await timed(TABLE_SORTS[0], true)]))}`);
       for (const sort of TABLE_SORTS)
         say(`${tables} tables, --sort ${sort}: ${await repeated(runs, () => timed(sort))}`);
-    } finally {
-      await cluster.stop();
-    }
+    });
+}
+
+/** Runs `work` on the only member of a new cluster with that many tables. Autovacuum does not wake up in that time. */
+export async function withTables(
+  count: number,
+  keyType: string,
+  work: (primary: Member) => Promise<void>,
+): Promise<void> {
+  const parameters = { fsync: 'off', shared_buffers: '128MB', autovacuum: 'on', autovacuum_naptime: '1d' };
+  const cluster = await prepareCluster({ members: ['a'], seed: true, parameters, dcs: { kornak: { leader_ttl: 20 } } });
+  try {
+    cluster.startAll();
+    const primary = await cluster.primary(120_000);
+    await createTables(primary, count, keyType);
+    await work(primary);
+  } finally {
+    await cluster.stop();
   }
 }
 
@@ -58,7 +63,7 @@ async function repeated(runs: number, timed: () => Promise<number>): Promise<str
 }
 
 /** Each table has a primary key and a row. */
-export async function createTables(primary: Member, count: number, keyType = 'int'): Promise<void> {
+async function createTables(primary: Member, count: number, keyType: string): Promise<void> {
   const client = primary.client(BATCH_MS);
   await client.connect();
   try {

@@ -87,7 +87,10 @@ function primaryHolders({ member, holders, workload }: MemberFacts, limits: Thre
     const replica = replicaOf(holder);
     return {
       summary: `${holder.kind} ${holder.name} holds back vacuum on ${member} by ${holder.age} transactions`,
-      evidence: [TABLES_GROW],
+      evidence: [
+        TABLES_GROW,
+        ...(holder.kind === 'replication slot' ? ['a logical slot keeps only rows of the catalogs'] : []),
+      ],
       ...(replica === undefined ? release(holder, member, snapshot) : releaseOnReplica(replica, snapshot)),
     };
   });

@@ -1,6 +1,7 @@
 // Decides when a primary analyzes its tables. Autovacuum chooses tables by counters that are not replicated and that a crash erases.
 // ANALYZE estimates the dead rows again.
 import type { ClusterView } from '../../../core/model/cluster.ts';
+import type { MemberStatus } from '../../../core/model/feature-messages.ts';
 import type { OperationKind } from '../../../core/operations/kinds.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { listText } from '../../health/condition.ts';
@@ -69,10 +70,9 @@ export class Analyzer {
 
   #mayRun(): boolean {
     const context = this.#context;
-    const { isPrimary, isPaused, state } = this.#member.status() ?? {};
     const { view, isCurrent } = context.cluster();
     if (context.signal.aborted || !context.isConfigured() || !context.settings().analyzes) return false;
-    if (isPrimary !== true || isPaused === true || state !== 'running' || !isCurrent) return false;
+    if (!isCurrent || !isManagedPrimary(this.#member.status())) return false;
     if (context.operations.list().some((each) => each.state === 'running' && !UNAFFECTED.has(each.kind))) return false;
     return isHealthy(view) || context.clock.bootMs() - (this.#term?.sinceMs ?? Infinity) > DEGRADED_MS;
   }
@@ -92,6 +92,10 @@ export class Analyzer {
     if (waitMs === undefined) log.log('WARNING', `${text}; run ANALYZE in those databases`);
     else log.log('INFO', `${text}; will retry`);
   }
+}
+
+function isManagedPrimary(status: MemberStatus | undefined): boolean {
+  return status?.isPrimary === true && !status.isPaused && status.state === 'running';
 }
 
 /** No member is missing, and each replica streams. */
