@@ -26,6 +26,7 @@ import { measureRest } from './cost/rest.ts';
 import { measureSupervise } from './cost/supervise.ts';
 import { measureTableChecks } from './cost/table-checks.ts';
 import { measureTables } from './cost/tables.ts';
+import { measureHistory } from './history/measure.ts';
 import { outage } from './outage.ts';
 import { LOSSES } from './power/losses.ts';
 import { measurePowerLoss } from './power/measure.ts';
@@ -60,6 +61,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- rest     [--peer patroni] [--seconds S]
        npm run bench -- list     [--peer patroni] [--runs N]
        npm run bench -- monitoring [--seconds S]
+       npm run bench -- history  [--seconds S] [--baseline CHECKOUT]
        npm run bench -- checksums [--seconds S]
        npm run bench -- probe    [--seconds S] [--baseline CHECKOUT]
        npm run bench -- memory   [--seconds S] [--baseline CHECKOUT] [--plain]
@@ -280,6 +282,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   rest: () => measureRest({ products: products(), seconds, journal, say }),
   list: () => measureList({ products: products(), runs, journal, say }),
   monitoring: () => measureMonitoring({ seconds, journal, say }),
+  history: () => measureHistory({ seconds, journal, say }, values.baseline),
   checksums: () => measureChecksums({ seconds, journal, say }),
   probe: () => measureProbe({ seconds, journal, say }, values.baseline),
   memory: () => measureMemory({ seconds, journal, say, baseline: values.baseline, isPlain: values.plain }),

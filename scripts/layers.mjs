@@ -77,7 +77,7 @@ export const FEATURE_LEVELS = [
   ['restore'],
   ['backup'],
   ['health'],
-  ['tables'],
+  ['history', 'tables'],
   ['alerts', 'consul', 'dump', 'locks', 'migrate', 'monitor', 'upgrade'],
   ['dashboard'],
 ];

@@ -37,7 +37,7 @@ const COMPLETIONS = {
   fish: 'usr/share/fish/vendor_completions.d/kornakctl.fish',
 };
 /** Files that a running program never reads. */
-const UNUSED = /(\.(map|ts|mts|cts|tsbuildinfo)|\/(\.[^/]+|(readme|changelog|history)[^/]*))$/i;
+const UNUSED = /(\.(map|ts|mts|cts|tsbuildinfo)|\/(\.[^/]+|(readme|changelog)[^/]*)|\/node_modules\/.*\/history\.md)$/i;
 /** With this exit code, the output is the address of Node.js. Setup then asks in its own terminal. */
 const NEEDS_DOWNLOAD = 3;
 const OFFERS_DOWNLOAD = 4;

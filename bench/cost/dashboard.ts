@@ -1,5 +1,5 @@
 // Measures what twenty open dashboard tabs add to an idle cluster. Each tab acts like a separate browser on the Performance page,
-// which is the most expensive one: it has its own event stream, and fetches the locks after every sample and the charts once a minute.
+// which is the most expensive one: it has its own event stream, and fetches the locks, the load and the charts after every sample.
 import { once, setMaxListeners } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
@@ -19,7 +19,6 @@ interface DashboardOrder {
 }
 
 const TABS = 20;
-const SAMPLES_PER_MINUTE = 6;
 const SETTLE_MS = 15_000;
 
 export async function measureDashboard({ seconds, journal, say }: DashboardOrder): Promise<void> {
@@ -71,11 +70,9 @@ async function openTab(url: string, member: string, signal: AbortSignal): Promis
   const [stream] = (await once(get(`${url}stream`, { signal }), 'response')) as [IncomingMessage];
   if (stream.statusCode !== 200) throw new Error(`the event stream has status ${stream.statusCode}`);
   stream.on('error', () => undefined);
-  let samples = 0;
   stream.on('data', (chunk: Buffer) => {
     if (!chunk.includes('event: sampled')) return;
-    samples += 1;
-    for (const path of [`stats/locks?member=${member}`, ...(samples % SAMPLES_PER_MINUTE === 0 ? ['history'] : [])])
+    for (const path of [`stats/locks?member=${member}`, 'load?last=3600000', 'samples?last=3600000'])
       fetch(url + path, { signal })
         .then((response) => response.arrayBuffer())
         .catch(() => undefined);

@@ -111,6 +111,8 @@ export const EXAMPLES: Readonly<Record<string, string | readonly string[]>> = {
   'alerts unsilence': 'ID',
   'alerts runbook': 'no_primary',
   'alerts forget': 'pg4',
+  'stats load': '--since 03:00 --until 03:30',
+  'stats growth': '',
   'stats replication': '--watch 2s',
   'stats advice': '--unused-for 30d',
   'stats wal': '',

@@ -18,6 +18,8 @@ export const MANUAL_PAGES: Readonly<Record<string, string>> = {
   dashboard: 'docs/watch/dashboard.md',
   alerts: 'docs/operate/alerts.md',
   'stats advice': 'docs/watch/tables.md#advice',
+  'stats load': 'docs/incidents/slow-database.md',
+  'stats growth': 'docs/watch/history.md#when-will-the-disk-be-full',
   stats: 'docs/watch/sessions.md#statistics',
   explain: 'docs/incidents/failover.md#reviewing-the-last-failover',
   events: 'docs/operate/security.md#audit-log',

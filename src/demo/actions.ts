@@ -32,14 +32,13 @@ export async function perform(action: Action, context: ActionContext): Promise<v
       return onLeader(action.kind, context, (leader) => context.cluster.backups.backUp(leader, context.signal));
     case 'drop-table':
       return onLeader(action.kind, context, (leader) => context.cluster.backups.dropTable(leader));
+    case 'drop-index':
+      return onLeader(action.kind, context, async (leader) => context.cluster.slowQuery.start(leader));
     case 'upgrade':
       return upgrade(context);
     case 'quit':
       return;
-    case 'kill-leader':
-    case 'kill-postgres':
-    case 'kill-agent':
-    case 'freeze-leader':
+    default:
       return injectFault(action.kind, context);
   }
 }

@@ -15,6 +15,7 @@ import { type Topology, TopologyWatch } from './topology.ts';
 import { DEMO_ERRORS } from '../errors/demo.ts';
 import type { Problem } from '../errors/problem.ts';
 import { StartError } from '../local/start-error.ts';
+import { SlowQuery } from './slow-query.ts';
 import { writeRecord } from './state-directory.ts';
 import { isRecovered, type Outcome } from './verdict.ts';
 import { DemoWriter } from './writer.ts';
@@ -37,6 +38,7 @@ export class DemoCluster {
   readonly watch: ClusterWatch;
   readonly backups: DemoBackups;
   readonly dashboard: DemoDashboard;
+  readonly slowQuery: SlowQuery;
   /** Undefined until the cluster is ready. */
   proxies: DemoProxies | undefined;
   readonly #options: DemoClusterOptions;
@@ -72,6 +74,7 @@ export class DemoCluster {
       onStart,
       report: (text) => options.onEvent('demo', text),
     });
+    this.slowQuery = new SlowQuery({ report: options.onEvent, dashboardUrl: () => this.dashboard.login?.url });
     this.#topologyWatch = new TopologyWatch(targets);
     this.watch = new ClusterWatch(this.members, ({ member, text, rule, wallAt }) =>
       options.onEvent(member, rule === '' ? text : `${text} [${rule}]`, wallAt),
@@ -93,7 +96,15 @@ export class DemoCluster {
         throw this.#notStarted(DEMO_ERRORS.clusterNotReady({ seconds: READY_WITHIN_MS / 1_000 }));
       await sleep(POLL_MS);
     }
-    if (!signal.aborted) await Promise.all([this.#startProxies(signal), this.dashboard.start(signal)]);
+    if (!signal.aborted)
+      await Promise.all([this.#startProxies(signal), this.dashboard.start(signal), this.#countQueries()]);
+  }
+
+  async #countQueries(): Promise<void> {
+    const primary = this.members.find(({ name }) => name === this.writer.writesTo);
+    await primary?.node
+      .sql('CREATE EXTENSION IF NOT EXISTS pg_stat_statements')
+      .catch((error: unknown) => this.#options.onEvent('demo', `queries are not counted: ${String(error)}`));
   }
 
   async #startProxies(signal: AbortSignal): Promise<void> {
@@ -133,6 +144,7 @@ export class DemoCluster {
 
   /** Stops everything that was started, even after a partial start. */
   async stop(): Promise<void> {
+    this.slowQuery.stop();
     await Promise.all([this.writer.stop(), this.watch.stop(), this.proxies?.stop(), this.dashboard.stop()]);
     this.#topologyWatch.close();
     await Promise.all(this.members.map((member) => member.stop()));

@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectionString, passwordFileText } from './connection-string.ts';
 import { type DemoRecord, newPasswords } from './demo-record.ts';
-import { type MemberPlace, memberFileText } from './member-file.ts';
+import { type Installation, type MemberPlace, memberFileText } from './member-file.ts';
 import { abortProcesses, memberProcesses } from '../local/cluster/member-processes.ts';
 import type { DemoOptions } from './options.ts';
 import { choosePorts, type DemoPorts } from './ports.ts';
@@ -17,6 +17,7 @@ import {
   type StateDirectory,
   writeRecord,
 } from './state-directory.ts';
+import { hasStatementsLibrary } from './slow-query.ts';
 import { binDirToStartWith } from './upgrade.ts';
 
 export interface DemoHome {
@@ -62,7 +63,8 @@ async function populate(
   writeRecord(path, record);
   const members = memberPlaces(path, ports);
   const binDir = resumed === undefined ? await binDirToStartWith(options.script) : undefined;
-  for (const member of members) writeMemberFiles(path, { member, owner, record, binDir });
+  const installation = { binDir, hasStatements: await hasStatementsLibrary() };
+  for (const member of members) writeMemberFiles(path, { member, owner, record, installation });
   const passwordFile = join(path, 'pgpass');
   const servers = ports.members.map(({ postgres }) => postgres);
   const clientPorts = [...servers, proxies.pgbouncer, proxies.write, proxies.read];
@@ -120,16 +122,16 @@ interface MemberFiles {
   readonly member: MemberPlace;
   readonly owner: ServerOwner | undefined;
   readonly record: DemoRecord;
-  readonly binDir: string | undefined;
+  readonly installation: Installation;
 }
 
-function writeMemberFiles(path: string, { member, owner, record, binDir }: MemberFiles): void {
+function writeMemberFiles(path: string, { member, owner, record, installation }: MemberFiles): void {
   const dir = join(path, member.name);
   if (!existsSync(dir)) {
     mkdirSync(dir, { mode: 0o700 });
     giveTo(owner, dir);
   }
-  writePrivate(configFileOf(path, member.name), memberFileText(member, record.ports, record.passwords, binDir));
+  writePrivate(configFileOf(path, member.name), memberFileText(member, record.ports, record.passwords, installation));
 }
 
 function writePrivate(file: string, text: string): void {

@@ -33,6 +33,7 @@ const KEYS: Readonly<Record<string, Action>> = {
   s: { kind: 'switchover' },
   b: { kind: 'back-up' },
   d: { kind: 'drop-table' },
+  i: { kind: 'drop-index' },
   r: { kind: 'restore' },
   u: { kind: 'upgrade' },
   q: { kind: 'quit' },

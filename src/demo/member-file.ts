@@ -10,11 +10,22 @@ export interface MemberPlace {
   readonly dataDir: string;
 }
 
+export interface Installation {
+  readonly binDir?: string | undefined;
+  /** pg_stat_statements is installed. */
+  readonly hasStatements?: boolean;
+}
+
 export const SCOPE = 'demo';
 export const SUPERUSER = 'postgres';
 export const RESTAPI_USER = 'kornak';
 
-export function memberFileText(member: MemberPlace, ports: DemoPorts, passwords: Passwords, binDir?: string): string {
+export function memberFileText(
+  member: MemberPlace,
+  ports: DemoPorts,
+  passwords: Passwords,
+  { binDir, hasStatements }: Installation = {},
+): string {
   const quoted = (text: string): string => JSON.stringify(text);
   const etcdHosts = ports.etcd.map(({ client }) => `${LOOPBACK}:${client}`);
   return `scope: ${SCOPE}
@@ -29,6 +40,10 @@ restapi:
 
 etcd3:
   hosts: [${etcdHosts.map(quoted).join(', ')}]
+
+kornak:
+  history:
+    enabled: true
 
 bootstrap:
   dcs:
@@ -62,7 +77,7 @@ postgresql:
     unix_socket_directories: ''
     # A server killed on purpose then leaves nothing behind outside its data directory.
     dynamic_shared_memory_type: mmap
-    shared_buffers: 32MB
+    shared_buffers: 32MB${hasStatements === true ? '\n    shared_preload_libraries: pg_stat_statements' : ''}
   pg_hba:
     - host all all ${LOOPBACK}/32 scram-sha-256
     - host replication all ${LOOPBACK}/32 scram-sha-256

@@ -26,7 +26,8 @@ statements that failed for a client of the printed connection string.
 
   --script "WORDS"  actions to run, such as "wait 5; kill-leader; wait 10; restore; wait 10; quit"
                     kill-leader kill-postgres kill-agent freeze-leader switchover back-up drop-table restore
-                    upgrade wait SECONDS quit
+                    drop-index upgrade wait SECONDS quit
+                    drop-index slows a query down in the background, and the load history names it within 45 s
                     back-up needs pgBackRest. restore brings back killed or frozen members, and a dropped table
                     upgrade needs two major versions of PostgreSQL, and makes a new cluster start on the older one
   --dir DIR         directory for data and logs (default: a temporary directory)

@@ -8,14 +8,23 @@ export const FAULTS = ['kill-leader', 'kill-postgres', 'kill-agent', 'freeze-lea
 export type Fault = (typeof FAULTS)[number];
 
 export type Action =
-  | { readonly kind: Fault | 'switchover' | 'back-up' | 'drop-table' | 'restore' | 'upgrade' | 'quit' }
+  | { readonly kind: Fault | 'switchover' | 'back-up' | 'drop-table' | 'drop-index' | 'restore' | 'upgrade' | 'quit' }
   | { readonly kind: 'wait'; readonly seconds: number };
 
 export type ParsedScript =
   | { readonly kind: 'script'; readonly actions: readonly Action[] }
   | { readonly kind: 'invalid'; readonly problem: Problem };
 
-const PLAIN_WORDS = [...FAULTS, 'switchover', 'back-up', 'drop-table', 'restore', 'upgrade', 'quit'] as const;
+const PLAIN_WORDS = [
+  ...FAULTS,
+  'switchover',
+  'back-up',
+  'drop-table',
+  'drop-index',
+  'restore',
+  'upgrade',
+  'quit',
+] as const;
 const WAIT_SECONDS_MAX = 86_400;
 
 /** Statements are separated by semicolons: `wait 5; kill-leader; wait 10; quit`. */

@@ -40,6 +40,12 @@ const CHECKSUMS = {
   kornak_checksums_damaged_pages: 'Damaged pages that are listed for this member, at most 20.',
 } as const;
 
+const DISK = {
+  kornak_disk_free_bytes: 'Free space of a file system that the member writes to.',
+  kornak_disk_size_bytes: 'Its size, without the space that is reserved for root.',
+  kornak_disk_full_timestamp_seconds: 'When it will be full. Absent without steady growth.',
+} as const;
+
 const PROBE = {
   kornak_probe_up: '1 if the last login through this endpoint worked.',
   kornak_probe_attempts_total: 'Logins tried through this endpoint.',
@@ -76,6 +82,7 @@ export const METRIC_GROUPS = [
   },
   { title: 'Dumps', note: 'Members export these once `kornak.dump.path` is set.', helps: DUMP },
   { title: 'Checksum passes', note: 'Members export these while the passes are on.', helps: CHECKSUMS },
+  { title: 'Disks', note: 'Members with a load history export these, with the label `path`.', helps: DISK },
   {
     title: 'The client probe',
     note: 'Only the member that probes exports these, so aggregate them by `scope`. The first four have the labels `kind`, `host` and `address`.',
@@ -93,7 +100,7 @@ export const METRIC_GROUPS = [
   },
 ] as const;
 
-const HELP = { ...ALERT, ...BACKUP, ...DUMP, ...CHECKSUMS, ...PROBE, ...PROXY, ...ROUTING } as const;
+const HELP = { ...ALERT, ...BACKUP, ...DUMP, ...CHECKSUMS, ...DISK, ...PROBE, ...PROXY, ...ROUTING } as const;
 
 export type MetricName = keyof typeof HELP;
 

@@ -19,6 +19,7 @@ export const FEATURES: Required<Registry> = {
   alerts: async () => (await import('./alerts/feature.ts')).alertsFeature,
   probe: async () => (await import('./probe/feature.ts')).probeFeature,
   monitor: async () => (await import('./monitor/feature.ts')).monitorFeature,
+  history: async () => (await import('./history/feature.ts')).historyFeature,
   admin: async () => (await import('./admin/feature.ts')).adminFeature,
   dashboard: async () => (await import('./dashboard/feature.ts')).dashboardFeature,
 };

@@ -420,6 +420,17 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   disk_filling: facts({ disks: [disk(15)] }),
   limits_unset: { a: { postgres: { has_temp_file_limit: false } } },
   wal_exceeds_disk: { c: { postgres: { wal: wal(52) } } },
+  disk_forecast: facts({
+    trends: {
+      minutes: [],
+      cores: 2,
+      growth: {
+        observed_ms: 6e8,
+        disks: [{ path: '/data', total_bytes: 1e11, free_bytes: 5e10, bytes_per_day: 5e9, full_at_ms: NOW_MS + 864e6 }],
+        tables: [{ database: 'shop', table: 'public.events', bytes: 4e10, grown_bytes: 3e10 }],
+      },
+    },
+  }),
   slot_filling_disk: slot(51),
   slot_retention: slot(3),
   slot_abandoned: slot(0, 'lost'),

@@ -8,13 +8,13 @@ import type { AlertsStatus } from '../../src/features/alerts/status.ts';
 import { emptyStatus } from '../../src/features/backup/report.ts';
 import type { BackupEntry, BackupListing, BackupType } from '../../src/features/repository/status.ts';
 import { Dashboard } from '../../src/features/dashboard/dashboard.ts';
-import type { Sample } from '../../src/features/dashboard/protocol.ts';
 import { listen, type Listener } from '../../src/features/dashboard/server/listen.ts';
 import type { DoctorReport } from '../../src/features/monitor/doctor/report.ts';
 import type { QueryRow } from '../../src/features/monitor/stats/stats.ts';
 import { type Outage, type ProbeStatus, VIRTUAL_IP } from '../../src/features/probe/status.ts';
 import type { RoutingStatus } from '../../src/features/routing/status.ts';
 import type { MockCluster } from './mock-cluster.ts';
+import { historyRoutes } from './mock-history.ts';
 import { sessionList, sessionRow } from './session-rows.ts';
 
 export const MARKUP = '<img src=x onerror=alert(1)>';
@@ -102,32 +102,6 @@ export function failoverEvents(endMs: number): JsonRecord[] {
       { timeline: 3, keyAgoMs: 650, sentAgoMs: 600, openAgoMs: 0 },
     ]),
   ];
-}
-
-function samples(): readonly Sample[] {
-  return Array.from({ length: 8_600 }, (_, index) => {
-    const load = 1 + Math.sin(index / 30) / 3 + Math.sin(index * 1.7) / 12;
-    return {
-      at: Date.now() - (8_601 - index) * 10_000,
-      lagBytes: { pg2: 20_000 * load, pg3: 150_000 * load ** 5 },
-      transactionsPerS: { pg1: 900 * load, pg2: 300 * load, pg3: 120 },
-      connections: { pg1: Math.round(40 * load), pg2: 12, pg3: 7 },
-      walBytesPerS: { pg1: 2_500_000 * load },
-      waits: { CPU: Math.round(4 * load), Lock: Math.round(load ** 9), IO: 2, LWLock: 0, SyncRep: 1, Other: 0 },
-      lockWaits: { pg1: Math.round(load ** 9) },
-      checkpointBytesPerS: { pg1: 900_000 * load },
-      cacheHitPercent: { pg1: 100 - 3 * load },
-      diskUsedPercent: { pg1: 61, pg2: 58, pg3: 40 },
-      commitMs: { Commit: 3 * load ** 4, 'Wait for pg2': 2 * load ** 4 },
-      cpuPercent: { pg1: 55 * load, pg2: 20 * load, pg3: 9 },
-      memoryPercent: { pg1: 48, pg2: 37, pg3: 31 },
-      diskReadBytesPerS: { pg1: 6e6 * load, pg2: 1e6, pg3: 0 },
-      diskWriteBytesPerS: { pg1: 5e6 * load, pg2: 4e6 * load, pg3: 3e6 * load },
-      diskLatencyMs: { pg1: 0.6, pg2: 1.5 * load ** 4, pg3: 0.4 },
-      diskBusyPercent: { pg1: 30 * load, pg2: 65 * load, pg3: 15 },
-      poolQueue: { lb1: Math.round(load ** 7), lb2: 0 },
-    };
-  });
 }
 
 function listing(): BackupListing {
@@ -237,8 +211,7 @@ export function withFeatures(cluster: MockCluster): MockCluster {
       problem: null,
       virtual_ip: { address: '10.0.0.100', is_held: false },
     }),
-    'GET /kornak/dashboard/history': samples,
-    'GET /kornak/dashboard/counters': () => ({ transactions: Date.now(), connections: 21 }),
+    ...historyRoutes(),
     'GET /kornak/monitor/stats/queries': () => ({
       view: 'queries',
       member: 'pg1',

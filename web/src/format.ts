@@ -9,11 +9,19 @@ const LONG_DAY = new Intl.DateTimeFormat('en', { dateStyle: 'full' });
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
 export const DAY_MS = 24 * HOUR_MS;
+/** The distances between the ticks of a time axis. */
+export const TIME_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720, 1440, 2880, 10_080].map(
+  (minutes) => minutes * MINUTE_MS,
+);
 
 export const TIME_ZONE = CLOCK.resolvedOptions().timeZone;
 
 export function count(value: number): string {
   return (value < 100 ? THREE_DIGITS : WHOLE).format(value);
+}
+
+export function percent(value: number): string {
+  return `${count(value)}%`;
 }
 
 export function ago(at: number, now: number): string {
@@ -37,6 +45,12 @@ export function longDay(at: number): string {
 
 export function dateTime(at: number): string {
   return `${day(at)}, ${clock(at)}`;
+}
+
+/** For a chart's axis. Midnight is shown as its day. */
+export function timeTick(at: number): string {
+  const time = clock(at).slice(0, 5);
+  return time === '00:00' ? day(at) : time;
 }
 
 export function capitalized(text: string): string {

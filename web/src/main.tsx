@@ -7,5 +7,6 @@ import './styles/components.css';
 import './styles/topology.css';
 import './styles/pages.css';
 import './styles/availability.css';
+import './styles/performance.css';
 
 render(<App />, document.querySelector('#app') ?? document.body);

@@ -1,10 +1,11 @@
 // The frame around every page: navigation, connection state and banners.
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { ActionDialogProvider } from './actions/dialog.tsx';
 import { OperationBanner } from './actions/operation.tsx';
 import { Icon } from './components/icon.tsx';
 import { Loading, Notice, Status } from './components/status.tsx';
 import { ago, clock } from './format.ts';
+import { useHash } from './hash.ts';
 import { type Live, useLive } from './live.ts';
 import logo from './logo.svg';
 import { ActionsPage } from './pages/actions.tsx';
@@ -40,12 +41,7 @@ interface ShellProps {
 }
 
 function usePage(): (typeof PAGES)[number] {
-  const [hash, setHash] = useState(location.hash);
-  useEffect(() => {
-    const update = (): void => setHash(location.hash);
-    addEventListener('hashchange', update);
-    return () => removeEventListener('hashchange', update);
-  }, []);
+  const [hash] = useHash();
   return PAGES.find((page) => page.hash === hash) ?? PAGES[0];
 }
 

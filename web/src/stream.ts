@@ -11,7 +11,6 @@ const TOPICS: readonly (keyof Topics)[] = [
   'operations',
   'peers',
   'sampled',
-  'recentSamples',
   'heartbeat',
 ];
 const NAME = `kornak ${location.pathname}`;

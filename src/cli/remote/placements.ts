@@ -45,7 +45,7 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
   ...all('changes', 'operations', 'cancel resume undo'),
   ...all('reads', 'divergence', 'list show'),
   ...all('changes', 'divergence', 'discard'),
-  ...all('reads', 'stats', 'replication wal slots connections queries tables locks advice'),
+  ...all('reads', 'stats', 'load growth replication wal slots connections queries tables locks advice'),
   ...all('reads', 'sessions', 'list'),
   ...all('changes', 'sessions', 'cancel end'),
   ...all('reads', 'alerts', 'list'),

@@ -22,10 +22,14 @@ function sectionOf(document: unknown, name: FeatureName): unknown {
   return (isRecord(kornak) ? kornak[name] : undefined) ?? undefined;
 }
 
-/** Checksum passes also run wherever alerts or backups do. */
+/** The features that also run wherever one of these others is configured. */
+const RUNS_WITH: Partial<Record<FeatureName, readonly FeatureName[]>> = {
+  checksums: ['alerts', 'backup'],
+  history: ['alerts', 'probe', 'dashboard'],
+};
+
 export function isFeatureConfigured({ local, shared }: FeatureSources, name: FeatureName): boolean {
-  const names: readonly FeatureName[] = name === 'checksums' ? [name, 'alerts', 'backup'] : [name];
-  return names
+  return [name, ...(RUNS_WITH[name] ?? [])]
     .flatMap((each) => [sectionOf(local, each), sectionOf(shared, each)])
     .some((section) => isRecord(section) && Object.keys(section).length > 0);
 }

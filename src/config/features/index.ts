@@ -10,6 +10,7 @@ import { CONSUL_SETTINGS } from './consul.ts';
 import { DASHBOARD_SETTINGS } from './dashboard.ts';
 import { DISK_SETTINGS } from './disk.ts';
 import { DUMP_SETTINGS } from './dump.ts';
+import { HISTORY_SETTINGS } from './history.ts';
 import { LOCKS_SETTINGS } from './locks.ts';
 import { IMPORT_SETTINGS } from './import.ts';
 import { MONITOR_SETTINGS } from './monitor.ts';
@@ -34,6 +35,7 @@ export const FEATURE_SETTINGS = {
   alerts: ALERTS_SETTINGS,
   probe: PROBE_SETTINGS,
   monitor: MONITOR_SETTINGS,
+  history: HISTORY_SETTINGS,
   admin: ADMIN_SETTINGS,
   dashboard: DASHBOARD_SETTINGS,
 };

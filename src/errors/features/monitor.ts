@@ -112,4 +112,19 @@ export const MONITOR_ERRORS = {
     message: 'the action on session {pid} was not confirmed; nothing was changed',
     hint: 'answer y, or pass --force',
   }),
+  historyOff: defineError({
+    code: 'KN0650',
+    message: 'the load history is turned off on {member}',
+    hint: "set kornak.history.enabled to true, in the dynamic configuration or in the member's file",
+  }),
+  historyUnsaved: defineError({
+    code: 'KN0651',
+    message: 'cannot save the load history: {detail}',
+    hint: 'check the free space and the permissions of the state directory; only the history is affected',
+  }),
+  periodNotKept: defineError({
+    code: 'KN0652',
+    message: 'the period is outside the load history',
+    hint: 'choose a period in the last 14 days',
+  }),
 };

@@ -1,6 +1,8 @@
 // The routes below /kornak/dashboard, for their handlers and their callers.
 import { endpointsOf } from '../../client/endpoint.ts';
-import { COUNTERS, DASHBOARD_STATUS, SAMPLES } from './status.ts';
+import { SAMPLES } from '../history/api.ts';
+import { COUNTERS } from '../history/counters-schema.ts';
+import { DASHBOARD_STATUS } from './status.ts';
 
 const { endpoint } = endpointsOf('dashboard');
 

@@ -1,4 +1,4 @@
-// Everything that the pages show, and when it is refreshed. With no page open, only the charts are sampled.
+// Everything that the pages show, and when it is refreshed. With no page open, only the members are followed.
 import { callMember, failedRequest, listedAnswer } from '../../client/call-member.ts';
 import { callFeature, type FeatureCall } from '../../client/feature-client.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
@@ -9,6 +9,7 @@ import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { SLICE_MS } from '../history/tiers.ts';
 import { MONITOR_API, statsCall } from '../monitor/api.ts';
 import { withoutSecretValues } from '../monitor/secrets.ts';
 import { Operations } from './actions/operations.ts';
@@ -16,20 +17,19 @@ import { Hub } from './hub.ts';
 import type { ConfigDocument, DatabaseSessions, EffectiveSetting, Role, StatsTable, StatsTopic } from './protocol.ts';
 import type { DashboardSource } from './source.ts';
 import { ClusterMonitor, TICK_MS } from './state/cluster-monitor.ts';
-import { History, SAMPLE_MS } from './state/history.ts';
+import { HistoryReader } from './state/history-reader.ts';
 import { valueText } from './state/members.ts';
 import { ReportPoller } from './state/report-poller.ts';
-import { collectCounters, earlierSamples, poolQueues } from './state/sampler.ts';
+import { SharedAnswers } from './state/shared-answers.ts';
 import { shownSessions, statsTable } from './state/stats-tables.ts';
 
 const HEARTBEAT_MS = 2_000;
-/** A rate over a shorter time would be imprecise. */
-const SAMPLE_GAP_MS = 3_000;
-/** A page fetches the whole history once a minute, and these cover the time in between. */
-const RECENT_SAMPLES = 8;
+/** The members finish a slice within this time after its end. */
+const SLICE_DELAY_MS = 1_000;
 const SESSIONS_SHOWN = 100;
+const SORTS = { queries: 'total', tables: 'size', locks: undefined } as const;
 const ASK_MS = 10_000;
-/** Pages share one answer for this long, so that more pages do not mean more queries. */
+/** Pages share one answer for this long. */
 const CACHE_MS = {
   settings: 1_000,
   sessions: 3_000,
@@ -41,22 +41,22 @@ const CACHE_MS = {
 
 export class Dashboard {
   readonly source: DashboardSource;
-  readonly history = new History();
+  readonly history: HistoryReader;
   readonly operations: Operations;
   readonly #hub = new Hub();
   readonly #monitor: ClusterMonitor;
   readonly #reports: ReportPoller;
   readonly #stopping = new AbortController();
-  readonly #cache = new Map<string, { readonly untilMs: number; readonly answer: Promise<unknown> }>();
-  #sampleTimer: NodeJS.Timeout | undefined;
+  readonly #cache = new SharedAnswers();
+  #refreshTimer: NodeJS.Timeout | undefined;
   #pageTimers: readonly NodeJS.Timeout[] = [];
-  #isSeeded = false;
 
   constructor(source: DashboardSource) {
     const hub = this.#hub;
     const monitor = new ClusterMonitor(source, hub);
     this.source = source;
     this.#monitor = monitor;
+    this.history = new HistoryReader(source, monitor, this.#cache);
     this.#reports = new ReportPoller(source, monitor, hub);
     const onEnd = (): void => {
       this.#cache.clear();
@@ -64,7 +64,7 @@ export class Dashboard {
       void monitor.refresh();
     };
     this.operations = new Operations({ source, monitor, hub, signal: this.#stopping.signal, onEnd });
-    void this.#sampleRepeatedly();
+    void this.#refreshRepeatedly();
   }
 
   /** Sends server-sent events to `listener` until the returned function is called. */
@@ -91,7 +91,7 @@ export class Dashboard {
   stop(): void {
     this.#stopping.abort(new Refusal(DASHBOARD_ERRORS.stopped()));
     this.#monitor.stop();
-    clearTimeout(this.#sampleTimer);
+    clearTimeout(this.#refreshTimer);
     this.#pageTimers.forEach(clearInterval);
   }
 
@@ -118,7 +118,7 @@ export class Dashboard {
   }
 
   async stats(topic: StatsTopic, name: string, database: string | undefined): Promise<StatsTable> {
-    const call = statsCall(topic, { sort: topic === 'tables' ? 'size' : undefined, database });
+    const call = statsCall(topic, { sort: SORTS[topic], database });
     try {
       return statsTable(topic, await this.#fromMonitor(topic, name, call));
     } catch (error) {
@@ -148,42 +148,23 @@ export class Dashboard {
   ): Promise<T> {
     const member = this.#monitor.reachable().find((it) => it.name === name);
     if (member === undefined) return Promise.reject(new Refusal(DASHBOARD_ERRORS.noMemberAnswers({ name })));
-    const key = `${topic} ${name} ${variant}`;
-    for (const [each, { untilMs }] of this.#cache) if (performance.now() >= untilMs) this.#cache.delete(each);
-    const cached = this.#cache.get(key);
-    if (cached !== undefined) return cached.answer as Promise<T>;
-    const answer = ask(member);
-    const keep = (forMs: number) => (): unknown => this.#cache.set(key, { untilMs: performance.now() + forMs, answer });
-    keep(Infinity)();
-    answer.then(keep(CACHE_MS[topic]), keep(CACHE_MS.settings));
-    return answer;
+    return this.#cache.get(`${topic} ${name} ${variant}`, CACHE_MS[topic], () => ask(member));
   }
 
   #beat(): void {
     this.#hub.publish('heartbeat', { now: Date.now(), servedBy: this.source.name });
   }
 
-  async #sampleRepeatedly(): Promise<void> {
-    await this.#sample().catch((error: unknown) => this.source.logError(error));
-    // All dashboards sample at the same moments, so that each member answers them with one query.
-    const delayMs = SAMPLE_GAP_MS + SAMPLE_MS - ((Date.now() + SAMPLE_GAP_MS) % SAMPLE_MS);
-    if (!this.#stopping.signal.aborted) this.#sampleTimer = setTimeout(() => void this.#sampleRepeatedly(), delayMs);
+  async #refreshRepeatedly(): Promise<void> {
+    await this.#refresh().catch((error: unknown) => this.source.logError(error));
+    const delayMs = SLICE_MS + SLICE_DELAY_MS - (Date.now() % SLICE_MS);
+    if (!this.#stopping.signal.aborted) this.#refreshTimer = setTimeout(() => void this.#refreshRepeatedly(), delayMs);
   }
 
-  async #sample(): Promise<void> {
-    const { source, history } = this;
-    const monitor = this.#monitor;
-    await monitor.refresh();
-    const at = Date.now();
-    history.add(at, ...(await Promise.all([collectCounters(source, monitor), poolQueues(source, monitor)])));
-    const others = monitor.reachable().filter(({ name }) => name !== source.name);
-    if (!this.#isSeeded && others.length > 0) {
-      this.#isSeeded = true;
-      history.prepend(await earlierSamples(source, others));
-    }
-    this.#hub.publish('recentSamples', history.samples.slice(-RECENT_SAMPLES));
-    this.#hub.publish('sampled', at);
-    if (this.#hub.hasListeners) await monitor.readUnstoredEvents();
+  async #refresh(): Promise<void> {
+    await this.#monitor.refresh();
+    this.#hub.publish('sampled', Date.now());
+    if (this.#hub.hasListeners) await this.#monitor.readUnstoredEvents();
   }
 }
 

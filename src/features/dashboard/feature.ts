@@ -1,10 +1,14 @@
 import { z } from 'zod';
+import { memberAt } from '../../client/members/find.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
+import { recentSamples } from '../history/cluster-history.ts';
+import type { Sample } from '../history/model.ts';
+import { type CounterReader, sharedCounters } from '../history/record/counters.ts';
+import { DAY_MS, HOUR_MS } from '../history/tiers.ts';
 import { ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { DASHBOARD_API } from './api.ts';
-import { type CounterReader, sharedCounters } from './counters.ts';
 import type { MemberDashboard } from './member-dashboard.ts';
 import { ownAddresses } from './shared-addresses.ts';
 import type { DashboardStatus } from './status.ts';
@@ -43,23 +47,28 @@ export const dashboardFeature: Feature<'dashboard', State> = {
     }),
     route({
       ...DASHBOARD_API.lastHour,
-      doc: "The last hour of the charts, as this member's dashboard has sampled it.",
-      handle: (_, { dashboard }) => ok(dashboard?.history?.lastHour ?? []),
+      doc: 'The last hour of the charts, from the history of all members.',
+      handle: async (_, { context }) => ok(await samplesOf(context, HOUR_MS)),
     }),
     route({
       ...DASHBOARD_API.lastDay,
       doc: 'The last 24 hours of the charts. Samples older than an hour are merged.',
-      handle: (_, { dashboard }) => ok(dashboard?.history?.samples ?? []),
+      handle: async (_, { context }) => ok(await samplesOf(context, DAY_MS)),
     }),
   ],
   start(context) {
     const state: State = { context, counters: sharedCounters(context) };
     context.repeat(RECONCILE_MS, async () => {
       if (context.settings().listen !== undefined)
-        state.dashboard ??= new (await import('./member-dashboard.ts')).MemberDashboard(context, state.counters);
+        state.dashboard ??= new (await import('./member-dashboard.ts')).MemberDashboard(context);
       await state.dashboard?.reconcile();
     });
     context.onStop(() => state.dashboard?.stop());
     return state;
   },
 };
+
+function samplesOf({ callApi, member }: State['context'], spanMs: number): Promise<readonly Sample[]> {
+  const members = Object.entries(member?.status()?.apiUrls ?? {}).map(([name, url]) => memberAt(name, url));
+  return recentSamples({ callApi, members }, spanMs);
+}

@@ -8,8 +8,6 @@ import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
 import type { FeatureContext } from '../feature.ts';
-import { registeredProxies } from '../routing/records.ts';
-import type { CounterReader } from './counters.ts';
 import { Dashboard } from './dashboard.ts';
 import { type Exposure, exposureOf, type TlsFiles } from './exposure.ts';
 import { listen, type Listener, type TlsMaterial } from './server/listen.ts';
@@ -26,18 +24,12 @@ interface Serving {
 
 export class MemberDashboard {
   readonly #context: Context;
-  readonly #counters: CounterReader;
   #dashboard: Dashboard | undefined;
   #serving: Serving | undefined;
   #problem: Problem | undefined;
 
-  constructor(context: Context, counters: CounterReader) {
+  constructor(context: Context) {
     this.#context = context;
-    this.#counters = counters;
-  }
-
-  get history(): Dashboard['history'] | undefined {
-    return this.#dashboard?.history;
   }
 
   status(): DashboardStatus {
@@ -82,7 +74,7 @@ export class MemberDashboard {
   async #open(address: HostPort, tls: TlsMaterial | undefined): Promise<void> {
     const context = this.#context;
     if (context.signal.aborted) return;
-    this.#dashboard ??= new Dashboard(sourceOf(context, this.#counters));
+    this.#dashboard ??= new Dashboard(sourceOf(context));
     const listener = await listen(this.#dashboard, {
       address,
       tls,
@@ -139,7 +131,7 @@ async function readTls(
   }
 }
 
-function sourceOf(context: Context, counters: CounterReader): DashboardSource {
+function sourceOf(context: Context): DashboardSource {
   return {
     cluster: context.scope,
     name: context.name,
@@ -151,7 +143,6 @@ function sourceOf(context: Context, counters: CounterReader): DashboardSource {
     // Only a new connection shows whether a member is reachable, so its status is not read through an open one.
     callApi: (call) => context.callApi({ ...call, reusesConnection: call.url.includes('/kornak/') }),
     dcs: context.dcs,
-    local: { counters, proxies: () => registeredProxies(context.keysOf('routing')) },
     logError: (error) =>
       context.log.log(
         'ERROR',

@@ -241,37 +241,6 @@ export interface SiteRow {
   readonly outcome: string;
 }
 
-/** Values by member name. `waits` is by kind of wait, and `poolQueue` by PgBouncer's host. */
-export type Series = Readonly<Record<string, number>>;
-
-export const SAMPLE_FIELDS = [
-  'lagBytes',
-  'transactionsPerS',
-  'connections',
-  'walBytesPerS',
-  'waits',
-  'lockWaits',
-  'checkpointBytesPerS',
-  'cacheHitPercent',
-  'diskUsedPercent',
-  'poolQueue',
-  'commitMs',
-  'cpuPercent',
-  'memoryPercent',
-  'diskReadBytesPerS',
-  'diskWriteBytesPerS',
-  'diskLatencyMs',
-  'diskBusyPercent',
-] as const;
-export type SampleField = (typeof SAMPLE_FIELDS)[number];
-
-/** One point of the charts. */
-export interface Sample extends Readonly<Partial<Record<SampleField, Series>>> {
-  readonly at: number;
-  /** Set if it merges the samples of this period. */
-  readonly spanMs?: number;
-}
-
 /** A PostgreSQL session as the user saw it. An action is refused if that no longer holds. */
 export interface SessionTarget {
   readonly member: string;
@@ -383,10 +352,8 @@ export interface Topics {
   readonly operations: readonly Operation[];
   /** The dashboards of the other members, for when this one stops answering. */
   readonly peers: readonly { readonly name: string; readonly url: string }[];
-  /** The time of the newest chart sample. */
+  /** Changes when the members have new history. */
   readonly sampled: number;
-  /** The end of the history, oldest first. */
-  readonly recentSamples: readonly Sample[];
   /** Sent every two seconds, so that a page notices a silent connection. */
   readonly heartbeat: { readonly now: number; readonly servedBy: string };
 }

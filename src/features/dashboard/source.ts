@@ -2,8 +2,6 @@ import type { CallApi } from '../../api/client.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { OperationRecord } from '../../core/operations/record.ts';
 import type { Dcs } from '../../client/client.ts';
-import type { ProxyStatus } from '../routing/status.ts';
-import type { Counters } from './status.ts';
 
 export interface EtcdReading {
   /** Undefined if etcd has never answered. */
@@ -25,11 +23,6 @@ export interface DashboardSource {
   knownApiUrls(): Readonly<Record<string, string>>;
   readonly callApi: CallApi;
   readonly dcs: Dcs;
-  /** What a member's dashboard reads without a request to its own agent. */
-  readonly local?: {
-    proxies(): readonly ProxyStatus[];
-    counters(): Promise<Counters>;
-  };
   /** Reports an unexpected error. */
   logError(error: unknown): void;
 }

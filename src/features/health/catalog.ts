@@ -16,6 +16,7 @@ import { FAILOVER_DIFFERENCE_CONDITIONS } from './conditions/failover-difference
 import { FEATURE_HOST_CONDITIONS } from './conditions/feature-host.ts';
 import { FEED_CONDITIONS } from './conditions/feeds.ts';
 import { HOLDER_CONDITIONS } from './conditions/holders.ts';
+import { GROWTH_CONDITIONS } from './conditions/growth.ts';
 import { IMPORT_CONDITIONS } from './conditions/imports.ts';
 import { INTEGRITY_CONDITIONS } from './conditions/integrity.ts';
 import { NAME_CONDITIONS } from './conditions/isolation.ts';
@@ -63,6 +64,7 @@ const DECLARED = {
   ...DISK_SPACE_CONDITIONS,
   ...STORAGE_CONDITIONS,
   ...SET_ASIDE_CONDITIONS,
+  ...GROWTH_CONDITIONS,
   ...UNLOGGED_CONDITIONS,
   ...FEED_CONDITIONS,
   ...IMPORT_CONDITIONS,

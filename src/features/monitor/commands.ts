@@ -1,5 +1,10 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { type CommandDefinition, type GlobalOptions, withSession } from '../../ctl/command-definition.ts';
+import {
+  type CommandDefinition,
+  type GlobalOptions,
+  type ProgramParts,
+  withSession,
+} from '../../ctl/command-definition.ts';
 import { dryRunOption } from '../../ctl/plan-options.ts';
 import {
   addWatchOptions,
@@ -25,24 +30,28 @@ import {
 import { psqlCommand } from './cli/psql/command.ts';
 import type { AdviceFlags } from './cli/show-advice.ts';
 import type { DoctorOptions } from './cli/show-doctor.ts';
+import type { PeriodOptions } from './cli/show-history.ts';
 import type { LogsOptions } from './cli/show-logs.ts';
 import type { SessionsOptions, SignalOptions } from './cli/show-sessions.ts';
 import type { StatsOptions } from './cli/show-stats.ts';
 import type { StatsView } from './stats/stats.ts';
 import { withPlainErrors } from './text.ts';
 
+const LOAD_QUERIES = 5;
+
 const VIEWS: Readonly<Record<StatsView, string>> = {
   replication: 'Show the standbys of a member, with their state and lag',
   wal: 'Show the size of the WAL directory, what retains it, and the state of archiving',
   slots: 'Show replication slots and the WAL that they retain',
   connections: 'Show connection counts and the sessions with the oldest transactions',
-  queries: 'Show the slowest queries, from pg_stat_statements',
+  queries: 'Show the slowest queries, from pg_stat_statements; for a period, those with the most total time',
   tables: 'Show the size, row counts and activity of tables',
   locks: 'Show sessions that wait for a lock, and those that block them',
 };
 
 const statsCommand: CommandDefinition = (program, parts) => {
   const stats = program.command('stats').description("Show PostgreSQL's statistics");
+  addHistoryCommands(stats, program, parts);
   for (const view of STATS_VIEWS) {
     const command = addOutputOptions(stats.command(`${view} [cluster]`).description(VIEWS[view]));
     addViewOptions(command, view);
@@ -50,8 +59,16 @@ const statsCommand: CommandDefinition = (program, parts) => {
       withSession(
         program,
         parts,
-        async (session, cluster: string | undefined, flags: StatsOptions & WatchFlags & { enable?: true }) => {
+        async (
+          session,
+          cluster: string | undefined,
+          flags: StatsOptions & PeriodOptions & WatchFlags & { enable?: true },
+        ) => {
           const options = { ...flags, view, cluster, everyMs: watchIntervalMs(flags) };
+          if ((flags.since ?? flags.until) !== undefined) {
+            const sort = command.getOptionValueSource('sort') === 'default' ? undefined : flags.sort;
+            return (await import('./cli/show-history.ts')).showPeriod('queries', { ...options, sort }, session);
+          }
           if (flags.enable !== true) return (await import('./cli/show-stats.ts')).showStats(options, session);
           return withPlainErrors((await import('./cli/enable-statements.ts')).enableStatements(options, session));
         },
@@ -78,6 +95,48 @@ function addAdviceCommand(stats: Command, ...[program, parts]: Parameters<Comman
         (await import('./cli/show-advice.ts')).showAdvice({ ...flags, cluster }, session),
       ),
     );
+}
+
+function addHistoryCommands(stats: Command, program: Command, parts: ProgramParts): void {
+  const only = 'show only this member';
+  const load = addOutputOptions(addPeriodOptions(stats.command('load [cluster]', { isDefault: true })), only)
+    .description('Show why the database was slow: the load, queries and blockers of a period, by default the last hour')
+    .option('-n, --limit <count>', 'number of queries', countUpTo(LIMIT_MAX), LOAD_QUERIES)
+    .option('--wide', 'do not shorten queries')
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined, flags: PeriodOptions & WatchFlags) => {
+        const { showPeriod } = await import('./cli/show-history.ts');
+        return showPeriod('load', { ...flags, cluster, everyMs: watchIntervalMs(flags) }, session);
+      }),
+    );
+  // "load" may be left out only with a period. Otherwise a mistyped view would be taken for a cluster.
+  stats.hook('preSubcommand', ({ args }, command) => {
+    if (command !== load || args[0] === 'load' || args.some((word) => /^--(since|until)\b/.test(word))) return;
+    if (args[0] === undefined || args[0].startsWith('-')) stats.help({ error: true });
+    const views = stats.commands.map((each) => each.name()).join(', ');
+    stats.error(`error: unknown command '${args[0]}'; choose one of ${views}`, { code: 'commander.unknownCommand' });
+  });
+  addOutputOptions(stats.command('growth [cluster]'), only)
+    .description('Show when the disks will be full, and the tables that grow')
+    .action(
+      withSession(program, parts, async (session, cluster: string | undefined, flags: PeriodOptions & WatchFlags) => {
+        const { showGrowth } = await import('./cli/show-history.ts');
+        return showGrowth({ ...flags, cluster, everyMs: watchIntervalMs(flags) }, session);
+      }),
+    );
+}
+
+function addPeriodOptions(command: Command): Command {
+  const time = (flags: string, help: string): Option =>
+    new Option(flags, help).argParser(parseTime).conflicts(['all', 'enable']);
+  return command
+    .addOption(time('--since <time>', `read all members' history from a time such as "2026-05-01 03:00", 03:00 or 10m`))
+    .addOption(time('--until <time>', 'end at this time; written like --since'))
+    .hook('preAction', () => {
+      const { since = '', until } = command.opts<PeriodOptions>();
+      if (until !== undefined && since >= until)
+        command.error('error: --since must be earlier than --until', { exitCode: 2 });
+    });
 }
 
 const sessionsCommand: CommandDefinition = (program, parts) => {
@@ -126,9 +185,9 @@ function parsePid(text: string): number {
   throw new InvalidArgumentError('It must be a process ID from "kornakctl sessions".');
 }
 
-function addOutputOptions(command: Command): Command {
+function addOutputOptions(command: Command, memberHelp = 'ask this member instead of the leader'): Command {
   return addWatchOptions(command)
-    .option('-m, --member <name>', 'ask this member instead of the leader')
+    .option('-m, --member <name>', memberHelp)
     .addOption(
       new Option('-f, --format <format>', 'output format').choices(['pretty', 'csv', 'json']).default('pretty'),
     )
@@ -146,7 +205,7 @@ function addViewOptions(command: Command, view: StatsView): void {
   if (view === 'queries' || view === 'tables')
     command.addOption(new Option('--sort <order>', 'order of the rows').choices(sorts).default(sorts[0]));
   if (view === 'queries')
-    command
+    addPeriodOptions(command)
       .option('--all', "include Kornak's own queries")
       .addOption(
         new Option('--enable', 'set up pg_stat_statements on all members').conflicts(['watch', 'W', 'member']),

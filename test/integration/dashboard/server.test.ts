@@ -8,7 +8,16 @@ import { MockCluster } from '../../support/mock-cluster.ts';
 import { mockUser, serveMock, withFeatures } from '../../support/mock-dashboard.ts';
 
 const ALICE = mockUser('alice', 'operator', 'secret');
-const READS = ['session', 'stream', 'history', 'config', 'settings?member=pg1', 'stats/queries?member=pg1'];
+const READS = [
+  'session',
+  'stream',
+  'history',
+  'load?last=60000',
+  'growth',
+  'config',
+  'settings?member=pg1',
+  'stats/queries?member=pg1',
+];
 
 function post(url: string, body: unknown, headers: Record<string, string> = {}): Promise<Response> {
   return fetch(url, {

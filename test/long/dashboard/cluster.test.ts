@@ -142,7 +142,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard of a real cluster'
       await screenshot(page, `real-${title}`);
     }
     await openPage(page, 'Performance');
-    await page.getByText('kornakctl stats queries --enable').waitFor();
+    await page.getByText('kornakctl stats queries --enable').first().waitFor();
     await page.getByRole('button', { name: 'Tables' }).click();
     await page.getByText('<b>orders</b>').waitFor();
     await page.getByRole('button', { name: 'Locks' }).click();

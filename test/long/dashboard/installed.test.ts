@@ -5,8 +5,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { InstalledCluster, installedMissing } from '../../../lab/installed/cluster.ts';
 import type { InstalledNode } from '../../../lab/installed/node.ts';
 import { BACKUP_STATUS } from '../../../src/features/repository/status.ts';
-import { History } from '../../../src/features/dashboard/state/history.ts';
-import { COUNTERS } from '../../../src/features/dashboard/status.ts';
+import type { Sample } from '../../../src/features/history/model.ts';
 import { SESSION_LIST } from '../../../src/features/monitor/sessions/sessions.ts';
 import { launch } from '../../../src/local/process/launch.ts';
 import { HAS_PGBACKREST } from '../../support/backups.ts';
@@ -64,30 +63,21 @@ describe.skipIf(installedMissing() ?? !(HAS_PROMETHEUS && HAS_PGBACKREST))('the 
   });
 
   test("the charts have the probe's commits, the wait for the standby, and the machines", async () => {
-    const [primary, history] = [await cluster.primary(), new History()];
+    const primary = await cluster.primary();
     await primary.sql('CREATE TABLE orders (id int)');
-    const lines = new Set<string>();
-    await until(
+    const samples = await until(
       'both latencies are sampled',
       async () => {
-        const walPosition = Number(
-          await primary.sql("INSERT INTO orders VALUES (1); SELECT pg_current_wal_lsn() - '0/0'"),
-        );
-        const members = cluster.nodes.map(async (node) => ({
-          ...COUNTERS.parse(await feature(node, 'dashboard/counters')),
-          name: node.name,
-          lagBytes: 0,
-          walPosition,
-        }));
-        history.add(Date.now(), await Promise.all(members));
-        for (const line of Object.keys(history.samples.at(-1)?.commitMs ?? {})) lines.add(line);
-        return lines.has('Commit') && lines.size > 1;
+        await primary.sql('INSERT INTO orders VALUES (1)');
+        const found = (await feature(primary, 'dashboard/history')) as readonly Sample[];
+        const lines = new Set(found.flatMap(({ commitMs = {} }) => Object.keys(commitMs)));
+        return lines.has('Commit') && lines.size > 1 ? found : undefined;
       },
       45_000,
     );
     for (const field of ['cpuPercent', 'memoryPercent'] as const)
       expect(
-        history.samples.some((sample) => (sample[field]?.[primary.name] ?? 0) > 0),
+        samples.some((sample) => (sample[field]?.[primary.name] ?? 0) > 0),
         field,
       ).toBe(true);
   });

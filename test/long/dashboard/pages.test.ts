@@ -236,7 +236,7 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     await page.getByRole('img', { name: /Clients waiting in PgBouncer/ }).waitFor();
     await page.getByLabel('Database').selectOption('shop');
     await page.getByText('sum(l.price)').waitFor();
-    expect(cluster.calls.some(({ url }) => url.endsWith('/stats/queries?database=shop'))).toBe(true);
+    expect(cluster.calls.some(({ url }) => url.endsWith('/stats/queries?sort=total&database=shop'))).toBe(true);
     await inspectBoth('Performance');
     await openPage(page, 'Sessions');
     await inspectBoth('Sessions');
@@ -248,6 +248,35 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     await openPage(page, 'Overview');
     await page.locator('.node-critical', { hasText: 'HAProxy writes to pg1, which is stopped' }).first().waitFor();
     await inspectBoth('Overview');
+  });
+
+  test('name the cause of a period that is selected in the load chart, and give it a link', async () => {
+    const { page } = await visit(withFeatures(new MockCluster()));
+    await openPage(page, 'Performance');
+    const { x = 0, y = 0, width = 0 } = (await page.locator('.load').boundingBox()) ?? {};
+    await page.mouse.move(x + width * 0.5, y + 50);
+    await page.mouse.down();
+    await page.mouse.move(x + width * 0.73, y + 50);
+    await page.mouse.up();
+    await page.mouse.move(0, 0);
+    await page.waitForURL(/from=.*&to=/);
+    await page.reload();
+    await page.getByText('A query on pg1 became slower: 84 ms a call').waitFor();
+    await page.getByRole('list', { name: 'Events' }).getByText('Backup on pg3').waitFor();
+    await inspect(page, 'period-light');
+    await page.emulateMedia({ colorScheme: 'dark' });
+    await page.setViewportSize(PHONE);
+    await page.getByRole('button', { name: 'By query' }).click();
+    await inspect(page, 'period-phone');
+    await page.setViewportSize(DESKTOP);
+    await page.getByRole('button', { name: '24 hours' }).click();
+    await page.getByText('History is missing').waitFor();
+    await page.getByText('Other times').click();
+    await inspect(page, 'period-dark');
+    await page.getByLabel('From', { exact: true }).fill('2001-01-01T03:00');
+    await page.getByLabel('To', { exact: true }).fill('2001-01-01T04:00');
+    await page.getByRole('button', { name: 'Show', exact: true }).click();
+    await page.getByText('KN0652').waitFor();
   });
 
   test('render markup in queries, events and tags as text', async () => {

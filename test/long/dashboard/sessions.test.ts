@@ -1,6 +1,6 @@
 // Finding and ending a blocker on a real cluster, in Chromium and with kornakctl.
 import { expect, onTestFinished, test } from 'vitest';
-import type { Sample } from '../../../src/features/dashboard/protocol.ts';
+import type { Sample } from '../../../src/features/history/model.ts';
 import type { SessionList } from '../../../src/features/monitor/sessions/sessions.ts';
 import {
   chromiumMissing,

@@ -3,7 +3,7 @@ import { Client } from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import type { LocalConfig } from '../../../src/config/local-config.ts';
 import { MONITOR_ERRORS } from '../../../src/errors/features/monitor.ts';
-import { activityCounters } from '../../../src/features/dashboard/counters.ts';
+import { activityCounters } from '../../../src/features/history/record/counters.ts';
 import type { FeatureEvent, LocalMember } from '../../../src/features/feature.ts';
 import { postgresFacts } from '../../../src/features/health/facts/postgres-facts.ts';
 import { listSessions, signalSession } from '../../../src/features/monitor/sessions/local-sessions.ts';

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { storedEventsOf } from '../../../src/api/status/stored-event.ts';
-import { History } from '../../../src/features/dashboard/state/history.ts';
 import { timelineOf } from '../../../src/features/dashboard/state/timeline.ts';
 import { failoverEvents } from '../../support/mock-dashboard.ts';
 
@@ -73,35 +72,6 @@ test('secrets in an event are masked', () => {
   const timeline = timelineOf(storedEventsOf([[event]]));
   expect(timeline.entries).toMatchObject([{ level: 'critical', actor: 'pg1' }]);
   expect(JSON.stringify(timeline)).not.toContain('hunter');
-});
-
-test('the charts show rates, leave a gap when a counter is reset, and keep one hour', () => {
-  const history = new History();
-  const add = (seconds: number, transactions: number) =>
-    history.add(seconds * 1000, [
-      { name: 'pg1', transactions, connections: 3, lagBytes: undefined, walPosition: undefined },
-    ]);
-  add(10, 100);
-  add(20, 350);
-  add(30, 5);
-  expect(history.samples.map(({ transactionsPerS }) => transactionsPerS)).toEqual([{}, { pg1: 25 }, {}]);
-  add(3_625, 5);
-  expect(history.lastHour.map(({ at }) => at / 1000)).toEqual([30, 3_625]);
-});
-
-test('the history keeps a day in a bounded number of samples, with its peaks', () => {
-  const history = new History();
-  for (let step = 0; step < 25 * 360; step += 1) {
-    const counters = { transactions: step * 50, blocks_hit: step * 9, blocks_fetched: step * 10 };
-    const waits = { Lock: step === 1_000 ? 500 : 0, IPC: 1, Timeout: 1 };
-    history.add(step * 10_000, [{ name: 'pg1', lagBytes: undefined, walPosition: undefined, waits, ...counters }]);
-  }
-  const { samples } = history;
-  expect(samples.length).toBeLessThan(1_070);
-  expect(samples[0]?.at).toBe(3_600_000);
-  expect(samples.filter(({ lockWaits }) => lockWaits?.['pg1'] === 500)).toMatchObject([
-    { transactionsPerS: { pg1: 5 }, cacheHitPercent: { pg1: 90 }, waits: { Other: 2 } },
-  ]);
 });
 
 test.each([

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import UPlot from 'uplot';
-import { clock, MINUTE_MS } from '../format.ts';
-import type { Sample, SampleField } from '../protocol.ts';
+import { dateTime, MINUTE_MS, TIME_STEPS, timeTick } from '../format.ts';
+import type { Sample, SampleField } from '../../../src/features/history/model.ts';
 import { useTheme } from '../theme.ts';
 import { Card } from './layout.tsx';
 
@@ -22,10 +22,9 @@ interface ChartProps {
 
 const HEIGHT = 170;
 /** Samples that are further apart are not connected. */
-const GAP_MS = 35_000;
+const GAP_MS = 15_000;
 const DASHES = [[], [6, 3], [2, 2], [9, 3, 2, 3]];
 const COLORS = 6;
-const TIME_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720].map((minutes) => minutes * MINUTE_MS);
 const BYTE_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
 export function Chart({ metric, samples, names }: ChartProps) {
@@ -54,7 +53,7 @@ export function Chart({ metric, samples, names }: ChartProps) {
   const drawn = names.filter((name) => samples.some((sample) => Object.hasOwn(sample[field] ?? {}, name)));
   const peak = Math.max(0, ...samples.flatMap((sample) => Object.values(sample[field] ?? {})));
   return (
-    <Card title={title} aside={shown && clock(shown.at)}>
+    <Card title={title} aside={shown && dateTime(shown.at)}>
       <div ref={container} class="chart" role="img" aria-label={`${title}. The highest value is ${format(peak)}.`} />
       <ul class="legend">
         {drawn.length === 0 && <li>{metric.whenEmpty ?? 'No samples yet'}</li>}
@@ -122,7 +121,7 @@ function optionsOf(
         space: 64,
         incrs: TIME_STEPS,
         grid: { show: false },
-        values: (_, ticks) => ticks.map((at) => clock(at).slice(0, 5)),
+        values: (_, ticks) => ticks.map(timeTick),
       },
       { ...axis, size: 68, space: 34, values: (_, ticks) => ticks.map(format), ...(isBytes && { incrs: BYTE_STEPS }) },
     ],

@@ -6,6 +6,7 @@ import { deleteCookie, getCookie, setCookie } from 'hono/cookie';
 import { recordFromJson, textField } from '../../../core/layout/fields.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { DAY_MS, HOUR_MS } from '../../history/tiers.ts';
 import { actionFrom } from '../actions/action.ts';
 import { requestedRecipe } from '../connect.ts';
 import type { Dashboard } from '../dashboard.ts';
@@ -83,8 +84,11 @@ function addReadRoutes(app: Hono<Env>, dashboard: Dashboard): void {
     void app.get(`/api/${path}`, async (context) =>
       directJson(context, await read(context.req.query('member') ?? '', context)),
     );
-  get('history', () => dashboard.history.lastHour);
-  get('history/day', () => dashboard.history.samples);
+  get('history', () => dashboard.history.recent(HOUR_MS));
+  get('history/day', () => dashboard.history.recent(DAY_MS));
+  get('load', (member, { req }) => dashboard.history.load(req.query(), member));
+  get('samples', (_, { req }) => dashboard.history.samples(req.query()));
+  get('growth', () => dashboard.history.growth());
   get('config', () => dashboard.configDocument());
   get('connect', (_, { req }) => requestedRecipe(dashboard.source, req.query()));
   get('settings', (member) => dashboard.settings(member));

@@ -40,10 +40,19 @@ export function showStats(options: StatsOptions, session: Session): Promise<numb
 }
 
 /** Each round of a watch looks for the leader again, so it follows a failover. */
-export async function showView<Data>(
+export function showView<Data>(
   options: ViewOptions & { readonly view: string },
   session: Session,
   read: (member: Member) => Promise<Data>,
+  blocksOf: (data: Data, style: Style) => readonly Block[],
+): Promise<number> {
+  return showReading(options, session, async () => read(await chosenMember(options, session)), blocksOf);
+}
+
+export async function showReading<Data>(
+  options: ViewOptions & { readonly view: string },
+  session: Session,
+  read: () => Promise<Data>,
   blocksOf: (data: Data, style: Style) => readonly Block[],
 ): Promise<number> {
   const { view, json = false, wide = false } = options;
@@ -51,7 +60,7 @@ export async function showView<Data>(
   const style = format === 'csv' ? format : wide ? 'wide' : 'short';
   let isFirst = true;
   const show = async (): Promise<readonly string[]> => {
-    const data = await read(await chosenMember(options, session));
+    const data = await read();
     isFirst = false;
     if (format === 'json') return [plainJson(data)];
     const blocks = blocksOf(data, style);

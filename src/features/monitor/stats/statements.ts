@@ -1,11 +1,10 @@
 // pg_stat_statements: its state on one server, and the statements that it has recorded.
-import { PROBE_NAME } from '../../../config/features/probe.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Query } from '../../feature.ts';
 import type { QUERY_SORTS } from '../choices.ts';
 import { jsonRows, selectRow } from '../../query.ts';
-import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
+import { IS_OWN } from '../../history/own-statements.ts';
 import type { StatementsState, StatsData, StatsRequest } from './stats.ts';
 
 const STATE = `
@@ -31,18 +30,6 @@ export async function createStatementsExtension(query: Query): Promise<void> {
 
 const ORDERS = { mean: 'mean_ms', total: 'total_ms', calls: 'calls', rows: 'rows' } as const;
 const QUERY_CHARS_MAX = 4_000;
-
-/**
- * pg_stat_statements records no application name. Kornak's statements are those of the probe and of PgBouncer's lookup
- * role, the login check of the rewind role, and those of the agent's superuser that concern the server or these roles.
- * The last include pgBackRest's.
- */
-const IS_OWN = `(datname = '${PROBE_NAME}' or rolname in ('${PROBE_NAME}', '${AUTH_USER}')
-  or query ~ '^SELECT name FROM unnest.*WHERE NOT has_function_privilege[(]name,'
-  or rolname = session_user and query ~* any (array[
-    '[[:<:]](pg_(?!sleep|notify|temp|(try_)?advisory)|current_setting|set_config|${PROBE_NAME}|${AUTH_USER})',
-    '[[:<:]](to_reg[a-z]+|has_[a-z]+_privilege)[(]',
-    '^(set|show|checkpoint|select [$]1$)'])) is true`;
 
 export async function statementStats(
   query: Query,

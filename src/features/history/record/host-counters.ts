@@ -1,6 +1,6 @@
 // The CPU, memory and disk counters of this machine. The kernel serves these files from memory, so a stalled disk cannot block them.
 import { readFileSync } from 'node:fs';
-import type { HostCounters } from './status.ts';
+import type { HostCounters } from '../counters-schema.ts';
 
 /** Whatever the device's own sector size is. */
 const SECTOR_BYTES = 512;

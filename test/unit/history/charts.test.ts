@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { hostCounters } from '../../../src/features/dashboard/host-counters.ts';
-import { History } from '../../../src/features/dashboard/state/history.ts';
-import type { Counters } from '../../../src/features/dashboard/status.ts';
+import { sampleOf } from '../../../src/features/history/charts.ts';
+import type { Counters } from '../../../src/features/history/counters-schema.ts';
+import { hostCounters } from '../../../src/features/history/record/host-counters.ts';
 
 /** The counters after `periods` times ten seconds of the same load. */
 function machine(periods: number): Counters {
@@ -15,12 +15,14 @@ function machine(periods: number): Counters {
   return hostCounters(['8:1', '8:17', '0:44'], (path) => files[path] ?? '');
 }
 
-function samplesOf(...readings: readonly (Counters & { walPosition?: number })[]) {
-  const history = new History();
-  for (const [index, reading] of readings.entries())
-    history.add(index * 10_000, [{ name: 'pg1', lagBytes: undefined, walPosition: undefined, ...reading }]);
-  return history.samples.slice(1);
+function samplesOf(...readings: readonly Counters[]) {
+  return readings.slice(1).map((reading, index) => sampleOf('pg1', readings[index] ?? {}, reading, 10));
 }
+
+test('the charts show rates, and leave a gap when a counter is reset', () => {
+  const samples = samplesOf({}, { transactions: 100 }, { transactions: 350 }, { transactions: 5 });
+  expect(samples.map(({ transactionsPerS }) => transactionsPerS)).toEqual([{}, { pg1: 25 }, {}]);
+});
 
 test("the charts add up the disks' throughput, and show the slowest disk", () => {
   expect(samplesOf(machine(1), machine(2))).toMatchObject([
@@ -49,7 +51,7 @@ test('the latency of an old commit is not shown again', () => {
   const after = (commits: number) => ({
     probe_commits: commits,
     probe_commit_ms: 4,
-    walPosition: commits,
+    wal_position: commits,
     standby_flush_ms: { pg2: 3 },
   });
   expect(samplesOf(after(1), after(2), after(2)).map(({ commitMs }) => commitMs)).toEqual([

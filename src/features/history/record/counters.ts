@@ -1,22 +1,22 @@
-// What a member reports for the charts. It is read only when a dashboard asks, and takes no lock.
-import { orAfter } from '../../client/time-limits.ts';
-import { deviceOf } from '../../system/block-device.ts';
-import type { FeatureContext, FeatureMetric, LocalMember } from '../feature.ts';
-import { diskFacts } from '../health/facts/disks.ts';
-import { selectRow } from '../query.ts';
-import { fromDisk } from '../health/facts/from-disk.ts';
+// What a member reports for the charts. It takes no lock.
+import { orAfter } from '../../../client/time-limits.ts';
+import { deviceOf } from '../../../system/block-device.ts';
+import type { FeatureContext, FeatureMetric, LocalMember } from '../../feature.ts';
+import { diskFacts } from '../../health/facts/disks.ts';
+import { selectRow } from '../../query.ts';
+import { fromDisk } from '../../health/facts/from-disk.ts';
 import { hostCounters } from './host-counters.ts';
-import type { ActivityCounters, Counters } from './status.ts';
+import type { ActivityCounters, Counters } from '../counters-schema.ts';
 
 const SQL_MS = 3_000;
-/** The dashboards of all members ask within this time, and share one query. */
+/** The dashboards of Kornak 0.6 all ask within this time, and share one query. */
 const SHARED_MS = 1_000;
 const DISKS_MS = 60_000;
 
 /** Never rejects. The machine's counters matter most when PostgreSQL is too slow to answer, so they do not depend on it. */
 export type CounterReader = () => Promise<Counters>;
 
-export function sharedCounters(context: FeatureContext<'dashboard'>): CounterReader {
+export function sharedCounters(context: Pick<FeatureContext, 'member' | 'metricsOf'>): CounterReader {
   const { member } = context;
   if (member === undefined) return () => Promise.resolve({});
   const disks = keptFor(DISKS_MS, () => diskFacts(member.config()));
@@ -69,6 +69,11 @@ function countersSql(serverVersion: number): string {
       (select coalesce(json_object_agg(a.application_name, date_part('epoch', flush_lag) * 1000), '{}')
         from pg_stat_get_wal_senders() s, pg_stat_get_activity(s.pid) a
         where sync_state in ('sync', 'quorum') and flush_lag is not null) as standby_flush_ms,
+      (select coalesce(json_object_agg(a.application_name, pg_current_wal_lsn() - replay_lsn), '{}')
+        from pg_stat_get_wal_senders() s, pg_stat_get_activity(s.pid) a
+        where replay_lsn is not null and not pg_is_in_recovery()) as standby_lag_bytes,
+      case when not pg_is_in_recovery() then pg_current_wal_lsn() - '0/0' end as wal_position,
+      pg_conf_load_time() as settings_loaded_at,
       array(select case when state <> 'active' then null when wait_event = 'SyncRep' then wait_event else coalesce(wait_event_type, 'CPU') end
         from pg_stat_get_activity(null) where backend_type = 'client backend' and pid <> pg_backend_pid()) as sessions
     from pg_database`;

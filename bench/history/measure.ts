@@ -1,0 +1,129 @@
+// Measures what the load history costs. One-member clusters run at the same time: with it, without it, and from another release.
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client } from 'pg';
+import { type Cluster, prepareCluster } from '../../lab/cluster/cluster.ts';
+import type { LoadReport } from '../../src/features/history/model.ts';
+import { sum } from '../../src/features/history/series.ts';
+import { allOf } from '../../src/local/cluster/member-processes.ts';
+import type { Member } from '../../src/local/cluster/member.ts';
+import { KORNAK, kornakAt, type Product } from '../../src/local/cluster/product.ts';
+import { argumentsOf } from '../../src/local/process/processes.ts';
+import { BENCH_USER } from '../cluster.ts';
+import type { MonitoringOrder } from '../cost/monitoring.ts';
+import { cpuMs, memoryOf } from '../cost/process-cost.ts';
+import { newClient } from '../../src/local/writer/session.ts';
+import { generateHistory } from './generate.ts';
+
+const SESSIONS = 200;
+const LOCK_WAITERS = 20;
+const STATEMENTS = 5_000;
+const SETTLE_MS = 25_000;
+/** The longest period at each resolution, and the longest that has a complete one before it. */
+const PERIODS = ['66m', '13h', '66h', '7d', '14d'];
+
+export async function measureHistory({ seconds, journal, say }: MonitoringOrder, baseline?: string): Promise<void> {
+  const note = (figure: string, fields: Readonly<Record<string, number | string>>): void => {
+    journal.add(`history-${figure}`, KORNAK, fields);
+    const texts = Object.entries(fields).map(([name, it]) => `${name}=${typeof it === 'number' ? it.toFixed(2) : it}`);
+    say(`${figure}: ${texts.join(' ')}`);
+  };
+  const compare = async (figure: string, members: readonly Member[]): Promise<void> => {
+    for (const cost of await Promise.all(members.map((member) => costOf(member, seconds)))) note(figure, cost);
+  };
+  const dir = await mkdtemp(join(tmpdir(), 'kornak-history-'));
+  const clusters: Cluster[] = [];
+  const start = async (name: string, product: Product, kornak: object): Promise<Member> => {
+    const cluster = await oneMember(name, product, kornak);
+    clusters.push(cluster);
+    const history = `${cluster.member(name).dataDir}.kornak/features/history`;
+    if (name === 'on') note('disk', { statements: STATEMENTS, MB: (await generateHistory(history, STATEMENTS)) / 1e6 });
+    return cluster.member(name);
+  };
+  try {
+    const on = await start('on', KORNAK, {});
+    const off = await start('off', KORNAK, { history: { enabled: false } });
+    const all = [on, off, ...(baseline === undefined ? [] : [await start('baseline', kornakAt(baseline), {})])];
+    for (const member of all) member.start();
+    for (const cluster of clusters)
+      await (await cluster.primary()).sql(`create extension pg_stat_statements; create role ${BENCH_USER} login`);
+    const [bytes] = await Promise.all([generateHistory(dir, 10 * STATEMENTS), sleep(SETTLE_MS)]);
+    note('disk', { statements: 10 * STATEMENTS, MB: bytes / 1e6 });
+    await compare('idle', all);
+    for (const period of PERIODS) note('read', { period, ms: await readMs(on, period) });
+    await underLoad([on, off], () => compare('busy', [on, off]));
+    const { sessions } = await reportOf(on, '20s');
+    if ((sessions ?? 0) < 0.9 * SESSIONS) throw new Error(`the history has ${sessions} of ${SESSIONS} sessions`);
+  } finally {
+    await Promise.all([rm(dir, { recursive: true }), ...clusters.map((cluster) => cluster.stop())]);
+  }
+}
+
+function oneMember(name: string, product: Product, kornak: object): Promise<Cluster> {
+  return prepareCluster({
+    members: [name],
+    seed: true,
+    product: () => product,
+    firstHbaLines: [`host all ${BENCH_USER} 127.0.0.1/32 trust`],
+    dcs: { postgresql: { parameters: { max_connections: SESSIONS + 50 } } },
+    parameters: { shared_preload_libraries: 'pg_stat_statements', 'pg_stat_statements.max': STATEMENTS + 500 },
+    more: () => ({ kornak: { alerts: { enabled: true }, locks: { end_sessions: true }, ...kornak } }),
+  });
+}
+
+/** Of the feature host and of PostgreSQL, with the backends that have exited and without the benchmark's own. */
+async function costOf(member: Member, seconds: number): Promise<Record<string, number | string>> {
+  const pids = (): readonly number[] =>
+    allOf(member.processes())
+      .map(({ pid }) => [pid, argumentsOf(pid).join(' ')] as const)
+      .filter(
+        ([, command]) => /bundle\/features\.js|^\S*postgres[ :]/.test(command) && !command.includes(` ${BENCH_USER} `),
+      )
+      .map(([pid]) => pid);
+  const usedMs = async (): Promise<number> => sum(await Promise.all(pids().map((pid) => cpuMs(pid, true))));
+  const before = await usedMs();
+  await sleep(seconds * 1000);
+  const percent = ((await usedMs()) - before) / seconds / 10;
+  const memory = await Promise.all(pids().map(memoryOf));
+  return { history: member.name, percentOfCore: percent, MiB: sum(memory.map(({ pssMiB }) => pssMiB)) };
+}
+
+async function reportOf(member: Member, period: string): Promise<LoadReport> {
+  const { code, stdout, stderr } = await member.ctl('stats', 'queries', '--since', period, '--json');
+  if (code !== 0) throw new Error(stderr);
+  return JSON.parse(stdout) as LoadReport;
+}
+
+/** The whole command, with the start of kornakctl. */
+async function readMs(member: Member, period: string): Promise<number> {
+  const startMs = performance.now();
+  if (!(await reportOf(member, period)).queries[0]?.query) throw new Error(`no query was named for ${period}`);
+  return performance.now() - startMs;
+}
+
+/** Every session is active, some in a lock queue, and every statement runs between two readings. */
+async function underLoad(members: readonly Member[], measure: () => Promise<void>): Promise<void> {
+  const columns = (index: number): string =>
+    Array.from(index.toString(2), (bit) => (bit === '0' ? 'true' : '1')).join(', ');
+  const statements = Array.from({ length: STATEMENTS }, (_, index) => `select ${columns(index)}`).join(';');
+  const connect = async ({ target }: Member): Promise<Client> => {
+    const client = newClient({ ...target, user: BENCH_USER }, {});
+    await client.connect();
+    return client;
+  };
+  for (const member of members)
+    for (let index = 0; index < SESSIONS; index += 1) {
+      const sql = `select pg_advisory_lock(${Math.max(index, LOCK_WAITERS)}), pg_sleep(86400), ${columns(index % 50)}`;
+      // It fails when the cluster stops.
+      (await connect(member)).query(sql).catch(() => undefined);
+    }
+  const workers = await Promise.all(members.map(connect));
+  const runAll = (): Promise<unknown> => Promise.all([sleep(5_000), ...workers.map((it) => it.query(statements))]);
+  await runAll();
+  const ended = new AbortController();
+  const measured = measure().finally(() => ended.abort());
+  while (!ended.signal.aborted) await Promise.race([runAll(), measured]);
+  await measured;
+}

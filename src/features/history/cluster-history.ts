@@ -1,0 +1,98 @@
+// Reads the history of a whole cluster from its members. kornakctl and the dashboard share it.
+import type { Client } from '../../client/client.ts';
+import { callFeature, type FeatureCall, isUnsupported } from '../../client/feature-client.ts';
+import type { Member } from '../../core/model/cluster.ts';
+import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { HISTORY_API } from './api.ts';
+import { joinedSamples } from './charts.ts';
+import type { ClusterGrowth, LoadReport, Period, Sample } from './model.ts';
+import { loadReport } from './report/load-report.ts';
+import { top } from './series.ts';
+import { HOUR_MS, SLICE_MS, startOf, type Steps, stepsOf, TIERS } from './tiers.ts';
+
+export interface HistorySource extends Pick<Client, 'callApi'> {
+  readonly members: readonly Member[];
+  /** The members that are known to be down. */
+  readonly absent?: readonly string[];
+}
+
+export interface LoadRequest extends Period {
+  /** Only one member was chosen, so the leader's history is not expected. */
+  readonly isOneMember: boolean;
+  readonly database?: string | undefined;
+}
+
+const BUDGET_MS = 10_000;
+
+export async function clusterLoad(source: HistorySource, request: LoadRequest): Promise<LoadReport> {
+  const steps = keptSteps(request);
+  const params = { ...steps, database: request.database };
+  const { answers, notes } = await askAll(source, { ...HISTORY_API.load, params });
+  const loads = answers.map(({ name, body }) => ({ ...body, name }));
+  const report = loadReport(loads, steps, Date.now(), request.isOneMember);
+  return { ...report, notes: [...notes, ...report.notes] };
+}
+
+export function clusterSamples(source: HistorySource, period: Period): Promise<readonly Sample[]> {
+  return samplesIn(source, keptSteps(period));
+}
+
+/** The last hour in full detail, and the time before it in steps of two minutes. Empty if no member has a history. */
+export async function recentSamples(source: HistorySource, spanMs: number): Promise<readonly Sample[]> {
+  const [nowMs, { stepMs }] = [Date.now(), TIERS[1]];
+  const [start, middle] = [startOf(nowMs - spanMs, stepMs), startOf(nowMs - HOUR_MS, stepMs)];
+  const parts = [
+    { from_ms: start, to_ms: middle, step_ms: stepMs },
+    { from_ms: middle, to_ms: startOf(nowMs, SLICE_MS), step_ms: SLICE_MS },
+  ].filter((steps) => steps.from_ms < steps.to_ms);
+  const found = await Promise.allSettled(parts.map((steps) => samplesIn(source, steps)));
+  return found.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+}
+
+/** All members have the same tables, so those come from the one that has watched them longest. */
+export async function clusterGrowth(source: HistorySource): Promise<ClusterGrowth> {
+  const { answers, notes } = await askAll(source, HISTORY_API.growth);
+  const [longest] = top(answers, ({ body }) => body.observed_ms, 1);
+  const disks = answers.flatMap(({ name, body }) => body.disks.map((disk) => ({ member: name, ...disk })));
+  return { observed_ms: 0, tables: [], ...longest?.body, disks, notes };
+}
+
+function keptSteps(period: Period): Steps {
+  const steps = stepsOf(period, Date.now());
+  if (steps.from_ms < steps.to_ms) return steps;
+  throw new Refusal(MONITOR_ERRORS.periodNotKept());
+}
+
+async function samplesIn(source: HistorySource, steps: Steps): Promise<readonly Sample[]> {
+  const { answers } = await askAll(source, { ...HISTORY_API.samples, params: { ...steps } });
+  return joinedSamples(answers.flatMap(({ body }) => body));
+}
+
+/** A member that fails gets a note. Throws Refusal if all do. */
+async function askAll<Body>(
+  source: HistorySource,
+  call: FeatureCall<Body>,
+): Promise<{ answers: readonly { name: string; body: Body }[]; notes: readonly string[] }> {
+  const failures = new Map<string, Refusal>();
+  const ask = async (member: Member) => {
+    try {
+      return [{ name: member.name, body: await callFeature(source, member, { ...call, budgetMs: BUDGET_MS }) }];
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      failures.set(member.name, error);
+      return [];
+    }
+  };
+  const answers = (await Promise.all(source.members.map(ask))).flat();
+  const [first] = failures.values();
+  if (answers.length === 0 && first !== undefined) throw first;
+  const notes = [
+    ...(source.absent ?? []).map((name) => [name, 'it is down']),
+    ...[...failures].map(([name, error]) => [
+      name,
+      isUnsupported(error) ? 'it needs Kornak 0.7 or later' : error.problem.message,
+    ]),
+  ].map(([name, why]) => `The history of ${name} is missing: ${why}.`);
+  return { answers, notes };
+}

@@ -1,0 +1,84 @@
+// Notes what was done to the cluster. etcd keeps its events and operations for a shorter time than the history lasts.
+import { storedEventsOf } from '../../../api/status/stored-event.ts';
+import { failoverChain, lastRoleChange } from '../../../core/explain/failover-chain.ts';
+import type { OperationKind } from '../../../core/operations/kinds.ts';
+import type { FeatureContext, Query } from '../../feature.ts';
+import { listText } from '../../health/condition.ts';
+import type { Mark } from '../model.ts';
+import type { HistoryStore } from '../store/store.ts';
+import { KEPT_MS, MINUTE_MS } from '../tiers.ts';
+
+/** A switchover is marked from its events, like a failover. */
+const UNMARKED: readonly string[] = ['switchover', 'inspect', 'expire', 'remote restore'] satisfies OperationKind[];
+/** The events of a leader change reach etcd after the leader key does. */
+const EVENTS_MS = 2 * MINUTE_MS;
+
+/** Text values can hold secrets, and are only compared. The agent changes the excluded settings with the members' roles. */
+const SETTINGS = `
+  select name, current_setting(name) as value, vartype <> 'string' or name = 'server_version' as is_shown from pg_settings
+  where (source in ('configuration file', 'command line') or name = 'server_version')
+    and name !~ '^(primary_|recovery_|restore_command|synchronous_standby_names|synchronized_standby_slots)'`;
+
+type Setting = Readonly<{ name: string; value: string; is_shown: boolean }>;
+
+export class MarkKeeper {
+  readonly #context: FeatureContext<'history'>;
+  readonly #store: HistoryStore;
+  #stored = new Set<string>();
+  #leader: { readonly term: number | undefined; readonly sinceMs: number } | undefined;
+  #settings: { readonly loadedAt: string; readonly values: ReadonlyMap<string, Setting> } | undefined;
+
+  constructor(context: FeatureContext<'history'>, store: HistoryStore) {
+    this.#context = context;
+    this.#store = store;
+  }
+
+  noteCluster(): void {
+    const marks = new Map([...this.#operations(), ...this.#leaderChange()].map((it) => [JSON.stringify(it), it]));
+    for (const [id, mark] of marks)
+      if (!this.#stored.has(id) && mark.at_ms > Date.now() - KEPT_MS) this.#store.marks.add({ at: mark.at_ms, mark });
+    this.#stored = new Set(marks.keys());
+  }
+
+  /** `loadedAt` is when PostgreSQL last read its files. */
+  async noteSettings(query: Query, loadedAt: string): Promise<void> {
+    const before = this.#settings;
+    if (before?.loadedAt === loadedAt) return;
+    const values = new Map(((await query(SETTINGS)) as readonly Setting[]).map((row) => [row.name, row]));
+    this.#settings = { loadedAt, values };
+    if (before === undefined) return;
+    const text = listText([
+      ...[...values.values()]
+        .filter(({ name, value }) => before.values.get(name)?.value !== value)
+        .map(({ name, value, is_shown: isShown }) => (isShown ? `${name} = ${value}` : `${name} was changed`)),
+      ...[...before.values.keys()].filter((name) => !values.has(name)).map((name) => `${name} was reset`),
+    ]);
+    const at = Date.parse(loadedAt);
+    if (text !== undefined) this.#store.marks.add({ at, mark: { at_ms: at, kind: 'settings', text } });
+  }
+
+  #operations(): readonly Mark[] {
+    return this.#context.operations
+      .list()
+      .filter((record) => record.parent === undefined && record.is_queued !== true && !UNMARKED.includes(record.kind))
+      .map(({ kind, member, started_at: startedAt, ended_at: endedAt }) => ({
+        at_ms: Date.parse(startedAt),
+        end_ms: endedAt === undefined ? undefined : Date.parse(endedAt),
+        kind,
+        text: `${kind} on ${member}`,
+      }));
+  }
+
+  #leaderChange(): readonly Mark[] {
+    const { view, journals } = this.#context.cluster();
+    const [term, nowMs] = [view?.leader?.term, performance.now()];
+    if (this.#leader === undefined || this.#leader.term !== term) this.#leader = { term, sinceMs: nowMs };
+    const change = nowMs - this.#leader.sinceMs < EVENTS_MS ? lastRoleChange(storedEventsOf(journals())) : undefined;
+    if (change === undefined) return [];
+    const { leader, previous = leader, isSwitchover } = failoverChain(change);
+    const kind = isSwitchover ? 'switchover' : 'failover';
+    return previous === leader
+      ? []
+      : [{ at_ms: change.taken.wallMs, kind, text: `${kind} from ${previous} to ${leader}` }];
+  }
+}

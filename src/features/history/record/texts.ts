@@ -1,0 +1,103 @@
+// Stores the text of each recorded query once a day, so that a day's texts expire with its slices.
+import type { LocalMember } from '../../feature.ts';
+import { IS_OWN } from '../own-statements.ts';
+import { top } from '../series.ts';
+import type { HistoryStore } from '../store/store.ts';
+import { DAY_MS, MINUTE_MS, startOf } from '../tiers.ts';
+import { keyParts, queryKey, type QueryUsage, timeOf } from '../usage.ts';
+import { sendable, storedText } from './stored-text.ts';
+
+const TEXT_CHARS = 2_000;
+const READ_CHARS = 10_000;
+const LINE_BYTES = 100;
+/** Half of it is reserved for heavy queries, so that an application with ever new statements cannot crowd them out. */
+const DAY_BYTES_MAX = 2.4e6;
+const HEAVY_MS = 500;
+const HEAVY_COUNT = 3;
+const OWN_HEAVY_MS = 3_000;
+const OWN_MAX = 5_000;
+const SQL_MS = 5_000;
+/** PostgreSQL reads all texts to return any. Light queries can cause that this often in a row, and then once a minute. */
+const LOOKUPS_IN_A_ROW = 6;
+
+type Found = Readonly<{ id: string; database: string; text: string | null; is_own: boolean }>;
+interface Wanted {
+  readonly at: number;
+  readonly isHeavy: boolean;
+  /** From a running session. pg_stat_statements has no entry until a call succeeds. */
+  readonly raw: string | undefined;
+}
+
+export class TextKeeper {
+  /** The keys of Kornak's own statements. */
+  readonly #own = new Set<string>();
+  readonly #store: HistoryStore;
+  readonly #member: Pick<LocalMember, 'sql'>;
+  readonly #wanted = new Map<string, Wanted>();
+  #today = { start: 0, keys: new Set<string>(), bytes: 0 };
+  #nextLookupMs = -Infinity;
+
+  constructor(store: HistoryStore, member: Pick<LocalMember, 'sql'>) {
+    this.#store = store;
+    this.#member = member;
+  }
+
+  /** A statement that looks like Kornak's is shown only while it is heavy. */
+  isHidden(query: QueryUsage): boolean {
+    return this.#own.has(query.key) && timeOf(query) < OWN_HEAVY_MS;
+  }
+
+  /** Notes the queries of the slice that starts `at`. */
+  want(at: number, queries: readonly QueryUsage[], rawTexts: ReadonlyMap<string, string>): void {
+    const start = startOf(at, DAY_MS);
+    if (start !== this.#today.start) this.#today = { start, keys: new Set(), bytes: 0 };
+    for (const [rank, query] of top(queries, timeOf).entries()) {
+      const { key } = query;
+      const isHeavy = rank < HEAVY_COUNT && timeOf(query) >= HEAVY_MS;
+      if (this.#today.keys.has(key) || this.#today.bytes > DAY_BYTES_MAX / (isHeavy ? 1 : 2)) continue;
+      this.#wanted.set(key, { at, isHeavy, raw: rawTexts.get(key) ?? this.#wanted.get(key)?.raw });
+    }
+  }
+
+  /** `nowMs` is monotonic. */
+  async fetch(schema: string | undefined, nowMs: number): Promise<void> {
+    const wanted = new Map(this.#wanted);
+    const isUrgent = [...wanted.values()].some(({ isHeavy }) => isHeavy);
+    if (wanted.size === 0 || (!isUrgent && nowMs < this.#nextLookupMs)) return;
+    this.#nextLookupMs =
+      Math.min(nowMs, Math.max(this.#nextLookupMs, nowMs - LOOKUPS_IN_A_ROW * MINUTE_MS)) + MINUTE_MS;
+    this.#wanted.clear();
+    let found = new Map<string, Found>();
+    try {
+      if (schema !== undefined) found = await this.#lookUp(schema, [...wanted.keys()]);
+    } finally {
+      for (const [key, entry] of wanted) this.#keep(key, entry, found.get(key));
+    }
+  }
+
+  #keep(key: string, { at, raw }: Wanted, found: Found | undefined): void {
+    const sql = found?.text ?? raw;
+    if (sql === undefined) return;
+    if (found?.is_own === true && this.#own.size < OWN_MAX) this.#own.add(key);
+    const text = storedText(sql, TEXT_CHARS);
+    this.#store.texts.add({ at: Math.max(at, this.#today.start), key, text });
+    this.#today.keys.add(key);
+    this.#today.bytes += LINE_BYTES + Buffer.byteLength(JSON.stringify(text));
+  }
+
+  async #lookUp(schema: string, keys: readonly string[]): Promise<Map<string, Found>> {
+    const ids = keys.map((key) => keyParts(key).query_id).filter((id) => /^-?\d+$/.test(id));
+    const rows = (await this.#member.sql({ timeoutMs: SQL_MS }, async (query) => {
+      // With less, the texts would go through a temporary file.
+      await query(`set work_mem = '32MB'`);
+      return query(
+        `select queryid::text as id, datname as database, bool_and(${IS_OWN}) as is_own,
+          min(left(${sendable('query')}, ${READ_CHARS}) collate "C") as text
+        from ${schema}.pg_stat_statements join pg_database d on d.oid = dbid left join pg_roles r on r.oid = userid
+        where queryid = any($1::int8[]) group by 1, 2`,
+        [ids],
+      );
+    })) as readonly Found[];
+    return new Map(rows.map((row) => [queryKey(row.id, row.database), row]));
+  }
+}

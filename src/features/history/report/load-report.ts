@@ -1,0 +1,96 @@
+// Merges the members' answers for a period.
+import type { MemberLoad } from '../api.ts';
+import type { LoadPoint, LoadReport, Mark } from '../model.ts';
+import { added, divided, grouped, rounded, sum, top, total } from '../series.ts';
+import { gapsIn, SLICE_MS, startOf, type Steps } from '../tiers.ts';
+import { findingsOf } from './findings.ts';
+import { type NamedLoad, rankedQueries } from './queries.ts';
+
+const BLOCKERS_MAX = 10;
+const CHARTED_QUERIES = 5;
+/** Each member notes the same change of a setting at its own time. */
+const SAME_MARK_MS = 30_000;
+
+export function loadReport(loads: readonly NamedLoad[], steps: Steps, nowMs: number, isOneMember = false): LoadReport {
+  const observed = {
+    ms: observedMs(loads.map((load) => load.points)),
+    beforeMs: observedMs(loads.map((load) => load.sampled_before)),
+  };
+  const queries = rankedQueries(loads, observed);
+  const blockers = top(
+    loads.flatMap(({ name, usage }) => usage.blockers.map((blocker) => ({ ...blocker, member: name }))),
+    (blocker) => blocker.wait_ms,
+    BLOCKERS_MAX,
+  );
+  const points = pointsOf(loads, new Set(queries.slice(0, CHARTED_QUERIES).map(({ row }) => row.key)));
+  const waits = added(loads.map(({ usage }) => usage.waits));
+  const members = loads
+    .filter(({ usage }) => usage.sampled_ms > 0)
+    .map(({ name, cores, usage }) => ({ name, cores, sessions: rounded(total(usage.waits) / observed.ms) }));
+  // The newest slice is still being recorded.
+  const end = Math.min(steps.to_ms, startOf(nowMs - SLICE_MS, steps.step_ms));
+  const led = points.filter((point) => point.has_leader || isOneMember).map((point) => point.at_ms);
+  return {
+    ...steps,
+    members: top(members, ({ sessions }) => sessions),
+    sessions: average(total(waits), observed.ms),
+    sessions_before: average(sum(loads.map(({ before }) => total(before.waits))), observed.beforeMs),
+    waits: divided(waits, observed.ms),
+    findings: findingsOf(loads, observed, queries, blockers),
+    queries: queries.map(({ row }) => row),
+    blockers,
+    marks: distinctMarks(loads.flatMap(({ marks }) => marks)),
+    points,
+    gaps: gapsIn({ ...steps, to_ms: end }, led),
+    notes: notesOf(loads),
+  };
+}
+
+function average(ms: number, overMs: number): number | null {
+  return overMs === 0 ? null : rounded(ms / overMs);
+}
+
+/** For each step, the longest time that one member has sampled. */
+function observedMs(members: readonly MemberLoad['sampled_before'][]): number {
+  const steps = members.flatMap((points) => [...grouped(points, (point) => point.at_ms)]);
+  return sum(
+    [...grouped(steps, ([at]) => at).values()].map((step) =>
+      Math.max(...step.map(([, parts]) => sum(parts.map((part) => part.sampled_ms)))),
+    ),
+  );
+}
+
+function pointsOf(loads: readonly NamedLoad[], charted: ReadonlySet<string>): readonly LoadPoint[] {
+  const all = loads.flatMap(({ name, points }) => points.map((point) => ({ ...point, name })));
+  return [...grouped(all, (point) => point.at_ms)]
+    .toSorted(([a], [b]) => a - b)
+    .map(([at, parts]) => {
+      const ms = Math.max(...Object.values(added(parts.map((part) => ({ [part.name]: part.sampled_ms })))));
+      const queries = Object.entries(added(parts.map((part) => part.queries))).filter(([key]) => charted.has(key));
+      return {
+        at_ms: at,
+        has_leader: parts.some((part) => part.is_leader),
+        waits: divided(added(parts.map(({ waits }) => waits)), ms),
+        members: divided(added(parts.map(({ name, waits }) => ({ [name]: total(waits) }))), ms),
+        queries: divided(Object.fromEntries(queries), ms),
+      };
+    });
+}
+
+/** An operation is stored when it starts, and again with its end. */
+function distinctMarks(marks: readonly Mark[]): readonly Mark[] {
+  const sorted = marks.toSorted((a, b) => a.at_ms - b.at_ms || (b.end_ms ?? 0) - (a.end_ms ?? 0));
+  return [...grouped(sorted, ({ text }) => text).values()]
+    .flatMap((same) => same.filter((mark, index) => mark.at_ms - (same[index - 1]?.at_ms ?? 0) > SAME_MARK_MS))
+    .toSorted((a, b) => a.at_ms - b.at_ms);
+}
+
+function notesOf(loads: readonly NamedLoad[]): readonly string[] {
+  const namesOf = (some: readonly NamedLoad[]): string => some.map(({ name }) => name).join(', ');
+  const unsaved = [...grouped(loads, (load) => load.unsaved)].flatMap(([why, some]) =>
+    why === undefined ? [] : [`The new history of ${namesOf(some)} is only in memory: ${why}.`],
+  );
+  const uncounted = loads.filter((load) => load.lacks_statements === true);
+  if (uncounted.length === 0) return unsaved;
+  return [...unsaved, `Queries on ${namesOf(uncounted)} are not counted. Run "kornakctl stats queries --enable".`];
+}

@@ -1,0 +1,47 @@
+// How long the history is kept at each resolution. With the texts, marks and sizes, the limits add up to 190 MB.
+import type { Period } from './model.ts';
+
+export const MINUTE_MS = 60_000;
+export const HOUR_MS = 60 * MINUTE_MS;
+export const DAY_MS = 24 * HOUR_MS;
+export const KEPT_MS = 14 * DAY_MS;
+export const SLICE_MS = 10_000;
+
+/** Finest first. `queries` is how many a slice keeps. */
+export const TIERS = [
+  { stepMs: SLICE_MS, queries: 25, fileMs: 20 * MINUTE_MS, keptMs: 2 * DAY_MS, bytesMax: 60e6 },
+  { stepMs: 2 * MINUTE_MS, queries: 40, fileMs: 4 * HOUR_MS, keptMs: KEPT_MS, bytesMax: 56e6 },
+  { stepMs: 10 * MINUTE_MS, queries: 80, fileMs: 12 * HOUR_MS, keptMs: KEPT_MS, bytesMax: 22e6 },
+  { stepMs: HOUR_MS, queries: 150, fileMs: DAY_MS, keptMs: KEPT_MS, bytesMax: 10e6 },
+] as const;
+
+const POINTS_MAX = 400;
+
+export interface Steps extends Period {
+  readonly step_ms: number;
+}
+
+export function startOf(atMs: number, stepMs: number): number {
+  return Math.floor(atMs / stepMs) * stepMs;
+}
+
+/** Widens the period to the finest steps that are kept for it and for the period before. It is empty if nothing of it is kept. */
+export function stepsOf(period: Period, nowMs: number): Steps {
+  const [from, to] = [Math.max(period.from_ms, nowMs - KEPT_MS), Math.min(period.to_ms, nowMs)];
+  const isRecent = from - (to - from) >= nowMs - TIERS[0].keptMs;
+  const stepMs = TIERS.slice(isRecent ? 0 : 1).find((it) => to - from <= POINTS_MAX * it.stepMs)?.stepMs ?? HOUR_MS;
+  const end = to <= from ? startOf(from, stepMs) : Math.ceil(to / stepMs) * stepMs;
+  return { from_ms: startOf(from, stepMs), to_ms: end, step_ms: stepMs };
+}
+
+export function periodBefore({ from_ms: from, to_ms: to }: Period): Period {
+  return { from_ms: 2 * from - to, to_ms: from };
+}
+
+/** The parts of the period that the steps with these starts do not cover. */
+export function gapsIn({ from_ms: from, to_ms: to, step_ms: stepMs }: Steps, starts: Iterable<number>): Period[] {
+  const sorted = [...starts].toSorted((a, b) => a - b);
+  return [from - stepMs, ...sorted]
+    .map((at, index) => ({ from_ms: at + stepMs, to_ms: sorted[index] ?? to }))
+    .filter((gap) => gap.from_ms < gap.to_ms);
+}

@@ -1,0 +1,139 @@
+// What a server did in some time. All figures are sums, so any two times can be merged.
+import { z } from 'zod';
+import type { Shape } from '../../client/endpoint.ts';
+import type { Blocker, Sample, Series } from './model.ts';
+import { added, rounded, top, total } from './series.ts';
+
+export const SERIES = z.record(z.string(), z.number());
+
+const QUERY_USAGE = z.object({
+  /** From `queryKey`. */
+  key: z.string(),
+  /** The finished calls, from pg_stat_statements. */
+  calls: z.number(),
+  ms: z.number(),
+  rows: z.number(),
+  /** The mean of all earlier calls, if there were any. A query that was too cheap to be kept can be compared with it. */
+  was: z.number().optional(),
+  /** The sampled time of its sessions, by kind of wait. */
+  waits: SERIES.optional(),
+});
+export type QueryUsage = Shape<typeof QUERY_USAGE>;
+
+export const USAGE = z
+  .object({
+    /** For how long the sessions were sampled. */
+    sampled_ms: z.number(),
+    /** Of all statements, including those that `queries` leaves out. */
+    statement_ms: z.number(),
+    /** The time of the active sessions by kind of wait, and that of the waiting commits by standby. */
+    waits: SERIES,
+    standbys: SERIES,
+    queries: z.array(QUERY_USAGE),
+    blockers: z.array(
+      z.object({
+        pid: z.number(),
+        application: z.string(),
+        user: z.string(),
+        database: z.string(),
+        state: z.string(),
+        query: z.string(),
+        waiting_query: z.string(),
+        first_seen_ms: z.number(),
+        max_waiting: z.number(),
+        wait_ms: z.number(),
+      }),
+    ),
+  })
+  .meta({ id: 'Usage' });
+export type Usage = Shape<typeof USAGE>;
+
+/** One step of a member's history, as it is stored. */
+export interface Slice extends Usage {
+  readonly at: number;
+  readonly is_leader: boolean;
+  readonly cores: number;
+  readonly charts: Sample;
+}
+
+/** The state of a blocker whose commit is not confirmed yet. */
+export const AWAITS_STANDBY = 'waiting for a standby';
+
+/** Less than this is a few samples, and may be chance. */
+const SAMPLED_MS_MIN = 5_000;
+const LONG_CALL_MS = 10_000;
+const QUERIES_PER_BLOCKER = 10;
+
+export function queryKey(id: string, database: string): string {
+  return `${id}/${database}`;
+}
+
+export function keyParts(key: string): { readonly query_id: string; readonly database: string } {
+  const at = key.indexOf('/');
+  return { query_id: key.slice(0, at), database: key.slice(at + 1) };
+}
+
+/** A query's total time. pg_stat_statements is exact, but counts a call only when it succeeds, and without its commit. */
+export function timeOf({ calls, ms, waits }: QueryUsage): number {
+  const sampledMs = total(waits);
+  if (calls === 0 || (sampledMs > 0 && ms / calls > LONG_CALL_MS)) return sampledMs;
+  return sampledMs < SAMPLED_MS_MIN ? ms : Math.max(ms, sampledMs);
+}
+
+/** `first` is the earlier one. */
+export function mergedQuery(first: QueryUsage, second: QueryUsage): QueryUsage {
+  return {
+    key: first.key,
+    calls: first.calls + second.calls,
+    ms: rounded(first.ms + second.ms),
+    rows: first.rows + second.rows,
+    was: first.calls > 0 ? first.was : second.was,
+    waits: first.waits && second.waits ? added([first.waits, second.waits]) : (first.waits ?? second.waits),
+  };
+}
+
+export class UsageSum {
+  #sampledMs = 0;
+  #statementMs = 0;
+  #waits: Series = {};
+  #standbys: Series = {};
+  readonly #queries = new Map<string, QueryUsage>();
+  readonly #blockers = new Map<string, Blocker>();
+
+  add({ queries = [], blockers = [], ...usage }: Partial<Usage>): void {
+    this.#sampledMs += usage.sampled_ms ?? 0;
+    this.#statementMs += usage.statement_ms ?? 0;
+    this.#waits = added([this.#waits, usage.waits]);
+    this.#standbys = added([this.#standbys, usage.standbys]);
+    for (const query of queries) {
+      const known = this.#queries.get(query.key);
+      this.#queries.set(query.key, known === undefined ? query : mergedQuery(known, query));
+    }
+    for (const blocker of blockers) this.#addBlocker(blocker);
+  }
+
+  /** With at most `count` queries. A fifth of them are chosen by their calls, because a flood can take little time. */
+  result(count: number): Usage {
+    const byTime = top(this.#queries.values(), (query) => Math.max(query.ms, total(query.waits)));
+    const frequent = top(byTime.splice(count - Math.floor(count / 5)), ({ calls }) => calls, Math.floor(count / 5));
+    return {
+      sampled_ms: this.#sampledMs,
+      statement_ms: Math.round(this.#statementMs),
+      waits: this.#waits,
+      standbys: this.#standbys,
+      queries: [...byTime, ...frequent],
+      blockers: top(this.#blockers.values(), (it) => it.wait_ms, Math.floor(count / QUERIES_PER_BLOCKER)),
+    };
+  }
+
+  /** Sessions of one application that block with the same statement count as one. */
+  #addBlocker(blocker: Blocker): void {
+    const key = [blocker.application, blocker.user, blocker.database, blocker.state, blocker.query].join('\0');
+    const known = this.#blockers.get(key) ?? { ...blocker, wait_ms: 0 };
+    this.#blockers.set(key, {
+      ...known,
+      max_waiting: Math.max(known.max_waiting, blocker.max_waiting),
+      wait_ms: known.wait_ms + blocker.wait_ms,
+    });
+  }
+}

@@ -1,0 +1,219 @@
+import { appendFile, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { differences } from '../../../src/features/history/record/statements.ts';
+import { storedText } from '../../../src/features/history/record/stored-text.ts';
+import { growthOf, type Sizes } from '../../../src/features/history/report/growth.ts';
+import { loadReport } from '../../../src/features/history/report/load-report.ts';
+import { memberLoad, memberSamples } from '../../../src/features/history/report/member-load.ts';
+import { Directory } from '../../../src/features/history/store/directory.ts';
+import { RecordLog } from '../../../src/features/history/store/record-log.ts';
+import { HistoryStore } from '../../../src/features/history/store/store.ts';
+import { DAY_MS, HOUR_MS, SLICE_MS, stepsOf, TIERS } from '../../../src/features/history/tiers.ts';
+import { AWAITS_STANDBY, type Slice } from '../../../src/features/history/usage.ts';
+import { queryUsage, sliceOf } from '../../support/mock-history.ts';
+
+const START = Date.parse('2026-05-01T00:00:00Z');
+
+async function scratch(): Promise<string> {
+  const dir = await mkdtemp(join(tmpdir(), 'kornak-history-'));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  return dir;
+}
+
+test.each([
+  ["select * from t1 /* id=7 */ where a = $1 and b = 'x' -- y", 'select * from t1 where a = $1 and b = ?'],
+  ["ALTER ROLE app PASSWORD 'x'", 'ALTER ROLE'],
+  ['set app.token = secret; select ";" from t', 'SET; select ";" from t'],
+  ['create unique index on t (a)', 'CREATE INDEX'],
+  ['do $$ begin; select secret; end $$', 'DO'],
+  ["insert into t values ('cut; select sho", 'insert into t values (…'],
+  ['secret', ''],
+])('%s is stored as %s', (sql, stored) => {
+  expect(storedText(sql, 100)).toBe(stored);
+});
+
+test('differences of statements survive eviction, a reset and another order', () => {
+  const before = ['1 5 10:100 50000 100', '2 5 10:9 9000 9', '3 5 10:1 1 1', '4 5 10:7 7 7'];
+  const now = ['3 5 10:1 1 1', '1 5 10:110 90000 120', '2 5 10:2 4000 2', '-6 5 10:1 500 0'];
+  expect(differences(before, now, { 5: 'shop' })).toEqual([
+    { key: '1/shop', calls: 10, ms: 40, rows: 20, was: 0.5 },
+    { key: '2/shop', calls: 2, ms: 4, rows: 2, was: 1 },
+    { key: '-6/shop', calls: 1, ms: 0.5, rows: 0 },
+  ]);
+});
+
+describe('a log', () => {
+  const logIn = (dir: string, bytesMax = 1e6) =>
+    new RecordLog(new Directory(dir), 'log', { fileMs: 10, keptMs: 30, bytesMax });
+  const timesIn = async (log: RecordLog<{ at: number }>) =>
+    (await log.all({ from_ms: 0, to_ms: Infinity })).map(({ at }) => at);
+  const write = (log: RecordLog<{ at: number }>, ...times: number[]): Promise<void> => {
+    for (const at of times) log.add({ at });
+    return log.write();
+  };
+
+  test('loses only its torn and damaged lines', async () => {
+    const dir = await scratch();
+    const file = join(dir, 'log.v1.0');
+    await write(logIn(dir), 1, 2, 3);
+    await writeFile(file, (await readFile(file, 'utf8')).replace(':2}', ':7}').slice(0, -2));
+    await appendFile(file, Buffer.alloc(100));
+    await write(logIn(dir), 4);
+    expect(await timesIn(logIn(dir))).toEqual([1, 4]);
+  });
+
+  test('writes later what it could not write', async () => {
+    const dir = join(await scratch(), 'history');
+    const log = logIn(dir);
+    await writeFile(dir, '');
+    await expect(write(log, 1)).rejects.toThrow('ENOTDIR');
+    await rm(dir);
+    expect(await timesIn(log)).toEqual([1]);
+    await write(log, 2);
+    expect(await timesIn(logIn(dir))).toEqual([1, 2]);
+  });
+
+  test('is bounded, and a wrong clock costs one file', async () => {
+    const dir = await scratch();
+    await write(logIn(dir), 0, 10, 20, 30, 40, 1e9, 50);
+    expect(await timesIn(logIn(dir))).toEqual([20, 30, 40, 50]);
+    await write(logIn(dir, 50), 60);
+    expect(await timesIn(logIn(dir))).toEqual([50, 60]);
+  });
+});
+
+test('every resolution has the same totals and peaks, also after a stop in the middle of a step', async () => {
+  const dir = await scratch();
+  const first = new HistoryStore(new Directory(dir));
+  for (let index = 0; index < 70; index += 1) {
+    const at = START + index * SLICE_MS;
+    first.add(sliceOf(at, [queryUsage('1', 10, 5)], { charts: { at, lockWaits: { pg1: index === 3 ? 500 : 0 } } }));
+    await first.coarsen(at + SLICE_MS);
+  }
+  await first.write();
+  const hour = { from_ms: START, to_ms: START + HOUR_MS };
+  const callsIn = (store: HistoryStore) =>
+    Promise.all(
+      TIERS.map(async ({ stepMs }) => (await memberLoad(store, { ...hour, step_ms: stepMs })).usage.queries[0]?.calls),
+    );
+  const restarted = new HistoryStore(new Directory(dir));
+  expect(await callsIn(restarted)).toEqual([700, 700, 700, 700]);
+  await restarted.coarsen(START + 5 * DAY_MS);
+  for (const name of await readdir(dir)) if (name.startsWith('load-10s')) await rm(join(dir, name));
+  expect(await callsIn(restarted)).toEqual([undefined, 700, 700, 700]);
+  expect(await memberSamples(restarted, { ...hour, step_ms: HOUR_MS })).toMatchObject([{ lockWaits: { pg1: 500 } }]);
+});
+
+test.each([
+  [1, 0, 10],
+  [72, 71, 120],
+  [24, 0, 600],
+  [9_000, 0, 3_600],
+])('the time from %i to %i hours ago has steps of %i s', (from, to, seconds) => {
+  expect(stepsOf({ from_ms: START - from * HOUR_MS, to_ms: START - to * HOUR_MS }, START).step_ms).toBe(seconds * 1000);
+});
+
+describe('a report', () => {
+  const usual = [queryUsage('1', 1_000, 2), queryUsage('2', 200, 0.01), queryUsage('3', 900, 4, 'SyncRep')];
+  const blocker = {
+    pid: 7,
+    application: 'migrate',
+    user: 'app',
+    database: 'shop',
+    query: 'ALTER TABLE',
+    waiting_query: '',
+  };
+  const locked = (state: string): Partial<Slice> => ({
+    blockers: [{ ...blocker, state, first_seen_ms: START, max_waiting: 9, wait_ms: 90_000 }],
+  });
+  const victim = queryUsage('1', 9, 9_000, 'Lock');
+
+  async function reportOf(members: Readonly<Record<string, readonly Slice[]>>, slices = 1) {
+    const steps = { from_ms: START, to_ms: START + slices * SLICE_MS, step_ms: SLICE_MS };
+    const loads = Object.entries(members).map(async ([name, all]) => {
+      const store = new HistoryStore(new Directory(await scratch()));
+      for (const slice of all) store.add(slice);
+      return { name, ...(await memberLoad(store, steps)) };
+    });
+    return loadReport(await Promise.all(loads), steps, START + DAY_MS);
+  }
+
+  test.each([
+    ['steady load', usual, {}, 'busiest'],
+    ['slower calls', [queryUsage('1', 500, 80)], {}, 'slower'],
+    [
+      'slower calls of a query that was too cheap to be kept',
+      [{ ...queryUsage('9', 500, 80), was: 0.1 }],
+      {},
+      'slower',
+    ],
+    ['a flood that takes little time', [...usual, queryUsage('2', 30_000, 0.01)], {}, 'more_calls'],
+    ['a call that never ends', [{ ...queryUsage('9', 0, 0), waits: { IO: 10_000 } }], {}, 'new'],
+    ['a lock, and not its victim', [victim], locked('active'), 'lock'],
+    ['a standby, and not the queue behind a commit', [victim], locked(AWAITS_STANDBY), 'standby'],
+  ])('names %s', async (_, queries, more, kind) => {
+    const { findings } = await reportOf({ pg1: [sliceOf(START - SLICE_MS, usual), sliceOf(START, queries, more)] });
+    expect(findings.map((finding) => finding.kind)).toEqual([kind]);
+  });
+
+  test('spans a failover, ranks by total time, and shows the gap', async () => {
+    const frequent = queryUsage('1', 1_000, 28);
+    const report = await reportOf(
+      {
+        pg1: [sliceOf(START, [frequent, queryUsage('2', 1, 1_500)])],
+        pg2: [sliceOf(START + 2 * SLICE_MS, [frequent])],
+      },
+      3,
+    );
+    expect(report).toMatchObject({
+      sessions: 2.875,
+      queries: [{ total_ms: 56_000, calls_per_s: 100, members: ['pg1', 'pg2'], change: null }, { total_ms: 1_500 }],
+      gaps: [{ from_ms: START + SLICE_MS, to_ms: START + 2 * SLICE_MS }],
+    });
+  });
+
+  test('averages a time that the clock has passed twice', async () => {
+    const { points } = await reportOf({ pg1: [10, 30].map((ms) => sliceOf(START, [queryUsage('1', 1_000, ms)])) });
+    expect(points).toMatchObject([{ waits: { CPU: 2 } }]);
+  });
+});
+
+describe('the forecast', () => {
+  function growthAfter(days: number, used: (day: number) => number, wal = (_day: number) => 0) {
+    const sizesAt = (day: number): Sizes => ({
+      at: START + Math.round(day * DAY_MS),
+      disks: [{ path: '/data', total_bytes: 1_700, free_bytes: 1_700 - used(day) - wal(day), wal_bytes: wal(day) }],
+      tables: [{ database: 'shop', table: 'events', bytes: used(day) }],
+    });
+    return growthOf(
+      sizesAt(days),
+      Array.from({ length: days * 24 }, (_, hour) => sizesAt(hour / 24)),
+    );
+  }
+
+  test('gives the date and the table', () => {
+    expect(growthAfter(7, (day) => 100 * day)).toMatchObject({
+      disks: [{ bytes_per_day: 100, full_at_ms: START + 17 * DAY_MS }],
+      tables: [{ table: 'events', grown_bytes: 700 }],
+    });
+  });
+
+  test.each([
+    ['a short history', growthAfter(2, (day) => 500 * day)],
+    ['one import over night', growthAfter(5, (day) => 1_500 * Math.min(1, Math.max(0, day - 1.5)))],
+    [
+      'WAL',
+      growthAfter(
+        7,
+        () => 100,
+        (day) => 200 * day,
+      ),
+    ],
+    ['nightly temporary files', growthAfter(7, (day) => (day % 1 < 0.2 ? 200 * day : 0))],
+    ['a weekly cleanup', growthAfter(7.875, (day) => 200 * Math.floor((day + 3.125) % 7))],
+  ])('takes %s for no trend', (_, growth) => {
+    expect(growth.disks[0]?.full_at_ms).toBeNull();
+  });
+});

@@ -1,0 +1,106 @@
+// What a period's load came from.
+import { useState } from 'preact/hooks';
+import { durationText } from '../../../src/core/model/units.ts';
+import { CHANGE_NAMES, type LoadReport, type PeriodQuery, WAIT_NAMES } from '../../../src/features/history/model.ts';
+import { Icon } from '../components/icon.tsx';
+import { Card, Table } from '../components/layout.tsx';
+import { QueryText } from '../components/query-text.tsx';
+import { count, dateTime } from '../format.ts';
+import { queryLabel } from './layers.ts';
+
+const QUERIES_AT_FIRST = 8;
+
+const numbers = (...titles: readonly string[]) => titles.map((title) => ({ title, class: 'number' }));
+
+export function Findings({ findings, sessions }: LoadReport) {
+  const summary = sessions === null ? 'Nothing was recorded in this period.' : 'No query, lock or standby stands out.';
+  const shown = findings.length > 0 ? findings : [{ kind: 'busiest', summary, query: null, hint: '' }];
+  return (
+    <ul class="causes" aria-label="Likely causes">
+      {shown.map((finding) => {
+        const level = finding.kind === 'busiest' ? 'info' : 'warning';
+        return (
+          <li class={`notice ${level}`}>
+            <Icon name={level} />
+            <div>
+              <b>{finding.summary}</b>
+              {finding.query !== null && <QueryText text={finding.query} />}
+              {finding.hint !== '' && <p class="note">{finding.hint}</p>}
+            </div>
+          </li>
+        );
+      })}
+    </ul>
+  );
+}
+
+export function TopQueries({ queries }: LoadReport) {
+  const [isOpen, setOpen] = useState(false);
+  const toggle = queries.length > QUERIES_AT_FIRST && (
+    <button type="button" class="more" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+      {isOpen ? 'Show fewer' : `Show ${queries.length} queries`}
+    </button>
+  );
+  return queries.length === 0 ? null : (
+    <Card title="Top queries" aside={toggle}>
+      <Table
+        label="Top queries"
+        columns={[{ title: 'Query' }, ...numbers('Total time', 'Calls/s', 'Mean'), { title: 'Mostly' }]}
+        rows={queries.slice(0, isOpen ? undefined : QUERIES_AT_FIRST).map(queryCells)}
+      />
+    </Card>
+  );
+}
+
+function queryCells(row: PeriodQuery) {
+  const compared = (now: number | null, before: number | null, format: (value: number) => string) =>
+    now === null ? null : (
+      <>
+        {format(now)}
+        {before !== null && <div class="muted was">was {format(before)}</div>}
+      </>
+    );
+  return [
+    <>
+      <QueryText text={queryLabel(row)} />
+      <p class="muted note origin">
+        {row.change && <span class="tag changed warning">{CHANGE_NAMES[row.change]}</span>} {row.database} on{' '}
+        {row.members.join(', ')}
+      </p>
+    </>,
+    <>
+      {durationText(row.total_ms)}
+      <div class="share" role="img" aria-label={`${row.percent}%`} title={`${row.percent}% of the query time`}>
+        <i style={{ width: `${row.percent}%` }} />
+      </div>
+    </>,
+    compared(row.calls_per_s, row.calls_per_s_before, count),
+    compared(row.mean_ms, row.mean_ms_before, durationText),
+    WAIT_NAMES[row.wait ?? ''],
+  ];
+}
+
+export function Blockers({ blockers }: LoadReport) {
+  const rows = blockers.map((row) => [
+    <>
+      <QueryText text={row.query} />
+      <p class="muted note origin">
+        {[row.application, row.user, `pid ${row.pid} on ${row.member}`, row.state].filter(Boolean).join(' · ')}
+      </p>
+    </>,
+    <QueryText text={row.waiting_query} />,
+    row.max_waiting,
+    durationText(row.wait_ms),
+    dateTime(row.first_seen_ms),
+  ]);
+  const columns = [
+    { title: 'Blocker' },
+    { title: 'First in the queue' },
+    ...numbers('Blocked', 'They waited', 'First seen'),
+  ];
+  return rows.length === 0 ? null : (
+    <Card title="Sessions that blocked others">
+      <Table label="Blockers" columns={columns} rows={rows} />
+    </Card>
+  );
+}
