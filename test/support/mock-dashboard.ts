@@ -13,6 +13,7 @@ import type { DoctorReport } from '../../src/features/monitor/doctor/report.ts';
 import type { QueryRow } from '../../src/features/monitor/stats/stats.ts';
 import { type Outage, type ProbeStatus, VIRTUAL_IP } from '../../src/features/probe/status.ts';
 import type { RoutingStatus } from '../../src/features/routing/status.ts';
+import type { Advice } from '../../src/features/tables/api.ts';
 import type { MockCluster } from './mock-cluster.ts';
 import { historyRoutes } from './mock-history.ts';
 import { sessionList, sessionRow } from './session-rows.ts';
@@ -212,6 +213,26 @@ export function withFeatures(cluster: MockCluster): MockCluster {
       virtual_ip: { address: '10.0.0.100', is_held: false },
     }),
     ...historyRoutes(),
+    'GET /kornak/tables/advice': (): Advice => ({
+      view: 'advice',
+      taken_at: hoursAgo(0),
+      members: ['pg1', 'pg2', 'pg3'],
+      rows: [
+        {
+          kind: 'unused_index',
+          database: 'shop',
+          table: 'public.orders',
+          index: 'public.orders_note',
+          bytes: 2e9,
+          observed_seconds: 9e5,
+          summary: 'No member has used the index public.orders_note',
+          evidence: ['All three members have counted for 10 days.'],
+          fix: 'Drop it, unless a rare job needs it.',
+          sql: 'DROP INDEX CONCURRENTLY public.orders_note;',
+        },
+      ],
+      notes: [],
+    }),
     'GET /kornak/monitor/stats/queries': () => ({
       view: 'queries',
       member: 'pg1',

@@ -29,11 +29,12 @@ const TEXTS = [
 /** A shop whose baskets had no index from 30 to 15 minutes ago. pg1 is the primary, and pg2 runs reports. */
 class ShopHistory extends HistoryStore {
   readonly #member: string;
-  readonly #nowMs = startOf(Date.now(), MINUTE_MS);
+  readonly #nowMs: number;
 
-  constructor(member: string) {
+  constructor(member: string, nowMs: number) {
     super(new Directory('/nonexistent'));
     this.#member = member;
+    this.#nowMs = nowMs;
     for (const at of [this.#nowMs - DAY_MS, this.#nowMs])
       for (const [id, text] of TEXTS.entries()) this.texts.add({ at, key: `${id}/shop`, text });
     for (const mark of [
@@ -47,7 +48,7 @@ class ShopHistory extends HistoryStore {
   override async *slices(period: Period, stepMs: number): AsyncGenerator<Slice> {
     for (let at = period.from_ms; at < Math.min(period.to_ms, Date.now()); at += stepMs) {
       if (at > this.#ago(400) && at < this.#ago(340)) continue;
-      const pace = (seed: number): number => 1 + Math.sin(at / 2e5 + seed) / 8 + Math.sin(at * seed) / 9;
+      const pace = (seed: number): number => 1 + Math.sin(at / 2e5 + seed) / 9 + Math.sin(at / 27e3) / 20 + ((Math.sin(at + seed) * 1e4) % 1) / 25;
       const calls = (perS: number): number => Math.round((perS * pace(perS) * stepMs) / 1000);
       const isSlow = at >= this.#ago(30) && at < this.#ago(15);
       const baskets = queryUsage('0', calls(61), isSlow ? 84 : 0.4);
@@ -94,11 +95,12 @@ function chartsAt(load: number): Omit<Sample, 'at'> {
 }
 
 export function historyRoutes(): MockCluster['routes'] {
+  const nowMs = startOf(Date.now(), SLICE_MS);
   const asked = (url: string) => {
     const { hostname, searchParams } = new URL(url);
     const number = (name: string): number => Number(searchParams.get(name));
     const steps = { from_ms: number('from_ms'), to_ms: number('to_ms'), step_ms: number('step_ms') };
-    return [new ShopHistory(hostname.replace('.test', '')), steps] as const;
+    return [new ShopHistory(hostname.replace('.test', ''), nowMs), steps] as const;
   };
   const disk = { path: '/var/lib/postgresql/17/shop', total_bytes: 2e11, free_bytes: 78e9, bytes_per_day: 2e9 };
   return {

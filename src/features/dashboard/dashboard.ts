@@ -12,9 +12,10 @@ import { Refusal } from '../../system/refusal.ts';
 import { SLICE_MS } from '../history/tiers.ts';
 import { MONITOR_API, statsCall } from '../monitor/api.ts';
 import { withoutSecretValues } from '../monitor/secrets.ts';
+import { TABLES_API } from '../tables/api.ts';
 import { Operations } from './actions/operations.ts';
 import { Hub } from './hub.ts';
-import type { ConfigDocument, DatabaseSessions, EffectiveSetting, Role, StatsTable, StatsTopic } from './protocol.ts';
+import type { ConfigDocument, DatabaseSessions, EffectiveSetting, Role, StatsTable, StatsTopic, TableAdvice } from './protocol.ts';
 import type { DashboardSource } from './source.ts';
 import { ClusterMonitor, TICK_MS } from './state/cluster-monitor.ts';
 import { HistoryReader } from './state/history-reader.ts';
@@ -36,6 +37,7 @@ const CACHE_MS = {
   locks: 5_000,
   databases: 15_000,
   queries: 15_000,
+  advice: 15_000,
   tables: 60_000,
 } as const;
 
@@ -120,23 +122,27 @@ export class Dashboard {
   async stats(topic: StatsTopic, name: string, database: string | undefined): Promise<StatsTable> {
     const call = statsCall(topic, { sort: SORTS[topic], database });
     try {
-      return statsTable(topic, await this.#fromMonitor(topic, name, call));
+      return statsTable(topic, await this.#fromFeature(topic, name, call));
     } catch (error) {
       if (!(error instanceof Refusal) || error.problem.code !== MONITOR_ERRORS.statementsOff.code) throw error;
       return { columns: [], rows: [], note: `${error.problem.message}; ${error.problem.hint}.` };
     }
   }
 
+  advice(): Promise<TableAdvice> {
+    return this.#fromFeature('advice', this.#monitor.reachable()[0]?.name ?? 'the cluster', TABLES_API.advice);
+  }
+
   databases(name: string): Promise<readonly string[]> {
-    return this.#fromMonitor('databases', name, MONITOR_API.databases);
+    return this.#fromFeature('databases', name, MONITOR_API.databases);
   }
 
   async sessions(name: string, all: boolean, role: Role): Promise<DatabaseSessions> {
     const call = { ...MONITOR_API.sessions, params: { limit: SESSIONS_SHOWN, all } };
-    return shownSessions(await this.#fromMonitor('sessions', name, call), role);
+    return shownSessions(await this.#fromFeature('sessions', name, call), role);
   }
 
-  #fromMonitor<T>(topic: keyof typeof CACHE_MS, name: string, call: FeatureCall<T>): Promise<T> {
+  #fromFeature<T>(topic: keyof typeof CACHE_MS, name: string, call: FeatureCall<T>): Promise<T> {
     return this.#shared(topic, name, (member) => callFeature(this.source, member, call), JSON.stringify(call.params));
   }
 

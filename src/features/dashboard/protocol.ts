@@ -280,6 +280,11 @@ export interface DatabaseSessions {
   readonly rows: readonly DatabaseSession[];
 }
 
+export interface TableAdvice {
+  readonly rows: readonly Readonly<{ summary: string; evidence: readonly string[]; fix: string; sql: string | null }>[];
+  readonly notes: readonly string[];
+}
+
 export type StatsTopic = 'queries' | 'tables' | 'locks';
 
 export interface StatsTable {

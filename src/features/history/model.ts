@@ -117,6 +117,8 @@ export interface LoadReport extends Period {
   readonly waits: Series;
   /** The likely causes of the load, largest first. */
   readonly findings: readonly Finding[];
+  /** The highest burst of load, if it is far above the rest. The averages of a long period hide its cause. */
+  readonly spike: Period | null;
   /** By total time. */
   readonly queries: readonly PeriodQuery[];
   readonly blockers: readonly (Blocker & { readonly member: string })[];

@@ -5,12 +5,13 @@ import { Prose } from '../components/prose.tsx';
 import { clock, dateTime, day, HOUR_MS, MINUTE_MS, TIME_ZONE } from '../format.ts';
 import type { PageProps } from '../live.ts';
 import { Activity } from '../performance/activity.tsx';
+import { Advice } from '../performance/advice.tsx';
 import { Blockers, Findings, TopQueries } from '../performance/causes.tsx';
 import { Charts } from '../performance/charts.tsx';
 import { Growth } from '../performance/growth.tsx';
 import { type Stack, STACKS } from '../performance/layers.ts';
 import { LoadChart } from '../performance/load-chart.tsx';
-import { type Choice, choose, PeriodControls, queryOf, surroundings, useChoice } from '../performance/period.tsx';
+import { type Choice, choose, linkTo, PeriodControls, queryOf, surroundings, useChoice } from '../performance/period.tsx';
 import type { LoadReport, Sample } from '../../../src/features/history/model.ts';
 
 /** A short period that reaches the present is fetched with each new sample. Others are fetched once a minute, and when a member returns. */
@@ -34,7 +35,7 @@ export function PerformancePage(props: PageProps) {
       <WhenLoaded data={period}>
         {(report) => (
           <div class="page">
-            <Findings {...report} />
+            <Findings {...report} choice={choice} />
             <Card title="Load" aside={<Segments label="Stack" value={stack} options={STACKS} onChange={setStack} />}>
               <Caption report={report} choice={choice} />
               <WhenLoaded data={choice.fixed === undefined ? { value: report } : around}>
@@ -60,6 +61,7 @@ export function PerformancePage(props: PageProps) {
           </div>
         )}
       </WhenLoaded>
+      <Advice />
       <Activity {...props} />
     </>
   );
@@ -69,7 +71,7 @@ function Caption({ report, choice }: { readonly report: LoadReport; readonly cho
   const { from_ms: from, to_ms: to, sessions, sessions_before: before } = report;
   return (
     <p class="muted load-caption">
-      <a href={`#/performance?${queryOf({ ...choice, fixed: report })}`} title="A link to this period">
+      <a href={linkTo({ ...choice, fixed: report })} title="A link to this period">
         {dateTime(from)} to {day(from) === day(to) ? clock(to) : dateTime(to)}
       </a>{' '}
       ({TIME_ZONE})

@@ -7,12 +7,13 @@ import { Card, Table } from '../components/layout.tsx';
 import { QueryText } from '../components/query-text.tsx';
 import { count, dateTime } from '../format.ts';
 import { queryLabel } from './layers.ts';
+import { type Choice, linkTo } from './period.tsx';
 
 const QUERIES_AT_FIRST = 8;
 
 const numbers = (...titles: readonly string[]) => titles.map((title) => ({ title, class: 'number' }));
 
-export function Findings({ findings, sessions }: LoadReport) {
+export function Findings({ findings, sessions, spike, choice }: LoadReport & { readonly choice: Choice }) {
   const summary = sessions === null ? 'Nothing was recorded in this period.' : 'No query, lock or standby stands out.';
   const shown = findings.length > 0 ? findings : [{ kind: 'busiest', summary, query: null, hint: '' }];
   return (
@@ -30,6 +31,15 @@ export function Findings({ findings, sessions }: LoadReport) {
           </li>
         );
       })}
+      {spike && (
+        <li class="notice info">
+          <Icon name="info" />
+          <p>
+            The load had a spike of {durationText(spike.to_ms - spike.from_ms)} from {dateTime(spike.from_ms)}.{' '}
+            <a href={linkTo({ ...choice, fixed: spike })}>Show its cause</a>
+          </p>
+        </li>
+      )}
     </ul>
   );
 }

@@ -55,7 +55,7 @@ export function Charts({
   return Object.entries(GROUPS).map(([title, metrics]) => (
     <section key={title} aria-label={title}>
       <h2 class="chart-group">{title}</h2>
-      <div class="columns">{metrics.map(chartOf)}</div>
+      <div class="charts">{metrics.map(chartOf)}</div>
     </section>
   ));
 }

@@ -16,6 +16,7 @@ export interface Layer {
 }
 
 const COLORS = 6;
+const ROUNDING = 0.005;
 
 function colorAt(index: number): string {
   return `var(--series-${index % COLORS})`;
@@ -42,5 +43,5 @@ export function layersOf({ points, queries, members }: LoadReport, stack: Stack)
   }));
   const rest = (point: LoadPoint): number => Math.max(0, total(point.waits) - total(point.queries));
   if (stack === 'queries') layers.push({ label: 'Other', color: colorAt(COLORS - 1), sessionsAt: rest });
-  return layers.filter(({ sessionsAt }) => points.some((point) => sessionsAt(point) > 0));
+  return layers.filter(({ sessionsAt }) => points.some((point) => sessionsAt(point) > ROUNDING));
 }

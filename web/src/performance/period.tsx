@@ -34,8 +34,12 @@ export function queryOf({ fixed, spanMs, member }: Choice): string {
   return member === '' ? period : `${period}&member=${encodeURIComponent(member)}`;
 }
 
+export function linkTo(choice: Choice): string {
+  return `#/performance?${queryOf(choice)}`;
+}
+
 export function choose(choice: Choice): void {
-  location.hash = `#/performance?${queryOf(choice)}`;
+  location.hash = linkTo(choice);
 }
 
 /** What the charts show: a fixed period with its surroundings. */

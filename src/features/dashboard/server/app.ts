@@ -89,6 +89,7 @@ function addReadRoutes(app: Hono<Env>, dashboard: Dashboard): void {
   get('load', (member, { req }) => dashboard.history.load(req.query(), member));
   get('samples', (_, { req }) => dashboard.history.samples(req.query()));
   get('growth', () => dashboard.history.growth());
+  get('advice', () => dashboard.advice());
   get('config', () => dashboard.configDocument());
   get('connect', (_, { req }) => requestedRecipe(dashboard.source, req.query()));
   get('settings', (member) => dashboard.settings(member));

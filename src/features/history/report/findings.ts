@@ -57,6 +57,8 @@ function addedWait(wait: string, loads: readonly NamedLoad[], { ms, beforeMs }: 
   const [waitedMs, expectedMs] = [now[wait] ?? 0, beforeMs === 0 ? 0 : ((before[wait] ?? 0) * ms) / beforeMs];
   // A wait that dominates a busy server is named even if the period before had it too.
   if (waitedMs >= Math.max(WAIT.ms, 2 * ms, total(now) / 2)) return Math.max(1, waitedMs - expectedMs);
+  // Every commit waits a little for its standby, so that needs a comparison.
+  if (wait === 'SyncRep' && beforeMs === 0) return 0;
   const addedMs = waitedMs - expectedMs;
   return waitedMs >= WAIT.factor * expectedMs && addedMs >= Math.max(WAIT.ms, WAIT.share * total(now)) ? addedMs : 0;
 }
@@ -113,7 +115,7 @@ function busiest(row: PeriodQuery | undefined, { ms, beforeMs }: Observed): read
   const hint =
     beforeMs === 0
       ? 'The period before has no history. Choose a shorter one to see what changed.'
-      : 'No query changed much against the period before.';
+      : 'Over the whole period, no query added much load.';
   return [
     { kind: 'busiest', summary: `The busiest query took ${share(row)}, on ${row.members[0]}.`, query: row.query, hint },
   ];

@@ -1,6 +1,6 @@
 // Predicts when a disk will be full.
 import type { Growth } from '../../health/facts/trends.ts';
-import { grouped, sum, top } from '../series.ts';
+import { grouped, lowerMedian, sum, top } from '../series.ts';
 import { DAY_MS } from '../tiers.ts';
 
 type Disk = Readonly<{ path: string; total_bytes: number; free_bytes: number; wal_bytes: number }>;
@@ -66,8 +66,4 @@ function forecast(
   const daysLeft = Math.max(0, disk.free_bytes + walBytes - lowerMedian(readings.map((it) => it.wal_bytes))) / rate;
   const fullAt = daysLeft < FORECAST_DAYS_MAX ? Math.round(nowMs + daysLeft * DAY_MS) : null;
   return { ...disk, bytes_per_day: rate, full_at_ms: fullAt };
-}
-
-function lowerMedian(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor((values.length - 1) / 2)] ?? 0;
 }

@@ -1,7 +1,7 @@
 // Merges the members' answers for a period.
 import type { MemberLoad } from '../api.ts';
-import type { LoadPoint, LoadReport, Mark } from '../model.ts';
-import { added, divided, grouped, rounded, sum, top, total } from '../series.ts';
+import type { LoadPoint, LoadReport, Mark, Period } from '../model.ts';
+import { added, divided, grouped, lowerMedian, rounded, sum, top, total } from '../series.ts';
 import { gapsIn, SLICE_MS, startOf, type Steps } from '../tiers.ts';
 import { findingsOf } from './findings.ts';
 import { type NamedLoad, rankedQueries } from './queries.ts';
@@ -37,6 +37,7 @@ export function loadReport(loads: readonly NamedLoad[], steps: Steps, nowMs: num
     sessions_before: average(sum(loads.map(({ before }) => total(before.waits))), observed.beforeMs),
     waits: divided(waits, observed.ms),
     findings: findingsOf(loads, observed, queries, blockers),
+    spike: spikeIn(points, steps.step_ms),
     queries: queries.map(({ row }) => row),
     blockers,
     marks: distinctMarks(loads.flatMap(({ marks }) => marks)),
@@ -75,6 +76,19 @@ function pointsOf(loads: readonly NamedLoad[], charted: ReadonlySet<string>): re
         queries: divided(Object.fromEntries(queries), ms),
       };
     });
+}
+
+/** The steps around the peak that are well above the usual load. */
+function spikeIn(points: readonly LoadPoint[], stepMs: number): Period | null {
+  const loads = new Map(points.map((point) => [point.at_ms, total(point.waits)]));
+  const [[peakAt, peak] = [0, 0]] = top(loads, ([, load]) => load, 1);
+  const usual = lowerMedian([...loads.values()]);
+  if (peak < 2 * usual + 1) return null;
+  const isHigh = (at: number): boolean => (loads.get(at) ?? 0) > usual + (peak - usual) / 4;
+  const spike = { from_ms: peakAt, to_ms: peakAt };
+  while (isHigh(spike.from_ms - stepMs)) spike.from_ms -= stepMs;
+  while (isHigh(spike.to_ms)) spike.to_ms += stepMs;
+  return spike;
 }
 
 /** An operation is stored when it starts, and again with its end. */

@@ -15,7 +15,7 @@ const MARKS_SHOWN = 10;
 
 export function loadBlocks(report: LoadReport, style: Style): readonly Block[] {
   if (style === 'csv' || report.sessions === null) return periodQueryBlocks(report, style);
-  const { findings, marks, blockers } = report;
+  const { findings, marks, blockers, spike } = report;
   const line = (text: string): string => `  ${shortened(text, style === 'wide' ? Infinity : FINDING_CHARS)}`;
   const blockerTable = table('Sessions that blocked others', blockers.slice(0, BLOCKERS_SHOWN), [
     ['Member', (row) => row.member],
@@ -30,6 +30,7 @@ export function loadBlocks(report: LoadReport, style: Style): readonly Block[] {
     '',
     ...findings.flatMap(({ summary, query, hint }) => [summary, ...(query === null ? [] : [line(query)]), line(hint)]),
     ...(findings.length === 0 ? ['No query, lock or standby stands out.'] : []),
+    ...(spike ? [`The load had a spike. For its cause, use --since "${time(spike.from_ms)}" --until "${time(spike.to_ms)}"`] : []),
     '',
     ...figures(report),
     ...(marks.length > MARKS_SHOWN ? [`Events    ${marks.length - MARKS_SHOWN} earlier ones are left out`] : []),
