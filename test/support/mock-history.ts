@@ -48,7 +48,8 @@ class ShopHistory extends HistoryStore {
   override async *slices(period: Period, stepMs: number): AsyncGenerator<Slice> {
     for (let at = period.from_ms; at < Math.min(period.to_ms, Date.now()); at += stepMs) {
       if (at > this.#ago(400) && at < this.#ago(340)) continue;
-      const pace = (seed: number): number => 1 + Math.sin(at / 2e5 + seed) / 9 + Math.sin(at / 27e3) / 20 + ((Math.sin(at + seed) * 1e4) % 1) / 25;
+      const pace = (seed: number): number =>
+        1 + Math.sin(at / 2e5 + seed) / 9 + Math.sin(at / 27e3) / 20 + ((Math.sin(at + seed) * 1e4) % 1) / 25;
       const calls = (perS: number): number => Math.round((perS * pace(perS) * stepMs) / 1000);
       const isSlow = at >= this.#ago(30) && at < this.#ago(15);
       const baskets = queryUsage('0', calls(61), isSlow ? 84 : 0.4);

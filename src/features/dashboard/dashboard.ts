@@ -15,7 +15,15 @@ import { withoutSecretValues } from '../monitor/secrets.ts';
 import { TABLES_API } from '../tables/api.ts';
 import { Operations } from './actions/operations.ts';
 import { Hub } from './hub.ts';
-import type { ConfigDocument, DatabaseSessions, EffectiveSetting, Role, StatsTable, StatsTopic, TableAdvice } from './protocol.ts';
+import type {
+  ConfigDocument,
+  DatabaseSessions,
+  EffectiveSetting,
+  Role,
+  StatsTable,
+  StatsTopic,
+  TableAdvice,
+} from './protocol.ts';
 import type { DashboardSource } from './source.ts';
 import { ClusterMonitor, TICK_MS } from './state/cluster-monitor.ts';
 import { HistoryReader } from './state/history-reader.ts';

@@ -7,7 +7,7 @@ import { INCIDENTS, PRIVATE_VALUE, runBuyers, type Shop, stockShop } from '../..
 import type { LoadReport } from '../../../src/features/history/model.ts';
 import { SLICE_MS } from '../../../src/features/history/tiers.ts';
 import { chromiumMissing, launchBrowser, logIn, newProfile, PHONE, screenshot } from '../../support/browser.ts';
-import { LONG_LEASE, ownCluster, startMembers, startPair } from '../../support/cluster-fixtures.ts';
+import { ownCluster, startMembers, startPair } from '../../support/cluster-fixtures.ts';
 import { dashboardCluster, dashboardUrl, PASSWORD } from '../../support/dashboard-cluster.ts';
 import { until } from '../../support/kornak-cluster.ts';
 
@@ -43,7 +43,7 @@ test.skipIf(chromiumMissing !== undefined)('the history explains five incidents'
   const cluster = await ownCluster({
     ...(await dashboardCluster()),
     members: ['pg1', 'pg2'],
-    dcs: { synchronous_mode: true, kornak: LONG_LEASE },
+    dcs: { synchronous_mode: true, kornak: { leader_ttl: 10 } },
     parameters: { shared_preload_libraries: 'pg_stat_statements', hot_standby_feedback: 'on' },
   });
   const { leader: primary, replica } = await startPair(cluster);
@@ -67,17 +67,18 @@ test.skipIf(chromiumMissing !== undefined)('the history explains five incidents'
   const partial = await load('--since', periods[0]?.[1] ?? '');
   expect.soft(partial.notes.join()).toContain(`The history of ${primary.name} is missing`);
   expect.soft(partial.gaps[0]?.from_ms).toBe(partial.from_ms);
-  await replica.shutDown();
-  await startMembers(cluster);
-
+  replica.signal('SIGTERM');
+  await replica.exited();
+  const restarted = startMembers(cluster);
   const [browser, problems] = [await launchBrowser(), [] as string[]];
   onTestFinished(() => browser.close());
+  await restarted;
+
   const url = await dashboardUrl(replica);
   const page = await logIn(await newProfile(browser, problems), url, 'victor', PASSWORD);
   for (const [name, from, to] of periods) {
     const cause = causesIn({ primary, replica })[name];
     const { stdout } = await cluster.ctl('stats', '--since', from, '--until', to);
-    console.log(stdout);
     expect.soft(stdout.split('\n').slice(2).join('\n'), name).toMatch(cause);
     await page.goto(`${url}#/performance?from=${from}&to=${to}`);
     const first = page.getByRole('list', { name: 'Likely causes' }).getByRole('listitem').first();

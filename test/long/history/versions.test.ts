@@ -45,7 +45,10 @@ describeVersions([12, 13, 14, 15, 16, 17, 18, 19], 'the load history on PostgreS
     const waitIn = async (application: string, statement: string): Promise<void> => {
       (await session(application)).query(statement).catch(() => undefined);
       const waits = `select from pg_stat_activity where application_name = '${application}' and wait_event_type in ('Lock', 'Timeout')`;
-      await until(`${application} waits`, async () => (await member.sql({ timeoutMs: 5_000 }, (query) => query(waits))).length === 1);
+      await until(
+        `${application} waits`,
+        async () => (await member.sql({ timeoutMs: 5_000 }, (query) => query(waits))).length === 1,
+      );
     };
     const store = new HistoryStore(new Directory(`${server.dir}/history`));
     const sampler = new Sampler(context, member, store);

@@ -53,7 +53,10 @@ export function Chart({ metric, samples, names }: ChartProps) {
   const drawn = names.filter((name) => samples.some((sample) => Object.hasOwn(sample[field] ?? {}, name)));
   const peak = Math.max(0, ...samples.flatMap((sample) => Object.values(sample[field] ?? {})));
   return (
-    <Card title={title} aside={shown && (shown.spanMs === undefined ? clock(shown.at) : dateTime(shown.at).slice(0, -3))}>
+    <Card
+      title={title}
+      aside={shown && (shown.spanMs === undefined ? clock(shown.at) : dateTime(shown.at).slice(0, -3))}
+    >
       <div ref={container} class="chart" role="img" aria-label={`${title}. The highest value is ${format(peak)}.`} />
       <ul class="legend">
         {drawn.length === 0 && <li>{metric.whenEmpty ?? 'No samples yet'}</li>}

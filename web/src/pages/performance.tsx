@@ -11,7 +11,15 @@ import { Charts } from '../performance/charts.tsx';
 import { Growth } from '../performance/growth.tsx';
 import { type Stack, STACKS } from '../performance/layers.ts';
 import { LoadChart } from '../performance/load-chart.tsx';
-import { type Choice, choose, linkTo, PeriodControls, queryOf, surroundings, useChoice } from '../performance/period.tsx';
+import {
+  type Choice,
+  choose,
+  linkTo,
+  PeriodControls,
+  queryOf,
+  surroundings,
+  useChoice,
+} from '../performance/period.tsx';
 import type { LoadReport, Sample } from '../../../src/features/history/model.ts';
 
 /** A short period that reaches the present is fetched with each new sample. Others are fetched once a minute, and when a member returns. */

@@ -17,7 +17,9 @@ export function Advice() {
   return (
     <Card title="Advice" aside={button}>
       {requests === 0 ? (
-        <p class="muted">Looks on all members for missing, unused and duplicate indexes, and for dead space. It changes nothing.</p>
+        <p class="muted">
+          Looks on all members for missing, unused and duplicate indexes, and for dead space. It changes nothing.
+        </p>
       ) : (
         <Suggestions key={requests} />
       )}

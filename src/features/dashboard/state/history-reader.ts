@@ -35,7 +35,10 @@ export class HistoryReader {
     return this.#shared(['load', query], async (all) => {
       const members = all.members.filter(({ name }) => member === '' || name === member);
       if (members.length === 0) throw new Refusal(DASHBOARD_ERRORS.noMemberAnswers({ name: member || 'the cluster' }));
-      const report = await clusterLoad(member === '' ? all : { callApi: all.callApi, members }, { ...periodOf(query), isOneMember: member !== '' });
+      const report = await clusterLoad(member === '' ? all : { callApi: all.callApi, members }, {
+        ...periodOf(query),
+        isOneMember: member !== '',
+      });
       return { ...report, queries: report.queries.slice(0, QUERIES_SHOWN) };
     });
   }

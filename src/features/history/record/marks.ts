@@ -17,7 +17,7 @@ const EVENTS_MS = 2 * MINUTE_MS;
 const SETTINGS = `
   select name, current_setting(name) as value, vartype <> 'string' or name = 'server_version' as is_shown from pg_settings
   where (source in ('configuration file', 'command line') or name = 'server_version')
-    and name !~ '^(primary_|recovery_|restore_command|synchronous_standby_names|synchronized_standby_slots)'`;
+    and name !~ '^(primary_|recovery_|restore_command|restart_after_crash|synchronous_standby_names|synchronized_standby_slots)'`;
 
 type Setting = Readonly<{ name: string; value: string; is_shown: boolean }>;
 

@@ -19,7 +19,7 @@ import { TextKeeper } from './texts.ts';
 const BUSY_EVERY_MS = 1_000;
 const IDLE_EVERY_MS = 5_000;
 /** Kornak's own checks stay below this. */
-const BUSY_TRANSACTIONS_PER_S = 20;
+const BUSY_TRANSACTIONS_PER_S = 50;
 const SQL_MS = 3_000;
 /** A stop of PostgreSQL fails a few readings before the agent notices it. */
 const FAILURES_TO_WARN = 10;

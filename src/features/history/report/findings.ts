@@ -40,8 +40,8 @@ export function findingsOf(
   return largest(causes) ?? busiest(queries[0]?.row, observed);
 }
 
-function isVictim({ change, wait }: PeriodQuery, explained: readonly string[]): boolean {
-  return change !== 'more_calls' && explained.includes(wait ?? '');
+function isVictim({ change, wait, calls_per_s_before: before }: PeriodQuery, explained: readonly string[]): boolean {
+  return (change !== 'more_calls' || before === null) && explained.includes(wait ?? '');
 }
 
 function largest(causes: readonly Weighed[]): readonly Finding[] | undefined {
@@ -114,7 +114,7 @@ function busiest(row: PeriodQuery | undefined, { ms, beforeMs }: Observed): read
   if (row === undefined || row.total_ms < BUSIEST_SESSIONS_MIN * ms) return [];
   const hint =
     beforeMs === 0
-      ? 'The period before has no history. Choose a shorter one to see what changed.'
+      ? 'The period before has too little history. Choose a shorter one to see what changed.'
       : 'Over the whole period, no query added much load.';
   return [
     { kind: 'busiest', summary: `The busiest query took ${share(row)}, on ${row.members[0]}.`, query: row.query, hint },

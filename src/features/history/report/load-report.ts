@@ -8,14 +8,15 @@ import { type NamedLoad, rankedQueries } from './queries.ts';
 
 const BLOCKERS_MAX = 10;
 const CHARTED_QUERIES = 5;
+/** With less history than this, the period before is no fair comparison. */
+const COMPARABLE_SHARE = 0.2;
 /** Each member notes the same change of a setting at its own time. */
 const SAME_MARK_MS = 30_000;
 
 export function loadReport(loads: readonly NamedLoad[], steps: Steps, nowMs: number, isOneMember = false): LoadReport {
-  const observed = {
-    ms: observedMs(loads.map((load) => load.points)),
-    beforeMs: observedMs(loads.map((load) => load.sampled_before)),
-  };
+  const ms = observedMs(loads.map((load) => load.points));
+  const beforeMs = observedMs(loads.map((load) => load.sampled_before));
+  const observed = { ms, beforeMs: beforeMs < COMPARABLE_SHARE * ms ? 0 : beforeMs };
   const queries = rankedQueries(loads, observed);
   const blockers = top(
     loads.flatMap(({ name, usage }) => usage.blockers.map((blocker) => ({ ...blocker, member: name }))),

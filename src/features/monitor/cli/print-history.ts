@@ -30,7 +30,9 @@ export function loadBlocks(report: LoadReport, style: Style): readonly Block[] {
     '',
     ...findings.flatMap(({ summary, query, hint }) => [summary, ...(query === null ? [] : [line(query)]), line(hint)]),
     ...(findings.length === 0 ? ['No query, lock or standby stands out.'] : []),
-    ...(spike ? [`The load had a spike. For its cause, use --since "${time(spike.from_ms)}" --until "${time(spike.to_ms)}"`] : []),
+    ...(spike
+      ? [`The load had a spike. For its cause, use --since "${time(spike.from_ms)}" --until "${time(spike.to_ms)}"`]
+      : []),
     '',
     ...figures(report),
     ...(marks.length > MARKS_SHOWN ? [`Events    ${marks.length - MARKS_SHOWN} earlier ones are left out`] : []),
@@ -49,6 +51,7 @@ export function periodQueryBlocks(report: LoadReport, style: Style): readonly Bl
 
 export function growthBlocks(growth: ClusterGrowth, style: Style): readonly Block[] {
   const { disks, tables, notes } = growth;
+  if (disks.length === 0) return ['Nothing is measured yet. That takes up to a minute after PostgreSQL has started.', ...notes];
   const tableSizes = table(`Tables that grew in ${durationText(growth.observed_ms)}`, tables, [
     ['Database', (row) => row.database],
     ['Table', (row) => row.table],
