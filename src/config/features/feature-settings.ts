@@ -26,6 +26,7 @@ function sectionOf(document: unknown, name: FeatureName): unknown {
 const RUNS_WITH: Partial<Record<FeatureName, readonly FeatureName[]>> = {
   checksums: ['alerts', 'backup'],
   history: ['alerts', 'probe', 'dashboard'],
+  tables: ['alerts', 'backup', 'checksums'],
 };
 
 export function isFeatureConfigured({ local, shared }: FeatureSources, name: FeatureName): boolean {

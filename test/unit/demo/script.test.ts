@@ -3,7 +3,7 @@ import { readOptions } from '../../../src/demo/options.ts';
 import { actionText, parseScript } from '../../../src/demo/script.ts';
 
 const everyWord =
-  'wait 5; kill-leader; kill-postgres; kill-agent; freeze-leader; switchover; back-up; drop-table; restore; wait 0.5; quit';
+  'wait 5; kill-leader; kill-postgres; kill-agent; freeze-leader; switchover; back-up; drop-table; drop-index; restore; wait 0.5; quit';
 
 test('every statement is parsed, in order', () => {
   const parsed = parseScript(everyWord);
