@@ -35,11 +35,6 @@ async function measureOn(primary: Member, tables: number, { journal, say }: Orde
     [],
     SQL_MS,
   );
-  await primary.sql(
-    'vacuum analyze pg_class, pg_depend, pg_attribute, pg_attrdef, pg_sequence, pg_index, pg_constraint, pg_type',
-    [],
-    SQL_MS,
-  );
   const { host, port, user, password } = primary.target;
   const login = { username: user, password: new Redacted(password) };
   const sql = sqlOn({ host, port, database: 'postgres', login }, 'bench');

@@ -39,27 +39,33 @@ const SEQUENCES = `
 /** A default such as `nextval('s') % 100` does not store the value. Without a relation, pg_get_expr takes no lock. */
 const IS_NEXTVAL = String.raw`pg_get_expr(adbin, 0) ~ '^\(*nextval\(''([^'']|'''')*''::regclass\)(\)::[\w."]+)*$'`;
 
+/** One lookup by a catalog's index. After a restore or a large migration, stale statistics would make a plain join quadratic. */
+function lookup(catalog: string, key: string): string {
+  return `lateral (select * from ${catalog} where ${key} offset 0) ${catalog}`;
+}
+
 /** The columns with the sequence as their default, and its owner if that has no default. */
 const FILLED_COLUMNS = `
-  select adrelid as relid, adnum as num from pg_depend join pg_attrdef d on d.oid = objid
-  where refclassid = 'pg_class'::regclass and refobjid = seqrelid and classid = 'pg_attrdef'::regclass
-    and case when adbin::text like '%{VAR %' then false else ${IS_NEXTVAL} end
+  select adrelid as relid, adnum as num
+  from ${lookup('pg_depend', `refclassid = 'pg_class'::regclass and refobjid = seqrelid`)}, ${lookup('pg_attrdef', 'oid = objid')}
+  where classid = 'pg_attrdef'::regclass and case when adbin::text like '%{VAR %' then false else ${IS_NEXTVAL} end
   union all
-  select attrelid, attnum from pg_depend join pg_attribute on (attrelid, attnum) = (refobjid, refobjsubid)
-  where classid = 'pg_class'::regclass and objid = seqrelid and refclassid = 'pg_class'::regclass and not atthasdef`;
+  select attrelid, attnum from ${lookup('pg_depend', `classid = 'pg_class'::regclass and objid = seqrelid`)},
+    ${lookup('pg_attribute', 'attrelid = refobjid and attnum = refobjsubid')}
+  where refclassid = 'pg_class'::regclass and not atthasdef`;
 
 /** Foreign keys are often forgotten when a key is widened. pg_constraint has no index on the referenced table. */
 const REFERRING_COLUMNS = `
-  select conrelid, conkey[array_position(confkey, filled.num)] from pg_depend, lateral (
-    select * from pg_constraint where oid = objid offset 0) k
-  where refclassid = 'pg_class'::regclass and refobjid = filled.relid and refobjsubid = filled.num
-    and classid = 'pg_constraint'::regclass and confrelid = filled.relid`;
+  select conrelid, conkey[array_position(confkey, filled.num)]
+  from ${lookup('pg_depend', `refclassid = 'pg_class'::regclass and refobjid = filled.relid and refobjsubid = filled.num`)},
+    ${lookup('pg_constraint', 'oid = objid')}
+  where classid = 'pg_constraint'::regclass and confrelid = filled.relid`;
 
 /** A domain has the output function of its base type. An inherited column is widened through its parent. */
 const NARROW_COLUMNS = `
   select distinct attrelid::regclass::text as table, quote_ident(attname) as name, type, percent
-  from (${FILLED_COLUMNS}) filled, lateral (select filled.relid, filled.num union all ${REFERRING_COLUMNS}) used
-  join pg_attribute on (attrelid, attnum) = (used.relid, used.num) join pg_type t on t.oid = atttypid
+  from (${FILLED_COLUMNS}) filled, lateral (select filled.relid, filled.num union all ${REFERRING_COLUMNS}) used,
+  ${lookup('pg_attribute', 'attrelid = used.relid and attnum = used.num')}, ${lookup('pg_type', 'oid = atttypid')}
   join (values ('int2out'::regproc, 'smallint', 32767), ('int4out', 'integer', 2147483647)) types (output, type, top)
     on output = typoutput,
   lateral (select least(100, trunc(100 * reached / top, 1)) as percent) share
