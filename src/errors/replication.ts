@@ -227,7 +227,7 @@ export const REPLICATION_ERRORS = {
   noSpace: defineError({
     code: 'KN8306',
     message: 'the disk is full: {detail}',
-    hint: 'free up disk space; "kornakctl divergence list" shows the saved data that can be discarded',
+    hint: 'free up disk space; "kornakctl doctor" shows what takes it, and "kornakctl divergence list" the saved data that can be discarded',
   }),
   slotBusy: defineError({
     code: 'KN8307',

@@ -18,7 +18,7 @@ export const DISK_SETTINGS = plainSection({
     env: 'DISK_RESERVE',
     default: 'off',
     description:
-      'The space that each file system keeps for "kornakctl release-reserve": off, a size, or auto for 192 MB plus 1%, up to 8 GB. It takes a fifth at most. Setup gives new clusters auto.',
+      'The space that each file system keeps for "kornakctl release-reserve": off, a size, or auto to size it from the file system and max_wal_size. It takes a fifth at most. Setup gives new clusters auto.',
   }),
   dropsWal: flag({
     key: 'drop_unarchived_wal',

@@ -46,6 +46,11 @@ function withLeader({ members }: ClusterView, leader: string): NoPrimary | undef
   if (data === undefined || (data.state === 'running' && ['primary', 'standby_leader'].includes(data.role)))
     return undefined;
   const state = data.state === 'running' ? 'it is not serving as a primary yet' : `its state is "${data.state}"`;
+  if (data.kornak?.unfit === 'full')
+    return {
+      reason: `${leader} holds the leader lock, but ${state}, and its disk is full`,
+      hint: 'enlarge the disk, or stop what fills it, run "kornakctl release-reserve", and free space; never delete files in pg_wal',
+    };
   return {
     reason: `${leader} holds the leader lock, but ${state}`,
     hint: `if this lasts, run "kornakctl events" and read the PostgreSQL log on ${leader}; stopping its agent releases the lock`,

@@ -8,6 +8,7 @@ import type { ReservePlace } from './reserve-places.ts';
 
 export interface ReserveSituation {
   readonly setting: ReserveSetting;
+  readonly maxWalBytes: number;
   readonly use: ReservePlace['use'];
   readonly volume: Pick<Volume, 'totalBytes' | 'freeBytes'>;
   readonly file: ReserveFile | undefined;
@@ -35,8 +36,10 @@ export function nextReserveBytes(situation: ReserveSituation): number | undefine
   return volume.freeBytes - (wanted - held) >= Math.max(wanted, volume.totalBytes / 10) ? wanted : undefined;
 }
 
-function wantedBytes({ setting, use, volume: { totalBytes } }: ReserveSituation): number {
-  const bytes = setting === 'auto' ? Math.min(START_BYTES + totalBytes / 100, AUTO_BYTES_MAX) : setting;
+function wantedBytes({ setting, maxWalBytes, use, volume: { totalBytes } }: ReserveSituation): number {
+  // A full primary goes on writing into recycled segments. A replica that has stopped needs room for that WAL.
+  const forWal = Math.min(maxWalBytes, totalBytes / 20);
+  const bytes = setting === 'auto' ? Math.max(Math.min(START_BYTES + totalBytes / 100, AUTO_BYTES_MAX), forWal) : setting;
   const most = { postgres: Infinity, etcd: START_BYTES, none: 0 }[use];
   return Math.floor(Math.min(bytes, most, totalBytes / 5) / MB) * MB;
 }

@@ -1,6 +1,7 @@
 // Keeps this member's reserves at their size, and releases them on request.
 import { rm } from 'node:fs/promises';
 import { sizeText } from '../../core/model/units.ts';
+import { integerFromText } from '../../core/settings/quantity.ts';
 import { DISK_ERRORS } from '../../errors/features/disk.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { allEnded } from '../../system/all-ended.ts';
@@ -12,7 +13,7 @@ import { errorText } from '../query.ts';
 import type { Release } from './api.ts';
 import { readReserve, releaseReserves, resizeReserve } from './reserve-file.ts';
 import { type ReservePlace, reservePlaces } from './reserve-places.ts';
-import { isClusterHealthy, nextReserveBytes } from './reserve-plan.ts';
+import { isClusterHealthy, nextReserveBytes, type ReserveSituation } from './reserve-plan.ts';
 
 const CHANGE_MS = 20_000;
 
@@ -39,9 +40,11 @@ export class Reserves {
     if (!this.#context.isConfigured()) return;
     this.#isTended = true;
     const isBusy = this.#context.operations.list().some(({ state }) => state === 'running');
-    const isSettled = isClusterHealthy(view) && !isBusy;
+    const cluster = {
+ isSettled: isClusterHealthy(view) && !isBusy,
+ maxWalBytes: (integerFromText(view.config.value?.parameters['max_wal_size'], 'MB') ?? 0) * 2 ** 20 };
     await this.#changes.run(
-      async () => allEnded((await reservePlaces(this.#member)).map((place) => this.#tendOne(place, isSettled))),
+      async () => allEnded((await reservePlaces(this.#member)).map((place) => this.#tendOne(place, cluster))),
       this.#deadline(),
     );
   }
@@ -57,11 +60,11 @@ export class Reserves {
     return release;
   }
 
-  async #tendOne({ path, use }: ReservePlace, isSettled: boolean): Promise<void> {
+  async #tendOne({ path, use }: ReservePlace, cluster: Pick<ReserveSituation, 'isSettled' | 'maxWalBytes'>): Promise<void> {
     const file = await readReserve(path);
     if (file === undefined && use === 'none') return;
     const [setting, volume] = [this.#context.settings().reserve, await volumeOf(path)];
-    const bytes = nextReserveBytes({ setting, use, volume, file, isSettled, nowMs: Date.now() });
+    const bytes = nextReserveBytes({ setting, use, volume, file, ...cluster, nowMs: Date.now() });
     if (bytes === undefined) return;
     const work = { runAs: this.#member.runAs, deadline: this.#deadline() };
     await (bytes === 0 ? rm(path) : resizeReserve(path, bytes, work)).catch((error: unknown) => {

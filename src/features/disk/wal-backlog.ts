@@ -1,4 +1,4 @@
-// Follows up on the archiver of a primary whose disk is nearly full.
+// Removes the WAL that a nearly full disk no longer needs, and reports what the archiver has dropped.
 import { join } from 'node:path';
 import { backupDirOf } from '../../config/features/backup-commands.ts';
 import { DISK_ERRORS } from '../../errors/features/disk.ts';
@@ -10,25 +10,31 @@ import { selectRow } from '../query.ts';
 /** pgbackrest.sh writes the name of the last dropped file into it, and has the same margin. */
 const DROPPED = 'archive-dropped';
 const MARGIN = { share: 1 / 10, minBytes: 2 ** 28, maxBytes: 2 ** 35 };
+/** A checkpoint that cannot write its own files stops the server. */
+const CHECKPOINT_BYTES = 2 ** 20;
 const SQL_MS = 10_000;
 const CHECKPOINT_MS = 3_600_000;
 
-/** The archived segments that neither a slot nor wal_keep_size keeps, if pg_wal has outgrown max_wal_size. */
+/** The archived or replayed segments that neither a slot nor wal_keep_size keeps, if pg_wal has outgrown max_wal_size. */
 const REMOVABLE = `
   with wal as materialized (select pg_size_bytes(current_setting('wal_segment_size')) as segment,
     least((select min(restart_lsn - '0/0') from pg_replication_slots),
-      pg_current_wal_lsn() - '0/0' - coalesce(pg_size_bytes(current_setting('wal_keep_size', true)), 0)) as kept_from)
+      case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end - '0/0'
+        - coalesce(pg_size_bytes(current_setting('wal_keep_size', true)), 0)) as kept_from)
   select coalesce(sum(segment), 0) as bytes
   from wal, pg_ls_dir('pg_wal/archive_status') name
   where case when name ~ '^[0-9A-F]{24}[.]done$' then kept_from >=
       ('x' || substr(name, 9, 8))::bit(32)::bigint * 4294967296::numeric + (('x' || substr(name, 17, 8))::bit(32)::bigint + 2) * segment end
     and segment * (select count(*) from pg_ls_dir('pg_wal')) > pg_size_bytes(current_setting('max_wal_size'))`;
 
-/** Runs a checkpoint if that frees much of the remaining space. Only a checkpoint removes WAL, and the next regular one may come too late. */
-export async function removeArchivedWal(member: LocalMember, signal: AbortSignal): Promise<void> {
-  const status = member.status();
-  if (status?.isPrimary !== true || status.state !== 'running') return;
+/**
+ * Runs a checkpoint if that frees much of the remaining space. Only a checkpoint removes WAL, and the next regular one may come too
+ * late. A replica's lags behind the primary's, so it would fill up first, and then need more than its reserve to catch up.
+ */
+export async function removeOldWal(member: LocalMember, signal: AbortSignal): Promise<void> {
+  if (member.status()?.state !== 'running') return;
   const { totalBytes, freeBytes } = await volumeOf(join(member.dataDir, 'pg_wal'));
+  if (freeBytes < CHECKPOINT_BYTES) return;
   if (freeBytes >= Math.min(Math.max(totalBytes * MARGIN.share, MARGIN.minBytes), MARGIN.maxBytes)) return;
   const { bytes } = await member.sql({ timeoutMs: SQL_MS, signal }, (query) =>
     selectRow<{ bytes: number }>(query, REMOVABLE),

@@ -81,7 +81,7 @@ export function sentence(text: string): string {
 
 /** A quoted command that takes the name of a cluster next, but has none. */
 const WITHOUT_CLUSTER =
-  /"kornakctl (?:backup [a-z]+|bootstrap|edit-config|events|explain|failover|list|recover|restore|resume)(?="| -)/g;
+  /"kornakctl (?:backup [a-z]+|bootstrap|edit-config|events|explain|failover|list|recover|release-reserve|restore|resume)(?="| -)/g;
 
 /** Hints leave out the cluster, so their commands would act on the default one. */
 export function withCluster(hint: string, cluster: string): string {

@@ -16,6 +16,7 @@ test.for<[string, Partial<ReserveSituation>, number | undefined]>([
   ['is created, even while a member is down', { isSettled: false }, 1216],
   ['is limited on a large disk', volume(4000, 2000), 8192],
   ['is limited on a small disk', { ...volume(5, 4), setting: 9 * GB }, 1024],
+  ['follows max_wal_size, up to 5%', { maxWalBytes: 8 * GB }, 5120],
   ['is small for etcd', { use: 'etcd' }, 192],
   ['does not fill a disk', volume(100, 11), undefined],
   ['stays on a full disk', { ...holding(1216), ...volume(100, 0) }, undefined],
@@ -26,7 +27,7 @@ test.for<[string, Partial<ReserveSituation>, number | undefined]>([
   ['returns', holding(0), 1216],
   ['is deleted when it is turned off', { ...holding(1216), setting: 0 }, 0],
 ])('a reserve %s', ([, given, megabytes]) => {
-  const usual = { setting: 'auto', use: 'postgres', file: undefined, isSettled: true, nowMs: 1e6 } as const;
+  const usual = { setting: 'auto', maxWalBytes: GB, use: 'postgres', file: undefined, isSettled: true, nowMs: 1e6 } as const;
   expect(nextReserveBytes({ ...usual, ...volume(100, 50), ...given })).toBe(megabytes && megabytes * MB);
 });
 

@@ -41,7 +41,7 @@ export async function findTargets(cluster: string, configFile: string | undefine
     names: members.map(({ name }) => name).toSorted(),
     isComplete: found.isComplete || installed.length > 0,
     async release(name, isDryRun) {
-      const call = { ...DISK_API.release, body: { dry_run: isDryRun }, budgetMs: RELEASE_MS };
+      const call = { ...DISK_API.release, body: isDryRun ? { dry_run: true } : {}, budgetMs: RELEASE_MS };
       try {
         return await callFeature(client, members.find((it) => it.name === name) ?? memberAt(name, ''), call);
       } catch (error) {
