@@ -364,12 +364,9 @@ export class LocalServer implements Postgres {
 
   #health(postmaster: PostmasterId | undefined): LocalHealth {
     const isGone = postmaster === undefined && this.#postmaster.left() === undefined;
-    return {
-      server: this.#probe?.health() ?? NO_SERVER_HEALTH,
-      storage: this.#disks.health(),
-      walRoomBytes: this.#disks.walRoom.bytes,
-      leftovers: isGone ? serverProcesses(this.#options.dataDir, undefined).length : 0,
-    };
+    const leftovers = isGone ? serverProcesses(this.#options.dataDir, undefined).length : 0;
+    const server = this.#probe?.health() ?? NO_SERVER_HEALTH;
+    return { server, storage: this.#disks.health(), walRoomBytes: this.#disks.walRoom.bytes, leftovers };
   }
 
   async #leaveSignal(): Promise<void> {

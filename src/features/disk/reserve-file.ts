@@ -1,6 +1,6 @@
 // A reserve is a file without meaningful content. An empty one has been released, at its time of modification. Recording that takes no space.
 import { randomFill } from 'node:crypto';
-import { constants } from 'node:fs';
+import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open, rm } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { allEnded } from '../../system/all-ended.ts';
@@ -23,7 +23,12 @@ const STEP_BYTES = 64 * CHUNK_BYTES;
 
 export async function readReserve(path: string): Promise<ReserveFile | undefined> {
   const stats = await lstat(path).catch(() => undefined);
-  return stats?.isFile() === true ? { bytes: stats.size, changedAtMs: stats.mtimeMs } : undefined;
+  return stats?.isFile() === true ? { bytes: heldBytes(stats), changedAtMs: stats.mtimeMs } : undefined;
+}
+
+/** A copy of the file, as after a move to another disk, may be sparse. */
+function heldBytes({ size, blocks }: Stats): number {
+  return blocks * 512 < size / 2 ? 0 : size;
 }
 
 /** Creates, shrinks or grows the file. It may take several calls to reach the size. */
@@ -33,7 +38,8 @@ export function resizeReserve(
   { runAs, deadline }: { readonly runAs: SystemAccount | undefined; readonly deadline: Deadline },
 ): Promise<void> {
   return changeFile(path, constants.O_CREAT, async (file, size) => {
-    if (size >= bytes) return file.truncate(bytes);
+    await file.truncate(Math.min(size, bytes));
+    if (size >= bytes) return;
     if (runAs !== undefined) await file.chown(runAs.uid, runAs.gid);
     // ZFS accepts fallocate, but reserves nothing.
     if (!(await volumeOf(path)).mayCompress) {
@@ -78,9 +84,9 @@ async function changeFile(
 ): Promise<void> {
   const file = await open(path, FLAGS | flags, 0o600);
   try {
-    const { size, nlink } = await file.stat();
-    if (nlink > 1) throw new Error(`${path} has another hard link`);
-    await change(file, size);
+    const stats = await file.stat();
+    if (stats.nlink > 1) throw new Error(`${path} has another hard link`);
+    await change(file, heldBytes(stats));
     // ext4 reuses blocks only after the journal has recorded that they are free.
     await file.sync();
   } finally {

@@ -26,20 +26,25 @@ const RELEASED_MS = 60_000;
 
 /** 0 deletes the file, and undefined leaves it alone. A disk that fills never shrinks it, because the writer would take the space. */
 export function nextReserveBytes(situation: ReserveSituation): number | undefined {
-  const { volume, file, isSettled, nowMs } = situation;
+  const { volume, file } = situation;
   const [wanted, held] = [wantedBytes(situation), file?.bytes ?? 0];
   if (wanted === 0) return file && 0;
   // The size of a pooled file system varies all the time.
   if (Math.abs(wanted - held) <= wanted / 20) return undefined;
   if (held > wanted) return situation.setting === 'auto' && volume.freeBytes < held ? undefined : wanted;
-  if (file?.bytes === 0 && (!isSettled || Math.abs(nowMs - file.changedAtMs) < RELEASED_MS)) return undefined;
+  if (staysReleased(situation)) return undefined;
   return volume.freeBytes - (wanted - held) >= Math.max(wanted, volume.totalBytes / 10) ? wanted : undefined;
+}
+
+function staysReleased({ file, isSettled, nowMs }: ReserveSituation): boolean {
+  return file?.bytes === 0 && (!isSettled || Math.abs(nowMs - file.changedAtMs) < RELEASED_MS);
 }
 
 function wantedBytes({ setting, maxWalBytes, use, volume: { totalBytes } }: ReserveSituation): number {
   // A full primary goes on writing into recycled segments. A replica that has stopped needs room for that WAL.
   const forWal = Math.min(maxWalBytes, totalBytes / 20);
-  const bytes = setting === 'auto' ? Math.max(Math.min(START_BYTES + totalBytes / 100, AUTO_BYTES_MAX), forWal) : setting;
+  const bytes =
+    setting === 'auto' ? Math.max(Math.min(START_BYTES + totalBytes / 100, AUTO_BYTES_MAX), forWal) : setting;
   const most = { postgres: Infinity, etcd: START_BYTES, none: 0 }[use];
   return Math.floor(Math.min(bytes, most, totalBytes / 5) / MB) * MB;
 }

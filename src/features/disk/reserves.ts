@@ -41,8 +41,9 @@ export class Reserves {
     this.#isTended = true;
     const isBusy = this.#context.operations.list().some(({ state }) => state === 'running');
     const cluster = {
- isSettled: isClusterHealthy(view) && !isBusy,
- maxWalBytes: (integerFromText(view.config.value?.parameters['max_wal_size'], 'MB') ?? 0) * 2 ** 20 };
+      isSettled: isClusterHealthy(view) && !isBusy,
+      maxWalBytes: (integerFromText(view.config.value?.parameters['max_wal_size'], 'MB') ?? 0) * 2 ** 20,
+    };
     await this.#changes.run(
       async () => allEnded((await reservePlaces(this.#member)).map((place) => this.#tendOne(place, cluster))),
       this.#deadline(),
@@ -60,7 +61,10 @@ export class Reserves {
     return release;
   }
 
-  async #tendOne({ path, use }: ReservePlace, cluster: Pick<ReserveSituation, 'isSettled' | 'maxWalBytes'>): Promise<void> {
+  async #tendOne(
+    { path, use }: ReservePlace,
+    cluster: Pick<ReserveSituation, 'isSettled' | 'maxWalBytes'>,
+  ): Promise<void> {
     const file = await readReserve(path);
     if (file === undefined && use === 'none') return;
     const [setting, volume] = [this.#context.settings().reserve, await volumeOf(path)];

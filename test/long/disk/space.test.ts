@@ -38,6 +38,8 @@ describe.skipIf(loopDisksRefused())('on a small disk', () => {
     expect(paths).toEqual([`${disk}/data.disk-reserve`, `${other}/space.disk-reserve`]);
 
     const work = { runAs: member.runAs, deadline: deadlineIn(realClock, 60_000) };
+    // A sparse copy has the size, but reserves nothing.
+    await runChecked(['truncate', '--size=8M', `${other}/space.disk-reserve`]);
     for (const { path } of places) await resizeReserve(path, 8 * MB, work);
     await server.run('pg_basebackup', '-D', `${server.dir}/base`, '-Ft', '-N', '-Xf', '--checkpoint=fast');
     expect(await runChecked(['tar', '-tf', `${server.dir}/base/base.tar`])).not.toContain('reserve');

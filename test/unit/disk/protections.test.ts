@@ -27,7 +27,14 @@ test.for<[string, Partial<ReserveSituation>, number | undefined]>([
   ['returns', holding(0), 1216],
   ['is deleted when it is turned off', { ...holding(1216), setting: 0 }, 0],
 ])('a reserve %s', ([, given, megabytes]) => {
-  const usual = { setting: 'auto', maxWalBytes: GB, use: 'postgres', file: undefined, isSettled: true, nowMs: 1e6 } as const;
+  const usual = {
+    setting: 'auto',
+    maxWalBytes: GB,
+    use: 'postgres',
+    file: undefined,
+    isSettled: true,
+    nowMs: 1e6,
+  } as const;
   expect(nextReserveBytes({ ...usual, ...volume(100, 50), ...given })).toBe(megabytes && megabytes * MB);
 });
 

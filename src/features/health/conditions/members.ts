@@ -176,7 +176,11 @@ function serverSymptom(name: string, problem: string, snapshot: Snapshot): Sympt
   return {
     id: 'postgres-down',
     topic: `server ${name}`,
-    causes: [`wal_at_risk/${name}`, `volume_missing/${name}`, ...(faultOf(name, snapshot) === 'full' ? [`disk_full/${name}`] : [])],
+    causes: [
+      `wal_at_risk/${name}`,
+      `volume_missing/${name}`,
+      ...(faultOf(name, snapshot) === 'full' ? [`disk_full/${name}`] : []),
+    ],
     summary: `PostgreSQL on ${name} ${problem}`,
     evidence: [explanation?.repair?.why ?? explanation?.why, facts?.postgres_error].filter(
       (it) => typeof it === 'string',
