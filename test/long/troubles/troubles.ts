@@ -28,7 +28,11 @@ export const FROZEN: Trouble = {
   end: ({ spare }) => spare.host.group.thaw(),
 };
 
-/** It keeps answering the primary, but would need seven minutes to receive the WAL. */
+const writeWal = (node: Node, mb: number) =>
+  sql(node, `SELECT pg_logical_emit_message(true, 'lab', repeat('x', 1000000)) FROM generate_series(1, ${mb})`);
+let moreWal: NodeJS.Timeout | undefined;
+
+/** It keeps answering the primary, but falls further behind. Operations would rightly wait for a replica that catches up. */
 export const BEHIND: Trouble = {
   name: 'the spare is far behind',
   victim: 'spare',
@@ -36,9 +40,14 @@ export const BEHIND: Trouble = {
   async begin({ primary, spare }) {
     const rule = 'ip saddr != 127.0.0.1 tcp sport 5432 meta length > 1000 limit rate over 200 kbytes/second drop';
     await spare.run('nft -f -', `table ip slow { chain input { type filter hook input priority 0; ${rule}; }; }`);
-    await sql(primary, "SELECT pg_logical_emit_message(true, 'lab', repeat('x', 1000000)) FROM generate_series(1, 84)");
+    await writeWal(primary, 84);
+    // After a switchover, the former primary refuses this.
+    moreWal = setInterval(() => void writeWal(primary, 1).catch(() => clearInterval(moreWal)), 1_000).unref();
   },
-  end: ({ spare }) => spare.run('nft delete table ip slow'),
+  end({ spare }) {
+    clearInterval(moreWal);
+    return spare.run('nft delete table ip slow');
+  },
 };
 
 async function untilDamage({ standby, spare }: Roles, isWanted: boolean): Promise<void> {
