@@ -14,8 +14,8 @@ interface Lag {
   readonly bytes: number;
 }
 
-/** One WAL segment of the default size. */
-const NEAR_BYTES = 16 * 2 ** 20;
+/** A standby that lacks more WAL than this is not ready to become synchronous. */
+export const NEAR_BYTES = 16 * 2 ** 20;
 const WAIT_MS = 30_000;
 const PACE_MS = 1_000;
 const ASK = { budgetMs: 2_000 };

@@ -1,5 +1,6 @@
 // What an update reads from the hosts. It keeps no progress file: the packages and the running processes show what is left to do.
 import { readFile } from 'node:fs/promises';
+import { NEAR_BYTES } from '../../client/operations/await-spare.ts';
 import { readFacts } from '../../client/planned-work/facts.ts';
 import { readDiagnosis } from '../../client/planned-work/findings.ts';
 import { tryRead } from '../../client/read-cluster.ts';
@@ -55,7 +56,8 @@ const CONTROL = { sizeAt: 120, sizeEnd: 130, start: 132 };
 
 /** A replica is behind if commits would wait long for it. Its replay does not matter until a switchover, which waits for that. */
 const PRIMARY_SQL = `SELECT json_build_object('standbyNames', current_setting('synchronous_standby_names'),
-  'behind', ARRAY(SELECT application_name FROM pg_stat_replication WHERE pg_current_wal_flush_lsn() - flush_lsn > 256 * 2 ^ 20))`;
+  'behind', ARRAY(SELECT application_name FROM pg_stat_replication
+    WHERE pg_current_wal_flush_lsn() - flush_lsn > ${NEAR_BYTES} AND (flush_lag < '1 s') IS NOT TRUE))`;
 
 type Replication = Omit<Health, 'etcd' | 'routed'>;
 

@@ -23,7 +23,7 @@ const REQUEST_MS = 10_000;
 /** Reads the facts for the verdict. The call also loads setup's host program, before an update of Kornak can replace that file. */
 export async function readNodeHealth(context: NodeContext, asksDoctor = true): Promise<Health> {
   const request = { ...serversOf(context), asksDoctor };
-  const [answer, etcd] = await Promise.all([tryCall(context, READ_REPLICATION, request), etcdMembers()]);
+  const [answer, etcd] = await Promise.all([tryCall(context, READ_REPLICATION, request), etcdMembers(context.spec)]);
   const cluster = valueOf(answer) ?? UNREAD;
   const routed = await Promise.all(
     hostsWith('proxy', context.spec.hosts).map(async (host) =>
@@ -34,14 +34,15 @@ export async function readNodeHealth(context: NodeContext, asksDoctor = true): P
   return withinSpec(context.spec, { ...cluster, updating: undefined, etcd, routed: routed.flat() });
 }
 
-async function etcdMembers(): Promise<Health['etcd']> {
+async function etcdMembers({ hosts }: ClusterSpec): Promise<Health['etcd']> {
   const { etcd, cluster } = await nodeClient();
   if (etcd === undefined) return undefined;
   const probe = new EtcdProbe({ ...etcd, key: keysFor(etcd.namespace, cluster).config });
   const { has_quorum: hasQuorum, endpoints } = await probe.health(REQUEST_MS).finally(() => probe.close());
   const members = endpoints.map(({ url, member_id: id, state }) => {
     const address = new URL(url).hostname.replaceAll(/[[\]]/g, '');
-    return { id: id ?? '', name: url, address, isLearner: false, hasStarted: true, isHealthy: state === 'healthy' };
+    const name = hosts.find((host) => host.address === address)?.name ?? url;
+    return { id: id ?? '', name, address, isLearner: false, hasStarted: true, isHealthy: state === 'healthy' };
   });
   return hasQuorum ? members : undefined;
 }

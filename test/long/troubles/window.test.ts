@@ -79,7 +79,7 @@ const TURN: Operation = {
           if (!namesCause(message)) throw new Error(message);
           return { message };
         };
-        return (await until('the turn is over, or the window says why it waits', look, ROUND_MS / 2)).message;
+        return (await until('the turn is over, or the window says why it waits', look, ROUND_MS)).message;
       },
       midway: () => untilShell(standby, `grep -q ' upgrade ${PACKAGE}' /var/log/dpkg.log`),
       async recover() {
