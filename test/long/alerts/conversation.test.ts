@@ -28,10 +28,7 @@ test.skipIf(installedMissing() !== undefined)(
     const receiver = spawn('env', [...cluster.app.enter, process.execPath, '-e', RECEIVER]);
     onTestFinished(() => void receiver.kill());
     const posted: Posted[] = [];
-    createInterface(receiver.stdout).on('line', (line) => {
-      console.log(line);
-      posted.push(JSON.parse(line) as Posted);
-    });
+    createInterface(receiver.stdout).on('line', (line) => posted.push(JSON.parse(line) as Posted));
     const at = (path: string) => posted.filter((each) => each.path === path);
 
     const primary = await cluster.primary();
