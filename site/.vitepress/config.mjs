@@ -2,6 +2,7 @@
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { githubAnchor, repositoryMarkdown } from './markdown.mjs';
+import { miniSearch } from './search.mjs';
 import { sidebarOf } from './sidebar.mjs';
 
 const at = (path) => resolve(import.meta.dirname, '../..', path);
@@ -11,17 +12,6 @@ const { version, description } = JSON.parse(readFileSync(at('package.json'), 'ut
 const PAGES = at('site/build/pages');
 rmSync(PAGES, { recursive: true, force: true });
 cpSync(at('docs'), PAGES, { recursive: true });
-
-const searchOptions = {
-  // A typo may be in a word, but a similar error code is a different error.
-  fuzzy: (term) => (term.length > 5 && !/\d/.test(term) ? 0.2 : false),
-  prefix: (term, index, terms) => term.length > 2 && index === terms.length - 1,
-  // Answers come before the references and the design records.
-  boostDocument(id) {
-    if (/\/(incidents\/messages|backup\/undo-a-mistake)/.test(id)) return 2;
-    return /\/(adr|develop|explain|reference)\/|guide\.ru/.test(id) ? 0.4 : 1;
-  },
-};
 
 export default {
   title: `Kornak ${version}`,
@@ -45,6 +35,6 @@ export default {
       { text: 'Commands', link: '/reference/kornakctl' },
     ],
     sidebar: sidebarOf(at('docs')),
-    search: { provider: 'local', options: { miniSearch: { searchOptions } } },
+    search: { provider: 'local', options: { miniSearch } },
   },
 };

@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { preview, type PreviewServer } from 'vite';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { chromiumMissing, launchBrowser, newProfile, PHONE } from '../../support/browser.ts';
 
@@ -28,6 +29,13 @@ const SEARCHES = [
   ['uninstall', 'uninstall.html'],
   ['KN2055', 'errors.html#kn2055'],
 ];
+
+/** The pages that answer each question. */
+type Questions = Readonly<Record<string, readonly string[]>>;
+const QUESTIONS = parse(readFileSync(join(PACKAGE_ROOT, 'test/fixtures/manual-questions.yml'), 'utf8')) as Record<
+  'tuning' | 'held_out',
+  Questions
+>;
 
 describe.skipIf(chromiumMissing !== undefined)("the manual's site", { timeout: 120_000 }, () => {
   const problems: string[] = [];
@@ -72,15 +80,50 @@ describe.skipIf(chromiumMissing !== undefined)("the manual's site", { timeout: 1
     expect(unlisted.toSorted()).toEqual(['/404.html', '/index.html']);
   });
 
-  it('puts the answer first when a message is pasted into the search', async () => {
+  async function openSearch(): Promise<void> {
     await page.goto(home, { waitUntil: 'networkidle' });
     await page.getByRole('button', { name: 'Search' }).click();
-    for (const [text = '', answer] of SEARCHES) {
-      await page.locator('#localsearch-input').clear();
-      await page.locator('a.result').first().waitFor({ state: 'detached' });
-      await page.locator('#localsearch-input').fill(text);
-      expect.soft(await page.locator('a.result').first().getAttribute('href'), text).toContain(answer);
+  }
+
+  /** Returns the links of the first three results. */
+  async function search(text: string): Promise<readonly (string | null)[]> {
+    const results = page.locator('a.result');
+    await page.locator('#localsearch-input').clear();
+    await results.first().waitFor({ state: 'detached' });
+    await page.locator('#localsearch-input').fill(text);
+    await results.first().waitFor();
+    return Promise.all((await results.all()).slice(0, 3).map((result) => result.getAttribute('href')));
+  }
+
+  async function unanswered(questions: Questions): Promise<readonly string[]> {
+    const missed = [];
+    for (const [question, pages] of Object.entries(questions)) {
+      const links = await search(question);
+      if (!pages.some((name) => links.some((link) => link?.startsWith(`/${name}.html`)))) missed.push(question);
     }
+    return missed;
+  }
+
+  it('puts the answer first when a message is pasted into the search', async () => {
+    await openSearch();
+    for (const [text = '', answer] of SEARCHES) expect.soft((await search(text))[0], text).toContain(answer);
+  });
+
+  it('has the right page among the first three results for 27 of 30 questions', async () => {
+    await openSearch();
+    const [missed, heldOut] = [await unanswered(QUESTIONS.tuning), await unanswered(QUESTIONS.held_out)];
+    process.stdout.write(`The search missed ${missed.length} tuning and ${heldOut.length} held-out questions.\n`);
+    expect(Object.keys(QUESTIONS.tuning).length - missed.length, missed.join('; ')).toBeGreaterThanOrEqual(27);
+  });
+
+  it.each([
+    ['no_primary', 'runbook'],
+    ['thresholds', 'alerts'],
+  ])('opens the link alerts.html#%s on the page %s', async (anchor, name) => {
+    await page.goto('about:blank');
+    await page.goto(`${home}operate/alerts.html#${anchor}`, { waitUntil: 'commit' });
+    await page.waitForURL(`**/${name}.html#${anchor}`, { waitUntil: 'networkidle' });
+    expect(await page.locator(`h3#${anchor}`).count()).toBe(1);
   });
 
   it.each(['index', 'backup/undo-a-mistake', 'incidents/messages', 'reference/config'])(
