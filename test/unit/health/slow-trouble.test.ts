@@ -61,7 +61,7 @@ test('slow trouble stops no planned work', () => {
     expect(stops({ condition, severity, member: null, summary: '' }, 'drill'), condition).toBe(false);
 });
 
-test('scans of a database that fails slowly take under 0.3% of a day, and report the failure', async () => {
+test.each(['routine', 'fresh'] as const)('%s scans that fail slowly take little of a day', async (pace) => {
   let [nowMs, busyMs] = [0, 0];
   const sql: LocalMember['sql'] = ({ database }, work) => {
     if (database === undefined) return work(() => Promise.resolve([{ datname: 'shop' }]));
@@ -70,7 +70,7 @@ test('scans of a database that fails slowly take under 0.3% of a day, and report
     return Promise.reject(new Error('refused'));
   };
   const scan = new SchemaScan({ sql }, () => nowMs);
-  for (; nowMs < 86_400_000; nowMs += 30_000) await scan.refresh('routine');
+  for (; nowMs < 86_400_000; nowMs += 30_000) await scan.refresh(pace);
   expect(busyMs / nowMs).toBeLessThan(0.003);
   expect(scan.facts).toMatchObject({ unchecked: [], errors: [expect.stringContaining('refused')] });
 });

@@ -44,8 +44,13 @@ const DATABASE_MS = 60_000;
 /** A database with a finding or a failure is read by every scan, so that its repair shows soon. */
 const HEALTHY_EVERY_MS = 300_000;
 const PAUSE_MS_MAX = 3_600_000;
-/** For each kind of caller: the pause as a multiple of the last scan's time, and how long the caller waits for a scan. */
-const PACES = { routine: { pause: 400, waitMs: 250 }, fresh: { pause: 2, waitMs: 1_500 } };
+/** A scan is followed by a pause of this many times its duration. */
+const PAUSE_FACTOR = 400;
+/**
+ * How much of its pauses a kind of caller may postpone, and how long it waits for a scan. An operator who runs doctor a few times gets
+ * new readings, but an open dashboard cannot keep the scan running.
+ */
+const PACES = { routine: { creditMs: 0, waitMs: 250 }, fresh: { creditMs: PAUSE_MS_MAX, waitMs: 1_500 } };
 
 export type Pace = keyof typeof PACES;
 
@@ -74,7 +79,7 @@ export class SchemaScan {
   readonly #nowMs: () => number;
   #readings: Map<string, Reading> | undefined;
   #running: Promise<void> | undefined;
-  #last = { endMs: -Infinity, tookMs: 0 };
+  readonly #restedMs: Record<Pace, number> = { routine: -Infinity, fresh: -Infinity };
 
   constructor(member: Pick<LocalMember, 'sql'>, nowMs = (): number => performance.now()) {
     this.#member = member;
@@ -100,8 +105,7 @@ export class SchemaScan {
 
   /** Starts a scan if one is due, and waits briefly for it. Never rejects. */
   async refresh(pace: Pace, waitMs = PACES[pace].waitMs): Promise<void> {
-    const { pause } = PACES[pace];
-    const isRested = this.#nowMs() - this.#last.endMs >= Math.min(pause * this.#last.tookMs, PAUSE_MS_MAX);
+    const isRested = this.#nowMs() + PACES[pace].creditMs >= this.#restedMs[pace];
     const readings = [...(this.#readings?.values() ?? [])];
     if (isRested && (readings.length === 0 || readings.some((each) => this.#isDue(each, pace))))
       this.#running ??= this.#scan(pace).finally(() => (this.#running = undefined));
@@ -122,7 +126,10 @@ export class SchemaScan {
     this.#readings = readings;
     for (const [database, earlier] of readings)
       if (this.#isDue(earlier, pace)) readings.set(database, await this.#read(database, earlier));
-    this.#last = { endMs: this.#nowMs(), tookMs: this.#nowMs() - startMs };
+    const endMs = this.#nowMs();
+    const pauseMs = Math.min(PAUSE_FACTOR * (endMs - startMs), PAUSE_MS_MAX);
+    this.#restedMs.routine = endMs + pauseMs;
+    this.#restedMs.fresh = Math.max(this.#restedMs.fresh, endMs) + pauseMs;
   }
 
   async #read(database: string, earlier: Reading): Promise<Reading> {
