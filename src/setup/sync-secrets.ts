@@ -56,10 +56,13 @@ export async function withSharingNotes(file: string, terminal: Terminal, run: ()
   }
   const { lastRecipients } = await readCopies(dir, spec);
   const before = await readIfPresent(path);
-  const code = await run().finally(async () => {
-    if ((await readIfPresent(path)) === before) return;
-    for (const line of [...recipientLines(lastRecipients, spec.recipients), commitLine(dir)]) terminal.talk(line);
-  });
+  let code: number;
+  try {
+    code = await run();
+  } finally {
+    if ((await readIfPresent(path)) !== before)
+      for (const line of [...recipientLines(lastRecipients, spec.recipients), commitLine(dir)]) terminal.talk(line);
+  }
   const { local, shared, current } = await readCopies(dir, spec);
   if ([local, shared].some((copy) => copy.size > 0 && !isUpToDate(copy, current)))
     terminal.talk(

@@ -97,7 +97,11 @@ function withRecovery(answers: readonly Answer[]): readonly Answer[] {
 
 function answerOf(host: Host, cluster: string, result: ShellResult): Answer {
   if (result.kind !== 'exited' || result.code !== 0) return { host, defect: failureOf(result) };
-  const [manifest = '', recovery = '', versionLine = '', etcd, agent, window = ''] = result.stdout.split('\0');
+  return decodeSurvey(host, cluster, result.stdout);
+}
+
+function decodeSurvey(host: Host, cluster: string, output: string): Answer {
+  const [manifest = '', recovery = '', versionLine = '', etcd, agent, window = ''] = output.split('\0');
   const installed = recordFromJson(manifest);
   if (installed?.['cluster'] !== cluster || installed['host'] !== host.name)
     return { host, defect: `setup has not installed it as ${host.name} of ${cluster}` };
