@@ -28,6 +28,7 @@ import { RESTORE_ERRORS } from './features/restore.ts';
 import { ROUTING_ERRORS } from './features/routing.ts';
 import { SECRETS_ERRORS } from './features/secrets.ts';
 import { SETUP_ERRORS } from './features/setup.ts';
+import { TEAM_ERRORS } from './features/team.ts';
 import { UPGRADE_ERRORS } from './features/upgrade.ts';
 import { WINDOW_ERRORS } from './features/window.ts';
 import { HA_ERRORS } from './ha.ts';
@@ -53,6 +54,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Recovering from the loss of etcd', prefix: 'KN26', errors: RECOVER_ERRORS },
   { title: 'Lost secrets, and rebuilding from backups', prefix: 'KN27', errors: REBUILD_ERRORS },
   { title: 'Replacing secrets', prefix: 'KN275', errors: SECRETS_ERRORS },
+  { title: 'Sharing secrets in a team', prefix: 'KN276', errors: TEAM_ERRORS },
   { title: 'The fire drill', prefix: 'KN28', errors: DRILL_ERRORS },
   { title: 'Updating whole machines', prefix: 'KN295', errors: WINDOW_ERRORS },
   { title: 'Configuration', prefix: 'KN3', errors: CONFIG_ERRORS },

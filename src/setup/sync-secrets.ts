@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { PlanFlags } from '../ctl/plan-options.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
-import { SECRETS_ERRORS } from '../errors/features/secrets.ts';
+import { TEAM_ERRORS } from '../errors/features/team.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { Refusal } from '../system/refusal.ts';
 import { shellCommand } from '../system/shell-quote.ts';
@@ -23,10 +23,10 @@ export interface SyncFlags extends PlanFlags {
 /** Brings the directory and the encrypted file up to date with each other. It contacts no host. */
 export async function syncSecrets(file: string, flags: SyncFlags, terminal: Terminal): Promise<number> {
   const spec = await readClusterFile(file);
-  if (spec.recipients.length === 0) throw new Refusal(SECRETS_ERRORS.noRecipients({ file }));
+  if (spec.recipients.length === 0) throw new Refusal(TEAM_ERRORS.noRecipients({ file }));
   const dir = secretsDirOf(file, spec.name);
   const { local, shared, current, lastRecipients } = await readCopies(dir, spec);
-  if (namesIn(current).length === 0) throw new Refusal(SECRETS_ERRORS.nothingToShare({ dir }));
+  if (namesIn(current).length === 0) throw new Refusal(TEAM_ERRORS.nothingToShare({ dir }));
   const { remove = [] } = flags;
   const kept = keptCopies(current, remove, dir);
   const next = revised(current, remove);

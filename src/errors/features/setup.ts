@@ -224,6 +224,11 @@ export const SETUP_ERRORS = {
     message: '{host} cannot connect to any member of the existing etcd: {endpoints}',
     hint: 'check etcd.existing.hosts, that etcd is running, and the firewalls between them',
   }),
+  olderKornakctl: defineError({
+    code: 'KN0896',
+    message: 'this kornakctl has version {own}, but {host} has Kornak {version}',
+    hint: 'update kornakctl to {version}; in an emergency, add --allow-older-kornakctl, which can remove newer settings, and gives new hosts the older package',
+  }),
   programTooOld: defineError({
     code: 'KN0870',
     message: '{host} needs {name} {oldest} or later{purpose}, but has only {found}',

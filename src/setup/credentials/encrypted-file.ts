@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Encrypter } from 'age-encryption';
 import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { SECRETS_ERRORS } from '../../errors/features/secrets.ts';
+import { TEAM_ERRORS } from '../../errors/features/team.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readIfPresent, replaceFile } from '../../system/write-file.ts';
 import { accessing } from '../cluster-file/accessing.ts';
@@ -31,16 +31,16 @@ export async function readEncrypted(path: string, team: Team): Promise<Secrets> 
   const own = await ownKeys(path);
   const listed = own.find(({ key }) => team.recipients.some((recipient) => recipient.key === key));
   if (listed === undefined)
-    throw new Refusal(SECRETS_ERRORS.notARecipient({ keys: own.map(({ key }) => key).join(', ') }));
+    throw new Refusal(TEAM_ERRORS.notARecipient({ keys: own.map(({ key }) => key).join(', ') }));
   const text = await accessing(path, () => readIfPresent(path));
   if (text === undefined) return new Map();
-  const unusable = (reason: string): Refusal => new Refusal(SECRETS_ERRORS.unusableFile({ path, reason }));
+  const unusable = (reason: string): Refusal => new Refusal(TEAM_ERRORS.unusableFile({ path, reason }));
   if (/^<{7}/m.test(text)) throw unusable('it has a merge conflict');
   const plain = await decrypt(text, own).catch(() => {
     // The library's message may quote the file, which could be a decrypted copy.
     throw unusable("it is damaged, or not in age's ASCII format");
   });
-  if (plain === undefined) throw new Refusal(SECRETS_ERRORS.notEncryptedFor({ path, key: listed.key }));
+  if (plain === undefined) throw new Refusal(TEAM_ERRORS.notEncryptedFor({ path, key: listed.key }));
   const { data } = DOCUMENT.safeParse(recordFromJson(plain));
   if (data === undefined || !Object.keys(data.files).every(isShared))
     throw unusable('its contents are invalid, or from a newer kornakctl');
@@ -62,7 +62,7 @@ async function encrypterFor({ recipients }: Team): Promise<Encrypter> {
     try {
       encrypter.addRecipient(key);
     } catch {
-      throw new Refusal(SECRETS_ERRORS.invalidRecipient({ name }));
+      throw new Refusal(TEAM_ERRORS.invalidRecipient({ name }));
     }
   }
   return encrypter;
@@ -86,7 +86,7 @@ async function decrypt(text: string, own: readonly OwnKey[]): Promise<string | u
 async function ownKeys(path: string): Promise<readonly OwnKey[]> {
   const { identityToRecipient } = await import('age-encryption');
   const { KORNAK_AGE_KEY: given = '', KORNAK_AGE_KEY_FILE: named = '' } = process.env;
-  const noKey = (reason: string): Refusal => new Refusal(SECRETS_ERRORS.noKey({ path, reason }));
+  const noKey = (reason: string): Refusal => new Refusal(TEAM_ERRORS.noKey({ path, reason }));
   if (named.includes('AGE-SECRET-KEY-')) throw noKey('KORNAK_AGE_KEY_FILE holds a key instead of a path');
   const file = named || join(homedir(), '.config/kornak/age-key.txt');
   const text = given || (await accessing(file, () => readIfPresent(file)));

@@ -2,7 +2,7 @@
 // Each change of a file adds a revision id. A copy is at least as new as another if it has all of the other's ids.
 import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { SECRETS_ERRORS } from '../../errors/features/secrets.ts';
+import { TEAM_ERRORS } from '../../errors/features/team.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type LeavingHost, ownFile } from '../observe/facts.ts';
@@ -72,7 +72,7 @@ export function mergeSecrets(local: Secrets, shared: Secrets, dir: string): Secr
     if (newer === undefined) conflicts.push(name);
     else newest.set(name, newer);
   }
-  if (conflicts.length > 0) throw new Refusal(SECRETS_ERRORS.conflict({ dir, names: conflicts.join(', ') }));
+  if (conflicts.length > 0) throw new Refusal(TEAM_ERRORS.conflict({ dir, names: conflicts.join(', ') }));
   const contents = new Map([...local, ...[...newest].map(([name, { content }]) => [name, content] as const)]);
   const copies = [...local]
     .filter(([name, content]) => contents.get(name) !== content && !RECORDS.has(name))

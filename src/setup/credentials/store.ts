@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { SECRETS_ERRORS } from '../../errors/features/secrets.ts';
+import { TEAM_ERRORS } from '../../errors/features/team.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Recipient } from '../cluster-file/secrets-section.ts';
 import type { Secrets } from '../render/secrets.ts';
@@ -53,7 +53,7 @@ export async function storeSecrets(
   const { local, shared, current } = await readCopies(dir, team);
   // A plan saves all that it has loaded, which would undo a "git pull" during its prompt.
   if (changes.has(REVISIONS_FILE) && !hasAllRevisions(changes, current))
-    throw new Refusal(SECRETS_ERRORS.changedMeanwhile({ dir }));
+    throw new Refusal(TEAM_ERRORS.changedMeanwhile({ dir }));
   const next = revised(new Map([...changes, ...current, ...changes]), removed);
   await updateDirectory(dir, local, current);
   await updateDirectory(dir, current, next);

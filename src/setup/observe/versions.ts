@@ -1,7 +1,6 @@
 // The versions of the programs that setup installs, and the oldest ones that work.
 import { ownVersion } from '../../client/own-version.ts';
 import { versionFacts } from '../../core/model/major-versions.ts';
-import { SECRETS_ERRORS } from '../../errors/features/secrets.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
@@ -69,7 +68,7 @@ export interface VersionFlags {
 export function checkOwnVersion(hosts: readonly LeavingHost[], { allowOlderKornakctl, dryRun }: VersionFlags): void {
   const newer = newerKornak(hosts);
   if (newer !== undefined && allowOlderKornakctl !== true && dryRun !== true)
-    throw new Refusal(SECRETS_ERRORS.olderKornakctl({ ...newer, own: ownVersion() }));
+    throw new Refusal(SETUP_ERRORS.olderKornakctl({ ...newer, own: ownVersion() }));
 }
 
 /** A program that the cluster already uses is no reason to refuse a change, which may be a repair. */

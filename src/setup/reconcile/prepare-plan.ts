@@ -1,6 +1,6 @@
 // The part that `plan` and `apply` share: observe, check and plan.
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
-import { SECRETS_ERRORS } from '../../errors/features/secrets.ts';
+import { TEAM_ERRORS } from '../../errors/features/team.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { formatProblem, type Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -101,7 +101,7 @@ async function survey(options: PlanOptions, given: Observer, stored: Secrets, te
   checkOwnVersion([...hosts, ...leaving], options);
   const newer = spec.recipients.length === 0 ? [] : newerOnHosts(stored, [...hosts, ...leaving]);
   if (newer.length > 0 && options.allowOlderSecrets !== true)
-    throw new Refusal(SECRETS_ERRORS.olderSecrets({ dir: secretsDir, names: newer.join(', ') }));
+    throw new Refusal(TEAM_ERRORS.olderSecrets({ dir: secretsDir, names: newer.join(', ') }));
   const [version = 0] = valuesOf<number>([postgresVersion(spec, { hosts, leaving })]);
   const [recorded] = [...hosts, ...leaving].flatMap(({ facts }) => facts?.manifest?.fixed['postgresql.data_dir'] ?? []);
   const fixed = fixedSettings(spec, version, recorded);

@@ -65,7 +65,7 @@ describe.skipIf(machinesMissing() ?? programsMissing('age', 'git'))('a team', { 
   it("lets a fresh clone add a node, after which the first operator's plan is empty", async () => {
     expect.soft(await as('second', `${CLONE}; ${write([1, 2], USERS)}; ${PLAN}`, 3)).not.toContain('from elsewhere');
     await as('second', `${APPLY}; ${PUSH}`);
-    expect.soft(await as('first', APPLY, 1)).toContain('KN2761');
+    expect.soft(await as('first', APPLY, 1)).toContain('KN2766');
     expect.soft(await as('first', `${PLAN} --allow-older-secrets`, 3)).toMatch(/from elsewhere[^]*Removes: host pg2/);
     expect(await as('first', `git pull -q; ${PLAN}`)).toContain('Nothing to change.');
     expect((await lab.members(2)).map(({ State }) => State)).toEqual(['running', 'streaming']);
@@ -78,7 +78,7 @@ describe.skipIf(machinesMissing() ?? programsMissing('age', 'git'))('a team', { 
   });
 
   it("needs only SSH for the window's commands, and resumes on the node that has the turn", async () => {
-    expect(await as('ci', `rm -r shop.secrets; ${PLAN}`, 1)).toContain('KN2755');
+    expect(await as('ci', `rm -r shop.secrets; ${PLAN}`, 1)).toContain('KN2760');
     expect(await as('ci', 'kornakctl -c cluster.yml setup window')).toContain(`${LATER} UTC`);
     const report = { version: 1, round: new Date().toISOString(), release: 'test', state: 'updating' };
     const state = { version: 1, report, isClosed: true, turn: { phase: 'failed', starts: 0 } };
@@ -94,7 +94,7 @@ describe.skipIf(machinesMissing() ?? programsMissing('age', 'git'))('a team', { 
     const file = '/usr/lib/kornak/package.json';
     await lab.operator.run(`sed -i.real 's/"version": .*/"version": "0.6.9",/' ${file}`);
     try {
-      expect(await as('first', `git pull -q; ${APPLY}`, 1)).toContain('KN2765');
+      expect(await as('first', `git pull -q; ${APPLY}`, 1)).toContain('KN0896');
       expect(await as('first', `${APPLY} --allow-older-kornakctl`)).toContain('Nothing to change.');
     } finally {
       await lab.operator.run(`mv ${file}.real ${file}`);

@@ -114,7 +114,7 @@ test('changes to different secrets merge, and those to the same one wait for the
   }
   const { hosts } = running(SPEC, SPEC, withAppliedRevisions(await one.load()));
   one.pull(two);
-  expect(await one.setup()).toMatch(/KN2760.*: token$/m);
+  expect(await one.setup()).toMatch(/KN2765.*: token$/m);
   expect(one.read('shop.secrets/token')).toBe('one');
   rmSync(one.path('shop.secrets/token'));
   await one.setup();
@@ -154,7 +154,7 @@ test('a plan does not overwrite what was pulled during its prompt', async () => 
   const loaded = await two.load();
   two.pull(one);
   await expect(storeSecrets(two.path('shop.secrets'), SPEC, loaded)).rejects.toMatchObject({
-    problem: { code: 'KN2762' },
+    problem: { code: 'KN2767' },
   });
 });
 
@@ -163,7 +163,7 @@ test('a removed recipient is locked out, and an old branch does not let them bac
   one.write('cluster.yml', fileFor(one));
   expect(await one.setup('sync-secrets')).toMatch(/Removed recipients: two.*setup replace-secrets/);
   two.write(ENCRYPTED, one.read(ENCRYPTED));
-  expect(await two.setup()).toContain('KN2757');
+  expect(await two.setup()).toContain('KN2762');
   one.pull(ci);
   expect(await one.setup('sync-secrets')).toMatch(/New recipients.*: two/);
   expect(one.read(ENCRYPTED)).toBe(ci.read(ENCRYPTED));
@@ -177,18 +177,18 @@ const holding = (name: string, file: string) => () =>
   writeEncrypted(one.path(ENCRYPTED), { ...SPEC, name }, new Map([[file, 'x']]));
 
 test.each<{ what: string; code: string; key?: string; cause?: () => unknown }>([
-  { what: 'no key', code: 'KN2755', key: '' },
-  { what: 'a mistyped key', code: 'KN2755', key: mistyped(one.secret, 30) },
-  { what: 'a key as the path', code: 'KN2755', key: '', cause: () => vi.stubEnv('KORNAK_AGE_KEY_FILE', one.secret) },
-  { what: 'a key that is not listed', code: 'KN2756', key: ci.secret },
-  { what: 'a mistyped recipient', code: 'KN2758', cause: recipient(mistyped(two.key, 30)) },
+  { what: 'no key', code: 'KN2760', key: '' },
+  { what: 'a mistyped key', code: 'KN2760', key: mistyped(one.secret, 30) },
+  { what: 'a key as the path', code: 'KN2760', key: '', cause: () => vi.stubEnv('KORNAK_AGE_KEY_FILE', one.secret) },
+  { what: 'a key that is not listed', code: 'KN2761', key: ci.secret },
+  { what: 'a mistyped recipient', code: 'KN2763', cause: recipient(mistyped(two.key, 30)) },
   { what: 'a private key as a recipient', code: 'KN0801', cause: recipient(two.secret) },
-  { what: 'an empty file', code: 'KN2759', cause: damage(() => '') },
-  { what: 'a truncated file', code: 'KN2759', cause: damage((text) => text.slice(0, -100)) },
-  { what: 'a changed byte', code: 'KN2759', cause: damage((text) => mistyped(text, 700)) },
-  { what: 'a merge conflict', code: 'KN2759', cause: damage((text) => `<<<<<<< HEAD\n${text}`) },
-  { what: "another cluster's file", code: 'KN2759', cause: holding('other', 'token') },
-  { what: 'a name outside the directory', code: 'KN2759', cause: holding('shop', '../cluster.yml') },
+  { what: 'an empty file', code: 'KN2764', cause: damage(() => '') },
+  { what: 'a truncated file', code: 'KN2764', cause: damage((text) => text.slice(0, -100)) },
+  { what: 'a changed byte', code: 'KN2764', cause: damage((text) => mistyped(text, 700)) },
+  { what: 'a merge conflict', code: 'KN2764', cause: damage((text) => `<<<<<<< HEAD\n${text}`) },
+  { what: "another cluster's file", code: 'KN2764', cause: holding('other', 'token') },
+  { what: 'a name outside the directory', code: 'KN2764', cause: holding('shop', '../cluster.yml') },
 ])('$what is refused with $code, and nothing is overwritten', async ({ code, key, cause }) => {
   await cause?.();
   one.write('shop.secrets/token', 'edited');
@@ -200,7 +200,7 @@ test.each<{ what: string; code: string; key?: string; cause?: () => unknown }>([
 });
 
 test.each([
-  ['99.0.0', {}, 'KN2765'],
+  ['99.0.0', {}, 'KN0896'],
   ['99.0.0', { dryRun: true }, undefined],
   ['99.0.0', { allowOlderKornakctl: true }, undefined],
   [`${ownVersion()}-2`, {}, undefined],
