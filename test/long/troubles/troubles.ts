@@ -51,11 +51,14 @@ export const BEHIND: Trouble = {
 };
 
 async function untilDamage({ standby, spare }: Roles, isWanted: boolean): Promise<void> {
-  const isReported = async (): Promise<boolean> => {
-    const { members } = await api<{ members: ChecksumRecord[] }>(standby, '/kornak/checksums/status');
-    return members.some(({ member, damaged }) => member === spare.name && damaged.length > 0);
+  const check = async (): Promise<true> => {
+    const status = await api<{ members: ChecksumRecord[] }>(standby, '/kornak/checksums/status');
+    const isReported = status.members.some(({ member, damaged }) => member === spare.name && damaged.length > 0);
+    if (isReported !== isWanted) throw new Error(JSON.stringify(status));
+    return true;
   };
-  await until(`the damage is ${isWanted ? 'reported' : 'gone'}`, async () => (await isReported()) === isWanted, 90_000);
+  // A member needs up to a minute to notice the new interval, and then waits for the others' passes.
+  await until(`the damage is ${isWanted ? 'reported' : 'gone'}`, check, 150_000);
 }
 
 function checkEvery(node: Node, seconds: number): Promise<string> {
