@@ -3,6 +3,7 @@ import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { sizeText } from '../../core/model/units.ts';
+import type { DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Client, Observer } from '../client.ts';
@@ -12,6 +13,8 @@ interface Lag {
   readonly name: string;
   /** The WAL that the standby has yet to receive. */
   readonly bytes: number;
+  /** False until it has caught up once on this connection. */
+  readonly isStreaming: boolean;
 }
 
 /** A standby that lacks more WAL than this is not ready to become synchronous. */
@@ -29,13 +32,11 @@ export async function awaitSpare(
 ): Promise<void> {
   const [leader, config] = [leaderMember(view), view.config.value];
   if (leader === undefined || config === undefined || config.synchronousMode === 'off') return;
-  // With that limit, the leader never chooses a standby that is far behind.
-  if (config.maximumLagOnSyncnodeBytes > 0) return;
   const names = stopping.map(({ name }) => name).filter((name) => name !== leader.name);
   if (names.length === 0) return;
   const endMs = observer.now().getTime() + WAIT_MS;
   for (; ; await observer.sleep(PACE_MS)) {
-    const spare = lateSpare(await readLags(leader, view, client), names, config.synchronousNodeCount);
+    const spare = lateSpare(await readLags(leader, view, client), names, config);
     if (spare === undefined) return;
     const facts = { names: names.join(', '), spare: spare.name, lag: sizeText(spare.bytes) };
     if (observer.now().getTime() >= endMs) throw new Refusal(CTL_ERRORS.spareBehind(facts));
@@ -44,25 +45,32 @@ export async function awaitSpare(
 }
 
 /** The standby that would delay commits. There is none if commits are delayed already, because the stop may be the repair. */
-function lateSpare(lags: readonly Lag[], stopping: readonly string[], count: number): Lag | undefined {
+function lateSpare(lags: readonly Lag[], stopping: readonly string[], config: DynamicConfig): Lag | undefined {
+  const limit = config.maximumLagOnSyncnodeBytes > 0 ? config.maximumLagOnSyncnodeBytes : Infinity;
+  // Outside strict mode, the leader does without the other standbys.
+  const awaited = lags.filter(
+    ({ isStreaming, bytes }) => config.synchronousModeStrict || (isStreaming && bytes <= limit),
+  );
   const lateAmong = (standbys: readonly Lag[]): Lag | undefined =>
     standbys
       .toSorted((a, b) => a.bytes - b.bytes)
-      .slice(0, count)
+      .slice(0, config.synchronousNodeCount)
       .find(({ bytes }) => bytes > NEAR_BYTES);
-  return lateAmong(lags) === undefined ? lateAmong(lags.filter(({ name }) => !stopping.includes(name))) : undefined;
+  return lateAmong(awaited) === undefined
+    ? lateAmong(awaited.filter(({ name }) => !stopping.includes(name)))
+    : undefined;
 }
 
 /** Covers the standbys that answer, and that commits may wait for. The leader is asked first, so that new WAL does not count as lag. */
 async function readLags(leader: Member, view: ClusterView, client: Pick<Client, 'callApi'>): Promise<readonly Lag[]> {
   const { lsn, senders = [] } = (await probeMember(leader, client, ASK)).status ?? {};
   if (lsn === undefined) return [];
-  const streaming = new Set(senders.filter(({ state }) => state === 'streaming').map(({ name }) => name));
-  const standbys = view.members.filter(({ name }) => streaming.has(name));
+  const states = new Map(senders.map(({ name, state }) => [name, state]));
+  const standbys = view.members.filter(({ name }) => states.has(name));
   const probes = await Promise.all(standbys.map((member) => probeMember(member, client, ASK)));
   return probes.flatMap(({ name, status }) =>
     status?.receivedLsn === undefined || isNeverSync(status.tags)
       ? []
-      : [{ name, bytes: Number(lsn - status.receivedLsn) }],
+      : [{ name, bytes: Number(lsn - status.receivedLsn), isStreaming: states.get(name) === 'streaming' }],
   );
 }

@@ -33,9 +33,12 @@ test('the synchronous standby stops once its replacement has caught up', async (
   expect(await wait((seconds) => ({ pg2: 0, pg3: 80 - 10 * seconds }))).toBe(7);
 });
 
-test('it keeps running if its replacement stays behind', async () => {
-  await expect(wait(() => ({ pg2: 0, pg3: 80 }))).rejects.toMatchObject(failure(CTL_ERRORS.spareBehind));
-});
+test.each([{}, { maximum_lag_on_syncnode: 100 * MB }, { maximum_lag_on_syncnode: MB, synchronous_mode_strict: true }])(
+  'it keeps running if its replacement stays behind, with %j',
+  async (config) => {
+    await expect(wait(() => ({ pg2: 0, pg3: 80 }), config)).rejects.toMatchObject(failure(CTL_ERRORS.spareBehind));
+  },
+);
 
 test.each([
   ['the spare keeps up', { pg2: 0, pg3: 5 }, {}, {}],

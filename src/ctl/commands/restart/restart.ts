@@ -6,7 +6,7 @@ import {
   type RestartOutcome,
   type RestartPlan,
 } from '../../../client/operations/restart.ts';
-import type { Member } from '../../../core/model/cluster.ts';
+import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { failureDetail } from '../../../client/call-member.ts';
 import { chosenMembers, type MemberSelection } from '../../chosen-members.ts';
 import { memberNames } from '../../../client/read-cluster.ts';
@@ -15,6 +15,7 @@ import { durationForApi, scheduledTime } from '../../time-options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { codeLines } from '../../output/code-lines.ts';
 import { printFailure } from '../../output/print-failure.ts';
 
 export interface RestartOptions extends MemberSelection {
@@ -44,8 +45,8 @@ export async function restart(options: RestartOptions, session: Session): Promis
   const plan = { ...planned, belowVersion: version === '' ? undefined : version };
   let hasFailed = false;
   for (const member of plan.members) {
-    if (schedule === undefined) await awaitSpare([member], view, session, session.terminal);
-    hasFailed = !(await restartOne(member, plan, session)) || hasFailed;
+    const mayStop = schedule !== undefined || (await hasSpare(member, view, session));
+    if (!mayStop || !(await restartOne(member, plan, session))) hasFailed = true;
   }
   return hasFailed ? refusedExit(session) : 0;
 }
@@ -73,6 +74,20 @@ async function confirm({ members, schedule, isPending }: RestartPlan, { terminal
       ? `Are you sure you want to ${what}?`
       : `Are you sure you want to schedule ${what} at ${schedule}${pending}?`;
   if (!(await terminal.confirm(question))) throw new Refusal(CTL_ERRORS.declined({ action: 'restart' }));
+}
+
+/** Prints why not, like a member's refusal, so that the other members are still restarted. */
+async function hasSpare(member: Member, view: ClusterView, session: Session): Promise<boolean> {
+  const { terminal } = session;
+  try {
+    await awaitSpare([member], view, session, terminal);
+    return true;
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    terminal.out(`Failed: restart for member ${member.name}, ${error.problem.message}`);
+    for (const line of codeLines(error.problem)) terminal.talk(line);
+    return false;
+  }
 }
 
 /** Returns false if the request failed. */

@@ -17,7 +17,8 @@ process.stdout.on('error', () => undefined).write('ready\n');
 const order = await text(process.stdin);
 if (order === '') process.exit(0);
 const { login, recordFile, id, delayMs } = JSON.parse(order) as ResumerOrder;
-deadlineMs = Math.min(deadlineMs, performance.now() + delayMs);
+// A signal from before the order does not count, because exiting now would leave the coming pause without a resumer.
+deadlineMs = performance.now() + delayMs;
 
 for (let tries = 0; tries < TRIES_MAX;) {
   // An unreadable record is no reason to leave clients waiting.
