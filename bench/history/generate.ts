@@ -8,7 +8,7 @@ import { HistoryStore } from '../../src/features/history/store/store.ts';
 import { HOUR_MS, KEPT_MS, startOf, TIERS } from '../../src/features/history/tiers.ts';
 import type { QueryUsage, Slice } from '../../src/features/history/usage.ts';
 
-const TEXT = `SELECT ${'"order_lines_of_customers"."delivery_address_line", '.repeat(12)}id FROM orders WHERE id = $1`;
+const TEXT = `SELECT "${'column_'.repeat(90)}" FROM orders WHERE id = $1`;
 const CHARTS = Object.fromEntries(SAMPLE_FIELDS.map((field) => [field, { pg1: 123_456.7 }]));
 const BLOCKER = { pid: 12_345, application: 'shop', user: 'app', database: 'shop', state: 'active' };
 

@@ -7,6 +7,7 @@ import type { Client } from 'pg';
 import { type Cluster, prepareCluster } from '../../lab/cluster/cluster.ts';
 import type { LoadReport } from '../../src/features/history/model.ts';
 import { sum } from '../../src/features/history/series.ts';
+import { HOUR_MS, stepsOf } from '../../src/features/history/tiers.ts';
 import { allOf } from '../../src/local/cluster/member-processes.ts';
 import type { Member } from '../../src/local/cluster/member.ts';
 import { KORNAK, kornakAt, type Product } from '../../src/local/cluster/product.ts';
@@ -22,7 +23,7 @@ const LOCK_WAITERS = 20;
 const STATEMENTS = 5_000;
 const SETTLE_MS = 25_000;
 /** The longest period at each resolution, and the longest that has a complete one before it. */
-const PERIODS = ['66m', '13h', '66h', '7d', '14d'];
+const PERIOD_HOURS = [1, 13, 66, 168, 336];
 
 export async function measureHistory({ seconds, journal, say }: MonitoringOrder, baseline?: string): Promise<void> {
   const note = (figure: string, fields: Readonly<Record<string, number | string>>): void => {
@@ -52,7 +53,7 @@ export async function measureHistory({ seconds, journal, say }: MonitoringOrder,
     const [bytes] = await Promise.all([generateHistory(dir, 10 * STATEMENTS), sleep(SETTLE_MS)]);
     note('disk', { statements: 10 * STATEMENTS, MB: bytes / 1e6 });
     await compare('idle', all);
-    for (const period of PERIODS) note('read', { period, ms: await readMs(on, period) });
+    for (const hours of PERIOD_HOURS) note('read', { hours, ...(await readTimes(on, hours)) });
     await underLoad([on, off], () => compare('busy', [on, off]));
     const { sessions } = await reportOf(on, '20s');
     if ((sessions ?? 0) < 0.9 * SESSIONS) throw new Error(`the history has ${sessions} of ${SESSIONS} sessions`);
@@ -96,11 +97,17 @@ async function reportOf(member: Member, period: string): Promise<LoadReport> {
   return JSON.parse(stdout) as LoadReport;
 }
 
-/** The whole command, with the start of kornakctl. */
-async function readMs(member: Member, period: string): Promise<number> {
+/** The member's answer, and then the whole command with the start of kornakctl. */
+async function readTimes(member: Member, hours: number): Promise<Record<string, number>> {
+  const steps = stepsOf({ from_ms: Date.now() - hours * HOUR_MS, to_ms: Date.now() }, Date.now());
   const startMs = performance.now();
-  if (!(await reportOf(member, period)).queries[0]?.query) throw new Error(`no query was named for ${period}`);
-  return performance.now() - startMs;
+  const { status } = await member.api(
+    `/kornak/history/load?from_ms=${steps.from_ms}&to_ms=${steps.to_ms}&step_ms=${steps.step_ms}`,
+  );
+  const answeredMs = performance.now();
+  const { queries } = await reportOf(member, `${hours}h`);
+  if (status !== 200 || !queries[0]?.query) throw new Error(`no query was named for ${hours} hours`);
+  return { requestMs: answeredMs - startMs, commandMs: performance.now() - answeredMs };
 }
 
 /** Every session is active, some in a lock queue, and every statement runs between two readings. */
@@ -109,7 +116,7 @@ async function underLoad(members: readonly Member[], measure: () => Promise<void
     Array.from(index.toString(2), (bit) => (bit === '0' ? 'true' : '1')).join(', ');
   const statements = Array.from({ length: STATEMENTS }, (_, index) => `select ${columns(index)}`).join(';');
   const connect = async ({ target }: Member): Promise<Client> => {
-    const client = newClient({ ...target, user: BENCH_USER }, {});
+    const client = newClient({ ...target, user: BENCH_USER }, { connectionTimeoutMillis: 30_000 });
     await client.connect();
     return client;
   };

@@ -5,7 +5,7 @@ import { PROCESS_CLOCK } from '../system/process-clock.ts';
 import type { DemoCluster } from './demo-cluster.ts';
 import type { DemoMember } from './member.ts';
 import { requestSwitchover } from './member-report.ts';
-import type { Action, Fault } from './script.ts';
+import { type Action, type Fault, FAULTS } from './script.ts';
 import { upgradeToNewest } from './upgrade.ts';
 
 export interface ActionContext {
@@ -21,26 +21,29 @@ const COMMANDS_WITHIN_MS = 600_000;
 const POLL_MS = 100;
 
 export async function perform(action: Action, context: ActionContext): Promise<void> {
-  switch (action.kind) {
-    case 'wait':
-      return waitFor(action.seconds, context.signal);
+  if (action.kind === 'wait') return waitFor(action.seconds, context.signal);
+  const { kind } = action;
+  if (isFault(kind)) return injectFault(kind, context);
+  switch (kind) {
     case 'restore':
       return restore(context);
     case 'switchover':
       return switchOver(context);
     case 'back-up':
-      return onLeader(action.kind, context, (leader) => context.cluster.backups.backUp(leader, context.signal));
+      return onLeader(kind, context, (leader) => context.cluster.backups.backUp(leader, context.signal));
     case 'drop-table':
-      return onLeader(action.kind, context, (leader) => context.cluster.backups.dropTable(leader));
+      return onLeader(kind, context, (leader) => context.cluster.backups.dropTable(leader));
     case 'drop-index':
-      return onLeader(action.kind, context, async (leader) => context.cluster.slowQuery.start(leader));
+      return onLeader(kind, context, async (leader) => context.cluster.slowQuery.start(leader));
     case 'upgrade':
       return upgrade(context);
     case 'quit':
       return;
-    default:
-      return injectFault(action.kind, context);
   }
+}
+
+function isFault(kind: string): kind is Fault {
+  return FAULTS.some((fault) => fault === kind);
 }
 
 async function waitFor(seconds: number, signal: AbortSignal): Promise<void> {

@@ -26,7 +26,7 @@ const MEMBER_LOAD = z.object({
     z.object({ at_ms: z.number(), is_leader: z.boolean(), sampled_ms: z.number(), waits: SERIES, queries: SERIES }),
   ),
   /** For how long the sessions were sampled in each step of the period before. */
-  sampled_before: z.array(z.object({ at_ms: z.number(), sampled_ms: z.number() })),
+  sampled_before: z.array(z.object({ at_ms: z.number(), is_leader: z.boolean(), sampled_ms: z.number() })),
   marks: z.array(z.object({ at_ms: z.number(), end_ms: z.number().optional(), kind: z.string(), text: z.string() })),
   /** Why new history stays in memory. */
   unsaved: z.string().optional(),

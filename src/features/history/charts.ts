@@ -111,12 +111,10 @@ export function joinedSamples(samples: readonly Sample[]): readonly Sample[] {
 
 export function mergedSample(at: number, samples: readonly Sample[]): Sample {
   const fields = SAMPLE_FIELDS.map((field) => {
-    const all = samples.map((sample) => sample[field] ?? {});
-    const names = [...new Set(all.flatMap((series) => Object.keys(series)))];
-    return [
-      field,
-      seriesOf(names.map((name) => [name, MERGERS[field](all.flatMap((series) => series[name] ?? []))])),
-    ] as const;
+    const values = new Map<string, number[]>();
+    for (const { [field]: series = {} } of samples)
+      for (const name of Object.keys(series)) values.set(name, [...(values.get(name) ?? []), series[name] ?? 0]);
+    return [field, seriesOf(Array.from(values, ([name, all]) => [name, MERGERS[field](all)]))] as const;
   });
   return { ...Object.fromEntries(fields), at };
 }

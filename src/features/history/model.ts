@@ -100,7 +100,7 @@ export interface PeriodQuery {
 }
 
 export interface Finding {
-  readonly kind: Change | 'lock' | 'standby' | 'busiest';
+  readonly kind: Change | 'lock' | 'standby' | 'busiest' | 'gap';
   readonly summary: string;
   readonly query: string | null;
   readonly hint: string;

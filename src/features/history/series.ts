@@ -25,10 +25,15 @@ export function largestFirst(series: Series = {}): readonly string[] {
 }
 
 export function top<T>(items: Iterable<T>, weight: (item: T) => number, count = Infinity): T[] {
-  return Array.from(items, (item) => [weight(item), item] as const)
-    .toSorted((a, b) => b[0] - a[0])
+  const all = [...items];
+  const weights = new Float64Array(all.length).map((_, index) => weight(all[index] as T));
+  // Sorting plain numbers is much faster, and leaves few items to compare.
+  const least = weights.toSorted().at(-count) ?? -Infinity;
+  return [...weights.keys()]
+    .filter((index) => (weights[index] ?? 0) >= least)
+    .toSorted((a, b) => (weights[b] ?? 0) - (weights[a] ?? 0))
     .slice(0, count)
-    .map(([, item]) => item);
+    .map((index) => all[index] as T);
 }
 
 export function rounded(value: number): number {

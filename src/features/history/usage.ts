@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { Shape } from '../../client/endpoint.ts';
 import type { Blocker, Sample, Series } from './model.ts';
-import { added, rounded, top, total } from './series.ts';
+import { rounded, top, total } from './series.ts';
 
 export const SERIES = z.record(z.string(), z.number());
 
@@ -80,34 +80,51 @@ export function timeOf({ calls, ms, waits }: QueryUsage): number {
   return sampledMs < SAMPLED_MS_MIN ? ms : Math.max(ms, sampledMs);
 }
 
-/** `first` is the earlier one. */
-export function mergedQuery(first: QueryUsage, second: QueryUsage): QueryUsage {
-  return {
-    key: first.key,
-    calls: first.calls + second.calls,
-    ms: rounded(first.ms + second.ms),
-    rows: first.rows + second.rows,
-    was: first.calls > 0 ? first.was : second.was,
-    waits: first.waits && second.waits ? added([first.waits, second.waits]) : (first.waits ?? second.waits),
-  };
+/** Adds in place, because reading two weeks does this for each query in each step. */
+export class QuerySum implements QueryUsage {
+  readonly key: string;
+  calls = 0;
+  ms = 0;
+  rows = 0;
+  was: number | undefined;
+  waits: Record<string, number> | undefined;
+
+  constructor(key: string) {
+    this.key = key;
+  }
+
+  /** Earlier ones first. */
+  add({ calls, ms, rows, was, waits }: QueryUsage): this {
+    if (this.calls === 0) this.was = was;
+    this.calls += calls;
+    this.ms = rounded(this.ms + ms);
+    this.rows += rows;
+    if (waits !== undefined) addTo((this.waits ??= {}), waits);
+    return this;
+  }
+}
+
+function addTo(sums: Record<string, number>, series: Series = {}): void {
+  for (const name of Object.keys(series)) sums[name] = (sums[name] ?? 0) + (series[name] ?? 0);
 }
 
 export class UsageSum {
   #sampledMs = 0;
   #statementMs = 0;
-  #waits: Series = {};
-  #standbys: Series = {};
-  readonly #queries = new Map<string, QueryUsage>();
+  readonly #waits: Record<string, number> = {};
+  readonly #standbys: Record<string, number> = {};
+  readonly #queries = new Map<string, QuerySum>();
   readonly #blockers = new Map<string, Blocker>();
 
   add({ queries = [], blockers = [], ...usage }: Partial<Usage>): void {
     this.#sampledMs += usage.sampled_ms ?? 0;
     this.#statementMs += usage.statement_ms ?? 0;
-    this.#waits = added([this.#waits, usage.waits]);
-    this.#standbys = added([this.#standbys, usage.standbys]);
+    addTo(this.#waits, usage.waits);
+    addTo(this.#standbys, usage.standbys);
     for (const query of queries) {
       const known = this.#queries.get(query.key);
-      this.#queries.set(query.key, known === undefined ? query : mergedQuery(known, query));
+      if (known === undefined) this.#queries.set(query.key, new QuerySum(query.key).add(query));
+      else known.add(query);
     }
     for (const blocker of blockers) this.#addBlocker(blocker);
   }

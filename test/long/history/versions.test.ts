@@ -74,7 +74,7 @@ describeVersions([12, 13, 14, 15, 16, 17, 18, 19], 'the load history on PostgreS
     const slice = await sampler.finish(10_000);
     const texts = await store.texts.all(ALWAYS);
     const usageOf = (text: string) =>
-      slice.queries.find(({ key }) => key === texts.find((it) => it.text === text)?.key);
+      slice.queries.find(({ key }) => key === texts.find((each) => each.text === text)?.key);
 
     expect(logged).toEqual([]);
     expect(slice).toMatchObject({

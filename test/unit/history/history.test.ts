@@ -2,7 +2,7 @@ import { appendFile, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/p
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { differences } from '../../../src/features/history/record/statements.ts';
+import { differences } from '../../../src/features/history/record/differences.ts';
 import { storedText } from '../../../src/features/history/record/stored-text.ts';
 import { growthOf, type Sizes } from '../../../src/features/history/report/growth.ts';
 import { loadReport } from '../../../src/features/history/report/load-report.ts';
@@ -34,14 +34,32 @@ test.each([
   expect(storedText(sql, 100)).toBe(stored);
 });
 
-test('differences of statements survive eviction, a reset and another order', () => {
-  const before = ['1 5 10:100 50000 100', '2 5 10:9 9000 9', '3 5 10:1 1 1', '4 5 10:7 7 7'];
-  const now = ['3 5 10:1 1 1', '1 5 10:110 90000 120', '2 5 10:2 4000 2', '-6 5 10:1 500 0'];
-  expect(differences(before, now, { 5: 'shop' })).toEqual([
-    { key: '1/shop', calls: 10, ms: 40, rows: 20, was: 0.5 },
-    { key: '2/shop', calls: 2, ms: 4, rows: 2, was: 1 },
-    { key: '-6/shop', calls: 1, ms: 0.5, rows: 0 },
-  ]);
+describe('differences of statements', () => {
+  const reading = (...entries: readonly (readonly [id: number, calls: number, ms: number])[]): Buffer =>
+    Buffer.concat(
+      entries.map(([id, ...totals]) => {
+        const entry = Buffer.alloc(40);
+        entry.writeBigInt64BE(BigInt(id));
+        totals.forEach((value, index) => entry.writeDoubleBE(value, 16 + 8 * index));
+        return entry;
+      }),
+    );
+
+  test('survive eviction and a reset', () => {
+    const before = reading([-9, 7, 7], [1, 100, 50], [2, 9, 9], [2 ** 31, 1, 1]);
+    const now = reading([-6, 1, 0.5], [1, 110, 90], [2, 2, 4], [2 ** 31, 1, 1]);
+    expect(differences(before, now, { 0: 'shop' }).queries).toMatchObject([
+      { key: '-6/shop', calls: 1, ms: 0.5, was: undefined },
+      { key: '1/shop', calls: 10, ms: 40, was: 0.5 },
+      { key: '2/shop', calls: 2, ms: 4, was: 1 },
+    ]);
+  });
+
+  test('keep the leading and the sampled queries, and the time of the others', () => {
+    const now = reading(...Array.from({ length: 104 }, (_, id) => [id, id === 0 ? 9 : 1, id] as const));
+    const { queries, otherMs } = differences(reading(), now, { 0: 'shop' }, ['2/shop', 'autovacuum/shop']);
+    expect([otherMs, ...queries.slice(0, 3).map(({ key }) => key)]).toEqual([1 + 3, '0/shop', '2/shop', '4/shop']);
+  });
 });
 
 describe('a log', () => {
@@ -174,6 +192,14 @@ describe('a report', () => {
     });
   });
 
+  test("does not take a replica's history for the leader's", async () => {
+    const idle = (at: number): Slice => sliceOf(at, [], { is_leader: false });
+    expect((await reportOf({ pg2: [idle(START - SLICE_MS), sliceOf(START, usual)] })).findings).toMatchObject([
+      { kind: 'busiest' },
+    ]);
+    expect((await reportOf({ pg2: [idle(START)] })).findings).toMatchObject([{ kind: 'gap' }]);
+  });
+
   test('averages a time that the clock has passed twice', async () => {
     const { points } = await reportOf({ pg1: [10, 30].map((ms) => sliceOf(START, [queryUsage('1', 1_000, ms)])) });
     expect(points).toMatchObject([{ waits: { CPU: 2 } }]);
@@ -198,6 +224,15 @@ describe('the forecast', () => {
       disks: [{ bytes_per_day: 100, full_at_ms: START + 17 * DAY_MS }],
       tables: [{ table: 'events', grown_bytes: 700 }],
     });
+  });
+
+  test('names a table that was loaded between two readings', () => {
+    const sizes = (...names: string[]): Sizes => ({
+      at: START,
+      disks: [],
+      tables: names.map((table) => ({ database: 'shop', table, bytes: 50 })),
+    });
+    expect(growthOf(sizes('old', 'copy'), [sizes('old')]).tables).toMatchObject([{ table: 'copy', grown_bytes: 50 }]);
   });
 
   test.each([

@@ -35,7 +35,7 @@ export class Sampler {
   readonly #failures = new Map<string, number>();
   #usage = new UsageSum();
   #counters: { readonly atMs: number; readonly values: Counters } | undefined;
-  #sampledMs = -Infinity;
+  #sampledMs: number | undefined;
   #busyUntilMs = 0;
   #version: number | undefined;
 
@@ -63,7 +63,10 @@ export class Sampler {
   /** A sample stands for the time since the last one. The first after an idle time may have met a short query, so its sessions count less. */
   async sample(): Promise<void> {
     const nowMs = performance.now();
-    const spanMs = nowMs - this.#sampledMs > SLICE_MS ? BUSY_EVERY_MS : Math.ceil(nowMs - this.#sampledMs);
+    const sinceMs = Math.ceil(nowMs - (this.#sampledMs ?? nowMs)) || BUSY_EVERY_MS;
+    const spanMs = sinceMs > SLICE_MS ? BUSY_EVERY_MS : sinceMs;
+    // The calls of a gap would be taken for a flood in the time after it.
+    if (sinceMs > SLICE_MS) this.#statements.restart();
     await this.#sql('sessions', async (query) => {
       this.#version ??= Number((await query('show server_version_num'))[0]?.['server_version_num']);
       const weightMs = this.#isBusy ? spanMs : Math.min(spanMs, BUSY_EVERY_MS);
@@ -110,9 +113,10 @@ export class Sampler {
   async #countStatements(): Promise<void> {
     if (!this.#statements.isDue(performance.now(), this.#isBusy)) return;
     await this.#sql('pg_stat_statements', async (query) => {
-      const counted = await this.#statements.read(query, performance.now());
-      const queries = counted.filter((each) => !this.#texts.isHidden(each));
-      this.#usage.add({ queries, statement_ms: sum(queries.map(({ ms }) => ms)) });
+      const counted = await this.#statements.read(query, performance.now(), this.#rawTexts.keys());
+      if (counted === undefined) return;
+      const queries = counted.queries.filter((each) => !this.#texts.isHidden(each));
+      this.#usage.add({ queries, statement_ms: counted.otherMs + sum(queries.map(({ ms }) => ms)) });
     });
   }
 

@@ -18,7 +18,7 @@ type Queued = Pick<Blocker, 'pid' | 'application' | 'user' | 'database' | 'state
 
 const QUERY_ID_SINCE = 140_000;
 const BLOCKER_CHARS = 300;
-/** pg_blocking_pids briefly locks the whole lock table, so only the sessions that have waited longest are followed. */
+/** pg_blocking_pids briefly locks the whole lock table, so only the sessions that have waited longest are followed to their heads. */
 const FOLLOWED_MAX = 16;
 const IS_AUTOVACUUM = `backend_type = 'autovacuum worker'`;
 const TEXT = `case when ${IS_AUTOVACUUM} then 'VACUUM' else ${sendable('query')} end`;
@@ -37,10 +37,14 @@ function activeSql(version: number): string {
 }
 
 const QUEUES = `
-  with waiting as materialized (
-    select pid, pg_blocking_pids(pid) as blocked_by
-    from (select pid from pg_stat_get_activity(null) where wait_event_type = 'Lock' order by query_start limit ${FOLLOWED_MAX}) oldest)
-  select pid, blocked_by, coalesce(nullif(application_name, ''), nullif(backend_type, 'client backend'), '') as application,
+  with recursive stuck as materialized (
+    select pid from pg_stat_get_activity(null) where wait_event_type = 'Lock' order by query_start),
+  chain as (
+    select pid, pg_blocking_pids(pid) as blocked_by from (select pid from stuck limit ${FOLLOWED_MAX}) oldest
+    union select stuck.pid, pg_blocking_pids(stuck.pid) from chain join stuck on stuck.pid = blocked_by[1]),
+  waiting as materialized (select distinct on (pid) * from (select * from chain limit ${2 * FOLLOWED_MAX}) followed)
+  select pid, coalesce(blocked_by, case when wait_event_type = 'Lock' then '{}'::int[] end) as blocked_by,
+    coalesce(nullif(application_name, ''), nullif(backend_type, 'client backend'), '') as application,
     coalesce(usename, '') as user, coalesce(datname, '') as database,
     case when wait_event = 'SyncRep' then '${AWAITS_STANDBY}' else coalesce(state, '') end as state, coalesce(${TEXT}, '') as query
   from pg_stat_activity left join waiting using (pid)
@@ -84,7 +88,7 @@ export async function sampleSessions(query: Query, version: number, weightMs: nu
 /** Shares all `waiting` sessions among the heads of the queues that were followed. */
 function blockersOf(sessions: readonly Queued[], waiting: number, weightMs: number): readonly Blocker[] {
   const byPid = new Map([PREPARED, ...sessions].map((session) => [session.pid, session]));
-  const followed = sessions.filter((session) => session.blocked_by !== null);
+  const followed = sessions.filter((session) => (session.blocked_by?.length ?? 0) > 0);
   return [...grouped(followed, (session) => headOf(session, byPid))].flatMap(([head, queue]) => {
     if (head === undefined) return [];
     const { blocked_by: _, ...session } = head;

@@ -6,13 +6,12 @@ import type { DiskFacts } from '../../health/facts/member-facts.ts';
 import type { Growth } from '../../health/facts/trends.ts';
 import { metric } from '../../metrics.ts';
 import { errorText, selectRow, selectRows } from '../../query.ts';
-import { growthOf, type Sizes, TREND_MS } from '../report/growth.ts';
+import { growthOf, MEASURED_TABLES, type Sizes, TREND_MS } from '../report/growth.ts';
 import { top } from '../series.ts';
 import type { HistoryStore } from '../store/store.ts';
 import { HOUR_MS } from '../tiers.ts';
 
 const SQL_MS = 5_000;
-const TABLES_MAX = 50;
 const DATABASES_MAX = 20;
 /** The history leaves the smaller of these free. */
 const SPARED = { bytes: 256 * 2 ** 20, share: 0.05 };
@@ -28,7 +27,7 @@ const TABLES = `
   from (select c.oid from pg_class c left join pg_class toast on toast.oid = c.reltoastrelid
     where c.relkind in ('r', 'm') and c.relpersistence <> 't' and (c.oid >= 16384 or c.relpages > 1000)
     order by greatest(c.relpages::int8 + coalesce(toast.relpages, 0), pg_stat_get_live_tuples(c.oid) / 100) desc
-    limit ${TABLES_MAX}) largest`;
+    limit ${MEASURED_TABLES}) largest`;
 
 export class SpaceKeeper {
   /** Undefined until the first measurement. */
@@ -81,7 +80,7 @@ export class SpaceKeeper {
     const disks = this.#disks.map(({ uses, ...disk }) => ({ ...disk, wal_bytes: uses.includes('wal') ? walBytes : 0 }));
     const tables: Sizes['tables'][number][] = [];
     for (const database of databases) tables.push(...(await this.#tablesIn(database)));
-    return { at: Date.now(), disks, tables: top(tables, ({ bytes }) => bytes, TABLES_MAX) };
+    return { at: Date.now(), disks, tables: top(tables, ({ bytes }) => bytes, MEASURED_TABLES) };
   }
 
   /** A database with a locked table is left to the next hour. */

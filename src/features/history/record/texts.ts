@@ -9,7 +9,7 @@ import { sendable, storedText } from './stored-text.ts';
 
 const TEXT_CHARS = 2_000;
 const READ_CHARS = 10_000;
-const LINE_BYTES = 100;
+const LINE_BYTES = 120;
 /** Half of it is reserved for heavy queries, so that an application with ever new statements cannot crowd them out. */
 const DAY_BYTES_MAX = 2.4e6;
 const HEAVY_MS = 500;
@@ -19,6 +19,8 @@ const OWN_MAX = 5_000;
 const SQL_MS = 5_000;
 /** PostgreSQL reads all texts to return any. Light queries can cause that this often in a row, and then once a minute. */
 const LOOKUPS_IN_A_ROW = 6;
+/** No lookup follows another within this multiple of its duration, even for a heavy query. */
+const REST_FACTOR = 50;
 
 type Found = Readonly<{ id: string; database: string; text: string | null; is_own: boolean }>;
 interface Wanted {
@@ -35,6 +37,7 @@ export class TextKeeper {
   readonly #member: Pick<LocalMember, 'sql'>;
   readonly #wanted = new Map<string, Wanted>();
   #today = { start: 0, keys: new Set<string>(), bytes: 0 };
+  #restsUntilMs = -Infinity;
   #nextLookupMs = -Infinity;
 
   constructor(store: HistoryStore, member: Pick<LocalMember, 'sql'>) {
@@ -61,6 +64,7 @@ export class TextKeeper {
 
   /** `nowMs` is monotonic. */
   async fetch(schema: string | undefined, nowMs: number): Promise<void> {
+    if (nowMs < this.#restsUntilMs) return this.#keepRunning();
     const wanted = new Map(this.#wanted);
     const isUrgent = [...wanted.values()].some(({ isHeavy }) => isHeavy);
     if (wanted.size === 0 || (!isUrgent && nowMs < this.#nextLookupMs)) return;
@@ -68,11 +72,18 @@ export class TextKeeper {
       Math.min(nowMs, Math.max(this.#nextLookupMs, nowMs - LOOKUPS_IN_A_ROW * MINUTE_MS)) + MINUTE_MS;
     this.#wanted.clear();
     let found = new Map<string, Found>();
+    const startMs = performance.now();
     try {
       if (schema !== undefined) found = await this.#lookUp(schema, [...wanted.keys()]);
     } finally {
+      this.#restsUntilMs = nowMs + REST_FACTOR * Math.min(SQL_MS, performance.now() - startMs);
       for (const [key, entry] of wanted) this.#keep(key, entry, found.get(key));
     }
+  }
+
+  #keepRunning(): void {
+    for (const [key, entry] of this.#wanted)
+      if (entry.isHeavy && entry.raw !== undefined && this.#wanted.delete(key)) this.#keep(key, entry, undefined);
   }
 
   #keep(key: string, { at, raw }: Wanted, found: Found | undefined): void {

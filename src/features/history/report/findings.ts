@@ -18,12 +18,28 @@ const BESIDE_LARGEST = 0.2;
 const BUSIEST_SESSIONS_MIN = 0.05;
 const COUNT = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
 
+export const NO_LEADER: Finding = {
+  kind: 'gap',
+  summary: "The leader's history is missing for most of this period.",
+  query: null,
+  hint: 'The cluster had no leader, or that member is down or has lost its history. The figures are incomplete.',
+};
+
 export function findingsOf(
   loads: readonly NamedLoad[],
   observed: Observed,
   queries: readonly RankedQuery[],
   blockers: LoadReport['blockers'],
 ): readonly Finding[] {
+  const causes = waitCauses(loads, observed, blockers);
+  const explained = causes.length > 0 ? ['Lock', 'SyncRep'] : [];
+  for (const { row, addedMs } of queries)
+    if (row.change !== null && !isVictim(row, explained))
+      causes.push({ finding: { kind: row.change, query: row.query, ...CHANGES[row.change](row) }, addedMs });
+  return largest(causes) ?? busiest(queries[0]?.row, observed);
+}
+
+function waitCauses(loads: readonly NamedLoad[], observed: Observed, blockers: LoadReport['blockers']): Weighed[] {
   const [lockMs, standbyMs] = [addedWait('Lock', loads, observed), addedWait('SyncRep', loads, observed)];
   const [blocker] = blockers;
   // A commit keeps its locks while it waits for a standby, so the standby also explains the queue behind it.
@@ -33,11 +49,7 @@ export function findingsOf(
   if (commitMs > 0) causes.push({ finding: standbyFinding(loads), addedMs: commitMs });
   if (lockMs > 0 && blocker !== undefined && !isQueueBehindStandby)
     causes.push({ finding: lockFinding(blocker), addedMs: lockMs });
-  const explained = causes.length > 0 ? ['Lock', 'SyncRep'] : [];
-  for (const { row, addedMs } of queries)
-    if (row.change !== null && !isVictim(row, explained))
-      causes.push({ finding: { kind: row.change, query: row.query, ...CHANGES[row.change](row) }, addedMs });
-  return largest(causes) ?? busiest(queries[0]?.row, observed);
+  return causes;
 }
 
 function isVictim({ change, wait, calls_per_s_before: before }: PeriodQuery, explained: readonly string[]): boolean {

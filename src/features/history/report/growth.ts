@@ -18,17 +18,14 @@ const DIFFERENCES_MIN = 4;
 /** A day with fewer hourly readings may have missed its lowest use. */
 const READINGS_MIN = 20;
 const FORECAST_DAYS_MAX = 3_650;
+export const MEASURED_TABLES = 50;
 const TABLES_MAX = 10;
 
 /** `earlier` is oldest first. */
 export function growthOf(now: Sizes, earlier: readonly Sizes[]): Growth {
   const all = [...earlier, now];
-  const byTable = grouped(
-    all.flatMap(({ tables }) => tables),
-    nameOf,
-  );
   const tables = now.tables
-    .map((table) => ({ ...table, grown_bytes: table.bytes - (byTable.get(nameOf(table))?.[0].bytes ?? 0) }))
+    .map((table) => ({ ...table, grown_bytes: table.bytes - firstSize(table, all) }))
     .filter((table) => table.grown_bytes > 0);
   return {
     observed_ms: now.at - (earlier[0] ?? now).at,
@@ -37,8 +34,11 @@ export function growthOf(now: Sizes, earlier: readonly Sizes[]): Growth {
   };
 }
 
-function nameOf({ database, table }: Sizes['tables'][number]): string {
-  return `${database}\0${table}`;
+/** A table that is missing from its database's first reading did not exist, or was smaller than those in it. */
+function firstSize({ database, table }: Sizes['tables'][number], all: readonly Sizes[]): number {
+  const { tables = [] } = all.find((sizes) => sizes.tables.some((it) => it.database === database)) ?? {};
+  const listed = tables.find((it) => it.database === database && it.table === table);
+  return listed?.bytes ?? (tables.length < MEASURED_TABLES ? 0 : Math.min(...tables.map(({ bytes }) => bytes)));
 }
 
 /**

@@ -3,7 +3,7 @@ import type { MemberLoad } from '../api.ts';
 import type { LoadPoint, LoadReport, Mark, Period } from '../model.ts';
 import { added, divided, grouped, lowerMedian, rounded, sum, top, total } from '../series.ts';
 import { gapsIn, SLICE_MS, startOf, type Steps } from '../tiers.ts';
-import { findingsOf } from './findings.ts';
+import { findingsOf, NO_LEADER } from './findings.ts';
 import { type NamedLoad, rankedQueries } from './queries.ts';
 
 const BLOCKERS_MAX = 10;
@@ -15,7 +15,10 @@ const SAME_MARK_MS = 30_000;
 
 export function loadReport(loads: readonly NamedLoad[], steps: Steps, nowMs: number, isOneMember = false): LoadReport {
   const ms = observedMs(loads.map((load) => load.points));
-  const beforeMs = observedMs(loads.map((load) => load.sampled_before));
+  // A replica's history says nothing about what the application did on the leader.
+  const ledMs = (field: 'points' | 'sampled_before'): number =>
+    observedMs(loads.map((load) => load[field].filter((step) => step.is_leader || isOneMember)));
+  const beforeMs = ledMs('sampled_before');
   const observed = { ms, beforeMs: beforeMs < COMPARABLE_SHARE * ms ? 0 : beforeMs };
   const queries = rankedQueries(loads, observed);
   const blockers = top(
@@ -37,7 +40,7 @@ export function loadReport(loads: readonly NamedLoad[], steps: Steps, nowMs: num
     sessions: average(total(waits), observed.ms),
     sessions_before: average(sum(loads.map(({ before }) => total(before.waits))), observed.beforeMs),
     waits: divided(waits, observed.ms),
-    findings: findingsOf(loads, observed, queries, blockers),
+    findings: [...(ledMs('points') < ms / 2 ? [NO_LEADER] : []), ...findingsOf(loads, observed, queries, blockers)],
     spike: spikeIn(points, steps.step_ms),
     queries: queries.map(({ row }) => row),
     blockers,
@@ -54,12 +57,13 @@ function average(ms: number, overMs: number): number | null {
 
 /** For each step, the longest time that one member has sampled. */
 function observedMs(members: readonly MemberLoad['sampled_before'][]): number {
-  const steps = members.flatMap((points) => [...grouped(points, (point) => point.at_ms)]);
-  return sum(
-    [...grouped(steps, ([at]) => at).values()].map((step) =>
-      Math.max(...step.map(([, parts]) => sum(parts.map((part) => part.sampled_ms)))),
-    ),
-  );
+  const longest = new Map<number, number>();
+  for (const points of members) {
+    const own = new Map<number, number>();
+    for (const point of points) own.set(point.at_ms, (own.get(point.at_ms) ?? 0) + point.sampled_ms);
+    own.forEach((ms, at) => longest.set(at, Math.max(ms, longest.get(at) ?? 0)));
+  }
+  return sum([...longest.values()]);
 }
 
 function pointsOf(loads: readonly NamedLoad[], charted: ReadonlySet<string>): readonly LoadPoint[] {

@@ -1,7 +1,7 @@
 // Sums up a period of the local member's history.
 import type { MemberLoad } from '../api.ts';
 import type { Period, Sample } from '../model.ts';
-import { top, total } from '../series.ts';
+import { total } from '../series.ts';
 import type { HistoryStore } from '../store/store.ts';
 import { DAY_MS, MINUTE_MS, periodBefore, startOf, type Steps } from '../tiers.ts';
 import { keyParts, type Slice, type Usage, UsageSum } from '../usage.ts';
@@ -22,7 +22,7 @@ export async function memberLoad(store: HistoryStore, steps: Steps, database?: s
   }
   for await (const slice of store.slices(periodBefore(steps), steps.step_ms)) {
     before.add(within(database, slice));
-    sampledBefore.push({ at_ms: slice.at, sampled_ms: slice.sampled_ms });
+    sampledBefore.push({ at_ms: slice.at, is_leader: slice.is_leader, sampled_ms: slice.sampled_ms });
   }
   const usage = current.result(QUERIES_MAX);
   // An operation may have started long before the period.
@@ -54,10 +54,9 @@ function within(database: string | undefined, usage: Usage): Usage {
 }
 
 function pointOf(slice: Slice): MemberLoad['points'][number] {
-  const sampled = slice.queries.flatMap(({ key, waits }) =>
-    waits === undefined ? [] : [[key, total(waits)] as const],
-  );
-  const queries = Object.fromEntries(top(sampled, ([, ms]) => ms, QUERIES_PER_POINT));
+  // A slice has its busiest queries first.
+  const sampled = slice.queries.filter(({ waits }) => waits !== undefined).slice(0, QUERIES_PER_POINT);
+  const queries = Object.fromEntries(sampled.map(({ key, waits }) => [key, total(waits)]));
   return { at_ms: slice.at, is_leader: slice.is_leader, sampled_ms: slice.sampled_ms, waits: slice.waits, queries };
 }
 
@@ -65,7 +64,9 @@ async function textsOf(store: HistoryStore, { queries }: Usage, period: Period):
   const missing = new Set(queries.map(({ key }) => key));
   const texts: Record<string, string> = {};
   const days = { from_ms: startOf(period.from_ms, DAY_MS), to_ms: startOf(period.to_ms + MINUTE_MS, DAY_MS) + DAY_MS };
-  for await (const { key, text } of store.texts.read(days)) {
+  const ids = new Set(queries.map(({ key }) => keyParts(key).query_id));
+  const isWanted = (head: string): boolean => ids.has(/"key":"([^/]*)/.exec(head)?.[1] ?? '');
+  for await (const { key, text } of store.texts.read(days, isWanted)) {
     if (missing.delete(key)) texts[key] = text;
     if (missing.size === 0) break;
   }

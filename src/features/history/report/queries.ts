@@ -2,7 +2,7 @@
 import type { MemberLoad } from '../api.ts';
 import type { Change, PeriodQuery } from '../model.ts';
 import { grouped, largestFirst, rounded, sum, top, total } from '../series.ts';
-import { keyParts, mergedQuery, type QueryUsage, timeOf } from '../usage.ts';
+import { keyParts, QuerySum, type QueryUsage, timeOf } from '../usage.ts';
 
 export type NamedLoad = MemberLoad & { readonly name: string };
 
@@ -61,7 +61,7 @@ export function rankedQueries(loads: readonly NamedLoad[], observed: Observed): 
 }
 
 function merged(parts: readonly QueryUsage[]): QueryUsage {
-  return parts.reduce((first, second) => mergedQuery(first, second));
+  return parts.reduce<QuerySum>((all, part) => all.add(part), new QuerySum(''));
 }
 
 function meanOf({ calls, ms }: QueryUsage): number | null {

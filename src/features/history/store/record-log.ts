@@ -15,7 +15,7 @@ export interface LogLimits {
 const VERSION = 'v1';
 /** Records stay in memory until they are written. Beyond this, the oldest are dropped. */
 const UNWRITTEN_BYTES_MAX = 1e6;
-const TIME_CHARS = 16;
+const HEAD_CHARS = 80;
 
 export class RecordLog<Entry extends { readonly at: number }> {
   readonly #directory: Directory;
@@ -57,19 +57,17 @@ export class RecordLog<Entry extends { readonly at: number }> {
     }
   }
 
-  /** Holds one file in memory at a time. */
-  async *read({ from_ms: from, to_ms: to }: Period): AsyncGenerator<Entry> {
+  /** Holds one file in memory at a time. `isWanted` gets the beginning of a line, which spares decoding the others. */
+  async *read({ from_ms: from, to_ms: to }: Period, isWanted = (_head: string) => true): AsyncGenerator<Entry> {
     const unwritten = this.#unwrittenByFile();
-    const isWanted = (line: string): boolean => timeIn(line) >= from && timeIn(line) < to;
     const starts = new Set([...(await this.starts()), ...unwritten.keys()]);
     for (const start of [...starts].toSorted((a, b) => a - b)) {
       if (start >= to || start + this.#limits.fileMs <= from) continue;
-      const stored = linesIn(await this.#directory.read(this.#prefix + start), isWanted);
-      // A line appears twice while it is being written, and after a write that failed halfway.
-      for (const line of new Set([...stored, ...(unwritten.get(start) ?? []).filter(isWanted)])) {
-        const json = line.slice(line.indexOf('{'));
-        if (line.split(' ', 2)[1] === String(crc32(json))) yield JSON.parse(json) as Entry;
-      }
+      const parts = [
+        await this.#directory.read(this.#prefix + start),
+        Buffer.from(unwritten.get(start)?.join('\n') ?? ''),
+      ];
+      yield* entriesIn<Entry>(parts, (head) => timeIn(head) >= from && timeIn(head) < to && isWanted(head));
     }
   }
 
@@ -116,16 +114,22 @@ export class RecordLog<Entry extends { readonly at: number }> {
 }
 
 function timeIn(line: string): number {
-  return Number.parseInt(line.slice(0, TIME_CHARS), 10);
+  return Number.parseInt(line, 10);
 }
 
-/** Decodes only the lines whose beginning is wanted. */
-function* linesIn(file: Buffer, isWanted: (beginning: string) => boolean): Generator<string> {
-  for (let start = 0; start < file.length;) {
-    const found = file.indexOf(0x0a, start);
-    const end = found === -1 ? file.length : found;
-    if (isWanted(file.toString('latin1', start, Math.min(end, start + TIME_CHARS))))
-      yield file.toString('utf8', start, end);
-    start = end + 1;
-  }
+/** A line appears twice while it is being written, and after a write that failed halfway. */
+function* entriesIn<Entry>(parts: readonly Buffer[], isWanted: (head: string) => boolean): Generator<Entry> {
+  const seen = new Set<string>();
+  for (const part of parts)
+    for (let start = 0, end = 0; start < part.length; start = end + 1) {
+      end = part.indexOf(0x0a, start);
+      if (end === -1) end = part.length;
+      const head = part.toString('latin1', start, Math.min(end, start + HEAD_CHARS));
+      if (!isWanted(head)) continue;
+      const json = part.subarray(start + head.indexOf('{'), end);
+      const label = `${timeIn(head)} ${crc32(json)} `;
+      if (!head.startsWith(label) || seen.has(label)) continue;
+      seen.add(label);
+      yield JSON.parse(json.toString()) as Entry;
+    }
 }
