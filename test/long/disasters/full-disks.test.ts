@@ -1,6 +1,7 @@
 // A looping job fills every machine's disk, which etcd and the logs share. The page "The disk is full" must lead back to a healthy cluster.
 import { expect, onTestFinished, test } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
+import { orAfter } from '../../../src/client/time-limits.ts';
 import { until } from '../../../src/local/wait.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { runSection } from './page.ts';
@@ -37,15 +38,20 @@ test.skipIf(machinesMissing())('the runbook repairs full disks, and no row is lo
   ).rejects.toThrow('temp_file_limit');
   await job.sql('CREATE TABLE audit (line text); ALTER TABLE audit ALTER line SET STORAGE PLAIN');
   const insert = "INSERT INTO audit SELECT repeat('x', 7900) FROM generate_series(1, 1000); SELECT pg_sleep(0.2);\n";
-  await expect(job.sql(insert.repeat(1000))).rejects.toThrow('exited');
-  await onAll(TAKE_THE_REST);
-  await follow('1. See what takes the space');
+  // Its commit may also wait for a standby that is full.
+  const hasFailed = () => orAfter(job.sql(insert.repeat(4)), 15_000, 'waits').catch(() => 'fails');
+  await until('the job fails', async () => (await hasFailed()) !== '', 180_000);
 
-  // Nothing may depend on a process that was started while there was room.
-  await onAll('systemctl restart --no-block kornak-etcd');
+  // The release must need neither etcd, nor an agent that was started while there was room.
+  await onAll(`systemctl stop kornak-etcd; ${TAKE_THE_REST}`);
   await lab.node(3).run('systemctl kill --kill-whom=main --signal=KILL kornak');
-  await until('etcd is down', () => onAll('! kornakctl show-config'), 60_000);
-  for (const heading of ['3. Release the reserve', '4. Free space', '5. Check the cluster']) await follow(heading);
+  await expect.soft(follow('1. See what takes the space')).resolves.toContain('release-reserve');
+  const dryRun = until('all nodes answer', () => lab.node(3).run('kornakctl release-reserve --dry-run'), 30_000);
+  await expect.soft(dryRun).resolves.toMatch(/(would release[^]*){3}/);
+  await onAll('systemctl start --no-block kornak-etcd');
+
+  await expect.soft(follow('3. Release the reserve')).resolves.toContain('TRUNCATE');
+  for (const heading of ['4. Free space', '5. Check the cluster']) await until(heading, () => follow(heading), 90_000);
   await client.acknowledges();
   expect(await client.lost()).toEqual([]);
   await reservesExist();
