@@ -8,6 +8,8 @@ const SETTING_VARIABLE = /^(PATRONI|PG|ETCD|KORNAK_(?!TEST_))/;
 for (const name of Object.keys(process.env)) if (SETTING_VARIABLE.test(name)) Reflect.deleteProperty(process.env, name);
 
 const DIST = join(import.meta.dirname, 'dist/');
+/** vitest would look for a string only below node_modules. */
+const IN_DIST = new RegExp(`^${DIST.replaceAll(/[^\w/]/g, '\\$&')}`);
 
 /**
  * For the tiers' runners, which have just built dist/: tests import the compiled modules, and Node.js loads them itself.
@@ -41,7 +43,7 @@ const project = (name: string, timeoutMs: number, { isolate = true, retry = 0 } 
     include: [`test/${name}/**/*.test.ts`],
     setupFiles: name === 'long' || name === 'integration' ? ['test/support/report-lost-commits.ts'] : [],
     environment: 'node' as const,
-    server: { deps: { external: usesBuild ? [DIST] : [] } },
+    server: { deps: { external: usesBuild ? [IN_DIST] : [] } },
     isolate,
     retry,
     testTimeout: timeoutMs,
