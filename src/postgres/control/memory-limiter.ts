@@ -93,7 +93,10 @@ export class MemoryLimiter {
     if (limit === undefined) return state.applied && this.#ownBytes;
     if (limit === 'off') return this.#ownBytes;
     if (isAnswering && this.#parts.clock.bootMs() >= state.sizesDueMs) await this.#readSizes(state);
-    return state.sizes && Math.min(sessionMemoryBytes(limit, state.sizes), this.#ownBytes);
+    if (state.sizes !== undefined) return Math.min(sessionMemoryBytes(limit, state.sizes), this.#ownBytes);
+    // A recovery may have inherited an earlier agent's limit, and the server answers only when that has ended.
+    const inherited = dataLimit(state.postmaster.pid);
+    return inherited === this.#ownBytes ? undefined : inherited;
   }
 
   /** A server that is too busy to answer keeps its last sizes. */

@@ -48,7 +48,7 @@ async function setUp(version?: number) {
 
 describeVersions([13, 15, 18, 19], 'PostgreSQL %i', (version) => {
   test('only sessions have the memory limit, also after a crash, whose record names the statement', async () => {
-    const { server, session, pid, postmaster, parts, apply } = await setUp(version);
+    const { server, session, pid, postmaster, place, parts, apply } = await setUp(version);
     await apply(LIMIT);
     await expect(session.query(GREEDY)).rejects.toMatchObject({ code: '53200' });
     await expect(server.sql(GREEDY)).rejects.toMatchObject({ code: '53200' });
@@ -65,8 +65,9 @@ describeVersions([13, 15, 18, 19], 'PostgreSQL %i', (version) => {
     expect(crash).toMatchObject({ pid, user: 'postgres', database: 'postgres', statement: 'select ?, ?' });
 
     const services = "select array_agg(pid) as value from pg_stat_activity where backend_type <> 'client backend'";
+    const ofNextAgent = new MemoryLimiter({ ...parts, place: () => place });
     await until("PostgreSQL's own processes have no limit", async () => {
-      await apply(LIMIT);
+      await ofNextAgent.apply({ postmaster, isAnswering: false, limit: LIMIT });
       await server.sql("select pg_logical_emit_message(false, '', ''), pg_switch_wal()");
       const limits = (await server.sql(services)).split(',').map((each) => dataLimit(Number(each)));
       return limits.every((each) => each === Infinity) && readFileSync(`${server.dir}/seen`, 'utf8') === 'unlimited\n';

@@ -115,3 +115,13 @@ test("a flood fits Telegram's limit, and no alert is left out", async () => {
   expect(texts.map(({ length }) => length < 4_096)).toEqual([true, true]);
   for (const [, member] of story) expect(texts.join()).toContain(`(${member})`);
 });
+
+test('a second critical alert is in the subject, and keeps its summary and its hint among many warnings', async () => {
+  const warnings: Story = Array.from({ length: 10 }, (_, at) => ['member_down', `m${at}`, 0]);
+  const summary = `${'x'.repeat(500)} end`;
+  const { subjects, texts } = await messagesOf([...warnings, ['no_primary', '', 0], ['disk_full', 'a', 0]], {
+    summary,
+  });
+  expect(subjects[0]).toMatch(/no primary, disk.*, and 10 more$/);
+  expect(texts[0]).toMatch(/disk_full \(a\): x+ end\n *Hint: /);
+});

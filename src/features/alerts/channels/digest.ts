@@ -7,8 +7,11 @@ import { isActive, plainSummary } from '../ledger/transitions.ts';
 import { headingOf, type Notification, notificationOf, type Sender } from './notification.ts';
 
 /** These keep a message within Telegram's 4096 characters. */
-const LINES_LENGTH_MAX = 2_000;
+const SUMMARIES_LENGTH_MAX = 3_000;
 const STILL_OPEN_LENGTH_MAX = 300;
+const HINTS_MAX = 4;
+/** A critical alert or a crash gets this many times the room of another alert. */
+const IMPORTANT_SHARES = 6;
 
 /** `findings` say which alert explains another. */
 export function digestNotification(
@@ -30,10 +33,12 @@ export function digestNotification(
     active.find(({ alert }) => CONDITIONS[alert].severity !== 'info') ?? mainEnded ?? active[0] ?? news[0].incident;
   const consequences = groups.find(({ cause }) => cause === lead)?.consequences ?? [];
   const unrelated = active.filter((each) => !consequences.includes(each));
+  const linesOf = lineWriter(
+    lead,
+    all.filter((each) => each !== lead),
+  );
   const section = (heading: string, items: readonly Incident[]): readonly string[] => {
-    const lines = items
-      .filter((each) => each !== lead)
-      .map((each) => plainSummary(lineOf(each), Math.floor(LINES_LENGTH_MAX / all.length)));
+    const lines = items.filter((each) => each !== lead).flatMap((each) => linesOf(each));
     return lines.length === 0 ? [] : [heading, ...lines];
   };
   const earlier = incidents.filter((each) => isOpen(each) && !all.some(({ id }) => id === each.id)).map(nameOf);
@@ -55,15 +60,30 @@ function nameOf({ alert, member }: Incident): string {
   return member === '' ? alert : `${alert} (${member})`;
 }
 
-function lineOf(incident: Incident): string {
-  const { alert, summary } = incident;
-  return `- ${CONDITIONS[alert].severity.toUpperCase()} ${nameOf(incident)}${isActive(incident) ? '' : ', was'}: ${summary}`;
+function labelOf(incident: Incident): string {
+  return `- ${CONDITIONS[incident.alert].severity.toUpperCase()} ${nameOf(incident)}${isActive(incident) ? '' : ', was'}: `;
+}
+
+function sharesOf(incident: Incident): number {
+  return isActive(incident) && (isCritical(incident) || incident.alert === 'postgres_crashed') ? IMPORTANT_SHARES : 1;
+}
+
+/** Divides the room among the summaries. The first few critical alerts of another kind also keep their hints. */
+function lineWriter(lead: Incident, others: readonly Incident[]): (incident: Incident) => readonly string[] {
+  const critical = others.filter((each) => isOpen(each) && isCritical(each) && each.alert !== lead.alert);
+  const hinted = [...new Map(critical.map((each) => [each.alert, each])).values()].slice(0, HINTS_MAX);
+  const hintOf = (each: Incident) => (hinted.includes(each) ? [`  Hint: ${headingOf(each).hint}`] : []);
+  const fixed = [lead.summary, ...others.map(labelOf), ...hinted.flatMap(hintOf)].join('\n');
+  const share =
+    Math.max(0, SUMMARIES_LENGTH_MAX - fixed.length) / others.reduce((sum, each) => sum + sharesOf(each), 0);
+  return (each) => [labelOf(each) + plainSummary(each.summary, Math.floor(share * sharesOf(each))), ...hintOf(each)];
 }
 
 /** A phone shows only the subject, so that says whether the worst is over, and whether anything is left. */
 function subjectEnd(lead: Incident, news: readonly Incident[], incidents: readonly Incident[]): string {
-  const others = news.filter((each) => isActive(each) === isActive(lead)).length - 1;
-  const more = others === 0 ? '' : `, and ${others} more`;
+  const second = news.find((each) => isOpen(each) && isCritical(each) && each.alert !== lead.alert);
+  const others = news.filter((each) => each !== second && isActive(each) === isActive(lead)).length - 1;
+  const more = `${second ? `, ${headingOf(second).title}` : ''}${others === 0 ? '' : `, and ${others} more`}`;
   const open = incidents.filter(isOpen);
   if (!isActive(lead)) return open.length === 0 ? more : `${more}; ${open.length} still open`;
   const over = open.some(isCritical) ? undefined : news.find((each) => !isActive(each) && isCritical(each));

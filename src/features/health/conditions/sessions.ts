@@ -36,7 +36,7 @@ export const SESSION_CONDITIONS = {
     title: 'lock table nearly full',
     severity: 'warning',
     about: 'member',
-    hint: 'end the session that holds the locks with "kornakctl sessions end", before logins and writes fail',
+    hint: 'if the session has leaked its locks, end it with "kornakctl sessions end"; for a dump, raise max_locks_per_transaction',
     detect: ofSessions(({ member, workload }) => workload && lockTable(member, workload)),
   },
   idle_transaction: {
@@ -199,8 +199,8 @@ function lockTable(member: string, { lock_table: table }: WorkloadFacts): readon
       evidence: ['when it is full, logins and writes fail with "out of shared memory"'],
       fix: isLeak
         ? 'End the session, and make the application release its advisory locks, or use pg_advisory_xact_lock.'
-        : 'If so many locks are normal, as with many partitions, raise max_locks_per_transaction. Otherwise end the transaction.',
-      culprit,
+        : 'If so many locks are normal, as for a dump or with many partitions, raise max_locks_per_transaction. Otherwise end the transaction.',
+      culprit: isLeak ? culprit : undefined,
     },
   ];
 }
