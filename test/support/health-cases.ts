@@ -119,6 +119,7 @@ function measured(name: string, change: MemberChange): MemberSnapshot {
     member: name,
     clock_ms: NOW_MS,
     disks: [disk(50)],
+    dropped_wal: null,
     certificates: [],
     postgres: postgres as PostgresFacts,
     postgres_error: null,
@@ -418,6 +419,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   keepalived_stopped: { c: { virtualIp: { is_keepalived_stopped: true } } },
   disk_full: facts({ disks: [disk(5)] }),
   disk_filling: facts({ disks: [disk(15)] }),
+  wal_dropped: facts({ dropped_wal: { file: '000000010000000000000007', at_ms: NOW_MS } }),
   limits_unset: { a: { postgres: { has_temp_file_limit: false } } },
   wal_exceeds_disk: { c: { postgres: { wal: wal(52) } } },
   disk_forecast: facts({

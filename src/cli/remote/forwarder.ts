@@ -1,3 +1,4 @@
+import type { GlobalOptions } from '../../ctl/command-definition.ts';
 import type { Forwarder } from '../run.ts';
 import { recordInvocation } from './invocation.ts';
 
@@ -8,7 +9,10 @@ export const forwardToNode: Forwarder = (program, terminal) => {
     const invocation = invocationOf(command);
     const { placementOf } = await import('./placements.ts');
     if (placementOf(invocation.name) === 'local') return undefined;
+    const request = { ...invocation, file, globals: program.opts<GlobalOptions>() };
+    if (request.name === 'release-reserve' && request.globals.on === undefined)
+      return (await import('./release-on-nodes.ts')).releaseOnNodes(request, terminal);
     const { runOnNode } = await import('./run-on-node.ts');
-    return runOnNode({ ...invocation, file, globals: program.opts() }, terminal);
+    return runOnNode(request, terminal);
   };
 };

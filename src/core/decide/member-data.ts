@@ -13,7 +13,7 @@ import { withLeaving } from './leader/leave-sync.ts';
 import { leadsStandby } from './standby-cluster/remote.ts';
 import { catalogXmins, failoverSlots } from './slots/slots-ready.ts';
 import { guardKills, unfencedCount } from './lease/unfenced.ts';
-import { unfitOf, walRoomMiB } from './server/unfit.ts';
+import { unfitOf, walFreeMiB, walRoomMiB } from './server/unfit.ts';
 import { SWITCH_CAPABILITY } from '../model/cluster-switch.ts';
 import { uncheckedReportOf, walReportOf } from './wal/wal-state.ts';
 import type { WalReport } from '../model/wal-report.ts';
@@ -115,15 +115,20 @@ function positions(ctx: Context): Partial<MemberData> {
   };
 }
 
+function freeSpaceOf(ctx: Context): Pick<KornakCapabilities, 'walFreeMiB' | 'walRoomMiB'> {
+  const [free, room] = [walFreeMiB(ctx), walRoomMiB(ctx)];
+  if (free === undefined || room === undefined) return {};
+  return { walFreeMiB: free, ...(!similarFreeSpace(free, room) && { walRoomMiB: room }) };
+}
+
 function kornakOf(ctx: Context): KornakCapabilities {
   const unfit = unfitOf(ctx);
-  const free = walRoomMiB(ctx);
   const unfenced = unfencedCount(ctx);
   return {
     protocol: CAPABILITIES.protocol,
     can: CAPABILITIES.can,
     ...(unfit === undefined ? {} : { unfit: unfit.kind }),
-    ...(free === undefined ? {} : { walFreeMiB: free }),
+    ...freeSpaceOf(ctx),
     ...(unfenced === 0 ? {} : { unfenced }),
     ...(boundByStartMs(ctx) === undefined ? {} : { bound: true }),
     ...(ctx.standby?.replayStall && { replayStall: ctx.standby.replayStall }),
@@ -271,12 +276,15 @@ function similarFreeSpace(a: number | undefined, b: number | undefined): boolean
 function isUnchanged(last: MemberData, now: MemberData): boolean {
   return (
     similarFreeSpace(last.kornak?.walFreeMiB, now.kornak?.walFreeMiB) &&
+    similarFreeSpace(last.kornak?.walRoomMiB, now.kornak?.walRoomMiB) &&
     textWithoutFreeSpace(last) === textWithoutFreeSpace(now)
   );
 }
 
 function textWithoutFreeSpace(data: MemberData): string {
-  return encodeMember(data.kornak === undefined ? data : { ...data, kornak: { ...data.kornak, walFreeMiB: 0 } });
+  return encodeMember(
+    data.kornak === undefined ? data : { ...data, kornak: { ...data.kornak, walFreeMiB: 0, walRoomMiB: 0 } },
+  );
 }
 
 /** What to publish. Positions are refreshed once per `loop_wait`, and an idle member keeps what it last published. */

@@ -126,6 +126,7 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
     refused_logins: capabilities.refusedLogins,
     sort_libraries: capabilities.sortLibraries,
     wal_free_mib: walFreeMiB,
+    wal_room_mib: capabilities.walRoomMiB,
     unfenced,
     bound: capabilities.bound,
     resigned: capabilities.resigned,
@@ -182,6 +183,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
   if (protocol === undefined || !Array.isArray(can)) return undefined;
   const unfit = UNFIT.find((kind) => kind === textField(value, 'unfit'));
   const walFreeMiB = countField(value, 'wal_free_mib');
+  const walRoomMiB = countField(value, 'wal_room_mib');
   const unfenced = countField(value, 'unfenced');
   const synchronousCommit = textField(value, 'synchronous_commit');
   const healing = healingFrom(fieldOf(value, 'healing'));
@@ -191,6 +193,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
     can: can.filter((what) => typeof what === 'string'),
     ...(unfit === undefined ? {} : { unfit }),
     ...(walFreeMiB === undefined ? {} : { walFreeMiB }),
+    ...(walRoomMiB === undefined ? {} : { walRoomMiB }),
     ...(unfenced === undefined ? {} : { unfenced }),
     ...(synchronousCommit === undefined ? {} : { synchronousCommit }),
     ...(healing === undefined ? {} : { healing }),

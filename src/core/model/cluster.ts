@@ -48,6 +48,8 @@ export interface KornakCapabilities {
   readonly replayStall?: ReplayStall;
   /** Free space for WAL, in MiB, rounded down. */
   readonly walFreeMiB?: number;
+  /** The same plus the temporary files, if they make a difference to a member with logical slots. */
+  readonly walRoomMiB?: number;
   /** The number of PostgreSQL processes that survived SIGKILL. The member is not fenced. */
   readonly unfenced?: number;
   /** The agent has just started and cannot become leader until any failsafe grant of its predecessor has expired. */

@@ -9,16 +9,11 @@ export const DISK_ERRORS = {
   notReleased: defineError({
     code: 'KN0691',
     message: 'cannot confirm that {member} has released its reserve: {detail}',
-    hint: 'run "kornakctl release-reserve" as root on that machine, which needs no agent; with a cluster file, add --on NODE',
+    hint: 'run "kornakctl release-reserve" as root on that machine, which needs no agent, or with -c and the cluster file',
   }),
   noReserve: defineError({
     code: 'KN0692',
-    message: 'no member of {cluster} has a reserve',
+    message: 'there is no reserve on {members}',
     hint: 'enlarge the disks, or delete logs and old copies, but never files in pg_wal; afterwards, "kornakctl tune" proposes a reserve',
-  }),
-  walDropped: defineError({
-    code: 'KN0693',
-    message: '{member} has dropped unarchived WAL up to {file}, because its disk was nearly full',
-    hint: 'repair the repository, as "kornakctl backup status" says; Kornak then takes a backup, and the time between the gap and that backup cannot be restored',
   }),
 };

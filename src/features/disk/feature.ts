@@ -6,9 +6,9 @@ import { ok } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { DISK_API } from './api.ts';
 import { Reserves } from './reserves.ts';
-import { removeOldWal, reportDroppedWal } from './wal-backlog.ts';
+import { removeOldWal } from './wal-backlog.ts';
 
-const EVERY_MS = { wal: 5_000, reserves: 30_000, report: 60_000 };
+const EVERY_MS = { wal: 5_000, reserves: 30_000 };
 
 export const diskFeature: Feature<'disk', Reserves | undefined> = {
   name: 'disk',
@@ -29,7 +29,6 @@ export const diskFeature: Feature<'disk', Reserves | undefined> = {
       if (!reserves.isTended) reserves.tend().catch((error: unknown) => logFailure(log, 'disk', error));
     });
     context.repeat(EVERY_MS.wal, () => removeOldWal(member, signal));
-    context.repeat(EVERY_MS.report, () => reportDroppedWal(context, member));
     return reserves;
   },
 };

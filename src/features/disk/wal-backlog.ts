@@ -1,10 +1,10 @@
-// Removes the WAL that a nearly full disk no longer needs, and reports what the archiver has dropped.
+// Removes the WAL that a nearly full disk no longer needs, and reads what the archiver has dropped.
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backupDirOf } from '../../config/features/backup-commands.ts';
-import { DISK_ERRORS } from '../../errors/features/disk.ts';
 import { volumeOf } from '../../system/disk-space.ts';
-import { readIfPresent, removeFile } from '../../system/write-file.ts';
-import type { FeatureContext, LocalMember } from '../feature.ts';
+import { readIfPresent } from '../../system/write-file.ts';
+import type { LocalMember } from '../feature.ts';
 import { selectRow } from '../query.ts';
 
 /** pgbackrest.sh writes the name of the last dropped file into it, and has the same margin. */
@@ -42,14 +42,11 @@ export async function removeOldWal(member: LocalMember, signal: AbortSignal): Pr
   if (bytes > freeBytes / 2) await member.sql({ timeoutMs: CHECKPOINT_MS, signal }, (query) => query('CHECKPOINT'));
 }
 
-/** Publishes an event if archive_command has dropped WAL since the last call. */
-export async function reportDroppedWal(context: FeatureContext<'disk'>, { stateDir }: LocalMember): Promise<void> {
+/** The last file that archive_command has dropped to save the disk. Null if there is none. */
+export async function lastDroppedWal(stateDir: string): Promise<{ file: string; at_ms: number } | null> {
   const path = join(backupDirOf(stateDir), DROPPED);
   const text = await readIfPresent(path);
-  if (text === undefined || !context.cluster().isCurrent) return;
-  await removeFile(path);
+  if (text === undefined) return null;
   // The file is empty if the disk was full.
-  const file = /^[\w.]{8,48}/.exec(text)?.[0] ?? 'an unknown segment';
-  const problem = DISK_ERRORS.walDropped({ member: context.name, file });
-  context.publish({ kind: 'archive.dropped', text: problem.message, problem, level: 'ERROR', evidence: { file } });
+  return { file: /^[\w.]{8,48}/.exec(text)?.[0] ?? 'an unknown segment', at_ms: (await stat(path)).mtimeMs };
 }

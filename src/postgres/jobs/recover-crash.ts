@@ -2,16 +2,20 @@ import { join } from 'node:path';
 import type { JobFacts } from '../../core/model/job.ts';
 import { WAL_KEEP_SIZE_SINCE } from '../../core/settings/server-parameters.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+import { REPLICATION_ERRORS } from '../../errors/replication.ts';
+import { volumeOf } from '../../system/disk-space.ts';
 import { archiveReady } from '../wal/archive-ready.ts';
 import { assertRecoverable } from '../conf/pending-restore.ts';
 import { stalePidVariables } from '../control/find-postmaster.ts';
 import { prepareFilledDirectory } from '../data/prepare-directory.ts';
 import { JobFailure } from '../job-failure.ts';
 import { confPathOf } from '../options.ts';
-import { programFailure, runProgram } from '../../system/run-program.ts';
+import { programFailure, type ProgramResult, runProgram } from '../../system/run-program.ts';
 import { putStandbySignal, removeSignals } from '../conf/signal-files.ts';
 import { exists } from '../../system/write-file.ts';
 import { assertStopped, type JobContext, tool } from './job-context.ts';
+
+const SEGMENT_BYTES = 16 * 2 ** 20;
 
 /**
  * Runs crash recovery in single-user mode, so that pg_control shows where a crashed primary ended and pg_rewind accepts
@@ -43,13 +47,21 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
     const all = ['--single', '-D', options.dataDir, ...args, 'template1'];
     const env = await stalePidVariables(options.dataDir);
     const result = await runProgram({ program, args: all, inherits: true, env, runAs: options.runAs, deadline });
-    if (result.kind !== 'exited' || result.code !== 0)
-      throw new JobFailure(
-        POSTGRES_ERRORS.crashRecoveryFailed({ detail: programFailure('postgres --single', result) }),
-      );
+    if (result.kind !== 'exited' || result.code !== 0) throw await failureIn(options.dataDir, result);
   } finally {
     // Only an explicit job may start this directory as a primary.
     await putStandbySignal(options);
   }
   return {};
+}
+
+/** A full disk gets its own error, because the data is replaced if its recovery keeps failing. */
+async function failureIn(dataDir: string, result: ProgramResult): Promise<JobFailure> {
+  const volumes = await Promise.all([dataDir, join(dataDir, 'pg_wal')].map(volumeOf));
+  // The message also covers tablespaces and quotas, but it may be translated.
+  const isFull =
+    /No space left on device|Disk quota exceeded/.test(result.stderr) ||
+    volumes.some(({ freeBytes }) => freeBytes < SEGMENT_BYTES);
+  const problem = isFull ? REPLICATION_ERRORS.noSpace : POSTGRES_ERRORS.crashRecoveryFailed;
+  return new JobFailure(problem({ detail: programFailure('postgres --single', result) }));
 }

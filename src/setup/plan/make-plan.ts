@@ -423,7 +423,8 @@ class Planner {
       );
     this.#notes.push(...connectionNotes(this.#final, this.#input.observation.cluster));
     this.#notes.push(...siteNotes(this.#interim, this.#input.observation.cluster?.config));
-    this.#notes.push(...archiveNotes(this.#stages, configAfter({ stages: this.#stages }, this.#input)));
+    const config = configAfter({ stages: this.#stages }, this.#input);
+    this.#notes.push(...archiveNotes(this.#stages, config, this.#input.observation.cluster?.config));
     this.#notes.push(...updateNotes(this.#input.observation.hosts, spec));
     return {
       stages: this.#stages,

@@ -7,7 +7,7 @@ import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { runSection } from './page.ts';
 
 const VOLUME = '/var/lib/postgresql';
-const FILE = clusterFile([1, 2, 3], 'alerts: {collect_interval: 5}');
+const FILE = clusterFile([1, 2, 3], 'databases: {shop: {owner: shop}}\nalerts: {collect_interval: 5}');
 /** It also turns the lab's small reserve off. */
 const ONE_DISK = `systemctl set-environment KORNAK_DISK_RESERVE=
   for dir in /var/lib/kornak-etcd /var/lib/kornak-agent /var/log/kornak; do

@@ -48,7 +48,7 @@ test('only the oldest WAL is dropped, and a backup follows the gap', OPTIONS, as
   expect(waiting.length).toBeGreaterThan(10);
   repair();
   await until('there is a new backup', async () => (await backupStatus(member)).listing?.backups.length === 2, 150_000);
-  await until('the gap is reported', async () => (await member.ctl('events')).stdout.includes('has dropped'), 70_000);
+  expect((await member.ctl('doctor')).stdout).toContain('wal-dropped');
 });
 
 test('otherwise the reserve lets the backlog drain, without a gap', OPTIONS, async () => {

@@ -3,15 +3,18 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, w
 import { describe, expect, test } from 'vitest';
 import { loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import type { VolumeHealth } from '../../../src/core/model/health.ts';
+import { REPLICATION_ERRORS } from '../../../src/errors/replication.ts';
 import { releaseReserves, resizeReserve } from '../../../src/features/disk/reserve-file.ts';
 import { reservePlaces } from '../../../src/features/disk/reserve-places.ts';
 import { removeOldWal } from '../../../src/features/disk/wal-backlog.ts';
 import type { LocalMember } from '../../../src/features/feature.ts';
 import { withUsage } from '../../../src/features/health/facts/disk-usage.ts';
 import { DEBIAN_MAJOR } from '../../../src/local/cluster/product.ts';
-import { runChecked } from '../../../src/local/process/run.ts';
+import { run, runChecked } from '../../../src/local/process/run.ts';
 import { until } from '../../../src/local/wait.ts';
 import { WalRoomWatch } from '../../../src/postgres/disk/wal-room-watch.ts';
+import type { JobContext } from '../../../src/postgres/jobs/job-context.ts';
+import { recoverCrash } from '../../../src/postgres/jobs/recover-crash.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { volumeOf } from '../../../src/system/disk-space.ts';
 import { LoneServer, smallDisk, TASK, withQuery } from '../../support/lone-server.ts';
@@ -82,6 +85,22 @@ describe.skipIf(loopDisksRefused())('on a small disk', () => {
     });
     await server.pgCtl('stop');
     expect((await usageAt(100))?.[0]?.name).toBe('table audit in database postgres');
+  });
+
+  test('a crash recovery that fails on a full disk does not condemn the data', async () => {
+    const { disk, server, member } = await serverOnDisk();
+    await server.run('pg_ctl', 'stop', '-mi', '-D', server.dataDir);
+    await run(['dd', 'if=/dev/zero', `of=${disk}/filler`, 'bs=64k']);
+    const context = {
+      options: { ...member, configDir: server.dataDir },
+      binaries: server.restoreHost().binaries,
+      deadline: deadlineIn(realClock, 60_000),
+      postmaster: { find: () => undefined },
+      progress: () => undefined,
+    } as unknown as JobContext;
+    await expect(recoverCrash(context)).rejects.toMatchObject({ problem: { code: REPLICATION_ERRORS.noSpace.code } });
+    leaveFree(disk);
+    await recoverCrash(context);
   });
 
   test('a checkpoint removes archived WAL, but only when that helps', async () => {

@@ -88,7 +88,9 @@ it.each([
     put(`pg_wal/${name}`);
     truncateSync(join(dir, 'pg_wal', name), 2 ** 30);
   }
-  expect(sh('-c', `PATH=bin:$PATH sh pgbackrest archive-push pg_wal/${WAL}`).status).toBe(status);
+  const attempt = () => sh('-c', `PATH=bin:$PATH sh pgbackrest archive-push pg_wal/${WAL}`).status;
+  // The repository is always tried first.
+  expect([attempt(), attempt()]).toEqual([1, status]);
 });
 
 it.each(['broken', HOLD, `${SECOND}/broken`, `${SECOND}/${HOLD}`])('waits for both repositories with %s', (marker) => {

@@ -37,7 +37,9 @@ function wasHandedOver({ last: { value: last }, term }: ClusterView, stored: Slo
 
 /** Copies retain as much WAL on the replicas. One replica that runs out of space is no reason to end a feed, but all of several are. */
 function freeBytes(ctx: Context, { members }: ClusterView): number {
-  const replicas = members.filter(({ name }) => name !== ctx.me).map(({ data }) => data.kornak?.walFreeMiB ?? Infinity);
+  const replicas = members
+    .filter(({ name }) => name !== ctx.me)
+    .map(({ data }) => data.kornak?.walRoomMiB ?? data.kornak?.walFreeMiB ?? Infinity);
   return Math.min(walRoomMiB(ctx) ?? Infinity, replicas.length < 2 ? Infinity : Math.max(...replicas)) * 2 ** 20;
 }
 

@@ -21,10 +21,14 @@ count_names() { find "$1/" -maxdepth 1 -name "$2" | wc -l; }
 # room, because the next checkpoint reuses them. So it drops one segment for each new one, and keeps the rest.
 drop_as_last_resort() {
   wal=${file%/*} name=${file##*/} segment='????????????????????????'
+  # PostgreSQL asks for the same file again only after a failure. A repository that keeps up loses nothing.
+  before=$(cat "$DIR/archive-attempt" 2>/dev/null)
+  echo "$name" >"$DIR/archive-attempt"
   space=$(stat -f -c '%a * %S:%b * %S / 10' "$wal/") || return
   free=$((${space%:*})) margin=$((${space#*:}))
   margin=$((margin < 1 << 28 ? 1 << 28 : margin > 1 << 35 ? 1 << 35 : margin))
   [ "$free" -lt "$margin" ] || return
+  [ "$before" = "$name" ] || [ "$before" = dropped ] || [ -n "$(find "$wal/archive_status/$name.ready" -mmin +10)" ] || return
   # One of two repositories has it, so suspending the other one is enough.
   for stored in "$DIR"/spool/archive/*/out/"$name.ok" "$DIR"/second/spool/archive/*/out/"$name.ok"; do
     [ ! -f "$stored" ] || return
@@ -35,6 +39,7 @@ drop_as_last_resort() {
   # Dropping a small backlog would not save a disk that something else fills.
   [ "$room" -lt "$margin" ] && [ "$waiting" -gt 8 ] && [ $((waiting * size)) -gt $((2 * room)) ] || return
   echo "kornak: dropped WAL file $name, because the unarchived WAL would fill the disk" >&2
+  echo dropped >"$DIR/archive-attempt"
   echo "$name" >"$DIR/archive-dropped"
   exit 0
 }

@@ -14,6 +14,7 @@ import { findTargets } from './targets.ts';
 
 interface Flags extends PlanFlags {
   readonly json?: boolean;
+  readonly local?: boolean;
   readonly configFile: string | undefined;
 }
 
@@ -23,13 +24,19 @@ interface Outcome extends Release {
 }
 
 const QUESTION = 'Whatever filled the disks can fill the reserve too. Have you stopped it?';
-const NEXT = 'Free space now, as with TRUNCATE. The reserve returns once the cluster is healthy and has room.';
+export const AFTER_RELEASE =
+  'Free space now, as with TRUNCATE. The reserve returns once the cluster is healthy and has room.';
+
+/** Throws Refusal if the operator declines. */
+export async function confirmRelease({ dryRun, force }: PlanFlags, terminal: Session['terminal']): Promise<void> {
+  if (dryRun !== true && force !== true && !(await terminal.confirm(QUESTION)))
+    throw new Refusal(CTL_ERRORS.declined({ action: 'release' }));
+}
 
 export async function releaseReserve(named: string | undefined, flags: Flags, session: Session): Promise<number> {
   const [cluster, { terminal }, isDryRun] = [namedCluster(named, session), session, flags.dryRun === true];
-  const { names, isComplete, release } = await findTargets(cluster, flags.configFile, session);
-  if (!isDryRun && flags.force !== true && !(await terminal.confirm(QUESTION)))
-    throw new Refusal(CTL_ERRORS.declined({ action: 'release' }));
+  const { names, isComplete, release } = await findTargets(cluster, flags, session);
+  await confirmRelease(flags, terminal);
   const members = await Promise.all(
     names.map((member) =>
       release(member, isDryRun).then(
@@ -41,10 +48,11 @@ export async function releaseReserve(named: string | undefined, flags: Flags, se
   const problems = members.flatMap(({ problem }) => problem ?? []);
   if (!isComplete) problems.push(failure('every other member', 'neither etcd nor an agent has named the members'));
   const reserves = members.flatMap((each) => each.reserves);
-  if (problems.length === 0 && reserves.length === 0) throw new Refusal(DISK_ERRORS.noReserve({ cluster }));
+  if (problems.length === 0 && reserves.length === 0)
+    throw new Refusal(DISK_ERRORS.noReserve({ members: names.join(', ') }));
   const lines = members.flatMap((each) => linesOf(each, isDryRun));
   print({ session, flags }, lines, { cluster, dry_run: isDryRun, is_complete: isComplete, members });
-  if (!isDryRun && reserves.some(({ bytes }) => bytes > 0)) terminal.talk(NEXT);
+  if (!isDryRun && flags.local !== true && reserves.some(({ bytes }) => bytes > 0)) terminal.talk(AFTER_RELEASE);
   for (const problem of problems) terminal.talk(formatProblem(problem));
   return problems.length === 0 ? 0 : 1;
 }

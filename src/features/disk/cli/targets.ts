@@ -11,6 +11,8 @@ import { hostPortText } from '../../../config/values/address.ts';
 import { textField } from '../../../core/layout/fields.ts';
 import { slotNameOf } from '../../../core/layout/slot-name.ts';
 import type { Member } from '../../../core/model/cluster.ts';
+import { DISK_ERRORS } from '../../../errors/features/disk.ts';
+import { Refusal } from '../../../system/refusal.ts';
 import { DISK_API, type Release } from '../api.ts';
 import { releaseReserves } from '../reserve-file.ts';
 import type { Directories } from '../reserve-places.ts';
@@ -26,20 +28,38 @@ export interface Targets {
 const SERVICE_DIR = '/var/lib/kornak-agent';
 const RELEASE_MS = 30_000;
 
-export async function findTargets(cluster: string, configFile: string | undefined, client: Client): Promise<Targets> {
-  const found = await findMembers(cluster, client, []);
+type OwnMember = Directories & { readonly name: string };
+
+export async function findTargets(
+  cluster: string,
+  { configFile, local = false }: { readonly configFile: string | undefined; readonly local?: boolean },
+  client: Client,
+): Promise<Targets> {
   const own = cluster === client.scope ? await ownMember(configFile) : undefined;
+  const here = own === undefined ? [] : [memberAt(own.name, client.ownApiUrl ?? '')];
+  if (local && own === undefined)
+    throw new Refusal(DISK_ERRORS.notReleased({ member: 'a member', detail: `this machine has none of ${cluster}` }));
+  if (local) return { ...targetsAmong(here, own, client), isComplete: true };
+  const found = await findMembers(cluster, client, []);
   const [installed, view] = [await installedMembers(cluster, client), found.reading?.view];
   const members = [
     ...found.members,
     ...installed,
-    ...(own === undefined ? [] : [memberAt(own.name, client.ownApiUrl ?? '')]),
+    ...here,
     ...(view === undefined ? [] : absentMembers(view).map((name) => memberAt(name, view.failsafe.value?.[name] ?? ''))),
   ].filter(({ name }, index, all) => !all.slice(0, index).some((it) => [it.name, slotNameOf(it.name)].includes(name)));
   requireMembers({ ...found, members });
+  return { ...targetsAmong(members, own, client), isComplete: found.isComplete || installed.length > 0 };
+}
+
+/** If the agent on this machine does not answer, this process empties the files. */
+function targetsAmong(
+  members: readonly Member[],
+  own: OwnMember | undefined,
+  client: Client,
+): Omit<Targets, 'isComplete'> {
   return {
     names: members.map(({ name }) => name).toSorted(),
-    isComplete: found.isComplete || installed.length > 0,
     async release(name, isDryRun) {
       const call = { ...DISK_API.release, body: isDryRun ? { dry_run: true } : {}, budgetMs: RELEASE_MS };
       try {
@@ -65,7 +85,7 @@ async function installedMembers(cluster: string, { ownApiUrl = '' }: Client): Pr
 }
 
 /** The member whose file kornakctl reads, if it is on this machine. */
-async function ownMember(configFile: string | undefined): Promise<(Directories & { name: string }) | undefined> {
+async function ownMember(configFile: string | undefined): Promise<OwnMember | undefined> {
   const { document } = await readCtlDocument({ configFile, dcsUrl: undefined, isInsecure: false }, process.env);
   const name = textField(document.map, 'name');
   const dataDir = textField(mapAt(document, ['postgresql']), 'data_dir')?.replace(/\/+$/, '');

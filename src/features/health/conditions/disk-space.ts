@@ -16,6 +16,7 @@ import { inspected, type Snapshot } from '../snapshot.ts';
 import { usedPercent } from '../thresholds.ts';
 
 const DISK_CRITICAL_PERCENT = 95;
+const DROP_SHOWN_MS = 600_000;
 const NAMED_MAX = 4;
 /** Whatever takes less of the disk is not worth naming. */
 const NAMED_SHARE = 1 / 100;
@@ -37,6 +38,14 @@ export const DISK_SPACE_CONDITIONS = {
     severity: 'warning',
     hint: 'run "kornakctl doctor", and free space or enlarge the disk, but never delete files in pg_wal',
     detect: fullDisks(() => true),
+  },
+  wal_dropped: {
+    title: 'unarchived WAL dropped',
+    severity: 'critical',
+    about: 'member',
+    hint: 'repair the repository, as "kornakctl backup status" says; Kornak then takes a backup',
+    isNeverHeld: true,
+    detect: eachServer(droppedWal),
   },
   limits_unset: {
     title: 'no limits for runaway applications',
@@ -108,6 +117,13 @@ function commandsFor(users: readonly SpaceUser[], member: string, cluster: strin
       users.length === 0 || users.some((user) => user.kind === kind) ? command : [],
     ),
   ];
+}
+
+function droppedWal({ member, dropped_wal: dropped, clock_ms: nowMs }: MemberFacts): Symptoms {
+  if (dropped === undefined) return undefined;
+  if (dropped === null || nowMs - dropped.at_ms > DROP_SHOWN_MS) return [];
+  const summary = `${member} has dropped unarchived WAL up to ${dropped.file}, because its disk was nearly full; later commits cannot be restored without a new backup`;
+  return [{ summary }];
 }
 
 function missingLimits(snapshot: Snapshot): Symptoms {

@@ -1,6 +1,7 @@
 import { readCrashes } from '../../../postgres/crashes/crash-record.ts';
 import type { RecordPlace } from '../../../postgres/health/checksum-failures.ts';
 import { isTooManyConnections, SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { lastDroppedWal } from '../../disk/wal-backlog.ts';
 import type { LocalMember, Query } from '../../feature.ts';
 import { errorText } from '../../query.ts';
 import { fromDisk } from './from-disk.ts';
@@ -41,7 +42,8 @@ type ServerFacts = Pick<
 export async function collectMemberFacts(member: LocalMember, pace: Pace = 'routine'): Promise<MemberFacts> {
   const config = member.config();
   const unreadable = { disks: [] as string[], certificates: [] as string[] };
-  const [disks, programs, updates, crashes, server] = await Promise.all([
+  const [dropped, disks, programs, updates, crashes, server] = await Promise.all([
+    fromDisk('dropped WAL', () => lastDroppedWal(member.stateDir)),
     diskFacts(config, (path) => unreadable.disks.push(path)).then((found) =>
       unreadable.disks.length === 0 ? withUsage(member, found) : found,
     ),
@@ -59,6 +61,7 @@ export async function collectMemberFacts(member: LocalMember, pace: Pace = 'rout
     member: config.name,
     clock_ms: Date.now(),
     disks,
+    dropped_wal: dropped,
     certificates,
     unreadable,
     ...programs,

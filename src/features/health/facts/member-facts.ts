@@ -153,6 +153,8 @@ export const MEMBER_FACTS = z
     /** The member's clock when the facts were complete, in milliseconds since 1970. */
     clock_ms: z.number(),
     disks: z.array(DISK_FACTS),
+    /** The last unarchived WAL that was dropped to save the disk. Kornak 0.6 lacks it. */
+    dropped_wal: z.object({ file: z.string(), at_ms: z.number() }).nullish(),
     certificates: z.array(CERTIFICATE_FACTS),
     /** The paths that are missing from `disks` and `certificates` because they could not be read. */
     unreadable: z.object({ disks: z.array(z.string()), certificates: z.array(z.string()) }).optional(),
