@@ -329,7 +329,7 @@ function codeOf(error: unknown): string | undefined {
 }
 
 /** Whether only the statement failed, so that the connection is still usable. */
-function isStatementError(error: unknown): boolean {
+export function isStatementError(error: unknown): boolean {
   const code = codeOf(error);
   return code !== undefined && /^[0-9A-Z]{5}$/.test(code) && !/^(08|57P)/.test(code);
 }

@@ -43,10 +43,11 @@ test('a used-up sequence and an invalid index notify, and the printed commands c
   );
   await expect(primary.sql('create unique index concurrently on orders (n)')).rejects.toThrow('unique');
   const doctor = new Doctor(primary.file);
-  const findings = [await doctor.finds('invalid-index'), await doctor.finds('sequence-limit-imminent')];
+  const [index, sequence] = [await doctor.finds('invalid-index'), await doctor.finds('sequence-limit-imminent')];
   await notified('firing');
   await primary.sql('delete from orders');
-  for (const finding of findings) await doctor.follow(finding);
+  await doctor.follow(index);
+  await primary.sql(sequence.fix.split('and run: ')[1] ?? '');
   await primary.sql('insert into orders (n) values (1)');
   await doctor.findsNo('sequence-limit-imminent');
   await notified('resolved');

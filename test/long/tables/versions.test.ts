@@ -88,11 +88,13 @@ describeVersions([13, 19], 'tables on PostgreSQL %i', (version) => {
     return { sequences: [], invalid_indexes: [], ...scan.facts };
   }
 
-  /** Runs the statements in doctor's commands, as a shell would pass them. */
+  /** Runs the statements that doctor prints, and those in its commands as a shell would pass them. */
   async function followDoctor(): Promise<void> {
     const kornakctl = 'kornakctl() { while [ "$1" != --command ]; do shift; done; printf %s "$2"; }';
-    for (const { commands } of diagnose(snapshotAfter(inSchema(await scanned()))).findings)
-      await a.sql(await runChecked(['sh', '-c', `${kornakctl}; ${commands.join('')}`]));
+    for (const { fix, commands } of diagnose(snapshotAfter(inSchema(await scanned()))).findings) {
+      expect(commands.join('')).not.toContain('ALTER TABLE');
+      await a.sql(fix.split('and run: ')[1] ?? (await runChecked(['sh', '-c', `${kornakctl}; ${commands.join('')}`])));
+    }
     expect(await scanned()).toMatchObject({ sequences: [], invalid_indexes: [] });
   }
 
@@ -104,6 +106,7 @@ describeVersions([13, 19], 'tables on PostgreSQL %i', (version) => {
       create table parts (id serial, day int) partition by list (day); create table part partition of parts default;
       create table roomy (id bigserial); create sequence ring as int cycle; create table ringed (id int default nextval('ring'));
       create sequence spread; create table shards (id smallint default nextval('spread') % 16);
+      create sequence retired as int; comment on sequence retired is 'Unused. kornak:ignore';
       select setval(seqrelid, 2100000000) from pg_sequence;
       create sequence down as smallint increment -1; create sequence ticket maxvalue 100; create sequence untouched;
       create sequence signed minvalue -1000000 maxvalue 100 start 1;
@@ -182,6 +185,7 @@ describeVersions([13, 19], 'tables on PostgreSQL %i', (version) => {
        create index sum3 on orders ((a + 2)) where b in (1, 2);
        create index by_buyer on orders (buyer) with (fillfactor = 10); create index idle on orders (c) with (fillfactor = 10);
        create index reports on orders (d) with (fillfactor = 10);
+       create unlogged table cache as select generate_series(1, 10000) n; create index on cache (n) with (fillfactor = 10);
        create table days (n int, m int) partition by hash (n);
        create table day0 partition of days for values with (modulus 2, remainder 0);
        create table day1 partition of days for values with (modulus 2, remainder 1);
@@ -239,6 +243,15 @@ describeVersions([13, 19], 'tables on PostgreSQL %i', (version) => {
     await client.query('commit');
     expect(await pass.round(() => true)).toEqual([]);
     expect([pass.tended, await dueOn(b)]).toEqual([2, []]);
+  });
+
+  it('continues with the next table after losing its session', async () => {
+    await b.sql(`${SLOW_TABLE}; create table later as select 1 as n; create index on later (n)`);
+    const round = passOn(b).round(() => true);
+    await untilRows(b, `select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'PgSleep'`);
+    expect(await round).toHaveLength(1);
+    expect(await dueOn(b)).toEqual(['public.slow']);
+    await b.sql('drop table slow');
   });
 
   it('gives way to a migration, an index build, an operation and DROP DATABASE', async () => {

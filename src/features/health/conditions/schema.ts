@@ -77,11 +77,14 @@ function widening(sequence: SequenceFacts): Pick<SchemaSymptom, 'fix' | 'sql'> {
     statements.push(`ALTER SEQUENCE ${name} AS bigint NO ${isDescending ? 'MINVALUE' : 'MAXVALUE'}`);
   if (statements.length === 0)
     return { fix: 'No sequence can be wider. Move it to an unused range with ALTER SEQUENCE ... RESTART WITH.' };
-  const fix =
-    columns.length === 0
-      ? 'Raise the limit, if the application can handle larger values. That takes only a moment.'
-      : 'Change the type to bigint at a quiet time. That blocks all reads and writes of each table while it is rewritten, and needs room for a copy. For a large table, first read "kornakctl alerts runbook sequence_limit".';
-  return { fix, sql: ['SET lock_timeout = 5000', ...statements].join('; ') };
+  const analyses = new Set(columns.map(({ table }) => `ANALYZE ${table}`));
+  const sql = ['SET lock_timeout = 5000', ...statements, ...analyses].join('; ');
+  if (columns.length === 0)
+    return { fix: 'Raise the limit, if the application can handle larger values. That takes only a moment.', sql };
+  // It is no command for the superuser, because ALTER TABLE runs the functions in a table's constraints with the caller's rights.
+  return {
+    fix: `Change the type to bigint at a quiet time. That blocks all reads and writes of each table while it is rewritten, and needs room for a copy. For a large table, read the runbook first. Log in to database ${sequence.database} as the owner of the tables, not as a superuser, and run: ${sql};`,
+  };
 }
 
 function invalidIndex({

@@ -26,6 +26,8 @@ export type SequenceFacts = Shape<typeof SEQUENCE_FACTS>;
 
 /** A statement keeps a lock on each sequence that it has read, and the lock table may have room for only a few thousand. */
 const BATCH = 200;
+/** In a sequence's comment. A retired sequence would otherwise keep the alert open, and so hide the next one. */
+const IGNORED = 'kornak:ignore';
 const COLUMNS_MAX = 20;
 /** A smaller value is far from the limit of a smallint, so its columns are not looked up. */
 const SMALL_VALUE = 16_000;
@@ -88,7 +90,7 @@ const NEARLY_USED = `
     (direction * reached)::text as last_value, (direction * high)::text as limit, direction < 0 as is_descending,
     own_percent, columns, percent
   from shares, greatest(own_percent, (columns -> 0 ->> 'percent')::numeric) percent
-  where percent >= ${WARNING_PERCENT}`;
+  where case when percent >= ${WARNING_PERCENT} then coalesce(obj_description(seqrelid, 'pg_class'), '') !~ '${IGNORED}' end`;
 
 /** A sequence that a migration has locked keeps its `earlier` reading. */
 export async function nearlyUsedSequences(

@@ -1,5 +1,6 @@
 // Asks every member for its usage.
 import { callFeature, isUnsupported } from '../../../client/feature-client.ts';
+import { isFeatureConfigured } from '../../../config/features/feature-settings.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { fromAlerts } from '../../health/facts/from-alerts.ts';
 import { OLDER } from '../../health/snapshot.ts';
@@ -27,15 +28,17 @@ export async function observeMembers(
         (error: unknown) => `${member.name} could not be read: ${isUnsupported(error) ? OLDER : errorText(error)}`,
       ),
     );
-  const [{ roster = [] }, ...answers] = await Promise.all([
+  const [{ roster }, ...answers] = await Promise.all([
     fromAlerts(context, local.config()),
     readUsage(local, context.name, database),
     ...others,
   ]);
   const absent =
     view !== undefined && isCurrent
-      ? missingMembers(view, roster).map((name) => `${name} is down`)
+      ? missingMembers(view, roster ?? []).map((name) => `${name} is down`)
       : ['the members cannot be listed without etcd'];
+  if (roster === undefined && isFeatureConfigured(context.sources(), 'alerts'))
+    absent.push('the alerts did not report which members are expected');
   return {
     usages: answers.filter((each) => typeof each !== 'string').toSorted((a, b) => a.member.localeCompare(b.member)),
     gaps: [...absent, ...answers.filter((each) => typeof each === 'string')],

@@ -27,12 +27,12 @@ function scanned(version: number): string {
     order by rows_read desc limit ${ROWS_MAX}`;
 }
 
-/** The index of a partition can be dropped only with its root. */
+/** The index of a partition can be dropped only with its root. An unlogged index has no file on a replica, and gets no advice. */
 const INDEX_TREES = `
   select case when relispartition then pg_partition_root(c.oid)::oid else c.oid end as indexrelid,
     sum(relpages) * ${PAGE} as bytes, sum(pg_stat_get_numscans(c.oid)) as scans,
     min(c.oid) filter (where relkind = 'i') as first_leaf,
-    bool_or(indisunique or indisexclusion or indisreplident or indisclustered or indrelid in (
+    bool_or(indisunique or indisexclusion or indisreplident or indisclustered or relpersistence = 'u' or indrelid in (
       select objid from pg_depend where classid = 'pg_class'::regclass and refclassid = 'pg_extension'::regclass)) as is_needed
   from pg_class c join pg_index on indexrelid = c.oid
   where ${IS_USERS} and relnamespace <> 'pg_toast'::regnamespace group by 1`;

@@ -3,6 +3,7 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { exists } from '../../../system/write-file.ts';
 import type { LocalMember } from '../../feature.ts';
 import { fromDisk } from '../../health/facts/from-disk.ts';
 import { inDatabase, userDatabases } from '../../health/facts/user-databases.ts';
@@ -53,9 +54,13 @@ async function readDatabase(server: Server, database: string, endMs: number): Pr
   return { ...row, indexes };
 }
 
-/** The age of a file, or less if the file system does not record it. PostgreSQL does not know when an index was created. */
-async function fileSeconds(path: string): Promise<number> {
-  const file = await fromDisk(`age ${path}`, () => stat(path));
+/**
+ * The age of a file, or less if the file system does not record it. Null if it has just been removed. PostgreSQL does not know when
+ * an index was created.
+ */
+async function fileSeconds(path: string): Promise<number | null> {
+  const file = await fromDisk(`age ${path}`, async () => ((await exists(path)) ? stat(path) : null));
+  if (file === null) return null;
   if (file === undefined) throw new Error(`could not read the age of ${path}`);
   return Math.max(0, Math.floor((Date.now() - (file.birthtimeMs || file.ctimeMs)) / 1000));
 }

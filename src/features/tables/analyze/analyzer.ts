@@ -12,7 +12,7 @@ import { AnalyzePass } from './pass.ts';
 const SETTLE_MS = 4_000;
 /** A member that stays down must not postpone vacuum for good. */
 const DEGRADED_MS = 1_800_000;
-/** The waits before the tables that were locked or failed are tried again. */
+/** The waits before the tables that were locked or failed are tried again. Progress restarts the list. */
 const RETRY_MS = [60_000, 600_000, 3_600_000, 21_600_000];
 const CRASH_CHECK_MS = 300_000;
 const SQL_MS = 5_000;
@@ -82,10 +82,11 @@ export class Analyzer {
     const before = progress.pass.tended;
     const problems = await progress.pass.round(() => this.#mayRun());
     if (problems === undefined) return;
+    const tables = progress.pass.tended;
+    if (tables > before) progress.rounds = 0;
     const waitMs = problems.length === 0 ? undefined : RETRY_MS[progress.rounds];
     progress.rounds += 1;
     progress.nextRoundMs = clock.bootMs() + (waitMs ?? Infinity);
-    const tables = progress.pass.tended;
     if (tables > before) log.log('INFO', "analyzed the tables that lacked autovacuum's counters", { tables });
     if (problems.length === 0) return;
     const text = `could not analyze all tables (${listText(problems)})`;

@@ -42,11 +42,16 @@ export class AnalyzePass {
     let failure: string | undefined;
     const onFailure = (reason: string): void => void (failure = reason);
     while (queue.length > 0 && mayContinue()) {
-      await analyzeSome(this.#member, { database, queue, mayContinue, onFailure });
+      const { length } = queue;
+      // One table that takes too long must not keep the others waiting.
+      await analyzeSome(this.#member, { database, queue, mayContinue, onFailure }).catch((error: unknown) =>
+        onFailure(errorText(error)),
+      );
       await rest(SETTLE_MS, this.#signal);
+      if (queue.length === length) break;
     }
     const [first] = mayContinue() ? await this.#list(database) : [];
-    return first && (failure ?? `${first.name} was in use`);
+    return first && (failure ?? `${first.name} was in use, or no connection was free`);
   }
 
   async #list(database: string): Promise<Table[]> {

@@ -1,11 +1,11 @@
 // Runs ANALYZE in one database, and gives way as autovacuum does. PostgreSQL cancels only autovacuum's own workers for a waiting
 // session, so a second connection watches the locks.
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { isStatementError, SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import { deadlineIn, pause } from '../../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
 import type { LocalMember, Query } from '../../feature.ts';
 import { inDatabase } from '../../health/facts/user-databases.ts';
-import { errorText, selectRows } from '../../query.ts';
+import { selectRows } from '../../query.ts';
 
 export interface Table {
   readonly oid: number;
@@ -74,7 +74,7 @@ const OWN_SESSION = `pg_stat_activity where application_name = '${APPLICATION}' 
 
 /**
  * A concurrent index build waits for the transaction instead of the table. A statement that drops, renames or copies the database locks
- * it, and then waits up to 5 s for its sessions to leave.
+ * it, and then waits up to 5 s for its sessions to leave. Clients are also blocked if no connection is free.
  */
 const BLOCKED = `
   with own as materialized (select pid, datid from ${OWN_SESSION}),
@@ -83,6 +83,10 @@ const BLOCKED = `
     and ((wanted.database, wanted.relation) = (held.database, held.relation) or wanted.virtualxid = held.virtualxid)
   union all
   select from own join locks on classid = 'pg_database'::regclass and objid = datid and mode in ('ShareLock', 'AccessExclusiveLock')
+  union all
+  select from pg_stat_activity where backend_type = 'client backend'
+  having count(*) >= current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+    - coalesce(current_setting('reserved_connections', true)::int, 0)
   limit 1`;
 
 /** The tables that have not been analyzed since this server became the primary or lost its counters, the most urgent first. */
@@ -90,21 +94,23 @@ export function dueTables(server: Server, database: string): Promise<readonly Ta
   return inDatabase(server, { database, timeoutMs: LIST_MS }, (query) => selectRows<Table>(query, DUE));
 }
 
-/** Analyzes some tables of the queue in one session. False if it had to give way. `dueTables` shows which ones were skipped. */
-export async function analyzeSome(server: Server, work: Work): Promise<boolean> {
+/** Analyzes some tables of the queue in one session. It returns early to give way. `dueTables` shows which ones were skipped. */
+export async function analyzeSome(server: Server, work: Work): Promise<void> {
   const ended = new AbortController();
   const { signal } = ended;
   const ask = (text: string) => server.sql({ timeoutMs: WATCH_MS, reusesConnection: true }, (query) => query(text));
+  const mayRun = async (): Promise<boolean> =>
+    !signal.aborted && work.mayContinue() && (await ask(BLOCKED)).length === 0;
   const watch = async (): Promise<boolean> => {
-    while (!signal.aborted && work.mayContinue() && (await ask(BLOCKED)).length === 0)
-      await rest(WATCH_EVERY_MS, signal);
+    do await rest(WATCH_EVERY_MS, signal);
+    while (await mayRun());
     return false;
   };
   const options = { database: work.database, timeoutMs: SESSION_MS, signal };
   let isComplete = false;
   try {
+    if (!(await mayRun())) return;
     isComplete = await Promise.race([watch(), inDatabase(server, options, (query) => analyze(query, work, signal))]);
-    return isComplete;
   } finally {
     ended.abort();
     // A cancel request would be lost if it arrived just before the statement.
@@ -121,9 +127,9 @@ async function analyze(query: Query, { queue, onFailure }: Work, signal: AbortSi
     try {
       await query(`ANALYZE (SKIP_LOCKED) ${table.name}`);
     } catch (error) {
-      // A lost connection has no code.
-      if (!(error instanceof SqlFailure) || error.code === undefined) throw error;
-      onFailure(`${table.name}: ${errorText(error)}`);
+      if (!(error instanceof SqlFailure) || !isStatementError(error)) throw error;
+      // The message could quote a row.
+      onFailure(`${table.name} failed with SQLSTATE ${error.code}`);
     }
     await rest(BETWEEN_TABLES_MS, signal);
   }
