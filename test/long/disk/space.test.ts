@@ -10,7 +10,7 @@ import { removeOldWal } from '../../../src/features/disk/wal-backlog.ts';
 import type { LocalMember } from '../../../src/features/feature.ts';
 import { withUsage } from '../../../src/features/health/facts/disk-usage.ts';
 import { DEBIAN_MAJOR } from '../../../src/local/cluster/product.ts';
-import { run, runChecked } from '../../../src/local/process/run.ts';
+import { runChecked } from '../../../src/local/process/run.ts';
 import { until } from '../../../src/local/wait.ts';
 import { WalRoomWatch } from '../../../src/postgres/disk/wal-room-watch.ts';
 import type { JobContext } from '../../../src/postgres/jobs/job-context.ts';
@@ -89,8 +89,12 @@ describe.skipIf(loopDisksRefused())('on a small disk', () => {
 
   test('a crash recovery that fails on a full disk does not condemn the data', async () => {
     const { disk, server, member } = await serverOnDisk();
+    await server.sql("create table t with (fillfactor = 10) as select repeat('x', 500) from generate_series(1, 1000)");
+    const file = await server.sql("select pg_relation_filepath('t') as value");
     await server.run('pg_ctl', 'stop', '-mi', '-D', server.dataDir);
-    await run(['dd', 'if=/dev/zero', `of=${disk}/filler`, 'bs=64k']);
+    // The table had not reached the disk, so the recovery needs 8 MB.
+    writeFileSync(`${server.dataDir}/${file}`, '');
+    leaveFree(disk, 1);
     const context = {
       options: { ...member, configDir: server.dataDir },
       binaries: server.restoreHost().binaries,
