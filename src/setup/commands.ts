@@ -20,6 +20,10 @@ function collect(value: string, others: readonly string[] | undefined): readonly
   return [...(others ?? []), value];
 }
 
+function olderSecretsOption(): Option {
+  return new Option('--allow-older-secrets', 'continue although the hosts were given newer secrets than you have');
+}
+
 function olderKornakctlOption(): Option {
   return new Option(
     '--allow-older-kornakctl',
@@ -42,7 +46,7 @@ function withPlanOptions(command: Command): Command {
     .option('--to-time <time>', 'with --from-backup: the time to restore (default: the end of the archive)')
     .option('--repo-time <time>', 'with --from-backup: read a bucket with versioning as it was at this time')
     .option('--take-over-archive', 'with --from-backup: confirm that the original is lost, and take its place')
-    .option('--allow-older-secrets', 'continue although the hosts were given newer secrets than the encrypted file has')
+    .addOption(olderSecretsOption())
     .addOption(olderKornakctlOption())
     .option('--verbose', 'show every step, and the contents of new files')
     .hook('preAction', () => {
@@ -147,6 +151,7 @@ function addReplaceCa(setup: Command, { terminal, done }: Context): void {
     .option('--finish', 'all clients have the new ca.crt: install the new certificates, and stop trusting the old CA')
     .option('--ca-cert <file>', 'use your own CA instead of creating one')
     .option('--ca-key <file>', 'the unencrypted key of your CA')
+    .addOption(olderSecretsOption())
     .addOption(olderKornakctlOption())
     .action(async (file: string, flags: Omit<ReplaceCaOptions, 'file'>) => {
       if ((flags.caCert === undefined) !== (flags.caKey === undefined))

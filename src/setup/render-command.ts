@@ -4,13 +4,15 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { yamlLines } from '../config/yaml/yaml-text.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
+import { SECRETS_ERRORS } from '../errors/features/secrets.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { Refusal } from '../system/refusal.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
+import { recipientsOnlyIn } from './cluster-file/secrets-section.ts';
 import { completeSecrets } from './credentials/complete-secrets.ts';
 import { accessing } from './cluster-file/accessing.ts';
 import { secretsDirOf } from './credentials/directory.ts';
-import { loadSecrets, storeSecrets } from './credentials/store.ts';
+import { loadSecrets, readCopies, storeSecrets } from './credentials/store.ts';
 import { type Blueprint, fixedSettings } from './render/blueprint.ts';
 import { checkConfigs } from './render/check-configs.ts';
 import { finalBlueprint, hostSetup } from './render/host-setup.ts';
@@ -24,6 +26,11 @@ export async function render(file: string, out: string, terminal: Terminal): Pro
     throw new Refusal(SETUP_ERRORS.outputExists({ path: out }));
   const { hosts } = spec;
   const dir = secretsDirOf(file, spec.name);
+  if (spec.recipients.length > 0) {
+    // This command has no prompt, so it gives nobody access.
+    const names = recipientsOnlyIn(spec.recipients, (await readCopies(dir, spec)).lastRecipients).join(', ');
+    if (names !== '') throw new Refusal(SECRETS_ERRORS.unconfirmedRecipients({ names }));
+  }
   const secrets = await completeSecrets({ spec, dir, stored: await loadSecrets(dir, spec), hosts, now: new Date() });
   const fixed = fixedSettings(spec, spec.postgres.version ?? ASSUMED_VERSION);
   const blueprint = finalBlueprint({ spec, fixed, secrets, hardware: undefined });

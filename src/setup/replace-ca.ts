@@ -46,6 +46,7 @@ export interface ReplaceCaOptions extends PlanFlags {
   readonly file: string;
   readonly finish?: boolean;
   readonly allowOlderKornakctl?: boolean | undefined;
+  readonly allowOlderSecrets?: boolean;
   readonly caCert?: string;
   readonly caKey?: string;
   /** The command that runs this, and has shown a plan of its own. */
@@ -153,8 +154,8 @@ async function givenAuthority({ caCert, caKey }: ReplaceCaOptions, now: Date): P
 }
 
 function prepareWith(unsaved: Secrets, { options, observer, terminal }: Run): Promise<Prepared> {
-  const { file, dryRun, allowOlderKornakctl } = options;
-  return preparePlan({ file, unsaved, dryRun, allowOlderKornakctl }, observer, terminal);
+  const { file, dryRun, allowOlderKornakctl, allowOlderSecrets } = options;
+  return preparePlan({ file, unsaved, dryRun, allowOlderKornakctl, allowOlderSecrets }, observer, terminal);
 }
 
 /** Returns false if it only showed the plan. */

@@ -2,16 +2,26 @@
 import { existsSync } from 'node:fs';
 import type { PlanFlags } from '../ctl/plan-options.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
+import { SECRETS_ERRORS } from '../errors/features/secrets.ts';
 import { TEAM_ERRORS } from '../errors/features/team.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { Refusal } from '../system/refusal.ts';
 import { shellCommand } from '../system/shell-quote.ts';
 import { readIfPresent } from '../system/write-file.ts';
+import type { ClusterSpec } from './cluster-file/cluster-spec.ts';
 import { readClusterFile } from './cluster-file/read-cluster-file.ts';
 import { recipientLines, recipientsOnlyIn } from './cluster-file/secrets-section.ts';
+import { replacementIn } from './credentials/ca-replacement.ts';
 import { secretsDirOf } from './credentials/directory.ts';
 import { encryptedFileOf } from './credentials/encrypted-file.ts';
-import { KEPT_DIR, RECIPIENTS_FILE, REVISIONS_FILE } from './credentials/names.ts';
+import {
+  CA_REPLACEMENT_FILE,
+  KEPT_DIR,
+  RECIPIENTS_FILE,
+  REPLACEMENT_FILE,
+  REVISIONS_FILE,
+  secretNamesIn,
+} from './credentials/names.ts';
 import { revised, sharedPart } from './credentials/revisions.ts';
 import { isUpToDate, readCopies, storeSecrets } from './credentials/store.ts';
 import type { Secrets } from './render/secrets.ts';
@@ -28,7 +38,7 @@ export async function syncSecrets(file: string, flags: SyncFlags, terminal: Term
   const { local, shared, current, lastRecipients } = await readCopies(dir, spec);
   if (namesIn(current).length === 0) throw new Refusal(TEAM_ERRORS.nothingToShare({ dir }));
   const { remove = [] } = flags;
-  const kept = keptCopies(current, remove, dir);
+  const kept = keptCopies(current, remove, dir, spec);
   const next = revised(current, remove);
   for (const line of [
     ...changeLines(dir, local, next),
@@ -54,7 +64,10 @@ export async function withSharingNotes(file: string, terminal: Terminal, run: ()
     if (existsSync(path)) terminal.talk(`Warning: ${path} is not used, because ${file} has no secrets.recipients.`);
     return run();
   }
-  const { lastRecipients } = await readCopies(dir, spec);
+  const found = await readCopies(dir, spec);
+  const { lastRecipients } = found;
+  for (const line of changeLines(`Note: with its next update, ${path}`, found.shared, found.current))
+    terminal.talk(line);
   const before = await readIfPresent(path);
   let code: number;
   try {
@@ -75,11 +88,15 @@ function commitLine(dir: string): string {
   return `Updated ${encryptedFileOf(dir)}. Commit and push it, together with the cluster file.`;
 }
 
-/** A copy of each secret that is to be removed. Throws Refusal if one does not exist. */
-function keptCopies(secrets: Secrets, names: readonly string[], dir: string): Secrets {
-  const unknown = names.find((name) => !namesIn(secrets).includes(name));
-  if (unknown !== undefined)
-    throw new Refusal(SETUP_ERRORS.cannotAccess({ path: `${dir}/${unknown}`, detail: 'it is not a shared secret' }));
+/** A copy of each secret that is to be removed. Throws Refusal if one does not exist, or is in use. */
+function keptCopies(secrets: Secrets, names: readonly string[], dir: string, spec: ClusterSpec): Secrets {
+  const needed = new Set(['ca.crt', 'ca.key', REPLACEMENT_FILE, ...secretNamesIn(spec)]);
+  if (replacementIn(secrets, dir) !== undefined) needed.add(CA_REPLACEMENT_FILE);
+  for (const name of names) {
+    const refusal = (reason: string): Refusal => new Refusal(SECRETS_ERRORS.cannotRemove({ name, reason }));
+    if (!namesIn(secrets).includes(name)) throw refusal('no shared secret has that name');
+    if (needed.has(name)) throw refusal('the cluster needs it');
+  }
   return new Map(names.map((name) => [`${KEPT_DIR}/${name}`, secrets.get(name) ?? '']));
 }
 
@@ -87,10 +104,10 @@ function namesIn(secrets: Secrets): readonly string[] {
   return [...sharedPart(secrets).keys()].filter((name) => ![RECIPIENTS_FILE, REVISIONS_FILE].includes(name)).toSorted();
 }
 
-function* changeLines(path: string, before: Secrets, after: Secrets): Generator<string> {
+function* changeLines(subject: string, before: Secrets, after: Secrets): Generator<string> {
   const changed = namesIn(after).filter((name) => before.get(name) !== after.get(name));
   const removed = namesIn(before).filter((name) => !after.has(name));
   const shown = new Set(changed.map((name) => name.replace(/^(hosts\/[^/]+\/).*/, '$1')));
-  if (changed.length > 0) yield `${path} gets: ${[...shown].join(', ')}`;
-  if (removed.length > 0) yield `${path} loses: ${removed.join(', ')}`;
+  if (changed.length > 0) yield `${subject} gets: ${[...shown].join(', ')}`;
+  if (removed.length > 0) yield `${subject} loses: ${removed.join(', ')}`;
 }

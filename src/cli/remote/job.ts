@@ -15,6 +15,7 @@ import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { AGENT_ROLES } from '../../features/admin/agent-roles.ts';
 import { readSource } from '../../features/import/source/defaults.ts';
 import { secretsDirOf } from '../../setup/credentials/directory.ts';
+import { encryptedFileOf } from '../../setup/credentials/encrypted-file.ts';
 import { PATHS } from '../../setup/render/layout.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { hasOption, type Invocation } from './invocation.ts';
@@ -200,8 +201,11 @@ async function addPasswords(dir: string, { job, terminal }: Context): Promise<vo
 
 function addCaFile(cluster: string, { request, job, terminal }: Context): void {
   if (hasOption(request, '--ca-file')) return;
-  const path = join(secretsDirOf(request.file, cluster), 'ca.crt');
-  if (!existsSync(path)) terminal.talk(`Warning: ${path} is missing; copy ${PATHS.authority} from a node`);
+  const dir = secretsDirOf(request.file, cluster);
+  const path = join(dir, 'ca.crt');
+  if (existsSync(encryptedFileOf(dir)))
+    terminal.talk(`Note: after a clone or a pull, "kornakctl setup sync-secrets FILE" updates ${path}`);
+  else if (!existsSync(path)) terminal.talk(`Warning: ${path} is missing; copy ${PATHS.authority} from a node`);
   job.args.push(`--ca-file=${path}`);
 }
 

@@ -27,4 +27,14 @@ export const SECRETS_ERRORS = {
     message: 'the account postgres can change {path}, from which ssh would take commands to run as root',
     hint: 'move that file to a directory of root, or remove ssh.config_file from the cluster file',
   }),
+  cannotRemove: defineError({
+    code: 'KN2755',
+    message: 'cannot remove {name}: {reason}',
+    hint: 'give a path inside the secrets directory, such as users/app.password; first take a named secret out of the cluster file, and finish any replacement',
+  }),
+  unconfirmedRecipients: defineError({
+    code: 'KN2756',
+    message: 'the secrets are not shared with these recipients yet: {names}',
+    hint: 'run "git pull"; to give them access, run "kornakctl setup sync-secrets FILE"; for a new cluster, first render it without the secrets section',
+  }),
 };

@@ -34,7 +34,7 @@ export const TEAM_ERRORS = {
   }),
   olderSecrets: defineError({
     code: 'KN2766',
-    message: 'the hosts were given newer secrets than {dir}.age has: {names}',
+    message: 'the hosts were given newer secrets than {dir} and its encrypted file have: {names}',
     hint: 'run "git pull", or ask the colleague who last ran setup to push that file; if you cannot get it, run "kornakctl setup apply FILE --allow-older-secrets", and check that its plan removes nothing',
   }),
   changedMeanwhile: defineError({

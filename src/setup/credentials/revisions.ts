@@ -42,9 +42,9 @@ export function isShared(name: string): boolean {
   return name !== APPLIED_FILE && parts[0] !== KEPT_DIR && parts.every((part) => !/^$|^\.|~$|\p{Cc}/u.test(part));
 }
 
-/** What belongs in the encrypted file. Binary files do not, because reading them as text has changed them. */
+/** What belongs in the encrypted file. A personal age key does not, nor does a binary file, which reading as text has changed. */
 export function sharedPart(secrets: Secrets): Secrets {
-  return new Map([...secrets].filter(([name, content]) => isShared(name) && !content.includes('\uFFFD')));
+  return new Map([...secrets].filter(([name, content]) => isShared(name) && !/AGE-SECRET-KEY-|\uFFFD/.test(content)));
 }
 
 /** Gives each new, changed or `removed` file its next revision. */

@@ -44,7 +44,6 @@ export interface RebuildOptions extends ApplyOptions {
   readonly toTime?: string;
   readonly repoTime?: string;
   readonly takeOverArchive?: boolean;
-  /** For `setup plan`. */
 }
 
 interface Run extends Observer {

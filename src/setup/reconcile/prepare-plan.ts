@@ -45,7 +45,7 @@ import { smallestHardware } from '../../features/admin/tune/propose.ts';
 import { pauseProblems } from '../plan/pause-problems.ts';
 
 export interface PlanOptions extends PackageOptions, VersionFlags {
-  readonly allowOlderSecrets?: boolean;
+  readonly allowOlderSecrets?: boolean | undefined;
   /** The name of this machine in the file. */
   readonly local?: string | undefined;
   /** Files that count as if they were in the secrets directory. */
@@ -99,7 +99,7 @@ async function survey(options: PlanOptions, given: Observer, stored: Secrets, te
   );
   checkRecovery([...hosts, ...leaving]);
   checkOwnVersion([...hosts, ...leaving], options);
-  const newer = spec.recipients.length === 0 ? [] : newerOnHosts(stored, [...hosts, ...leaving]);
+  const newer = newerOnHosts(stored, [...hosts, ...leaving]);
   if (newer.length > 0 && options.allowOlderSecrets !== true)
     throw new Refusal(TEAM_ERRORS.olderSecrets({ dir: secretsDir, names: newer.join(', ') }));
   const [version = 0] = valuesOf<number>([postgresVersion(spec, { hosts, leaving })]);

@@ -58,6 +58,7 @@ describe.skipIf(machinesMissing() ?? programsMissing('age', 'git'))('a team', { 
   it('commits the secrets in one file, which the age program opens', async () => {
     expect.soft(await as('first', `${write([1], USERS)}; ${APPLY}; ${PUSH}`)).toContain('Commit and push');
     expect(await as('first', 'git ls-files')).toBe('cluster.yml\nshop.secrets.age');
+    expect.soft(await as('ci', APPLY, 1), 'a clone from before the sharing').toContain('KN2766');
     const files = { 'ca.key': expect.stringContaining(await as('first', 'cat shop.secrets/ca.key')) as string };
     expect(JSON.parse(await as('ci', `git pull -q; age -d -i ${KEY} shop.secrets.age`))).toMatchObject({ files });
   });

@@ -123,6 +123,13 @@ test('changes to different secrets merge, and those to the same one wait for the
   expect(newerOnHosts(await two.load(), hosts)).toEqual([]);
 });
 
+test("a private age key is not shared, and the CA's key cannot be removed", async () => {
+  one.write('shop.secrets/mine', one.secret);
+  one.write('shop.secrets/ca.key', 'x');
+  expect(await one.setup()).toMatch(/gets: ca.key$/m);
+  expect(await one.setup('sync-secrets --force --remove ca.key')).toContain('KN2755');
+});
+
 test('a deleted file comes back, and a removed one goes from every clone', async () => {
   one.write('shop.secrets/other', 'x');
   rmSync(one.path('shop.secrets/token'));
@@ -165,6 +172,7 @@ test('a removed recipient is locked out, and an old branch does not let them bac
   two.write(ENCRYPTED, one.read(ENCRYPTED));
   expect(await two.setup()).toContain('KN2762');
   one.pull(ci);
+  expect(await one.setup(`render --out ${one.path('out')}`)).toContain('KN2756');
   expect(await one.setup('sync-secrets')).toMatch(/New recipients.*: two/);
   expect(one.read(ENCRYPTED)).toBe(ci.read(ENCRYPTED));
 });
