@@ -1,5 +1,5 @@
 // Measures what the load history costs. One-member clusters run at the same time: with it, without it, and from another release.
-import { mkdtemp, rm } from 'node:fs/promises';
+import { chmod, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,6 +11,7 @@ import { HOUR_MS, stepsOf } from '../../src/features/history/tiers.ts';
 import { allOf } from '../../src/local/cluster/member-processes.ts';
 import type { Member } from '../../src/local/cluster/member.ts';
 import { KORNAK, kornakAt, type Product } from '../../src/local/cluster/product.ts';
+import { findServerOwner, giveTo } from '../../src/local/process/postgres-account.ts';
 import { argumentsOf } from '../../src/local/process/processes.ts';
 import { BENCH_USER } from '../cluster.ts';
 import type { MonitoringOrder } from '../cost/monitoring.ts';
@@ -39,12 +40,15 @@ export async function measureHistory({ seconds, journal, say }: MonitoringOrder,
   const start = async (name: string, product: Product, kornak: object): Promise<Member> => {
     const cluster = await oneMember(name, product, kornak);
     clusters.push(cluster);
-    const history = `${cluster.member(name).dataDir}.kornak/features/history`;
-    if (name === 'on') note('disk', { statements: STATEMENTS, MB: (await generateHistory(history, STATEMENTS)) / 1e6 });
     return cluster.member(name);
   };
   try {
     const on = await start('on', KORNAK, {});
+    const [state, history] = [`${on.dataDir}.kornak`, `${on.dataDir}.kornak/features/history`];
+    note('disk', { statements: STATEMENTS, MB: (await generateHistory(history, STATEMENTS)) / 1e6 });
+    const owner = findServerOwner();
+    for (const path of ['', ...(await readdir(state, { recursive: true }))]) giveTo(owner, join(state, path));
+    await chmod(state, 0o700);
     const off = await start('off', KORNAK, { history: { enabled: false } });
     const all = [on, off, ...(baseline === undefined ? [] : [await start('baseline', kornakAt(baseline), {})])];
     for (const member of all) member.start();
