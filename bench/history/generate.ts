@@ -24,6 +24,8 @@ export async function generateHistory(path: string, statements: number): Promise
     store.add(slice);
     texts.want(at, slice.queries, new Map(slice.queries.map(({ key }) => [key, TEXT])));
     await texts.fetch(undefined, at);
+    // A day's first texts would overflow the memory for unwritten records.
+    await store.texts.write();
     at += tier.stepMs;
     if (at % (tier === TIERS[0] ? HOUR_MS / 2 : 3 * HOUR_MS) !== 0 && at < endMs - 1 && at !== endMs - TIERS[0].keptMs)
       continue;
