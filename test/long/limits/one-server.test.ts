@@ -4,6 +4,7 @@ import { Client } from 'pg';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { SessionMemoryLimit } from '../../../src/core/settings/session-memory.ts';
 import { workloadFacts } from '../../../src/features/health/facts/workload.ts';
+import { textFactsSql } from '../../../src/features/upgrade/check/text-support.ts';
 import { findServerOwner } from '../../../src/local/process/postgres-account.ts';
 import { until } from '../../../src/local/wait.ts';
 import { MemoryLimiter } from '../../../src/postgres/control/memory-limiter.ts';
@@ -75,6 +76,18 @@ describeVersions([13, 15, 18, 19], 'PostgreSQL %i', (version) => {
     await expect(server.sql(GREEDY)).rejects.toMatchObject({ code: '53200' });
     await apply();
     expect(await server.sql(GREEDY)).toBe('160000000');
+  });
+
+  test("an upgrade's check reads the dictionaries within the limit, and skips a missing one", async () => {
+    const { server, apply } = await setUp(version);
+    await apply(LIMIT);
+    await server.sql("update pg_ts_dict set dictinitoption = 'stopwords = missing' where dictname = 'simple'");
+    const files = await server.sql(`select files::text as value from (${textFactsSql(version)}) facts`);
+    const english =
+      await server.sql(`select encode(sha256(pg_read_binary_file(setting || '/tsearch_data/english.stop')), 'hex') as value
+      from pg_config where name = 'SHAREDIR'`);
+    expect(files).toContain(english);
+    expect(files).not.toContain('missing');
   });
 
   test('the holder of the locks is named as the table fills, and when it is full', async () => {

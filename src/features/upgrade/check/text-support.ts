@@ -15,8 +15,9 @@ export interface TextFacts {
   readonly files: Readonly<Record<string, string | null>>;
 }
 
-const FILE_HASH = `encode(sha256(pg_read_binary_file(
-  (SELECT setting FROM pg_config WHERE name = 'SHAREDIR') || '/tsearch_data/' || file, 0, 500000000, true)), 'hex')`;
+const FILE_PATH = `(SELECT setting FROM pg_config WHERE name = 'SHAREDIR') || '/tsearch_data/' || file`;
+/** Asks for the exact size, because PostgreSQL allocates the whole length, which counts against a session's memory limit. */
+const FILE_HASH = `encode(sha256(pg_read_binary_file(${FILE_PATH}, 0, (pg_stat_file(${FILE_PATH}, true)).size, true)), 'hex')`;
 
 /** The catalogs' columns differ between versions, so rows are read as JSON. */
 export function textFactsSql(major: number): string {
