@@ -44,10 +44,7 @@ export async function restart(options: RestartOptions, session: Session): Promis
   const version = options.version ?? (isForced ? '' : await askVersion(session));
   const plan = { ...planned, belowVersion: version === '' ? undefined : version };
   let hasFailed = false;
-  for (const member of plan.members) {
-    const mayStop = schedule !== undefined || (await hasSpare(member, view, session));
-    if (!mayStop || !(await restartOne(member, plan, session))) hasFailed = true;
-  }
+  for (const member of plan.members) hasFailed = !(await restartOne(member, plan, view, session)) || hasFailed;
   return hasFailed ? refusedExit(session) : 0;
 }
 
@@ -91,7 +88,8 @@ async function hasSpare(member: Member, view: ClusterView, session: Session): Pr
 }
 
 /** Returns false if the request failed. */
-async function restartOne(member: Member, plan: RestartPlan, session: Session): Promise<boolean> {
+async function restartOne(member: Member, plan: RestartPlan, view: ClusterView, session: Session): Promise<boolean> {
+  if (plan.schedule === undefined && !(await hasSpare(member, view, session))) return false;
   session.terminal.progress(`restarting ${member.name}`);
   const outcome = await restartMember(member, plan, session);
   const isDone = outcome.kind === 'restarted' || outcome.kind === 'scheduled';

@@ -51,7 +51,8 @@ export function periodQueryBlocks(report: LoadReport, style: Style): readonly Bl
 
 export function growthBlocks(growth: ClusterGrowth, style: Style): readonly Block[] {
   const { disks, tables, notes } = growth;
-  if (disks.length === 0) return ['Nothing is measured yet. That takes up to a minute after PostgreSQL has started.', ...notes];
+  if (disks.length === 0)
+    return ['Nothing is measured yet. That takes up to a minute after PostgreSQL has started.', ...notes];
   const tableSizes = table(`Tables that grew in ${durationText(growth.observed_ms)}`, tables, [
     ['Database', (row) => row.database],
     ['Table', (row) => row.table],
