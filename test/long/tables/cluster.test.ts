@@ -86,7 +86,7 @@ test('advice names an unused index only while every member answers', async () =>
     'DROP INDEX CONCURRENTLY public.idle;',
   );
   expect(await cluster.ctl('stats', 'advice', '--database', 'typo')).toMatchObject({ code: 1 });
-  await cluster.members.find((each) => each !== primary)?.stop();
+  await cluster.members.find((each) => each !== primary)?.shutDown();
   expect(await advice()).toMatchObject({
     members: [primary.name],
     rows: [],
