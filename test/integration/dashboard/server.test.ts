@@ -145,7 +145,7 @@ test('many pages share one query', async () => {
   const cluster = withFeatures(new MockCluster());
   const { url } = await serveMock(cluster, []);
   await Promise.all(Array.from({ length: 20 }, () => fetch(`${url}api/stats/queries?member=pg1`)));
-  expect(cluster.calls.filter((call) => call.url.endsWith('/stats/queries'))).toHaveLength(1);
+  expect(cluster.calls.filter((call) => call.url.endsWith('/stats/queries?sort=total'))).toHaveLength(1);
 });
 
 test('the front end is at most 150 KiB gzipped, and may load nothing from elsewhere', async () => {

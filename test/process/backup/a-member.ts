@@ -117,6 +117,7 @@ export class ScriptedMember {
       signal,
       keys: memoryKeys(),
       log: { log: () => undefined },
+      sources: () => ({ local: {}, shared: {} }),
       settings: () => decoded.settings,
       cluster: () => ({ view: this.view, isCurrent: true }),
       publish: ({ kind }: FeatureEvent) => this.events.push(kind),
