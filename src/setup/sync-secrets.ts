@@ -84,7 +84,7 @@ export async function withSharingNotes(file: string, terminal: Terminal, run: ()
   return code;
 }
 
-function commitLine(dir: string): string {
+export function commitLine(dir: string): string {
   return `Updated ${encryptedFileOf(dir)}. Commit and push it, together with the cluster file.`;
 }
 

@@ -18,6 +18,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { shellFile } from '../../system/shell-file.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { attach } from './attach.ts';
+import { saveChangedSecrets } from './changed-secrets.ts';
 import { chooseNode } from './choose-node.ts';
 import { hasOption } from './invocation.ts';
 import { type Job, prepareJob, type Request } from './job.ts';
@@ -52,17 +53,18 @@ export async function runOnNode(request: Request, terminal: Terminal): Promise<n
     const code = await execute(run);
     if (code !== 0 && version !== wish.version)
       terminal.talk(`Note: this ran on ${host.name} with Kornak ${version}; this machine has ${wish.version}.`);
-    const note = job.mayChange ? noteAfterChange(code, run) : undefined;
-    if (note !== undefined) terminal.talk(`Note: ${note}.`);
+    if (!job.mayChange) return code;
+    const note = code === 0 ? await saveChangedSecrets(run, host, { spec, shellFor }) : noteAfterFailure(code, run);
+    if (note !== undefined) terminal.talk(note);
     return code;
   });
 }
 
-function noteAfterChange(code: number, { request, node }: Run): string | undefined {
-  if (code > SIGNALLED) return `the command on ${node} was interrupted; what it had already started may continue`;
+function noteAfterFailure(code: number, { request, node }: Run): string | undefined {
+  if (code > SIGNALLED)
+    return `Note: the command on ${node} was interrupted; what it had already started may continue.`;
   if (request.name !== 'secrets rotate' || hasOption(request, '--abort')) return undefined;
-  if (code !== 0) return `any file that this command wrote is on ${node}`;
-  return `"${shellCommand('kornakctl', 'setup', 'apply', request.file)}" copies new passwords to this machine`;
+  return `Note: any file that this command wrote is on ${node}.`;
 }
 
 async function stage({ job, node, connection }: Run): Promise<void> {

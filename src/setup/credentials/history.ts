@@ -76,7 +76,24 @@ function historyWith(secrets: Secrets, comparison: Comparison): string {
   const current = [secrets, passwordsOnHosts(hosts), namedSecrets(previous, hosts)].flatMap((values) =>
     names.filter((name) => values.has(name)).map((name) => entryOf(values, name)),
   );
-  const entries = [...new Set([...wholeHistory(comparison), ...current])].toSorted();
+  return historyText([...wholeHistory(comparison), ...current]);
+}
+
+/** The files to save for passwords that the cluster already uses. Empty if `stored` has them all. */
+export function withAppliedPasswords(stored: Secrets, passwords: Secrets): Secrets {
+  const changed = [...passwords].filter(([name]) => secretLine(stored, name) !== secretLine(passwords, name));
+  const names = changed.map(([name]) => name);
+  const copies = [...stored].flatMap(([name, old]) =>
+    names.includes(name) ? [[`${KEPT_DIR}/${name}`, old] as const] : [],
+  );
+  // Without their entries, these values would look like edits after the next rotation on a node.
+  const entries = names.filter((name) => CLUSTER_PASSWORDS.has(name)).map((name) => entryOf(passwords, name));
+  const history = [HISTORY_FILE, historyText([...historyIn(stored.get(HISTORY_FILE)), ...entries])] as const;
+  return new Map([...copies, ...(entries.length === 0 ? [] : [history]), ...changed]);
+}
+
+function historyText(history: History): string {
+  const entries = [...new Set(history)].toSorted();
   return `${JSON.stringify({ version: 1, entries }, null, 2)}\n`;
 }
 

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { LAB_PACKAGE, machinesMissing } from '../../../lab/machines/machines.ts';
 import { programsMissing } from '../../../lab/process/programs-missing.ts';
 import { WINDOW_PATHS } from '../../../src/features/health/facts/window.ts';
+import { passwordPath } from '../../../src/setup/render/layout.ts';
 import { shellCommand } from '../../../src/system/shell-quote.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
@@ -89,6 +90,20 @@ describe.skipIf(machinesMissing() ?? programsMissing('age', 'git'))('a team', { 
     // etcd has no such turn, so the node refuses. upgrade/installed-window resumes a real one.
     expect.soft(await as('ci', 'kornakctl -c cluster.yml setup window --resume', 1)).toMatch(/KN2954.* pg2/);
     await lab.node(2).run(`rm ${WINDOW_PATHS.state}`);
+  });
+
+  it('shares the passwords that other commands change', async () => {
+    const ctl = 'kornakctl -c cluster.yml';
+    const file = await as('first', 'git pull -q; ls shop.secrets/users');
+    const change = `echo chosen-password-1 > ~/new; ${ctl} user password ${file.split('.')[0]} --password-file ~/new --force`;
+    expect.soft(await as('ci', change), 'without a key').toMatch(/Warning: .* was not updated/);
+    expect.soft(await as('first', change)).toContain('Commit and push');
+    expect.soft(await as('first', `${ctl} secrets rotate --force; ${PUSH}`)).toContain('Commit and push');
+    await as('second', 'git pull -q; kornakctl setup sync-secrets cluster.yml');
+    expect(await as('second', `cat shop.secrets/users/${file}`)).toBe('chosen-password-1');
+    const onNode = await lab.node(1).run(`cat ${passwordPath('superuser')}`);
+    expect(await as('second', 'cat shop.secrets/superuser.password')).toBe(onNode.trim());
+    expect(await as('second', `${APPLY}; git diff --exit-code`)).not.toMatch(/other values|another password/);
   });
 
   it('refuses a kornakctl that is older than the hosts', async () => {
