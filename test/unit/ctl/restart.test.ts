@@ -122,3 +122,28 @@ test('flush cancels scheduled restarts and names the members that have none', as
     'Success: flush scheduled restart for member postgresql1',
   ]);
 });
+
+test('restart leaves out a standby whose spare stays behind, and restarts the others', async () => {
+  const replication = [1, 2].map((index) => ({ application_name: `postgresql${index}`, state: 'streaming' }));
+  const statuses: Record<string, object> = {
+    38008: { role: 'primary', xlog: { location: 1e9 }, replication },
+    38009: { role: 'replica', xlog: { received_location: 1e9 } },
+    38010: { role: 'replica', xlog: { received_location: 1e8 } },
+  };
+  const batman = {
+    ...BATMAN,
+    config: '{"synchronous_mode":true}',
+    'members/postgresql2': member(35432, 'replica', STREAMS),
+  };
+  const open = session({
+    clusters: { batman },
+    isStrict: true,
+    api: ({ method, url }) =>
+      method === 'GET' ? answered(200, JSON.stringify({ state: 'running', ...statuses[new URL(url).port] })) : DONE,
+  });
+  expect(await restart({ ...FORCED, role: 'replica' }, open)).toBe(1);
+  expect(open.calls.filter(({ method }) => method === 'POST')).toMatchObject([
+    { url: 'http://127.0.0.1:38010/restart' },
+  ]);
+  expect(open.terminal.talkLines.join()).toContain('KN2291');
+});

@@ -8,7 +8,7 @@ const MB = 2 ** 20;
 const END = 1_000 * MB;
 
 /** Stops pg2. `lagsAt` gives the lag in MB of each streaming standby after some seconds. Returns the seconds that it waited. */
-async function wait(lagsAt: (seconds: number) => Record<string, number>, config = {}, tags = {}) {
+async function wait(lagsAt: (seconds: number) => Record<string, number>, config = {}, tags = {}, state = 'streaming') {
   const cluster = new MockCluster();
   cluster.config = { synchronous_mode: true, ...config };
   const { view } = await cluster.session().dcs.read('shop');
@@ -16,7 +16,7 @@ async function wait(lagsAt: (seconds: number) => Record<string, number>, config 
   const callApi = async ({ url }: { url: string }) => {
     const name = view.members.find(({ data }) => data.apiUrl === url)?.name ?? '';
     const lags = lagsAt(nowMs / 1000);
-    const replication = Object.keys(lags).map((each) => ({ application_name: each, state: 'streaming' }));
+    const replication = Object.keys(lags).map((each) => ({ application_name: each, state }));
     const status =
       name === 'pg1'
         ? { role: 'primary', xlog: { location: END }, replication }
@@ -50,4 +50,12 @@ test.each([
   ['the spare is never synchronous', { pg2: 0, pg3: 80 }, {}, { nosync: true }],
 ])('there is no wait if %s', async (_, lags, config, tags) => {
   expect(await wait(() => lags, config, tags)).toBe(0);
+});
+
+test('a spare that is still catching up counts only in strict mode', async () => {
+  const lags = { pg2: 0, pg3: 80 };
+  expect(await wait(() => lags, {}, {}, 'catchup')).toBe(0);
+  await expect(wait(() => lags, { synchronous_mode_strict: true }, {}, 'catchup')).rejects.toMatchObject(
+    failure(CTL_ERRORS.spareBehind),
+  );
 });
