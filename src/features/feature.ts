@@ -149,6 +149,8 @@ export interface SqlOptions {
   readonly asWalSender?: boolean;
   /** For periodic readings, which share an open connection. They must change no setting, and use the default database and login. */
   readonly reusesConnection?: boolean;
+  /** Plans each statement without parameters once per connection. Only for a fixed set of single statements. */
+  readonly prepares?: boolean;
   /** Replaces the superuser's configured password. */
   readonly password?: Redacted<string>;
   readonly signal?: AbortSignal;

@@ -1,4 +1,4 @@
-import type { Query } from './feature.ts';
+import type { Query, SqlOptions } from './feature.ts';
 
 /** SQL for the rows of `select` as a JSON array. In JSON, 64-bit integers arrive as numbers and times as ISO 8601. */
 export function jsonRows(select: string): string {
@@ -21,3 +21,6 @@ export async function selectRow<Row>(query: Query, select: string, values: reado
 export function errorText(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+/** For readings that repeat every few seconds. They share a timeout, because changing it costs their connection a round trip. */
+export const PERIODIC_SQL: SqlOptions = { timeoutMs: 5_000, reusesConnection: true, prepares: true };

@@ -38,6 +38,20 @@ export function periodBefore({ from_ms: from, to_ms: to }: Period): Period {
   return { from_ms: 2 * from - to, to_ms: from };
 }
 
+/** The same period in fewer steps: those of the next tier where they fit, and the given ones at both ends. */
+export function inFewerSteps(steps: Steps): readonly Steps[] {
+  // A coarse step blurs when a failover happened, which would distort a short period.
+  if (steps.to_ms - steps.from_ms < (POINTS_MAX / 2) * steps.step_ms) return [steps];
+  const stepMs = TIERS.find((tier) => tier.stepMs > steps.step_ms)?.stepMs ?? steps.step_ms;
+  const [from, to] = [Math.ceil(steps.from_ms / stepMs) * stepMs, startOf(steps.to_ms, stepMs)];
+  const parts = [
+    { ...steps, to_ms: from },
+    { from_ms: from, to_ms: to, step_ms: stepMs },
+    { ...steps, from_ms: to },
+  ];
+  return parts.filter((part) => part.from_ms < part.to_ms);
+}
+
 /** The parts of the period that the steps with these starts do not cover. */
 export function gapsIn({ from_ms: from, to_ms: to, step_ms: stepMs }: Steps, starts: Iterable<number>): Period[] {
   const sorted = [...starts].toSorted((a, b) => a - b);

@@ -5,6 +5,7 @@ import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { Feature, FeatureContext, LocalMember } from '../feature.ts';
 import { logFailure } from '../host/problem-of.ts';
+import { PERIODIC_SQL } from '../query.ts';
 import { routedMembers } from '../routing/members.ts';
 import { tryHandshake } from './handshake.ts';
 import { type WatchedHost, watchedHosts } from './hosts.ts';
@@ -12,8 +13,6 @@ import { endBlockingSessions, hasActiveClients } from './sessions.ts';
 import { DeadHostWatcher, SURVEY_MS } from './watcher.ts';
 
 type Context = FeatureContext<'locks'>;
-
-const SQL = { timeoutMs: 5_000, reusesConnection: true };
 
 export const locksFeature: Feature<'locks', void> = {
   name: 'locks',
@@ -27,7 +26,7 @@ export const locksFeature: Feature<'locks', void> = {
       isOnDuty,
       pauseToleranceMs: () => context.cluster().view?.config.value?.pauseToleranceMs ?? 0,
       hosts: () => currentHosts(context, member),
-      hasActiveClients: () => member.sql(SQL, hasActiveClients),
+      hasActiveClients: () => member.sql(PERIODIC_SQL, hasActiveClients),
       freeLocksOf: lockFreer(context, member),
       handshake: tryHandshake,
       sleep: (ms) => pause(ms, deadlineIn(clock, ms, signal)),
@@ -61,7 +60,7 @@ async function currentHosts(context: Context, member: LocalMember): Promise<read
 function lockFreer(context: Context, member: LocalMember): (address: string) => Promise<boolean> {
   const reported = new Map<string, readonly number[]>();
   return async (address) => {
-    const { found, endedPids } = await member.sql(SQL, (query) => endBlockingSessions(query, address));
+    const { found, endedPids } = await member.sql(PERIODIC_SQL, (query) => endBlockingSessions(query, address));
     const count = endedPids.filter((pid) => reported.get(address)?.includes(pid) !== true).length;
     if (found === 0) reported.delete(address);
     else reported.set(address, endedPids);

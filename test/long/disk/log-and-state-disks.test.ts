@@ -49,7 +49,7 @@ describe.skipIf(refused !== undefined)(
       const { postgresql } = written;
       const logging = { logging_collector: 'on', log_directory: join(dir, 'log') };
       const parameters = { ...postgresql.parameters, ...logging };
-      const kornak = { state_dir: join(dir, 'state') };
+      const kornak = { state_dir: join(dir, 'state'), history: { enabled: true } };
       writeFileSync(file, JSON.stringify({ ...written, postgresql: { ...postgresql, parameters }, kornak }));
       chownSync(file, uid, gid);
     }
@@ -101,6 +101,20 @@ describe.skipIf(refused !== undefined)(
       await isReported(leader, 'state', 'ok');
       expect(await cluster.streaming()).toBe(leader);
     }, 60_000);
+
+    test('with a full state directory, the load history stays in memory until there is room', async () => {
+      reportOnFailure();
+      const leader = await cluster.streaming();
+      const load = async () => (await leader.ctl('stats', 'load', '-m', leader.name, '--json')).stdout;
+      const slowly = { timeout: 90_000, interval: 3_000 };
+      await diskOf(leader, 'state').fill();
+      await expect.poll(load, slowly).toContain('only in memory');
+      await keepsLeading(leader);
+      diskOf(leader, 'state').unfill();
+      await expect.poll(load, slowly).not.toContain('only in memory');
+      expect(JSON.parse(await load())).toMatchObject({ members: [{ name: leader.name }] });
+      await nothingLost();
+    }, 240_000);
 
     test('the leader keeps running with a full log directory', async () => {
       reportOnFailure();

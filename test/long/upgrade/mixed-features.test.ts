@@ -67,6 +67,10 @@ test.skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0')).each(['0.2.0', '0.4.
     await ctl(leader, 'restore', '--undo', '--force');
     await cluster.healthy();
     for (const member of cluster.members) expect(await member.sql('select id from notes')).toEqual([{ id: 1 }]);
+    expect(await leader.ctl('stats', 'load')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(`The history of ${replica.name} is missing: it needs Kornak 0.7 or later.`),
+    });
     expect((await oldCtl('list')).stdout).toContain('streaming');
   },
 );

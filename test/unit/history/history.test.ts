@@ -176,6 +176,15 @@ describe('a report', () => {
     expect(findings.map((finding) => finding.kind)).toEqual([kind]);
   });
 
+  test('compares a long period with exactly the time before it', async () => {
+    const callsAt = (index: number) => (index < -245 ? 9e6 : index < 0 ? 5 : 123_000);
+    const pg1 = Array.from({ length: 500 }, (_, index) =>
+      sliceOf(START + (index - 255) * SLICE_MS, [queryUsage('1', callsAt(index - 255), 1)]),
+    );
+    const { findings } = await reportOf({ pg1 }, 245);
+    expect(findings[0]?.summary).toContain('12,300 calls a second, up from 0.5.');
+  });
+
   test('spans a failover, ranks by total time, and shows the gap', async () => {
     const frequent = queryUsage('1', 1_000, 28);
     const report = await reportOf(

@@ -6,6 +6,7 @@ import { LSN_ZERO, type Lsn, lsnFromText } from '../../../core/model/lsn.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { LocalMember } from '../../feature.ts';
+import { PERIODIC_SQL } from '../../query.ts';
 import { WalPath } from '../../repository/coverage.ts';
 import type { ArchiveStatus } from '../../repository/status.ts';
 
@@ -33,7 +34,6 @@ export interface ArchiveProgress {
 }
 
 const STALLED_SECONDS = 120;
-const SQL_MS = 5_000;
 const FACTS = `SELECT (SELECT system_identifier::text FROM pg_control_system()) AS system_id,
   (SELECT setting FROM pg_settings WHERE name = 'wal_segment_size') AS segment_bytes,
   CASE WHEN pg_is_in_recovery() THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
@@ -62,7 +62,7 @@ interface Row {
 }
 
 export async function readServerFacts(member: LocalMember): Promise<ServerFacts> {
-  const rows = await member.sql({ timeoutMs: SQL_MS, reusesConnection: true }, (query) => query(FACTS));
+  const rows = await member.sql(PERIODIC_SQL, (query) => query(FACTS));
   const row = rows[0] as unknown as Row;
   return {
     systemId: row.system_id,

@@ -3,7 +3,7 @@ import { orAfter } from '../../../client/time-limits.ts';
 import { deviceOf } from '../../../system/block-device.ts';
 import type { FeatureContext, FeatureMetric, LocalMember } from '../../feature.ts';
 import { diskFacts } from '../../health/facts/disks.ts';
-import { selectRow } from '../../query.ts';
+import { PERIODIC_SQL, selectRow } from '../../query.ts';
 import { fromDisk } from '../../health/facts/from-disk.ts';
 import { hostCounters } from './host-counters.ts';
 import type { ActivityCounters, Counters } from '../counters-schema.ts';
@@ -86,7 +86,7 @@ export async function activityCounters(
   readDisks = () => diskFacts(member.config()),
 ): Promise<ActivityCounters> {
   const [{ sessions, ...counters }, disks] = await Promise.all([
-    member.sql({ timeoutMs: SQL_MS, reusesConnection: true }, async (query) => {
+    member.sql(PERIODIC_SQL, async (query) => {
       const [version] = await query('show server_version_num');
       return selectRow<Row>(query, countersSql(Number(version?.['server_version_num'])));
     }),

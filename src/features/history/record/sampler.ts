@@ -1,7 +1,7 @@
 // Reads the local server, and collects the readings into slices. Durations come from the monotonic clock.
 import { availableParallelism } from 'node:os';
 import type { FeatureContext, LocalMember, Query } from '../../feature.ts';
-import { errorText } from '../../query.ts';
+import { errorText, PERIODIC_SQL } from '../../query.ts';
 import { sampleOf } from '../charts.ts';
 import type { Counters } from '../counters-schema.ts';
 import type { Sample } from '../model.ts';
@@ -18,9 +18,10 @@ import { TextKeeper } from './texts.ts';
 
 const BUSY_EVERY_MS = 1_000;
 const IDLE_EVERY_MS = 5_000;
+/** With this many active sessions, a sample costs more and tells more, so half as many are enough. */
+const CROWDED = { sessions: 50, everyMs: 2_000 };
 /** Kornak's own checks stay below this. */
 const BUSY_TRANSACTIONS_PER_S = 50;
-const SQL_MS = 3_000;
 /** A stop of PostgreSQL fails a few readings before the agent notices it. */
 const FAILURES_TO_WARN = 10;
 
@@ -37,6 +38,7 @@ export class Sampler {
   #counters: { readonly atMs: number; readonly values: Counters } | undefined;
   #sampledMs: number | undefined;
   #busyUntilMs = 0;
+  #active = 0;
   #version: number | undefined;
 
   constructor(context: FeatureContext<'history'>, member: LocalMember, store: HistoryStore) {
@@ -49,7 +51,8 @@ export class Sampler {
 
   /** The time between two samples. */
   get everyMs(): number {
-    return this.#isBusy ? BUSY_EVERY_MS : IDLE_EVERY_MS;
+    if (!this.#isBusy) return IDLE_EVERY_MS;
+    return this.#active >= CROWDED.sessions ? CROWDED.everyMs : BUSY_EVERY_MS;
   }
 
   get lacksStatements(): boolean {
@@ -74,6 +77,7 @@ export class Sampler {
       this.#sampledMs = nowMs;
       this.#usage.add({ ...usage, sampled_ms: spanMs });
       for (const [key, text] of rawTexts) this.#rawTexts.set(key, text);
+      this.#active = active;
       if (active > 0) this.#busyUntilMs = nowMs + MINUTE_MS;
     });
   }
@@ -121,7 +125,7 @@ export class Sampler {
   }
 
   #sql(subject: string, work: (query: Query) => Promise<void>): Promise<void> {
-    return this.#attempt(subject, () => this.#member.sql({ timeoutMs: SQL_MS, reusesConnection: true }, work));
+    return this.#attempt(subject, () => this.#member.sql(PERIODIC_SQL, work));
   }
 
   /** A reading that fails leaves a gap in its own figures only. */

@@ -16,7 +16,6 @@ const FINDINGS_MAX = 3;
 /** A smaller cause is left out beside the largest. */
 const BESIDE_LARGEST = 0.2;
 const BUSIEST_SESSIONS_MIN = 0.05;
-const COUNT = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
 
 export const NO_LEADER: Finding = {
   kind: 'gap',
@@ -113,7 +112,7 @@ const CHANGES: Readonly<Record<Change, (row: PeriodQuery) => Pick<Finding, 'summ
     summary:
       row.calls_per_s_before === null
         ? `A query on ${row.members[0]} ran more often, and took ${share(row)}.`
-        : `A query on ${row.members[0]} ran more often: ${COUNT.format(row.calls_per_s)} calls a second, up from ${COUNT.format(row.calls_per_s_before)}.`,
+        : `A query on ${row.members[0]} ran more often: ${countText(row.calls_per_s)} calls a second, up from ${countText(row.calls_per_s_before)}.`,
     hint: 'Look in the application for a job, a loop, retries or a cache that has failed.',
   }),
   slower: (row) => ({
@@ -131,4 +130,10 @@ function busiest(row: PeriodQuery | undefined, { ms, beforeMs }: Observed): read
   return [
     { kind: 'busiest', summary: `The busiest query took ${share(row)}, on ${row.members[0]}.`, query: row.query, hint },
   ];
+}
+
+/** Three significant digits, as in 12,300. Intl would first load its locale data, which slows the command noticeably. */
+function countText(value: number): string {
+  const text = String(Number(value.toPrecision(3)));
+  return value < 1 ? text : text.replaceAll(/\B(?=(\d{3})+$)/g, ',');
 }

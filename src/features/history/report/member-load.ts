@@ -3,7 +3,7 @@ import type { MemberLoad } from '../api.ts';
 import type { Period, Sample } from '../model.ts';
 import { total } from '../series.ts';
 import type { HistoryStore } from '../store/store.ts';
-import { DAY_MS, MINUTE_MS, periodBefore, startOf, type Steps } from '../tiers.ts';
+import { DAY_MS, inFewerSteps, MINUTE_MS, periodBefore, startOf, type Steps } from '../tiers.ts';
 import { keyParts, type Slice, type Usage, UsageSum } from '../usage.ts';
 
 const QUERIES_MAX = 200;
@@ -20,10 +20,12 @@ export async function memberLoad(store: HistoryStore, steps: Steps, database?: s
     cores = slice.cores;
     if (slice.sampled_ms > 0) points.push(pointOf(slice));
   }
-  for await (const slice of store.slices(periodBefore(steps), steps.step_ms)) {
-    before.add(within(database, slice));
-    sampledBefore.push({ at_ms: slice.at, is_leader: slice.is_leader, sampled_ms: slice.sampled_ms });
-  }
+  // The period before is only summed up, so it needs no fine steps.
+  for (const part of inFewerSteps({ ...steps, ...periodBefore(steps) }))
+    for await (const slice of store.slices(part, part.step_ms)) {
+      before.add(within(database, slice));
+      sampledBefore.push({ at_ms: slice.at, is_leader: slice.is_leader, sampled_ms: slice.sampled_ms });
+    }
   const usage = current.result(QUERIES_MAX);
   // An operation may have started long before the period.
   const marks = await store.marks.all({ ...steps, from_ms: steps.from_ms - DAY_MS });
