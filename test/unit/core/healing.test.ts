@@ -311,6 +311,14 @@ describe('crash recovery that fails', () => {
     expect(ruled(given, { ...exhausted, reclone }).job?.kind).toBe('recordDivergence');
   });
 
+  test('does not count earlier failures with another cause', () => {
+    const crashRecoveryFailure = { tries: 100, problem: POSTGRES_ERRORS.fileSystemUnresponsive() };
+    const outcome = { kind: 'failed', why: problem.message, problem } as const;
+    const ended = { job: { kind: 'recoverCrash' }, outcome, startedMs: LONG_AGO, endedMs: NOW_MS } as const;
+    const waits = ruled({ postgres: crashed, ended }, { crashRecoveryFailure });
+    expect(ruled({ postgres: crashed, nowMs: NOW_MS + LIMITS.holdOffMs }, waits.memory).job?.kind).toBe('recoverCrash');
+  });
+
   test('does not replace data that PostgreSQL has not tried to recover', () => {
     const crashRecoveryFailure = { tries: 100, problem: POSTGRES_ERRORS.fileSystemUnresponsive() };
     expect(ruled({ postgres: crashed }, { crashRecoveryFailure }).job?.kind).toBe('recoverCrash');

@@ -247,8 +247,9 @@ function noteCrashRecovery(mem: Memory, ended: FinishedJob): Noted {
   if (outcome.kind !== 'failed')
     return { memory: { ...mem, crashRecovered: true, crashRecoveryFailure: undefined }, events: [] };
   if (ended.wasCancelled === true) return { memory: mem, events: [failed(ended)] };
-  const tries = (mem.crashRecoveryFailure?.tries ?? 0) + 1;
   const problem = outcome.problem ?? POSTGRES_ERRORS.crashRecoveryFailed({ detail: outcome.why });
+  // Failures with another cause, such as a full disk, must not count towards replacing the data.
+  const tries = mem.crashRecoveryFailure?.problem.code === problem.code ? mem.crashRecoveryFailure.tries + 1 : 1;
   return {
     memory: retryLater({ ...mem, crashRecoveryFailure: { tries, problem } }, ended, tries),
     events: [failed(ended)],
