@@ -74,7 +74,7 @@ const OWN_SESSION = `pg_stat_activity where application_name = '${APPLICATION}' 
 
 /**
  * A concurrent index build waits for the transaction instead of the table. A statement that drops, renames or copies the database locks
- * it, and then waits up to 5 s for its sessions to leave. Clients are also blocked if no connection is free.
+ * it, and then waits up to 5 s for its sessions to leave. Clients are also blocked if this session has, or would take, the last free connection.
  */
 const BLOCKED = `
   with own as materialized (select pid, datid from ${OWN_SESSION}),
@@ -84,8 +84,8 @@ const BLOCKED = `
   union all
   select from own join locks on classid = 'pg_database'::regclass and objid = datid and mode in ('ShareLock', 'AccessExclusiveLock')
   union all
-  select from pg_stat_activity where backend_type = 'client backend'
-  having count(*) >= current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+  select from pg_stat_activity where backend_type = 'client backend' and pid not in (select pid from own)
+  having count(*) + 1 >= current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
     - coalesce(current_setting('reserved_connections', true)::int, 0)
   limit 1`;
 
