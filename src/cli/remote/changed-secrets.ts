@@ -2,23 +2,33 @@
 import { join } from 'node:path';
 import { secretFromText } from '../../config/sources/secret-files.ts';
 import { TEAM_ERRORS } from '../../errors/features/team.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import type { Problem } from '../../errors/problem.ts';
 import { AGENT_ROLES } from '../../features/admin/agent-roles.ts';
 import { errorText } from '../../features/query.ts';
-import type { Host } from '../../setup/cluster-file/cluster-spec.ts';
+import type { ClusterSpec } from '../../setup/cluster-file/cluster-spec.ts';
 import { passwordsOnHosts, userPasswordName } from '../../setup/credentials/complete-secrets.ts';
 import { secretsDirOf } from '../../setup/credentials/directory.ts';
 import { withAppliedPasswords } from '../../setup/credentials/history.ts';
 import { REPLACEMENT_FILE } from '../../setup/credentials/names.ts';
 import { newerOnHosts } from '../../setup/credentials/revisions.ts';
-import { loadSecrets, storeSecrets } from '../../setup/credentials/store.ts';
+import { isUpToDate, loadSecrets, readCopies, storeSecrets } from '../../setup/credentials/store.ts';
 import type { ObservedHost } from '../../setup/observe/facts.ts';
-import { type Observer, readFacts } from '../../setup/observe/observe.ts';
+import { rebuildOn } from '../../setup/observe/rebuild-record.ts';
 import type { Secrets } from '../../setup/render/secrets.ts';
 import { commitLine } from '../../setup/sync-secrets.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { hasOption } from './invocation.ts';
 import type { Job, Request } from './job.ts';
+
+interface Finished {
+  readonly request: Request;
+  readonly job: Pick<Job, 'inputs'>;
+  readonly spec: ClusterSpec;
+  /** Reads the node that ran the command. */
+  readonly readNode: () => Promise<ObservedHost | Problem>;
+}
 
 interface Change {
   /** Throws if this machine cannot know them. */
@@ -27,45 +37,65 @@ interface Change {
 }
 
 /** Returns what to tell the user. It never throws, because the command has succeeded, and needs no secrets. */
-export async function saveChangedSecrets(
-  run: { readonly request: Request; readonly job: Job },
-  host: Host,
-  observer: Observer,
-): Promise<string | undefined> {
-  const { spec } = observer;
-  const dir = secretsDirOf(run.request.file, spec.name);
-  const change = changeOf(run.request, run.job, observer, dir);
+export async function saveChangedSecrets(finished: Finished): Promise<string | undefined> {
+  const dir = secretsDirOf(finished.request.file, finished.spec.name);
+  const change = rotation(finished) ?? passwordChange(finished, dir);
   if (change === undefined) return undefined;
-  try {
-    const stored = await loadSecrets(dir, spec);
-    // `setup replace-secrets` keeps track of both the old and the new passwords.
-    if (!stored.has('ca.crt') || stored.has(REPLACEMENT_FILE)) return undefined;
-    const node = await readFacts(host, observer);
-    if (!('facts' in node)) throw new Refusal(node);
-    const newer = newerOnHosts(stored, [node]);
-    if (newer.length > 0) throw new Refusal(TEAM_ERRORS.olderSecrets({ dir, names: newer.join(', ') }));
-    const files = withAppliedPasswords(stored, change.passwords(node));
-    if (files.size === 0) return undefined;
-    await storeSecrets(dir, spec, files);
-    return spec.recipients.length === 0 ? `Updated ${dir}.` : commitLine(dir);
-  } catch (error) {
-    return `Warning: ${dir} was not updated: ${errorText(error)}. ${change.remedy}.`;
-  }
+  return save(change, finished, dir).catch((error: unknown) =>
+    [
+      `Warning: ${dir} was not updated: ${errorText(error)}`,
+      ...(error instanceof KornakError ? [`  hint: ${error.problem.hint}`] : []),
+      change.remedy,
+    ].join('\n'),
+  );
 }
 
-function changeOf(request: Request, job: Job, { spec }: Observer, dir: string): Change | undefined {
-  const apply = shellCommand('kornakctl', 'setup', 'apply', request.file);
-  if (request.name === 'secrets rotate' && !hasOption(request, '--abort'))
-    return { passwords: agentPasswords, remedy: `"${apply}" copies the new passwords from the hosts` };
+async function save(change: Change, { spec, readNode }: Finished, dir: string): Promise<string | undefined> {
+  const node = await readNode();
+  if (!('facts' in node)) throw new Refusal(node);
+  // A rehearsal may share the directory with its original.
+  if (rebuildOn([node])?.isRehearsal === true) return undefined;
+  const stored = await loadSecrets(dir, spec);
+  if (!stored.has('ca.crt')) return undefined;
+  if (stored.has(REPLACEMENT_FILE))
+    return `Note: ${dir} stays as it is until "kornakctl setup replace-secrets --finish", which sets the passwords in its .next files.`;
+  const newer = newerOnHosts(stored, [node]);
+  if (newer.length > 0) throw new Refusal(TEAM_ERRORS.olderSecrets({ dir, names: newer.join(', ') }));
+  const files = withAppliedPasswords(stored, change.passwords(node));
+  if (files.size === 0) return undefined;
+  const isShared = spec.recipients.length > 0;
+  // No prompt has shown other changes, such as a new recipient, so they must not reach the encrypted file.
+  if (isShared && !isUpToDate((await readCopies(dir, spec)).shared, stored))
+    throw new Error('the secrets or their recipients have changes that are not shared yet');
+  await storeSecrets(dir, spec, files);
+  return isShared ? commitLine(dir) : `Updated ${dir}.`;
+}
+
+function rotation({ request }: Finished): Change | undefined {
+  if (request.name !== 'secrets rotate' || hasOption(request, '--abort')) return undefined;
+  const passwords = (node: ObservedHost): Secrets => {
+    if (request.options.some(({ flag, value }) => flag === '--skip' && value === node.name))
+      throw new Error(`the command ran on ${node.name}, which keeps the old passwords`);
+    return agentPasswords(node);
+  };
+  return { passwords, remedy: `To copy the new passwords from the hosts, run: ${applyCommand(request)}` };
+}
+
+function passwordChange({ request, job, spec }: Finished, dir: string): Change | undefined {
   const user = spec.users.find(({ name }) => name === request.command.args[0]);
-  if (request.name !== 'user password' || user === undefined) return undefined;
+  const isOtherCluster = request.options.some(({ flag, value }) => flag === '--cluster' && value !== spec.name);
+  if (request.name !== 'user password' || user === undefined || isOtherCluster) return undefined;
   const name = userPasswordName(user.name);
   const passwords = (): Secrets => {
     const text = [...job.inputs.values()].at(-1);
-    if (text === undefined) throw new Error('without --password-file, only the node reads the password');
+    if (text === undefined) throw new Error('only a password from a file is saved');
     return new Map([[name, `${secretFromText(String(text))}\n`]]);
   };
-  return { passwords, remedy: `Write the password into ${join(dir, name)}, and run "${apply}"` };
+  return { passwords, remedy: `Write the password into ${join(dir, name)}, and run: ${applyCommand(request)}` };
+}
+
+function applyCommand({ file }: Request): string {
+  return shellCommand('kornakctl', 'setup', 'apply', file);
 }
 
 function agentPasswords(node: ObservedHost): Secrets {

@@ -12,6 +12,7 @@ import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { writeAll } from '../../features/alerts/cli/generate.ts';
 import { readClusterFile } from '../../setup/cluster-file/read-cluster-file.ts';
+import { readFacts } from '../../setup/observe/observe.ts';
 import { withConnections } from '../../setup/remote/connections.ts';
 import { sshOptions } from '../../setup/remote/shell.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -54,7 +55,10 @@ export async function runOnNode(request: Request, terminal: Terminal): Promise<n
     if (code !== 0 && version !== wish.version)
       terminal.talk(`Note: this ran on ${host.name} with Kornak ${version}; this machine has ${wish.version}.`);
     if (!job.mayChange) return code;
-    const note = code === 0 ? await saveChangedSecrets(run, host, { spec, shellFor }) : noteAfterFailure(code, run);
+    const note =
+      code === 0
+        ? await saveChangedSecrets({ request, job, spec, readNode: () => readFacts(host, { spec, shellFor }) })
+        : noteAfterFailure(code, run);
     if (note !== undefined) terminal.talk(note);
     return code;
   });

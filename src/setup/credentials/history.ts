@@ -157,8 +157,8 @@ function* userPasswordMismatches({ spec, dir, stored, catalog }: Comparison): Ge
       continue;
     const path = join(dir, name);
     const command = shellCommand('kornakctl', '-c', 'FILE', 'user', 'password', user, '--password-file', path);
-    const removal = spec.recipients.length === 0 ? '' : ' with "kornakctl setup sync-secrets FILE --remove NAME"';
-    yield `PostgreSQL has another password for ${user} than ${path}. If the file is outdated, replace or delete it${removal}. After an edit or a restore, run: ${command}`;
+    const removal = spec.recipients.length === 0 ? '' : ` with "kornakctl setup sync-secrets FILE --remove ${name}"`;
+    yield `PostgreSQL has another password for ${user} than ${path}. If the file is outdated, replace it, or delete it${removal}. After an edit or a restore, run: ${command}`;
   }
 }
 

@@ -13,12 +13,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { saveChangedSecrets } from '../../../src/cli/remote/changed-secrets.ts';
 import { ownVersion } from '../../../src/client/own-version.ts';
 import { readSecrets } from '../../../src/setup/credentials/directory.ts';
 import { writeEncrypted } from '../../../src/setup/credentials/encrypted-file.ts';
 import { newerOnHosts, withAppliedRevisions } from '../../../src/setup/credentials/revisions.ts';
 import { loadSecrets, storeSecrets } from '../../../src/setup/credentials/store.ts';
 import { checkOwnVersion } from '../../../src/setup/observe/versions.ts';
+import { passwordPath, PATHS } from '../../../src/setup/render/layout.ts';
 import { runCtl } from '../ctl/run-ctl.ts';
 import { decode, planFor, refusalOf, running, withFacts } from './fixtures.ts';
 
@@ -216,4 +218,57 @@ test.each([
 ])('writing to a host with Kornak %s and %o gives %s', (version, flags, code) => {
   const { hosts } = withFacts(running(SPEC), 'n1', { packages: new Map([['kornak', version]]) });
   expect(refusalOf(() => checkOwnVersion(hosts, flags))?.code).toBe(code);
+});
+
+const REHEARSAL = '{"version":1,"isRehearsal":true,"hasSavedSettings":true,"isRestored":true}';
+
+/** Follows a command that has set the password "new" on a node. Returns its note, and the secrets that a colleague then pulls. */
+async function afterCommand({
+  name = 'user password',
+  team = [one, two],
+  options = [],
+  files = {},
+  inputs = [['f', 'new\r\n']],
+}) {
+  for (const file of ['ca.crt', 'superuser.password', 'users/app.password']) one.write(`shop.secrets/${file}`, 'old\n');
+  await one.setup();
+  const onNode = new Map(
+    Object.entries({ [passwordPath('superuser')]: 'new', ...files }).map(([path, content]) => [path, { content }]),
+  );
+  const note = await saveChangedSecrets({
+    request: { name, options, file: one.path('cluster.yml'), command: { args: ['app'] } },
+    job: { inputs: new Map(inputs) },
+    spec: { ...decode(fileFor(...team)), users: [{ name: 'app' }] },
+    readNode: async () => ({
+      name: 'n1',
+      facts: { dataDirs: [], manifest: { fixed: {}, files: [...onNode.keys()] }, files: onNode },
+    }),
+  });
+  two.pull(one);
+  return { note, shared: await two.load() };
+}
+
+test.each([
+  ['user password', 'users/app.password'],
+  ['secrets rotate', 'superuser.password'],
+])('%s shares %s, and keeps the old value', async (name, file) => {
+  const { note, shared } = await afterCommand({ name });
+  expect(note).toContain('Commit and push');
+  expect([shared.get(file), one.read(`shop.secrets/replaced/${file}`)]).toEqual(['new\n', 'old\n']);
+});
+
+test.each([
+  ['on a rehearsal', { files: { [PATHS.rebuild]: REHEARSAL } }, /^$/],
+  ['in another cluster', { options: [{ flag: '--cluster', value: 'other' }] }, /^$/],
+  ['with an unconfirmed recipient', { team: [one, two, ci] }, /not shared yet/],
+  ['at a prompt', { inputs: [] }, /only a password from a file/],
+  [
+    'on a skipped node',
+    { name: 'secrets rotate', options: [{ flag: '--skip', value: 'n1' }] },
+    /keeps the old passwords/,
+  ],
+])('a password that is changed %s is not saved', async (_, command, expected) => {
+  const { note = '', shared } = await afterCommand(command);
+  expect(note).toMatch(expected);
+  expect([...shared.values(), ...(await one.load()).values()]).not.toContain('new\n');
 });

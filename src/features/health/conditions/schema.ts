@@ -81,9 +81,9 @@ function widening(sequence: SequenceFacts): Pick<SchemaSymptom, 'fix' | 'sql'> {
   const sql = ['SET lock_timeout = 5000', ...statements, ...analyses].join('; ');
   if (columns.length === 0)
     return { fix: 'Raise the limit, if the application can handle larger values. That takes only a moment.', sql };
-  // It is no command for the superuser, because ALTER TABLE runs the functions in a table's constraints with the caller's rights.
+  // Not offered as a kornakctl command, which runs as the superuser: ALTER TABLE runs the functions in a table's constraints with the caller's rights.
   return {
-    fix: `Change the type to bigint at a quiet time. That blocks all reads and writes of each table while it is rewritten, and needs room for a copy. For a large table, read the runbook first. Log in to database ${sequence.database} as the owner of the tables, not as a superuser, and run: ${sql};`,
+    fix: `Change the type to bigint at a quiet time. That blocks all reads and writes of each table while it is rewritten, and needs room for a copy. For a large table, first run "kornakctl alerts runbook sequence_limit". Log in to database ${sequence.database} as the owner of the tables, not as a superuser, and run: ${sql};`,
   };
 }
 

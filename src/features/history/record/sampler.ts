@@ -18,7 +18,7 @@ import { TextKeeper } from './texts.ts';
 
 const BUSY_EVERY_MS = 1_000;
 const IDLE_EVERY_MS = 5_000;
-/** With this many active sessions, a sample costs more and tells more, so half as many are enough. */
+/** A server with this many active sessions is sampled less often, which limits the cost. */
 const CROWDED = { sessions: 50, everyMs: 2_000 };
 /** Kornak's own checks stay below this. */
 const BUSY_TRANSACTIONS_PER_S = 50;
