@@ -9,9 +9,9 @@ import { shellFiles } from './shell-files.mjs';
 const require = createRequire(import.meta.url);
 
 const SERVICES = { agent: 'agent', 'features-main': 'features', router: 'router', gate: 'router/gate' };
-/** The libraries that every start of a program loads. All others stay in node_modules. */
+/** The libraries that most starts of a program load. All others stay in node_modules. */
 const SERVICE_LIBRARIES = ['croner', 'yaml', 'zod'];
-const CLI_LIBRARIES = ['@bomb.sh/tab', 'commander', 'croner', 'picocolors', 'yaml'];
+const CLI_LIBRARIES = ['@bomb.sh/tab', 'commander', 'croner', 'picocolors', 'yaml', 'zod'];
 /** Modules of Node.js that kornakctl imports but most commands never call. */
 const DEFERRED = /^node:(assert|child_process|crypto|dns\/promises|fs\/promises|https|readline|stream\/consumers|tls)$/;
 
@@ -104,7 +104,7 @@ function cli(root, outdir) {
     define: { 'import.meta': 'importMeta' },
     banner: { js: `(function (require, importMeta) {\n'use strict';\nconst module = {};` },
     footer: { js: 'return module.exports;\n})' },
-    plugins: [deferBuiltins, embedShellFiles(root, '')],
+    plugins: [deferBuiltins, englishZod, embedShellFiles(root, '')],
   });
 }
 
