@@ -30,27 +30,34 @@ export function metricsOf<From>(prefix: string, type: Metric<From>['type']) {
 
 export function exposition<From>(metrics: readonly Metric<From>[], from: From, common: Labels): string {
   const commonText = labelText(common);
-  const lines = metrics.flatMap(({ name, type, help, comment, read }) => {
+  let text = '';
+  for (const { name, type, help, comment, read } of metrics) {
     const found = read(from);
-    if (found === undefined) return [];
+    if (found === undefined) continue;
     const samples: readonly Sample[] = typeof found === 'object' ? found : [{ value: found }];
-    return [
-      `# HELP ${name} ${help}`,
-      ...(comment === undefined ? [] : [`# ${comment}`]),
-      `# TYPE ${name} ${type}`,
-      ...samples.map(
-        ({ suffix = '', labels, value }) =>
-          `${name}${suffix}{${labels === undefined ? commonText : labelText({ ...common, ...labels })}} ${typeof value === 'boolean' ? Number(value) : value}`,
-      ),
-    ];
-  });
-  return lines.map((line) => `${line}\n`).join('');
+    text += `# HELP ${name} ${help}\n${comment === undefined ? '' : `# ${comment}\n`}# TYPE ${name} ${type}\n`;
+    for (const sample of samples) text += sampleLine(name, sample, common, commonText);
+  }
+  return text;
 }
 
-function labelText(labels: Labels): string {
-  return Object.entries(labels)
-    .map(([name, value]) => `${name}="${escaped(value)}"`)
-    .join(',');
+/** Reuses the text of the common labels unless the sample replaces one, because this runs for hundreds of samples every few seconds. */
+function sampleLine(
+  name: string,
+  { suffix = '', labels = {}, value }: Sample,
+  common: Labels,
+  commonText: string,
+): string {
+  const replaces = Object.keys(labels).some((label) => Object.hasOwn(common, label));
+  const text = replaces ? labelText({ ...common, ...labels }) : labelText(labels, commonText);
+  return `${name}${suffix}{${text}} ${typeof value === 'boolean' ? Number(value) : value}\n`;
+}
+
+function labelText(labels: Labels, start = ''): string {
+  return Object.keys(labels).reduce(
+    (text, name) => `${text && `${text},`}${name}="${escaped(labels[name] ?? '')}"`,
+    start,
+  );
 }
 
 function escaped(value: string): string {

@@ -10,6 +10,7 @@ export function total(series: Series = {}): number {
 }
 
 export function added(all: readonly (Series | undefined)[]): Series {
+  if (all.length === 1) return all[0] ?? {};
   const sums = new Map<string, number>();
   for (const series of all)
     for (const [name, value] of Object.entries(series ?? {})) sums.set(name, (sums.get(name) ?? 0) + value);

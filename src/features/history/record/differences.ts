@@ -13,7 +13,6 @@ export interface Differences {
 const AT = { idLow: 4, database: 8, user: 12, calls: 16, ms: 24, rows: 32 } as const;
 export const ENTRY_BYTES = 40;
 const LEADING = 100;
-const NONE = -1;
 
 /** SQL for a reading in base64. */
 export function readingSql(timeColumn: string): string {
@@ -29,15 +28,7 @@ export function differences(
   wantedKeys: Iterable<string> = [],
 ): Differences {
   const [before, now] = [viewOf(earlier), viewOf(later)];
-  const matches = matchesOf(before, now);
-  const last = (index: number, field: number): number =>
-    matches[index] === NONE ? 0 : before.getFloat64((matches[index] ?? 0) + field);
-  const current = (index: number, field: number): number => now.getFloat64(index * ENTRY_BYTES + field);
-  const growth = (index: number, field: number): number => {
-    const isReset = current(index, AT.calls) < last(index, AT.calls) || current(index, AT.ms) < last(index, AT.ms);
-    return current(index, field) - (isReset ? 0 : last(index, field));
-  };
-  const [calls, ms] = [matches.map((_, at) => growth(at, AT.calls)), matches.map((_, at) => growth(at, AT.ms))];
+  const { calls, ms, rows, means } = growthOf(before, now);
   const [callsMin, msMin, wanted] = [threshold(calls), threshold(ms), lowBitsOf(wantedKeys)];
   const queries: QueryUsage[] = [];
   calls.forEach((count, index) => {
@@ -48,9 +39,9 @@ export function differences(
     queries.push({
       key: queryKey(String(now.getBigInt64(at)), databases[database] ?? database),
       calls: count,
-      ms: rounded(growth(index, AT.ms)),
-      rows: Math.max(0, growth(index, AT.rows)),
-      was: last(index, AT.calls) === 0 ? undefined : rounded(last(index, AT.ms) / last(index, AT.calls)),
+      ms: rounded(ms[index] ?? 0),
+      rows: Math.max(0, rows[index] ?? 0),
+      was: Number.isFinite(means[index]) ? rounded(means[index] ?? 0) : undefined,
     });
   });
   return { queries, otherMs: Math.max(0, ms.reduce((a, b) => a + b, 0) - sum(queries.map((query) => query.ms))) };
@@ -60,21 +51,39 @@ function viewOf({ buffer, byteOffset, byteLength }: Buffer): DataView {
   return new DataView(buffer, byteOffset, byteLength);
 }
 
-/** For each entry of `now`, its offset in `before`. */
-function matchesOf(before: DataView, now: DataView): Float64Array {
-  const order = (from: number, at: number): number =>
+/** For each entry of `now`, what it has added, and its earlier mean time. That is NaN for a new entry. */
+function growthOf(before: DataView, now: DataView): Readonly<Record<'calls' | 'ms' | 'rows' | 'means', Float64Array>> {
+  const [count, end] = [now.byteLength / ENTRY_BYTES, before.byteLength];
+  const column = (): Float64Array => new Float64Array(count);
+  const [calls, ms, rows, means] = [column(), column(), column(), column().fill(Number.NaN)];
+  for (let index = 0, from = 0; index < count; index += 1) {
+    const at = index * ENTRY_BYTES;
+    let order = -1;
+    while (from < end && (order = compare(before, from, now, at)) < 0) from += ENTRY_BYTES;
+    const totalCalls = (calls[index] = now.getFloat64(at + AT.calls));
+    const totalMs = (ms[index] = now.getFloat64(at + AT.ms));
+    const totalRows = (rows[index] = now.getFloat64(at + AT.rows));
+    if (order !== 0) continue;
+    const lastCalls = before.getFloat64(from + AT.calls);
+    const lastMs = before.getFloat64(from + AT.ms);
+    means[index] = lastMs / lastCalls;
+    if (totalCalls >= lastCalls && totalMs >= lastMs) {
+      calls[index] = totalCalls - lastCalls;
+      ms[index] = totalMs - lastMs;
+      rows[index] = totalRows - before.getFloat64(from + AT.rows);
+    }
+    from += ENTRY_BYTES;
+  }
+  return { calls, ms, rows, means };
+}
+
+function compare(before: DataView, from: number, now: DataView, at: number): number {
+  return (
     before.getInt32(from) - now.getInt32(at) ||
     before.getUint32(from + AT.idLow) - now.getUint32(at + AT.idLow) ||
     before.getUint32(from + AT.database) - now.getUint32(at + AT.database) ||
-    before.getUint32(from + AT.user) - now.getUint32(at + AT.user);
-  let next = 0;
-  return new Float64Array(now.byteLength / ENTRY_BYTES).map((_, index) => {
-    for (; next < before.byteLength; next += ENTRY_BYTES) {
-      const found = order(next, index * ENTRY_BYTES);
-      if (found >= 0) return found === 0 ? next : NONE;
-    }
-    return NONE;
-  });
+    before.getUint32(from + AT.user) - now.getUint32(at + AT.user)
+  );
 }
 
 function threshold(values: Float64Array): number {

@@ -1,5 +1,6 @@
 // Stores the text of each recorded query once a day, so that a day's texts expire with its slices.
 import type { LocalMember } from '../../feature.ts';
+import { PERIODIC_SQL } from '../../query.ts';
 import { IS_OWN } from '../own-statements.ts';
 import { top } from '../series.ts';
 import type { HistoryStore } from '../store/store.ts';
@@ -16,7 +17,6 @@ const HEAVY_MS = 500;
 const HEAVY_COUNT = 3;
 const OWN_HEAVY_MS = 3_000;
 const OWN_MAX = 5_000;
-const SQL_MS = 5_000;
 /** PostgreSQL reads all texts to return any. Light queries can cause that this often in a row, and then once a minute. */
 const LOOKUPS_IN_A_ROW = 6;
 /** No lookup follows another within this multiple of its duration, even for a heavy query. */
@@ -76,7 +76,7 @@ export class TextKeeper {
     try {
       if (schema !== undefined) found = await this.#lookUp(schema, [...wanted.keys()]);
     } finally {
-      this.#restsUntilMs = nowMs + REST_FACTOR * Math.min(SQL_MS, performance.now() - startMs);
+      this.#restsUntilMs = nowMs + REST_FACTOR * Math.min(PERIODIC_SQL.timeoutMs, performance.now() - startMs);
       for (const [key, entry] of wanted) this.#keep(key, entry, found.get(key));
     }
   }
@@ -98,17 +98,18 @@ export class TextKeeper {
 
   async #lookUp(schema: string, keys: readonly string[]): Promise<Map<string, Found>> {
     const ids = keys.map((key) => keyParts(key).query_id).filter((id) => /^-?\d+$/.test(id));
-    const rows = (await this.#member.sql({ timeoutMs: SQL_MS }, async (query) => {
-      // With less, the texts would go through a temporary file.
-      await query(`set work_mem = '32MB'`);
-      return query(
+    // With less work_mem, the texts would go through a temporary file. The setting ends with the statement.
+    const withTexts = `set_config('work_mem', '32MB', true) is not null`;
+    const rows = (await this.#member.sql(PERIODIC_SQL, (query) =>
+      query(
         `select queryid::text as id, datname as database, bool_and(${IS_OWN}) as is_own,
           min(left(${sendable('query')}, ${READ_CHARS}) collate "C") as text
-        from ${schema}.pg_stat_statements join pg_database d on d.oid = dbid left join pg_roles r on r.oid = userid
+        from ${schema}.pg_stat_statements(${withTexts})
+          join pg_database d on d.oid = dbid left join pg_roles r on r.oid = userid
         where queryid = any($1::int8[]) group by 1, 2`,
         [ids],
-      );
-    })) as readonly Found[];
+      ),
+    )) as readonly Found[];
     return new Map(rows.map((row) => [queryKey(row.id, row.database), row]));
   }
 }
