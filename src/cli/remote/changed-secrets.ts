@@ -12,10 +12,11 @@ import { secretsDirOf } from '../../setup/credentials/directory.ts';
 import { withAppliedPasswords } from '../../setup/credentials/history.ts';
 import { REPLACEMENT_FILE } from '../../setup/credentials/names.ts';
 import { newerOnHosts } from '../../setup/credentials/revisions.ts';
+import { nextName } from '../../setup/credentials/secrets-replacement.ts';
 import { isUpToDate, loadSecrets, readCopies, storeSecrets } from '../../setup/credentials/store.ts';
 import type { ObservedHost } from '../../setup/observe/facts.ts';
 import { rebuildOn } from '../../setup/observe/rebuild-record.ts';
-import type { Secrets } from '../../setup/render/secrets.ts';
+import { secretLine, type Secrets } from '../../setup/render/secrets.ts';
 import { commitLine } from '../../setup/sync-secrets.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
@@ -50,23 +51,30 @@ export async function saveChangedSecrets(finished: Finished): Promise<string | u
   );
 }
 
-async function save(change: Change, { spec, readNode }: Finished, dir: string): Promise<string | undefined> {
-  const node = await readNode();
-  if (!('facts' in node)) throw new Refusal(node);
-  // A rehearsal may share the directory with its original.
-  if (rebuildOn([node])?.isRehearsal === true) return undefined;
+async function save(change: Change, { request, spec, readNode }: Finished, dir: string): Promise<string | undefined> {
   const stored = await loadSecrets(dir, spec);
   if (!stored.has('ca.crt')) return undefined;
-  if (stored.has(REPLACEMENT_FILE))
-    return `Note: ${dir} stays as it is until "kornakctl setup replace-secrets --finish", which sets the passwords in its .next files.`;
+  const node = await readNode();
+  if (!('facts' in node)) throw new Refusal(node);
+  if (rebuildOn([node])?.isRehearsal === true)
+    return `Note: ${dir} was not updated, because a rehearsal may share it with the original cluster.`;
   const newer = newerOnHosts(stored, [node]);
   if (newer.length > 0) throw new Refusal(TEAM_ERRORS.olderSecrets({ dir, names: newer.join(', ') }));
-  const files = withAppliedPasswords(stored, change.passwords(node));
-  if (files.size === 0) return undefined;
+  const passwords = change.passwords(node);
+  if (stored.has(REPLACEMENT_FILE)) {
+    // The replacement saves its own passwords when it finishes.
+    if ([...passwords.keys()].every((name) => secretLine(passwords, name) === secretLine(stored, nextName(name))))
+      return undefined;
+    throw new Error(`secrets are being replaced; first run "${setupCommand('replace-secrets', request)} --finish"`);
+  }
   const isShared = spec.recipients.length > 0;
   // No prompt has shown other changes, such as a new recipient, so they must not reach the encrypted file.
   if (isShared && !isUpToDate((await readCopies(dir, spec)).shared, stored))
-    throw new Error('the secrets or their recipients have changes that are not shared yet');
+    throw new Error(
+      `some secrets or recipients are not shared yet; "${setupCommand('sync-secrets', request)} --dry-run" lists them`,
+    );
+  const files = withAppliedPasswords(stored, passwords);
+  if (files.size === 0) return undefined;
   await storeSecrets(dir, spec, files);
   return isShared ? commitLine(dir) : `Updated ${dir}.`;
 }
@@ -78,7 +86,7 @@ function rotation({ request }: Finished): Change | undefined {
       throw new Error(`the command ran on ${node.name}, which keeps the old passwords`);
     return agentPasswords(node);
   };
-  return { passwords, remedy: `To copy the new passwords from the hosts, run: ${applyCommand(request)}` };
+  return { passwords, remedy: `To copy the new passwords from the hosts, run: ${setupCommand('apply', request)}` };
 }
 
 function passwordChange({ request, job, spec }: Finished, dir: string): Change | undefined {
@@ -91,11 +99,14 @@ function passwordChange({ request, job, spec }: Finished, dir: string): Change |
     if (text === undefined) throw new Error('only a password from a file is saved');
     return new Map([[name, `${secretFromText(String(text))}\n`]]);
   };
-  return { passwords, remedy: `Write the password into ${join(dir, name)}, and run: ${applyCommand(request)}` };
+  return {
+    passwords,
+    remedy: `Write the password into ${join(dir, name)}, and run: ${setupCommand('apply', request)}`,
+  };
 }
 
-function applyCommand({ file }: Request): string {
-  return shellCommand('kornakctl', 'setup', 'apply', file);
+function setupCommand(name: string, { file }: Request): string {
+  return shellCommand('kornakctl', 'setup', name, file);
 }
 
 function agentPasswords(node: ObservedHost): Secrets {

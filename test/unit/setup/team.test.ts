@@ -17,6 +17,7 @@ import { saveChangedSecrets } from '../../../src/cli/remote/changed-secrets.ts';
 import { ownVersion } from '../../../src/client/own-version.ts';
 import { readSecrets } from '../../../src/setup/credentials/directory.ts';
 import { writeEncrypted } from '../../../src/setup/credentials/encrypted-file.ts';
+import { REPLACEMENT_FILE } from '../../../src/setup/credentials/names.ts';
 import { newerOnHosts, withAppliedRevisions } from '../../../src/setup/credentials/revisions.ts';
 import { loadSecrets, storeSecrets } from '../../../src/setup/credentials/store.ts';
 import { checkOwnVersion } from '../../../src/setup/observe/versions.ts';
@@ -228,9 +229,11 @@ async function afterCommand({
   team = [one, two],
   options = [],
   files = {},
+  more = [],
   inputs = [['f', 'new\r\n']],
 }) {
-  for (const file of ['ca.crt', 'superuser.password', 'users/app.password']) one.write(`shop.secrets/${file}`, 'old\n');
+  for (const file of ['ca.crt', 'superuser.password', 'users/app.password', ...more])
+    one.write(`shop.secrets/${file}`, 'old\n');
   await one.setup();
   const onNode = new Map(
     Object.entries({ [passwordPath('superuser')]: 'new', ...files }).map(([path, content]) => [path, { content }]),
@@ -258,9 +261,10 @@ test.each([
 });
 
 test.each([
-  ['on a rehearsal', { files: { [PATHS.rebuild]: REHEARSAL } }, /^$/],
+  ['on a rehearsal', { files: { [PATHS.rebuild]: REHEARSAL } }, /a rehearsal may share/],
   ['in another cluster', { options: [{ flag: '--cluster', value: 'other' }] }, /^$/],
   ['with an unconfirmed recipient', { team: [one, two, ci] }, /not shared yet/],
+  ['during a replacement', { more: [REPLACEMENT_FILE] }, /replace-secrets .*cluster.yml --finish/],
   ['at a prompt', { inputs: [] }, /only a password from a file/],
   [
     'on a skipped node',
