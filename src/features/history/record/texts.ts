@@ -21,6 +21,8 @@ const OWN_MAX = 5_000;
 const LOOKUPS_IN_A_ROW = 6;
 /** No lookup follows another within this multiple of its duration, even for a heavy query. */
 const REST_FACTOR = 50;
+/** A backend keeps the memory of a large lookup until it exits, so only small ones use the shared connection. */
+const HAS_FEW_TEXTS = `select from pg_stat_file('pg_stat_tmp/pgss_query_texts.stat', true) where size < 3e6`;
 
 type Found = Readonly<{ id: string; database: string; text: string | null; is_own: boolean }>;
 interface Wanted {
@@ -100,7 +102,8 @@ export class TextKeeper {
     const ids = keys.map((key) => keyParts(key).query_id).filter((id) => /^-?\d+$/.test(id));
     // With less work_mem, the texts would go through a temporary file. The setting ends with the statement.
     const withTexts = `set_config('work_mem', '32MB', true) is not null`;
-    const rows = (await this.#member.sql(PERIODIC_SQL, (query) =>
+    const reusesConnection = (await this.#member.sql(PERIODIC_SQL, (query) => query(HAS_FEW_TEXTS))).length > 0;
+    const rows = (await this.#member.sql({ ...PERIODIC_SQL, reusesConnection }, (query) =>
       query(
         `select queryid::text as id, datname as database, bool_and(${IS_OWN}) as is_own,
           min(left(${sendable('query')}, ${READ_CHARS}) collate "C") as text
