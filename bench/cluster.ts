@@ -23,8 +23,6 @@ export interface ClusterOrder {
   readonly etcdMembers?: number;
   /** Gives each member a network namespace, so that it can be cut off. */
   readonly hasHosts?: boolean;
-  /** A proxy in front of the only etcd member. etcd advertises it and the agents connect to it. */
-  readonly etcdFrontUrl?: string;
   readonly etcdFlags?: Readonly<Record<string, string>>;
   readonly dcs?: Settings;
   /** Prepares the cluster for `BusyLoad`. */
@@ -46,7 +44,7 @@ export class BenchCluster extends Cluster {
 
   /** When this resolves, etcd is running and no agent has been started. */
   static async prepare(order: ClusterOrder): Promise<BenchCluster> {
-    const { product, mode, members = 3, etcdMembers = 3, etcdFrontUrl } = order;
+    const { product, mode, members = 3, etcdMembers = 3 } = order;
     if (mode === 'quorum' && product === 'patroni' && / [1-3]\./.test(PRODUCTS.patroni.version()))
       throw new Error('quorum mode needs Patroni 4 or newer: set KORNAK_TEST_PATRONI, or use --mode on');
     const options: ClusterOptions = {
@@ -59,12 +57,6 @@ export class BenchCluster extends Cluster {
       dcs: { ...syncModeSettings(mode), ...order.dcs },
       firstHbaLines: [`${LOOPBACK}/32`, LAB_SUBNET].map((network) => `host all ${BENCH_USER} ${network} trust`),
       parameters: { log_line_prefix: '%m [%p] ', log_timezone: 'UTC' },
-      ...(etcdFrontUrl === undefined
-        ? {}
-        : {
-            etcdFlags: { 'advertise-client-urls': etcdFrontUrl },
-            more: () => ({ etcd3: { hosts: [new URL(etcdFrontUrl).host] } }),
-          }),
     };
     return new BenchCluster(await prepareParts(order.isBusy === true ? busyOptions(options) : options), order);
   }

@@ -4,7 +4,6 @@ import { parseArgs } from 'node:util';
 import { namespacesMissing } from '../lab/network/namespaces.ts';
 import { isSyncMode, type SyncMode } from '../lab/cluster/member-config.ts';
 import { type ProductName, PRODUCTS } from '../src/local/cluster/product.ts';
-import { BACKUP_PARTS, measureBackup } from './backup/measure.ts';
 import { CRASH_IDS, measureCrashes } from './crash/measure.ts';
 import { crashTables } from './crash/tables.ts';
 import { measureDrivers } from './drivers.ts';
@@ -13,21 +12,10 @@ import { FAULTS } from './failover/faults.ts';
 import { GROWTH_PARTS, measureGrowth } from './growth/measure.ts';
 import { measureImport } from './import/measure.ts';
 import { Journal, JOURNAL, readJournal } from './journal.ts';
-import { measureApi } from './cost/api.ts';
 import { measureChecksums } from './cost/checksums.ts';
-import { measureClusters } from './cost/clusters.ts';
-import { measureDashboard } from './cost/dashboard.ts';
-import { measureIdle } from './cost/idle.ts';
-import { measureList } from './cost/list.ts';
 import { measureMemory } from './cost/memory.ts';
-import { measureMonitoring } from './cost/monitoring.ts';
-import { measureProbe } from './cost/probe.ts';
-import { measureRest } from './cost/rest.ts';
-import { measureSupervise } from './cost/supervise.ts';
 import { measureTableChecks } from './cost/table-checks.ts';
-import { measureTables } from './cost/tables.ts';
 import { measureHistory } from './history/measure.ts';
-import { outage } from './outage.ts';
 import { LOSSES } from './power/losses.ts';
 import { measurePowerLoss } from './power/measure.ts';
 import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
@@ -39,8 +27,6 @@ import { FAILOVER_IDS, measureSwitchovers } from './shop/switchovers.ts';
 import { SETUPS } from './stability/disturbances.ts';
 import { measureStability } from './stability/measure.ts';
 import { INSTALLED_DISTURBANCES, measureInstalledStability } from './stability/virtual-ip.ts';
-import { measureTuning, TUNE_VARIANTS } from './tune.ts';
-import { measureUpgrade } from './upgrade.ts';
 
 const DISTURBANCE_IDS = [...SETUPS.flatMap(({ disturbances }) => disturbances), ...INSTALLED_DISTURBANCES].map(
   ({ id }) => id,
@@ -56,30 +42,16 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- crash-report
        npm run bench -- stability [--runs N] [--mode on|quorum|off] [--fault ID]... [--no-peer]
        npm run bench -- growth   [--runs N] [--fault ${GROWTH_PARTS.join('|')}]... [--sizes N,N]
-       npm run bench -- idle     [--peer patroni] [--seconds S] [--sizes 2,3,5,9]
-       npm run bench -- api      [--peer patroni] [--seconds S]
-       npm run bench -- rest     [--peer patroni] [--seconds S]
-       npm run bench -- list     [--peer patroni] [--runs N]
-       npm run bench -- monitoring [--seconds S]
        npm run bench -- history  [--seconds S] [--baseline CHECKOUT]
        npm run bench -- checksums [--seconds S]
-       npm run bench -- probe    [--seconds S] [--baseline CHECKOUT]
        npm run bench -- memory   [--seconds S] [--baseline CHECKOUT] [--plain]
-       npm run bench -- clusters [--seconds S] [--sizes 1,10,50]
-       npm run bench -- dashboard [--seconds S]
-       npm run bench -- outage   [--runs N] [--seconds S]
-       npm run bench -- backup   [--runs N] [--sizes 200,2048 (MB)] [--fault ${BACKUP_PARTS.join('|')}]...
-       npm run bench -- supervise [--runs N]
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
        npm run bench -- stack    [--runs N] [--seconds S] [--fault ${STACK_WORKLOADS.join('|')}]...
-       npm run bench -- tables   [--runs N] [--sizes 20000]
        npm run bench -- table-checks [--sizes 10000]
-       npm run bench -- tune     [--seconds S] [--fault ${TUNE_VARIANTS.join('|')}]...
-       npm run bench -- upgrade  [--sizes 1,10 (GB)] [--fault data] [--baseline CHECKOUT [--runs N]]
        npm run bench -- import   [--runs N] [--sizes 200,2048 (MB)]
        npm run bench -- report
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
-report turns the journal into build/bench/report.md. --json FILE also writes the results of this run to FILE.
+report turns the journal's failover runs into build/bench/report.md. --json FILE also writes the results of this run to FILE.
 --peer patroni measures the installed Patroni beside Kornak in the same run; --peer-only leaves Kornak out.
 --peer-at-once runs Patroni's slow faults on parallel clusters. --peer-runs N repeats its faults less often.
 --busy adds pgbench, a spread checkpoint, a long report on each replica and a logical subscriber.
@@ -179,8 +151,7 @@ function faults(ids: readonly string[] = [START, ...FAULTS.map(({ id }) => id)])
 
 const runs = count(values.runs ?? (positionals[0] === 'stability' ? '3' : '5'), '--runs');
 const peerRuns = count(values['peer-runs'] ?? String(runs), '--peer-runs');
-// A tuned server starts its first timed checkpoint after ten minutes.
-const seconds = count(values.seconds ?? (positionals[0] === 'tune' ? '780' : '30'), '--seconds');
+const seconds = count(values.seconds ?? '30', '--seconds');
 const journal = new Journal(values.journal);
 
 async function stability(): Promise<void> {
@@ -277,45 +248,14 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
     const given = values.sizes === undefined ? undefined : sizes([]);
     return measureGrowth({ only: faults(GROWTH_PARTS), sizes: given, runs, journal, say });
   },
-  idle: () => measureIdle({ products: products(), seconds, sizes: sizes([3]), journal, say }),
-  api: () => measureApi({ products: products(), seconds, journal, say }),
-  rest: () => measureRest({ products: products(), seconds, journal, say }),
-  list: () => measureList({ products: products(), runs, journal, say }),
-  monitoring: () => measureMonitoring({ seconds, journal, say }),
   history: () => measureHistory({ seconds, journal, say }, values.baseline),
   checksums: () => measureChecksums({ seconds, journal, say }),
-  probe: () => measureProbe({ seconds, journal, say }, values.baseline),
   memory: () => measureMemory({ seconds, journal, say, baseline: values.baseline, isPlain: values.plain }),
-  clusters: () => measureClusters({ seconds, sizes: sizes([1, 10, 50]), journal, say }),
-  dashboard: () => measureDashboard({ seconds, journal, say }),
-  outage: async () => {
-    for (const row of await outage(runs, seconds)) journal.add('outage', PRODUCTS.kornak, { ...row });
-  },
-  backup: () =>
-    measureBackup(
-      { sizes: sizes([200, 2048]), runs: count(values.runs ?? '3', '--runs'), journal, say },
-      faults(BACKUP_PARTS),
-    ),
-  supervise: () => measureSupervise({ runs, journal, say }),
   routing: () =>
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
   stack: () => measureStack({ runs, seconds, only: faults(STACK_WORKLOADS), journal, say }),
-  tables: () => measureTables({ sizes: sizes([20_000]), runs, journal, say }),
   'table-checks': () => measureTableChecks({ sizes: sizes([10_000]), journal, say }),
-  tune: () =>
-    values.runs === undefined
-      ? measureTuning({ seconds, only: faults(TUNE_VARIANTS), journal, say })
-      : refuse('tune makes one run: use --seconds instead of --runs'),
   import: () => measureImport({ sizes: sizes([200, 2048]), runs, journal, say }),
-  upgrade: () =>
-    measureUpgrade({
-      sizes: sizes([1, 10]),
-      only: faults(['data']),
-      baseline: values.baseline,
-      runs: count(values.runs ?? '2', '--runs'),
-      journal,
-      say,
-    }),
   report: () => writeReport(values.journal, REPORT_FOLDER),
 };
 

@@ -1,4 +1,4 @@
-// Ports that do nothing, for tests and benchmarks that run the real runtime without a real machine.
+// Ports that do nothing, for tests that run the real runtime without a real machine.
 import type { Postgres } from '../src/ports/postgres.ts';
 import type { Watchdog } from '../src/ports/watchdog.ts';
 

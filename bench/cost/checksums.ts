@@ -8,7 +8,7 @@ import { PRODUCTS } from '../../src/local/cluster/product.ts';
 import { until } from '../../src/local/wait.ts';
 import { BenchCluster } from '../cluster.ts';
 import { startPgbench } from '../pgbench.ts';
-import type { MonitoringOrder } from './monitoring.ts';
+import type { CostOrder } from './order.ts';
 
 /** Transactions a second in two consecutive periods. */
 interface Pair {
@@ -21,7 +21,7 @@ const SECONDS_PER_SCALE = 3;
 const PERIOD_MS = 1_100;
 const PAIRS_MIN = 10;
 
-export async function measureChecksums({ seconds, journal, say }: MonitoringOrder): Promise<void> {
+export async function measureChecksums({ seconds, journal, say }: CostOrder): Promise<void> {
   const cluster = await BenchCluster.prepare({ product: 'kornak', mode: 'off', members: 1, etcdMembers: 1 });
   try {
     cluster.startAll();

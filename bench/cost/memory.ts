@@ -7,7 +7,7 @@ import { passwordHashText } from '../../src/config/values/password-hash.ts';
 import { newPasswordHash } from '../../src/features/dashboard/server/passwords.ts';
 import { PRODUCTS } from '../../src/local/cluster/product.ts';
 import { until } from '../../src/local/wait.ts';
-import type { MonitoringOrder } from './monitoring.ts';
+import type { CostOrder } from './order.ts';
 import { KORNAK_PROGRAMS, type NodeUsage, PROGRAM_NAMES, readUsage } from './node-usage.ts';
 
 const PLAIN_FILE = 'proxy: { virtual_ip: 10.0.0.100 }\nalerts: { enabled: true }';
@@ -17,7 +17,7 @@ dashboard: { users: { alice: { role: viewer, password: { secret: alice.hash } } 
 const SETTLE_MS = 40_000;
 const INTERVALS = 6;
 
-interface NodeOrder extends MonitoringOrder {
+interface NodeOrder extends CostOrder {
   /** The built checkout of another release, whose cluster runs at the same time from its own rendered files. */
   readonly baseline: string | undefined;
   /** Without backups and the dashboard. */

@@ -18,16 +18,6 @@ export async function cpuMs(pid: number | undefined, withChildren = false): Prom
   return (ticks * 1_000) / ticksPerSecond;
 }
 
-/** How often the threads that the process has now went to sleep, and so were woken. */
-export async function wakeUps(pid: number): Promise<number> {
-  let total = 0;
-  for (const thread of await readdir(`/proc/${pid}/task`).catch(() => [])) {
-    const status = await readFile(`/proc/${pid}/task/${thread}/status`, 'utf8').catch(() => '');
-    total += Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(status)?.[1] ?? 0);
-  }
-  return total;
-}
-
 export async function memoryOf(pid: number | undefined): Promise<Memory> {
   const text = pid === undefined ? '' : await readFile(`/proc/${pid}/smaps_rollup`, 'utf8').catch(() => '');
   const mib = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(text)?.[1] ?? 0) / 1024;

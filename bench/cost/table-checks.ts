@@ -22,13 +22,11 @@ const EXIT_MS = 300;
 
 type Server = Pick<LocalMember, 'sql' | 'dataDir' | 'status'>;
 
-type Order = Omit<TablesOrder, 'runs'>;
-
-export async function measureTableChecks(order: Order): Promise<void> {
+export async function measureTableChecks(order: TablesOrder): Promise<void> {
   for (const tables of order.sizes) await withTables(tables, 'serial', (primary) => measureOn(primary, tables, order));
 }
 
-async function measureOn(primary: Member, tables: number, { journal, say }: Order): Promise<void> {
+async function measureOn(primary: Member, tables: number, { journal, say }: TablesOrder): Promise<void> {
   // Only a sequence with a large value has its columns looked up.
   await primary.sql(
     'do $$ declare s oid; begin for s in select seqrelid from pg_sequence loop perform setval(s, 1000000); commit; end loop; end $$',

@@ -1,7 +1,7 @@
 // How long a major upgrade stops two synchronous members that have many files.
 import { type Cluster, prepareCluster } from '../../lab/cluster/cluster.ts';
 import { addEmptySegments, featureHostPeakMb } from '../../lab/cluster/many-files.ts';
-import { binDir } from '../upgrade.ts';
+import { binDir } from '../bin-dir.ts';
 import { type GrowthParts, record, type Trial } from './trial.ts';
 import { KORNAK } from '../../src/local/cluster/product.ts';
 import { runChecked } from '../../src/local/process/run.ts';

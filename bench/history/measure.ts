@@ -14,7 +14,7 @@ import { KORNAK, kornakAt, type Product } from '../../src/local/cluster/product.
 import { findServerOwner, giveTo } from '../../src/local/process/postgres-account.ts';
 import { argumentsOf } from '../../src/local/process/processes.ts';
 import { BENCH_USER } from '../cluster.ts';
-import type { MonitoringOrder } from '../cost/monitoring.ts';
+import type { CostOrder } from '../cost/order.ts';
 import { cpuMs, memoryOf } from '../cost/process-cost.ts';
 import { newClient } from '../../src/local/writer/session.ts';
 import { generateHistory } from './generate.ts';
@@ -26,7 +26,7 @@ const SETTLE_MS = 25_000;
 /** The longest period at each resolution, and the longest that has a complete one before it. */
 const PERIOD_HOURS = [1, 13, 66, 168, 336];
 
-export async function measureHistory({ seconds, journal, say }: MonitoringOrder, baseline?: string): Promise<void> {
+export async function measureHistory({ seconds, journal, say }: CostOrder, baseline?: string): Promise<void> {
   const note = (figure: string, fields: Readonly<Record<string, number | string>>): void => {
     journal.add(`history-${figure}`, KORNAK, fields);
     const texts = Object.entries(fields).map(([name, it]) => `${name}=${typeof it === 'number' ? it.toFixed(2) : it}`);

@@ -11,7 +11,7 @@ import { run, runChecked } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
 import { newClient } from '../../src/local/writer/session.ts';
 import type { Journal } from '../journal.ts';
-import { binDir } from '../upgrade.ts';
+import { binDir } from '../bin-dir.ts';
 
 interface ImportOrder {
   /** In MB, with the indexes. */

@@ -40,8 +40,9 @@ test('the report has a row for what was measured, its loss, its command and its 
 test('runs of an older version are not mixed with those of the newest', async () => {
   const file = join(dir, 'again', 'runs.jsonl');
   const journal = new Journal(file);
-  journal.add('list', { ...kornak, version: () => 'Kornak 0' }, { tookMs: 9_000 });
-  journal.add('list', kornak, { tookMs: 200 });
+  const run = { mode: 'on', fault: 'node-dies', lost: 0 };
+  journal.add('failover', { ...kornak, version: () => 'Kornak 0' }, { ...run, effectiveOutageMs: 9_000 });
+  journal.add('failover', kornak, { ...run, effectiveOutageMs: 200 });
   await writeReport(file, dirname(file));
   const text = readFileSync(join(dirname(file), 'report.md'), 'utf8');
   expect(text).toContain('0.20 s (0.20 s–0.20 s), n = 1');
