@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { TaskProgress } from '../../core/model/task.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { postmasterAtWork } from '../../postgres/control/find-postmaster.ts';
+import { reasonOf } from '../../postgres/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
 import { memberAccessRules } from '../copies/access-rules.ts';
@@ -13,11 +14,12 @@ import type { CopyServer } from '../copies/copy-server.ts';
 import { INSPECT_LABEL } from '../copies/places.ts';
 import { discardCopy, type Preparation, prepareCopy } from './copy/prepare.ts';
 import { awaitOpen, openWithLibraries, promote } from './copy/promote.ts';
-import { librariesFor } from '../copies/server-settings.ts';
+import { librariesFor, type Parameters } from '../copies/server-settings.ts';
 import type { Host } from '../copies/host.ts';
 import { type CopyState, readRecord, writeRecord } from './records.ts';
 import { type RestoreRequest, targetText } from './request.ts';
 import type { Inspection } from './status.ts';
+import { readMemberAccess } from './inspection-access.ts';
 import { hostIn, removeScratch, whereItFits } from './inspection-place.ts';
 
 const LOOPBACK = '127.0.0.1';
@@ -68,11 +70,11 @@ async function openCopy(
   };
   const { server, stopped } = await prepareCopy(host, { state: () => state, update, progress, port });
   progress({ phase: 'opening the copy' });
-  await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0);
+  const tls = await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0);
   const user = member.config().postgresql.superuser.username;
   const places = { port, socket_dir: server.socketDir, data_dir: server.dir };
   const account = member.runAs?.user ?? ownAccountName();
-  const open = { member: context.name, target: request.target, stopped, user, account, ...places };
+  const open = { member: context.name, target: request.target, stopped, user, account, tls, ...places };
   await writeRecord(host, 'inspection', { ...state, scratchDir, open });
   const text = `a copy of the cluster at ${targetText(request.target)} is open on port ${port} of ${context.name}`;
   context.publish({ kind: 'restore.inspecting', text });
@@ -90,24 +92,35 @@ function ownAccountName(): string {
 
 /**
  * A server that is paused at the target holds the locks of unfinished transactions, such as the DROP TABLE that follows it. So the
- * copy is promoted, which aborts them, and is then started as a standby without an upstream.
+ * copy is promoted, which aborts them, and is then started as a standby without an upstream. Returns whether it has TLS.
  */
-async function reopenReadOnly(server: CopyServer, aboveTimeline: number): Promise<void> {
-  const { member } = server.host;
-  await promote(server, aboveTimeline);
+async function reopenReadOnly(server: CopyServer, aboveTimeline: number): Promise<boolean> {
+  const { member, context } = server.host;
+  const { statements, tls } = await readMemberAccess(server.host);
+  await promote(server, aboveTimeline, statements);
   // A standby accepts the lower limit of workers only after a primary has recorded it.
   const hasLibraries = (await librariesFor(server.host, server.dir)).all.length > 0;
   const libraries = hasLibraries ? await openWithLibraries(server) : {};
   if (hasLibraries) await server.stop();
   await writeFileIfChanged({ path: join(server.dir, 'standby.signal'), mode: 0o600, owner: member.runAs }, '');
-  await server.start({
-    listen_addresses: LOOPBACK,
-    ...(await memberAccessRules(server.host)),
-    archive_mode: 'off',
-    recovery_target_timeline: 'current',
-    ...libraries,
+  const open = async (settings: Parameters | undefined): Promise<boolean> => {
+    await server.start({
+      listen_addresses: LOOPBACK,
+      ...(await memberAccessRules(server.host)),
+      archive_mode: 'off',
+      recovery_target_timeline: 'current',
+      ...libraries,
+      ...settings,
+    });
+    await awaitOpen(server, true);
+    return settings !== undefined;
+  };
+  return open(tls).catch((error: unknown) => {
+    // A key that the copy cannot load must not cost hours of restoring.
+    if (tls === undefined || server.isRunning()) throw error;
+    context.log.log('WARNING', `starting the copy without TLS: ${reasonOf(error)}`);
+    return open(undefined);
   });
-  await awaitOpen(server, true);
 }
 
 /** Returns false if there was no copy. */

@@ -74,6 +74,8 @@ export const INSPECTION = z.object({
   /** Only that account can connect here. It needs no password. */
   socket_dir: z.string(),
   data_dir: z.string(),
+  /** Whether its port accepts TLS. Members before 0.8 leave it out, and their copies have none. */
+  tls: z.boolean().optional(),
 });
 export type Inspection = Shape<typeof INSPECTION>;
 
