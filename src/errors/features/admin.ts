@@ -51,6 +51,16 @@ export const ADMIN_ERRORS = {
     message: 'user "{name}" has no owner access to database "{database}"',
     hint: 'give it with "kornakctl user create NAME --database DATABASE --access owner"',
   }),
+  swappedOwner: defineError({
+    code: 'KN0730',
+    message: 'the arguments look swapped: "{user}" is a user, and "{database}" is a database',
+    hint: 'name the database first: kornakctl database owner DATABASE USER',
+  }),
+  dropStopped: defineError({
+    code: 'KN0731',
+    message: 'user "{name}" can no longer log in, and dropping it stopped halfway: {detail}',
+    hint: 'to finish, fix the cause, such as a session that locks a table, and run the same command again; to keep the user, run ALTER ROLE {role} LOGIN in "kornakctl psql", and then "kornakctl database owner DATABASE USER" for each database that it owned',
+  }),
   ownerIsLoading: defineError({
     code: 'KN0719',
     message: 'an import or a restore is loading data for the owner of database "{database}"',

@@ -104,6 +104,12 @@ describeVersions([13, 15, 18], 'the owner on PostgreSQL %i', (version) => {
     await expect(lab.plan({ kind: 'set-owner', name: 'deploy', database: 'shop' })).rejects.toMatchObject({
       problem: { code: 'KN0717' },
     });
+    await expect(lab.plan({ kind: 'set-owner', name: 'shop', database: 'deploy' })).rejects.toMatchObject({
+      problem: { code: 'KN0730' },
+    });
+    await expect(lab.plan({ kind: 'set-owner', name: 'shop', database: 'absent' })).rejects.toMatchObject({
+      problem: { code: 'KN0707' },
+    });
   });
 
   test('changes only on request, and then no session notices, although its tables are locked', async () => {
@@ -225,6 +231,36 @@ describeVersions([13, 15, 18], 'the owner on PostgreSQL %i', (version) => {
     expect(await lab.owners()).toBe('shop');
     await lab.as('shop', 'create policy own on orders to shop using (true)');
     await expect(lab.plan({ kind: 'drop-user', name: 'shop' })).rejects.toMatchObject({ problem: { code: 'KN0706' } });
+  });
+
+  test('says that its login is disabled if a locked table stops its drop, which can be undone or finished', async () => {
+    const lab = await start(version);
+    await lab.createDatabase('queue');
+    for (const database of ['queue', 'shop']) {
+      await lab.grant('shop', 'owner', database);
+      await lab.as('shop', `${OBJECTS}; create table busy ()`, database);
+    }
+    await lab.grant('web', 'read-write', 'queue');
+    await lab.grant('analyst', 'read-only', 'queue');
+    const [drop, report] = [{ kind: 'drop-user', name: 'shop' } as const, await lab.session('analyst')];
+    const stopDrop = async () => {
+      await report.query('begin; table busy');
+      await expect(lab.apply(drop)).rejects.toMatchObject({ problem: { code: 'KN0731' } });
+      await report.query('commit');
+      await expect(lab.as('shop', 'select')).rejects.toThrow('not permitted to log in');
+    };
+
+    await stopDrop();
+    await lab.server.sql('alter role shop login');
+    for (const database of ['queue', 'shop']) {
+      await lab.apply({ kind: 'set-owner', name: 'shop', database });
+      expect(await lab.owners(database)).toBe('shop');
+      await lab.expectShared('shop', 'shop', database);
+    }
+
+    await stopDrop();
+    await lab.apply(drop);
+    expect([await lab.owners(), await lab.owners('queue')]).toEqual(['shop_owner', 'queue_owner']);
   });
 
   test('can be dropped while a second owner works, and keeps nothing of its other rights', async () => {

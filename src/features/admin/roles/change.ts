@@ -1,5 +1,6 @@
 // Plans and runs one change to users or databases, as the superuser of the local server.
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
+import { reasonOf } from '../../../postgres/job-failure.ts';
 import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
@@ -68,7 +69,7 @@ export async function planChange(
   return change.kind === 'drop-user' ? planDrop(name, catalog) : planPassword(name, change.verifier, catalog);
 }
 
-/** Rejects with `SqlFailure`. After an interruption, a new plan contains the steps that are left. */
+/** Rejects with `SqlFailure`, or with the step's own `failure`. After an interruption, a new plan contains the steps that are left. */
 export async function runSteps(sql: RunSql, steps: readonly SqlStep[]): Promise<void> {
   for (const step of steps) {
     try {
@@ -77,7 +78,7 @@ export async function runSteps(sql: RunSql, steps: readonly SqlStep[]): Promise<
       // Without an error code from the server, the step may still complete.
       const hasFailed = error instanceof SqlFailure && /^[0-9A-Z]{5}$/.test(error.code ?? '');
       if (hasFailed && step.undo !== undefined) await runStep(sql, { statements: step.undo }).catch(() => undefined);
-      throw error;
+      throw step.failure === undefined ? error : new Refusal(step.failure(reasonOf(error)));
     }
   }
 }

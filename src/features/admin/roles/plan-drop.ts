@@ -1,5 +1,6 @@
 // Plans the removal of a user. An owner's objects pass to the owner group of their database. Nothing else is dropped.
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Catalog, type Role, roleNamed } from './catalog.ts';
@@ -32,13 +33,13 @@ export function planDrop(name: string, catalog: Catalog): readonly SqlStep[] {
     (database) => role.namedIn.includes(database) || !held.some((each) => each.database === database),
   );
   if (foreign.length > 0) throw new Refusal(ADMIN_ERRORS.userInUse({ name, databases: foreign.join(', ') }));
+  const drop: SqlStep = { statements: [...revokes(role, role.grantedOn), `DROP ROLE ${identifier(name)}`] };
+  const failure = (detail: string): Problem => ADMIN_ERRORS.dropStopped({ name, role: identifier(name), detail });
+  // The first step of a handover disables the login.
+  const steps = [...handOver(role, held), drop].map((step, index) => (index === 0 ? step : { ...step, failure }));
   // Its sessions would keep their rights, and PgBouncer would give them to the next user of this name.
   // They are ended after the commit, when none can begin.
-  return [
-    ...handOver(role, held),
-    { statements: [...revokes(role, role.grantedOn), `DROP ROLE ${identifier(name)}`] },
-    { statements: [endSessions([role])] },
-  ];
+  return [...steps, { statements: [endSessions([role])] }];
 }
 
 function revokes({ name }: Role, databases: readonly string[]): readonly string[] {

@@ -51,6 +51,9 @@ function sharingWarnings(others: readonly Pick<Role, 'name'>[], owner: Role, own
 
 /** Makes an existing login the owner of a database that belongs to its group. Empty if it is the owner already. */
 export function planOwner(database: string, name: string, catalog: Catalog): readonly SqlStep[] {
+  const isDatabase = (wanted: string): boolean => catalog.databases.some((each) => each.name === wanted);
+  if (!isDatabase(database) && isDatabase(name) && roleNamed(catalog, database) !== undefined)
+    throw new Refusal(ADMIN_ERRORS.swappedOwner({ user: database, database: name }));
   const ownership = requireOwnership(database, catalog);
   const { group, owner, members } = ownership;
   const user = roleNamed(catalog, name);

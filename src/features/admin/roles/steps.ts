@@ -1,5 +1,6 @@
 // The unit in which changes to roles and databases are planned, shown and run.
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { saltOf } from '../../../postgres/sql/password-verifier.ts';
@@ -17,6 +18,8 @@ export interface SqlStep {
   readonly isAlone?: true;
   /** Reverts the earlier steps if this one fails. */
   readonly undo?: readonly string[];
+  /** The error to report if this step fails, where the earlier steps have left something that the user must know. */
+  readonly failure?: (detail: string) => Problem;
 }
 
 const NAME_BYTES_MAX = 63;

@@ -25,7 +25,7 @@ export const databaseCommand: CommandDefinition = (program, parts) => {
         (await load()).createDatabase(name, flags, session),
       ),
     );
-  addPlanOptions(inCluster(database.command('owner <name> <user>')))
+  addPlanOptions(inCluster(database.command('owner <database> <user>')))
     .description('Make a user with owner access the owner of a database and its objects, in place of the owner role')
     .action(
       withSession(program, parts, async (session, name: string, user: string, flags: UserFlags) =>
