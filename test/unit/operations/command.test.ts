@@ -55,6 +55,20 @@ test.each(['operations', 'operations batman', 'operations show', 'list', 'doctor
   },
 );
 
+test.each(['operations cancle', 'operations cancle 4f2a1c --force'])('"%s" suggests cancel', async (line) => {
+  const { code, err } = await ctl(line);
+  expect(code).not.toBe(0);
+  expect(err).toContain('kornakctl operations cancel');
+});
+
+test('a cluster whose name resembles a subcommand is listed', async () => {
+  const prefix = rig.keys.prefix.replace('batman', 'shop');
+  for (const [name, value] of Object.entries(BATMAN)) rig.store.write(prefix + name, value);
+  for (const line of ['operations shop', 'operations shop -f json']) expect((await ctl(line)).code).toBe(0);
+  for (const line of ['operations robin', 'operations list cancle'])
+    expect((await ctl(line)).err).not.toContain('kornakctl operations');
+});
+
 test('an operation does not change what a script reads from "list"', async () => {
   const { out } = await ctl('list', false);
   const id = await startRestore();

@@ -1,4 +1,6 @@
 import type { Command } from 'commander';
+import { oneLine } from '../../../core/layout/one-line.ts';
+import { nearestName } from '../../../core/settings/nearest-name.ts';
 import {
   type CommandDefinition,
   type GlobalOptions,
@@ -25,9 +27,15 @@ export const operationsCommand: CommandDefinition = (program, parts) => {
     .option('--json', 'print a JSON array')
     .action(
       withSession(program, parts, async (session, cluster: string | undefined, flags: OperationFlags) =>
-        (await import('./operations.ts')).list({ ...flags, cluster }, session),
+        (await import('./operations.ts')).list({ ...flags, cluster }, session, mistypedSubcommand(operations)),
       ),
     );
+  // `list` takes one argument, so a word that has a second one after it is no cluster's name.
+  operations.hook('preSubcommand', ({ args: [word = '', next] }) => {
+    const meant = mistypedSubcommand(operations);
+    if (meant !== undefined && next?.startsWith('-') === false)
+      operations.error(`error: unknown command '${oneLine(word)}'; did you mean "kornakctl operations ${meant}"?`);
+  });
   subcommand('show', '[id]')
     .description('Show one operation; the default is the one in progress, or else the latest')
     .option('--json', 'print a JSON object');
@@ -53,6 +61,12 @@ export const operationsCommand: CommandDefinition = (program, parts) => {
     }),
   );
 };
+
+/** The subcommand that the first argument resembles. Commander passes such a word to `list`, as the name of a cluster. */
+function mistypedSubcommand({ args: [word = ''], commands }: Command): string | undefined {
+  const names = commands.map((command) => command.name());
+  return names.includes(word) ? undefined : nearestName(word, names);
+}
 
 function addSteps(operations: Command, program: Command, { open, done }: ProgramParts): void {
   const steps = [

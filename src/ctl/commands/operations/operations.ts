@@ -30,9 +30,15 @@ const COLUMNS = ['ID', 'Kind', 'State', 'On', 'Requested by', 'Started', 'Durati
 /** The width of the table's last column. `operations show` prints all of a detail. */
 const DETAIL_CHARS = 50;
 
-export async function list(flags: OperationFlags, session: Session): Promise<number> {
+/** `meant` is a subcommand that the cluster's name resembles. It is suggested if there is no such cluster. */
+export async function list(flags: OperationFlags, session: Session, meant?: string): Promise<number> {
   const { terminal } = session;
-  const { cluster, records } = await readRecords(flags, session);
+  const { cluster, records } = await readRecords(flags, session).catch((error: unknown) => {
+    if (meant === undefined || !(error instanceof Refusal) || error.problem.code !== CTL_ERRORS.noSuchCluster.code)
+      throw error;
+    const hint = `did you mean "kornakctl operations ${meant}"? Otherwise, ${error.problem.hint}`;
+    throw new Refusal({ ...error.problem, hint });
+  });
   const { format = 'pretty' } = flags;
   const rows = records.map((record) => {
     const fields = { ...fieldsOf(record, terminal.now()), ID: shortId(record.id) };
