@@ -79,3 +79,12 @@ export function absentMembers({ members, failsafe, sync, status }: ClusterView):
   const slots = named.map(slotNameOf);
   return [...named.slice(present.length), ...status.retainSlots.filter((slot) => !slots.includes(slot))];
 }
+
+/** Whether every member is present and fit, and either leads or follows. */
+export function isClusterHealthy(view: ClusterView): boolean {
+  if (view.leader === undefined || absentMembers(view).length > 0) return false;
+  return view.members.every(
+    ({ name, data }) =>
+      data.kornak?.unfit === undefined && (name === view.leader?.name ? data.state === 'running' : followsLeader(data)),
+  );
+}

@@ -1,7 +1,5 @@
 // Decides how large a reserve should be now. Pure.
-import { absentMembers, followsLeader } from '../../client/members/roles.ts';
 import type { ReserveSetting } from '../../config/features/disk.ts';
-import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Volume } from '../../system/disk-space.ts';
 import type { ReserveFile } from './reserve-file.ts';
 import type { ReservePlace } from './reserve-places.ts';
@@ -47,13 +45,4 @@ function wantedBytes({ setting, maxWalBytes, use, volume: { totalBytes } }: Rese
     setting === 'auto' ? Math.max(Math.min(START_BYTES + totalBytes / 100, AUTO_BYTES_MAX), forWal) : setting;
   const most = { postgres: Infinity, etcd: START_BYTES, none: 0 }[use];
   return Math.floor(Math.min(bytes, most, totalBytes / 5) / MB) * MB;
-}
-
-/** Every member is present, and either leads or follows. */
-export function isClusterHealthy(view: ClusterView): boolean {
-  if (view.leader === undefined || absentMembers(view).length > 0) return false;
-  return view.members.every(
-    ({ name, data }) =>
-      data.kornak?.unfit === undefined && (name === view.leader?.name ? data.state === 'running' : followsLeader(data)),
-  );
 }

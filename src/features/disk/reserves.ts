@@ -1,5 +1,6 @@
 // Keeps this member's reserves at their size, and releases them on request.
 import { rm } from 'node:fs/promises';
+import { isClusterHealthy } from '../../client/members/roles.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
 import { DISK_ERRORS } from '../../errors/features/disk.ts';
@@ -13,7 +14,7 @@ import { errorText } from '../query.ts';
 import type { Release } from './api.ts';
 import { readReserve, releaseReserves, resizeReserve } from './reserve-file.ts';
 import { type ReservePlace, reservePlaces } from './reserve-places.ts';
-import { isClusterHealthy, nextReserveBytes, type ReserveSituation } from './reserve-plan.ts';
+import { nextReserveBytes, type ReserveSituation } from './reserve-plan.ts';
 
 const CHANGE_MS = 20_000;
 

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { unsetLimits } from '../../../src/features/admin/tune/limits.ts';
-import { isClusterHealthy, nextReserveBytes, type ReserveSituation } from '../../../src/features/disk/reserve-plan.ts';
+import { isClusterHealthy } from '../../../src/client/members/roles.ts';
+import { nextReserveBytes, type ReserveSituation } from '../../../src/features/disk/reserve-plan.ts';
 import { type ConditionName, CONDITIONS } from '../../../src/features/health/catalog.ts';
 import type { ArchiverFacts, SpaceUser } from '../../../src/features/health/facts/member-facts.ts';
 import { configPatch, initialConfig, parametersIn } from '../../../src/setup/render/dynamic-config.ts';

@@ -1,11 +1,10 @@
 // Decides when a primary analyzes its tables. Autovacuum chooses tables by counters that are not replicated and that a crash erases.
 // ANALYZE estimates the dead rows again.
-import type { ClusterView } from '../../../core/model/cluster.ts';
+import { isClusterHealthy } from '../../../client/members/roles.ts';
 import type { MemberStatus } from '../../../core/model/feature-messages.ts';
 import type { OperationKind } from '../../../core/operations/kinds.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { listText } from '../../health/condition.ts';
-import { missingMembers } from '../../health/topology.ts';
 import { AnalyzePass } from './pass.ts';
 
 /** Time for the clients to reconnect. */
@@ -83,7 +82,8 @@ export class Analyzer {
     if (context.signal.aborted || !context.isConfigured() || !context.settings().analyzes) return false;
     if (!isCurrent || !isManagedPrimary(this.#member.status())) return false;
     if (context.operations.list().some((each) => each.state === 'running' && !UNAFFECTED.has(each.kind))) return false;
-    return isHealthy(view) || context.clock.bootMs() - (this.#term?.sinceMs ?? Infinity) > DEGRADED_MS;
+    if (view !== undefined && isClusterHealthy(view)) return true;
+    return context.clock.bootMs() - (this.#term?.sinceMs ?? Infinity) > DEGRADED_MS;
   }
 
   async #round(progress: Progress): Promise<void> {
@@ -106,13 +106,4 @@ export class Analyzer {
 
 function isManagedPrimary(status: MemberStatus | undefined): boolean {
   return status?.isPrimary === true && !status.isPaused && status.state === 'running';
-}
-
-/** No member is missing, and each replica streams. */
-function isHealthy(view: ClusterView | undefined): boolean {
-  return (
-    view !== undefined &&
-    missingMembers(view, []).length === 0 &&
-    view.members.every(({ name, data }) => name === view.leader?.name || data.replicationState === 'streaming')
-  );
 }
