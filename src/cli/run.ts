@@ -63,7 +63,7 @@ export async function runCtl(
     report?.print(exitCode);
   } catch (error) {
     exitCode = exitCodeOf(error, terminal);
-    if (!(error instanceof Forwarded)) report?.print(exitCode, problemOf(error));
+    if (!(error instanceof Forwarded)) report?.print(exitCode, commandProblem(error));
   } finally {
     await terminal.close();
   }
@@ -106,12 +106,12 @@ export function exitCodeOf(error: unknown, terminal: Terminal): number {
   // Its code for wrong usage is 1. `check` sets 3, because 2 means "critical" to its callers.
   if (error instanceof CommanderError) return error.exitCode === 1 ? 2 : error.exitCode;
   if (error instanceof Aborted) terminal.talk('Aborted!');
-  terminal.talk(formatProblem(problemOf(error)));
+  terminal.talk(formatProblem(commandProblem(error)));
   if (!(error instanceof KornakError) && error instanceof Error) terminal.talk(error.stack ?? '');
   return 1;
 }
 
-function problemOf(error: unknown): Problem {
+function commandProblem(error: unknown): Problem {
   if (error instanceof KornakError) return error.problem;
   if (error instanceof CommanderError) return usageProblem(error.message);
   return CTL_ERRORS.internal({ detail: error instanceof Error ? error.message : String(error) });

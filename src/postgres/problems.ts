@@ -6,7 +6,7 @@ import type { Problem } from '../errors/problem.ts';
 import { reasonOf, Unreached } from './job-failure.ts';
 import { SqlFailure } from './sql/sql-connection.ts';
 
-export function problemOf(error: unknown): Problem {
+export function postgresProblem(error: unknown): Problem {
   if (error instanceof KornakError) return error.problem;
   const detail = reasonOf(error);
   if (error instanceof SqlFailure) return POSTGRES_ERRORS.sqlFailed({ detail });
@@ -19,7 +19,7 @@ export async function outcomeOf(work: () => Promise<JobOutcome>): Promise<JobOut
   try {
     return await work();
   } catch (error) {
-    const problem = problemOf(error);
+    const problem = postgresProblem(error);
     return { kind: 'failed', why: problem.message, problem, ...(error instanceof Unreached && { wasUnreached: true }) };
   }
 }

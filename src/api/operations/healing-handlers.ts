@@ -1,7 +1,7 @@
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { type Answer, errorText, json, text } from '../http/answer.ts';
-import { problemOf } from './outcome-problem.ts';
+import { outcomeProblem } from './outcome-problem.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { lacksSpace } from '../../core/model/healing.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
@@ -19,7 +19,7 @@ export async function postReinitialize({ body }: ApiRequest, { runtimeApi }: Han
   const outcome = await runtimeApi.reinitialize({ force, fromLeader, ...(removesData && { removesData }) });
   if (outcome.kind === 'done') return text(200, outcome.value);
   const isFull = outcome.kind === 'notDone' && lacksSpace(outcome.why);
-  const problem = problemOf(outcome, API_ERRORS.reinitializeRefused);
+  const problem = outcomeProblem(outcome, API_ERRORS.reinitializeRefused);
   return errorText(503, isFull ? { ...problem, code: POSTGRES_ERRORS.noSpaceBeside.code } : problem);
 }
 
@@ -46,7 +46,7 @@ export async function deleteDivergence({ path }: ApiRequest, { runtimeApi }: Han
     .catch((error: unknown) => ({ kind: 'notDone', why: String(error) }) as const);
   if (outcome.kind === 'done') return text(200, `divergence ${id} is discarded`);
   if (outcome.kind === 'absent') return errorText(404, API_ERRORS.noSuchDivergence({ id }));
-  return errorText(503, problemOf(outcome, API_ERRORS.divergenceNotDiscarded));
+  return errorText(503, outcomeProblem(outcome, API_ERRORS.divergenceNotDiscarded));
 }
 
 /** Everything after the endpoint's path, so that an ID with extra segments matches no record. */

@@ -3,7 +3,7 @@ import type { ErrorDefinition, Problem } from '../../errors/problem.ts';
 import type { RequestOutcome } from '../../ports/runtime-api.ts';
 
 /** The error for a request that the HA loop did not complete. `refused` is the operation's own catalog entry. */
-export function problemOf(
+export function outcomeProblem(
   outcome: Exclude<RequestOutcome<unknown>, { kind: 'done' }>,
   refused: ErrorDefinition<'reason'>,
 ): Problem {

@@ -2,7 +2,7 @@
 import { API_ERRORS } from '../../errors/api.ts';
 import { problemFields } from '../../errors/problem.ts';
 import { type Answer, errorText, json, text } from '../http/answer.ts';
-import { problemOf } from './outcome-problem.ts';
+import { outcomeProblem } from './outcome-problem.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { known } from '../../core/model/seen.ts';
 import { recoveryDocument } from '../status/recovery-document.ts';
@@ -13,7 +13,7 @@ import { workFields } from '../status/status-document.ts';
 export async function postBootstrap(_: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {
   const outcome = await runtimeApi.bootstrap();
   if (outcome.kind === 'done') return text(202, outcome.value);
-  return errorText(outcome.kind === 'unknown' ? 503 : 409, problemOf(outcome, API_ERRORS.bootstrapRefused));
+  return errorText(outcome.kind === 'unknown' ? 503 : 409, outcomeProblem(outcome, API_ERRORS.bootstrapRefused));
 }
 
 export function getExplain(_: ApiRequest, { runtimeApi, situation, scope, name }: HandlerContext): Answer {

@@ -2,7 +2,7 @@ import { epochMsOf } from '../../core/model/timestamp.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import type { RequestOutcome } from '../../ports/runtime-api.ts';
 import { type Answer, errorText, text } from '../http/answer.ts';
-import { problemOf } from './outcome-problem.ts';
+import { outcomeProblem } from './outcome-problem.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { wantedRestart } from './restart-request.ts';
 
@@ -46,5 +46,5 @@ function reply(
   refused = API_ERRORS.restartNotDone,
 ): Answer {
   if (outcome.kind === 'done') return text(good, outcome.value);
-  return errorText(outcome.kind === 'unknown' ? 503 : bad, problemOf(outcome, refused));
+  return errorText(outcome.kind === 'unknown' ? 503 : bad, outcomeProblem(outcome, refused));
 }

@@ -98,7 +98,7 @@ function auditText({ source, target, phase }: ClusterSwitch): string {
   return `switchover from cluster ${source} to cluster ${target}: ${phase}`;
 }
 
-function problemOf(error: unknown): Warning {
+function warningOf(error: unknown): Warning {
   if (error instanceof KornakError) return error.problem;
   throw error;
 }
@@ -154,7 +154,7 @@ class SwitchRun {
     for (;;) {
       const pair = await this.#read();
       const aborted = this.#operations.find(({ signal }) => signal.aborted);
-      this.#objection ??= aborted && problemOf(aborted.signal.reason);
+      this.#objection ??= aborted && warningOf(aborted.signal.reason);
       const step = nextStep(pair, this.#request.record, this.#objection?.message);
       if (step.kind === 'end') return { pair, record: step.record };
       if (step.kind === 'refuse') throw new Refusal(step.problem);
@@ -172,7 +172,7 @@ class SwitchRun {
         this.#phases = phases;
         return pair;
       } catch (error) {
-        await this.#wait(problemOf(error).message, false);
+        await this.#wait(warningOf(error).message, false);
       }
     }
   }
@@ -200,7 +200,7 @@ class SwitchRun {
       await this.#inBoth((operation) => operation.confirm());
       return true;
     } catch (error) {
-      this.#objection = problemOf(error);
+      this.#objection = warningOf(error);
       return false;
     }
   }
@@ -212,14 +212,14 @@ class SwitchRun {
       await client.dcs.writeSwitch(name, write);
       await client.dcs.record(name, auditText(write.record));
     } catch (error) {
-      await this.#wait(problemOf(error).message, true);
+      await this.#wait(warningOf(error).message, true);
     }
   }
 
   #until(what: string, isMet: (pair: Pair) => boolean): Promise<boolean> {
     this.#observer.progress(what);
     const onError = (error: unknown): boolean => {
-      this.#observer.progress(problemOf(error).message);
+      this.#observer.progress(warningOf(error).message);
       return false;
     };
     return holdsWithin(this.#options.timeoutMs, this.#observer, () =>

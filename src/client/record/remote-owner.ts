@@ -53,7 +53,7 @@ export class RecordHolder {
   constructor(operations: Operations, request: OperationRequest) {
     const started = new Promise<HolderAnswer>((resolve) => (this.#answer = resolve));
     const running = operations.run({ ...request, signal: this.#gone.signal }, (operation) => this.#serve(operation));
-    this.ended = problemOf(running).then((problem) => ({ problem }));
+    this.ended = problemOfWork(running).then((problem) => ({ problem }));
     this.greeting = Promise.race([started, this.ended]);
   }
 
@@ -80,7 +80,7 @@ export class RecordHolder {
       if (message.kind === 'end') return;
       operation.progress(message.progress);
       const mustConfirm = message.kind === 'confirm' || operation.signal.aborted;
-      const problem = mustConfirm ? await problemOf(operation.confirm({ hold: message.hold })) : undefined;
+      const problem = mustConfirm ? await problemOfWork(operation.confirm({ hold: message.hold })) : undefined;
       this.#answer?.({ problem });
     }
     this.#gone.abort();
@@ -115,7 +115,7 @@ export async function holdRecord(
 }
 
 /** Undefined if the work succeeds. An error without a problem is thrown. */
-export async function problemOf(work: Promise<void>): Promise<Problem | undefined> {
+export async function problemOfWork(work: Promise<void>): Promise<Problem | undefined> {
   try {
     await work;
     return undefined;

@@ -9,7 +9,7 @@ import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { HIDDEN } from '../../core/settings/mask.ts';
 import { readIfPresent } from '../../system/write-file.ts';
-import { problemOf } from '../host/problem-of.ts';
+import { featureProblem } from '../host/problem-of.ts';
 import { runningJobs, type Service } from './operations/start.ts';
 import { IMPATIENT } from '../repository/pgbackrest/catalog.ts';
 import { SETTINGS_ANNOTATION } from '../repository/pgbackrest/info.ts';
@@ -93,7 +93,7 @@ export async function saveSettings(service: Service): Promise<'saved' | 'unchang
     });
     return 'saved';
   } catch (error) {
-    const problem = problemOf('backup', error);
+    const problem = featureProblem('backup', error);
     const text = `could not store the cluster's settings in the repository: ${problem.message}`;
     context.publish({ kind: 'backup.settings_not_saved', level: 'WARNING', text, problem });
     return 'failed';

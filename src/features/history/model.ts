@@ -121,7 +121,7 @@ export interface Verdict {
   readonly summary: string;
 }
 
-export interface Finding {
+export interface LoadFinding {
   readonly kind:
     | Change
     | 'busiest'
@@ -193,7 +193,7 @@ export interface LoadReport extends Period, ByClient {
   /** Null if nothing was recorded, or most of the leader's history is missing. */
   readonly verdict: Verdict | null;
   /** The likely causes, largest first, and then their effects. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly LoadFinding[];
   readonly next_step: NextStep | null;
   /** The highest burst of load, if it is far above the rest. The averages of a long period hide its cause. */
   readonly spike: Period | null;

@@ -20,7 +20,7 @@ import type { Registry } from '../registry.ts';
 import { refused } from '../reply.ts';
 import { AttachedMember } from './attached-member.ts';
 import { Host } from './host.ts';
-import { problemOf } from './problem-of.ts';
+import { featureProblem } from './problem-of.ts';
 import { chooseHintsFor } from '../../system/setup-host.ts';
 
 /** The agent copies a reply in one turn of its event loop. */
@@ -109,7 +109,7 @@ function serialized(feature: string, { status, body }: FeatureReply): Serialized
     if (Buffer.byteLength(json) <= REPLY_BYTES_MAX) return { status, json };
     return serialized(feature, refused(500, HOST_ERRORS.replyTooLarge({ feature, bytes: REPLY_BYTES_MAX })));
   } catch (error) {
-    return serialized(feature, refused(500, problemOf(feature, error)));
+    return serialized(feature, refused(500, featureProblem(feature, error)));
   }
 }
 

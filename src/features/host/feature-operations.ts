@@ -12,7 +12,7 @@ import type { Log } from '../../ports/log.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { ensureDirectory, type FileOwner, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 import type { FeatureOperations } from '../feature.ts';
-import { logFailure, problemOf } from './problem-of.ts';
+import { logFailure, featureProblem } from './problem-of.ts';
 
 const KEPT_MAX = 50;
 const RUNNING_MAX = 8;
@@ -127,7 +127,7 @@ export class HostedOperations implements FeatureOperations {
       } catch (error) {
         if (error instanceof KornakError || operation.signal.aborted) throw error;
         logFailure(log, feature, error);
-        throw new KornakError(problemOf(feature, error), { cause: error });
+        throw new KornakError(featureProblem(feature, error), { cause: error });
       }
     });
     const filed: Promise<void> = admitted.then((started) => this.#store(started.record()));

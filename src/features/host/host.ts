@@ -21,7 +21,7 @@ import { ClusterFeed } from './cluster-feed.ts';
 import { SharedCrashBreaker } from './crash-breaker.ts';
 import { featureKeys } from './feature-keys.ts';
 import { FeatureSlot } from './feature-slot.ts';
-import { logFailure, problemOf } from './problem-of.ts';
+import { logFailure, featureProblem } from './problem-of.ts';
 import type { Shared } from './running-feature.ts';
 
 export interface HostOptions {
@@ -111,7 +111,7 @@ export class Host {
     } catch (error) {
       if (error instanceof KornakError) return refused(409, error.problem);
       logFailure(this.#options.log, feature, error);
-      return refused(500, problemOf(feature, error));
+      return refused(500, featureProblem(feature, error));
     }
   }
 

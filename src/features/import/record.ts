@@ -4,7 +4,7 @@ import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Query } from '../feature.ts';
 import type { ImportRequest, ImportResult, ImportStatus } from './api.ts';
-import type { Finding } from './check/verdict.ts';
+import type { RelationFinding } from './check/verdict.ts';
 import { HAS_IMPORTS, RECORD_SCHEMA, TABLE } from './record-table.ts';
 import type { Signature } from './source/signature.ts';
 import type { Staging } from './staging/staging.ts';
@@ -22,7 +22,7 @@ export interface ImportRecord extends Staging {
   readonly comparedOn?: { readonly timeline: string; readonly workerStart: string } | undefined;
   /** The last comparison of the replicated tables after the first copy. */
   readonly comparison?:
-    | { readonly endedAt: string; readonly durationMs: number; readonly findings: readonly Finding[] }
+    | { readonly endedAt: string; readonly durationMs: number; readonly findings: readonly RelationFinding[] }
     | undefined;
   /** A finish has applied the last change of the read-only source, and may have stopped that worker. */
   readonly hasLastChange?: boolean | undefined;

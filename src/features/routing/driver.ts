@@ -2,7 +2,7 @@
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { FeatureContext } from '../feature.ts';
-import { problemOf as featureProblemOf } from '../host/problem-of.ts';
+import { featureProblem } from '../host/problem-of.ts';
 import type { RoutingKeys } from './records.ts';
 import type { ProxyIdentity, ProxyReport } from './status.ts';
 
@@ -25,8 +25,8 @@ export interface DriverContext extends Pick<FeatureContext, 'name' | 'cluster' |
   readonly wake: (delayMs?: number) => void;
 }
 
-export function problemOf(error: unknown): Problem {
-  return featureProblemOf('routing', error);
+export function routingProblem(error: unknown): Problem {
+  return featureProblem('routing', error);
 }
 
 /** Each change of a report is a write to etcd, so figures that follow the load are read only this often. */

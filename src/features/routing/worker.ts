@@ -4,7 +4,7 @@ import { type Problem, problemFields } from '../../errors/problem.ts';
 import type { FeatureContext, HeldKey } from '../feature.ts';
 import { logFailure } from '../host/problem-of.ts';
 import { SwitchoverQuiet } from '../host/switchover-quiet.ts';
-import { type DriverContext, problemOf, type ProxyDriver } from './driver.ts';
+import { type DriverContext, routingProblem, type ProxyDriver } from './driver.ts';
 import { runningPrimary } from './members.ts';
 import { proxyId, proxyName, registeredProxies, VERSION } from './records.ts';
 import type { ProxyIdentity, ProxyReport } from './status.ts';
@@ -75,7 +75,9 @@ export class ProxyWorker {
 
   async #sync(): Promise<void> {
     const { view } = this.#context.cluster();
-    const result = await this.#driver.sync().catch((error: unknown): ProxyReport => ({ problem: problemOf(error) }));
+    const result = await this.#driver
+      .sync()
+      .catch((error: unknown): ProxyReport => ({ problem: routingProblem(error) }));
     const hasRoute = this.identity.kind === 'haproxy' || result.writesTo !== undefined;
     const knownPrimary = hasRoute ? ((view && runningPrimary(view)) ?? '') : undefined;
     const report = { ...result, knownPrimary, problem: result.problem ?? this.#clusterProblem() };
@@ -140,7 +142,7 @@ export class ProxyWorker {
       if (JSON.stringify(stored?.value) === text) return;
       await keys.write(`proxies/${this.#id}`, JSON.parse(text) as Record<string, unknown>, stored?.revision ?? 0);
     } catch (error) {
-      const problem = problemOf(error);
+      const problem = routingProblem(error);
       log.log(
         'DEBUG',
         `cannot publish the state of ${proxyName(this.identity)}: ${problem.message}`,

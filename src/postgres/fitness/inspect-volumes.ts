@@ -17,14 +17,14 @@ export interface Inspection {
   readonly changeOf: (oid: string) => Promise<TablespaceChange>;
 }
 
-export interface Finding {
+export interface VolumeFinding {
   /** What to remember. For a missing volume, that is its earlier record. */
   readonly volume?: Volume | undefined;
   readonly missing?: MissingVolume | undefined;
 }
 
 /** Makes one call at a time, so a hung volume blocks one thread. */
-export async function inspectVolumes(inspection: Inspection): Promise<readonly Finding[]> {
+export async function inspectVolumes(inspection: Inspection): Promise<readonly VolumeFinding[]> {
   const findings = [await inspectWal(inspection)];
   const entries = await unlessAbsent(readdir(join(inspection.place.dataDir, 'pg_tblspc'), { withFileTypes: true }));
   for (const entry of entries ?? [])
@@ -34,8 +34,8 @@ export async function inspectVolumes(inspection: Inspection): Promise<readonly F
 }
 
 /** For a data directory without a cluster, which has no links to follow. */
-export async function inspectMounts({ place, recorded }: Inspection): Promise<readonly Finding[]> {
-  const findings: Finding[] = [];
+export async function inspectMounts({ place, recorded }: Inspection): Promise<readonly VolumeFinding[]> {
+  const findings: VolumeFinding[] = [];
   for (const volume of recorded) findings.push(unmounted(place, volume, await mountPointOf(volume.path)) ?? { volume });
   return findings;
 }
@@ -44,7 +44,7 @@ function titleOf({ name, path }: Volume): string {
   return name === WAL ? `the WAL directory ${path}` : `tablespace ${name} in ${path}`;
 }
 
-function unmounted(place: VolumePlace, before: Volume | undefined, mountPoint: string): Finding | undefined {
+function unmounted(place: VolumePlace, before: Volume | undefined, mountPoint: string): VolumeFinding | undefined {
   if (before === undefined || before.mountPoint === mountPoint) return undefined;
   if (!before.mountPoint.startsWith(join(mountPoint, '/'))) return undefined;
   const detail = `${titleOf(before)} is missing: ${before.mountPoint}, which ${recordPath(place)} lists, is not mounted`;
@@ -52,7 +52,7 @@ function unmounted(place: VolumePlace, before: Volume | undefined, mountPoint: s
 }
 
 /** A running server removes directories itself, and may never have had this one. Only a directory that was replaced counts then. */
-function absent({ isRunning }: Inspection, now: Volume, before: Volume | undefined): Finding {
+function absent({ isRunning }: Inspection, now: Volume, before: Volume | undefined): VolumeFinding {
   if (isRunning && (before === undefined || before.identity === now.identity)) return { volume: before };
   const why = now.identity === '' ? 'the directory does not exist' : 'the directory has no files of this cluster';
   return { volume: before, missing: { detail: `${titleOf(now)} is missing: ${why}`, isUnmounted: false } };
@@ -62,7 +62,7 @@ async function volumeAt(name: string, path: string): Promise<Volume> {
   return { name, path, mountPoint: await mountPointOf(path), identity: await identityOf(path), isEmpty: false };
 }
 
-async function inspectWal(inspection: Inspection): Promise<Finding> {
+async function inspectWal(inspection: Inspection): Promise<VolumeFinding> {
   const { place, recorded } = inspection;
   const link = join(place.dataDir, WAL);
   const entry = await unlessAbsent(lstat(link));
@@ -83,7 +83,7 @@ async function looksLikeWal({ dataDir }: VolumePlace, path: string): Promise<boo
   return hasEntry(path, /^[0-9A-F]{24}$/);
 }
 
-async function inspectTablespace(inspection: Inspection, oid: string): Promise<Finding> {
+async function inspectTablespace(inspection: Inspection, oid: string): Promise<VolumeFinding> {
   const { place, recorded } = inspection;
   const link = join(place.dataDir, 'pg_tblspc', oid);
   const path = await unlessAbsent(targetOf(link));

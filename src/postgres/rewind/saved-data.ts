@@ -7,7 +7,7 @@ import { assertCanSetAside } from '../clone/set-aside.ts';
 import type { VolumeWatch } from '../fitness/volume-watch.ts';
 import { JobFailure } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
-import { problemOf, withHint } from '../problems.ts';
+import { postgresProblem, withHint } from '../problems.ts';
 import { discardRecord, readRecords } from './divergence-archive.ts';
 
 const OBSTACLE_MS = MEASURE_MS + 3_000;
@@ -40,7 +40,7 @@ export class SavedData {
         await assertCanSetAside(this.#options, removesData, deadlineIn(this.#options.clock, MEASURE_MS));
         return undefined;
       } catch (error) {
-        return withHint(problemOf(error));
+        return withHint(postgresProblem(error));
       }
     };
     return (await this.#records.run(check, deadlineIn(this.#options.clock, OBSTACLE_MS)))?.value;

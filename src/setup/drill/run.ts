@@ -1,6 +1,6 @@
 // Runs the faults in turn under one operation record, and puts the primary back.
 import { operatorIdentity, PARENT_VARIABLE } from '../../client/operator-identity.ts';
-import { problemOf } from '../../client/record/remote-owner.ts';
+import { problemOfWork } from '../../client/record/remote-owner.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { DRILL_ERRORS } from '../../errors/features/drill.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -48,7 +48,7 @@ export async function runDrill(plan: DrillPlan, context: UpdateContext, terminal
     if (id === undefined)
       throw new Refusal(refusal ?? DRILL_ERRORS.noHelper({ host: hostLabel(node), detail: 'it took no record' }));
     const run: Omit<Run, 'operation'> = { plan, context, terminal, rows: [], alertReadings: [] };
-    const problem = await problemOf(
+    const problem = await problemOfWork(
       runHeld({ id, node, session, isBinding: () => true }, (operation) => runFaults({ ...run, operation })),
     );
     const alerts = new Map(run.alertReadings.flatMap((all = []) => all.map((alert) => [alert.id, alert] as const)));
@@ -68,11 +68,11 @@ async function runFaults(run: Run): Promise<void> {
   const causeAll = async (): Promise<void> => {
     for (const fault of plan.faults) survey = await runFault(fault, survey, run);
   };
-  const problem = await problemOf(causeAll());
+  const problem = await problemOfWork(causeAll());
   if (problem === undefined) return finish(survey, run, (before) => runFault('switchback', before, run));
   // After a cancellation or a loss, the operator decides what happens next.
   const mayTidy = !run.operation.signal.aborted && problem.code !== DRILL_ERRORS.commitsLost.code;
-  const untidy = mayTidy ? await problemOf(tidyAfterFailure(run)) : problem;
+  const untidy = mayTidy ? await problemOfWork(tidyAfterFailure(run)) : problem;
   if (untidy !== undefined)
     terminal.talk(`Warning: the primary may no longer be ${plan.survey.primary.name}: ${untidy.message}`);
   throw new KornakError(problem);

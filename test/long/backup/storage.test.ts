@@ -7,7 +7,7 @@ import { readInfo } from '../../../src/features/repository/pgbackrest/catalog.ts
 import type { ConfigInput } from '../../../src/features/repository/pgbackrest/config.ts';
 import { writeRepository } from '../../../src/features/repository/pgbackrest/repository.ts';
 import { runPgBackRest } from '../../../src/features/repository/pgbackrest/run.ts';
-import { problemOf } from '../../../src/features/host/problem-of.ts';
+import { featureProblem } from '../../../src/features/host/problem-of.ts';
 import { archiveCurrentWal } from '../../../src/features/restore/archive-wal.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import { settingsFor } from '../../../src/features/repository/settings.ts';
@@ -43,7 +43,7 @@ describe.each(['pgbackrest', NEWEST_PGBACKREST])('with %s', (program) => {
 
   async function expectCode(code: string, repository: object, passphrase?: string): Promise<void> {
     const found = await readInfo(await open(sourcesOf(repository, passphrase)), soon()).catch((error: unknown) =>
-      problemOf('backup', error),
+      featureProblem('backup', error),
     );
     expect(found, JSON.stringify(found)).toMatchObject({ code });
   }

@@ -6,7 +6,7 @@ import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, DatabaseError } from 'pg';
 import type { Deployment } from '../../../lab/applications/deployment.ts';
-import type { Finding } from '../../../src/features/history/model.ts';
+import type { LoadFinding } from '../../../src/features/history/model.ts';
 
 export interface Scene {
   readonly deployment: Deployment;
@@ -33,7 +33,7 @@ export interface Incident {
   readonly plant: (scene: Scene, end: AbortSignal) => Promise<unknown>;
 }
 
-export function outcomeOf({ named }: Incident, [first]: readonly Finding[]) {
+export function outcomeOf({ named }: Incident, [first]: readonly LoadFinding[]) {
   if (first === undefined) return 'no finding';
   if (first.kind === 'unexplained') return 'cannot tell';
   const text = [first.summary, first.query, first.hint].join(' ');

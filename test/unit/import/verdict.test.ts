@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { IMPORT_ERRORS as ERRORS } from '../../../src/errors/features/import.ts';
 import type { Relation } from '../../../src/features/import/check/inventory.ts';
 import {
-  type Finding,
+  type RelationFinding,
   judgeRows,
   judgeSequence,
   judgeView,
@@ -25,7 +25,7 @@ const ORDERS: Relation = {
   writes: 0,
 };
 
-function codesOf(findings: readonly Finding[], ...accepted: string[]): readonly string[] {
+function codesOf(findings: readonly RelationFinding[], ...accepted: string[]): readonly string[] {
   const survey = { excludedRelations: [], omittedExtensions: [], signature: { omittedSchemas: [] } };
   const check = { relations: [ORDERS], findings, durationMs: 0 };
   return problemsOf({ request: { accept_missing: accepted }, survey }, check).map(({ code }) => code);

@@ -54,8 +54,8 @@ export function checkResult(located: Located, answers: readonly MemberAnswer[]):
   const held = heldAmong(found, snapshot, reports);
   const groups = byCause(found.filter((problem) => !held.some((each) => keyOf(each) === keyOf(problem))));
   const problems = groups.flatMap(({ cause, consequences }) => [
-    problemOf(cause),
-    ...consequences.map((each) => ({ ...problemOf(each), caused_by: keyOf(cause) })),
+    reportedFields(cause),
+    ...consequences.map((each) => ({ ...reportedFields(each), caused_by: keyOf(cause) })),
   ]);
   const gaps = [
     ...(etcdError === undefined ? [] : [etcdError]),
@@ -84,7 +84,7 @@ export function checkResult(located: Located, answers: readonly MemberAnswer[]):
   return gaps.length > 0 ? result('UNKNOWN', gaps) : result('OK', held.length > 0 ? [] : [healthyText(snapshot)]);
 }
 
-function problemOf({ alert, member, summary }: Finding): Finding {
+function reportedFields({ alert, member, summary }: Finding): Finding {
   return { alert, member, summary };
 }
 
@@ -102,7 +102,7 @@ function heldAmong(
   const firing = new Set(ledgerOf(reports).incidents.filter(isActive).map(keyOf));
   return problems.flatMap((problem) => {
     const holder = holderOf(problem, operations);
-    return holder === undefined || firing.has(keyOf(problem)) ? [] : [{ ...problemOf(problem), held_by: holder }];
+    return holder === undefined || firing.has(keyOf(problem)) ? [] : [{ ...reportedFields(problem), held_by: holder }];
   });
 }
 

@@ -11,7 +11,7 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { historyFileName } from '../../../postgres/wal/history-file.ts';
 import { type Deadline, isOver, poll } from '../../../system/deadline.ts';
-import { problemOf } from '../../host/problem-of.ts';
+import { featureProblem } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
@@ -81,7 +81,7 @@ export async function fill(
   const unanswered: Problem[] = [];
   for (const member of runningReplicas(setup))
     await drain(member).catch((error: unknown) => {
-      const { code, message: detail } = problemOf('backup', error);
+      const { code, message: detail } = featureProblem('backup', error);
       // Kornak 0.1 keeps no WAL for this.
       if (code !== HOST_ERRORS.unsupported.code)
         unanswered.push(BACKUP_ERRORS.walNotSupplied({ member: member.name, detail }));
@@ -109,7 +109,7 @@ async function ask(setup: Setup, member: Member, files: readonly string[]): Prom
     return await callFeature(context, member, call);
   } catch (error) {
     // The agent has refused it, and not the feature.
-    const isDenied = problemOf('backup', error).code === CTL_ERRORS.memberRefused.code;
+    const isDenied = featureProblem('backup', error).code === CTL_ERRORS.memberRefused.code;
     if (!isDenied || recordAt(context.keys, `members/${member.name}`)?.answers_wanted !== true) throw error;
     return askThroughEtcd(setup, member.name, files);
   }
@@ -136,7 +136,7 @@ export async function answerWanted(
   if (files === undefined || !context.cluster().isCurrent) return;
   const answer = await supply(files).then(
     (pushed) => ({ pushed }),
-    (error: unknown) => ({ problem: problemOf('backup', error) }),
+    (error: unknown) => ({ problem: featureProblem('backup', error) }),
   );
   await context.keys.write(key, { version: RECORD_VERSION, ...answer }, revision);
 }

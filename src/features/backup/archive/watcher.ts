@@ -6,7 +6,7 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { atMost, type Deadline, poll } from '../../../system/deadline.ts';
 import { isDropping } from '../../disk/wal-backlog.ts';
-import { problemOf } from '../../host/problem-of.ts';
+import { featureProblem } from '../../host/problem-of.ts';
 import { backlogLimit } from '../member/pair-scripts.ts';
 import {
   type ArchiveProgress,
@@ -233,7 +233,7 @@ export class Watcher {
   }
 
   #noteFailure(error: unknown, target: string): void {
-    this.#repositoryProblem = problemOf('backup', error);
+    this.#repositoryProblem = featureProblem('backup', error);
     if (target !== this.#described) this.inspection = undefined;
     // The repository has answered, so a running backup must not be stopped.
     if (error instanceof ListingFailure) this.unreadSinceMs = undefined;

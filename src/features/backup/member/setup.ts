@@ -23,7 +23,7 @@ import { OneAtATime } from '../../../system/one-at-a-time.ts';
 import { runProgram } from '../../../system/run-program.ts';
 import { ensureDirectory, exists, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
-import { problemOf } from '../../host/problem-of.ts';
+import { featureProblem } from '../../host/problem-of.ts';
 import { type ConfigInput, stanzaOf } from '../../repository/pgbackrest/config.ts';
 import { type Repository, writeRepository, writtenRepository } from '../../repository/pgbackrest/repository.ts';
 import { assertSupports, checkProgram } from '../../repository/pgbackrest/run.ts';
@@ -176,7 +176,7 @@ export class Setup {
       this.problem = undefined;
       return repository;
     } catch (error) {
-      this.problem = problemOf('backup', error);
+      this.problem = featureProblem('backup', error);
       throw new KornakError(this.problem);
     }
   }

@@ -4,7 +4,7 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { isOver } from '../../../system/deadline.ts';
-import { problemOf } from '../../host/problem-of.ts';
+import { featureProblem } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';
 import { ListingFailure } from '../../repository/pgbackrest/archive.ts';
 import { fractionFromLine, runPgBackRest } from '../../repository/pgbackrest/run.ts';
@@ -93,7 +93,8 @@ async function copyOrStartOver(
   try {
     return await copy(operation, request, findings, notes);
   } catch (error) {
-    if (request.type === 'full' || problemOf('backup', error).code !== BACKUP_ERRORS.labelTooEarly.code) throw error;
+    if (request.type === 'full' || featureProblem('backup', error).code !== BACKUP_ERRORS.labelTooEarly.code)
+      throw error;
     notes.push('took a full backup, because the newest full backup was expired');
     return copy(operation, { ...request, type: 'full' }, findings, notes);
   }
@@ -115,7 +116,7 @@ async function copy(
       runOnReplica(operation, replica, 'backup', { ...BACKUP_API.replicaBackup, body: { type, link } }),
     );
   } catch (error) {
-    const problem = problemOf('backup', error);
+    const problem = featureProblem('backup', error);
     if (member !== undefined || isOver(operation.deadline) || SAME_ON_PRIMARY.has(problem.code)) throw error;
     const text = `used the primary, because the backup on ${replica.name} failed: ${problem.message}`;
     context.publish({ kind: 'backup.replica_failed', text, problem });

@@ -9,7 +9,7 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import { walDirectory } from '../../../postgres/clone/clone-tablespaces.ts';
 import { poll } from '../../../system/deadline.ts';
 import { exists, readIfPresent, removeFile } from '../../../system/write-file.ts';
-import { problemOf } from '../../host/problem-of.ts';
+import { featureProblem } from '../../host/problem-of.ts';
 import { CLONED, type CloneSource, cloneScript, RESTORED } from '../member/scripts.ts';
 import type { BackupContext, Setup } from '../member/setup.ts';
 import { recordAt } from '../records.ts';
@@ -47,7 +47,7 @@ export async function serveClone(first: Setup, second: Setup): Promise<void> {
       await follow(setup, operation, pid);
     });
   } catch (error) {
-    if (!isAnswered) await answer({ whyNot: problemOf('backup', error).message });
+    if (!isAnswered) await answer({ whyNot: featureProblem('backup', error).message });
     throw error;
   }
 }

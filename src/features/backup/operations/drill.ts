@@ -1,7 +1,7 @@
 // A drill proves that the latest backup and the archive after it can be restored. The primary plans it, and a replica runs it.
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { problemOf } from '../../host/problem-of.ts';
+import { featureProblem } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';
 import { gapsToText } from '../../repository/coverage.ts';
 import type { Inspection } from '../archive/inspect.ts';
@@ -51,7 +51,7 @@ export function drill(operation: Operation, request: DrillRequest): Promise<Dril
       return [facts, `restore drill of backup ${plan.label} passed on ${findings.member}`];
     } catch (error) {
       const codes = [BACKUP_ERRORS.corrupt.code, BACKUP_ERRORS.recoveryFailed.code];
-      if (!codes.includes(problemOf('backup', error).code)) throw error;
+      if (!codes.includes(featureProblem('backup', error).code)) throw error;
       // Throws if the repository has gone away, which says nothing about the backup.
       await watcher.inspect();
       findings.state = { unrestorable: [...others, plan.label] };
@@ -76,7 +76,7 @@ async function runSomewhere(
     try {
       return await runOnReplica(operation, replica, 'drill', { ...BACKUP_API.replicaDrill, body: plan });
     } catch (error) {
-      if (member !== undefined || !codes.includes(problemOf('backup', error).code)) throw error;
+      if (member !== undefined || !codes.includes(featureProblem('backup', error).code)) throw error;
       tried.push(replica.name);
     }
   }

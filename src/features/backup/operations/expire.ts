@@ -5,7 +5,7 @@ import { isUnfinished, operationText } from '../../../core/operations/record.ts'
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { logFailure, problemOf } from '../../host/problem-of.ts';
+import { logFailure, featureProblem } from '../../host/problem-of.ts';
 import type { BackupContext } from '../member/setup.ts';
 import { ownDirectoriesOf } from '../../repository/coverage.ts';
 import { checkProgram, isAtLeast, runPgBackRest } from '../../repository/pgbackrest/run.ts';
@@ -68,7 +68,7 @@ export async function expireAfterBackup(operation: Operation, notes: string[]): 
     notes.push(
       error instanceof OperationConflict
         ? `old backups will expire after ${operationText(error.blocker)}`
-        : `old backups were not expired: ${problemOf('backup', error).message}`,
+        : `old backups were not expired: ${featureProblem('backup', error).message}`,
     );
     return [];
   }
@@ -109,7 +109,7 @@ async function applyRetention(operation: Operation): Promise<readonly string[]> 
     await store({ expired_after: newest, expiry_problem: undefined });
     return expired;
   } catch (error) {
-    const problem = problemOf('backup', error);
+    const problem = featureProblem('backup', error);
     if (operation.deadline.signal.aborted || problem.code === BACKUP_ERRORS.busy.code) throw error;
     await store({ expiry_problem: problem });
     context.publish({

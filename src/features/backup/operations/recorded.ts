@@ -1,6 +1,6 @@
 // Stores and publishes the outcome of an operation.
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
-import { logFailure, problemOf } from '../../host/problem-of.ts';
+import { logFailure, featureProblem } from '../../host/problem-of.ts';
 import { changeState, type RepositoryState } from '../records.ts';
 import type { RunRecord } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
@@ -55,7 +55,7 @@ export async function recorded<Result extends object>(
     return { ...result, ...record };
   } catch (error) {
     const { aborted, reason } = deadline.signal as { readonly aborted: boolean; readonly reason: unknown };
-    const problem = problemOf('backup', aborted ? reason : error);
+    const problem = featureProblem('backup', aborted ? reason : error);
     if (context.signal.aborted || problem.code === HOST_ERRORS.taskCancelled.code) throw error;
     await store(problem);
     context.publish({ kind: failed, text: `${kind} failed: ${problem.message}`, problem, level: 'ERROR' });

@@ -44,9 +44,9 @@ export function openProblems(live: Verdict, snapshot: Snapshot, reports: Partial
       const counts =
         (level === 'critical' || isAlertName(parsed.alert)) &&
         !(LIVE.includes(parsed.alert) && isOutdated(parsed, live, snapshot));
-      return counts ? [{ ...problemOf({ ...parsed, summary: detail }), fix }] : [];
+      return counts ? [{ ...openProblemOf({ ...parsed, summary: detail }), fix }] : [];
     });
-  const current = live.findings.filter(({ alert }) => alert !== 'multiple_primaries').map(problemOf);
+  const current = live.findings.filter(({ alert }) => alert !== 'multiple_primaries').map(openProblemOf);
   const open = [...reported, ...current].filter(({ subject, level }) => level !== 'info' && !isExcused(subject));
   return [...new Map(open.map((each) => [each.subject, each])).values()].toSorted(
     (a, b) => Number(b.hurtsClients ?? false) - Number(a.hurtsClients ?? false),
@@ -59,7 +59,7 @@ function parse(subject: string): Subject | undefined {
   return isConditionName(alert) ? { alert, member } : undefined;
 }
 
-function problemOf(finding: Finding): OpenProblem {
+function openProblemOf(finding: Finding): OpenProblem {
   const { severity: level, title, hint: fix, hurtsClients } = CONDITIONS[finding.alert];
   return { subject: keyOf(finding), level, title, fix, hurtsClients, detail: masked(finding.summary) };
 }

@@ -1,6 +1,6 @@
 // Names the likely causes of a period's symptoms, or says that the history does not show them.
 import { listText } from '../../health/condition.ts';
-import { type Finding, WAIT_NAMES } from '../model.ts';
+import { type LoadFinding, WAIT_NAMES } from '../model.ts';
 import { sum, top } from '../series.ts';
 import { type Cause, STAGES } from './causes/cause.ts';
 import { clientCauses } from './causes/clients.ts';
@@ -16,14 +16,14 @@ const FINDINGS_MAX = 3;
 /** A smaller cause is left out beside the largest. */
 const BESIDE_LARGEST = 0.2;
 
-export const NO_LEADER: Finding = {
+export const NO_LEADER: LoadFinding = {
   kind: 'gap',
   summary: "The leader's history is missing for most of this period.",
   query: null,
   hint: 'The cluster had no leader, or that member is down or has lost its history. The figures are incomplete.',
 };
 
-export function findingsOf(evidence: Evidence, symptoms: Symptoms): readonly Finding[] {
+export function findingsOf(evidence: Evidence, symptoms: Symptoms): readonly LoadFinding[] {
   const hasChanged = symptoms.state === 'worse' || symptoms.state === 'busier';
   const shared = [...waitCauses(evidence, hasChanged), ...resourceCauses(evidence, symptoms)];
   const explained = shared.flatMap(({ explains = [] }) => explains);
@@ -86,7 +86,7 @@ function explainsMost(causes: readonly Cause[], { addedMs, slowdown }: Evidence)
 function outageCauses({ marks }: Evidence, { state }: Symptoms): readonly Cause[] {
   const change = marks.findLast(({ kind }) => ['failover', 'switchover', 'restart'].includes(kind));
   if (change === undefined || (change.kind !== 'failover' && state !== 'worse' && state !== 'quieter')) return [];
-  const finding: Finding = {
+  const finding: LoadFinding = {
     kind: 'outage',
     summary: `There was a ${change.text}.`,
     query: null,
@@ -96,7 +96,7 @@ function outageCauses({ marks }: Evidence, { state }: Symptoms): readonly Cause[
   return [{ finding, stage: STAGES.failure, ms: 0 }];
 }
 
-function unexplained(evidence: Evidence): Finding {
+function unexplained(evidence: Evidence): LoadFinding {
   const { now, before, marks } = evidence;
   const growth = (wait: string): number => (now.waits[wait] ?? 0) - (before?.waits[wait] ?? 0);
   const [wait] = top(Object.keys(now.waits), growth, 1).filter((name) => growth(name) >= evidence.addedMs / 2);

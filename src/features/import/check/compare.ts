@@ -8,7 +8,7 @@ import { byKey, holdsRows, readInventory, type Relation } from './inventory.ts';
 import { checksumOf, countRows } from './measure.ts';
 import {
   type Choices,
-  type Finding,
+  type RelationFinding,
   isExcluded,
   judgeRows,
   judgeUncompared,
@@ -37,7 +37,7 @@ export function inSnapshot(snapshot?: string): Align {
 }
 
 /** A large table is taken to have rows, and one that the user has excluded is not read. */
-export async function describeUncompared(choices: Choices, source: Query, pair: Pair): Promise<Finding> {
+export async function describeUncompared(choices: Choices, source: Query, pair: Pair): Promise<RelationFinding> {
   const { theirs } = pair;
   const isCounted = holdsRows(theirs) && theirs.bytes <= SMALL_BYTES && !isExcluded(choices, theirs);
   return judgeUncompared(choices, pair, isCounted ? await countRows(source, theirs) : undefined);
@@ -49,10 +49,10 @@ export async function compareRows(
   pairs: readonly Pair[],
   align: Align,
   stampOf = localStamp,
-): Promise<readonly Finding[]> {
+): Promise<readonly RelationFinding[]> {
   const { request, loader } = copy;
-  const findings: Finding[] = [];
-  const compare = async (source: Query, here: Query, pair: Pair): Promise<Finding | undefined> => {
+  const findings: RelationFinding[] = [];
+  const compare = async (source: Query, here: Query, pair: Pair): Promise<RelationFinding | undefined> => {
     const { theirs: table } = pair;
     copy.progress({ phase: 'comparing rows', detail: table.name, fraction: findings.length / pairs.length });
     if (obstacleOf(pair) !== undefined) return describeUncompared(copy, source, pair);

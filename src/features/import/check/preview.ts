@@ -6,7 +6,7 @@ import type { ImportPlan } from '../api.ts';
 import { ifAny } from '../lists.ts';
 import { describeUncompared } from './compare.ts';
 import { holdsRows, readInventory, type Relation } from './inventory.ts';
-import { type Choices, type Finding, isOmitted, problemsOf } from './verdict.ts';
+import { type Choices, type RelationFinding, isOmitted, problemsOf } from './verdict.ts';
 
 export type Preview = Pick<ImportPlan, 'left_out' | 'notes' | 'problems'>;
 
@@ -18,7 +18,7 @@ export async function previewSkipped(choices: Choices, source: Query): Promise<P
   const relations = tables.filter((table) => isOmitted(choices, table));
   const internal = tables.filter((it) => it.extension !== null && it.filter === null && !isOmitted(choices, it));
   const known = new Set(all.flatMap(({ name, schema }) => [name, schema]));
-  const findings: Finding[] = [];
+  const findings: RelationFinding[] = [];
   for (const theirs of relations) findings.push(await describeUncompared(choices, source, { theirs, ours: undefined }));
   return {
     left_out: ifAny(relations.map(withSize), (names) => `the rows of ${names}`),

@@ -10,7 +10,7 @@ import { byKey, holdsRows, readInventory, type Relation } from './inventory.ts';
 import { checksumOf, countRows, nextValues } from './measure.ts';
 import {
   type Check,
-  type Finding,
+  type RelationFinding,
   isSkipped,
   judgeRows,
   judgeSequence,
@@ -86,8 +86,8 @@ async function compareDerived(
   { source, here }: Record<'source' | 'here', Query>,
   pairs: readonly Pair[],
   before?: ReadonlyMap<string, bigint>,
-): Promise<readonly Finding[]> {
-  const findings: Finding[] = [];
+): Promise<readonly RelationFinding[]> {
+  const findings: RelationFinding[] = [];
   const sequences: Relation[] = [];
   for (const pair of pairs.filter(({ theirs }) => !holdsRows(theirs))) {
     const { theirs, ours } = pair;
@@ -109,9 +109,9 @@ async function compareWritten(
   copy: Copy,
   here: Query,
   pairs: readonly Pair[],
-  earlier: readonly Finding[],
-): Promise<readonly Finding[]> {
-  const [found, findings] = [byKey(earlier), [] as Finding[]];
+  earlier: readonly RelationFinding[],
+): Promise<readonly RelationFinding[]> {
+  const [found, findings] = [byKey(earlier), [] as RelationFinding[]];
   for (const pair of pairs) {
     const { theirs, ours } = pair;
     const { checksum, stamp, source_rows: sourceRows } = found.get(theirs.key) ?? {};

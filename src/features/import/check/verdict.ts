@@ -9,7 +9,7 @@ import { ifAny } from '../lists.ts';
 import { byKey, holdsRows, type Relation } from './inventory.ts';
 
 /** What was found about one relation. */
-export interface Finding extends Pick<Unequal, 'rows' | 'source_rows' | 'detail'> {
+export interface RelationFinding extends Pick<Unequal, 'rows' | 'source_rows' | 'detail'> {
   readonly key: string;
   readonly state: Unequal['state'] | 'equal';
   /** Whether data may be missing here, which the user must accept. */
@@ -30,7 +30,7 @@ export interface Check {
   /** The source's relations. One without a finding counts as lost. */
   readonly relations: readonly Relation[];
   /** Of two about one relation, the later one counts. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly RelationFinding[];
   readonly durationMs: number;
 }
 
@@ -81,7 +81,7 @@ export function obstacleOf({ theirs, ours }: Pair): string | undefined {
 }
 
 /** For a pair that has an obstacle. Of what is skipped, only rows count as a loss. */
-export function judgeUncompared(choices: Choices, pair: Pair, sourceRows: number | undefined): Finding {
+export function judgeUncompared(choices: Choices, pair: Pair, sourceRows: number | undefined): RelationFinding {
   const { theirs, ours } = pair;
   return {
     key: theirs.key,
@@ -93,7 +93,7 @@ export function judgeUncompared(choices: Choices, pair: Pair, sourceRows: number
 }
 
 /** The rows that come with an extension, such as PostGIS's coordinate systems, may differ between its versions. */
-export function judgeRows({ theirs, ours }: Pair, checksum: string, found: string): Finding {
+export function judgeRows({ theirs, ours }: Pair, checksum: string, found: string): RelationFinding {
   const [expected, rows] = [Number.parseInt(checksum, 10), Number.parseInt(found, 10)];
   const known = { key: theirs.key, checksum, rows, source_rows: expected };
   if (checksum === found) return { ...known, state: 'equal', isLoss: false, detail: '' };
@@ -104,20 +104,24 @@ export function judgeRows({ theirs, ours }: Pair, checksum: string, found: strin
 }
 
 /** The source's view may be stale, so only an empty result is suspect. */
-export function judgeView({ key }: Relation, sourceRows: number | undefined, rows: number | undefined): Finding {
+export function judgeView(
+  { key }: Relation,
+  sourceRows: number | undefined,
+  rows: number | undefined,
+): RelationFinding {
   const detail = `${rows ?? 'unknown'} rows here and ${sourceRows ?? 'unknown'} at the source`;
   return { key, state: 'refreshed', isLoss: rows === 0 && sourceRows !== 0, rows, source_rows: sourceRows, detail };
 }
 
 /** A source that is in use can advance a sequence while it is copied, so it is read before and after. */
-export function judgeSequence({ key }: Relation, before: bigint, here: bigint, after: bigint): Finding {
+export function judgeSequence({ key }: Relation, before: bigint, here: bigint, after: bigint): RelationFinding {
   if (here === after) return { key, state: 'equal', isLoss: false, detail: '' };
   const isBetween = (here - before) * (after - here) >= 0n;
   const detail = `next value ${here} instead of ${after}${isBetween ? ', because the source is in use' : ''}`;
   return { key, state: 'different', isLoss: !isBetween, detail };
 }
 
-function entriesOf({ relations, findings }: Check): readonly (Relation & Finding)[] {
+function entriesOf({ relations, findings }: Check): readonly (Relation & RelationFinding)[] {
   const found = byKey(findings);
   const unchecked = { state: 'unchecked', isLoss: true, detail: 'not compared' } as const;
   return relations

@@ -10,7 +10,7 @@ import { type Align, compareRows, pairsOf, SMALL_BYTES } from '../check/compare.
 import { byKey, readInventory, type Relation } from '../check/inventory.ts';
 import { isLockTimeout } from '../check/measure.ts';
 import { checkSkipped } from '../check/stages.ts';
-import { type Check, type Finding, type Pair, verdictOf } from '../check/verdict.ts';
+import { type Check, type RelationFinding, type Pair, verdictOf } from '../check/verdict.ts';
 import { supervised } from '../copy/supervise.ts';
 import { BEGIN_SNAPSHOT, type Copy } from '../copy/tables.ts';
 import { ifAny } from '../lists.ts';
@@ -47,7 +47,7 @@ export async function readReplication(copy: Copy, source: Query): Promise<Replic
 }
 
 /** The replicated tables for which none of the findings holds. */
-export function dueTables({ replicated, stampOf }: Replication, findings: readonly Finding[]): readonly Pair[] {
+export function dueTables({ replicated, stampOf }: Replication, findings: readonly RelationFinding[]): readonly Pair[] {
   const found = byKey(findings);
   return replicated.filter((pair) => found.get(pair.theirs.key)?.stamp !== stampOf(pair));
 }
@@ -114,7 +114,7 @@ export function compareLive(
 async function compareDue(
   copy: Copy,
   source: Query,
-  earlier: readonly Finding[],
+  earlier: readonly RelationFinding[],
   command: 'compare' | 'finish',
 ): Promise<Pick<Check, 'relations' | 'findings'>> {
   const postponed = new Set<string>();
@@ -122,7 +122,7 @@ async function compareDue(
     if (command === 'finish' && bytes <= SMALL_BYTES) postponed.add(key);
     return postponed.has(key);
   };
-  const pass = async (known: readonly Finding[]) => {
+  const pass = async (known: readonly RelationFinding[]) => {
     const replication = await readReplication(copy, source);
     const due = dueTables(replication, known).filter(({ theirs }) => !postponed.has(theirs.key));
     const fresh = await withLocks(copy, postpone, (align) => compareRows(copy, due, align, replication.stampOf));

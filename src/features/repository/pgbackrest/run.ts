@@ -54,10 +54,10 @@ export async function runPgBackRest(repository: Repository, run: PgBackRestRun):
     },
   });
   if (result.kind === 'exited' && result.code === 0) return output;
-  throw new KornakError(problemOf(repository, command, result));
+  throw new KornakError(pgBackRestProblem(repository, command, result));
 }
 
-function problemOf(repository: Repository, command: string, { kind, code, stderr }: ProgramResult): Problem {
+function pgBackRestProblem(repository: Repository, command: string, { kind, code, stderr }: ProgramResult): Problem {
   const operation = `pgBackRest ${command}`;
   if (kind === 'cancelled') return BACKUP_ERRORS.cancelled({ operation });
   if (kind === 'timedOut')

@@ -3,7 +3,7 @@ import type { ClusterView } from '../../../core/model/cluster.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { type ClientUsage, type DriverContext, LOAD_INTERVAL_MS, problemOf, type ProxyDriver } from '../driver.ts';
+import { type ClientUsage, type DriverContext, LOAD_INTERVAL_MS, routingProblem, type ProxyDriver } from '../driver.ts';
 import { routedMembers, runningPrimary } from '../members.ts';
 import { currentNotice } from '../records.ts';
 import type { ProxyIdentity, ProxyReport } from '../status.ts';
@@ -76,7 +76,7 @@ export class HaproxyDriver implements ProxyDriver {
       await runCommands(this.#settings.socket, health);
       situation = { ...situation, servers: await this.#read() };
     }
-    const problem = await this.#updateMembers(situation).then(() => this.#problemIn(situation), problemOf);
+    const problem = await this.#updateMembers(situation).then(() => this.#problemIn(situation), routingProblem);
     if (situation.logins === 'hold' && mayPassCheck(situation)) this.#context.wake(RENEW_HOLD_MS);
     return { ...reportOf(situation), ...this.#load.usage, ...this.#answers(), pid: this.#pid, problem };
   }

@@ -4,7 +4,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import { WAIT_SERVER } from './login-wait.ts';
 import { type Directive, parseProxies, type Proxy } from './parse.ts';
 
-export interface Finding extends Problem {
+export interface LineProblem extends Problem {
   readonly line: number;
 }
 
@@ -36,7 +36,7 @@ const READ_NAME = /replica|standby|slave|secondar|read(?!.?write)|(?<![a-z])ro(?
 const WRITE_NAME = /primary|master|leader|write|(?<![a-z])rw(?![a-z])/i;
 
 /** Sorted by line. Undefined if the text has no backend that could be for PostgreSQL. */
-export function reviewHaproxyConfig(text: string): readonly Finding[] | undefined {
+export function reviewHaproxyConfig(text: string): readonly LineProblem[] | undefined {
   const proxies = parseProxies(text);
   const withServers = proxies.filter((proxy) => serversOf(proxy).length > 0);
   const recognized = withServers.filter(isForPostgres);
@@ -70,7 +70,7 @@ function routesTo(proxy: Proxy, backend: Proxy): boolean {
   return proxy.kind !== 'backend' && routes.some(({ words }) => words[1] === backend.name);
 }
 
-function roleFindings(backend: Proxy): readonly Finding[] {
+function roleFindings(backend: Proxy): readonly LineProblem[] {
   const path = checkPathOf(backend);
   const servers = serversOf(backend);
   const reason = isForReads(backend) ? undefined : whyReplicasPass(backend, path);
@@ -121,7 +121,7 @@ function asksForRole(backend: Proxy): boolean {
   return [...all(backend, 'option', 'external-check'), ...all(backend, 'tcp-check', 'expect')].length > 0;
 }
 
-function timingFindings(backend: Proxy): readonly Finding[] {
+function timingFindings(backend: Proxy): readonly LineProblem[] {
   if (isForReads(backend)) return [];
   return serversOf(backend)
     .filter(isChecked)
@@ -144,12 +144,12 @@ function serverTimings(server: ServerLine): readonly Problem[] {
   ];
 }
 
-function modeFindings(proxy: Proxy): readonly Finding[] {
+function modeFindings(proxy: Proxy): readonly LineProblem[] {
   return isHttp(proxy) ? [{ line: all(proxy, 'mode').at(-1)?.line ?? proxy.line, ...ROUTING_ERRORS.httpMode() }] : [];
 }
 
 /** A specific address, such as a virtual IP, can share the port with a PostgreSQL that listens on another. */
-function portFindings(frontend: Proxy, backend: Proxy): readonly Finding[] {
+function portFindings(frontend: Proxy, backend: Proxy): readonly LineProblem[] {
   const ports = serversOf(backend).map(({ port }) => port);
   return all(frontend, 'bind').flatMap(({ line, words: [, addresses = ''] }) =>
     addresses.split(',').flatMap((address) => {
@@ -160,7 +160,7 @@ function portFindings(frontend: Proxy, backend: Proxy): readonly Finding[] {
 }
 
 /** In TCP mode, `timeout tunnel` replaces the other two. */
-function idleFindings(frontend: Proxy, backend: Proxy): readonly Finding[] {
+function idleFindings(frontend: Proxy, backend: Proxy): readonly LineProblem[] {
   const timeout = (proxy: Proxy, name: string): readonly Directive[] => all(proxy, 'timeout', name).slice(-1);
   const tunnel = timeout(backend, 'tunnel');
   const [shortest] = (tunnel.length > 0 ? tunnel : [...timeout(frontend, 'client'), ...timeout(backend, 'server')])

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { HostPort } from '../../../config/values/address.ts';
-import { type DriverContext, problemOf } from '../driver.ts';
+import { type DriverContext, routingProblem } from '../driver.ts';
 import { type Confirmation, isUnanswered, pathOf } from './plan.ts';
 import type { Server } from './runtime-socket.ts';
 
@@ -42,7 +42,7 @@ export class SilentAgents {
       this.#last = { view, paths: servers.filter((_, index) => accepts[index]).map(pathOf), askedMs };
       this.#context.wake();
     } catch (error) {
-      this.#context.log.log('DEBUG', `cannot confirm the role of a silent member: ${problemOf(error).message}`);
+      this.#context.log.log('DEBUG', `cannot confirm the role of a silent member: ${routingProblem(error).message}`);
     } finally {
       this.#nextMs = askedMs + RENEW_MS;
     }

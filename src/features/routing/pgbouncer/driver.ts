@@ -9,7 +9,7 @@ import {
   clientUsage,
   type DriverContext,
   LOAD_INTERVAL_MS,
-  problemOf,
+  routingProblem,
   type ProxyDriver,
 } from '../driver.ts';
 import { routedMembers, runningPrimary } from '../members.ts';
@@ -89,7 +89,7 @@ export class PgbouncerDriver implements ProxyDriver {
       if (isHolding) this.#context.wake(RETRY_MS);
       const hold = isHolding ? ({ id, state: 'failed' } as const) : undefined;
       // Without preparedFor, the leader would take this for an older router, and not wait for it to prepare.
-      return { problem: problemOf(error), hold, preparedFor: preparation.id };
+      return { problem: routingProblem(error), hold, preparedFor: preparation.id };
     }
   }
 
@@ -226,7 +226,7 @@ export class PgbouncerDriver implements ProxyDriver {
     const problem =
       primary === undefined || this.#databasesFile === undefined
         ? undefined
-        : await repoint(admin, this.#databasesFile, primary.postgres).then(() => undefined, problemOf);
+        : await repoint(admin, this.#databasesFile, primary.postgres).then(() => undefined, routingProblem);
     const upstreams = new Set((await readDatabases(admin)).values());
     const reached = members.filter(({ postgres }) => upstreams.has(hostPortText(postgres)));
     const writesTo = (problem === undefined && reached.find((member) => member === primary)) || reached[0];

@@ -12,7 +12,7 @@ import { reasonOf } from '../../../postgres/job-failure.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { exists } from '../../../system/write-file.ts';
 import { checkProgram } from '../../repository/pgbackrest/run.ts';
-import { problemOf } from '../../host/problem-of.ts';
+import { featureProblem } from '../../host/problem-of.ts';
 import { linksIn, versionDirectoryIn, whyNotRenamable } from '../../copies/places.ts';
 import { librariesIn, refusedSettings } from '../../copies/server-settings.ts';
 import { type Host, within } from '../../copies/host.ts';
@@ -79,7 +79,7 @@ export async function checkMember(old: Host, check: Check, trial?: Trial): Promi
     return { ...report, text: tried.text, release: /\) (\S+)/.exec(stdout)?.[1] ?? stdout };
   } catch (error) {
     old.signal.throwIfAborted();
-    return { ...report, problems: [...problems, problemOf('upgrade', error)] };
+    return { ...report, problems: [...problems, featureProblem('upgrade', error)] };
   } finally {
     await closeWorkshop(old);
   }
@@ -137,7 +137,7 @@ async function backupProblems(host: Host, to: number): Promise<readonly Problem[
       await checkProgram({ program: settings.program, runAs: host.member.runAs }, to, within(host, ASK_MS));
     return [];
   } catch (error) {
-    const problem = problemOf('upgrade', error);
+    const problem = featureProblem('upgrade', error);
     return [{ ...problem, message: `${host.context.name}: ${problem.message}` }];
   }
 }

@@ -6,7 +6,7 @@ import type { TaskProgress } from '../../../core/model/task.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../../backup/api.ts';
-import { problemOf } from '../../host/problem-of.ts';
+import { featureProblem } from '../../host/problem-of.ts';
 import { type Host, readView } from '../../copies/host.ts';
 import { settingsFor } from '../../repository/settings.ts';
 import { ROUTING_API } from '../../routing/api.ts';
@@ -146,7 +146,7 @@ async function checkMembers(
         await (name === host.context.name ? checkMember(host, check, trial) : askMember(host, name, check, CHECK_MS)),
       ];
     } catch (error) {
-      const reason = `${name} could not be checked: ${problemOf('upgrade', error).message}`;
+      const reason = `${name} could not be checked: ${featureProblem('upgrade', error).message}`;
       return [
         name,
         { problems: [UPGRADE_ERRORS.notReady({ reason, remedy: `repair ${name}, or remove it` })], warnings: [] },

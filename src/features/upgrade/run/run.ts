@@ -13,7 +13,7 @@ import { allEnded } from '../../../system/all-ended.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
-import { logFailure, problemOf } from '../../host/problem-of.ts';
+import { logFailure, featureProblem } from '../../host/problem-of.ts';
 import { type Host, readView } from '../../copies/host.ts';
 import { ROUTING_API } from '../../routing/api.ts';
 import { keepOldBackups, tryKeepingOldBackups } from '../backups.ts';
@@ -293,7 +293,7 @@ export class Run {
     const { old, participant, plan } = this.#parts;
     const { context } = old;
     const site = { ...old, signal: context.signal };
-    const cause = problemOf('upgrade', old.signal.aborted ? old.signal.reason : error);
+    const cause = featureProblem('upgrade', old.signal.aborted ? old.signal.reason : error);
     let isCommitted = false;
     this.#phase('rolling back');
     try {

@@ -1,10 +1,10 @@
-import type { Finding } from '../../model.ts';
+import type { LoadFinding } from '../../model.ts';
 
 /** Slowness spreads: more work exhausts a resource, transactions then hold their locks longer, and clients queue and time out. */
 export const STAGES = { outage: 0, origin: 1, resource: 2, failure: 3, queue: 4, effect: 5 } as const;
 
 export interface Cause {
-  readonly finding: Finding;
+  readonly finding: LoadFinding;
   /** An earlier stage is reported first. */
   readonly stage: (typeof STAGES)[keyof typeof STAGES];
   /** How much of the sessions' added time it accounts for. */

@@ -2,7 +2,7 @@
 import { durationText } from '../../../../core/model/units.ts';
 import { clientOf, type Detail, detailParts } from '../../details.ts';
 import { errorKindNamed } from '../../error-kinds.ts';
-import type { Finding } from '../../model.ts';
+import type { LoadFinding } from '../../model.ts';
 import { added, largestFirst, total } from '../../series.ts';
 import { detailOf, type Evidence } from '../evidence.ts';
 import { addedErrors, addedIdleMs, addedLag, addedLogins, addedQueueMs, isNewlyFull } from '../symptoms.ts';
@@ -78,7 +78,7 @@ function poolCause(evidence: Evidence): Cause | undefined {
       `${held}.`,
       'Their statements kept the pool busy. Make those faster or fewer, or enlarge the pool if the server has idle cores.',
     );
-  const finding: Finding = {
+  const finding: LoadFinding = {
     ...common,
     summary: `${held} in idle transactions.`,
     query: lastStatement(evidence, holder.name),
@@ -95,7 +95,7 @@ function idleCause(evidence: Evidence): Cause | undefined {
   // The finding of the lock says that already.
   if (blockers[0] !== undefined && clientText(blockers[0]) === name && blockers[0].wait_ms >= value) return undefined;
   const sessions = value / now.ms;
-  const finding: Finding = {
+  const finding: LoadFinding = {
     kind: 'idle',
     summary: `${capitalized(name)} kept ${sessions < 1.5 ? 'a transaction' : `${roughText(sessions)} transactions`} open while idle.`,
     query: lastStatement(evidence, name),
@@ -123,7 +123,7 @@ function connectionsCause(evidence: Evidence): Cause | undefined {
   const problem = refused
     ? `${roughText(refused.count)} logins were refused because no connection was free`
     : 'Nearly all of max_connections was in use';
-  const finding: Finding = {
+  const finding: LoadFinding = {
     kind: 'connections',
     summary: `${problem}${holder ? `, while ${holder.name} held ${roughText(holder.value / now.ms)} on average` : ''}.`,
     query: null,
@@ -140,7 +140,7 @@ function loginsCause(evidence: Evidence): Cause | undefined {
   const [logins, earlier] = detailOf(evidence, 'counts', 'logins');
   const rate = (value: number): string => roughText(perSecond(value, now));
   const client = leadingClient(now.details.logins);
-  const finding: Finding = {
+  const finding: LoadFinding = {
     kind: 'logins',
     summary: `Clients logged in ${rate(logins)} times a second${upFrom(earlier, rate)}.`,
     query: null,
@@ -159,7 +159,7 @@ function errorCauses(evidence: Evidence, reported: readonly string[]): readonly 
   // A crash causes the other errors.
   return (crash ? [crash] : all.slice(0, 2)).map(({ kind, count, before }) => {
     const { reason, hint, isEffect } = errorKindNamed(kind);
-    const finding: Finding = {
+    const finding: LoadFinding = {
       kind: 'errors',
       summary: crash
         ? `${capitalized(reason)}.`
@@ -178,7 +178,7 @@ function lagCause(evidence: Evidence): Cause | undefined {
   if (lag === undefined) return undefined;
   const { snapshot } = evidence.loads.find(({ name }) => name === lag.name)?.usage ?? {};
   const [wal, walBefore = Infinity] = detailOf(evidence, 'counts', 'wal_bytes');
-  const finding: Finding = {
+  const finding: LoadFinding = {
     kind: 'lag',
     summary: `The replica ${lag.name} replayed changes ${durationText(1_000 * lag.seconds)} late on average, so its readers saw old data.`,
     query: null,

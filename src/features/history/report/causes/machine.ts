@@ -1,7 +1,7 @@
 // The causes in a member's machine: its CPU, its disk and its cache.
 import { durationText, sizeText } from '../../../../core/model/units.ts';
 import type { Counts } from '../../details.ts';
-import type { Finding } from '../../model.ts';
+import type { LoadFinding } from '../../model.ts';
 import { top, total } from '../../series.ts';
 import type { Evidence } from '../evidence.ts';
 import type { NamedLoad } from '../queries.ts';
@@ -42,7 +42,7 @@ function otherThreads({ details, waits, sampled_ms: ms }: NamedLoad['usage']): n
 }
 
 /** The finding if something else has taken the CPU that PostgreSQL needed. */
-export function starvedMember(evidence: Evidence): Finding | undefined {
+export function starvedMember(evidence: Evidence): LoadFinding | undefined {
   const load = busiestMember(evidence, 'CPU');
   const [now, before] = load === undefined ? [] : countsOf(load).map(cpuShares);
   if (load === undefined || now === undefined || before === undefined) return undefined;
@@ -69,7 +69,7 @@ export function starvedMember(evidence: Evidence): Finding | undefined {
   };
 }
 
-function throttledMember(evidence: Evidence): Finding | undefined {
+function throttledMember(evidence: Evidence): LoadFinding | undefined {
   const load = busiestMember(evidence, 'CPU');
   if (load === undefined) return undefined;
   const [counts] = countsOf(load);
@@ -105,7 +105,7 @@ export function machineCauses(evidence: Evidence): readonly Cause[] {
   ];
 }
 
-function checkpointFinding({ now, before }: Evidence): Finding | undefined {
+function checkpointFinding({ now, before }: Evidence): LoadFinding | undefined {
   const [count = 0, earlier = 0] = [now.counts.checkpoints, before?.counts.checkpoints];
   if (before?.hasDetails !== true || count < Math.max(CHECKPOINTS.least, now.ms / CHECKPOINTS.everyMs, 3 * earlier))
     return undefined;
@@ -119,7 +119,7 @@ function checkpointFinding({ now, before }: Evidence): Finding | undefined {
   };
 }
 
-function diskFinding(evidence: Evidence): Finding | undefined {
+function diskFinding(evidence: Evidence): LoadFinding | undefined {
   const load = busiestMember(evidence, 'IO');
   const event = leadingEvent(evidence, /^IO:|^LWLock:WALWrite$/);
   // The query that writes temporary files is the cause of those waits.
@@ -146,7 +146,7 @@ function latencyText(load: NamedLoad): string | false {
   return before > 0 && ms >= 2 * before && `A request took ${durationText(ms)}${upFrom(before, durationText)}.`;
 }
 
-function cacheFinding(load: NamedLoad, waited: string): Finding | undefined {
+function cacheFinding(load: NamedLoad, waited: string): LoadFinding | undefined {
   const [reads = 0, before = 0] = countsOf(load).map((it) => perSecond(it.read_blocks, { ms: it.ms ?? 0 }));
   if (countsOf(load)[1].ms === undefined || reads <= DISK_FACTOR * before) return undefined;
   const size = (blocks: number): string => sizeText(Math.round(blocks * BLOCK_BYTES));

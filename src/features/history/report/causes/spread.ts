@@ -1,5 +1,5 @@
 // The causes of load that many queries have added, none of which is large enough to be named.
-import type { Finding } from '../../model.ts';
+import type { LoadFinding } from '../../model.ts';
 import { sum, top } from '../../series.ts';
 import { type Evidence, loadMs } from '../evidence.ts';
 import type { RankedQuery } from '../queries.ts';
@@ -12,7 +12,7 @@ import { type ChangedWork, changedWork, LEAST_SESSIONS, TRAFFIC_FACTOR } from '.
 const PLANNING = { factor: 2, ms: 5_000 };
 
 /** Each summary follows the number of queries. */
-const SLOWER: readonly (readonly [ChangedWork, Omit<Finding, 'query'>])[] = [
+const SLOWER: readonly (readonly [ChangedWork, Omit<LoadFinding, 'query'>])[] = [
   [
     'blocks',
     {
@@ -52,7 +52,7 @@ export function spreadCause(evidence: Evidence, explained: readonly string[], is
   return isWorse ? moreTraffic(evidence) : undefined;
 }
 
-function causeOf(finding: Omit<Finding, 'query'>, ms: number): Cause {
+function causeOf(finding: Omit<LoadFinding, 'query'>, ms: number): Cause {
   return { finding: { ...finding, query: null }, stage: STAGES.origin, ms, addsWork: true };
 }
 
@@ -81,7 +81,7 @@ function sharedPlanning(
   const [first] = slower;
   if (!first || explained.includes('CPU') || ms < Math.max(PLANNING.ms, addedMs / 2) || usedMs < ms / 2)
     return undefined;
-  const finding: Finding = {
+  const finding: LoadFinding = {
     kind: 'slower',
     summary: `${slower.length === 1 ? 'A query' : `${slower.length} queries`} became slower outside of execution.`,
     query: first.row.query,

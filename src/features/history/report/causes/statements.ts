@@ -1,7 +1,7 @@
 // The causes in the application's statements. What a call does tells a query that changed from one that only had to wait.
 import { durationText, sizeText } from '../../../../core/model/units.ts';
 import { tableNamesIn } from '../../explain/table-names.ts';
-import type { Finding, PeriodQuery } from '../../model.ts';
+import type { LoadFinding, PeriodQuery } from '../../model.ts';
 import { sum, top } from '../../series.ts';
 import type { Snapshot } from '../../usage.ts';
 import { type Evidence, slowdownOf } from '../evidence.ts';
@@ -95,7 +95,7 @@ function spillText({ call }: RankedQuery): string | undefined {
     : `Each call wrote ${sizeText(Math.round((call.temp ?? 0) * BLOCK_BYTES))} to temporary files, because a sort or a hash did not fit in work_mem.`;
 }
 
-function slowerFinding(query: RankedQuery, evidence: Evidence): Finding {
+function slowerFinding(query: RankedQuery, evidence: Evidence): LoadFinding {
   const { row, meanMs, meanMsBefore } = query;
   const work = changedWork(query);
   const change = `${row.mean_ms === null ? 'no call finished, though they took' : `${durationText(meanMs)} a call, up from`} ${durationText(meanMsBefore ?? 0)} before`;
@@ -179,7 +179,7 @@ function oldSnapshot(query: RankedQuery, { loads, queries, now }: Evidence): str
     : `an old transaction of ${oldest.holder} (pid ${oldest.pid} on ${oldest.name})`;
 }
 
-function addedFinding(query: RankedQuery, evidence: Evidence): Finding {
+function addedFinding(query: RankedQuery, evidence: Evidence): LoadFinding {
   const { row } = query;
   const client = leadingClient(evidence.now.details.active, evidence.before?.details.active);
   const origin = client && query.addedMs >= evidence.addedMs / 2 && `Most of the added load came from ${client.name}.`;
@@ -222,7 +222,7 @@ function addedFinding(query: RankedQuery, evidence: Evidence): Finding {
 }
 
 /** For a server that is overloaded, where no change says why. */
-export function busiestFinding({ queries: [first], loads, now }: Evidence): Finding | undefined {
+export function busiestFinding({ queries: [first], loads, now }: Evidence): LoadFinding | undefined {
   const member = loads.find(({ name }) => name === first?.row.members[0]);
   if (first === undefined || member === undefined || TRANSACTION_CONTROL.test(first.row.query ?? '')) return undefined;
   const { row } = first;

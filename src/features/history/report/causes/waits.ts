@@ -1,6 +1,6 @@
 // The causes that show as one kind of wait: locks, standbys and PostgreSQL's internal locks.
 import { durationText } from '../../../../core/model/units.ts';
-import type { Finding, LoadReport } from '../../model.ts';
+import type { LoadFinding, LoadReport } from '../../model.ts';
 import { added, largestFirst, top } from '../../series.ts';
 import { AWAITS_STANDBY } from '../../usage.ts';
 import type { Evidence } from '../evidence.ts';
@@ -70,7 +70,7 @@ function isStandbySlow({ now, before }: Evidence): boolean {
   return !now.hasDetails || perTransaction(now) >= Math.max(SLOW_STANDBY.ms, SLOW_STANDBY.factor * usualMs);
 }
 
-function standbyFinding({ loads, now }: Evidence): Finding {
+function standbyFinding({ loads, now }: Evidence): LoadFinding {
   const [name] = largestFirst(added(loads.map(({ usage }) => usage.standbys)));
   const waited = durationText(now.waits['SyncRep'] ?? 0);
   return {
@@ -111,7 +111,7 @@ function lockCause(evidence: Evidence): Pick<Cause, 'finding' | 'stage'> {
     : { finding: { ...contentionFinding(evidence), charts }, stage: STAGES.queue };
 }
 
-function contentionFinding(evidence: Evidence): Finding {
+function contentionFinding(evidence: Evidence): LoadFinding {
   const [blocker] = evidence.blockers;
   const event = leadingEvent(evidence, /^Lock:/).replace('tuple', 'transactionid');
   const [subject, hint] = CONTENDED[event] ?? ['locks', ''];
@@ -126,7 +126,7 @@ function contentionFinding(evidence: Evidence): Finding {
   };
 }
 
-function blockerFinding(blocker: LoadReport['blockers'][number]): Finding {
+function blockerFinding(blocker: LoadReport['blockers'][number]): LoadFinding {
   const { application, user, pid, member, state, max_waiting: waiting, waiting_query: first } = blocker;
   const holder = pid === 0 ? `a prepared transaction on ${member}` : `${application || user} (pid ${pid} on ${member})`;
   return {
@@ -161,7 +161,7 @@ function internalCause(evidence: Evidence): Pick<Cause, 'finding' | 'stage'> {
   const { now } = evidence;
   const event = leadingEvent(evidence, /^LWLock:(?!WALWrite$)/);
   const [, hint] = INTERNAL.find(([pattern]) => pattern.test(event)) ?? [];
-  const finding: Finding = {
+  const finding: LoadFinding = {
     kind: 'contention',
     summary: `Waits for PostgreSQL's internal ${event === '' ? 'locks' : `lock ${event}`} were ${percentText((now.waits['LWLock'] ?? 0) / now.activeMs)} of the load.`,
     query: null,
