@@ -1,30 +1,31 @@
-// Runs `npm run test:long`: the selected jobs within an optional time budget, or shows their recorded results.
+// Runs `npm run test:long` and `npm run release:check`: the selected jobs, or shows their recorded results.
 import { parseArgs } from 'node:util';
-import { endOfRun, git, readLedger, record, startOfRun } from './tiers/ledger.mjs';
-import { longJobs } from './tiers/long-jobs.mjs';
-import { printStatus, statusOf } from './tiers/status.mjs';
+import { isAncestor, isDirty, LAST_PASSES } from './tiers/checkout.mjs';
+import { readHistory, readLastPasses, updateLastPasses } from './tiers/last-passes.mjs';
+import { endOfRun, readLedger, record, startOfRun } from './tiers/ledger.mjs';
+import { allJobNames, longJobs, releaseJobs } from './tiers/long-jobs.mjs';
+import { batchesOf, longestFirst, oldestFirst } from './tiers/order.mjs';
+import { hasPassed, printReleaseStatus, printStatus, statusOf } from './tiers/status.mjs';
 import { atLowestPriority, program, resultFile, runStep, watchForInterrupt } from './tiers/step.mjs';
-import { labelOf, printSummary } from './tiers/summary.mjs';
+import { compactNames, labelOf, printSummary } from './tiers/summary.mjs';
 
 const USAGE = `usage: npm run test:long -- [FILTER...] [OPTION...]
+       npm run release:check -- [--workers N] [--minutes N] [--status] [--list]
 
   FILTER          select only the jobs whose name contains one of these texts
   --except TEXT   leave out the jobs whose name contains TEXT; can be repeated
-  --shard I/N     select every Nth job, starting at the Ith, to share the tier among N machines
-  --release       add "npm test -- --all", and run the jobs that have not passed on HEAD
   --since COMMIT  run the jobs that have not passed on COMMIT or later
-  --allow-dirty   also count results of code with changes that HEAD lacks
-  --swap          exchange the jobs of Debian 12's and Debian 13's programs
   --debian 12|13  use only that set of programs, and leave out the jobs that need the other
+  --release       the release check: run those of its jobs that have not passed on HEAD's code, with two workers
   --workers N     if N is 2 or more, run N jobs and one simulation at a time, with output only in build/results
-  --minutes N     stop after N minutes and list the jobs that did not finish
+  --minutes N     stop after N minutes; except in the release check, begin with the jobs that have waited longest
   --status        print the recorded results; exit with 1 unless all have passed and nothing blocks a release
   --list          print the names of the selected jobs`;
 
 const ofType = (type, ...names) => Object.fromEntries(names.map((name) => [name, { type }]));
 const OPTIONS = {
-  ...ofType('string', 'since', 'workers', 'minutes', 'debian', 'shard'),
-  ...ofType('boolean', 'release', 'swap', 'allow-dirty', 'status', 'list', 'help'),
+  ...ofType('string', 'since', 'workers', 'minutes', 'debian'),
+  ...ofType('boolean', 'release', 'status', 'list', 'help'),
   except: { type: 'string', multiple: true, default: [] },
 };
 
@@ -40,58 +41,40 @@ function selectJobs(all, filters, except) {
   return jobs;
 }
 
-function shardOf(jobs, shard = '1/1') {
-  const [, index, count] = (/^(\d+)\/(\d+)$/.exec(shard) ?? []).map(Number);
-  if (!(index >= 1 && index <= count && count <= jobs.length))
-    throw new Error(`--shard must be I/N, with 1 <= I <= N <= ${jobs.length}, not "${shard}"`);
-  return jobs.filter((_, position) => position % count === index - 1);
-}
-
-function versionChoice({ swap, debian }) {
-  if (debian === undefined) return { swap };
-  if (!['12', '13'].includes(debian)) throw new Error(`--debian must be 12 or 13, not "${debian}"`);
-  if (swap) throw new Error('--swap cannot be combined with --debian');
-  console.error(`warning: only Debian ${debian}'s programs are selected; a release needs both sets`);
-  return { debian: Number(debian) };
+function debianOf(text) {
+  if (text === undefined) return undefined;
+  if (!['12', '13'].includes(text)) throw new Error(`--debian must be 12 or 13, not "${text}"`);
+  return Number(text);
 }
 
 function parseOptions(args) {
   const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
-  const { minutes = 'Infinity', workers = '1', since, release } = values;
+  const { release, minutes = 'Infinity', workers = release ? '2' : '1', since, debian, except } = values;
   if (!(Number(minutes) > 0)) throw new Error(`--minutes must be a positive number, not "${minutes}"`);
   if (!/^[1-9]\d?$/.test(workers)) throw new Error(`--workers must be an integer from 1 to 99, not "${workers}"`);
-  if (since !== undefined && git('merge-base', '--is-ancestor', since, 'HEAD') === undefined)
+  if (release && [...positionals, ...except, since, debian].some((it) => it !== undefined))
+    throw new Error('the release check takes no filter, --except, --since or --debian; use test:long for single jobs');
+  if (since !== undefined && !isAncestor(since, 'HEAD'))
     throw new Error(`--since must be a commit in the history of HEAD, not "${since}"`);
-  const selected = selectJobs(longJobs({ release, ...versionChoice(values) }), positionals, values.except);
   return {
     ...values,
-    jobs: shardOf(selected, values.shard),
+    jobs: release ? releaseJobs() : selectJobs(longJobs(debianOf(debian)), positionals, except),
     budgetMs: Number(minutes) * 60_000,
     workers: Number(workers),
-    allowDirty: values['allow-dirty'],
     isContinuing: release === true || since !== undefined,
   };
 }
 
-/** Short runs must make progress, so a job that has just had its turn goes to the end. */
-function queueOf(options) {
-  if (options.isContinuing)
-    return statusOf(options.jobs, options)
-      .filter(({ state }) => state !== 'passed')
-      .toSorted((a, b) => Number(a.state !== 'not run') - Number(b.state !== 'not run'))
-      .map(({ job }) => job);
-  const history = readLedger().map(({ job }) => job);
-  return options.jobs.toSorted((a, b) => history.lastIndexOf(a.name) - history.lastIndexOf(b.name));
-}
+/** The release check counts only this clone's results, so that the committed record cannot pass it. */
+const statusesOf = ({ jobs, release, since }) => statusOf(jobs, release ? readLedger() : readHistory(), since);
 
-/** The serial jobs start when the other two queues have ended. */
-function splitQueue(jobs, workers) {
-  if (workers === 1) return { parallel: [], background: [], serial: [...jobs] };
-  return {
-    parallel: jobs.filter((job) => !job.runsAlone && !job.runsInBackground),
-    background: jobs.filter((job) => job.runsInBackground).map(atLowestPriority),
-    serial: jobs.filter((job) => job.runsAlone),
-  };
+function queueOf(options) {
+  const isOpen = (status) => !options.isContinuing || !hasPassed(status);
+  const jobs = statusesOf(options)
+    .filter(isOpen)
+    .map(({ job }) => job);
+  const takesTurns = Number.isFinite(options.budgetMs) && !options.release;
+  return takesTurns ? oldestFirst(jobs, readHistory()) : longestFirst(jobs, readLastPasses());
 }
 
 async function runJob(job, { start, endMs, isQuiet }) {
@@ -114,7 +97,7 @@ async function runJob(job, { start, endMs, isQuiet }) {
 async function runJobs(jobs, { budgetMs, workers }) {
   const isInterrupted = watchForInterrupt();
   const start = startOfRun();
-  if (start.dirty) console.error('warning: the code is not committed, so its results count only with --allow-dirty');
+  if (start.dirty) console.error('warning: the code is not committed, so its results will not count');
   const build = await runStep(program('build', 'npm', 'run', '--silent', 'build'), performance.now() + JOB_MS_MAX);
   if (build.failed > 0) return printSummary([build]) === 0;
   const endMs = performance.now() + budgetMs;
@@ -124,23 +107,29 @@ async function runJobs(jobs, { budgetMs, workers }) {
     while (queue.length > 0 && !isOver())
       results.push(await runJob(queue.shift(), { start, endMs, isQuiet: workers > 1 }));
   };
-  const { parallel, background, serial } = splitQueue(jobs, workers);
-  await Promise.all([...Array.from({ length: workers }, () => work(parallel)), work(background)]);
-  await work(serial);
+  for (const batch of batchesOf(jobs, workers)) {
+    const isBackground = (job) => workers > 1 && job.runsInBackground;
+    const [shared, background] = [batch.filter((job) => !isBackground(job)), batch.filter(isBackground)];
+    await Promise.all([...Array.from({ length: workers }, () => work(shared)), work(background.map(atLowestPriority))]);
+  }
   const finished = results.filter(({ isUnfinished }) => !isUnfinished);
   const lists = {
     'Stopped before it finished': results.filter(({ isUnfinished }) => isUnfinished).map(({ name }) => name),
-    'Not started': [...parallel, ...background, ...serial].map(({ name }) => name),
+    'Not started': compactNames(jobs.map(({ name }) => name).filter((name) => !results.some((it) => it.name === name))),
   };
+  if (updateLastPasses(allJobNames())) console.log(`Updated ${LAST_PASSES}. Commit it: that voids no result.`);
   const failed = printSummary(finished, { lists });
   return failed === 0 && finished.every(({ passed, skipped }) => passed > 0 && skipped === 0) && !isInterrupted();
 }
 
 async function runAndReport(options) {
+  if (options.release && !options.status && isDirty())
+    throw new Error('the release check needs committed code; commit or remove what "git status" shows');
   const queue = options.status ? [] : queueOf(options);
   const succeeded = queue.length === 0 || (await runJobs(queue, options));
   if (!options.status && !options.isContinuing) return succeeded;
-  return printStatus(statusOf(options.jobs, options)) && succeeded;
+  const print = options.release ? printReleaseStatus : printStatus;
+  return print(statusesOf(options), options.since) && succeeded;
 }
 
 async function main(args) {
@@ -157,4 +146,7 @@ async function main(args) {
   return 0;
 }
 
-process.exitCode = await main(process.argv.slice(2));
+process.exitCode = await main(process.argv.slice(2)).catch((error) => {
+  console.error(`error: ${error.message}`);
+  return 1;
+});

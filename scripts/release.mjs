@@ -10,7 +10,11 @@ import { RUNTIME_MANIFEST } from './package/node-runtime.mjs';
 import { writePortableArchive } from './package/portable-archive.mjs';
 import { sbomOf } from './package/sbom.mjs';
 import { signerFor } from './package/signing.mjs';
+import { isDirty } from './tiers/checkout.mjs';
 import { openViolations, violationText } from './tiers/failures.mjs';
+import { readLedger } from './tiers/ledger.mjs';
+import { releaseJobs } from './tiers/long-jobs.mjs';
+import { hasPassed, statusOf } from './tiers/status.mjs';
 
 const USAGE = `usage: npm run release -- [OPTION...]
 
@@ -18,7 +22,7 @@ const USAGE = `usage: npm run release -- [OPTION...]
                   "download" gets the pinned one
   --arch ARCH     build for amd64 or arm64, instead of this machine's architecture
   --tag TAG       fail unless TAG is "v" and the version, CHANGELOG.md has a date for that version,
-                  every lost commit or second primary that a test recorded is fixed,
+                  "npm run release:check" has passed on this code, every recorded lost commit or second primary is fixed,
                   and the package has the newest Node.js 24 that this machine can get
   --sign-key KEY  also write an apt repository, and sign it and the checksums with this key of your GnuPG keyring
   --include DIR   with --sign-key: also offer the .deb files below DIR, such as earlier releases or the other architecture
@@ -42,6 +46,8 @@ const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 
 const output = (program, args) => execFileSync(program, args, { cwd: root, encoding: 'utf8' });
 
+const hasPassedCheck = () => !isDirty() && statusOf(releaseJobs(), readLedger()).every(hasPassed);
+
 function checkSources({ tag, 'allow-dirty': allowDirty }) {
   if (tag !== undefined) {
     if (tag !== `v${version}`) throw new Error(`the tag is ${tag}, but package.json has version ${version}`);
@@ -51,8 +57,10 @@ function checkSources({ tag, 'allow-dirty': allowDirty }) {
     const violations = openViolations().map(violationText);
     if (violations.length > 0) throw new Error(['the release is blocked by:', ...violations].join('\n  '));
   }
-  if (!allowDirty && output('git', ['status', '--porcelain', '--untracked-files=normal']) !== '')
+  if (!allowDirty && isDirty())
     throw new Error('there are uncommitted changes; commit them, or use --allow-dirty for a trial build');
+  if (tag !== undefined && !hasPassedCheck())
+    throw new Error('the release check has not passed on this code in this clone; run "npm run release:check"');
 }
 
 function buildFiles(files, unpacked, { node = 'conda-forge', arch, fast }, checkNode) {

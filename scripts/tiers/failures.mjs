@@ -1,5 +1,6 @@
 // Failed runs in the ledger. One with a lost commit or a second primary blocks a release until a commit claims the fix.
-import { git, keptLogOf, readLedger } from './ledger.mjs';
+import { git } from './checkout.mjs';
+import { keptLogOf, readLedger } from './ledger.mjs';
 
 const fixLine = ({ id }) => `Fixes-violation: ${id}`;
 

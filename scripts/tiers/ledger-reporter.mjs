@@ -6,6 +6,9 @@ import { nameWithSet } from './version-sets.mjs';
 
 const isLong = ({ project }) => project.name === 'long';
 
+const selectsApplications = ({ moduleId }) =>
+  moduleId.includes('/test/long/applications/') && process.env.KORNAK_TEST_APPLICATIONS !== undefined;
+
 function jobOf(file) {
   const name = relative(join(root, 'test/long'), file).replace(/\.test\.ts$/, '');
   return nameWithSet(name, Number(process.env.KORNAK_TEST_DEBIAN));
@@ -45,7 +48,7 @@ export class LedgerReporter {
       // A hook can fail the file without failing a test.
       failed: Math.max(count('failed'), Number(module.state() === 'failed')),
       skipped,
-      isPartial: skipped > 0 && this.#filteredFiles.includes(module.moduleId),
+      isPartial: selectsApplications(module) || (skipped > 0 && this.#filteredFiles.includes(module.moduleId)),
       seconds: module.diagnostic().duration / 1000,
       log,
       violations: violationsIn(log),

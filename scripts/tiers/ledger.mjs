@@ -1,18 +1,11 @@
 // The record of test results: one line of JSON for each run of a job. All worktrees of a clone share it.
-import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { git, hasCodeOfHead, isDirty } from './checkout.mjs';
 import { resultsDir, root } from './step.mjs';
 
 const VERSION = 1;
-
-/** Returns undefined if git fails, or if this is a copy of the sources and not a checkout. */
-export function git(...args) {
-  if (!existsSync(join(root, '.git'))) return undefined;
-  const { status, stdout } = spawnSync('git', ['--no-optional-locks', ...args], { cwd: root, encoding: 'utf8' });
-  return status === 0 ? stdout.trim() : undefined;
-}
 
 const ledgerFile = () => resolve(root, git('rev-parse', '--git-common-dir') ?? resultsDir, 'kornak-test-results.jsonl');
 
@@ -24,14 +17,13 @@ export function startOfRun() {
   return {
     started: new Date().toISOString(),
     commit: git('rev-parse', 'HEAD'),
-    dirty: git('status', '--porcelain', '--untracked-files=normal') !== '',
+    dirty: isDirty(),
   };
 }
 
-/** Marks a run as dirty if the checkout has changed since its start. */
+/** Marks a run as dirty if the code has changed since its start. */
 export function endOfRun(start) {
-  const now = startOfRun();
-  return { ...start, dirty: start.dirty || now.dirty || now.commit !== start.commit };
+  return { ...start, dirty: start.dirty || isDirty() || !hasCodeOfHead(start.commit) };
 }
 
 function outcomeOf({ passed, failed, skipped, isPartial, isUnfinished, failedBeforeStop, violations }) {

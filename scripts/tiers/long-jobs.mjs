@@ -1,6 +1,7 @@
 // The jobs of `npm run test:long`: every test file under test/long, and the programs listed here.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { RELEASE_JOBS } from './release-jobs.mjs';
 import { onBuild, program, root, vitest, withPath } from './step.mjs';
 import { withVersionSets } from './version-sets.mjs';
 
@@ -29,6 +30,10 @@ const PROGRAMS = [
   script('soak/calm', 'soak:calm', '--', '--seed', '9', '--minutes', '2'),
   script('soak/heavy', 'soak:heavy', '--', '--scale', '20'),
   script('soak/memory', 'soak:memory', '--', '--minutes', '4', '--warm-minutes', '2', '--changes', '24'),
+  {
+    ...vitest('applications/vendure', '--project', 'long', 'test/long/applications/installed.test.ts'),
+    env: { KORNAK_TEST_APPLICATIONS: 'vendure' },
+  },
   vitest('etcd/contract', '--project', 'contract', '--no-file-parallelism'),
   ...['backup', 'restore', 'routing'].map((area) => vitest(`${area}/integration`, `test/integration/${area}/`)),
 ];
@@ -47,14 +52,25 @@ const withoutTimeout = (job) => ({ ...job, command: [...job.command, '--testTime
 /** scripts/verify.mjs records every run of it, with the number of skipped tests. */
 const NPM_TEST = { ...program('npm-test', 'npm', 'test', '--', '--all'), runsAlone: true, recordsItself: true };
 
-/** A release needs every job, and `npm test -- --all`. */
-export function longJobs({ release, swap, debian }) {
-  const jobs = [...testFiles(), ...PROGRAMS]
+/** With `debian`, every job that can use that set of programs gets it, and the others are left out. */
+export function longJobs(debian) {
+  return [...testFiles(), ...PROGRAMS]
     .map((job) => (job.isVitest ? onBuild(job) : job))
     .map((job) => (job.isVitest && ONLY_COMPUTES.test(job.name) ? withoutTimeout(job) : job))
     .map((job) => (isSimulation(job) ? withPath(process.env.SIM_NODE_BIN, job) : job))
     .map((job) => ({ ...job, runsAlone: RUNS_ALONE.test(job.name), runsInBackground: isSimulation(job) }))
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
-    .flatMap((job) => withVersionSets(job, { swap, debian }));
-  return release ? [...jobs, NPM_TEST] : jobs;
+    .flatMap((job) => withVersionSets(job, debian));
 }
+
+/** Fails if a job is missing, so that renaming a test cannot take it out of the check. */
+export function releaseJobs() {
+  const jobs = longJobs();
+  const missing = RELEASE_JOBS.filter((name) => !jobs.some((job) => job.name === name));
+  if (missing.length > 0)
+    throw new Error(`no job is named ${missing.join(', ')}; correct scripts/tiers/release-jobs.mjs`);
+  return [NPM_TEST, ...RELEASE_JOBS.map((name) => jobs.find((job) => job.name === name))];
+}
+
+/** Every name under which a result can be recorded. */
+export const allJobNames = () => [NPM_TEST, ...longJobs(12), ...longJobs(13)].map(({ name }) => name);

@@ -1,7 +1,20 @@
 // Prints the summary at the end of a test tier.
+import { nameWithoutSet } from './version-sets.mjs';
 
 export function printList(heading, items) {
   if (items.length > 0) console.log([`${heading}:`, ...items].join('\n  '));
+}
+
+/** Lists jobs with one line for each folder, such as `sync/ crashes, quorum`. The sets of programs are left out. */
+export function compactNames(jobNames) {
+  const names = jobNames.map(nameWithoutSet).toSorted();
+  const folders = new Map();
+  for (const name of new Set(names)) {
+    const folder = name.slice(0, name.indexOf('/') + 1);
+    const note = names.indexOf(name) === names.lastIndexOf(name) ? '' : ' (both sets)';
+    folders.set(folder, [...(folders.get(folder) ?? []), name.slice(folder.length) + note]);
+  }
+  return [...folders].map(([folder, jobs]) => `${folder} ${jobs.join(', ')}`.trim());
 }
 
 const SKIP_HINT = `To run the skipped tests, work as root, and install their programs with ".ci/install" (for the long tier,

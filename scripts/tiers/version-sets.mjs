@@ -25,6 +25,8 @@ const FIXED = [
   [/^setup\/small-machine$/, [12]],
   // This one preloads the libfaketime of Debian 12.
   [/^years\//, [12]],
+  // applications/installed has the other set.
+  [/^applications\/vendure$/, [12]],
   // `npm test` runs these with Debian 12's programs.
   [/\/(contract|integration)$/, [13]],
 ];
@@ -35,23 +37,28 @@ const FIXED = [
  */
 const prefers13 = (name) => createHash('sha256').update(name).digest().readUInt32BE() % 3 !== 0;
 
-function setsOf(name, { swap = false, debian }) {
+function setsOf(name, debian) {
   const fixed = FIXED.find(([pattern]) => pattern.test(name))?.[1];
   if (debian !== undefined) return (fixed ?? [debian]).filter((set) => set === debian);
-  return fixed ?? [prefers13(name) === swap ? 12 : 13];
+  return fixed ?? [prefers13(name) ? 13 : 12];
 }
 
 /** Each set has its own job name, so a pass with one set does not count for the other. */
 export const nameWithSet = (name, set) => (set === 13 ? PREFIX + name : name);
 export const nameWithoutSet = (name) => name.replace(PREFIX, '');
 
-/** Returns the job once for each of its sets. `choice` has the options --swap and --debian. */
-export function withVersionSets(job, choice) {
-  return (INDEPENDENT.test(job.name) ? [12] : setsOf(job.name, choice)).map((set) => ({
+/** Returns the job once for each of its sets. `debian` is the option --debian. */
+export function withVersionSets(job, debian) {
+  return (INDEPENDENT.test(job.name) ? [12] : setsOf(job.name, debian)).map((set) => ({
     ...job,
     name: nameWithSet(job.name, set),
     // The caller's environment must not change what the name stands for.
-    env: { ...job.env, KORNAK_TEST_DEBIAN: String(set), KORNAK_TEST_PROGRAMS: undefined },
+    env: {
+      KORNAK_TEST_APPLICATIONS: undefined,
+      ...job.env,
+      KORNAK_TEST_DEBIAN: String(set),
+      KORNAK_TEST_PROGRAMS: undefined,
+    },
     command: set === 13 ? ['node', 'dist/lab/debian/with-newer-programs.js', ...job.command] : job.command,
   }));
 }

@@ -1,0 +1,34 @@
+/**
+ * The long jobs that decide a release, together with `npm test -- --all`. Each name includes its set of programs.
+ * The check must stay within 90 minutes on a slow machine with two cores, so a new job here usually replaces another.
+ */
+export const RELEASE_JOBS = [
+  // The guide, an import, a restore and a real application.
+  'guide/guide',
+  'debian-13/import/check',
+  'debian-13/restore/right-data',
+  'applications/vendure',
+  // Earlier releases: their interfaces, their agents beside this one, and what they stored and installed.
+  'upgrade/changeover',
+  'debian-13/upgrade/rolling-upgrade',
+  'upgrade/mixed-backups',
+  'debian-13/upgrade/commands',
+  'debian-13/upgrade/responses',
+  // Lost commits and second primaries.
+  'debian-13/chaos/loopback',
+  'chaos/network',
+  'sim/swarm',
+  'sim/regressions',
+  'hardware/damaged-wal',
+  'hardware/power-and-disks',
+  'debian-13/failsafe/failsafe',
+  'debian-13/pause/pause',
+  'debian-13/race/total-outage',
+  'debian-13/cluster/store-outage',
+  'debian-13/cluster/leader-cannot-return',
+  'sync/revocation',
+  'debian-13/sync/priority',
+  'debian-13/sync/crashes',
+  'sync/unchecked-wal',
+  'debian-13/sync/strict-last-standby',
+];
