@@ -1,14 +1,18 @@
-// Writes docs/start/demo.svg for the README. It runs the scripted demo in a pseudo-terminal and draws the final screen. Run it again
-// after changing the demo's output.
+// Writes docs/start/demo.svg for the README. It runs the scripted demo in a pseudo-terminal, and draws the result: the members, the
+// main events and the verdict from the final screen. Run it again after changing the demo's output.
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 
 const root = resolve(import.meta.dirname, '..');
 const target = join(root, 'docs/start/demo.svg');
 const story = 'wait 4; kill-leader; wait 10; restore; wait 8; quit';
 const columns = 104;
-const rows = 38;
+/** Enough for every event, so that none of the main ones scrolls away. */
+const rows = 80;
+/** The events that the picture shows, in their order. */
+const MAIN_EVENTS = [/kill-leader:/, /promoted PostgreSQL/, /restore:/, /started as standby/];
 /** The escape sequence with which the demo restores the terminal. */
 const leave = '\u001B[?1049l';
 
@@ -19,7 +23,7 @@ const cell = { width: 8.4, height: 18, margin: 16 };
 function runInTerminal(command) {
   const child = spawn('script', ['-qefc', `stty rows ${rows} cols ${columns}; exec ${command}`, '/dev/null'], {
     stdio: ['pipe', 'pipe', 'inherit'],
-    env: { ...process.env, TERM: 'xterm-256color' },
+    env: { ...process.env, NO_COLOR: undefined, TERM: 'xterm-256color' },
   });
   let text = '';
   child.stdout.setEncoding('utf8').on('data', (chunk) => {
@@ -66,15 +70,33 @@ function spanMarkup({ text, colour, bold, dim }) {
   return `<tspan${attributes.join('')}>${escaped(text)}</tspan>`;
 }
 
+/** The lines of the final screen that show the result. Throws if one is missing. */
+function resultLines(screen) {
+  const indexOf = (pattern, from = 0) => {
+    const index = screen.findIndex((line, at) => at >= from && pattern.test(stripVTControlCharacters(line)));
+    if (index === -1) throw new Error(`the demo's last screen has no line with ${pattern}:\n${screen.join('\n')}`);
+    return index;
+  };
+  let last = indexOf(/^Events/);
+  const members = screen.slice(indexOf(/^MEMBER/), last);
+  const events = MAIN_EVENTS.map((pattern) => {
+    last = indexOf(pattern, last + 1);
+    return screen[last];
+  });
+  const verdict = stripVTControlCharacters(screen[indexOf(/^demo: recovered=yes/)]);
+  return [...events, '', ...members, `\u001B[1;32m${verdict}`];
+}
+
 function picture(lines) {
-  const width = Math.round(columns * cell.width + 2 * cell.margin);
+  const longest = Math.max(...lines.map((line) => stripVTControlCharacters(line).length));
+  const width = Math.round(longest * cell.width + 2 * cell.margin);
   const height = lines.length * cell.height + 2 * cell.margin;
   const texts = lines.map((line, index) => {
     const y = cell.margin + (index + 0.75) * cell.height;
     return `  <text xml:space="preserve" x="${cell.margin}" y="${y}">${spansOf(line).map(spanMarkup).join('')}</text>`;
   });
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" role="img" aria-label="The demo after a failover">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img" aria-label="The demo after a failover">`,
     '  <style>text { font: 14px ui-monospace, "DejaVu Sans Mono", Menlo, Consolas, monospace; fill: #cdd9e5; white-space: pre }</style>',
     `  <rect width="${width}" height="${height}" rx="8" fill="#1c2128" />`,
     ...texts,
@@ -86,11 +108,7 @@ function picture(lines) {
 const command = `${process.execPath} ${join(root, 'bin/kornak')} demo --script "${story}"`;
 const written = await runInTerminal(command);
 const left = written.slice(written.lastIndexOf(leave) + leave.length);
-const lines = left
-  .replaceAll('\r', '')
-  .split('\n')
-  .filter((line) => !line.includes('stopping everything'));
-while (lines.at(-1)?.trim() === '') lines.pop();
+const lines = resultLines(left.replaceAll('\r', '').split('\n'));
 mkdirSync(join(root, 'docs/start'), { recursive: true });
 writeFileSync(target, picture(lines));
-console.log(`${target} shows: ${lines.at(-1)}`);
+console.log(`${target} shows: ${stripVTControlCharacters(lines.at(-1))}`);
