@@ -32,6 +32,16 @@ test('its files still name a slower query, and now also show variants and the qu
   expect((await reportAt(1_798_812_120_000, 120_000)).queries[0]?.calls).toBeGreaterThan(0);
 });
 
+test('its sizes of disks and tables are kept for the forecast', async () => {
+  const sizes = await new HistoryStore(new Directory(FILES)).sizes.all(stepAt(QUEUE, 86_400_000));
+  expect(sizes).toMatchObject([
+    {
+      disks: [{ free_bytes: 24_039_972_864, wal_bytes: 83_886_080 }],
+      tables: [{ table: 'public.counted', bytes: 90_112 }],
+    },
+  ]);
+});
+
 test('new slices are appended to its files, and merged with its own', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'kornak-history-'));
   onTestFinished(() => rm(dir, { recursive: true }));
