@@ -27,6 +27,14 @@ const LINES = [
   'check --no-such-option',
   'flush demo nothing',
 ];
+/** The fields of these depend on the load, so only the exit codes are compared. */
+const SINCE_0_7 = [
+  'stats load',
+  'stats growth',
+  'stats advice',
+  'stats queries --since 10m',
+  'release-reserve --dry-run',
+];
 
 function fieldsOf(value: unknown, path = ''): readonly string[] {
   if (Array.isArray(value)) return [`${path}[]`, ...value.flatMap((item) => fieldsOf(item, `${path}[]`))];
@@ -41,7 +49,7 @@ test.skipIf(!historyHasRelease('0.4.0')).each(['0.4.0', '0.5.0', '0.6.0', '0.7.0
     const release = kornakAt(await buildRelease(version));
     const { leader } = await startPair(await ownCluster({ members: ['a', 'b'], dcs: { kornak: LONG_LEASE } }));
     const codes = [];
-    for (const line of LINES) {
+    for (const line of version === '0.7.0' ? [...LINES, ...SINCE_0_7] : LINES) {
       const before = await run(release.ctl(leader.file, ...line.split(' ')));
       const now = await leader.ctl(...line.split(' '));
       codes.push(before.code);

@@ -2,16 +2,26 @@ import { expect, onTestFinished } from 'vitest';
 import { LAB_PACKAGE } from '../../../lab/machines/machines.ts';
 import { ownVersion } from '../../../src/client/own-version.ts';
 import { until } from '../../../src/local/wait.ts';
-import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
+import { clusterFile, SetupLab, type SetupLabOptions } from '../../support/setup-lab.ts';
 import { installRelease } from '../disasters/install-release.ts';
 
 const NODES = [1, 2, 3];
+const POSTMASTER = 'head -n 3 /var/lib/postgresql/*/shop/postmaster.pid';
+
+interface Options extends SetupLabOptions {
+  /** Runs before the release's setup, and returns further sections of the cluster file. */
+  readonly prepare?: (lab: SetupLab) => Promise<string>;
+}
 
 /** A cluster under writes that a release's own setup installed. Only the operator's machine has this version. */
-export async function installedByRelease(version: Parameters<typeof installRelease>[1], more = '') {
-  const lab = await SetupLab.create(NODES.length, { withKornak: [] });
+export async function installedByRelease(
+  version: Parameters<typeof installRelease>[1],
+  more = '',
+  { prepare, ...options }: Options = {},
+) {
+  const lab = await SetupLab.create(NODES.length, { ...options, withKornak: [] });
   onTestFinished(() => lab.remove());
-  const file = clusterFile(NODES, more);
+  const file = clusterFile(NODES, more + ((await prepare?.(lab)) ?? ''));
   const onAll = (script: string) => Promise.all(NODES.map((node) => lab.node(node).run(script)));
   const expectVersion = async (wanted: string) =>
     expect(await onAll('kornak --version')).toEqual(NODES.map(() => `kornak ${wanted}`));
@@ -31,6 +41,9 @@ export async function installedByRelease(version: Parameters<typeof installRelea
     client,
     onAll,
     expectNoChange,
+    expectUpdated: () => expectVersion(ownVersion()),
+    /** The pid and start time of each node's PostgreSQL. */
+    postmasters: () => onAll(POSTMASTER),
     async update(): Promise<void> {
       await lab.operator.run(`kornakctl setup update cluster.yml --force --package ${LAB_PACKAGE}`);
       await expectVersion(ownVersion());

@@ -6,6 +6,14 @@ import { BACKUP_STATUS } from '../../../src/features/repository/status.ts';
 import { until } from '../../../src/local/wait.ts';
 import { addressOf, type SetupLab } from '../../support/setup-lab.ts';
 
+/** The part of the cluster file that `createRecords` needs. */
+export const SECTIONS = `firewall: true
+proxy: {virtual_ip: 10.0.0.100}
+backup:
+  repository: {path: /mnt/backups/first}
+  second: {repository: {path: /mnt/backups/second}, encrypt: false, schedule: {full: 'off', diff: 'off'}}`;
+const CHECK_ARCHIVE =
+  'cd /; runuser -u postgres -- sh /var/lib/postgresql/*/shop.kornak/features/backup/pgbackrest check';
 const WITHIN_MS = 120_000;
 const CURL = 'curl -sSf --cacert /etc/kornak/tls/ca.crt -u "kornak:$(cat /etc/kornak/secrets/restapi.password)"';
 
@@ -61,4 +69,8 @@ export async function createRecords(lab: SetupLab): Promise<() => Promise<void>>
     for (const command of ['probe', 'backup drill --repo second'])
       expect.soft(await node.try(`kornakctl ${command}`), command).toMatchObject({ code: 0 });
   };
+}
+
+export async function expectArchiving(lab: SetupLab): Promise<void> {
+  expect.soft(await lab.node(await lab.leader(1)).try(CHECK_ARCHIVE)).toMatchObject({ code: 0 });
 }

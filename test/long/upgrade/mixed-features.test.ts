@@ -69,10 +69,9 @@ test
     await ctl(leader, 'restore', '--undo', '--force');
     await cluster.healthy();
     for (const member of cluster.members) expect(await member.sql('select id from notes')).toEqual([{ id: 1 }]);
-    expect(await leader.ctl('stats', 'load')).toMatchObject({
-      code: 0,
-      stdout: expect.stringContaining(`The history of ${replica.name} is missing: it needs Kornak 0.7 or later.`),
-    });
+    const load = await ctl(leader, 'stats', 'load');
+    if (version === '0.7.0') expect(load).not.toContain('is missing');
+    else expect(load).toContain(`The history of ${replica.name} is missing: it needs Kornak 0.7 or later.`);
     expect((await oldCtl('list')).stdout).toContain('streaming');
   },
 );
