@@ -1,5 +1,6 @@
 // An import that release 0.7.0 began can be finished, aborted or cleaned up.
 import { beforeAll, describe, expect, test } from 'vitest';
+import { HOSTED } from '../../../lab/import/hosted-database.ts';
 import { IMPORT_ERRORS as ERRORS } from '../../../src/errors/features/import.ts';
 import { abortImport, cleanUpImport } from '../../../src/features/import/end.ts';
 import { finishImport } from '../../../src/features/import/follow/finish.ts';
@@ -53,8 +54,11 @@ describe.skipIf(!historyHasRelease('0.7.0') || binDirOf(17) === undefined)('an i
 
   test('is aborted after its finish was interrupted, which opens the source again', async () => {
     const { hosted, target, leftovers } = await begun();
-    const interrupted = withFault(target, 'copying', () => inSource(hosted, END_IMPORT));
+    // The release would open the source itself if it could log in again.
+    const cutOff = `begin read write; alter role ${HOSTED.user} nologin; commit; ${END_IMPORT}`;
+    const interrupted = withFault(target, 'copying', () => inSource(hosted, cutOff));
     await expect(released.finishImport(interrupted, SHOP)).rejects.toMatchObject(refusedWith(ERRORS.leftReadOnly));
+    await hosted.asProvider(`alter role ${HOSTED.user} login`, 'postgres');
 
     await abortImport(target, SHOP);
     await hosted.sql('insert into orders default values');
