@@ -8,10 +8,24 @@ import { simulateSeeds } from '../../support/simulate-seeds.ts';
 import { NEVER_SIMULATED, SELDOM_SIMULATED } from './never-simulated.ts';
 
 const FIRST_SEEDS = 60;
-/** 130 and 186 found bugs, and the others reach rare rules. `npm run sim -- --json` names such seeds in `firstSeeds`. */
+/** 130 and 186 found bugs, and the others reach rare rules. */
 const LATER_SEEDS = [71, 80, 84, 85, 130, 186, 212];
 const SEEDS = FIRST_SEEDS + LATER_SEEDS.length;
 const NO_TIMEOUT = 0;
+const BATCH_SEEDS = 20;
+const LAST_SEED = 500;
+
+/** A change of timing moves a rare rule to other seeds. This prints them, for `LATER_SEEDS`. */
+async function unreachedByFurtherSeeds(rules: readonly string[], first = FIRST_SEEDS + 1): Promise<readonly string[]> {
+  if (rules.length === 0 || first > LAST_SEED) return rules;
+  const { violations, undecided, firstSeeds } = await simulateSeeds(first, BATCH_SEEDS);
+  expect({ violations, undecided }).toEqual({ violations: [], undecided: [] });
+  for (const id of rules) if (id in firstSeeds) console.error(`rule ${id} is reached by seed ${firstSeeds[id]}`);
+  return unreachedByFurtherSeeds(
+    rules.filter((id) => !(id in firstSeeds)),
+    first + BATCH_SEEDS,
+  );
+}
 
 describe(`${SEEDS} seeds`, () => {
   let summary: Summary;
@@ -50,10 +64,12 @@ describe(`${SEEDS} seeds`, () => {
     expect(summary.undecided).toEqual([]);
   });
 
-  test('make every rule decide at least once', () => {
-    const silent = RULES.map(({ id }) => id).filter((id) => summary.rules[id] === undefined);
-    expect.soft(silent.filter((id) => !NEVER_SIMULATED.has(id) && !SELDOM_SIMULATED.has(id))).toEqual([]);
-    // A rule that the seeds do reach must be removed from the exceptions.
+  test('make every rule decide at least once, with further seeds if needed', { timeout: NO_TIMEOUT }, async () => {
+    const expected = RULES.map(({ id }) => id).filter((id) => !NEVER_SIMULATED.has(id) && !SELDOM_SIMULATED.has(id));
+    expect(await unreachedByFurtherSeeds(expected.filter((id) => summary.rules[id] === undefined))).toEqual([]);
+  });
+
+  test('reach no rule that is listed as never simulated', () => {
     expect([...NEVER_SIMULATED.keys()].filter((id) => summary.rules[id] !== undefined)).toEqual([]);
   });
 });
