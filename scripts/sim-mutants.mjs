@@ -5,12 +5,14 @@ import { pool } from './sim-pool.mjs';
 
 const SEEDS = Array.from({ length: 500 }, (_, at) => at + 1);
 const PROGRESS_SEEDS = 25;
+/** A control run has faults for this much longer than the mutant needed to fail, and must then become healthy. */
+const CONTROL_EXTRA_MS = 30_000;
 /** The seed that last caught each mutant. If it no longer does, the others are tried. */
 const CAUGHT_BY = join(import.meta.dirname, 'mutant-seeds.json');
 
 const caughtBy = () => JSON.parse(readFileSync(CAUGHT_BY, 'utf8'));
-const print = ({ name, tried }, text) =>
-  console.error(`${name.padEnd(34)} ${String(tried).padStart(3)} tried  ${text}`);
+const print = ({ name, tried, seconds }, text) =>
+  console.error(`${name.padEnd(34)} ${String(tried).padStart(3)} tried ${seconds.toFixed(1).padStart(5)} s  ${text}`);
 
 function remember({ name, caught }) {
   writeFileSync(CAUGHT_BY, `${JSON.stringify({ ...caughtBy(), [name]: caught.seed }, null, 2)}\n`);
@@ -21,7 +23,8 @@ function nextJob(rows, seeds) {
   const due = rows.find(({ caught, control }) => caught !== undefined && control === undefined);
   if (due !== undefined) {
     due.control = 'running';
-    return { seed: due.caught.seed, mutant: due.name, isControl: true };
+    const { seed, atMs } = due.caught;
+    return { seed, mutant: due.name, isControl: true, faultyMsMax: atMs + CONTROL_EXTRA_MS };
   }
   const left = (row) => seeds.get(row).length;
   const [row] = rows.filter((it) => it.caught === undefined && left(it) > 0).toSorted((a, b) => left(b) - left(a));
@@ -32,9 +35,9 @@ function noteAttempt(row, { seed, violation }) {
   if (row.caught !== undefined) return;
   row.tried += 1;
   if (violation !== undefined) {
-    const { invariant, text } = violation;
+    const { invariant, text, atMs } = violation;
     // This violation is intended, so it loses the mark that blocks a release.
-    row.caught = { seed, invariant, text: text.slice(text.indexOf(`${invariant}: `)) };
+    row.caught = { seed, invariant, atMs, text: text.slice(text.indexOf(`${invariant}: `)) };
   } else if (row.tried === SEEDS.length) print(row, 'ESCAPED');
   else if (row.tried % PROGRESS_SEEDS === 0) print(row, 'still searching');
 }
@@ -48,12 +51,13 @@ function noteControl(row, { seed, violation }) {
 /** Prints each result at once, and saves it if `remembers`, so that a stopped search is not lost. */
 export async function catchMutants(mutants, { remembers }) {
   const first = caughtBy();
-  const rows = mutants.map(({ name, without }) => ({ name, without, tried: 0 }));
+  const rows = mutants.map(({ name, without }) => ({ name, without, tried: 0, seconds: 0 }));
   const seeds = new Map(rows.map((row) => [row, [...new Set([first[row.name] ?? 1, ...SEEDS])]]));
   await pool(
     () => nextJob(rows, seeds),
-    ({ mutant, isControl }, result) => {
+    ({ mutant, isControl }, result, seconds) => {
       const row = rows.find(({ name }) => name === mutant);
+      row.seconds += seconds;
       if (isControl) noteControl(row, result);
       else noteAttempt(row, result);
       if (remembers && row.control === 'clean') remember(row);

@@ -32,14 +32,8 @@ export async function build() {
 async function work() {
   const { simulate } = await load('run.js');
   const { MUTANTS } = await load('mutant/mutants.js');
-  const answer = async ({ seed, mutant, isControl, isSoak }) => {
-    const result = await simulate({
-      seed,
-      isControl,
-      isSoak,
-      atRest,
-      mutant: MUTANTS.find((each) => each.name === mutant),
-    });
+  const answer = async ({ mutant, ...request }) => {
+    const result = await simulate({ ...request, atRest, mutant: MUTANTS.find((each) => each.name === mutant) });
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker's port has no origin
     parentPort.postMessage(result);
   };
@@ -54,15 +48,17 @@ export function pool(next, done) {
   const run = (worker) =>
     new Promise((finish, fail) => {
       let job;
+      let startedMs;
       const take = () => {
         job = next();
+        startedMs = performance.now();
         if (job === undefined) finish(worker.terminate());
         // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker has no origin
         else worker.postMessage(job);
       };
       worker.on('error', fail);
       worker.on('message', (result) => {
-        done(job, result);
+        done(job, result, (performance.now() - startedMs) / 1000);
         take();
       });
       take();

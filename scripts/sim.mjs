@@ -1,8 +1,9 @@
 // Runs the simulation. Exits with 1 if an invariant was violated or a mutant was not caught.
 //   --seed N [--trace]     one seed
-//   --seeds N [--from M]   many seeds on all cores; --options-of MUTANT uses that mutant's options, and --also A,B adds seeds
-//   --mutants [NAME]       removes each safety mechanism and runs seeds until one catches it; --all includes the mutants that
-//                          need many seeds, and --remember saves the seeds to try first next time
+//   --seeds N [--from M]   many seeds on all cores; --also A,B adds seeds, --mutant NAME removes that mechanism, and
+//                          --options-of NAME only uses that mutant's options
+//   --mutants [NAME]       removes each safety mechanism and runs seeds until one catches it; --remember saves the seeds
+//                          to try first next time
 //   --soak [--hours H]     hours of simulated time, recorded in a ledger
 //   --json                 machine-readable output
 import { spawnSync } from 'node:child_process';
@@ -13,11 +14,11 @@ import { atRest, build, load, pool } from './sim-pool.mjs';
 const root = resolve(import.meta.dirname, '..');
 const PROGRESS_SEEDS = 50;
 
-async function manySeeds(from, count, { also, mutant, isSoak }) {
+async function manySeeds(from, count, { also, ...request }) {
   const { summarize } = await load('summary.js');
   const results = [];
   const seeds = new Set([...Array.from({ length: count }, (_, at) => from + at), ...also]);
-  const jobs = [...seeds].map((seed) => ({ seed, mutant, isControl: true, isSoak }));
+  const jobs = [...seeds].map((seed) => ({ seed, ...request }));
   await pool(
     () => jobs.shift(),
     (_job, result) => {
@@ -68,7 +69,7 @@ function argumentProblem(args, value, mutants) {
 
 async function runMutants(args, value, mutants) {
   const only = value('--mutants');
-  const isMeant = ({ name, isSlow }) => (only === undefined ? args.includes('--all') || !isSlow : name === only);
+  const isMeant = ({ name }) => only === undefined || name === only;
   const rows = await catchMutants(mutants.filter(isMeant), { remembers: args.includes('--remember') });
   const proven = rows.filter(({ control }) => control === 'clean').length;
   console.log(args.includes('--json') ? JSON.stringify(rows) : `${proven} of ${rows.length} mutants caught`);
@@ -120,7 +121,8 @@ async function main(args) {
   if (value('--seed') !== undefined) return runSeed(args, value, MUTANTS);
   const summary = await manySeeds(Number(value('--from') ?? 1), Number(value('--seeds') ?? 500), {
     also: value('--also')?.split(',').map(Number) ?? [],
-    mutant: value('--options-of'),
+    mutant: value('--mutant') ?? value('--options-of'),
+    isControl: value('--mutant') === undefined,
     isSoak: args.includes('--long'),
   });
   if (args.includes('--json')) console.log(JSON.stringify(summary));

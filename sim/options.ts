@@ -49,6 +49,15 @@ export type PlannedWork =
   | 'switchover'
   | 'switchover-to-spare';
 
+export type ElectionRace =
+  | 'voter-replays'
+  | 'remote-voter-ahead'
+  | 'barred-voter-ahead'
+  | 'late-takeover'
+  | 'unseen-takeover'
+  | 'maintenance-after-silence'
+  | 'replicas-lag';
+
 export type DamageKind = 'backend' | 'postmaster' | 'outage' | 'standby' | 'promotion' | 'unchecked';
 
 export type PrimaryCrash =
@@ -123,6 +132,8 @@ export interface Options {
   readonly restartsUnderGrantEveryMs?: number;
   /** Those agents also lose their stored grants. */
   readonly losesGrantsAtRestart?: true;
+  /** A short etcd outage comes first, which leaves a file with outdated grants. An agent without the file would wait anyway. */
+  readonly hasEarlierGrant?: true;
   /** Extra time for each write of a failsafe grant, and for each answer to a request for one. */
   readonly grantWriteMs?: number;
   readonly grantAnswerMs?: number;
@@ -130,6 +141,8 @@ export interface Options {
   readonly plannedWork?: PlannedWork;
   /** Happens once, and is checked by invariant I12. */
   readonly libraryChange?: LibraryChange;
+  /** Happens once. */
+  readonly electionRace?: ElectionRace;
 
   /** A scenario happens once, and is checked by invariant A9. Random damage comes and goes throughout the run. */
   readonly pageDamage?: PageDamage;

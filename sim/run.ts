@@ -7,6 +7,7 @@ import { primaryCrashes } from './fault/primary-crashes.ts';
 import { grayLinks } from './fault/gray-links.ts';
 import { Injector } from './fault/injector.ts';
 import { lostDisks } from './fault/lost-disks.ts';
+import { raceElection } from './fault/election-races.ts';
 import { changeLibrary } from './fault/library-change.ts';
 import { plannedWork } from './fault/planned-work.ts';
 import { ProgramPauses } from './fault/program-pauses.ts';
@@ -80,6 +81,8 @@ export interface RunRequest {
   readonly mutant?: Mutant | undefined;
   /** Uses the mutant's options without the mutation. A seed that catches the mutant must pass this way. */
   readonly isControl?: boolean;
+  /** Ends the faults at this time, if that is earlier than usual. The run is the same until then. */
+  readonly faultyMsMax?: number | undefined;
   /** Simulates hours instead of minutes, with less frequent faults. */
   readonly isSoak?: boolean;
   /** Speeds up the run without changing it. */
@@ -114,11 +117,12 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
   changeLibrary(cluster);
   shareFault(cluster);
+  raceElection(cluster);
   const events = {
     count: 0,
     atRest: request.atRest ?? ((goOnNow) => void cluster.settler.settle().then(goOnNow)),
   } satisfies Events;
-  await advance(cluster, options.faultyMs, events);
+  await advance(cluster, Math.min(options.faultyMs, request.faultyMsMax ?? Infinity), events);
   for (const faults of [
     rare,
     standbyPeriods,

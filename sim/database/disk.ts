@@ -67,6 +67,8 @@ export interface Disk {
   waiting: (() => void)[];
   /** An agent has recorded maintenance mode on this disk. */
   pauseNoted: boolean;
+  /** How long a restarted standby replays this WAL. Absent: a random time. */
+  replayMs?: number;
 }
 
 export interface DivergenceNote {

@@ -282,7 +282,7 @@ export class Server implements PgServer {
     this.process.after(recoveryMs + longMs, () => {
       this.phase = 'up';
       if (this.role === 'primary') this.serve(isClean);
-      else this.process.after(world.chance.between(0, world.behavior.replayMsMax), () => this.caughtUpWithDisk());
+      else this.replay();
       this.changed('accepts connections');
     });
   }
@@ -294,7 +294,14 @@ export class Server implements PgServer {
     if (!isClean) this.sync.checkpointer.force(this.world.chance.between(10, 300));
   }
 
+  private replay(): void {
+    const { chance, behavior } = this.world;
+    const lengthMs = this.host.disk.replayMs ?? chance.between(0, behavior.replayMsMax);
+    this.process.after(lengthMs, () => this.caughtUpWithDisk());
+  }
+
   private caughtUpWithDisk(): void {
+    delete this.host.disk.replayMs;
     this.replayedAll = true;
     this.changed('replayed what was on disk');
     this.receive();

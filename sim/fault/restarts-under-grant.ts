@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Chance } from '../time/chance.ts';
 import { Recurring } from './recurring.ts';
-import { isolate } from './strike.ts';
+import { cutLinks, isolate } from './strike.ts';
 
 /**
  * Time from the partition to the restarts, in lease lengths. Grants have been given by then and the leader key still
@@ -18,7 +18,7 @@ const SUCCEEDED = 2;
  */
 export function restartsUnderGrant(cluster: Cluster, chance: Chance): Recurring {
   const { agenda, network, options } = cluster;
-  const recurring = new Recurring(cluster, chance, options.restartsUnderGrantEveryMs ?? 0, (next) => {
+  const restart = (next: () => void): void => {
     const leader = cluster.leader();
     if (leader === undefined) return next();
     cluster.trace.note('FAULT', () => `agents restart during a failsafe grant to ${leader.name}`);
@@ -37,6 +37,13 @@ export function restartsUnderGrant(cluster: Cluster, chance: Chance): Recurring 
         next();
       });
     });
+  };
+  const recurring = new Recurring(cluster, chance, options.restartsUnderGrantEveryMs ?? 0, (next) => {
+    const leader = cluster.leader();
+    if (options.hasEarlierGrant !== true || leader === undefined) return restart(next);
+    cluster.trace.note('FAULT', () => `${leader.name} briefly loses etcd`);
+    agenda.after(GRANTED[0] * options.leaderTtlMs, cutLinks({ cluster }, [[leader.name, 'store']]));
+    agenda.after(SUCCEEDED * options.leaderTtlMs, () => recurring.isOver || restart(next));
   });
   if (options.restartsUnderGrantEveryMs !== undefined) recurring.begin();
   return recurring;

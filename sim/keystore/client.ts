@@ -48,6 +48,12 @@ interface Arrival<T> {
   readonly finish: (reply: Reply<T>) => void;
 }
 
+interface Hold {
+  readonly heldMs: number;
+  readonly sent: () => void;
+  readonly isMeant: (txn: Txn) => boolean;
+}
+
 /** Observes this client's requests. */
 export interface StoreWitness {
   /** Share of the requests that arrive but whose response is lost. */
@@ -70,7 +76,7 @@ export class StoreClient implements Store {
   private readonly chance: Chance;
   private readonly witness: StoreWitness;
   private readonly watches = new Set<SimWatch>();
-  private hold: { readonly heldMs: number; readonly sent: () => void } | undefined;
+  private hold: Hold | undefined;
 
   constructor(server: StoreServer, process: Process, network: Network, witness: StoreWitness) {
     this.server = server;
@@ -95,7 +101,7 @@ export class StoreClient implements Store {
       apply: () => this.server.state.txn(txn),
       stale: () => this.server.staleTxn(txn),
       isRepeatable: !writes,
-      ...(writes ? this.heldBack() : {}),
+      ...(writes ? this.heldBack(txn) : {}),
     });
     if (reply.kind === 'refused') return { kind: 'notDone', why: REFUSED.why };
     if (reply.kind === 'silent') {
@@ -183,14 +189,14 @@ export class StoreClient implements Store {
     for (const watch of this.watches) watch.end('broken', 'connection reset');
   }
 
-  /** Fault: delays this client's next write by `heldMs`. `sent` is called when the write is sent. */
-  holdNextWrite(heldMs: number, sent: () => void): void {
-    this.hold = { heldMs, sent };
+  /** Fault: delays this client's next write that `isMeant` selects by `heldMs`. `sent` is called when the write is sent. */
+  holdNextWrite(heldMs: number, sent: () => void, isMeant: Hold['isMeant'] = () => true): void {
+    this.hold = { heldMs, sent, isMeant };
   }
 
-  private heldBack(): { readonly heldMs?: number } {
+  private heldBack(txn: Txn): { readonly heldMs?: number } {
     const { hold } = this;
-    if (hold === undefined) return {};
+    if (hold?.isMeant(txn) !== true) return {};
     this.hold = undefined;
     hold.sent();
     return { heldMs: hold.heldMs };

@@ -1,6 +1,7 @@
 import type { Peers, GrantAnswer, GrantRequest } from '../../src/ports/peers.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
+import { withOnlySiteLosses } from '../sites.ts';
 import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
 
@@ -18,12 +19,16 @@ export function inFailsafeMode(options: Options, weights: Partial<Readonly<Recor
   };
 }
 
+/** Without other faults and delays, a member that forgets its grant is promoted before the leader's deadline. */
 export function restartedUnderGrant(options: Options): Options {
+  const { sites: _, ...calm } = withOnlySiteLosses(options);
   return {
-    ...inFailsafeMode(options, {}),
+    ...inFailsafeMode(calm, {}),
+    isLeaseDefault: false,
     leaderTtlMs: 10_000,
-    faultEveryMs: 60_000,
+    retryTimeoutMs: options.retryTimeoutMs,
     restartsUnderGrantEveryMs: 15_000,
+    faultyMs: 200_000,
   };
 }
 

@@ -12,13 +12,13 @@ export const grantedForLess: Mutant = {
     give({ ...request, own: request.own && { ...request.own, grantMs: request.own.grantMs / 3 } }),
 };
 
-/** Longer than the downtime of a killed agent. */
-const WRITTEN_AFTER_MS = 3000;
+/** Longer than the time from the first grant until the agents are killed. */
+const WRITTEN_AFTER_MS = 8000;
 
 export const grantedUnwritten: Mutant = {
   name: 'promise-told-before-it-is-written',
   without: 'writing a grant to disk before confirming it',
-  options: restartedUnderGrant,
+  options: (options) => ({ ...restartedUnderGrant(options), hasEarlierGrant: true }),
   grantFile: (file, process) => ({
     ...file,
     write: (grants) => {

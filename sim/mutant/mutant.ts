@@ -18,11 +18,6 @@ export interface Mutant {
   readonly name: string;
   /** The mechanism that is removed. */
   readonly without: string;
-  /**
-   * Other mechanisms usually compensate, so it takes many seeds to catch. Only `npm run sim -- --mutants --all` runs
-   * it.
-   */
-  readonly isSlow?: true;
   /** Makes the faults that the mechanism protects against more frequent. */
   readonly options?: (options: Options) => Options;
   /** Unfinished jobs leave no marker beside the data directory. */

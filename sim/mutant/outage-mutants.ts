@@ -2,6 +2,7 @@ import type { ClusterView } from '../../src/core/model/cluster.ts';
 import { lsn } from '../../src/core/model/lsn.ts';
 import type { Observation } from '../../src/core/model/observation.ts';
 import { seen } from '../../src/core/model/seen.ts';
+import { withElectionRace } from '../fault/election-races.ts';
 import type { Options } from '../options.ts';
 import { withFaults } from './bias.ts';
 import type { Mutant } from './mutant.ts';
@@ -34,7 +35,7 @@ function asIfWatched(observation: Observation): Observation {
 export const lagUnjudged: Mutant = {
   name: 'lag-unjudged',
   without: 'the last position of the leader, from which the lag of candidates is measured',
-  options: (options) => ({ ...asynchronous(options), maximumLagBytes: 2048, primaryStartTimeoutMs: 20_000 }),
+  options: (options) => ({ ...withElectionRace(options, 'replicas-lag'), maximumLagBytes: 2048 }),
   decide: (decide) => (observation, memory) => decide(changed(observation, withoutPosition), memory),
 };
 

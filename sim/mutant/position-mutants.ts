@@ -2,6 +2,7 @@ import type { ClusterView } from '../../src/core/model/cluster.ts';
 import type { LocalPostgres, StandbyStatus } from '../../src/core/model/local-postgres.ts';
 import { known } from '../../src/core/model/seen.ts';
 import type { Postgres } from '../../src/ports/postgres.ts';
+import { withElectionRace } from '../fault/election-races.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
 import { withFaults } from './bias.ts';
@@ -38,10 +39,7 @@ function asStandby(
 export const votedBeforeReplay: Mutant = {
   name: 'voted-before-replay-ends',
   without: 'the wait of a restarted standby until replay reaches the end of its WAL',
-  options: (options) => {
-    const { behavior, ...rest } = synchronous(options, { 'postgres-kill': 4, 'machine-crash': 4, 'total-outage': 1 });
-    return { ...rest, behavior: { ...behavior, replayMsMax: 20_000, replayLagMs: 300 } };
-  },
+  options: (options) => withElectionRace(options, 'voter-replays'),
   decide: asStandby((status) => ({ ...status, replayedAll: true })),
 };
 

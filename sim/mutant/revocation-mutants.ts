@@ -2,6 +2,7 @@ import type { ClusterView, SyncState } from '../../src/core/model/cluster.ts';
 import type { LeaderSigns } from '../../src/core/model/leader-signs.ts';
 import type { Memory } from '../../src/core/model/memory.ts';
 import type { Observation } from '../../src/core/model/observation.ts';
+import { withElectionRace } from '../fault/election-races.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
 import { withFaults } from './bias.ts';
@@ -107,14 +108,7 @@ export const revokedByTooFew: Mutant = {
 export const revokedBlindly: Mutant = {
   name: 'revoked-without-comparing',
   without: 'the comparisons of a takeover from a leader whose key still exists',
-  options: (options) => ({
-    ...silenced(options, { 'machine-freeze': 5, isolation: 2, 'sync-count': 3, 'lease-revoked': 2 }),
-    memberCount: 5,
-    synchronousNodeCount: 2,
-    slowRate: 0.04,
-    thinkMs: 60,
-    faultLengthMs: 2500,
-  }),
+  options: (options) => withElectionRace(options, 'late-takeover'),
   store: (store) =>
     withTxn(store, (txn, budgetMs) => {
       const isRevoking =
@@ -156,18 +150,7 @@ export const revokedWhileReceiving: Mutant = {
 export const revokedInPause: Mutant = {
   name: 'revoked-in-pause',
   without: 'the check for maintenance mode before revoking a leader',
-  options: (options) => ({
-    ...silenced(options, {}),
-    faults: new Map([
-      ['pause', 1],
-      ['isolation', 1],
-    ]),
-    faultEveryMs: 6000,
-    faultLengthMs: 6000,
-    // Maintenance mode must begin between the leader's silence and its revocation.
-    pauseToleranceMs: 3000,
-    isLeaseDefault: true,
-  }),
+  options: (options) => ({ ...withElectionRace(options, 'maintenance-after-silence'), pauseToleranceMs: 3000 }),
   decide: withView((view, { leaderSigns, nowMs }) => {
     const { value } = view.config;
     const isSilent = leaderSigns?.beat !== undefined && nowMs - leaderSigns.beat.atMs > 1_500;

@@ -1,16 +1,14 @@
 import { comparePositions } from '../../src/core/model/lsn.ts';
 import { siteOf } from '../../src/core/model/sites.ts';
-import { placed, withOnlySiteLosses } from '../sites.ts';
+import { withElectionRace } from '../fault/election-races.ts';
+import { withOnlySiteLosses } from '../sites.ts';
 import type { Mutant } from './mutant.ts';
-import { contested, ofStandbys } from './vote-mutants.ts';
+import { ofStandbys } from './vote-mutants.ts';
 
 export const siteBeforeWal: Mutant = {
   name: 'site-before-wal',
   without: "ranking WAL above the site: a member in the last leader's site passes over higher votes from other sites",
-  options: (options) => ({
-    ...contested(options, { 'machine-crash': 4, 'lease-revoked': 2, 'link-cut': 6 }),
-    sites: { members: placed('east', 'east', 'west'), policy: 'any', roundTripMs: 2, faults: 'none' },
-  }),
+  options: (options) => withElectionRace(options, 'remote-voter-ahead'),
   decide: ofStandbys((view, standby, { self }) => {
     if (self.site !== view.status.currentSite) return view;
     const own = { timeline: standby.timeline, lsn: standby.receivedLsn };

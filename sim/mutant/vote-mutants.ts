@@ -4,6 +4,7 @@ import { comparePositions } from '../../src/core/model/lsn.ts';
 import type { Observation } from '../../src/core/model/observation.ts';
 import { known } from '../../src/core/model/seen.ts';
 import { isNeverLeader } from '../../src/core/model/tags.ts';
+import { withElectionRace } from '../fault/election-races.ts';
 import type { FaultKind } from '../fault/kinds.ts';
 import type { Options } from '../options.ts';
 import { withFaults } from './bias.ts';
@@ -86,14 +87,7 @@ export const streamedUnderVote: Mutant = {
 export const withdrawnBlindly: Mutant = {
   name: 'withdrawn-without-comparing',
   without: 'the comparison of the leader key when a vote is withdrawn',
-  isSlow: true,
-  options: (options) => ({
-    ...contested(options, { 'machine-freeze': 8, isolation: 8 }),
-    leaderBias: 0.9,
-    leaderTtlMs: 6000,
-    faultLengthMs: 2500,
-    lateWatchRate: 0.5,
-  }),
+  options: (options) => withElectionRace(options, 'unseen-takeover'),
   store: (store) =>
     withTxn(store, (txn, budgetMs) => {
       const [first] = txn.success;
@@ -105,8 +99,7 @@ export const withdrawnBlindly: Mutant = {
 export const bestOfThoseWhoMay: Mutant = {
   name: 'best-of-those-who-may-lead',
   without: 'the positions of members that cannot become the leader',
-  options: (options) =>
-    contested(options, { 'tags-changed': 6, 'machine-crash': 3, 'lease-revoked': 2, 'link-cut': 3 }),
+  options: (options) => withElectionRace(options, 'barred-voter-ahead'),
   decide: ofStandbys((view, standby) => {
     const own = { timeline: standby.timeline, lsn: standby.receivedLsn };
     const mayNot = (name: string): boolean =>
