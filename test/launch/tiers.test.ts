@@ -71,6 +71,16 @@ describe('npm run test:long', () => {
     for (const file of [A, B]) scratch.write(file, '');
   });
 
+  test('gives each job one set of programs, which new jobs do not change, and both sets to a few', () => {
+    const list = (filter: string): string[] => run('long.mjs', ['--list', filter], {}).stdout.trim().split('\n');
+    for (let number = 1; number <= 9; number += 1) scratch.write(`test/long/sync/old${number}.test.ts`, '');
+    const before = list('/old');
+    expect(before).toHaveLength(9);
+    scratch.write('test/long/drivers/power-loss.test.ts', '');
+    expect(list('/old')).toEqual(before);
+    expect(list('power-loss')).toEqual(['drivers/power-loss', 'debian-13/drivers/power-loss']);
+  });
+
   test("runs a job with Debian 13's programs only if its name says so", () => {
     expect(long(['sample/a'], { [A]: [1, 0] }).stdout).not.toContain('programs of');
     const { stdout } = long(['sample/a', '--debian', '13'], { [A]: [1, 0] });
