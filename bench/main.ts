@@ -16,14 +16,13 @@ import { measureChecksums } from './cost/checksums.ts';
 import { measureMemory } from './cost/memory.ts';
 import { measureTableChecks } from './cost/table-checks.ts';
 import { measureHistory } from './history/measure.ts';
-import { LOSSES } from './power/losses.ts';
-import { measurePowerLoss } from './power/measure.ts';
+import { measureOutages } from './outages/measure.ts';
+import { OUTAGES } from './outages/once.ts';
 import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
 import { measureRouting, ROUTING_PARTS } from './routing/measure.ts';
 import { measureStack, STACK_WORKLOADS } from './routing/stack.ts';
 import { SHOP_EVENT_IDS } from './shop/events.ts';
 import { measureShop } from './shop/measure.ts';
-import { FAILOVER_IDS, measureSwitchovers } from './shop/switchovers.ts';
 import { SETUPS } from './stability/disturbances.ts';
 import { measureStability } from './stability/measure.ts';
 import { INSTALLED_DISTURBANCES, measureInstalledStability } from './stability/virtual-ip.ts';
@@ -31,12 +30,11 @@ import { INSTALLED_DISTURBANCES, measureInstalledStability } from './stability/v
 const DISTURBANCE_IDS = [...SETUPS.flatMap(({ disturbances }) => disturbances), ...INSTALLED_DISTURBANCES].map(
   ({ id }) => id,
 );
-const LOSS_IDS = LOSSES.map(({ id }) => id);
+const OUTAGE_IDS = Object.keys(OUTAGES);
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy] [--pooled]
        npm run bench -- shop     [--peer patroni] [--runs N] [--baseline CHECKOUT] [--fault EVENT]... [--seconds S]
-       npm run bench -- switchover [--runs N] [--baseline CHECKOUT] [--failovers N] [--fault ${FAILOVER_IDS.join('|')}]...
+       npm run bench -- outages  [--peer patroni] [--runs N] [--baseline CHECKOUT] [--plain] [--fault ${OUTAGE_IDS.join('|')}]...
        npm run bench -- drivers  [--runs N] [--pooled] [--routed]
-       npm run bench -- power    [--peer patroni] [--runs N] [--fault ${LOSS_IDS.join('|')}]... [--wal MB]
        npm run bench -- crash    [--peer patroni] [--runs N] [--fault ${CRASH_IDS.join('|')}]...
                                  [--sizes 20,2000 (MB of WAL)] [--lag MB] [--rejoin-runs N]
        npm run bench -- crash-report
@@ -56,7 +54,7 @@ report turns the journal's failover runs into build/bench/report.md. --json FILE
 --peer-at-once runs Patroni's slow faults on parallel clusters. --peer-runs N repeats its faults less often.
 --busy adds pgbench, a spread checkpoint, a long report on each replica and a logical subscriber.
 --pooled connects the clients through PgBouncer and HAProxy.
---wal uses the large cluster, with that much WAL since the checkpoint. --lag leaves WAL for the standby to replay.
+--lag leaves WAL for the standby to replay.
 --rejoin-runs N waits for the old primary only in the first N runs of a row. 0 never waits.
 memory also reports an idle node's CPU by program. --plain leaves out backups and the dashboard.
 crash-report prints the tables for all crash runs in the journal. Each run's merged logs are in traces/ beside it.
@@ -65,7 +63,7 @@ KORNAK_TEST_PATRONI names another Patroni program, with patronictl in the same d
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
 shop runs transactions on a network with delay. Its --baseline makes single inserts, and --seconds is the time of lossy-network.
 Events: ${SHOP_EVENT_IDS.join(', ')}
-switchover makes ten switchovers of a quiet shop, and then three failovers after a power loss or each --fault.
+outages cuts the power of the README's primary 20 times, with 5 switchovers and 5 kills. --plain adds a cluster without a bucket.
 drivers --routed puts the nodes in three subnets, and compares the local proxy with the virtual IP.
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
 The vip- disturbances run on the installed cluster, where a move of the virtual IP or a client's error counts too.
@@ -85,12 +83,10 @@ const { positionals, values } = parseArgs({
     pooled: { type: 'boolean', default: false },
     'peer-runs': { type: 'string' },
     runs: { type: 'string' },
-    failovers: { type: 'string', default: '3' },
     seconds: { type: 'string' },
     mode: { type: 'string', multiple: true },
     fault: { type: 'string', multiple: true, default: [] },
     baseline: { type: 'string' },
-    wal: { type: 'string' },
     lag: { type: 'string', default: '0' },
     'rejoin-runs': { type: 'string' },
     sizes: { type: 'string' },
@@ -201,12 +197,15 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
       journal,
       say,
     }),
-  switchover: () =>
-    measureSwitchovers({
-      runs: count(values.runs ?? '10', '--runs'),
-      failovers: count(values.failovers, '--failovers', 0),
-      faults: values.fault.length === 0 ? ['power-primary'] : faults(FAILOVER_IDS),
+  outages: () =>
+    measureOutages({
+      products: products(),
+      runs: count(values.runs ?? '20', '--runs'),
+      peerRuns: count(values['peer-runs'] ?? '5', '--peer-runs'),
+      only: faults(OUTAGE_IDS),
       baseline: values.baseline,
+      addsPlain: values.plain,
+      traceDir: join(dirname(values.journal), 'traces'),
       journal,
       say,
     }),
@@ -215,17 +214,6 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
       runs: count(values.runs ?? '3', '--runs'),
       isPooled: values.pooled,
       isRouted: values.routed,
-      journal,
-      say,
-    }),
-  power: () =>
-    measurePowerLoss({
-      products: products(),
-      runs,
-      peerRuns,
-      isPeerAtOnce: values['peer-at-once'],
-      only: faults(LOSS_IDS),
-      walMB: values.wal === undefined ? undefined : count(values.wal, '--wal'),
       journal,
       say,
     }),

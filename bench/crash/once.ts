@@ -7,7 +7,7 @@ import { DISK_MB_PER_SECOND, type LargeCluster, RECOVERY_MS } from '../../lab/la
 import { startLoad } from '../../lab/large/load.ts';
 import { holdsWithin, until } from '../../src/local/wait.ts';
 import { longestGap } from '../../src/local/writer/ledger.ts';
-import { type LogLine, logsSince } from '../power/trace.ts';
+import { type LogLine, logsSince } from '../trace.ts';
 import { commitsPerSecond, recoveredAtMs } from './throughput.ts';
 
 const BASELINE_MS = 2_000;

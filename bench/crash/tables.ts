@@ -1,6 +1,6 @@
 // Summarizes the journal's crash runs, which may come from several commands.
 import type { Entry } from '../journal.ts';
-import type { Trace } from '../power/trace.ts';
+import type { Trace } from '../trace.ts';
 import { table } from '../report/markdown.ts';
 import { summarise, summaryToText } from '../summary.ts';
 import type { CrashRun } from './once.ts';

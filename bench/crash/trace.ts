@@ -1,5 +1,5 @@
 // The phases of a crash, from the merged logs of all machines.
-import { type LogLine, phasesIn, type Trace } from '../power/trace.ts';
+import { type LogLine, phasesIn, type Trace } from '../trace.ts';
 
 /** What a server logs for each client that tries too early. */
 const REFUSALS =

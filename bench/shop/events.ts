@@ -4,9 +4,11 @@ import type { InstalledCluster } from '../../lab/installed/cluster.ts';
 import type { InstalledNode } from '../../lab/installed/node.ts';
 import { BETWEEN_ZONES, DISTANT_AND_LOSSY } from '../../lab/network/slow-switch.ts';
 import { CRASHES } from '../crash/once.ts';
-import type { Role } from '../power/losses.ts';
 
 export const TOLERATED_PAUSE_SECONDS = 5;
+
+/** As `GET /cluster` names them. */
+type Role = 'leader' | 'sync_standby' | 'replica';
 
 export interface Scene {
   readonly cluster: InstalledCluster;

@@ -5,7 +5,7 @@ import { type DriverWriter, stalled } from '../../lab/drivers/writer.ts';
 import { moveEtcdLeader } from '../../lab/installed/etcd.ts';
 import { type BuyerTally, type ShopWay, startBuyers, tallyBuyers, type Workload } from '../../lab/shop/buyers.ts';
 import type { Page } from '../../lab/shop/pager.ts';
-import { type LogLine, logsSince } from '../power/trace.ts';
+import { type LogLine, logsSince } from '../trace.ts';
 import type { ShopEvent } from './events.ts';
 
 const SETTLE_MS = 1_000;

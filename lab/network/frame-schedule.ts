@@ -14,6 +14,7 @@ export type Interruption = 'hold' | 'drop';
 
 export type SwitchCommand =
   | { readonly kind: 'quality'; readonly quality: LinkQuality }
+  | { readonly kind: 'distance'; readonly port: number; readonly roundTripMs: number }
   | { readonly kind: Interruption; readonly port: number; readonly forMs: number };
 
 export interface Frame {
@@ -30,6 +31,8 @@ export class FrameSchedule {
   /** One queue for each sender and receiver, so that jitter does not reorder frames. */
   readonly #paths = new Map<string, { readonly frame: Frame; readonly dueMs: number }[]>();
   readonly #untilMs: Record<Interruption, number[]> = { hold: [], drop: [] };
+  /** The round trip of each distant host, by port. */
+  readonly #distancesMs: number[] = [];
   #quality: LinkQuality = { roundTripMs: 0, jitterMs: 0, lossPercent: 0 };
 
   constructor(random: () => number) {
@@ -45,13 +48,15 @@ export class FrameSchedule {
 
   apply(command: SwitchCommand, nowMs: number): void {
     if (command.kind === 'quality') this.#quality = command.quality;
+    else if (command.kind === 'distance') this.#distancesMs[command.port] = command.roundTripMs;
     else this.#untilMs[command.kind][command.port] = nowMs + command.forMs;
   }
 
   add(frame: Frame, nowMs: number): void {
     const { roundTripMs, jitterMs, lossPercent } = this.#quality;
     if (nowMs < this.#endOf('drop', frame) || this.#random() * 100 < lossPercent) return;
-    const delayMs = roundTripMs / 2 + jitterMs * (this.#random() - 0.5);
+    const distanceMs = Math.max(roundTripMs, this.#distancesMs[frame.from] ?? 0, this.#distancesMs[frame.to] ?? 0);
+    const delayMs = distanceMs / 2 + jitterMs * (this.#random() - 0.5);
     const path = `${frame.from}>${frame.to}`;
     const queue = this.#paths.get(path) ?? [];
     this.#paths.set(path, queue);

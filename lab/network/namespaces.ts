@@ -121,6 +121,11 @@ export class Network {
     this.#commandSwitch({ kind: 'quality', quality });
   }
 
+  /** Gives one host of a slow network a longer round trip to all others. */
+  setDistance(host: NamespaceHost, roundTripMs: number): void {
+    this.#commandSwitch({ kind: 'distance', port: this.hosts.indexOf(host), roundTripMs });
+  }
+
   /** Holds or loses a host's packets on a slow network, while its programs keep running. Resolves at the end. */
   async interrupt(host: NamespaceHost, forMs: number, packets: Interruption): Promise<void> {
     this.#commandSwitch({ kind: packets, port: this.hosts.indexOf(host), forMs });

@@ -19,7 +19,7 @@ export type ShopWay = keyof typeof SHOP_WAYS;
 
 export interface Buyers {
   readonly way: ShopWay;
-  /** Two that keep their connections, or one in a quiet shop, and `visitor`. */
+  /** Two that keep their connections, and `visitor`. */
   readonly writers: readonly DriverWriter[];
   /** Logs in for each request, as an application without a pool does. */
   readonly visitor: DriverWriter;
@@ -40,7 +40,6 @@ export async function startBuyers(
   lab: DriverLab,
   ways: readonly ShopWay[],
   workload: Workload = 'orders',
-  traffic: 'busy' | 'quiet' = 'busy',
 ): Promise<readonly Buyers[]> {
   const { cluster } = lab;
   const primary = await cluster.primary();
@@ -55,11 +54,7 @@ INSERT INTO stock VALUES ${ways.map((way) => `('${way}')`).join(', ')} ON CONFLI
       const client = await lab.start({ name: way, dir, command, env: { PGPASSWORD: cluster.password } });
       return lab.write(client, (id) => id, PAUSE_MS[connection]);
     };
-    const writers = await Promise.all([
-      start('per-request'),
-      start('kept'),
-      ...(traffic === 'busy' ? [start('kept')] : []),
-    ]);
+    const writers = await Promise.all([start('per-request'), start('kept'), start('kept')]);
     return { way, writers, visitor: writers[0] };
   };
   return Promise.all(ways.map(startWay));

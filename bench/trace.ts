@@ -1,7 +1,8 @@
 // Finds the phases of an outage in the logs of the machines.
-import type { InstalledNode } from '../../lab/installed/node.ts';
+import type { InstalledNode } from '../lab/installed/node.ts';
 
 const MESSAGES = {
+  'etcd has a leader': /became leader at term/,
   Noticed: /event=leader\.suspected|KN8221/,
   'Lock taken': /acquired the leader lock|promoted self to leader/,
   Promoted: /database system is ready to accept connections/,
@@ -9,14 +10,13 @@ const MESSAGES = {
   'Standby set': /parameter "synchronous_standby_names" (changed to "\w*"|removed)/,
 } as const;
 
-export const PHASES = ['Address moved', 'Client reset', ...Object.keys(MESSAGES)];
-
 /** Milliseconds after the fault, by phase. A phase that did not occur has no value. */
 export type Trace = Readonly<Record<string, number | undefined>>;
 
 const READ_LOGS =
   "find /var/log /var/lib/postgresql -ignore_readdir_race -maxdepth 3 -name '*.log' -exec tail -qn 10000 {} +";
-const STAMP = /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d)[.,](\d{3})/;
+/** etcd's lines are JSON. */
+const STAMP = /^(?:\{"level":"\w+","ts":")?(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)[.,](\d{3})/;
 
 export interface LogLine {
   readonly node: string;
