@@ -4,7 +4,7 @@ import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Redacted } from '../../core/model/redacted.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { FeatureContext } from '../feature.ts';
-import { SwitchoverQuiet } from '../host/switchover-quiet.ts';
+import { LeaderChangeQuiet } from '../host/leader-change-quiet.ts';
 import { runningPrimary } from '../routing/members.ts';
 import { Commits, replicationOf } from './commits.ts';
 import { type Endpoint, endpointsOf, isStandby, type Leader, leaderIn } from './endpoints.ts';
@@ -24,7 +24,7 @@ export class Prober {
   password: Redacted<string>;
   readonly #context: FeatureContext<'probe'>;
   readonly #recorder: Recorder;
-  readonly #quiet = new SwitchoverQuiet();
+  readonly #quiet = new LeaderChangeQuiet('all');
   #installed: { readonly endpoints: Endpoints | undefined; readonly readAtMs: number } | undefined;
   /** The last one, while there is none. */
   #leader: Leader | undefined;
@@ -144,7 +144,8 @@ export class Prober {
   /** PgBouncer's open connections would hide a new pg_hba.conf, or a change of its role, for an hour. */
   #isPoolStale({ reloadedAt = 0, lookupRole }: Reading): boolean {
     // Reconnecting discards the running attempts, which would delay the recorded end of a leader change's outage.
-    if (this.#pooled === undefined) return this.tracker.blocked() === undefined;
+    const isQuiet = this.#quiet.isQuiet(this.#context.cluster().view, this.#context.clock.bootMs());
+    if (this.#pooled === undefined) return this.tracker.blocked() === undefined && !isQuiet;
     return reloadedAt > this.#pooled.reloadedAt || lookupRole !== this.#pooled.lookupRole;
   }
 

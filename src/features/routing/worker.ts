@@ -3,7 +3,7 @@ import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
 import type { FeatureContext, HeldKey } from '../feature.ts';
 import { logFailure } from '../host/problem-of.ts';
-import { SwitchoverQuiet } from '../host/switchover-quiet.ts';
+import { LeaderChangeQuiet } from '../host/leader-change-quiet.ts';
 import { type DriverContext, routingProblem, type ProxyDriver } from './driver.ts';
 import { runningPrimary } from './members.ts';
 import { proxyId, proxyName, registeredProxies, VERSION } from './records.ts';
@@ -22,7 +22,7 @@ export class ProxyWorker {
   /** These run independently, so that a slow etcd never delays an update of the proxy. */
   readonly #syncs = new Coalesced(() => this.#sync());
   readonly #publications = new Coalesced(() => this.#publish());
-  readonly #quiet = new SwitchoverQuiet();
+  readonly #quiet = new LeaderChangeQuiet('all');
   #report: ProxyReport | undefined;
   #registration: HeldKey | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -89,7 +89,7 @@ export class ProxyWorker {
       this.#publications.request();
   }
 
-  /** Whether the leader or another router waits for this report. The others follow after a switchover, because each wakes every process. */
+  /** Whether the leader or another router waits for this report. The others follow after a change of leader, because each wakes every process. */
   #isAwaited({ preparedFor, hold, holdsLoginsFor, isReady }: ProxyReport): boolean {
     const proxies = registeredProxies(this.#context.keys);
     const stored = proxies.find((it) => proxyId(it) === this.#id);
