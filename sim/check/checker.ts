@@ -9,7 +9,7 @@ import type { Options } from '../options.ts';
 import { LossCheck } from './loss.ts';
 import { PauseCheck } from './pause-check.ts';
 import { brokenVote } from './vote-check.ts';
-import { type Beginning, isForeign, isLossy, PromotionCheck } from './promotion-check.ts';
+import { type Beginning, isForeign, isLossy, type Promoted, PromotionCheck } from './promotion-check.ts';
 import { type Fencers, GuardWatch, type Program, THAW_MS } from './guard-watch.ts';
 import { RefusalWatch } from './refusal-watch.ts';
 import { StopCheck } from './stop-check.ts';
@@ -108,14 +108,13 @@ export class Checker implements Witness {
 
   serving(
     host: PgHost,
-    how:
-      | { readonly kind: 'promoted'; readonly term: number; readonly from: WalEnd }
-      | { readonly kind: 'started' | 'byHand' },
+    how: ({ readonly kind: 'promoted' } & Promoted) | { readonly kind: 'started' | 'byHand' },
   ): void {
     const log = host.disk.files?.log;
     if (log === undefined) return;
     if (how.kind === 'promoted') this.promotions.promoted(host, how, log);
     if (how.kind === 'byHand') this.promotions.promotedByHand(host, log);
+    this.promotions.unprotected = undefined;
     const { newest } = this;
     // An old leader may restart on its old timeline before its deadline. It is not a later primary, and I1 checks its
     // commits.
@@ -198,7 +197,10 @@ export class Checker implements Witness {
     const later = without.at(-1);
     const isSynchronous = this.isProtected(host) && !without.some((each) => each.gaveUp);
     if (isSynchronous) this.tally.acknowledgedSynchronously += 1;
-    if (later === undefined && !isSynchronous) this.losses.acknowledged(host, at, this.agenda.nowMs);
+    if (later === undefined && !isSynchronous) {
+      this.losses.acknowledged(host, at, this.agenda.nowMs);
+      if (this.ledger().current?.name === host.name) this.promotions.unprotected = at;
+    }
     if (later !== undefined) this.checkLate(host, { at, acceptedAtMs, isSynchronous }, later);
     if (!isSynchronous) return;
     this.protect(at);

@@ -18,6 +18,8 @@ export interface Beginning {
 export interface Promoted {
   readonly term: number;
   readonly from: WalEnd;
+  /** The member does not wait for the archive, which may have WAL that it lacks. */
+  readonly skipsArchive: boolean;
 }
 
 interface CheckContext {
@@ -34,6 +36,8 @@ interface CheckContext {
 export class PromotionCheck {
   /** When each member's agent last started. */
   readonly agentStarts = new Map<string, number>();
+  /** The last commit that the leader's running server has acknowledged asynchronously. */
+  unprotected: WalEnd | undefined;
   private readonly context: CheckContext;
   private readonly beginnings: Beginning[] = [];
   private readonly timelines = new Set<number>([1]);
@@ -48,6 +52,8 @@ export class PromotionCheck {
     // `maximum_lag_on_failover` applies neither in synchronous mode nor to a candidate named by an operator.
     const mayLag = isSynchronous || terms.some(({ term, isOrdered }) => term === how.term && isOrdered);
     if (mayLag) this.context.losses.gaveUp(how.from);
+    if (how.skipsArchive && this.unprotected !== undefined && !contains(how.from, this.unprotected))
+      this.context.fail('I3', `${host.name} lacks an acknowledged commit, and is promoted without asking the archive`);
     this.check(host, how, log);
   }
 
@@ -58,6 +64,7 @@ export class PromotionCheck {
 
   restored(host: PgHost): void {
     const branch = host.disk.files?.log.branch;
+    this.unprotected = undefined;
     if (branch === undefined) return;
     this.timelines.add(branch.timeline);
     this.beginnings.push({ branch, host, atMs: this.context.nowMs(), gaveUp: true });

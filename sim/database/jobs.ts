@@ -177,7 +177,7 @@ async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Pro
   // The promote signal has been sent. Only stopping the server can cancel it now.
   const timeline = job.aboveTimeline + 1;
   server.process.after(world.chance.between(20, 180), () => {
-    if (server.phase === 'up' && server.role === 'standby') server.promote(timeline, job.term);
+    if (server.phase === 'up' && server.role === 'standby') server.promote(timeline, job.term, job.holds !== undefined);
   });
   if (!(await run.until(() => server.role === 'primary' || !server.process.alive))) {
     server.kill();

@@ -196,7 +196,7 @@ export class Server implements PgServer {
   }
 
   /** Ends recovery on a new timeline. */
-  promote(timeline: number, term: number | undefined): void {
+  promote(timeline: number, term: number | undefined, skipsArchive = false): void {
     this.endReceiver('promoted');
     const from = this.files.log;
     this.files.damageAtPromotion?.();
@@ -207,7 +207,10 @@ export class Server implements PgServer {
     this.role = 'primary';
     this.sync.restarted();
     this.isByHand = term === undefined;
-    this.world.witness.serving(this.host, term === undefined ? { kind: 'byHand' } : { kind: 'promoted', term, from });
+    this.world.witness.serving(
+      this.host,
+      term === undefined ? { kind: 'byHand' } : { kind: 'promoted', term, from, skipsArchive },
+    );
     this.forceCheckpoint();
     this.changed('promoted');
   }

@@ -67,7 +67,7 @@ export interface PgServer {
   turnTo(follow: FollowTarget | undefined): void;
   endReceiver(why: string): void;
   stallReplay(lengthMs: number): void;
-  promote(timeline: number, term: number | undefined): void;
+  promote(timeline: number, term: number | undefined, skipsArchive?: boolean): void;
   forceCheckpoint(): number;
   stopFast(ended: (shutdown: WalEnd | undefined) => void): void;
   orphan(): void;
@@ -114,7 +114,7 @@ export interface Witness {
   serving(
     host: PgHost,
     how:
-      | { readonly kind: 'promoted'; readonly term: number; readonly from: WalEnd }
+      | { readonly kind: 'promoted'; readonly term: number; readonly from: WalEnd; readonly skipsArchive: boolean }
       | { readonly kind: 'started' | 'byHand' },
   ): void;
   /** The agent or the guard is about to kill the server to prevent writes. */

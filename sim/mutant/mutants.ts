@@ -17,7 +17,7 @@ import { longLeaseUnheeded } from './upgrade-mutants.ts';
 import { replacedDataLeads, startedWhileStopped } from './restore-mutants.ts';
 import { siteBeforeWal, standbysFromAnySite } from './site-mutants.ts';
 import type { Mutant } from './mutant.ts';
-import { firstBackLeads, handedOverUnchecked, lagUnjudged } from './outage-mutants.ts';
+import { archiveUnasked, firstBackLeads, handedOverUnchecked, lagUnjudged } from './outage-mutants.ts';
 import {
   bestOfThoseWhoMay,
   handedOverWithoutQuorum,
@@ -32,6 +32,7 @@ import {
   revokedBlindly,
   revokedByOneCutOff,
   revokedByTooFew,
+  revokedEarly,
   revokedInPause,
   revokedUnasked,
   revokedWhileReceiving,
@@ -103,6 +104,7 @@ export const MUTANTS: readonly Mutant[] = [
   halfDoneStarted,
   firstBackLeads,
   lagUnjudged,
+  archiveUnasked,
   handedOverUnchecked,
   grantNotOnDisk,
   grantedFromAnswer,
@@ -122,6 +124,7 @@ export const MUTANTS: readonly Mutant[] = [
   promotedForTooFew,
   votersUnmarked,
   revokedUnasked,
+  revokedEarly,
   revokedAfterTransfer,
   revokedByOneCutOff,
   revokedByTooFew,

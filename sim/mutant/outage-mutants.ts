@@ -39,6 +39,13 @@ export const lagUnjudged: Mutant = {
   decide: (decide) => (observation, memory) => decide(changed(observation, withoutPosition), memory),
 };
 
+export const archiveUnasked: Mutant = {
+  name: 'archive-unasked',
+  without: 'the question to the archive before the promotion of a standby that may lack commits',
+  options: asynchronous,
+  decide: (decide) => (observation, memory) => decide(observation, { ...memory, holds: 'everyCommit' }),
+};
+
 function changed(observation: Observation, change: (view: ClusterView) => ClusterView): Observation {
   const { cluster } = observation;
   return cluster.kind === 'seen' ? { ...observation, cluster: seen(change(cluster.value), cluster.atMs) } : observation;

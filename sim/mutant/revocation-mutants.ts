@@ -163,10 +163,9 @@ export const revokedInPause: Mutant = {
   }),
 };
 
-export const revokedAfterTransfer: Mutant = {
-  name: 'revoked-after-etcd-transfer',
-  without: "the distinction between an etcd election and an orderly transfer of etcd's leadership",
-  options: (options) => ({
+/** etcd gets a new leader while the synchronous standby is cut off from a healthy primary. */
+function transferring(options: Options): Options {
+  return {
     ...silenced(options, {}),
     faults: new Map(),
     disturbance: 'standby-cut-and-etcd-transfer',
@@ -176,9 +175,23 @@ export const revokedAfterTransfer: Mutant = {
     // Without writes, the standby stays in /sync.
     thinkMs: 60_000,
     faultyMs: 130_000,
-  }),
+  };
+}
+
+export const revokedAfterTransfer: Mutant = {
+  name: 'revoked-after-etcd-transfer',
+  without: "the distinction between an etcd election and an orderly transfer of etcd's leadership",
+  options: transferring,
   decide: withSigns(({ lease, ...signs }) => ({
     ...signs,
     lease: lease && { ...lease, rearm: lease.rearm && { ...lease.rearm, outageSinceMs: -Infinity } },
   })),
+};
+
+export const revokedEarly: Mutant = {
+  name: 'revoked-before-renewal-is-due',
+  without: "the wait for a suspected leader's renewal after etcd's election",
+  options: transferring,
+  decide: (decide) => (observation, memory) =>
+    decide(observation, { ...memory, suspicion: memory.suspicion && { ...memory.suspicion, isEarly: false } }),
 };

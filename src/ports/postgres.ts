@@ -4,6 +4,7 @@ import type { RemoteServer, RemoteState } from '../core/model/inspection.ts';
 import type { LocalPostgres, PostmasterId, Upstream } from '../core/model/local-postgres.ts';
 import type { HistoryEntry } from '../core/model/cluster.ts';
 import type { LogicalSlotWork } from '../core/model/logical-slot.ts';
+import type { ArchiveUse } from '../core/model/plan.ts';
 import type { Lsn } from '../core/model/lsn.ts';
 import type { LoginTarget, RefusedLogin } from '../core/model/fitness.ts';
 import type { CollationContext } from '../core/model/collations.ts';
@@ -56,6 +57,8 @@ export interface Postgres {
   tendLogicalSlots(work: readonly LogicalSlotWork[]): void;
   /** While this is on, a standby's health checks also report `ServerHealth.freeAtLsn`. */
   countLocks?(isOn: boolean): void;
+  /** Acts in the background, and only on the restore_command of Kornak's own backups. */
+  useArchive?(use: ArchiveUse): void;
   /** Resumes paused WAL replay on a standby. */
   resumeReplay(budgetMs: number): Promise<JobOutcome>;
   /** Durably writes or removes the file that `LocalPostgres.pauseNoted` reports. */

@@ -7,6 +7,7 @@ import type { ServerTrouble } from '../core/model/healing.ts';
 import type { RemoteServer, RemoteState } from '../core/model/inspection.ts';
 import type { LocalPostgres, PostmasterId, SqlStatus, Upstream } from '../core/model/local-postgres.ts';
 import type { Lsn } from '../core/model/lsn.ts';
+import type { ArchiveUse } from '../core/model/plan.ts';
 import { type Seen, seen, unknown } from '../core/model/seen.ts';
 import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
@@ -19,6 +20,7 @@ import { atMost, type Deadline, deadlineIn, isOver } from '../system/deadline.ts
 import { Disks, type DisksState } from './disk/disks.ts';
 import type { DirectoryFacts } from './disk/protocol.ts';
 import { SavedData } from './rewind/saved-data.ts';
+import { ArchiveShortcut } from './wal/archive-shortcut.ts';
 import { newestHistory } from './wal/history-file.ts';
 import { JobFailure, reasonOf } from './job-failure.ts';
 import { reload } from './jobs/reload.ts';
@@ -44,7 +46,7 @@ import { isPauseNoted, notePause } from './control/pause-note.ts';
 import { inspectRemote, remoteState } from './status/inspect-remote.ts';
 import { localPlace, replicationPlace } from './sql/sql-places.ts';
 import { cannotConnectNow, type Sql } from './sql/sql-connection.ts';
-import { onOwnConnection, type SqlWork } from './sql/own-connection.ts';
+import { BriefWork } from './brief-work.ts';
 import { StatusReader } from './status/status-reader.ts';
 import { ChecksumWatch } from './health/checksum-watch.ts';
 import { ServerProbe } from './health/server-probe.ts';
@@ -59,7 +61,6 @@ const CONTROL_FRESH_MS = 5_000;
 const LOOK_MS = 1_000;
 const SIGNAL_MS = 500;
 const UNRESPONSIVE = POSTGRES_ERRORS.fileSystemUnresponsive();
-const DONE: JobOutcome = { kind: 'done', facts: {} };
 
 /** The adapter for the PostgreSQL server that this agent manages. */
 export class LocalServer implements Postgres {
@@ -98,6 +99,8 @@ export class LocalServer implements Postgres {
   #jobKind: Job['kind'] | undefined;
   readonly #refused: RefusedReceiver;
   readonly #work: WorkWatch;
+  readonly #archive: ArchiveShortcut;
+  readonly #brief: BriefWork;
 
   constructor(options: PostgresOptions) {
     this.#options = options;
@@ -111,6 +114,7 @@ export class LocalServer implements Postgres {
     );
     this.#reader = new StatusReader(options, this.#configuration, this.#receivers, onLost);
     this.#catchUp = new CatchUpWatch(options.clock, this.#reader, () => this.#notify('a standby caught up'));
+    this.#archive = new ArchiveShortcut(options, () => this.#reader.archiveSettings);
     this.#directory = new DataDirectoryReader(options);
     this.#installation = new Installation(options);
     this.#trouble = new TroubleReader(options, () => this.#installation.known);
@@ -125,6 +129,7 @@ export class LocalServer implements Postgres {
     const postmasterNow = (): PostmasterId | undefined => this.#postmaster.find();
     const standing = (postmaster: PostmasterId): Sql => this.#reader.sql(postmaster);
     this.#probe = isWatched ? new ServerProbe(options.clock, localPlace(options), postmasterNow, standing) : undefined;
+    this.#brief = new BriefWork(options, (postmaster = postmasterNow()) => postmaster && standing(postmaster));
     const state = (): DisksState => this.#disksState(postmasterNow());
     this.#disks = new Disks(options, state, (what) => this.#notify(what));
     this.#fitness = new FitnessChecks(options, this.#disks, this.#installation, (what) => this.#notify(what));
@@ -204,6 +209,7 @@ export class LocalServer implements Postgres {
         reader: this.#reader,
         configuration: this.#configuration,
         directory: this.#directory,
+        archive: this.#archive,
         deadline,
         progress: (text: string, percent?: number) =>
           control.progress(percent === undefined ? { text } : { text, percent }),
@@ -225,7 +231,7 @@ export class LocalServer implements Postgres {
   }
 
   applySettings(settings: ServerSettings, budgetMs: number): Promise<JobOutcome> {
-    return this.#briefly(budgetMs, async (deadline) => {
+    return this.#brief.run(budgetMs, async (deadline) => {
       const written = this.#configuration.write({ settings, role: { kind: 'keep' } });
       if ((await this.#writes.run(() => written, deadline)) === undefined) throw new JobFailure(UNRESPONSIVE);
       // A late reload would apply settings that may no longer be wanted.
@@ -237,16 +243,16 @@ export class LocalServer implements Postgres {
   }
 
   createSlot(name: string, budgetMs: number): Promise<JobOutcome> {
-    return this.#withSql('slots', budgetMs, (sql, deadline) => createPhysicalSlot(sql, name, deadline));
+    return this.#brief.withSql('slots', budgetMs, (sql, deadline) => createPhysicalSlot(sql, name, deadline));
   }
 
   dropSlot(name: string, budgetMs: number, endsConsumer = false): Promise<JobOutcome> {
     const drop = endsConsumer ? dropSlotInUse : dropSlot;
-    return this.#withSql('slots', budgetMs, (sql, deadline) => drop(sql, name, deadline));
+    return this.#brief.withSql('slots', budgetMs, (sql, deadline) => drop(sql, name, deadline));
   }
 
   advanceSlots(to: Readonly<Record<string, Lsn>>, budgetMs: number): Promise<JobOutcome> {
-    return this.#withSql('slots', budgetMs, (sql, deadline) => advancePhysicalSlots(sql, to, deadline));
+    return this.#brief.withSql('slots', budgetMs, (sql, deadline) => advancePhysicalSlots(sql, to, deadline));
   }
 
   tendLogicalSlots(work: readonly LogicalSlotWork[]): void {
@@ -257,20 +263,25 @@ export class LocalServer implements Postgres {
     this.#probe?.countLocks(isOn);
   }
 
+  useArchive(use: ArchiveUse): void {
+    const postmaster = this.#postmaster.find();
+    if (postmaster !== undefined) this.#archive.use(postmaster, use);
+  }
+
   resumeReplay(budgetMs: number): Promise<JobOutcome> {
-    return this.#withSql('replay', budgetMs, async (sql, deadline) => {
+    return this.#brief.withSql('replay', budgetMs, async (sql, deadline) => {
       await sql.query('SELECT pg_wal_replay_resume()', deadline);
     });
   }
 
   notePause(paused: boolean, budgetMs: number): Promise<JobOutcome> {
-    return this.#briefly(budgetMs, () => notePause(this.#options, paused));
+    return this.#brief.run(budgetMs, () => notePause(this.#options, paused));
   }
 
   kill(budgetMs: number): Promise<JobOutcome> {
     // Cancels the running job, which might be about to start the server.
     this.#running?.abort();
-    return this.#briefly(budgetMs, async (deadline) => {
+    return this.#brief.run(budgetMs, async (deadline) => {
       const { dataDir } = this.#options;
       if (!(await killServer(dataDir, this.#postmaster.find(), deadline))) {
         throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir }));
@@ -433,19 +444,6 @@ export class LocalServer implements Postgres {
       if (isLoginRefusal(error)) this.#loginRefused = withHint(loginRefusal(this.#options, reasonOf(error)));
       return unknown(reasonOf(error));
     }
-  }
-
-  #withSql(purpose: string, budgetMs: number, work: SqlWork): Promise<JobOutcome> {
-    const shared = (postmaster = this.#postmaster.find()): Sql | undefined =>
-      postmaster && this.#reader.sql(postmaster);
-    return this.#briefly(budgetMs, (deadline) => onOwnConnection(this.#options, { purpose, deadline, shared }, work));
-  }
-
-  #briefly(budgetMs: number, work: (deadline: Deadline) => Promise<void>): Promise<JobOutcome> {
-    return outcomeOf(async () => {
-      await work(deadlineIn(this.#options.clock, budgetMs));
-      return DONE;
-    });
   }
 
   /** That job waits for this event, and its end wakes the loop. A cycle just before would only delay that one. */

@@ -2,7 +2,13 @@
 // from its first start.
 import { existsSync } from 'node:fs';
 import { delimiter, resolve } from 'node:path';
-import { archivingCommands, BACKUP_SCRIPTS, backupDirOf, cloneCommand } from '../../config/features/backup-commands.ts';
+import {
+  ARCHIVE_NOTES,
+  archivingCommands,
+  BACKUP_SCRIPTS,
+  backupDirOf,
+  cloneCommand,
+} from '../../config/features/backup-commands.ts';
 import { hasRepository } from '../../config/features/backup.ts';
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
 import type { InEffect } from '../../config/effective-values.ts';
@@ -28,6 +34,11 @@ export function withBackups(options: PostgresOptions, { document, shared }: InEf
   return {
     ...options,
     archiving: () => (canArchive() ? archivingCommands(dir) : undefined),
+    archiveFiles: {
+      script: `${dir}/${BACKUP_SCRIPTS.restoreWal}`,
+      skip: `${dir}/${ARCHIVE_NOTES.skip}`,
+      timelines: `${dir}/${ARCHIVE_NOTES.timelines}`,
+    },
     replicaMethods: settings?.clonesReplicas === true ? [method, ...replicaMethods] : replicaMethods,
   };
 }

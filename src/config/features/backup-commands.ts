@@ -4,6 +4,14 @@ import { commandQuote } from '../../system/shell-quote.ts';
 
 export const BACKUP_SCRIPTS = { pgbackrest: 'pgbackrest', restoreWal: 'restore-wal', clone: 'clone' } as const;
 
+/** The files in the backup feature's directory that let a change of leader go on without the repository. */
+export const ARCHIVE_NOTES = {
+  /** The agent writes it, and restore-skip.sh reads it. */
+  skip: 'restore-wal.skip',
+  /** The feature writes it whenever it has listed the archive, and the agent reads it. */
+  timelines: 'archive-timelines.json',
+} as const;
+
 /** Setup keeps the cluster file under this name beside a member's file, and the backup feature copies it into the repository. */
 export const APPLIED_FILE_NAME = 'applied-cluster.yml';
 

@@ -10,6 +10,7 @@ import { boundByStartMs, grantVerdict } from './failsafe/failsafe.ts';
 import { failsafeEvents } from './failsafe/failsafe-events.ts';
 import { publication } from './member-data.ts';
 import { note } from './memory/note.ts';
+import { archiveUse, withHolding } from './failover/archive-use.ts';
 import { peersToAsk } from './failover/peers-to-ask.ts';
 import { withReplayTarget } from './server/rules-before-stop.ts';
 import { untilRestartMs } from './server/rules-restart.ts';
@@ -20,7 +21,7 @@ import { noteSlots } from './slots/note-slots.ts';
 import { releaseReportedOnce } from './memory/report-once.ts';
 import { heartbeatOf } from './lease/heartbeat-of.ts';
 import { leaderToWatch } from './failover/revocable.ts';
-import { noteSuspicion } from './failover/suspicion.ts';
+import { noteSuspicion, untilSilentMs } from './failover/suspicion.ts';
 import { noteStreamingPeers } from './failover/lost-streams.ts';
 import { serverToInspect } from './failover/unguarded-leader.ts';
 import { withOutageNotice } from './failover/outage-notice.ts';
@@ -51,6 +52,7 @@ function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe
     quietMs,
     untilRestartMs(ctx) ?? quietMs,
     boundByStartMs(ctx) ?? quietMs,
+    untilSilentMs(ctx) ?? quietMs,
     ctx.mem.openCheck === undefined ? quietMs : LIMITS.nudgeMs,
   );
   return {
@@ -64,6 +66,7 @@ function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe
     probe,
     inspect: serverToInspect(ctx),
     ...checkWork(ctx),
+    archive: archiveUse(ctx),
     callbacks: calls,
     wakeMs: ctx.nowMs + wakeInMs,
   };
@@ -85,7 +88,7 @@ function withSuspicion(ctx: Context): Context {
 /** Pure and total: the same observation and memory always give the same decision. */
 export function decide(obs: Observation, before: Memory): Decision {
   const noted = note(obs, before);
-  const ctx = withReplayTarget(withSuspicion(makeContext(obs, noted.memory)));
+  const ctx = withReplayTarget(withHolding(withSuspicion(makeContext(obs, noted.memory))));
   const { rule, ruling } = firstMatch(ctx);
   const mem = revised(ctx.mem, ruling.memory ?? {});
   const after = mem === ctx.mem ? ctx : makeContext(obs, mem);

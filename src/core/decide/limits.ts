@@ -40,8 +40,6 @@ export const LIMITS = {
   isolatedMs: 3_500,
   /** A leader is replaced in any state once its lease has not been renewed for this long and nothing on its host answers. */
   abandonedMs: 3_000,
-  /** How late a renewal may be. */
-  renewalLateMs: 250,
   /** Only a reply from etcd at most this old can show that a renewal is overdue. */
   leaseReportedMs: 1_500,
   /** WAL received within this time shows that the leader is still writing. */

@@ -81,6 +81,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   'V46', // The cluster is in maintenance mode, and no operator has named this member.
   // 5. Wait for the old leader, where votes alone do not protect its commits.
   'V48', // It ran without a guard, and may still acknowledge commits.
+  'V49', // etcd has just held an election, and it has not had time to renew its lease.
   'V50', // Its key vanished, and its lease may not have expired yet.
   'V55', // After a total outage, it may return with WAL that no other member has.
   // 6. Leave the lock to others if this member is unfit, or may lack commits.

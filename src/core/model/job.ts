@@ -56,6 +56,9 @@ export interface AwaitedStandbys {
 export const OTHER_STANDBYS_MS = 500;
 
 /** A long operation on the local PostgreSQL. Jobs run one at a time, and each ends by its deadline, finished or not. */
+/** What a standby is known to have: all WAL of the last leader, or every commit that waited for a standby. */
+export type Holding = 'allWal' | 'everyCommit';
+
 export type Job =
   /** Runs initdb, creates roles and stops. Leaves a cleanly shut down primary that has never accepted a TCP connection. */
   | { readonly kind: 'bootstrap'; readonly settings: ServerSettings }
@@ -112,6 +115,8 @@ export type Job =
       readonly hasNewSettings?: boolean;
       /** Fails before the signal if WAL that is still to be replayed cannot be read. */
       readonly checksBacklog?: boolean;
+      /** If absent, the standby may lack commits, and PostgreSQL asks the archive for them. */
+      readonly holds?: Holding;
     }
   /** Runs the user's `pre_promote`. Fails if the script refuses or times out. */
   | { readonly kind: 'prePromote' }

@@ -1,6 +1,9 @@
 // The evidence from which a synchronous standby judges whether its leader is alive. See docs/explain/safety.md.
 import type { Upstream } from './local-postgres.ts';
 
+/** A heartbeat is overdue after this long. They come every 250 ms. */
+export const OVERDUE_MS = 300;
+
 export type BeatState =
   /** The leader holds the lock and renews its lease. */
   | 'leads'

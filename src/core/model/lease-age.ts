@@ -1,7 +1,10 @@
 import type { LeaseAge, Rearm } from './leader-signs.ts';
+import { renewalTry } from './renewal-try.ts';
 
 /** etcd reports the remaining time in whole seconds, rounded down. */
 export const LEASE_ROUNDING_MS = 1_000;
+/** How late a renewal may be. */
+const RENEWAL_LATE_MS = 250;
 /** If two answers are further apart, the lease may have been renewed and have aged again between them. */
 const GAP_MS_MAX = 500;
 
@@ -46,4 +49,17 @@ function rearmAfter(before: LeaseAgeSeen | undefined, answer: LeaseAnswerSeen): 
 /** The reset caused by an etcd election, if the last answer still showed it. */
 export function standingRearm(lease: LeaseAge | undefined): Rearm | undefined {
   return lease?.rearm?.endedMs === undefined ? lease?.rearm : undefined;
+}
+
+/** How much older the lease must get until a live leader would have renewed it. Zero or less once it is overdue. */
+export function untilOverdueMs({ minAgeMs }: LeaseAge, renewMs: number): number {
+  return renewMs + RENEWAL_LATE_MS - minAgeMs;
+}
+
+/** The time from which a reset that still stands shows that the leader is not renewing its lease. */
+export function rearmOverdueMs({ grantedMs, sinceMs, outageSinceMs = sinceMs }: Rearm, renewMs: number): number {
+  // A leader whose renewal failed during the etcd election has retried by then.
+  const { requestMs, pauseMs } = renewalTry(grantedMs);
+  // After a transfer of etcd's leadership no renewal has failed, and the next one may not be due yet.
+  return Math.max(sinceMs + requestMs + pauseMs, outageSinceMs + renewMs + RENEWAL_LATE_MS);
 }

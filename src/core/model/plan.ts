@@ -213,6 +213,14 @@ export type LeaseVerdict =
   | { readonly kind: 'withhold'; readonly why: string; readonly isPlanned?: true };
 
 /** The result of one decision. Steps run in order, and the first one that fails ends the list. */
+/** How a standby keeps the archive from delaying a change of leader. */
+export interface ArchiveUse {
+  /** The stream has just ended in this term, so the standby reconnects before it asks the archive. */
+  readonly streamsFirstIn: number | undefined;
+  /** The standby may be promoted soon. The archive is asked now for this timeline, and for the WAL at `position`. */
+  readonly question: { readonly timeline: number; readonly position: WalPosition | undefined } | undefined;
+}
+
 export interface Plan {
   readonly steps: readonly Step[];
   readonly verdict: LeaseVerdict;
@@ -233,6 +241,7 @@ export interface Plan {
   readonly inspect?: Upstream | undefined;
   /** The standby's health checks also count its locks; see `ServerHealth.freeAtLsn`. */
   readonly countsLocks?: true;
+  readonly archive?: ArchiveUse | undefined;
   /** Boot-clock time at which to decide again if no event comes first. */
   readonly wakeMs: number;
 }

@@ -1,7 +1,15 @@
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { type Deadline, poll } from '../../system/deadline.ts';
 import { signal } from './kill-server.ts';
-import { childrenOf, cpuTicks, hasPendingSignal, isSameProcess, readProcess } from '../../system/process-table.ts';
+import {
+  childPids,
+  childrenOf,
+  cpuTicks,
+  hasPendingSignal,
+  isSameProcess,
+  readProcess,
+  title as titleOf,
+} from '../../system/process-table.ts';
 
 const SIGHUP = 1;
 const POLL_MS = 2;
@@ -53,6 +61,31 @@ export function interruptStartup(postmaster: PostmasterId): void {
 export function looksForTimelines(startupPid: number): boolean {
   const startup = readProcess(startupPid);
   return startup !== undefined && childrenOf(startup, (title) => /[0-9A-F]{8}\.history/.test(title)).length > 0;
+}
+
+/** Kills the pgBackRest that Kornak's `restore_command` is waiting for. The script around it then reports a miss. */
+export function endArchiveRequest(postmaster: PostmasterId): void {
+  const endBelow = (parent: PostmasterId): void => {
+    const isLimiter = titleOf(parent.pid).startsWith('timeout');
+    for (const child of childrenOf(parent, () => true))
+      if (isLimiter) signal(child.pid, 'SIGKILL');
+      else endBelow(child);
+  };
+  const startup = startupOf(postmaster);
+  if (startup !== undefined) endBelow(startup);
+}
+
+/** Waits until the startup process has dealt with the result of its current `restore_command`: it then sleeps, or runs another. */
+export async function archiveRequestHasEnded(postmaster: PostmasterId, deadline: Deadline): Promise<void> {
+  const startup = startupOf(postmaster);
+  if (startup === undefined) return;
+  const before = childPids(startup);
+  const hasEnded = (): true | undefined => {
+    const [child] = childPids(startup);
+    const isPast = child === undefined ? readProcess(startup.pid)?.state !== 'R' : !before.includes(child);
+    return isPast || undefined;
+  };
+  await poll(hasEnded, POLL_MS, deadline);
 }
 
 function startupOf(postmaster: PostmasterId): PostmasterId | undefined {

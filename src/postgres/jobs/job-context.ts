@@ -7,6 +7,7 @@ import type { Deadline } from '../../system/deadline.ts';
 import { JobFailure } from '../job-failure.ts';
 import { type PostgresOptions, programIn } from '../options.ts';
 import type { StatusReader } from '../status/status-reader.ts';
+import type { ArchiveShortcut } from '../wal/archive-shortcut.ts';
 import type { Postmaster } from '../control/postmaster.ts';
 
 /** The dependencies of a job. A job fails by throwing a JobFailure, which the adapter turns into an outcome. */
@@ -18,6 +19,7 @@ export interface JobContext {
   readonly reader: StatusReader;
   readonly configuration: ConfigurationFiles;
   readonly directory: DataDirectoryReader;
+  readonly archive: ArchiveShortcut;
   readonly deadline: Deadline;
   progress(text: string, percent?: number): void;
   mayPromote(): Promise<boolean>;

@@ -39,7 +39,9 @@ export async function promote(context: JobContext, job: Promote): Promise<JobFac
     const { hasRemoteArchive } = await putInEffect(context, postmaster, job);
     const held = await heldWal(context, postmaster);
     if (job.checksBacklog === true) await assertBacklogReadable(context, postmaster, held);
-    await putPlaceholders(options, held.timeline, job.aboveTimeline);
+    const holds = hasRemoteArchive ? undefined : job.holds;
+    const above = await context.archive.prepare({ postmaster, held, holds, above: job.aboveTimeline }, deadline);
+    await putPlaceholders(options, held.timeline, above);
     endSlotSyncWorker(postmaster);
     const sentMs = await sendPromotion(context, postmaster, request);
     // No reload: a primary ignores the settings that this removes, and a reload would invalidate the checkpointer's

@@ -17,6 +17,7 @@ import { StartupParameters } from './startup-parameters.ts';
 import { looksForTimelines, wakeStartup } from '../control/startup-process.ts';
 import { activityOf, type StatusAnswer, statusAnswerFromText } from './status-answer.ts';
 import { replayStallOf } from './replay-conflicts.ts';
+import type { ArchiveSettings } from '../wal/archive-shortcut.ts';
 import { STATUS_QUERY } from './status-query.ts';
 import { UnreadableWal } from './unreadable-wal.ts';
 import { WalsendersRead } from './walsenders-read.ts';
@@ -106,6 +107,11 @@ export class StatusReader {
   async held(postmaster: PostmasterId, deadline: Deadline): Promise<HeldWal | undefined> {
     const answer = await this.#answer(postmaster, deadline);
     return answer.standby ? this.#timeline.held(answer, deadline) : undefined;
+  }
+
+  get archiveSettings(): ArchiveSettings | undefined {
+    const answer = this.#last?.answer;
+    return answer && { restoreCommand: answer.restoreCommand, segmentBytes: BigInt(answer.segmentBytes) };
   }
 
   /** The standing connection, for other short statements. It is opened on first use. */

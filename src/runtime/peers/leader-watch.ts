@@ -1,14 +1,24 @@
 // Listens to the leader's heartbeat. While it is overdue, probes the leader's PostgreSQL and reads the age of its lease from etcd.
 // This only collects observations; the core decides what they mean.
-import type { Beat, LeaderSigns, LeaderToWatch, LinkState } from '../../core/model/leader-signs.ts';
-import { type LeaseAgeSeen, leaseAgeAfter, standingRearm } from '../../core/model/lease-age.ts';
+import {
+  type Beat,
+  type LeaderSigns,
+  type LeaderToWatch,
+  type LinkState,
+  OVERDUE_MS,
+} from '../../core/model/leader-signs.ts';
+import {
+  type LeaseAgeSeen,
+  leaseAgeAfter,
+  rearmOverdueMs,
+  standingRearm,
+  untilOverdueMs,
+} from '../../core/model/lease-age.ts';
 import type { CancelTimer, Clock } from '../../ports/clock.ts';
 import type { Peers } from '../../ports/peers.ts';
 import type { Store } from '../../ports/store.ts';
 import { BUDGETS } from '../budgets.ts';
 
-/** Beats come every 250 ms. */
-const OVERDUE_MS = 300;
 /** A stream without a beat for this long is considered dead and is reopened. */
 const STREAM_SILENT_MS = 1_000;
 const RELINK_MS = 250;
@@ -19,6 +29,9 @@ const FIRST_BEAT_TRIES = 3;
 const RELINK_SLOW_MS = 2_000;
 /** The interval between probes while a decision may be imminent. */
 const ASK_MS = 100;
+/** etcd shows a lease's age in whole seconds, so the first second after a missed beat is polled closely for the moment when it turns. */
+const TURN_ASK_MS = 30;
+const TURN_WITHIN_MS = 1_000;
 /** After this long without a decision, probes become less frequent. */
 const URGENT_MS = 10_000;
 const PATIENT_ASK_MS = 1_000;
@@ -132,7 +145,10 @@ class TermWatch {
     if (state === 'leads') this.beat = { atMs: this.parts.clock.bootMs(), renewMs };
     const wasOverdue = this.overdueMs !== undefined;
     this.stopProbing();
-    this.later('overdue', OVERDUE_MS, () => this.suspectBeats());
+    this.later('overdue', OVERDUE_MS, () => {
+      this.suspectBeats();
+      this.parts.wake('the leader heartbeat is overdue');
+    });
     if (wasOverdue) this.parts.wake('the leader heartbeat resumed');
   }
 
@@ -189,11 +205,22 @@ class TermWatch {
     const isUrgent = answer.kind === 'unanswered' && standingRearm(this.lease) === undefined;
     const waitedMs = isUrgent ? clock.bootMs() - askedMs : 0;
     const failingSinceMs = answer.kind === 'unanswered' ? (outageSinceMs ?? askedMs) : undefined;
-    this.later(
-      'lease',
-      Math.max(0, this.pauseMs(sinceMs) - waitedMs),
-      () => void this.askLease(sinceMs, failingSinceMs),
+    const pauseMs = Math.min(
+      this.pauseMs(sinceMs) - waitedMs,
+      answer.kind === 'alive' ? this.untilNewsMs(sinceMs) : Infinity,
     );
+    this.later('lease', Math.max(0, pauseMs), () => void this.askLease(sinceMs, failingSinceMs));
+  }
+
+  /** The time until an answer could show that the lease is overdue, or that its age has turned a second. */
+  private untilNewsMs(sinceMs: number): number {
+    const { lease, beat } = this;
+    if (lease === undefined || beat === undefined) return Infinity;
+    const [nowMs, rearm] = [this.parts.clock.bootMs(), standingRearm(lease)];
+    if (!isUnrenewed(lease)) return nowMs - sinceMs < TURN_WITHIN_MS ? TURN_ASK_MS : Infinity;
+    const leftMs =
+      rearm === undefined ? untilOverdueMs(lease, beat.renewMs) : rearmOverdueMs(rearm, beat.renewMs) - nowMs;
+    return leftMs > 0 ? Math.ceil(leftMs) + 1 : Infinity;
   }
 }
 

@@ -1,6 +1,6 @@
 // The restore_command of a replica, with a stand-in for pgBackRest.
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { tmpdir, uptime } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { archivingCommands } from '../../../src/config/features/backup-commands.ts';
@@ -14,7 +14,7 @@ async function replicaWith(behavior: string | undefined) {
   onTestFinished(() => rm(root, { recursive: true }));
   const dir = join(root, "it's 100%f $odd");
   await mkdir(join(dir, 'spool/archive/demo/in'), { recursive: true });
-  await writeFile(join(dir, 'postmaster.pid'), '');
+  await writeFile(join(dir, 'postmaster.pid'), '4711\n');
   await writeFile(join(dir, 'pgbackrest'), `echo "$*" >> ${root}/calls\n${behavior}\n`);
   if (behavior !== undefined)
     await writeFile(join(dir, 'restore-wal'), restoreWalScript({ program: 'pgbackrest', dir, stanza: 'demo' }, dir));
@@ -47,6 +47,21 @@ test('a replica at the end of the archive stops prefetching', async () => {
   const { fetch, calls } = await replicaWith('exit 1');
   expect([await fetch(SEGMENT), await fetch(SEGMENT)]).toEqual([1, 1]);
   expect((await calls()).map((call) => call.includes('--no-archive-async'))).toEqual([false, true]);
+});
+
+test.each([
+  { name: 'a new note for this server', note: (now) => `1 4711 ${now}`, calls: 1 },
+  { name: 'an old note', note: (now) => `1 4711 ${now - 5}`, calls: 2 },
+  { name: 'a note from before a reboot', note: (now) => `1 4711 ${now + 600}`, calls: 2 },
+  { name: 'a note for an earlier server', note: (now) => `1 4710 ${now}`, calls: 2 },
+  { name: 'a note of another version', note: (now) => `2 4711 ${now}`, calls: 2 },
+  { name: 'an empty note', note: () => '', calls: 2 },
+])('after $name, the repository has had $calls of 2 requests', async ({ note, calls: count }) => {
+  const { dir, fetch, calls } = await replicaWith('exit 1');
+  await fetch(SEGMENT);
+  await writeFile(join(dir, 'restore-wal.skip'), `${note(Math.floor(uptime()))}\n`);
+  expect(await fetch(SEGMENT)).toBe(1);
+  expect(await calls()).toHaveLength(count);
 });
 
 test('before the script exists, the command fails in a way that PostgreSQL survives', async () => {

@@ -350,22 +350,6 @@ describe('a leader is suspected', () => {
     },
     { name: 'the WAL receiver got WAL or a keepalive', status: streaming(400) },
     {
-      name: 'it has had no time to renew since an etcd election',
-      signs: rearmed({ sinceMs: NOW_MS - 600 }),
-    },
-    {
-      name: "etcd's leadership was transferred, and no renewal has been due since",
-      signs: rearmed({ sinceMs: NOW_MS - 1_000, outageSinceMs: undefined }),
-    },
-    {
-      name: 'one request failed before such a transfer',
-      signs: rearmed({ sinceMs: NOW_MS - 900, outageSinceMs: NOW_MS - 1_200 }),
-    },
-    {
-      name: 'it has had no time to renew a longer lease since an etcd election',
-      signs: rearmed({ sinceMs: NOW_MS - 1_000, grantedMs: 6_000 }),
-    },
-    {
       name: 'it may have renewed since an etcd election',
       signs: rearmed({ sinceMs: NOW_MS - 900, endedMs: NOW_MS - 500 }),
     },
@@ -817,4 +801,88 @@ describe('under a long lease', () => {
 test('a restarted voter that is behind another neither votes nor fetches while the leader key exists', () => {
   const decision = run({ ...cutOff, status: { mayLackWal: true }, cluster: led({ votes: [voteOf('c', 2000)] }) });
   expect([decision.rule, decision.plan.steps]).toEqual(['V26', []]);
+});
+
+describe("after etcd's election", () => {
+  const cluster = led({ ...alone, votes: [voteOf('a', 1_000)] });
+  const early = { ...suspicion, isAtOnce: true, isEarly: true };
+  const ruleWith = (signs: LeaderSigns) =>
+    run({ cluster, signs, status: {}, mem: { suspicion: early, isCutOff: true } });
+
+  test.each([
+    {
+      name: 'it has had no time to renew since an etcd election',
+      signs: rearmed({ sinceMs: NOW_MS - 600 }),
+    },
+    {
+      name: "etcd's leadership was transferred, and no renewal has been due since",
+      signs: rearmed({ sinceMs: NOW_MS - 1_000, outageSinceMs: undefined }),
+    },
+    {
+      name: 'one request failed before such a transfer',
+      signs: rearmed({ sinceMs: NOW_MS - 900, outageSinceMs: NOW_MS - 1_200 }),
+    },
+    {
+      name: 'it has had no time to renew a longer lease since an etcd election',
+      signs: rearmed({ sinceMs: NOW_MS - 1_000, grantedMs: 6_000 }),
+    },
+  ])('V49: the standby prepares, but leaves the lock alone if $name', ({ signs }) => {
+    expect(run({ signs })).toMatchObject({ rule: 'V10', memory: { suspicion: { isEarly: true } } });
+    expect(ruleWith(signs).rule).toBe('V49');
+  });
+
+  test('V80: it takes the lock in the cycle in which that time ends', () => {
+    expect(takesKey(ruleWith(rearmed({ sinceMs: NOW_MS - 650 })))).toBeDefined();
+  });
+
+  test('a renewal ends the suspicion at once', () => {
+    expect(ruleWith(rearmed({ sinceMs: NOW_MS - 300, endedMs: NOW_MS - 50 })).memory.suspicion).toBeUndefined();
+  });
+
+  test('a leader that resigns needs no more time', () => {
+    expect(ruleWith({ ...rearmed({ sinceMs: NOW_MS - 300 }), said: 'resigns' }).rule).toBe('V80');
+  });
+});
+
+test('the standby decides again when the silence reaches its limit', () => {
+  expect(run({ signs: silent({ beat: { atMs: NOW_MS - 700, renewMs: 1_000 } }) }).plan.wakeMs).toBe(NOW_MS + 51);
+});
+
+describe('with an archive', () => {
+  const beatOf = (ageMs: number) => silent({ beat: { atMs: NOW_MS - ageMs, renewMs: 1_000 }, lease: undefined });
+  const useOf = (signs: LeaderSigns, status: Partial<StandbyStatus>, mem: Partial<Memory> = {}) =>
+    run({ signs, mem, status: { ...status, hasArchive: true } }).plan.archive;
+
+  test('the standby asks ahead as soon as the leader falls silent', () => {
+    expect(useOf(beatOf(300), streaming(300))).toEqual({
+      question: { timeline: 2, position: { timeline: 1, lsn: at(1_000) } },
+    });
+  });
+
+  test.each([
+    { name: 'heartbeats arrive', signs: beatOf(250), status: streaming() },
+    { name: 'one is late, and WAL arrives', signs: beatOf(600), status: streaming(20) },
+    { name: 'only the agent has been down for long', signs: beatOf(60_000), status: streaming() },
+    { name: 'it is still catching up', signs: beatOf(300), status: { upstream, mayLackWal: true } },
+  ] as const)('it leaves the archive alone while $name', ({ signs, status }) => {
+    expect(useOf(signs, status)).toBeUndefined();
+  });
+
+  test('it reconnects before it asks, but only just after its stream has ended', () => {
+    const after = (ms: number) => useOf(beatOf(0), { upstream }, { notStreamingSinceMs: NOW_MS - ms })?.streamsFirstIn;
+    expect([after(0), after(3_000)]).toEqual([10, undefined]);
+  });
+
+  test('only a synchronous standby that has reached the published position counts as having every commit', () => {
+    const holds = (scene: Scene) => run({ ...cutOff, mem: { ...cutOff.mem, waitingTerm: 10 }, ...scene }).memory.holds;
+    const ahead = { ...led().status, optime: at(2_000) };
+    expect(run({}).memory.waitingTerm).toBe(10);
+    expect(holds({})).toBe('everyCommit');
+    expect(holds({ mem: cutOff.mem })).toBeUndefined();
+    expect(holds({ cluster: led({ status: ahead }) })).toBeUndefined();
+    expect(holds({ status: { mayLackWal: true } })).toBeUndefined();
+    expect(
+      holds({ cluster: led({ leader: undefined, sync: { value: syncOf(undefined), revision: 20 } }) }),
+    ).toBeUndefined();
+  });
 });

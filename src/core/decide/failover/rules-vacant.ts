@@ -168,6 +168,14 @@ function waitOutDeadline(ctx: Context): Ruling | undefined {
   };
 }
 
+/** The WAL receiver has stopped and the vote is cast meanwhile, so only the takeover is left when the wait ends. */
+function awaitRenewal(ctx: Context): Ruling | undefined {
+  const suspicion = vacant(ctx)?.suspicion;
+  if (suspicion?.isEarly !== true) return undefined;
+  const why = `leader election: waiting for ${suspicion.leader} to renew its lease after etcd's election`;
+  return { why, level: 'DEBUG', wakeInMs: LIMITS.paceMs };
+}
+
 function unknownCluster(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || isSystemId(it.view.initialize.value)) return undefined;
@@ -281,6 +289,7 @@ export const VACANT_RULES: readonly Rule[] = [
     title: 'do not take over while an unguarded last leader may acknowledge commits',
     match: unguardedLeader,
   },
+  { id: 'V49', title: "give a suspected leader time to renew its lease after etcd's election", match: awaitRenewal },
   { id: 'V50', title: 'wait until the lease of a vanished leader has expired', match: waitOutDeadline },
   {
     id: 'V60',

@@ -1,11 +1,10 @@
 // Decides whether the leader may be presumed dead before its lease expires (docs/explain/safety.md). Any sign of life
 // prevents that: a heartbeat, an answer from its PostgreSQL, WAL, or a lease renewal.
-import type { LeaderSigns, LeaseAge } from '../../model/leader-signs.ts';
-import { LEASE_ROUNDING_MS, standingRearm } from '../../model/lease-age.ts';
+import { type LeaderSigns, type LeaseAge, OVERDUE_MS } from '../../model/leader-signs.ts';
+import { LEASE_ROUNDING_MS, rearmOverdueMs, standingRearm, untilOverdueMs } from '../../model/lease-age.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Suspicion } from '../../model/memory/election.ts';
-import { renewalTry } from '../../model/renewal-try.ts';
 import type { Context } from '../context.ts';
 import { scheduledMs } from '../operator/due.ts';
 import { boundMs } from '../failsafe/failsafe.ts';
@@ -44,18 +43,13 @@ function leaseSince({ nowMs }: Context, { lease }: LeaderSigns, heardMs: number)
 
 /** A live leader would have renewed by now. This separates a dead leader from one that only this member cannot reach. */
 function isOverdue(lease: LeaseAge | undefined, renewMs: number): boolean {
-  return lease !== undefined && lease.minAgeMs >= renewMs + LIMITS.renewalLateMs;
+  return lease !== undefined && untilOverdueMs(lease, renewMs) <= 0;
 }
 
 /** The leader's host may run the etcd leader too, and an etcd election resets the age of every lease. */
 function isUnrenewedSinceEtcdElection(lease: LeaseAge | undefined, renewMs: number): boolean {
   const rearm = standingRearm(lease);
-  if (lease === undefined || rearm === undefined) return false;
-  // After a transfer of etcd's leadership no renewal has failed, and the next one may not be due yet.
-  if (lease.askedMs - (rearm.outageSinceMs ?? rearm.sinceMs) < renewMs + LIMITS.renewalLateMs) return false;
-  // A leader whose renewal failed during the etcd election has retried by then.
-  const { requestMs, pauseMs } = renewalTry(rearm.grantedMs);
-  return lease.askedMs - rearm.sinceMs >= requestMs + pauseMs;
+  return lease !== undefined && rearm !== undefined && lease.askedMs >= rearmOverdueMs(rearm, renewMs);
 }
 
 /** The leader's host refuses connections to both the agent and PostgreSQL. */
@@ -81,6 +75,7 @@ const SILENT = 'sends no heartbeat and its PostgreSQL does not answer';
 const EVIDENCE = {
   age: 'no WAL arrives, and its lease is not being renewed',
   election: 'no WAL arrives, and its lease has not been renewed since an etcd leader election',
+  early: 'no WAL arrives, and etcd has just held a leader election',
   refusal: 'and no WAL arrives',
 } as const;
 
@@ -124,12 +119,16 @@ function overridingReason(ctx: Context, { leader }: Revocable): string | undefin
     : undefined;
 }
 
+function confirmed(suspicion: Suspicion): Suspicion {
+  return suspicion.isEarly === true ? { ...suspicion, isEarly: false } : suspicion;
+}
+
 function overridingSuspicion(ctx: Context, it: Revocable): Suspicion | undefined {
   const { mem, nowMs } = ctx;
   const { name, term } = it.leader;
   const why = overridingReason(ctx, it);
   if (why === undefined) return undefined;
-  if (mem.suspicion?.term === term) return mem.suspicion;
+  if (mem.suspicion?.term === term) return confirmed(mem.suspicion);
   return { leader: name, term, sinceMs: nowMs, heardMs: nowMs, isAtOnce: false, why };
 }
 
@@ -159,11 +158,12 @@ function newSuspicion(ctx: Context, it: Revocable, standby: StandbyStatus): Memo
     heardMs,
     isAtOnce: by !== 'age',
     isSilent: !isRefusing,
+    ...(by === 'early' && { isEarly: true }),
     why,
   };
 }
 
-/** The evidence that the leader is not merely unreachable from this member, if any. */
+/** The evidence that the leader is not merely unreachable from this member, if any. With `early`, it is about to come. */
 function decidedBy(
   lease: LeaseAge | undefined,
   renewMs: number,
@@ -171,7 +171,8 @@ function decidedBy(
 ): keyof typeof EVIDENCE | undefined {
   if (isOverdue(lease, renewMs)) return 'age';
   if (isUnrenewedSinceEtcdElection(lease, renewMs)) return 'election';
-  return isRefused ? 'refusal' : undefined;
+  if (isRefused) return 'refusal';
+  return standingRearm(lease) === undefined ? undefined : 'early';
 }
 
 /**
@@ -196,10 +197,19 @@ function isCleared(ctx: Context, suspicion: Suspicion): boolean {
   return lease !== undefined && isRenewedSince(lease, suspicion, beat.renewMs);
 }
 
+/** An early suspicion lasts only while the lease shows no renewal since etcd's election. */
+function reviewed(ctx: Context, suspicion: Suspicion): Suspicion | undefined {
+  const signs = ctx.obs.leaderSigns;
+  if (suspicion.isEarly !== true || signs?.beat === undefined) return suspicion;
+  const by = decidedBy(leaseSince(ctx, signs, suspicion.heardMs), signs.beat.renewMs, false);
+  if (by === undefined) return undefined;
+  return by === 'early' ? suspicion : confirmed(suspicion);
+}
+
 function silenceSuspicion(ctx: Context, it: Revocable): Suspicion | undefined {
   const { standby, mem } = ctx;
   const { suspicion } = mem;
-  if (suspicion?.term === it.leader.term) return isCleared(ctx, suspicion) ? undefined : suspicion;
+  if (suspicion?.term === it.leader.term) return isCleared(ctx, suspicion) ? undefined : reviewed(ctx, suspicion);
   if (standby === undefined || !standby.replayedAll || !mem.hasStreamed) return undefined;
   return newSuspicion(ctx, it, standby);
 }
@@ -212,6 +222,15 @@ export function noteSuspicion(ctx: Context): Memory['suspicion'] {
   if (isSilenceExpected(ctx, it) || (overriding !== undefined && ctx.obs.leaderSigns?.said === 'resigns'))
     return overriding;
   return silenceSuspicion(ctx, it) ?? overriding;
+}
+
+/** The time until the leader's silence is long enough for a suspicion, while its heartbeat is overdue. No event marks that moment. */
+export function untilSilentMs(ctx: Context): number | undefined {
+  const signs = ctx.obs.leaderSigns;
+  if (signs?.beat === undefined || ctx.nowMs - signs.beat.atMs < OVERDUE_MS) return undefined;
+  const limitMs = Math.max(LIMITS.silentLeaderMs, possiblePauseMs(ctx, signs));
+  const leftMs = Math.max(signs.beat.atMs, walMs(ctx)) + limitMs - ctx.nowMs;
+  return leftMs > 0 ? Math.ceil(leftMs) + 1 : undefined;
 }
 
 /** The suspicion against the current leader, whose term may then be revoked. */

@@ -24,7 +24,7 @@ function willPromote({ config, mayWrite }: Context): boolean {
 }
 
 /** A timeline number above every one that a member has used, reserved or published. */
-function nextTimeline(ctx: Context, view: ClusterView): number {
+export function nextTimeline(ctx: Context, view: ClusterView): number {
   const published = view.members.map((member) => member.data.timeline ?? 0);
   const voted = view.votes.map((vote) => vote.position.timeline);
   const history = (view.history.value ?? []).map((entry) => entry.timeline + 1);

@@ -159,6 +159,7 @@ function promote(ctx: Context): Ruling | undefined {
     aboveTimeline: timeline - 1,
     settings: settingsWith(ctx, syncNames),
     hasNewSettings: hasNewSettings(ctx),
+    ...(ctx.mem.holds !== undefined && { holds: ctx.mem.holds }),
     ...(syncNames !== undefined && mustReplayBacklog(ctx) && { checksBacklog: true }),
   } as const;
   return {

@@ -1,3 +1,4 @@
+import type { Holding } from '../job.ts';
 import type { Lsn, WalPosition } from '../lsn.ts';
 
 /** Streaming up to `lsn` from a replica that has more of the suspected leader's WAL. */
@@ -18,6 +19,8 @@ export interface Suspicion {
   readonly isAtOnce: boolean;
   /** Its host neither answers nor refuses connections, so it may only be paused. */
   readonly isSilent?: boolean;
+  /** etcd has just held an election, and a live leader may not have renewed its lease since. Its lock cannot be taken yet. */
+  readonly isEarly?: boolean;
   readonly catchUp?: CatchUp;
   readonly why: string;
 }
@@ -34,6 +37,10 @@ export interface ElectionMemory {
   readonly suspicionReportedMs: number | undefined;
   /** The other members that streamed directly from the leader when this member last did. */
   readonly streamingPeers: { readonly term: number; readonly names: readonly string[] } | undefined;
+  /** The last term whose leader reported that its commits wait for standbys. A leader without the lock no longer reports it. */
+  readonly waitingTerm: number | undefined;
+  /** What this standby had in the current election, or in the one that it has just won. Undefined if it may lack commits. */
+  readonly holds: Holding | undefined;
   /** The better candidate that this member is waiting for in the current election, and since when. */
   readonly better: { readonly name: string; readonly sinceMs: number } | undefined;
   /** After a failed promotion: other candidates go first until this time. */
@@ -48,6 +55,8 @@ export const INITIAL_ELECTION_MEMORY: ElectionMemory = {
   suspicion: undefined,
   suspicionReportedMs: undefined,
   streamingPeers: undefined,
+  waitingTerm: undefined,
+  holds: undefined,
   better: undefined,
   standAsideUntilMs: 0,
   probedMs: 0,

@@ -1,11 +1,14 @@
 // The scan of this member's repository. It is saved in the state directory, so that it continues after a restart.
 import { join } from 'node:path';
 import { z } from 'zod';
+import { ARCHIVE_NOTES } from '../../../config/features/backup-commands.ts';
 import { recordFromJson } from '../../../core/layout/fields.ts';
 import type { Problem } from '../../../errors/problem.ts';
+import { allEnded } from '../../../system/all-ended.ts';
 import type { Deadline } from '../../../system/deadline.ts';
-import { readIfPresent, writeFileIfChanged } from '../../../system/write-file.ts';
+import { readIfPresent, replaceFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import { logFailure } from '../../host/problem-of.ts';
+import { timelineOf } from '../../repository/archive-index.ts';
 import { ArchiveScanner, type ScanOptions } from '../../repository/archive-scanner.ts';
 import type { Catalog, Contents } from '../../repository/coverage.ts';
 import { archiveOf } from '../../repository/pgbackrest/archive.ts';
@@ -37,7 +40,8 @@ export class SavedScan {
   async scan(contents: Contents, options: ScanOptions): Promise<Catalog> {
     const scanner = await this.#scannerOf(contents);
     const catalog = await scanner.scan(archiveOf(await this.#setup.repository(), contents), contents, options);
-    await this.#save().catch((error: unknown) => logFailure(this.#setup.context.log, 'backup', error));
+    const saving = allEnded([this.#save(), this.#saveTimelines(catalog)]);
+    await saving.catch((error: unknown) => logFailure(this.#setup.context.log, 'backup', error));
     return catalog;
   }
 
@@ -55,6 +59,13 @@ export class SavedScan {
       this.#current = { archive, scanner: new ArchiveScanner(saved?.archive === archive ? saved.complete : []) };
     }
     return this.#current.scanner;
+  }
+
+  /** A promotion avoids these numbers. The file is written even if it is unchanged, because its age counts. */
+  async #saveTimelines({ archived }: Catalog): Promise<void> {
+    const { context, member } = this.#setup;
+    const text = JSON.stringify({ version: 1, timelines: [...archived.histories.keys()].map(timelineOf) });
+    await replaceFile({ path: join(context.dir, ARCHIVE_NOTES.timelines), mode: 0o600, owner: member.runAs }, text);
   }
 
   /** Leaves out the directories that lack segments, so that no outdated gap is reported after a restart. */

@@ -1,9 +1,12 @@
 #!/bin/sh
 # The restore_command of a replica. Kornak overwrites changes to an installed copy.
-# Usage: restore-wal FILE TARGET. Exit code 1 makes PostgreSQL stream the file instead, or ask again later.
+# Usage: restore-wal FILE TARGET [ahead]. Exit code 1 makes PostgreSQL stream the file instead, or ask again later.
 # Settings: DIR, STANZA, DATA_DIR
 
-# PostgreSQL runs this several times during a promotion. It waits 0.7 s at most, and after a failure it skips the
+# shellcheck disable=SC3046,SC3051 # Kornak replaces the line with that file.
+source ./restore-skip.sh
+
+# A promotion can run this several times. It waits 0.7 s at most, and after a failure it skips the
 # repository for some seconds, so a promotion waits only once. A slow download continues in the background.
 file=$1 target=$2
 get() {
@@ -12,11 +15,12 @@ get() {
   timeout -s KILL "$limit" sh "$DIR/pgbackrest" --log-level-console=off "$@" archive-get "$file" "$target"
 }
 
-# pg_rewind is calling. No failover waits for it.
-if [ ! -f "$DATA_DIR/postmaster.pid" ]; then
+# pg_rewind is calling, or the agent asks ahead of a promotion. Each has its own time limit.
+if [ ! -f "$DATA_DIR/postmaster.pid" ] || [ "$3" = ahead ]; then
   get 30 --no-archive-async && exit 0
   exit 1
 fi
+is_skipped && exit 1
 
 read -r now _ </proc/uptime
 now=${now%.*} failed=
@@ -42,6 +46,8 @@ case $?:$file in
   rm -f "$DIR/restore-wal.cloned"
   ;;
 *)
+  # The agent ends a request that is in its way.
+  is_skipped && exit 1
   echo "kornak: the backup repository did not deliver $file in time, or failed" >&2
   rm -f "$DIR/restore-wal.idle" "$DIR/restore-wal.cloned"
   echo "$now" >"$DIR/restore-wal.failed"

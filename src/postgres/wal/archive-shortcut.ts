@@ -1,0 +1,176 @@
+// Asks the archive ahead of a promotion what PostgreSQL would ask during it, and tells Kornak's restore_command when to skip the
+// repository. A failure here only means that PostgreSQL asks by itself.
+import { constants } from 'node:fs';
+import { stat, writeFile } from 'node:fs/promises';
+import { uptime } from 'node:os';
+import { join } from 'node:path';
+import { recordFromJson } from '../../core/layout/fields.ts';
+import type { Holding } from '../../core/model/job.ts';
+import type { PostmasterId } from '../../core/model/local-postgres.ts';
+import type { WalPosition } from '../../core/model/lsn.ts';
+import type { ArchiveUse } from '../../core/model/plan.ts';
+import type { CancelTimer } from '../../ports/clock.ts';
+import { atMost, type Deadline, deadlineIn, within } from '../../system/deadline.ts';
+import { runProgram } from '../../system/run-program.ts';
+import { exists, readIfPresent, removeFile } from '../../system/write-file.ts';
+import { archiveRequestHasEnded, endArchiveRequest } from '../control/startup-process.ts';
+import { reasonOf } from '../job-failure.ts';
+import type { PostgresOptions } from '../options.ts';
+import { historyFileName } from './history-file.ts';
+import { segmentName } from './wal-segments.ts';
+
+/** How long an answer counts after its question. */
+const FRESH_MS = 3_000;
+/** How long a promotion waits for an answer after its question: with a recent list of the timelines, and without one. */
+const PATIENCE_MS = { listed: 100, unlisted: 700 };
+/** A replica lists the archive every five minutes. */
+const LIST_AGE_MAX_MS = 900_000;
+/** Within one term, the archive is skipped at most this often, so that a replica whose stream keeps ending still gets to use it. */
+const SKIP_EVERY_MS = 10_000;
+/** A script that began just before the note was written has started its request by then. */
+const SCRIPT_START_MS = 40;
+/** Longer than the script waits for the repository. */
+const REQUEST_MS = 1_000;
+const NO_FOLLOW = constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC | constants.O_NOFOLLOW;
+
+type Files = NonNullable<PostgresOptions['archiveFiles']>;
+
+/** As the server last reported them. */
+export interface ArchiveSettings {
+  readonly restoreCommand: string | undefined;
+  readonly segmentBytes: bigint;
+}
+
+interface Question {
+  readonly askedMs: number;
+  readonly isFound: Promise<boolean>;
+}
+
+interface Promotion {
+  readonly postmaster: PostmasterId;
+  readonly held: WalPosition;
+  readonly holds: Holding | undefined;
+  /** The highest timeline number that etcd shows as used. */
+  readonly above: number;
+}
+
+export class ArchiveShortcut {
+  readonly #options: PostgresOptions;
+  readonly #settings: () => ArchiveSettings | undefined;
+  /** By the name of the file. */
+  readonly #questions = new Map<string, Question>();
+  #skipped: { readonly term: number; readonly atMs: number } | undefined;
+  /** The last write of the note. It never rejects. */
+  #noting: Promise<void> = Promise.resolve();
+  #endAgain: CancelTimer | undefined;
+
+  constructor(options: PostgresOptions, settings: () => ArchiveSettings | undefined) {
+    this.#options = options;
+    this.#settings = settings;
+  }
+
+  use(postmaster: PostmasterId, { streamsFirstIn: term, question }: ArchiveUse): void {
+    const files = this.#ownFiles();
+    if (files === undefined) return;
+    const atMs = this.#options.clock.bootMs();
+    if (term !== undefined && (term !== this.#skipped?.term || atMs - this.#skipped.atMs >= SKIP_EVERY_MS)) {
+      this.#skipped = { term, atMs };
+      this.#skip(files, postmaster);
+    }
+    if (question !== undefined)
+      for (const name of this.#namesOf(question.timeline, question.position)) this.#ask(files, name);
+  }
+
+  /** Call it just before a promotion. Returns the highest timeline number that the promotion must not use. */
+  async prepare(promotion: Promotion, deadline: Deadline): Promise<number> {
+    const files = this.#ownFiles();
+    if (files === undefined) return promotion.above;
+    const listed = await within(listedTimelines(files.timelines), deadline);
+    let { above } = promotion;
+    while (listed?.includes(above + 1) === true) above += 1;
+    const patienceMs = listed === undefined ? PATIENCE_MS.unlisted : PATIENCE_MS.listed;
+    if (await this.#needsArchive(files, { ...promotion, above }, patienceMs, deadline))
+      await this.#endSkip(files, promotion.postmaster, deadline);
+    else {
+      this.#skip(files, promotion.postmaster);
+      await within(this.#noting, deadline);
+    }
+    return above;
+  }
+
+  /** Undefined if the server has no restore_command, or the user's own. */
+  #ownFiles(): Files | undefined {
+    const own = this.#options.archiving?.()?.['restore_command'];
+    return own !== undefined && own === this.#settings()?.restoreCommand ? this.#options.archiveFiles : undefined;
+  }
+
+  async #needsArchive(
+    files: Files,
+    { held, holds, above }: Promotion,
+    patienceMs: number,
+    deadline: Deadline,
+  ): Promise<boolean> {
+    // The new history file begins with a copy of the old one.
+    const ownHistory = join(this.#options.dataDir, 'pg_wal', historyFileName(held.timeline));
+    if (holds === undefined || (held.timeline > 1 && !(await exists(ownHistory)))) return true;
+    const answers = this.#namesOf(above + 1, holds === 'allWal' ? undefined : held).map((name) => {
+      const { askedMs, isFound } = this.#ask(files, name);
+      return within(isFound, atMost(deadline, Math.max(1, askedMs + patienceMs - deadline.clock.bootMs())));
+    });
+    return (await Promise.all(answers)).includes(true);
+  }
+
+  #namesOf(timeline: number, position: WalPosition | undefined): readonly string[] {
+    const segmentBytes = this.#settings()?.segmentBytes;
+    if (position === undefined || segmentBytes === undefined) return [historyFileName(timeline)];
+    return [historyFileName(timeline), segmentName(position.timeline, position.lsn, segmentBytes)];
+  }
+
+  /** Returns the same question for as long as it is fresh. */
+  #ask(files: Files, name: string): Question {
+    const nowMs = this.#options.clock.bootMs();
+    for (const [each, { askedMs }] of this.#questions) if (nowMs - askedMs >= FRESH_MS) this.#questions.delete(each);
+    const question = this.#questions.get(name) ?? { askedMs: nowMs, isFound: this.#fetch(files, name) };
+    this.#questions.set(name, question);
+    return question;
+  }
+
+  async #fetch({ script }: Files, name: string): Promise<boolean> {
+    const { clock, runAs } = this.#options;
+    const target = `${script}.${name}`;
+    const run = { program: 'sh', args: [script, name, target, 'ahead'], runAs, deadline: deadlineIn(clock, FRESH_MS) };
+    const { code } = await runProgram(run);
+    await removeFile(target).catch((error: unknown) => this.#warn(error));
+    return code === 0;
+  }
+
+  /** The note need not survive a crash, and a sync would delay the promotion. */
+  #skip({ skip }: Files, postmaster: PostmasterId): void {
+    const write = async (): Promise<void> => {
+      await writeFile(skip, `1 ${postmaster.pid} ${Math.floor(uptime())}\n`, { flag: NO_FOLLOW, mode: 0o644 });
+      endArchiveRequest(postmaster);
+      this.#endAgain?.();
+      this.#endAgain = this.#options.clock.after(SCRIPT_START_MS, () => endArchiveRequest(postmaster));
+    };
+    this.#noting = this.#noting.then(write).catch((error: unknown) => this.#warn(error));
+  }
+
+  /** A request that was skipped must have ended, or the promotion would take it for the end of the archive. */
+  async #endSkip({ skip }: Files, postmaster: PostmasterId, deadline: Deadline): Promise<void> {
+    await within(this.#noting, deadline);
+    this.#endAgain?.();
+    if (await removeFile(skip)) await archiveRequestHasEnded(postmaster, atMost(deadline, REQUEST_MS));
+  }
+
+  #warn(error: unknown): void {
+    this.#options.note?.(`could not prepare the archive for a change of leader: ${reasonOf(error)}`, 'WARNING');
+  }
+}
+
+/** Undefined if the backup feature has not listed the archive recently. */
+async function listedTimelines(path: string): Promise<readonly unknown[] | undefined> {
+  const [file, text] = await Promise.all([stat(path), readIfPresent(path)]).catch(() => []);
+  const { version, timelines } = recordFromJson(text ?? '') ?? {};
+  const isRecent = Math.abs(Date.now() - (file?.mtimeMs ?? 0)) <= LIST_AGE_MAX_MS;
+  return isRecent && version === 1 && Array.isArray(timelines) ? timelines : undefined;
+}
