@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { type ClientRequest, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
-import { Agent, request as httpsRequest } from 'node:https';
+import { type Agent, request as httpsRequest } from 'node:https';
 import type { OnReadOpts } from 'node:net';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Redacted } from '../core/model/redacted.ts';
@@ -10,6 +10,7 @@ import type { Problem } from '../errors/problem.ts';
 import { causeFromHeader } from './http/cause-header.ts';
 import { compactJson } from '../core/layout/compact-json.ts';
 import { afterReading } from './http/after-reading.ts';
+import { KeptConnections, tryConnecting } from './kept-connections.ts';
 import type { BasicAuthentication } from './security/access.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
 
@@ -53,9 +54,10 @@ export interface ApiCall {
   readonly userAgent?: string;
   /** For periodic calls. A GET over TLS then uses a connection that an earlier one has left open. */
   readonly reusesConnection?: boolean;
+  /** With `reusesConnection`: the call fails if the member's port accepts no new connections. */
+  readonly checksPort?: boolean;
 }
 
-const IDLE_MS = 14_000;
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
 /** An operation can take minutes, but a live host accepts a connection at once. */
 export const CONNECT_MS = 5_000;
@@ -69,7 +71,9 @@ export type CallApi = (call: ApiCall) => Promise<ApiReply>;
 
 export function apiClient(options: ApiClientOptions): CallApi {
   return (call) =>
-    callOnce(call, options).catch((error: unknown) => ({ kind: 'unreachable', why: String(error) }) as const);
+    callWithBestConnection(call, options).catch(
+      (error: unknown) => ({ kind: 'unreachable', why: String(error) }) as const,
+    );
 }
 
 /** Replaces the path of an api_url, which ends in /patroni. Undefined if the URL is invalid. */
@@ -109,24 +113,38 @@ export function beginRequest(target: URL, options: ApiClientOptions, onread: OnR
 }
 
 /** By options object, so that new certificates get new connections. */
-const pools = new WeakMap<ApiClientOptions, Agent>();
+const pools = new WeakMap<ApiClientOptions, KeptConnections>();
 
-function poolOf(options: ApiClientOptions): Agent {
-  const pool =
-    pools.get(options) ??
-    new Agent({ keepAlive: true, keepAliveMsecs: IDLE_MS, timeout: IDLE_MS, maxFreeSockets: 1, maxCachedSessions: 0 });
+async function callWithBestConnection(call: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
+  const target = call.method === 'GET' && call.reusesConnection === true ? httpUrlFrom(call.url) : undefined;
+  if (target?.protocol !== 'https:') return callOnce(call, options);
+  const pool = pools.get(options) ?? new KeptConnections();
   pools.set(options, pool);
-  return pool;
+  if (!pool.has(target) || call.checksPort !== true) return callOnce(call, options, pool.agent);
+  const endS = process.uptime() + call.budgetMs / 1000;
+  const port = await tryConnecting(target, call.budgetMs);
+  if (port === 'silent') return lateReply(call.budgetMs);
+  const budgetMs = Math.max(0, 1000 * (endS - process.uptime()));
+  // After a failure, a new connection reports the cause.
+  return callOnce({ ...call, budgetMs }, options, port === 'accepted' && pool.agent);
 }
 
-function callOnce(call: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
+function lateReply(budgetMs: number): ApiReply {
+  return { kind: 'late', why: `no answer within ${Math.round(budgetMs / 1000)} seconds` };
+}
+
+/** For calls that are repeated all the time. Like a call on a new connection, each fails if the member's port is closed or blocked. */
+export function periodic(callApi: CallApi): CallApi {
+  return (call) => callApi({ ...call, reusesConnection: true, checksPort: true });
+}
+
+function callOnce(call: ApiCall, options: ApiClientOptions, agent: Agent | false = false): Promise<ApiReply> {
   const { method, url, body, budgetMs, userAgent } = call;
   const target = httpUrlFrom(url);
   if (target === undefined) return Promise.resolve({ kind: 'unreachable', why: `${url} is not a valid REST API URL` });
   const bytes = body === undefined ? undefined : Buffer.from(compactJson(body), 'utf8');
   const isTls = target.protocol === 'https:';
   const settings = settingsOf(method, bytes?.length ?? 0, { ...options, ...(userAgent && { userAgent }) });
-  const agent = isTls && method === 'GET' && call.reusesConnection === true && poolOf(options);
   const endS = process.uptime() + budgetMs / 1000;
   return new Promise((resolve) => {
     const sent = isTls
@@ -144,7 +162,7 @@ function callOnce(call: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
     });
     const cancel = afterReading(budgetMs, () => {
       isWaiting = false;
-      resolve({ kind: 'late', why: `no answer within ${Math.round(budgetMs / 1000)} seconds` });
+      resolve(lateReply(budgetMs));
       sent.destroy();
     });
     const cancelConnecting = afterReading(CONNECT_MS, () => {
@@ -157,8 +175,7 @@ function callOnce(call: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
     sent.on('error', (error) => {
       // The member may have closed the idle connection, or have restarted. Only a new one shows whether it answers.
       const leftMs = Math.max(0, 1000 * (endS - process.uptime()));
-      if (sent.reusedSocket && isWaiting)
-        resolve(callOnce({ ...call, budgetMs: leftMs, reusesConnection: false }, options));
+      if (sent.reusedSocket && isWaiting) resolve(callOnce({ ...call, budgetMs: leftMs }, options));
       else if (!isUnsent && DEAD_HOST_CODES.has(codeOf(error)))
         resolve({ kind: 'late', why: 'its host has stopped answering' });
       else resolve({ kind: 'unreachable', why: error.message === '' ? codeOf(error) : error.message, isUnsent });

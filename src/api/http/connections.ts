@@ -3,6 +3,8 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
+/** How long an idle connection stays open. Members exchange their alerts every 30 s. */
+export const KEPT_OPEN_MS = 45_000;
 const CONNECTIONS_MAX = 200;
 /** One packet can hold thousands of pipelined requests. Serving them all in a row would delay the lease renewal. */
 const PIPELINED_MAX = 4;
@@ -11,6 +13,7 @@ interface Connection {
   readonly socket: Socket;
   readonly address: string | undefined;
   readonly open: Set<ServerResponse>;
+  isUsed: boolean;
 }
 
 export class Connections {
@@ -20,7 +23,7 @@ export class Connections {
   add(socket: Socket): void {
     const key = keyOf(socket);
     this.#all.get(key)?.socket.destroy();
-    this.#all.set(key, { socket, address: socket.remoteAddress, open: new Set() });
+    this.#all.set(key, { socket, address: socket.remoteAddress, open: new Set(), isUsed: false });
     socket.once('close', () => this.#all.get(key)?.socket === socket && this.#all.delete(key));
     if (this.#all.size > CONNECTIONS_MAX) this.#makeRoom();
   }
@@ -36,9 +39,15 @@ export class Connections {
     }
     this.#all.delete(key);
     this.#all.set(key, connection);
+    connection.isUsed = true;
     connection.open.add(response);
     response.once('close', () => connection.open.delete(response));
     return true;
+  }
+
+  /** Ends the connections that have been used and are waiting for another request. */
+  endIdle(): void {
+    for (const { socket, open, isUsed } of this.#all.values()) if (isUsed && open.size === 0) socket.destroy();
   }
 
   endAll(): void {

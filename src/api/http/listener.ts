@@ -3,11 +3,12 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { SecureContextOptions } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import { API_ERRORS } from '../../errors/api.ts';
 import { problemFields } from '../../errors/problem.ts';
 import type { Log } from '../../ports/log.ts';
 import { type ApiSettings, tlsMaterial } from '../api-settings.ts';
-import { Connections } from './connections.ts';
+import { Connections, KEPT_OPEN_MS } from './connections.ts';
 
 /** Timeout for receiving a request, and for sending its response. */
 export const TRANSFER_MS = 10_000;
@@ -15,8 +16,7 @@ const TCP_KEEPALIVE_MS = 3_000;
 const LIMITS = {
   headersTimeout: TRANSFER_MS,
   requestTimeout: TRANSFER_MS,
-  // Longer than the 10 s between a dashboard's samples.
-  keepAliveTimeout: 15_000,
+  keepAliveTimeout: KEPT_OPEN_MS,
   connectionsCheckingInterval: 1_000,
   // Load balancers omit the Host header.
   requireHostHeader: false,
@@ -46,6 +46,8 @@ export class Listener {
     const before = this.#bound;
     if (before !== undefined && socketOf(before.settings) === socketOf(settings)) {
       if (before.server instanceof TlsServer && material !== undefined) before.server.setSecureContext(material);
+      // Clients that keep their connection must see whether they can verify the new certificate.
+      if (!isDeepStrictEqual(material, before.material)) this.#connections.endIdle();
       this.#bound = { ...before, material };
       return;
     }

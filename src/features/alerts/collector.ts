@@ -1,4 +1,5 @@
 // The readings that cost too much for every evaluation: this member's resources, the virtual IP and, on the leader, etcd and the backups.
+import { periodic } from '../../api/client.ts';
 import { callFeature } from '../../client/feature-client.ts';
 import { isFeatureConfigured } from '../../config/features/feature-settings.ts';
 import { BACKUP_API } from '../backup/api.ts';
@@ -172,7 +173,10 @@ export class Collector {
     if (!isFeatureConfigured(context.sources(), 'backup')) return this.#backupsOff();
     const self = context.cluster().view?.members.find(({ name }) => name === context.name);
     if (self === undefined) return {};
-    const status = await callFeature(context, self, { ...BACKUP_API.status, budgetMs: REQUEST_MS });
+    const status = await callFeature({ callApi: periodic(context.callApi) }, self, {
+      ...BACKUP_API.status,
+      budgetMs: REQUEST_MS,
+    });
     if (!status.configured) return this.#backupsOff();
     this.#backupsSinceMs ??= context.clock.bootMs();
     return { backup: status, backupsOnForMs: context.clock.bootMs() - this.#backupsSinceMs };

@@ -1,4 +1,5 @@
 // Gathers what this member can see in every round.
+import { periodic } from '../../api/client.ts';
 import { storedEventsOf } from '../../api/status/stored-event.ts';
 import { memberAt } from '../../client/members/find.ts';
 import { probeMember } from '../../client/members/probe.ts';
@@ -92,8 +93,8 @@ export class Observer {
 
   /** Asks the known primary first. This member is asked over HTTP too, because its agent may hang while this process runs. */
   async #probe(members: readonly KnownMember[], asksAll: boolean): Promise<readonly MemberSnapshot[]> {
-    const { callApi, clock } = this.#context;
-    const atMs = clock.bootMs();
+    const callApi = periodic(this.#context.callApi);
+    const atMs = this.#context.clock.bootMs();
     const known = this.#primary;
     if (!asksAll && known !== undefined && atMs - known.atMs < PROBE_INTERVAL_MS) return [known.probe];
     const ask = (some: readonly KnownMember[]): Promise<MemberSnapshot[]> =>

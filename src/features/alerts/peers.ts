@@ -1,3 +1,4 @@
+import { periodic } from '../../api/client.ts';
 import type { FeatureContext } from '../feature.ts';
 import type { KnownMember, Ledger } from './ledger/ledger.ts';
 import { addressesOf } from './ledger/roster.ts';
@@ -59,7 +60,7 @@ export class Peers {
   }
 
   async #fetch(member: KnownMember, query: ReportQuery): Promise<void> {
-    const report = await fetchReport(member.apiUrl, this.#context.callApi, query, FETCH_MS);
+    const report = await fetchReport(member.apiUrl, periodic(this.#context.callApi), query, FETCH_MS);
     // The address of a removed member may belong to another cluster by now.
     if ('why' in report || report.member !== member.name || !this.#isSameCluster(report.ledger)) {
       this.#reports.delete(member.name);

@@ -176,7 +176,7 @@ export class Dashboard {
   }
 
   async #refresh(): Promise<void> {
-    await this.#monitor.refresh();
+    await (this.#hub.hasListeners ? this.#monitor.refresh() : this.#monitor.follow());
     this.#hub.publish('sampled', Date.now());
     if (this.#hub.hasListeners) await this.#monitor.readUnstoredEvents();
   }

@@ -1,8 +1,9 @@
 // The dashboard inside the feature host. It follows changes of the settings and of the certificate files without a restart.
-import { readFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { createSecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
+import { periodic } from '../../api/client.ts';
 import { type HostPort, hostPortText, isWildcard } from '../../config/values/address.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -16,10 +17,14 @@ import type { DashboardStatus } from './status.ts';
 
 type Context = FeatureContext<'dashboard'>;
 
+const FILE_TIME_STEP_MS = 2_000;
+
 interface Serving {
   readonly listener: Listener;
   readonly address: HostPort;
   tls: TlsMaterial | undefined;
+  /** The state of the TLS files just before they were read. */
+  stamp?: string | undefined;
 }
 
 export class MemberDashboard {
@@ -65,10 +70,8 @@ export class MemberDashboard {
       [address, tlsFiles === undefined],
     );
     if (!isSame) await this.#close();
-    const tls = tlsFiles && (await readTls(tlsFiles, this.#serving?.tls));
-    if (this.#serving === undefined) return this.#open(address, tls);
-    if (tls !== undefined && tls !== this.#serving.tls) this.#serving.listener.replaceCertificate(tls);
-    this.#serving.tls = tls;
+    if (this.#serving === undefined) return this.#open(address, tlsFiles && (await readTls(tlsFiles, undefined)));
+    if (tlsFiles !== undefined) await followFiles(this.#serving, tlsFiles);
   }
 
   async #open(address: HostPort, tls: TlsMaterial | undefined): Promise<void> {
@@ -110,6 +113,21 @@ export class MemberDashboard {
   }
 }
 
+async function followFiles(serving: Serving, files: TlsFiles): Promise<void> {
+  const stamp = await stampOf(files);
+  if (stamp !== undefined && stamp === serving.stamp) return;
+  const tls = await readTls(files, serving.tls);
+  if (tls !== serving.tls) serving.listener.replaceCertificate(tls);
+  [serving.tls, serving.stamp] = [tls, stamp];
+}
+
+/** Undefined if a file is missing, or so new that another write could get the same time. */
+async function stampOf({ certFile, keyFile = certFile, keyPassword }: TlsFiles): Promise<string | undefined> {
+  const files = await Promise.all([stat(certFile), stat(keyFile)]).catch(() => undefined);
+  if (files?.every(({ ctimeMs }) => Date.now() - ctimeMs > FILE_TIME_STEP_MS) !== true) return undefined;
+  return JSON.stringify([certFile, keyFile, keyPassword?.reveal(), files.map(({ ino, ctimeMs }) => [ino, ctimeMs])]);
+}
+
 /** Returns `current` itself if the files are unchanged. */
 async function readTls(
   { certFile, keyFile = certFile, keyPassword }: TlsFiles,
@@ -140,8 +158,7 @@ function sourceOf(context: Context): DashboardSource {
       const own = context.member?.config().restapi.apiUrl;
       return { ...context.member?.status()?.apiUrls, ...(own && { [context.name]: own }) };
     },
-    // Only a new connection shows whether a member is reachable, so its status is not read through an open one.
-    callApi: (call) => context.callApi({ ...call, reusesConnection: call.url.includes('/kornak/') }),
+    callApi: periodic(context.callApi),
     dcs: context.dcs,
     logError: (error) =>
       context.log.log(

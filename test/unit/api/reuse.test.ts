@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { type AddressInfo, Server } from 'node:net';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type ApiCall, apiClient } from '../../../src/api/client.ts';
 import { makeCertificates } from '../../support/certificates.ts';
 
@@ -24,7 +24,7 @@ async function member() {
   const callApi = apiClient({ caFile: certificates.ca });
   const call = (more?: Partial<ApiCall>) =>
     callApi({ method: 'GET', url, budgetMs: 5_000, reusesConnection: true, ...more });
-  return { faults, call, first: await call() };
+  return { server, faults, call, first: await call() };
 }
 
 test('only a GET that asks for it reuses a connection', async () => {
@@ -32,6 +32,22 @@ test('only a GET that asks for it reuses a connection', async () => {
   expect(await call()).toEqual(first);
   expect(await call({ method: 'POST' })).not.toEqual(first);
   expect(await call({ reusesConnection: false })).not.toEqual(first);
+});
+
+test('a call that checks the port reuses the connection only while new ones are accepted', async () => {
+  const { server, call, first } = await member();
+  expect(await call({ checksPort: true })).toEqual(first);
+  // Unlike the HTTP server's own method, this leaves idle connections open.
+  Server.prototype.close.call(server);
+  expect(await call()).toEqual(first);
+  expect(await call({ checksPort: true })).toMatchObject({ kind: 'unreachable', isUnsent: true });
+});
+
+test('a connection is not reused after its certificate has expired', async () => {
+  const { call, first } = await member();
+  vi.setSystemTime(Date.now() + 3 * 86_400_000);
+  onTestFinished(() => void vi.useRealTimers());
+  expect(await call()).not.toEqual(first);
 });
 
 test('a reused connection that closes is replaced once', async () => {

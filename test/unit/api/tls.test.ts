@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { ApiSettings, ApiTls } from '../../../src/api/api-settings.ts';
-import { apiClient, type ApiClientOptions } from '../../../src/api/client.ts';
+import { apiClient, type ApiClientOptions, periodic } from '../../../src/api/client.ts';
 import { type ApiServer, createApiServer } from '../../../src/api/server.ts';
 import { type Certificates, makeCertificates } from '../../support/certificates.ts';
 import { configApi, FakeDesk } from './fake-runtime.ts';
@@ -122,6 +122,17 @@ test('a new certificate is used at once, and one that does not fit its key chang
     [200, 202],
   ]);
   next.remove();
+});
+
+test('a client that keeps its connection notices a certificate that it cannot verify', async () => {
+  const { server, port } = await started();
+  const callApi = periodic(apiClient({ caFile: certificates.ca }));
+  const call = () => callApi({ method: 'GET', url: `https://127.0.0.1:${port}/patroni`, budgetMs: 5_000 });
+  expect(await call()).toMatchObject({ kind: 'answered' });
+  const next = makeCertificates();
+  await server.reconfigure({ listen, tls: tlsOf(next) });
+  next.remove();
+  expect(await call()).toMatchObject({ kind: 'unreachable' });
 });
 
 test('a failed rebind keeps the old listener, and a successful one applies the new headers', async () => {

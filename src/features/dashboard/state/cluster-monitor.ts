@@ -47,6 +47,7 @@ export class ClusterMonitor {
   #eventAuthors: readonly string[] = [];
   #ticks = 0;
   #round = 0;
+  #probedRoles = '';
   #urgentUntil = 0;
   #gathering: NodeJS.Timeout | undefined;
 
@@ -67,6 +68,20 @@ export class ClusterMonitor {
   async refresh(): Promise<void> {
     await this.#read();
     await this.#probeAll();
+  }
+
+  /** For a dashboard without an open page. It probes the members again only if their roles or the WAL position have changed, or something is wrong. */
+  async follow(): Promise<void> {
+    await this.#read();
+    const isCalm =
+      this.#reading.isCurrent && [...this.#known.keys()].every((name) => this.#probes.get(name)?.status !== undefined);
+    if (!isCalm || this.#probedRoles !== this.#roles()) await this.#probeAll();
+  }
+
+  #roles(): string {
+    const { leader, members = [], config, sync, status } = this.#reading.view ?? {};
+    const states = members.map(({ name, data }) => [name, data.role, data.state, data.replicationState, data.apiUrl]);
+    return JSON.stringify([leader?.term, String(status?.optime), config?.revision, sync?.value.voters, states]);
   }
 
   /** The last keys read, even while etcd is unreachable. */
@@ -182,6 +197,7 @@ export class ClusterMonitor {
   }
 
   async #probeAll(): Promise<void> {
+    this.#probedRoles = this.#roles();
     this.#round += 1;
     const round = this.#round;
     for (const [name, { apiUrl }] of this.#known) {

@@ -1,5 +1,5 @@
 // Finds the members whose agent does not answer, but whose PostgreSQL is running as a primary.
-import { withPath } from '../../../api/client.ts';
+import { periodic, withPath } from '../../../api/client.ts';
 import { addressOf } from '../../../api/status/cluster-document.ts';
 import { hostPortText } from '../../../config/values/address.ts';
 import { withConnection } from '../../../postgres/sql/sql-connection.ts';
@@ -25,7 +25,8 @@ export async function unmanagedPrimaries(
   );
   const found = others.map(async ([name, connUrl]) => {
     const url = withPath(apiUrls[name] ?? '', '/liveness');
-    const reply = url === undefined ? undefined : await context.callApi({ method: 'GET', url, budgetMs: AGENT_MS });
+    const reply =
+      url === undefined ? undefined : await periodic(context.callApi)({ method: 'GET', url, budgetMs: AGENT_MS });
     const { host, port } = addressOf(connUrl);
     if (reply?.kind === 'answered' || host === undefined || port === undefined) return [];
     const isPrimary = await isPrimaryOfCluster(context, member, { host, port });
