@@ -79,10 +79,10 @@ export interface FeatureContext<Name extends FeatureName = FeatureName> {
   /** Calls `listener` after the cluster, the member's status or the settings have changed, until the feature stops. */
   onChange(listener: () => void): void;
   /**
-   * Runs `work` now, and again within `intervalMs` after each run ends, until the feature stops. Work with the same
-   * interval shares one timer. A failure is logged once while it repeats.
+   * Runs `work` now, and again within `intervalMs` after each run ends, until the feature stops. Runs start at multiples of the
+   * interval, so that they share timers. `hurry` brings the next one forward. A failure is logged once while it repeats.
    */
-  repeat(intervalMs: number, work: () => void | Promise<void>): void;
+  repeat(intervalMs: number, work: () => void | Promise<void>): { hurry(withinMs: number): void };
   /** Aborted when the feature stops. */
   readonly signal: AbortSignal;
   /** Runs when the feature stops. The host waits 3 s at most. It does not run if the host is killed. */

@@ -29,7 +29,7 @@ export interface ScheduleStep {
 const ATTEMPTS = 3;
 const RETRY_MS = 60_000;
 
-/** Schedulers ask twice a second, and croner builds several time zone formatters for each answer. */
+/** Schedulers ask every few seconds, and croner builds several time zone formatters for each answer. */
 const nextRuns = new Map<string, Date | undefined>();
 const NEXT_RUNS_MAX = 64;
 

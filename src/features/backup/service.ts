@@ -15,19 +15,20 @@ import { serveClone } from './operations/clone.ts';
 import { withdrawStaleDelegation } from './operations/delegate.ts';
 import { removeScratch } from './operations/run-drill.ts';
 import type { Service, Services } from './operations/start.ts';
+import { QuickWork } from './quick-work.ts';
 import { settingsKeeper } from './saved-settings.ts';
 
-const QUICK_MS = 500;
 const SERVER_MS = 2_000;
 
 export async function startServices(context: BackupContext, member: LocalMember): Promise<Services> {
   const setups = [new Setup(context, member), new Setup(context, member, 'second')] as const;
-  const services = await Promise.all([startService(setups[0]), startService(setups[1])]);
+  const quick = new QuickWork(context, member);
+  const services = await Promise.all([startService(setups[0], quick), startService(setups[1], quick)]);
   const [first, second] = services;
   const schedulers = services.map((service) => [service.setup, new Automatic(service)] as const);
-  context.repeat(QUICK_MS, () => (first.setup.isConfigured ? serveClone(...setups) : undefined));
-  context.repeat(QUICK_MS, () => keepUnarchivedWal(setups, () => first.watcher.keepsWal));
-  context.repeat(QUICK_MS, async () => {
+  quick.add(() => (first.setup.isConfigured ? serveClone(...setups) : undefined));
+  quick.add(() => keepUnarchivedWal(setups, () => first.watcher.keepsWal));
+  quick.add(async () => {
     for (const [setup, automatic] of schedulers) if (setup.isConfigured) await automatic.run();
   });
   context.repeat(SERVER_MS, () => removeIfUnused(second.setup));
@@ -42,7 +43,7 @@ async function removeIfUnused(second: Setup): Promise<void> {
   await removeTree(context.dir);
 }
 
-async function startService(setup: Setup): Promise<Service> {
+async function startService(setup: Setup, quick: QuickWork): Promise<Service> {
   const { context } = setup;
   const writeHoldFile = async (): Promise<void> => {
     if (setup.name === 'first' || setup.isConfigured) await setup.writeHoldFile();
@@ -50,10 +51,9 @@ async function startService(setup: Setup): Promise<Service> {
   const watcher = new Watcher(setup);
   const announcer = new Announcer(setup, watcher);
   // Separate loops, so that a repository that hangs delays nothing else.
-  const repeat = (intervalMs: number, work: () => Promise<unknown>): void =>
-    context.repeat(intervalMs, async () => {
-      if (setup.isConfigured) await work();
-    });
+  const ifConfigured = (work: () => Promise<unknown>) => async (): Promise<void> => {
+    if (setup.isConfigured) await work();
+  };
   // Left by a drill that was killed.
   await within(
     removeScratch(setup).catch(() => undefined),
@@ -64,17 +64,19 @@ async function startService(setup: Setup): Promise<Service> {
     writeHoldFile().catch(() => undefined),
     setup.deadline(SERVER_MS),
   );
-  context.repeat(QUICK_MS, writeHoldFile);
-  repeat(QUICK_MS, () => setup.repository().catch(() => undefined));
-  repeat(SERVER_MS, async () => {
+  quick.add(writeHoldFile);
+  quick.add(ifConfigured(() => setup.repository().catch(() => undefined)));
+  const readServer = async (): Promise<void> => {
     await watcher.readServer();
+    if (watcher.isInspectionDue) quick.hurry();
     if (watcher.facts !== undefined) await shareSuspension(setup, watcher.facts.timeline === undefined);
     await announcer.publish();
-  });
-  repeat(QUICK_MS, () => watcher.inspectIfDue());
-  repeat(SERVER_MS, settingsKeeper({ setup, watcher }));
-  repeat(QUICK_MS, () => answerWanted(setup, (files) => watcher.supply(files)));
-  repeat(QUICK_MS, () => reviewHold({ setup, watcher }));
-  context.repeat(QUICK_MS, () => withdrawStaleDelegation(setup));
+  };
+  context.repeat(SERVER_MS, ifConfigured(readServer));
+  quick.add(ifConfigured(() => watcher.inspectIfDue()));
+  context.repeat(SERVER_MS, ifConfigured(settingsKeeper({ setup, watcher })));
+  quick.add(ifConfigured(() => answerWanted(setup, (files) => watcher.supply(files))));
+  quick.add(ifConfigured(() => reviewHold({ setup, watcher })));
+  quick.add(() => withdrawStaleDelegation(setup));
   return { setup, watcher };
 }

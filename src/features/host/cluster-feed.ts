@@ -19,6 +19,8 @@ export class ClusterFeed {
   #isCurrent = false;
   #state: ClusterState | undefined;
   #operations: readonly OperationRecord[] | undefined;
+  /** By prefix, until a key changes. */
+  readonly #below = new Map<string, readonly StoredKey[]>();
   #watch: Watch | undefined;
   #retry: NodeJS.Timeout | undefined;
   #isStopped = false;
@@ -75,12 +77,15 @@ export class ClusterFeed {
   }
 
   below(prefix: string): readonly StoredKey[] {
-    return [...this.#stored.values()].filter(({ key }) => key.startsWith(prefix));
+    const found = this.#below.get(prefix) ?? [...this.#stored.values()].filter(({ key }) => key.startsWith(prefix));
+    this.#below.set(prefix, found);
+    return found;
   }
 
   /** Records this host's own write, unless the watch has already delivered it. */
   learn(key: string, value: string | undefined, revision: number): void {
     if (revision <= (this.#revision ?? 0) || revision <= (this.#stored.get(key)?.modRevision ?? 0)) return;
+    this.#below.clear();
     if (value === undefined) this.#stored.delete(key);
     else this.#stored.set(key, { key, value, modRevision: revision, leaseId: undefined });
   }
@@ -103,6 +108,7 @@ export class ClusterFeed {
   #changed(): void {
     this.#state = undefined;
     this.#operations = undefined;
+    this.#below.clear();
     this.#onChange();
   }
 }

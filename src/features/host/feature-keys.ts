@@ -2,6 +2,7 @@
 import { compactJson } from '../../core/layout/compact-json.ts';
 import type { StoredKey } from '../../core/layout/decode-cluster.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -24,12 +25,21 @@ export interface KeyParts {
   readonly held: Set<HeldKey>;
 }
 
+/** Features read the same keys in every round. */
+const records = new WeakMap<StoredKey, JsonRecord>();
+
+/** An invalid value counts as empty but keeps its revision, so that it can be replaced. */
+function recordOf(stored: StoredKey): JsonRecord {
+  const record = records.get(stored) ?? recordFromJson(stored.value) ?? {};
+  records.set(stored, record);
+  return record;
+}
+
 export function featureKeys({ store, feed, clock, root, held }: KeyParts): FeatureKeys {
-  // An invalid value counts as empty but keeps its revision, so that it can be replaced.
-  const decoded = ({ key, value, modRevision }: StoredKey): FeatureKey => ({
-    key: key.slice(root.length),
-    value: recordFromJson(value) ?? {},
-    revision: modRevision,
+  const decoded = (stored: StoredKey): FeatureKey => ({
+    key: stored.key.slice(root.length),
+    value: recordOf(stored),
+    revision: stored.modRevision,
   });
   const keys: FeatureKeys = {
     get(key) {

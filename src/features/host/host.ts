@@ -23,6 +23,7 @@ import { featureKeys } from './feature-keys.ts';
 import { FeatureSlot } from './feature-slot.ts';
 import { logFailure, featureProblem } from './problem-of.ts';
 import type { Shared } from './running-feature.ts';
+import { Ticker } from './ticker.ts';
 
 export interface HostOptions {
   readonly registry: Registry;
@@ -74,6 +75,7 @@ export class Host {
       clusterKeys,
       clock,
       feed,
+      ticker: new Ticker(clock),
       events: new AuditTrail(store, clusterKeys.featureEvents),
       dcs: etcdDcs(store, namespace, { member: options.name, requestedBy: options.name }),
       callApi: (call) => apiClient(access())(call),

@@ -12,7 +12,7 @@ import type { Store } from '../../ports/store.ts';
 import { realPath } from '../../postgres/control/find-postmaster.ts';
 import { serverProcesses } from '../../postgres/control/kill-server.ts';
 import type { AuditTrail } from '../../store/audit-trail.ts';
-import { deadlineIn, pause, within } from '../../system/deadline.ts';
+import { deadlineIn, within } from '../../system/deadline.ts';
 import { ensureDirectory } from '../../system/write-file.ts';
 import type { Feature, FeatureContext, FeatureEvent, FeatureMetric, HeldKey } from '../feature.ts';
 import { refused } from '../reply.ts';
@@ -22,6 +22,7 @@ import { featureKeys } from './feature-keys.ts';
 import { HostedOperations } from './feature-operations.ts';
 import { logFailure, featureProblem } from './problem-of.ts';
 import { matchRoute, TASK_ROUTES } from './routes.ts';
+import { RepeatedWork, type Ticker } from './ticker.ts';
 
 const STOP_MS = 3_000;
 const EVENT_TEXT_MAX = 500;
@@ -36,6 +37,7 @@ export interface Shared extends Pick<
   readonly stateDir: string;
   readonly clusterKeys: Keys;
   readonly feed: ClusterFeed;
+  readonly ticker: Ticker;
   readonly events: AuditTrail<StoredFeatureEvent>;
 }
 
@@ -64,8 +66,6 @@ export class RunningFeature {
   /** The last failure of each piece of repeated work. */
   readonly #failures = new WeakMap<object, string>();
   readonly #operations: HostedOperations;
-  /** By interval. */
-  readonly #ticks = new Map<number, Promise<void>>();
   #state: unknown;
 
   constructor(feature: Feature, shared: Shared) {
@@ -146,7 +146,7 @@ export class RunningFeature {
       cluster: () => feed.state(),
       onChange: (listener) => void this.#listeners.push(listener),
       onStop: (cleanUp) => void this.#cleanUps.push(cleanUp),
-      repeat: (intervalMs, work) => void this.#repeat(intervalMs, work),
+      repeat: (intervalMs, work) => this.#repeat(intervalMs, work),
       signal: this.#stopped.signal,
       keys: keysOf(this.#feature.name),
       keysOf,
@@ -166,24 +166,12 @@ export class RunningFeature {
     return { store, keys, clock, callApi, isStoppedHere, read: async () => (await dcs.read(scope)).view };
   }
 
-  async #repeat(intervalMs: number, work: () => void | Promise<void>): Promise<void> {
+  #repeat(intervalMs: number, work: () => void | Promise<void>): RepeatedWork {
+    const repeated = new RepeatedWork(this.#shared.ticker, intervalMs, () => this.#guarded(work));
     const { signal } = this.#stopped;
-    // The first run waits until a synchronous `start` has returned.
-    await Promise.resolve();
-    while (!signal.aborted) {
-      await this.#guarded(work);
-      await this.#nextTick(intervalMs);
-    }
-  }
-
-  /** Joins the timer for this interval, or starts it. Waking the process costs more than most idle runs do. */
-  #nextTick(intervalMs: number): Promise<void> {
-    const running = this.#ticks.get(intervalMs);
-    if (running !== undefined) return running;
-    const deadline = deadlineIn(this.#shared.clock, intervalMs, this.#stopped.signal);
-    const tick = pause(intervalMs, deadline).then(() => void this.#ticks.delete(intervalMs));
-    this.#ticks.set(intervalMs, tick);
-    return tick;
+    if (signal.aborted) repeated.stop();
+    else signal.addEventListener('abort', () => repeated.stop());
+    return repeated;
   }
 
   async #guarded(work: () => void | Promise<void>): Promise<void> {

@@ -40,11 +40,17 @@ export function routingStatus(keys: RoutingKeys, view: ClusterView | undefined):
   return { primary: view && runningPrimary(view), proxies: registeredProxies(keys) };
 }
 
+/** Decoded values, which stay the same object while a key is unchanged. */
+const decoded = new WeakMap<JsonRecord, ReturnType<typeof decodeProxy>>();
+
 export function registeredProxies(keys: RoutingKeys): readonly ProxyStatus[] {
   const online = new Set(keys.list('online/').map(({ key }) => key));
   return keys
     .list('proxies/')
-    .flatMap(({ value }) => decodeProxy(value) ?? [])
+    .flatMap(({ value }) => {
+      if (!decoded.has(value)) decoded.set(value, decodeProxy(value));
+      return decoded.get(value) ?? [];
+    })
     .map((proxy) => withState(proxy, online.has(`online/${proxyId(proxy)}`)))
     .toSorted((a, b) => `${a.router} ${a.kind}`.localeCompare(`${b.router} ${b.kind}`));
 }

@@ -24,6 +24,7 @@ type Setups = readonly [Setup, Setup];
 
 /** Near the longest timer that Node.js and statement_timeout allow. */
 const SESSION_MS = 2_000_000_000;
+const SEGMENT_BYTES_MIN = 1_048_576n;
 const ADVANCE_EVERY_MS = 2_000;
 const SLOT = `'kornak_unarchived_' || pg_backend_pid()`;
 /** The last free slot is left for a member. */
@@ -74,6 +75,8 @@ async function advance(setups: Setups, query: Query): Promise<boolean> {
   if (slotLsn === undefined || position === undefined) return false;
   const archivedLsn = archivedEverywhere(setups);
   const limitBytes = context.settings().keepWalBytes;
+  // Moving the slot by less than the smallest segment would free no space worth measuring.
+  if (archivedLsn <= slotLsn && position - slotLsn < SEGMENT_BYTES_MIN) return true;
   const kept = { position, slotLsn, archivedLsn, limitBytes };
   const volume = await volumeOf(join(member.dataDir, 'pg_wal'));
   const { freeBytes } = volume;

@@ -179,12 +179,19 @@ export class Watcher {
     return next;
   }
 
-  /** Call it often. It inspects only after a change, or when the last inspection is old. */
+  /** After a change, or when the last inspection is old. */
+  get isInspectionDue(): boolean {
+    return this.facts !== undefined && (this.#isInspectionOld() || this.#inspected?.situation !== this.#situation());
+  }
+
+  /** Call it often. */
   async inspectIfDue(): Promise<void> {
-    if (this.facts === undefined) return;
-    const isDue = this.#setup.context.clock.bootMs() >= (this.#inspected?.nextAtMs ?? 0);
-    if (isDue || this.#inspected?.situation !== this.#situation())
-      await this.inspect({ catchesUp: isDue && this.isInspected }).catch(() => undefined);
+    if (this.isInspectionDue)
+      await this.inspect({ catchesUp: this.#isInspectionOld() && this.isInspected }).catch(() => undefined);
+  }
+
+  #isInspectionOld(): boolean {
+    return this.#setup.context.clock.bootMs() >= (this.#inspected?.nextAtMs ?? 0);
   }
 
   #target(): string {
