@@ -4,6 +4,7 @@ import type { RecentLine } from '../ports/log.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import type { Answer } from './http/answer.ts';
 import type { Meter } from './metrics/meter.ts';
+import type { AnswerCache } from './http/answer-cache.ts';
 import type { Query } from './http/query.ts';
 import type { JsonObject } from './http/request-body.ts';
 import type { Situation } from './status/situation.ts';
@@ -22,6 +23,7 @@ export interface HandlerContext {
   readonly scope: string;
   readonly name: string;
   readonly startedMs: number;
+  readonly cache: AnswerCache;
   readonly meter: Meter;
   readonly recentLog?: (() => readonly RecentLine[]) | undefined;
   readonly features?: FeatureApi | undefined;

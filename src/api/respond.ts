@@ -95,6 +95,7 @@ async function compute(endpoint: Endpoint, request: ApiRequest, responder: Respo
     name,
     startedMs,
     meter,
+    cache,
     situation,
     recentLog: responder.recentLog,
     features,

@@ -6,5 +6,5 @@ export interface FeatureApi {
   /** Starts the host if necessary. Never rejects: a failure or a timeout is a reply with status 503 or 504. */
   call(request: FeatureRequest, budgetMs: number): Promise<SerializedReply>;
   /** The metrics of the host and its features, in Prometheus' text format. Empty if no feature is in use. */
-  metrics(): string;
+  metrics(): string | Promise<string>;
 }

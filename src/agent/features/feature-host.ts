@@ -39,8 +39,12 @@ export interface FeatureHostOptions {
 }
 
 const LIMITS: HostLimits = { silenceMs: 20_000, heapMiB: 256 };
-/** An unchanged state is sent this often, which shows that the host responds and fetches its metrics. */
+/** An unchanged state is sent this often, which shows that the host responds. */
 const CHECK_EVERY_MS = 5_000;
+/** The host computes its metrics only for a scrape. Scrapes share them for this long. */
+const METRICS_AGE_MS = 1_000;
+/** A scrape gets the previous metrics if the host takes longer. */
+const METRICS_WAIT_MS = 1_000;
 /** A host that only served requests exits after this long without one. */
 const IDLE_MS = 300_000;
 const RESTART_FIRST_MS = 250;
@@ -70,6 +74,9 @@ interface Run {
     readonly atMs: number;
   };
   metrics: string;
+  metricsAtMs: number;
+  /** Scrapes are waiting. `isSent`: the next acknowledgement has their metrics. */
+  scrape?: { readonly answered: Promise<void>; readonly settle: () => void; isSent: boolean } | undefined;
   isBusy: boolean;
   /** A state was not sent, because the last one was unacknowledged. */
   hasSkipped?: boolean;
@@ -118,7 +125,8 @@ export class FeatureHost implements FeatureApi {
     return this.#run.host.call(request, Math.round(deadline.atMs - clock.bootMs()));
   }
 
-  metrics(): string {
+  async metrics(): Promise<string> {
+    if (this.#run !== undefined) await this.#fetchMetrics(this.#run);
     if (this.#run === undefined && !this.#isWanted()) return '';
     const health = { isUp: this.#run !== undefined, exits: this.#exits };
     return exposition(HOST_METRICS, health, this.#options.labels) + (this.#run?.metrics ?? '');
@@ -128,6 +136,21 @@ export class FeatureHost implements FeatureApi {
     this.#isClosed = true;
     clearTimeout(this.#timer);
     this.#stop();
+  }
+
+  async #fetchMetrics(run: Run): Promise<void> {
+    const { clock } = this.#options;
+    if (clock.bootMs() - run.metricsAtMs < METRICS_AGE_MS) return;
+    if (run.scrape === undefined) {
+      let settle = (): void => undefined;
+      const answered = new Promise<void>((resolve) => (settle = resolve));
+      // A host that hangs delays only the scrapes of the first second.
+      const limited = within(answered, deadlineIn(clock, METRICS_WAIT_MS));
+      run.scrape = { answered: limited, settle, isSent: false };
+    }
+    const { answered } = run.scrape;
+    this.#check();
+    await answered;
   }
 
   #isWanted(): boolean {
@@ -166,7 +189,7 @@ export class FeatureHost implements FeatureApi {
         onMessage: (message) => this.#receive(run, message),
         onExit: (why) => this.#run === run && this.#failed(why),
       });
-      const run: Run = { host, startedMs: clock.bootMs(), metrics: '', isBusy: false };
+      const run: Run = { host, startedMs: clock.bootMs(), metrics: '', metricsAtMs: -Infinity, isBusy: false };
       this.#run = run;
       this.#restart = undefined;
       this.#sendState(run);
@@ -200,15 +223,22 @@ export class FeatureHost implements FeatureApi {
     const { sent } = run;
     const [setup, state, atMs] = [this.#options.setup(), this.#options.state(), this.#options.clock.bootMs()];
     const isNewSetup = sent?.setup.local !== setup.local || sent.setup.shared !== setup.shared;
-    if (!isNewSetup && atMs - sent.atMs < CHECK_EVERY_MS && isDeepStrictEqual(sent.state, state)) return;
+    const skipsMetrics = run.scrape === undefined;
+    const isRecent = !isNewSetup && atMs - sent.atMs < CHECK_EVERY_MS;
+    if (skipsMetrics && isRecent && isDeepStrictEqual(sent.state, state)) return;
+    if (run.scrape !== undefined) run.scrape.isSent = true;
     run.sent = { setup, state, atMs };
-    run.host.sendState({ kind: 'state', setup: isNewSetup ? setup : undefined, ...state });
+    run.host.sendState({ kind: 'state', setup: isNewSetup ? setup : undefined, ...state, skipsMetrics });
   }
 
   #receive(run: Run, message: Exclude<HostMessage, { kind: 'reply' }>): void {
     if (message.kind === 'reload') return this.#options.onReload?.();
     if (message.kind === 'ack') {
-      run.metrics = message.metrics;
+      if (run.scrape?.isSent === true) {
+        [run.metrics, run.metricsAtMs] = [message.metrics, this.#options.clock.bootMs()];
+        run.scrape.settle();
+        run.scrape = undefined;
+      }
       run.isBusy = message.isBusy;
       // The state may have changed while the last one was unacknowledged.
       if (this.#run === run && run.hasSkipped === true) this.#checkIn(0);

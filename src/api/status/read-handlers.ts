@@ -12,7 +12,7 @@ import { isAlive, isReady } from './probes.ts';
 import { statusDocument, unknownStatus } from './status-document.ts';
 
 export function getHealth({ path, query }: ApiRequest, context: HandlerContext): Answer {
-  return json(healthStatus(path, query, context.situation), documentOf(context));
+  return { ...recentDocument(context), status: healthStatus(path, query, context.situation) };
 }
 
 export function getStatus(_: ApiRequest, context: HandlerContext): Answer {
@@ -43,14 +43,28 @@ export function getConfig(_: ApiRequest, { situation }: HandlerContext): Answer 
   return raw === undefined ? page(502, API_ERRORS.noConfig()) : json(200, withoutSecrets(raw));
 }
 
-export function getMetrics(_: ApiRequest, { situation, meter, scope, name, features }: HandlerContext): Answer {
+export async function getMetrics(
+  _: ApiRequest,
+  { situation, meter, scope, name, features }: HandlerContext,
+): Promise<Answer> {
   if (situation === undefined) return errorText(503, API_ERRORS.starting());
   const body = exposition([...PATRONI_METRICS, ...OWN_METRICS], readingOf(situation, meter), { scope, name });
-  return { status: 200, contentType: 'text/plain', body: body + (features?.metrics() ?? '') };
+  return { status: 200, contentType: 'text/plain', body: body + ((await features?.metrics()) ?? '') };
 }
 
 export function etcdUnreachable(): Answer {
   return errorText(503, API_ERRORS.etcdUnreachable());
+}
+
+/** The checks of several proxies arrive together, and only their status code depends on the exact time. */
+function recentDocument(context: HandlerContext): Answer {
+  const { cache, runtimeApi } = context;
+  const [snapshot, atMs] = [runtimeApi.snapshot(), runtimeApi.nowMs()];
+  const known = cache.get('/', snapshot, atMs);
+  if (known !== undefined) return known;
+  const answer = json(200, documentOf(context));
+  if (snapshot !== undefined) cache.set('/', { snapshot, atMs, answer });
+  return answer;
 }
 
 function documentOf({ situation, name, scope, meter }: HandlerContext): Readonly<Record<string, unknown>> {

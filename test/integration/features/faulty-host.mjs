@@ -6,9 +6,14 @@ const route = (path, handle) => ({ method: 'GET', path, doc: '', handle });
 const ok = (body) => ({ status: 200, body });
 const untilAborted = ({ signal }) => new Promise((_, fail) => signal.addEventListener('abort', fail));
 const leaked = [];
+let scrapes = 0;
+const metrics = () => [
+  { name: 'kornak_test_scrapes', type: 'gauge', help: 'Scrapes.', samples: [{ labels: {}, value: ++scrapes }] },
+];
 
 const routes = [
   route('/pid', () => ok(process.pid)),
+  route('/scrapes', () => ok(scrapes)),
   route('/child', () => ok(spawn('sleep', ['300']).pid)),
   route('/throw', () => Promise.reject(new Error('broken route'))),
   route('/throw-later', () => ok(void setImmediate(() => void Promise.reject(new Error('broken timer'))))),
@@ -27,6 +32,6 @@ const routes = [
 ];
 
 attach({
-  monitor: async () => ({ name: 'monitor', routes, start: (context) => context }),
+  monitor: async () => ({ name: 'monitor', routes, metrics, start: (context) => context }),
   dump: async () => ({ name: 'dump', routes, start: () => Promise.reject(new Error('broken start')) }),
 });

@@ -1,5 +1,6 @@
 import { mkdtemp } from 'node:fs/promises';
 import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { FeatureHost } from '../../../src/agent/features/feature-host.ts';
@@ -81,7 +82,21 @@ test.each([
   await hostPid(pid);
   await exited(Number(child));
   expect(logged.join('\n')).toContain(reason);
-  expect(host.metrics()).toContain('kornak_feature_host_restarts_total{scope="demo",name="a"} 1');
+  expect(await host.metrics()).toContain('kornak_feature_host_restarts_total{scope="demo",name="a"} 1');
+});
+
+test('metrics are computed for a scrape, and a host that hangs leaves the last ones', async () => {
+  const pid = await hostPid();
+  expect(await ask('/scrapes')).toMatchObject({ body: 0 });
+  const [first, second] = await Promise.all([host.metrics(), host.metrics()]);
+  expect(first).toContain('kornak_test_scrapes{scope="demo",name="a"} 1');
+  expect(second).toBe(first);
+  await until('a later scrape gets new metrics', async () => (await host.metrics()).includes('name="a"} 2'));
+  process.kill(pid, 'SIGSTOP');
+  await sleep(1_000);
+  const last = await host.metrics();
+  process.kill(pid, 'SIGCONT');
+  expect(last).toContain('kornak_test_scrapes{scope="demo",name="a"} 2');
 });
 
 test('a feature that spins gets a new host', async () => {
