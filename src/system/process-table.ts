@@ -111,9 +111,33 @@ export function bytesWritten(pid: number): number | undefined {
   return match === null ? undefined : Number(match[1]);
 }
 
+/** The stat files of the last processes that were asked about, by pid. The agent checks the same two several times a second. */
+const watched = new Map<number, number>();
+const WATCHED_MAX = 2;
+
+/** An open file belongs to one process, and cannot be read once that has been reaped. */
+function readWatched(pid: number): string | undefined {
+  try {
+    const fd = watched.get(pid) ?? openSync(`/proc/${pid}/stat`, 'r');
+    watched.delete(pid);
+    watched.set(pid, fd);
+    for (const oldest of watched.keys()) if (watched.size > WATCHED_MAX) stopWatching(oldest);
+    return CHUNK.toString('latin1', 0, readSync(fd, CHUNK, 0, CHUNK.length, 0));
+  } catch {
+    // Another process may have the pid by now.
+    return stopWatching(pid) ? readProc(`${pid}/stat`, 'at once') : undefined;
+  }
+}
+
+function stopWatching(pid: number): boolean {
+  const fd = watched.get(pid);
+  if (fd !== undefined) closeSync(fd);
+  return watched.delete(pid);
+}
+
 /** Whether this process is running. A reused pid or a zombie does not count. */
 export function isAlive(id: PostmasterId): boolean {
-  const found = readProcess(id.pid);
+  const found = processStatFromText(readWatched(id.pid) ?? '');
   return found !== undefined && isSameProcess(found, id) && isRunning(found);
 }
 
@@ -122,7 +146,7 @@ export function isAlive(id: PostmasterId): boolean {
  * released its memory.
  */
 export function isDeadOrDying(id: PostmasterId): boolean {
-  const text = readProc(`${id.pid}/stat`, 'at once');
+  const text = readWatched(id.pid);
   // The read also fails if the agent has no file descriptor left.
   if (text === undefined) return !existsSync(`/proc/${id.pid}`);
   const found = processStatFromText(text);

@@ -1,5 +1,5 @@
-import { constants } from 'node:fs';
-import { lstat, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { constants, readFile, stat as statWithCallback } from 'node:fs';
+import { lstat, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { withReserve } from './disk-reserve.ts';
 
@@ -80,13 +80,15 @@ export async function touch(path: string): Promise<void> {
   await file.close();
 }
 
-export async function readIfPresent(path: string): Promise<string | undefined> {
-  try {
-    return await readFile(path, 'utf8');
-  } catch (error) {
-    if (isAbsent(error)) return undefined;
-    throw error;
-  }
+/** This and `exists` poll for files that are usually missing. The promise API builds a second stack trace for each of them. */
+export function readIfPresent(path: string): Promise<string | undefined> {
+  return new Promise((resolve, reject) => {
+    readFile(path, 'utf8', (error, text) => {
+      if (error === null) resolve(text);
+      else if (isAbsent(error)) resolve(undefined);
+      else reject(error);
+    });
+  });
 }
 
 /** Returns false if the file did not exist. */
@@ -97,14 +99,10 @@ export async function removeFile(path: string): Promise<boolean> {
   return true;
 }
 
-export async function exists(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (error) {
-    if (isAbsent(error)) return false;
-    throw error;
-  }
+export function exists(path: string): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    statWithCallback(path, (error) => (error === null || isAbsent(error) ? resolve(error === null) : reject(error)));
+  });
 }
 
 /** Creates a missing directory, private to its owner by default. Missing parents are created with mode 0755. */

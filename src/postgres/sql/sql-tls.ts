@@ -41,7 +41,7 @@ export async function tlsOptions(host: string, { options = {}, sslPassword }: Lo
   return {
     rejectUnauthorized: usesSystem || ca !== undefined,
     checkServerIdentity: (_, shown) => (sslmode === 'verify-full' ? checkServerIdentity(host, shown) : undefined),
-    ...(usesSystem ? { secureContext: systemContext(material) } : { ca, ...material }),
+    secureContext: contextOf({ ca, ...material }, usesSystem),
   };
 }
 
@@ -53,15 +53,16 @@ async function clientCertificate({ sslcert, sslkey }: Readonly<Record<string, st
   return { cert, key: await readFile(sslkey ?? inHome('.postgresql/postgresql.key')) };
 }
 
-/** One for each login. Parsing the system's authorities takes too long to repeat for every connection. */
-const systemContexts = new Map<string, SecureContext>();
-const SYSTEM_CONTEXTS_MAX = 8;
+/** By the content of a login's files. Parsing them, or the system's authorities, takes too long to repeat for every connection. */
+const contexts = new Map<string, SecureContext>();
+const CONTEXTS_MAX = 8;
 
-function systemContext(material: SecureContextOptions): SecureContext {
-  const content = JSON.stringify(material);
-  const context = systemContexts.get(content) ?? createSecureContext({ ...material, ca: systemAuthorities() });
-  if (systemContexts.size >= SYSTEM_CONTEXTS_MAX) systemContexts.clear();
-  systemContexts.set(content, context);
+function contextOf(material: SecureContextOptions, usesSystem: boolean): SecureContext {
+  const content = `${usesSystem} ${JSON.stringify(material)}`;
+  const context =
+    contexts.get(content) ?? createSecureContext(usesSystem ? { ...material, ca: systemAuthorities() } : material);
+  if (contexts.size >= CONTEXTS_MAX) contexts.clear();
+  contexts.set(content, context);
   return context;
 }
 

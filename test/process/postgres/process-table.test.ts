@@ -6,6 +6,7 @@ import {
   allProcesses,
   isAlive,
   isDeadOrDying,
+  openFiles,
   processStatFromText,
   readProcess,
 } from '../../../src/system/process-table.ts';
@@ -59,4 +60,14 @@ test('a process counts as dying from the moment at which it is killed', async ()
   const killed = isDeadOrDying(id);
   await once(child, 'exit');
   expect([before, killed, isDeadOrDying(id)]).toEqual([false, true, true]);
+});
+
+test('checks of many processes keep few files open, and see each exit', async () => {
+  const children = Array.from({ length: 6 }, () => spawn('sleep', ['30']));
+  const ids = children.flatMap(({ pid = 0 }) => readProcess(pid) ?? []);
+  expect(ids.map(isAlive)).toEqual(children.map(() => true));
+  expect(openFiles(process.pid).filter((path) => path.endsWith('/stat')).length).toBeLessThanOrEqual(2);
+  for (const child of children) child.kill('SIGKILL');
+  await Promise.all(children.map((child) => once(child, 'exit')));
+  expect(ids.toReversed().map(isAlive)).toEqual(children.map(() => false));
 });

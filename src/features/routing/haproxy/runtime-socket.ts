@@ -1,5 +1,6 @@
 // HAProxy's runtime API. Every function throws KornakError.
 import { connect } from 'node:net';
+import { StringDecoder } from 'node:string_decoder';
 import type { HostPort } from '../../../config/values/address.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -28,6 +29,8 @@ export interface Server {
 
 const TIMEOUT_MS = 2_000;
 const REPLY_MAX = 16 * 1024 * 1024;
+/** Replies bypass the stream, which costs more than parsing them. Each read is decoded at once, so all connections share this. */
+const READ_BUFFER = Buffer.alloc(16_384);
 /** Commands that succeed print nothing, or one of these. */
 const SUCCESS =
   /^(|New server registered\.|Server deleted\.|(IP changed|no need to change|nothing changed|port changed).*)$/;
@@ -125,20 +128,22 @@ function serverFrom(field: (column: string) => string): Server {
 function send(socket: string, line: string): Promise<string> {
   return new Promise((resolve, reject) => {
     let reply = '';
-    const connection = connect({ path: socket }).setEncoding('utf8');
+    const decoder = new StringDecoder('utf8');
+    const callback = (bytes: number): boolean => {
+      reply += decoder.write(READ_BUFFER.subarray(0, bytes));
+      if (reply.length > REPLY_MAX) connection.destroy(new Error('the answer is too long'));
+      return true;
+    };
+    const connection = connect({ path: socket, onread: { buffer: READ_BUFFER, callback } });
     const timer = setTimeout(() => {
       reject(
         new KornakError(ROUTING_ERRORS.proxySlow({ proxy: 'HAProxy', address: socket, seconds: TIMEOUT_MS / 1000 })),
       );
       connection.destroy();
     }, TIMEOUT_MS);
-    connection.on('data', (chunk: string) => {
-      reply += chunk;
-      if (reply.length > REPLY_MAX) connection.destroy(new Error('the answer is too long'));
-    });
     connection.on('end', () => {
-      if (reply === '') connection.destroy(new Error('it closed the connection without an answer'));
-      else resolve(reply);
+      if (reply !== '') resolve(reply);
+      connection.destroy(reply === '' ? new Error('it closed the connection without an answer') : undefined);
     });
     connection.on('error', (cause: NodeJS.ErrnoException) => {
       const { code, message: detail } = cause;
