@@ -40,6 +40,8 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
     socketGroup: 'postgres',
     statusSocket: runsGate(host, blueprint) ? STATUS_SOCKET : undefined,
     caFile: PATHS.authority,
+    // An adopted cluster may have its own restapi.ciphers, or still run Patroni.
+    checksWithTls12: spec.adopt === undefined,
     hasRouter: true,
     health: { ...spec.proxy, address: host.address, member: nodes.find(({ name }) => name === host.name)?.name },
     hasSeveralSites: nodes.some(({ site }) => site !== host.site),

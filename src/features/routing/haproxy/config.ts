@@ -38,6 +38,8 @@ export interface HaproxyOptions extends WaitOptions {
   readonly caFile?: string | undefined;
   /** A PEM file with a certificate and its key, for a REST API that requires client certificates. */
   readonly clientCertFile?: string | undefined;
+  /** Every member's REST API is known to accept TLS 1.2. */
+  readonly checksWithTls12?: boolean | undefined;
   /** A router marks a new primary as up at once, so servers that are down need no faster checks. */
   readonly hasRouter?: boolean | undefined;
   /** Adds the health URLs. */
@@ -120,11 +122,13 @@ function checkOptions({ hasRouter, pauseToleranceMs = 0 }: HaproxyOptions): stri
   return options.replace('fall 3', `fastinter ${Math.floor(FAILING_MS / timeouts)}ms fall ${timeouts + 1}`);
 }
 
-function tlsOptions({ members, caFile, clientCertFile }: HaproxyOptions): readonly string[] {
+/** Each check is a new connection. Unlike TLS 1.3, TLS 1.2 resumes a session without a key exchange, and a check carries no secret. */
+function tlsOptions({ members, caFile, clientCertFile, checksWithTls12 }: HaproxyOptions): readonly string[] {
   if (!members.some(({ api }) => api.isTls)) return [];
   return [
     caFile === undefined ? 'verify none' : `verify required ca-file ${plainWord('CA file', caFile)}`,
     ...(clientCertFile === undefined ? [] : [`crt ${plainWord('client certificate', clientCertFile)}`]),
+    ...(checksWithTls12 === true ? ['ssl-min-ver TLSv1.2 ssl-max-ver TLSv1.2'] : []),
   ];
 }
 
