@@ -63,6 +63,9 @@ export interface FeatureMetric {
   readonly samples: readonly { readonly value: number; readonly labels?: Readonly<Record<string, string>> }[];
 }
 
+/** Repeated work subtracts this from a longer interval that it keeps itself. Jitter would otherwise make it wait for one more run. */
+export const JITTER_MS = 250;
+
 export interface FeatureContext<Name extends FeatureName = FeatureName> {
   readonly scope: string;
   /** The member's name, or the host name on a machine without an agent. */

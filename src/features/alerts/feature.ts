@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { ALERTS_ERRORS } from '../../errors/features/alerts.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
-import type { Feature, RouteRequest } from '../feature.ts';
+import { type Feature, JITTER_MS, type RouteRequest } from '../feature.ts';
 import { missingMembers } from '../health/topology.ts';
 import { ok, refused, type Reply } from '../reply.ts';
 import { LeaderChangeQuiet } from '../host/leader-change-quiet.ts';
@@ -49,7 +49,7 @@ export const alertsFeature: Feature<'alerts', Alerting> = {
         if (isQuiet()) return;
         const { collectIntervalMs } = context.settings();
         void alerting.collector.refresh(
-          Math.min(collectIntervalMs, alerting.pending.length > 0 ? CONFIRM_MS : Infinity),
+          Math.min(collectIntervalMs, alerting.pending.length > 0 ? CONFIRM_MS : Infinity) - JITTER_MS,
         );
         await alerting.evaluate();
         if (alerting.isCalm) return;

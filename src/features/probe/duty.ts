@@ -1,7 +1,7 @@
 // Chooses the member that probes. A replica is preferred: it sees the primary fail, and spares it the client's half of each login.
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
-import type { FeatureContext, HeldKey, LocalMember } from '../feature.ts';
+import { type FeatureContext, type HeldKey, JITTER_MS, type LocalMember } from '../feature.ts';
 import { runningPrimary } from '../routing/members.ts';
 import { Prober } from './prober.ts';
 import { readPassword } from './repair.ts';
@@ -83,7 +83,7 @@ export class Duty {
   async #apply(view: ClusterView): Promise<void> {
     const { name, clock, keys } = this.#context;
     this.#vacantSinceMs ??= clock.bootMs();
-    if (this.prober === undefined && clock.bootMs() - this.#vacantSinceMs < this.#deferralMs(view)) return;
+    if (this.prober === undefined && clock.bootMs() - this.#vacantSinceMs < this.#deferralMs(view) - JITTER_MS) return;
     const password = this.prober?.password ?? (await this.#password());
     if (password === undefined) return;
     const prober = this.prober ?? new Prober(this.#context, password, this.#probedUntilMs);

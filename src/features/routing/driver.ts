@@ -1,7 +1,7 @@
 // What the router needs from each kind of proxy.
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Problem } from '../../errors/problem.ts';
-import type { FeatureContext } from '../feature.ts';
+import { type FeatureContext, JITTER_MS } from '../feature.ts';
 import { featureProblem } from '../host/problem-of.ts';
 import type { RoutingKeys } from './records.ts';
 import type { ProxyIdentity, ProxyReport } from './status.ts';
@@ -30,7 +30,7 @@ export function routingProblem(error: unknown): Problem {
 }
 
 /** Each change of a report is a write to etcd, so figures that follow the load are read only this often. */
-export const LOAD_INTERVAL_MS = 5_000;
+export const LOAD_INTERVAL_MS = 5_000 - JITTER_MS;
 const PERCENT_STEP = 5;
 
 export type ClientUsage = Pick<ProxyReport, 'clientLimit' | 'clientsUsedPercent'>;
