@@ -48,7 +48,10 @@ async function checked(served: Certificates, ca: string) {
     .replace('inter 2s', 'inter 500ms');
   const backends = `backend unused\nserver a ${address} check-ssl "\${KORNAK_SERVER_OPTIONS[*]}"\nbackend b\noption httpchk GET /`;
   const global = `global\nnbthread 1\nstats socket ${socket} level admin\n${options}`;
-  writeFileSync(file, `${global}\ndefaults\nbalance roundrobin\ntimeout connect 5s\ntimeout server 5s\ntimeout check 5s\n${backends}\n`);
+  writeFileSync(
+    file,
+    `${global}\ndefaults\nbalance roundrobin\ntimeout connect 5s\ntimeout server 5s\ntimeout check 5s\n${backends}\n`,
+  );
   const haproxy = spawn('haproxy', ['-f', file], { stdio: 'ignore' });
   onTestFinished(() => void haproxy.kill('SIGKILL'));
   await vi.waitUntil(() => existsSync(socket), WAIT);
