@@ -55,10 +55,10 @@ export interface AwaitedStandbys {
 /** How long any other standby may delay that shutdown. */
 export const OTHER_STANDBYS_MS = 500;
 
-/** A long operation on the local PostgreSQL. Jobs run one at a time, and each ends by its deadline, finished or not. */
 /** What a standby is known to have: all WAL of the last leader, or every commit that waited for a standby. */
 export type Holding = 'allWal' | 'everyCommit';
 
+/** A long operation on the local PostgreSQL. Jobs run one at a time, and each ends by its deadline, finished or not. */
 export type Job =
   /** Runs initdb, creates roles and stops. Leaves a cleanly shut down primary that has never accepted a TCP connection. */
   | { readonly kind: 'bootstrap'; readonly settings: ServerSettings }

@@ -212,7 +212,6 @@ export type LeaseVerdict =
   /** `isPlanned`: PostgreSQL was stopped on purpose, so there is nothing to fence or to warn about. */
   | { readonly kind: 'withhold'; readonly why: string; readonly isPlanned?: true };
 
-/** The result of one decision. Steps run in order, and the first one that fails ends the list. */
 /** How a standby keeps the archive from delaying a change of leader. */
 export interface ArchiveUse {
   /** The stream has just ended in this term, so the standby reconnects before it asks the archive. */
@@ -221,6 +220,7 @@ export interface ArchiveUse {
   readonly question: { readonly timeline: number; readonly position: WalPosition | undefined } | undefined;
 }
 
+/** The result of one decision. Steps run in order, and the first one that fails ends the list. */
 export interface Plan {
   readonly steps: readonly Step[];
   readonly verdict: LeaseVerdict;

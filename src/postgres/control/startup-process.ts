@@ -66,10 +66,9 @@ export function looksForTimelines(startupPid: number): boolean {
 /** Kills the pgBackRest that Kornak's `restore_command` is waiting for. The script around it then reports a miss. */
 export function endArchiveRequest(postmaster: PostmasterId): void {
   const endBelow = (parent: PostmasterId): void => {
-    const isLimiter = titleOf(parent.pid).startsWith('timeout');
-    for (const child of childrenOf(parent, () => true))
-      if (isLimiter) signal(child.pid, 'SIGKILL');
-      else endBelow(child);
+    // `timeout` leads a process group. A pgBackRest below a wrapper must end too, or it would overwrite the next request's file.
+    if (titleOf(parent.pid).startsWith('timeout ')) signal(-parent.pid, 'SIGKILL');
+    else for (const child of childrenOf(parent, () => true)) endBelow(child);
   };
   const startup = startupOf(postmaster);
   if (startup !== undefined) endBelow(startup);
@@ -82,7 +81,8 @@ export async function archiveRequestHasEnded(postmaster: PostmasterId, deadline:
   const before = childPids(startup);
   const hasEnded = (): true | undefined => {
     const [child] = childPids(startup);
-    const isPast = child === undefined ? readProcess(startup.pid)?.state !== 'R' : !before.includes(child);
+    const isWorking = ['R', 'D'].includes(readProcess(startup.pid)?.state ?? '');
+    const isPast = child === undefined ? !isWorking : !before.includes(child);
     return isPast || undefined;
   };
   await poll(hasEnded, POLL_MS, deadline);

@@ -1,7 +1,7 @@
 // Asks the archive ahead of a promotion what PostgreSQL would ask during it, and tells Kornak's restore_command when to skip the
 // repository. A failure here only means that PostgreSQL asks by itself.
 import { constants } from 'node:fs';
-import { stat, writeFile } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { recordFromJson } from '../../core/layout/fields.ts';
@@ -10,7 +10,7 @@ import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { WalPosition } from '../../core/model/lsn.ts';
 import type { ArchiveUse } from '../../core/model/plan.ts';
 import type { CancelTimer } from '../../ports/clock.ts';
-import { atMost, type Deadline, deadlineIn, within } from '../../system/deadline.ts';
+import { atMost, type Deadline, deadlineIn, pause, within } from '../../system/deadline.ts';
 import { runProgram } from '../../system/run-program.ts';
 import { exists, readIfPresent, removeFile } from '../../system/write-file.ts';
 import { archiveRequestHasEnded, endArchiveRequest } from '../control/startup-process.ts';
@@ -31,6 +31,10 @@ const SKIP_EVERY_MS = 10_000;
 const SCRIPT_START_MS = 40;
 /** Longer than the script waits for the repository. */
 const REQUEST_MS = 1_000;
+/** restore-skip.sh ignores a note of this age. */
+const NOTE_MS = 4_000;
+/** The notes may be on another disk than the data. If it hangs, a promotion waits this long for each access. */
+const DISK_MS = 500;
 const NO_FOLLOW = constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC | constants.O_NOFOLLOW;
 
 type Files = NonNullable<PostgresOptions['archiveFiles']>;
@@ -85,7 +89,7 @@ export class ArchiveShortcut {
   async prepare(promotion: Promotion, deadline: Deadline): Promise<number> {
     const files = this.#ownFiles();
     if (files === undefined) return promotion.above;
-    const listed = await within(listedTimelines(files.timelines), deadline);
+    const listed = await within(listedTimelines(files.timelines), atMost(deadline, DISK_MS));
     let { above } = promotion;
     while (listed?.includes(above + 1) === true) above += 1;
     const patienceMs = listed === undefined ? PATIENCE_MS.unlisted : PATIENCE_MS.listed;
@@ -93,7 +97,7 @@ export class ArchiveShortcut {
       await this.#endSkip(files, promotion.postmaster, deadline);
     else {
       this.#skip(files, promotion.postmaster);
-      await within(this.#noting, deadline);
+      await within(this.#noting, atMost(deadline, DISK_MS));
     }
     return above;
   }
@@ -138,8 +142,9 @@ export class ArchiveShortcut {
   async #fetch({ script }: Files, name: string): Promise<boolean> {
     const { clock, runAs } = this.#options;
     const target = `${script}.${name}`;
-    const run = { program: 'sh', args: [script, name, target, 'ahead'], runAs, deadline: deadlineIn(clock, FRESH_MS) };
-    const { code } = await runProgram(run);
+    // The script's own limit must come first. Its download has its own process group, and would leave the file behind.
+    const deadline = deadlineIn(clock, FRESH_MS + REQUEST_MS);
+    const { code } = await runProgram({ program: 'sh', args: [script, name, target, 'ahead'], runAs, deadline });
     await removeFile(target).catch((error: unknown) => this.#warn(error));
     return code === 0;
   }
@@ -147,7 +152,7 @@ export class ArchiveShortcut {
   /** The note need not survive a crash, and a sync would delay the promotion. */
   #skip({ skip }: Files, postmaster: PostmasterId): void {
     const write = async (): Promise<void> => {
-      await writeFile(skip, `1 ${postmaster.pid} ${Math.floor(uptime())}\n`, { flag: NO_FOLLOW, mode: 0o644 });
+      await writeNote(skip, `1 ${postmaster.pid} ${Math.floor(uptime())}\n`);
       endArchiveRequest(postmaster);
       this.#endAgain?.();
       this.#endAgain = this.#options.clock.after(SCRIPT_START_MS, () => endArchiveRequest(postmaster));
@@ -157,13 +162,29 @@ export class ArchiveShortcut {
 
   /** A request that was skipped must have ended, or the promotion would take it for the end of the archive. */
   async #endSkip({ skip }: Files, postmaster: PostmasterId, deadline: Deadline): Promise<void> {
-    await within(this.#noting, deadline);
-    this.#endAgain?.();
-    if (await removeFile(skip)) await archiveRequestHasEnded(postmaster, atMost(deadline, REQUEST_MS));
+    const removal = this.#noting.then(() => {
+      this.#endAgain?.();
+      return removeFile(skip);
+    });
+    const wasNoted = await within(removal, atMost(deadline, DISK_MS)).catch((error: unknown) => this.#warn(error));
+    // A note that could not be removed expires by itself.
+    if (wasNoted === undefined) await pause(NOTE_MS, deadline);
+    if (wasNoted !== false) await archiveRequestHasEnded(postmaster, atMost(deadline, REQUEST_MS));
   }
 
   #warn(error: unknown): void {
     this.#options.note?.(`could not prepare the archive for a change of leader: ${reasonOf(error)}`, 'WARNING');
+  }
+}
+
+/** Sets the mode regardless of the umask, because an agent that runs as root writes the note for PostgreSQL's account. */
+async function writeNote(path: string, text: string): Promise<void> {
+  const file = await open(path, NO_FOLLOW, 0o644);
+  try {
+    await file.chmod(0o644);
+    await file.writeFile(text);
+  } finally {
+    await file.close();
   }
 }
 

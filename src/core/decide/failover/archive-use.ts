@@ -16,7 +16,7 @@ import { forcedCandidate, isInDoubt } from '../wal/wal-state.ts';
 import { nextTimeline } from './take-over.ts';
 import { positionOf, vacant, type Vacant } from './vacant.ts';
 
-/** If a broken stream or a silent leader lasts longer than this, no quick change of leader is under way. */
+/** If a broken stream or a silent leader lasts longer than this, no quick change of leader is in progress. */
 const RECENT_MS = 3_000;
 
 function waitingTermOf(ctx: Context): number | undefined {

@@ -17,7 +17,9 @@ get() {
 
 # pg_rewind is calling, or the agent asks ahead of a promotion. Each has its own time limit.
 if [ ! -f "$DATA_DIR/postmaster.pid" ] || [ "$3" = ahead ]; then
-  get 30 --no-archive-async && exit 0
+  patience=30
+  [ "$3" = ahead ] && patience=3
+  get "$patience" --no-archive-async && exit 0
   exit 1
 fi
 is_skipped && exit 1
