@@ -18,6 +18,8 @@ import { scratchDirectory } from '../../support/restores.ts';
 
 const dirOf = (member: TestMember) => `${member.dataDir}.kornak/features/backup`;
 const listOf = (member: TestMember) => `${dirOf(member)}/archive-timelines.json`;
+/** The script leaves this file when the repository has failed, or has not answered within the whole time limit. */
+const failureOf = (member: TestMember) => `${dirOf(member)}/restore-wal.failed`;
 
 async function start(dcs: object) {
   const cluster = await ownCluster({ dcs });
@@ -69,22 +71,21 @@ describe.skipIf(!HAS_PGBACKREST)('the primary dies', { timeout: 180_000 }, () =>
   test('neither the promotion nor the other replica waits for a repository that hangs', async () => {
     const { cluster, a, b, c, gate } = await startSynchronous();
     await writeSegments(a, 1);
+    // The replicas have started before the stanza existed.
+    for (const member of [b, c]) rmSync(failureOf(member), { force: true });
     gate.close();
     await a.killNode();
     expect(await cluster.primary(60_000, a)).toBe(b);
     await until('c is synchronous', async () => (await cluster.storeValue('sync'))?.includes('"c"'));
     expect(gate.isReached()).toBe(true);
-    // The script leaves this file when it has waited for its whole time limit.
-    expect(
-      [b, c].filter((member) => existsSync(`${dirOf(member)}/restore-wal.failed`)).map(({ name }) => name),
-    ).toEqual([]);
+    expect([b, c].filter((member) => existsSync(failureOf(member))).map(({ name }) => name)).toEqual([]);
     expect(await timelineOf(b)).toBe(2);
   });
 
   test('a timeline that the archive had earlier is not reused, although the repository now hangs', async () => {
     const { cluster, a, b, c, gate } = await startSynchronous();
     await archiveOtherTimeline(a);
-    await b.api('/kornak/backups');
+    await b.api('/kornak/backup/backups');
     await until('b knows the timeline', () => readFileSync(listOf(b), 'utf8').includes('[2]'));
     gate.close();
     await a.killNode();
