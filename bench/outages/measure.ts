@@ -27,7 +27,7 @@ interface OutageOrder {
 
 type Round = readonly [keyof typeof OUTAGES, Moment];
 
-interface Programme {
+interface Schedule {
   readonly subject: Subject;
   readonly rounds: readonly Round[];
 }
@@ -37,7 +37,7 @@ export async function measureOutages(order: OutageOrder): Promise<void> {
   if (missing !== undefined) throw new Error(`cannot run the installed cluster: ${missing}`);
   await mkdir(order.traceDir, { recursive: true });
   const results: OutageResult[] = [];
-  for (const { subject, rounds: all } of programmesOf(order)) {
+  for (const { subject, rounds: all } of schedulesOf(order)) {
     const rounds = all.filter(([id]) => order.only.length === 0 || order.only.includes(id));
     if (rounds.length > 0) results.push(...(await measure(order, { subject, rounds })));
   }
@@ -48,35 +48,35 @@ function repeated(times: number, ...rounds: readonly Round[]): readonly Round[] 
   return Array.from({ length: Math.ceil(times) }, () => rounds).flat();
 }
 
-function programmesOf({ products, runs, peerRuns, baseline, addsPlain }: OutageOrder): readonly Programme[] {
+function schedulesOf({ products, runs, peerRuns, baseline, addsPlain }: OutageOrder): readonly Schedule[] {
   const cuts = repeated(runs / 2, ['power', 'settled'], ['power', 'recovered']);
   const planned = repeated(runs / 4, ['switchover', 'recovered']);
   const kills = repeated(runs / 4, ['killed', 'recovered']);
-  const programmes: Programme[] = [];
-  if (products.includes('kornak'))
-    programmes.push({ subject: { title: TITLES.own, hasBucket: true }, rounds: [...planned, ...cuts, ...kills] });
-  if (baseline !== undefined)
-    programmes.push({
-      subject: { title: TITLES.baseline, hasBucket: true, checkout: baseline },
-      rounds: [...planned, ...cuts],
-    });
-  if (addsPlain)
-    programmes.push({
-      subject: { title: TITLES.plain, hasBucket: false },
-      rounds: repeated(runs / 2, ['power', 'settled']),
-    });
+  const schedules: Schedule[] = [];
   // Patroni takes no backups, and leaves etcd's leader alone.
   if (products.includes('patroni'))
-    programmes.push({
+    schedules.push({
       subject: { title: TITLES.peer, hasBucket: false, patroni: DEFAULT_TIMINGS },
       rounds: [...repeated(peerRuns, ['power', 'recovered']), ...repeated(peerRuns, ['killed', 'recovered'])],
     });
-  return programmes;
+  if (baseline !== undefined)
+    schedules.push({
+      subject: { title: TITLES.baseline, hasBucket: true, checkout: baseline },
+      rounds: [...planned, ...cuts],
+    });
+  if (products.includes('kornak'))
+    schedules.push({ subject: { title: TITLES.own, hasBucket: true }, rounds: [...planned, ...cuts, ...kills] });
+  if (addsPlain)
+    schedules.push({
+      subject: { title: TITLES.plain, hasBucket: false },
+      rounds: repeated(runs / 2, ['power', 'settled']),
+    });
+  return schedules;
 }
 
 async function measure(
   { traceDir, journal, say }: OutageOrder,
-  { subject, rounds }: Programme,
+  { subject, rounds }: Schedule,
 ): Promise<readonly OutageResult[]> {
   const { title, patroni } = subject;
   const shop = await openShop(subject);
