@@ -1,6 +1,6 @@
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { childrenOf, isAlive } from '../../system/process-table.ts';
+import { childrenOf, isAlive, openFiles, title as titleOf } from '../../system/process-table.ts';
 import { ProcessWatch } from '../../system/process-watch.ts';
 
 /**
@@ -11,9 +11,22 @@ export function receiverProcesses(postmaster: PostmasterId): readonly Postmaster
   return childrenOf(postmaster, isReceiverTitle);
 }
 
-/** Children without a PostgreSQL title, because they were just forked or are exiting. */
+/** Children without a PostgreSQL title that may be WAL receivers, because they were just forked or are exiting. */
 export function untitledChildren(postmaster: PostmasterId): readonly PostmasterId[] {
-  return childrenOf(postmaster, (title) => !title.startsWith('postgres: '));
+  const untitled = childrenOf(postmaster, (title) => !title.startsWith('postgres: '));
+  return untitled.filter((child) => !servesClient(child, postmaster));
+}
+
+/**
+ * Whether an untitled child has a socket that it does not share with the postmaster. A client's backend has no title until its
+ * handshake ends, which takes up to a minute if the client's machine has died. A receiver gets its title before it connects.
+ */
+function servesClient(child: PostmasterId, postmaster: PostmasterId): boolean {
+  const sockets = openFiles(child.pid).filter((file) => file.startsWith('socket:'));
+  const shared = openFiles(postmaster.pid);
+  const hasOwn = shared.length > 0 && sockets.some((socket) => !shared.includes(socket));
+  // A receiver may have got its title and connected since the caller looked.
+  return hasOwn && !isReceiverTitle(titleOf(child.pid));
 }
 
 /** Matches `postgres: walreceiver …`, with or without cluster_name. */

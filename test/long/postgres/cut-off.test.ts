@@ -1,4 +1,6 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { isAlive } from '../../../src/system/process-table.ts';
 import { receiverProcesses } from '../../../src/postgres/status/receiver-process.ts';
@@ -96,6 +98,17 @@ describe('stopping the WAL receiver', () => {
     }
     await sleep(300);
     expect((await a.primaryStatus()).senders).toEqual([]);
+    await again();
+  });
+
+  test('a client that stalls in its handshake, as one on a dead machine does, is not taken for a receiver', async () => {
+    const client = connect(b.options.port, '127.0.0.1');
+    onTestFinished(() => void client.destroy());
+    // The answer to a request for TLS shows that the backend has started.
+    client.write(Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]));
+    await once(client, 'data');
+    await b.done(cutOff);
+    expect(client.readyState).toBe('open');
     await again();
   });
 
