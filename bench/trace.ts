@@ -2,7 +2,6 @@
 import type { InstalledNode } from '../lab/installed/node.ts';
 
 const MESSAGES = {
-  'etcd has a leader': /became leader at term/,
   Noticed: /event=leader\.suspected|KN8221/,
   'Lock taken': /acquired the leader lock|promoted self to leader/,
   Promoted: /database system is ready to accept connections/,
@@ -15,8 +14,7 @@ export type Trace = Readonly<Record<string, number | undefined>>;
 
 const READ_LOGS =
   "find /var/log /var/lib/postgresql -ignore_readdir_race -maxdepth 3 -name '*.log' -exec tail -qn 10000 {} +";
-/** etcd's lines are JSON. */
-const STAMP = /^(?:\{"level":"\w+","ts":")?(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)[.,](\d{3})/;
+const STAMP = /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d)[.,](\d{3})/;
 
 export interface LogLine {
   readonly node: string;

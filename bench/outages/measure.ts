@@ -53,12 +53,6 @@ function schedulesOf({ products, runs, peerRuns, baseline, addsPlain }: OutageOr
   const planned = repeated(runs / 4, ['switchover', 'recovered']);
   const kills = repeated(runs / 4, ['killed', 'recovered']);
   const schedules: Schedule[] = [];
-  // Patroni takes no backups, and leaves etcd's leader alone.
-  if (products.includes('patroni'))
-    schedules.push({
-      subject: { title: TITLES.peer, hasBucket: false, patroni: DEFAULT_TIMINGS },
-      rounds: [...repeated(peerRuns, ['power', 'recovered']), ...repeated(peerRuns, ['killed', 'recovered'])],
-    });
   if (baseline !== undefined)
     schedules.push({
       subject: { title: TITLES.baseline, hasBucket: true, checkout: baseline },
@@ -69,7 +63,13 @@ function schedulesOf({ products, runs, peerRuns, baseline, addsPlain }: OutageOr
   if (addsPlain)
     schedules.push({
       subject: { title: TITLES.plain, hasBucket: false },
-      rounds: repeated(runs / 2, ['power', 'settled']),
+      rounds: repeated(runs / 2, ['power', 'recovered']),
+    });
+  // Patroni takes no backups, and leaves etcd's leader alone.
+  if (products.includes('patroni'))
+    schedules.push({
+      subject: { title: TITLES.peer, hasBucket: false, patroni: DEFAULT_TIMINGS },
+      rounds: [...repeated(peerRuns, ['power', 'recovered']), ...repeated(peerRuns, ['killed', 'recovered'])],
     });
   return schedules;
 }

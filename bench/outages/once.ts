@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { VIRTUAL_IP } from '../../lab/drivers/driver-lab.ts';
 import type { InstalledCluster } from '../../lab/installed/cluster.ts';
-import { etcdLeader } from '../../lab/installed/etcd.ts';
+import { etcdLeader, expireLastMove } from '../../lab/installed/etcd.ts';
 import type { InstalledNode } from '../../lab/installed/node.ts';
 import { type Buyers, type BuyerTally, tallyBuyers } from '../../lab/shop/buyers.ts';
 import { holdsWithin } from '../../src/local/wait.ts';
@@ -42,9 +42,9 @@ export interface OutageRun {
   readonly logs: readonly LogLine[];
 }
 
-const CALM_MS: Readonly<Record<Moment, number>> = { recovered: 3_000, settled: 20_000 };
+const CALM_MS: Readonly<Record<Moment, number>> = { recovered: 3_000, settled: 15_000 };
 /** The agent moves etcd's leader after a minute of health. */
-const MOVE_WITHIN_MS = 70_000;
+const MOVE_WITHIN_MS = 90_000;
 /** A second outage can follow the first sale. */
 const WATCH_MS = 1_500;
 /** A sale that follows a longer gap ends a client's wait. */
@@ -61,6 +61,7 @@ export async function observeOutage(
   await Promise.all(cluster.nodes.map((node) => node.boot()));
   const nodeOf = await cluster.roles();
   const primary = nodeOf('leader');
+  if (moment === 'settled') await expireLastMove(primary);
   await Promise.all([sleep(CALM_MS[moment]), moment === 'settled' && awaitEtcdLeaderMove(cluster, primary)]);
   await awaitSales(writers);
   const hadEtcdLeader = (await etcdLeader(cluster.nodes)) === primary;
@@ -81,7 +82,7 @@ export async function observeOutage(
   return { tallies, hadEtcdLeader, hadAddress, steps, logs };
 }
 
-/** Ends after `MOVE_WITHIN_MS` in any case, because the agent limits its moves. */
+/** Ends after `MOVE_WITHIN_MS` in any case. The tables then count a cut with etcd's leader. */
 async function awaitEtcdLeaderMove({ nodes }: InstalledCluster, primary: InstalledNode): Promise<void> {
   const hasMoved = (): Promise<boolean> => sleep(2_000).then(async () => (await etcdLeader(nodes)) !== primary);
   await holdsWithin(hasMoved, MOVE_WITHIN_MS);

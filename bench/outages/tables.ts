@@ -35,18 +35,16 @@ export function outageTables(results: readonly OutageResult[]): readonly string[
   ];
 }
 
-/** One row for each outage of a subject, and one more for each moment if it has both. */
+/** One row for each outage of a subject. Power cuts also get one for each moment, and for each place of etcd's leader. */
 function rowsOf(results: readonly OutageResult[]): readonly Row[] {
   const rows = new Map<string, OutageResult[]>();
   for (const run of results) {
     const title = `${run.subject}: ${OUTAGES[run.outage].title}`;
-    const hasBoth = results.some(
-      (it) => it.subject === run.subject && it.outage === run.outage && it.moment !== run.moment,
-    );
-    for (const each of hasBoth ? [title, `${title}, ${run.moment}`] : [title])
+    const kinds = run.outage === 'power' ? [run.moment, `${run.hadEtcdLeader ? 'with' : 'without'} etcd's leader`] : [];
+    for (const each of [title, ...kinds.map((kind) => `${title}, ${kind}`)])
       rows.set(each, [...(rows.get(each) ?? []), run]);
   }
-  return [...rows];
+  return [...rows].toSorted(([a], [b]) => a.localeCompare(b));
 }
 
 function countsOf(runs: readonly OutageResult[]): readonly string[] {

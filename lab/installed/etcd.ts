@@ -19,17 +19,22 @@ export async function moveEtcdLeader(nodes: readonly EtcdNode[], to: EtcdNode): 
   await until(`${to.name} leads etcd`, async () => {
     const leader = await etcdLeader(nodes);
     if (leader !== undefined && leader !== to)
-      await request(leader, 'transfer-leadership', { targetID: (await statusOf(to)).header.member_id });
+      await request(leader, 'maintenance/transfer-leadership', { targetID: (await statusOf(to)).header.member_id });
     return leader === to;
   });
 }
 
+/** Stands in for the ten minutes after which the agents may move etcd's leader again. */
+export async function expireLastMove(node: EtcdNode): Promise<void> {
+  await request(node, 'kv/deleterange', { key: btoa('/service/shop/kornak/features/etcd-leader-move') });
+}
+
 async function statusOf(node: EtcdNode): Promise<EtcdStatus> {
-  return JSON.parse(await request(node, 'status', {})) as EtcdStatus;
+  return JSON.parse(await request(node, 'maintenance/status', {})) as EtcdStatus;
 }
 
 function request(node: EtcdNode, path: string, body: object): Promise<string> {
   const curl = 'curl -sSf --max-time 5 --cacert ca.crt --cert etcd.crt --key etcd.key --data @-';
-  const url = `https://${node.address}:2379/v3/maintenance/${path}`;
+  const url = `https://${node.address}:2379/v3/${path}`;
   return node.run(`cd /etc/kornak/tls; ${curl} ${url}`, JSON.stringify(body));
 }
