@@ -31,7 +31,7 @@ function certificates(): Certificates {
 }
 
 /** Adds the server at run time, as the router does. `checks` describes the connection of each check. */
-async function checked(served: Certificates, ca: string) {
+async function checked(served: Certificates, ca: string, env = {}) {
   const checks: string[] = [];
   const tls = { cert: readFileSync(served.serverCert), key: readFileSync(served.serverKey) };
   const server = createServer(tls, (request, response) => {
@@ -52,7 +52,7 @@ async function checked(served: Certificates, ca: string) {
     file,
     `${global}\ndefaults\nbalance roundrobin\ntimeout connect 5s\ntimeout server 5s\ntimeout check 5s\n${backends}\n`,
   );
-  const haproxy = spawn('haproxy', ['-f', file], { stdio: 'ignore' });
+  const haproxy = spawn('haproxy', ['-f', file], { stdio: 'ignore', env: { ...process.env, ...env } });
   onTestFinished(() => void haproxy.kill('SIGKILL'));
   await vi.waitUntil(() => existsSync(socket), WAIT);
   const add = `add server b/a ${address} check check-ssl ${await readServerOptions(socket)}`;
@@ -73,6 +73,15 @@ test.skipIf(programsMissing('haproxy'))('a certificate from another authority fa
   const { checks, lastCheck } = await checked(certificates(), certificates().ca);
   await vi.waitUntil(async () => (await lastCheck()) === 'failed', WAIT);
   expect(checks).toEqual([]);
+});
+
+test.skipIf(programsMissing('haproxy'))("they also pass on a host whose OpenSSL's minimum is TLS 1.3", async () => {
+  const own = certificates();
+  const file = join(dirname(own.ca), 'openssl.cnf');
+  writeFileSync(file, 'openssl_conf=a\n[a]\nssl_conf=b\n[b]\nsystem_default=c\n[c]\nMinProtocol=TLSv1.3\n');
+  const { checks, lastCheck } = await checked(own, own.ca, { OPENSSL_CONF: file });
+  await vi.waitUntil(async () => (await lastCheck()) === 'passed', WAIT);
+  expect(checks[0]).toBe('TLSv1.2 new');
 });
 
 test('the checks of an adopted cluster may use any version of TLS', () => {
