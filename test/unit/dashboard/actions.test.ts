@@ -54,6 +54,13 @@ test.each<[string, Action, string]>([
   expect(await plan(action)).toMatchObject({ steps: [], refusal: { code } });
 });
 
+test('without an open page, a plan uses the current state of the members', async () => {
+  const cluster = new MockCluster();
+  const { plan } = await operationsOn(cluster);
+  cluster.voters = ['pg3'];
+  expect(await plan(SWITCHOVER)).toMatchObject({ refusal: { code: DASHBOARD_ERRORS.unfitCandidate.code } });
+});
+
 test('the plan of a rolling restart has the synchronous standby after the others, and the leader last', async () => {
   const cluster = new MockCluster();
   const { plan } = await operationsOn(cluster);

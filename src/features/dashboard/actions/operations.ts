@@ -63,7 +63,9 @@ export class Operations {
   }
 
   async #planned(action: Action, user: string): Promise<PlannedAction> {
-    const { source, monitor } = this.#parts;
+    const { source, monitor, hub } = this.#parts;
+    // Without an open page, the members' last answers can be of any age.
+    if (!hub.hasListeners) await monitor.refresh();
     const client = clientOf(source, callerOf(user));
     const { view } = await readExisting(source.cluster, client);
     return planAction(action, { cluster: source.cluster, view, overview: monitor.overview(), client });
