@@ -1,7 +1,7 @@
 // The evaluation loop of one member: observe, consult the other members, fire or resolve, and send.
 import { withReboots } from '../../core/operations/host-update.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
-import type { FeatureContext } from '../feature.ts';
+import { type FeatureContext, JITTER_MS } from '../feature.ts';
 import { CONDITIONS } from '../health/catalog.ts';
 import type { FailingChannel } from '../health/facts/failing-channel.ts';
 import { membersFrom } from '../health/snapshot.ts';
@@ -23,7 +23,7 @@ import { Peers } from './peers.ts';
 import type { Report } from './report.ts';
 
 /** Catches up on changes that were missed, such as during a network partition. */
-const EXCHANGE_INTERVAL_MS = 30_000;
+const EXCHANGE_INTERVAL_MS = 30_000 - JITTER_MS;
 /** A round that took longer was suspended, and its observation is out of date. */
 const ROUND_MS_MAX = 10_000;
 const SAVE_MS = 500;
