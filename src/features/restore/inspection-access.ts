@@ -23,7 +23,8 @@ const RIGHTS = `array_remove(ARRAY[CASE WHEN a.rolsuper THEN 'superuser' END, CA
 
 /** The command for a key's passphrase is left out, because it may contain a secret, and these settings go on a command line. */
 const ACCESS = `SELECT (SELECT coalesce(json_agg(l), '[]')::text FROM (SELECT rolname AS name, rolpassword AS verifier,
-    rolvaliduntil AS valid_until, ${RIGHTS} AS rights FROM pg_authid a WHERE rolcanlogin) l) AS logins,
+    rolvaliduntil AS valid_until, ${RIGHTS} AS rights FROM pg_authid a
+    WHERE rolcanlogin AND (rolsuper OR rolconnlimit <> 0)) l) AS logins,
   (SELECT json_object_agg(name, setting)::text FROM pg_settings
     WHERE name ~ '^ssl' AND name !~ 'passphrase' AND context = 'sighup') AS tls`;
 

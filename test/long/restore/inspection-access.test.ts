@@ -24,7 +24,7 @@ async function start(version: number) {
   const server = await LoneServer.start(version, undefined, { password_encryption: 'scram-sha-256' });
   await server.sql(`create table orders as select generate_series(1, 3) as id; create table salaries ();
     create role readers; grant select on orders to readers`);
-  for (const name of ['analyst', 'renewed', 'dropped', 'disabled', 'expired', 'excluded', 'demoted'])
+  for (const name of ['analyst', 'renewed', 'dropped', 'disabled', 'limited', 'expired', 'excluded', 'demoted'])
     await server.sql(
       `create role ${name} login ${name === 'demoted' ? 'superuser' : ''} password 'known' in role readers`,
     );
@@ -67,7 +67,8 @@ describeVersions([13, 15, 19], 'an inspected copy on PostgreSQL %i', (version) =
   test('admits a read-only user with its own password and rights, and nobody whom the cluster refuses', async () => {
     const { server, open } = await start(version);
     await server.sql(`alter role renewed password 'new'; drop role dropped; alter role disabled nologin;
-      alter role expired valid until '2020-01-01'; revoke readers from excluded; alter role demoted nosuperuser`);
+      alter role expired valid until '2020-01-01'; revoke readers from excluded; alter role demoted nosuperuser;
+      alter role limited connection limit 0`);
 
     const { copy, as, asSuperuser } = await open();
 
@@ -79,7 +80,7 @@ describeVersions([13, 15, 19], 'an inspected copy on PostgreSQL %i', (version) =
     expect(await asSuperuser("select rolname as value from pg_roles where rolname = 'dropped'")).toBe('dropped');
     expect(await as('renewed', COUNT, { password: 'new' })).toBe('3');
     for (const user of ['renewed', 'expired']) await expect(as(user), user).rejects.toMatchObject(WRONG_PASSWORD);
-    for (const user of ['dropped', 'disabled', 'excluded', 'demoted'])
+    for (const user of ['dropped', 'disabled', 'limited', 'excluded', 'demoted'])
       await expect(as(user), user).rejects.toMatchObject(REFUSED);
   });
 
