@@ -1,11 +1,4 @@
 // Runs the simulation. Exits with 1 if an invariant was violated or a mutant was not caught.
-//   --seed N [--trace]     one seed
-//   --seeds N [--from M]   many seeds on all cores; --also A,B adds seeds, --mutant NAME removes that mechanism, and
-//                          --options-of NAME only uses that mutant's options
-//   --mutants [NAME]       removes each safety mechanism and runs seeds until one catches it; --remember saves the seeds
-//                          to try first next time
-//   --soak [--hours H]     hours of simulated time, recorded in a ledger
-//   --json                 machine-readable output
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { catchMutants } from './sim-mutants.mjs';
@@ -13,6 +6,19 @@ import { atRest, build, load, pool } from './sim-pool.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const PROGRESS_SEEDS = 50;
+
+const USAGE = `usage: npm run sim -- [OPTION...]
+
+  --seed N [--trace]     run one seed
+  --seeds N [--from M]   run many seeds on all cores, by default 500; --also A,B adds seeds
+  --long                 give each seed the length of a soak's seed
+  --mutant NAME          remove that safety mechanism; with --seed, --control keeps it and only uses the mutant's options
+  --options-of NAME      with --seeds, only use that mutant's options
+  --mutants [NAME]       remove each safety mechanism, and run seeds until one catches it; --remember saves those seeds
+  --soak [--hours H]     simulate that many hours, and record them in a ledger
+  --json                 print machine-readable output
+  --help                 print this text`;
+const FLAGS = new Set(USAGE.match(/--[a-z-]+/g));
 
 async function manySeeds(from, count, { also, ...request }) {
   const { summarize } = await load('summary.js');
@@ -107,6 +113,12 @@ async function main(args) {
     const next = args[at + 1];
     return at < 0 || next?.startsWith('--') ? undefined : next;
   };
+  const unknown = args.find((arg) => arg.startsWith('-') && !FLAGS.has(arg));
+  if (unknown !== undefined) return refuse(`unknown option "${unknown}"\n\n${USAGE}`);
+  if (args.includes('--help')) {
+    console.log(USAGE);
+    return true;
+  }
   if (args.includes('--soak')) {
     const rest = args.filter((arg) => arg !== '--soak');
     const soak = resolve(root, 'scripts/soak-sim.mjs');
