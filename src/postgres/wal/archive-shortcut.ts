@@ -166,9 +166,11 @@ export class ArchiveShortcut {
       this.#endAgain?.();
       return removeFile(skip);
     });
-    const wasNoted = await within(removal, atMost(deadline, DISK_MS)).catch((error: unknown) => this.#warn(error));
-    // A note that could not be removed expires by itself.
-    if (wasNoted === undefined) await pause(NOTE_MS, deadline);
+    // A note that cannot be removed expires by itself.
+    const wasNoted = await within(removal, atMost(deadline, DISK_MS + NOTE_MS)).catch((error: unknown) => {
+      this.#warn(error);
+      return pause(NOTE_MS, deadline);
+    });
     if (wasNoted !== false) await archiveRequestHasEnded(postmaster, atMost(deadline, REQUEST_MS));
   }
 

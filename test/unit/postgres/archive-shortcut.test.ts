@@ -1,5 +1,6 @@
-import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { lsn } from '../../../src/core/model/lsn.ts';
@@ -39,7 +40,7 @@ function standby() {
   // A process without a startup process, so that nothing is killed.
   const postmaster = running(process.ppid);
   const promotion = { postmaster, held: { timeline: 1, lsn: lsn(1n) }, above: 1 };
-  const prepare = (holds?: 'allWal') => shortcut.prepare({ ...promotion, holds }, deadlineIn(clock, 60_000));
+  const prepare = (holds?: 'allWal', on = clock) => shortcut.prepare({ ...promotion, holds }, deadlineIn(on, 60_000));
   return { files, prepare };
 }
 
@@ -49,6 +50,19 @@ test('a promotion that needs the archive waits until a note that cannot be remov
   const startMs = clock.bootMs();
   expect(await prepare()).toBe(1);
   expect(clock.bootMs() - startMs).toBeGreaterThan(3_900);
+});
+
+test('a promotion continues as soon as a slow disk has removed the note', async () => {
+  const { files, prepare } = standby();
+  // Writing to a pipe blocks until it is read, and the removal waits for that write.
+  execFileSync('mkfifo', [files.skip]);
+  await prepare('allWal');
+  const withoutExpiry: Clock = { ...clock, after: (ms, fire) => clock.after(ms, () => ms < 3_000 && fire()) };
+  const prepared = prepare(undefined, withoutExpiry);
+  await new Promise<void>((resolve) => clock.after(1_500, resolve));
+  await readFile(files.skip);
+  expect(await prepared).toBe(1);
+  expect(existsSync(files.skip)).toBe(false);
 });
 
 test("PostgreSQL's account can read the note, whatever the agent's umask", async () => {
