@@ -17,7 +17,7 @@ const CHECK_EVERY_MS = 10_000;
 const BETWEEN_MOVES_MS = 600_000;
 /** Each attempt can cost etcd an election. The count starts again for another move, or for other roles. */
 const ATTEMPTS_MAX = 3;
-/** It also starts again after this long without a need. A shorter break can be the effect of an attempt. */
+/** How long no move must be needed before the count of attempts starts again. A shorter break can be the effect of an attempt. */
 const FORGET_MS = 3_600_000;
 const RENEW_EVERY_MS = 200;
 /** The new etcd leader may reset the leases shortly after the old one has confirmed the transfer. */

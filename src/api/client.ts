@@ -133,7 +133,7 @@ function lateReply(budgetMs: number): ApiReply {
   return { kind: 'late', why: `no answer within ${Math.round(budgetMs / 1000)} seconds` };
 }
 
-/** For calls that are repeated all the time. Like a call on a new connection, each fails if the member's port is closed or blocked. */
+/** Wraps `callApi` to reuse connections for repeated calls. As on a new connection, each fails if the member's port is closed or blocked. */
 export function periodic(callApi: CallApi): CallApi {
   return (call) => callApi({ ...call, reusesConnection: true, checksPort: true });
 }

@@ -28,9 +28,9 @@ export interface SlotGap {
   readonly at: string;
   /** Set by an operator. The leader then drops what is left of the slot, and removes the gap. */
   readonly isAccepted: boolean;
-  /** For `ahead`: the former primary, whose WAL can still rule the gap out, and the timeline that it wrote. */
+  /** The former primary, whose WAL can still rule out an `ahead` gap, and the timeline that it wrote. */
   readonly awaits?: { readonly member: string; readonly timeline: number } | undefined;
-  /** For `ahead`: how much WAL that member turned out to have beyond the failover. */
+  /** How much WAL the former primary turned out to have beyond the failover. Only for an `ahead` gap. */
   readonly lostBytes?: number | undefined;
 }
 

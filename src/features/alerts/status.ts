@@ -36,7 +36,7 @@ export const PENDING_STATUS = ALERT_STATUS.pick({ alert: true, member: true, sum
   title: z.string().optional(),
   severity: z.enum(['critical', 'warning', 'info']).optional(),
   held_by: HELD_BY.optional(),
-  /** It is about the machine of a silenced member, and does not fire meanwhile. */
+  /** The alert is about the machine of a silenced member, and does not fire during the silence. */
   is_silenced: z.boolean().optional(),
 });
 export type PendingStatus = Shape<typeof PENDING_STATUS>;

@@ -37,11 +37,11 @@ export type Count =
   | 'read_blocks'
   | 'wal_bytes'
   | 'checkpoints'
-  /** For how long nearly all of max_connections was in use. */
+  /** The time during which nearly all of max_connections was in use. */
   | 'full_ms'
   /** The part of the idle time in transactions that was in long pauses. */
   | 'paused_ms'
-  /** Of all statements. */
+  /** The number of calls of all statements. */
   | 'calls'
   /** The sum over the clients that waited in PgBouncer. Only the leader counts them. */
   | 'pool_ms'
@@ -62,7 +62,7 @@ export interface ClientName {
   readonly database: string;
 }
 
-/** For the applications that a list has no room for. */
+/** The name that groups the applications for which a list has no room. */
 export const OTHER_APPLICATIONS = '(others)';
 const SEPARATOR = '\t';
 const BY_CLIENT: readonly string[] = ['active', 'idle', 'connected'] satisfies Detail[];

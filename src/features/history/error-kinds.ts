@@ -1,8 +1,8 @@
 // The kinds of errors that the history counts. PostgreSQL's messages can contain values, so only the kind is stored.
 interface ErrorKind {
-  /** For English messages. */
+  /** The pattern that matches PostgreSQL's message in English. */
   readonly pattern: RegExp;
-  /** It completes "... failed because". */
+  /** The clause that completes "... failed because". */
   readonly reason: string;
   readonly hint: string;
   /** Slowness causes it, so another finding is usually its cause. */

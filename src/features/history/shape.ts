@@ -2,7 +2,7 @@
 // version 18 each length of a list too.
 import { createHash } from 'node:crypto';
 
-/** It stands for the rest of a list, as in PostgreSQL 18. */
+/** The marker for the rest of a list, as in PostgreSQL 18. */
 const MORE = ' /*, ... */';
 /** How much of a text is read. A longer one loses its end, and is then a variant only of others that are cut there too. */
 export const SHAPE_CHARS = 100_000;

@@ -15,7 +15,7 @@ export const TIERS = [
   { stepMs: HOUR_MS, queries: 150, fileMs: DAY_MS, keptMs: KEPT_MS, bytesMax: 10e6 },
 ] as const;
 
-/** For how long reports use the finest steps. On a busy server, their limit of bytes removes them before `keptMs`. */
+/** The age up to which reports use the finest steps. On a busy server, the size limit removes those steps before `keptMs`. */
 const FINEST_MS = 36 * HOUR_MS;
 const POINTS_MAX = 400;
 

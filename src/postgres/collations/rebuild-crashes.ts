@@ -15,7 +15,7 @@ interface Failure {
   readonly losses: number;
 }
 
-/** It lasts as long as the agent, so a restart of the agent is the way to retry. */
+/** Remembers the rebuilds that crashed the server. The record is kept in memory, so restart the agent to retry them. */
 export class RebuildCrashes {
   readonly #options: Pick<PostgresOptions, 'stateDir'>;
   readonly #failures = new Map<string, Failure>();

@@ -74,7 +74,7 @@ export interface HostFacts {
   readonly hasEtcdData: boolean;
   /** The kernel lacks rules of the firewall's file, or has others, whatever the state of its unit. */
   readonly hasFirewallDrift?: boolean;
-  /** Those that are active. */
+  /** The other firewalls (ufw, firewalld) that are active on the host. */
   readonly otherFirewalls?: readonly OtherFirewall[];
   /** The kernel is Linux 7.0 or later, and has reserved no huge pages. */
   readonly lacksHugePages?: boolean;

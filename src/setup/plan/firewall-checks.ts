@@ -47,7 +47,7 @@ export function firewallProblems(survey: Survey): readonly Problem[] {
   return blocks.length === 0 ? [] : problemsOf(blocks, survey);
 }
 
-/** For a plan that `firewallProblems` does not stop. */
+/** Returns the firewall warnings for a plan that `firewallProblems` does not stop. */
 export function firewallWarnings(survey: Survey): readonly string[] {
   return problemsOf(blocksOf(survey), survey).map(({ message, hint }) => `${message}; ${hint}`);
 }

@@ -29,7 +29,7 @@ import { updateNotes } from './update-notes.ts';
 export interface PlanInput {
   readonly observation: Observation;
   readonly base: BlueprintBase;
-  /** For a plan that serves another command, which must not wait until the user's own poolers have changed. */
+  /** Keeps the poolers' old lookup in a plan for another command, which must not wait until the user's own poolers have changed. */
   readonly keepsOldLookup?: boolean | undefined;
   /** For hosts that lack Kornak. */
   readonly packageFile: string | undefined;

@@ -18,7 +18,7 @@ import { SECRET_TITLES } from './secret-steps.ts';
 
 export interface Summary {
   readonly summary: readonly string[];
-  /** They do not count for a plan's id, because they can contain sizes and times. */
+  /** The plan's warnings. They do not count for its id, because they can contain sizes and times. */
   readonly warnings: readonly string[];
 }
 

@@ -91,7 +91,7 @@ export function openingCommands(firewall: OtherFirewallName, openings: readonly 
   ];
 }
 
-/** They go before any rule that denies. One rule takes up to 15 ports, and a host has fewer. */
+/** The ufw commands that add allow rules before any rule that denies. One rule takes up to 15 ports, and a host has fewer. */
 function ufwCommands(ports: readonly number[], hasVrrp: boolean): readonly string[] {
   return [
     ...(ports.length === 0 ? [] : [`tcp from $from to any port ${ports.join(',')}`]),

@@ -13,13 +13,13 @@ export interface Role {
   readonly comment: string | null;
   /** A secret: the stored SCRAM verifier or MD5 hash. */
   readonly verifier: string | null;
-  /** Its connection limit and expiry, as clauses of ALTER ROLE. */
+  /** The role's connection limit and expiry, as clauses of ALTER ROLE. */
   readonly limits: string;
   /** Databases on which it has a privilege of its own. */
   readonly grantedOn: readonly string[];
   /** Databases that it owns, or in which it owns objects or has privileges on them. */
   readonly neededIn: readonly string[];
-  /** Those of them in which something names it that `reassignSteps` does not move, such as a policy or a right on a function. */
+  /** Databases of `neededIn` where the role is named by something that `reassignSteps` does not move, such as a policy or a function grant. */
   readonly namedIn: readonly string[];
 }
 

@@ -37,7 +37,7 @@ const DEFAULT_PRIVILEGES = `SELECT format('ALTER DEFAULT PRIVILEGES FOR ROLE %s 
     UNION ALL SELECT 4, former, format('GRANT ALL ON %s TO %s', kind, concat_ws(', ', former, everyone)) WHERE defaclnamespace = 0
   ) s(step, whose, action) ORDER BY step`;
 
-/** Its rights on the schemas and tables of others, such as those of extensions. */
+/** SQL for moving the former role's privileges on the schemas and tables of other owners, such as those of extensions. */
 const PRIVILEGES = `SELECT format('GRANT %1$s ON %2$s TO %3$s; REVOKE ALL ON %2$s FROM %4$s', string_agg(privilege_type, ', '), object, heir, former)
   FROM (SELECT 'SCHEMA ' || oid::regnamespace, nspacl FROM pg_namespace UNION ALL SELECT oid::regclass::text, relacl FROM pg_class) o(object, acl),
   aclexplode(acl) WHERE grantee = former GROUP BY object`;

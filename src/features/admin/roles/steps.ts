@@ -14,7 +14,7 @@ export interface SqlStep {
   readonly warnings?: readonly string[];
   /** Run in one transaction, unless `isAlone` is set. They may contain a password verifier: see `shownSteps`. */
   readonly statements: readonly string[];
-  /** For statements that PostgreSQL does not allow in a transaction. */
+  /** Runs the statements outside a transaction, because PostgreSQL does not allow them in one. */
   readonly isAlone?: true;
   /** Reverts the earlier steps if this one fails. */
   readonly undo?: readonly string[];

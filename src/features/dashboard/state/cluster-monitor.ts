@@ -70,7 +70,7 @@ export class ClusterMonitor {
     await this.#probeAll();
   }
 
-  /** For a dashboard without an open page. It probes the members again only if their roles or the WAL position have changed, or something is wrong. */
+  /** Refreshes the state while no page is open. Probes the members only if their roles or the WAL position changed, or something is wrong. */
   async follow(): Promise<void> {
     await this.#read();
     const isCalm =

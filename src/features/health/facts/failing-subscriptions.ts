@@ -20,7 +20,7 @@ export interface SubscriptionReading {
   readonly database: string;
   readonly is_enabled: boolean;
   readonly disables_on_error: boolean;
-  /** Of its apply worker. */
+  /** The process ID of the subscription's apply worker. */
   readonly pid: number | null;
   /** The end of the last transaction that it has applied. */
   readonly position: string | null;
@@ -33,7 +33,7 @@ interface Streak {
   readonly count: number;
   readonly firstMs: number;
   readonly lastMs: number;
-  /** It ends after this long without a failure. */
+  /** The time without a failure after which the streak ends. */
   readonly lastsMs: number;
   readonly isCopying: boolean;
 }

@@ -102,7 +102,7 @@ const INSPECTION = z.object({
   /** From the alerts. Kornak 0.5 lacks this and the next field. */
   failing_channels: z.array(FAILING_CHANNEL).optional(),
   platform: PLATFORM.optional(),
-  /** Those of the host's pgBackRest and PgBouncer that this cluster can meet. Kornak 0.7 lacks it. */
+  /** Known faults of the host's pgBackRest and PgBouncer that can affect this cluster. Kornak 0.7 lacks this field. */
   known_faults: z.array(z.string()).readonly().optional(),
   /** `kornakctl setup` wrote firewall rules for this host, but the kernel does not have them. */
   is_firewall_missing: z.boolean().optional(),

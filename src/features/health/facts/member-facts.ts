@@ -184,7 +184,7 @@ export const MEMBER_FACTS = z
     holders: HOLDER_FACTS.optional(),
     /** The last crashes of PostgreSQL's processes, oldest first. Kornak 0.4 lacks it. */
     crashes: z.array(CRASH).optional(),
-    /** Of the whole cluster. Absent until etcd has answered, and in Kornak 0.7. */
+    /** The suspended work of the whole cluster. Absent until etcd has answered, and in Kornak 0.7. */
     suspended_work: z.array(SUSPENDED_WORK).optional(),
     /** Absent without `postgres.has_imports`, and until their sources have been read. */
     imports: z.array(IMPORT_STATUS).optional(),

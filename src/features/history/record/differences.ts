@@ -5,7 +5,7 @@ import { keyParts, queryKey, type QueryUsage } from '../usage.ts';
 export interface Differences {
   /** The leading entries by time and by calls, and those that may not be left out. */
   readonly queries: readonly QueryUsage[];
-  /** Of the others. */
+  /** The total time and calls of the entries that are left out of `queries`. */
   readonly otherMs: number;
   readonly otherCalls: number;
 }
@@ -80,7 +80,7 @@ function viewOf({ buffer, byteOffset, byteLength }: Buffer): DataView {
   return new DataView(buffer, byteOffset, byteLength);
 }
 
-/** For each entry of `now`, the offset in `before` of the totals that it continues, or -1. */
+/** Returns the offset in `before` of the totals that each entry of `now` continues, or -1. */
 function originsOf(before: DataView, now: DataView): Int32Array {
   const origins = new Int32Array(now.byteLength / ENTRY_BYTES).fill(-1);
   for (let index = 0, from = 0; index < origins.length; index += 1) {

@@ -28,7 +28,7 @@ const IDLE_EVERY_MS = 5_000;
 const CROWDED = { sessions: 50, everyMs: 2_000 };
 /** Kornak's own checks stay below this. */
 const BUSY_TRANSACTIONS_PER_S = 50;
-/** Of the application, in one reading. Read once a minute, its calls would fall into the wrong periods. */
+/** The application's calls in one reading that mark a server as busy. Read once a minute, they would fall into the wrong periods. */
 const BUSY_CALLS = 30;
 /** A stop of PostgreSQL fails a few readings before the agent notices it. */
 const FAILURES_TO_WARN = 10;
@@ -47,7 +47,7 @@ export class Sampler {
   readonly #rawTexts = new Map<string, string>();
   readonly #failures = new Map<string, number>();
   #usage = new UsageSum();
-  /** They are added to the slice at its end, when their variants are known. */
+  /** The queries seen in session samples. They are added to the slice at its end, when their variants are known. */
   readonly #sampledQueries: QueryUsage[] = [];
   #counters: { readonly atMs: number; readonly values: Counters } | undefined;
   #sampledMs: number | undefined;

@@ -41,7 +41,10 @@ const TEXT = `case when ${IS_AUTOVACUUM} then 'VACUUM' else ${sendable('query')}
 export const CLIENT = `case when ${IS_AUTOVACUUM} then 'autovacuum' else coalesce(application_name, '') end as application,
   coalesce(pg_get_userbyid(usesysid), '') as user`;
 
-/** It leaves out Kornak's short checks, and the pauses of a throttled vacuum. A statement that failed may have a value outside quotes. */
+/**
+ * SQL that samples the active sessions, without Kornak's short checks and the pauses of a throttled vacuum.
+ * It omits the text of a failed statement, which may have a value outside quotes.
+ */
 function activeSql(version: number): string {
   const id = version >= QUERY_ID_SINCE ? 'query_id::text' : 'null';
   return `

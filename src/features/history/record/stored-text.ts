@@ -11,7 +11,7 @@ const OBJECT =
 /** Without quoted names, which may contain a semicolon. */
 const STATEMENT = /(?:"[^"]*"?|[^;"])+/g;
 
-/** It replaces the middle of a long text. */
+/** The marker that replaces the middle of a long text. */
 const CUT = ' ... ';
 
 /** A long text loses its middle, because generated queries start with many columns and differ at their end. */

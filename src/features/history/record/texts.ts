@@ -15,7 +15,7 @@ const HEAVY_COUNT = 3;
 export interface KnownText {
   readonly text: string;
   readonly shape?: string;
-  /** It is from a running session, and may be cut short. pg_stat_statements has no entry until a call succeeds. */
+  /** The text is from a running session, and may be truncated. pg_stat_statements has no entry until a call succeeds. */
   readonly isRunning?: boolean;
 }
 

@@ -62,7 +62,7 @@ export class Variants {
       .filter((query) => this.#byKey.get(query.key)?.isOwn !== true || timeOf(query) >= OWN_HEAVY_MS);
   }
 
-  /** For each statement, the variant that pg_stat_statements most likely has. */
+  /** Returns the variant of each statement that pg_stat_statements most likely has. */
   lastUsed(keys: readonly string[]): readonly string[] {
     return keys.map((key) => this.#byKey.get(key)?.lastUsed ?? key);
   }

@@ -23,7 +23,7 @@ export interface RankedQuery {
   readonly addedCalls: number;
   /** Most of its time on a core is missing from pg_stat_statements, which counts neither planning nor failed calls. */
   readonly isUncounted: boolean;
-  /** They include that time. If no call has finished, they took at least as long as they were seen. */
+  /** The mean times per call, including uncounted time. If no call has finished, the time that calls were seen running is a lower bound. */
   readonly meanMs: number;
   readonly meanMsBefore: number | null;
   readonly slowdown: number;

@@ -9,7 +9,7 @@ export function countText(value: number): string {
   return value < 1 ? text : text.replaceAll(/\B(?=(\d{3})+$)/g, ',');
 }
 
-/** For averages and estimates. */
+/** Formats an average or an estimate as a rounded number. */
 export function roughText(value: number): string {
   return countText(value < 10 ? Math.round(value * 10) / 10 : Math.round(value));
 }

@@ -13,6 +13,6 @@ export interface Cause {
   readonly explains?: readonly string[];
   /** The time of its own sessions in waits for the disk. */
   readonly diskMs?: number | undefined;
-  /** It adds work, so it also explains why other queries became slower. */
+  /** The cause adds work, so it also explains why other queries became slower. */
   readonly addsWork?: boolean;
 }

@@ -91,7 +91,7 @@ function operationsText({ marks }: Evidence): string | undefined {
   return texts.length === 0 ? undefined : `At that time, there was a ${texts.at(-1)?.text}.`;
 }
 
-/** For a period that was worse. */
+/** Finds the CPU and disk causes for a period in which performance was worse. */
 export function machineCauses(evidence: Evidence): readonly Cause[] {
   const cpu = starvedMember(evidence) ?? throttledMember(evidence);
   const diskMs = addedWait(evidence, 'IO', true);

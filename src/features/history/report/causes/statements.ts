@@ -63,7 +63,7 @@ function doesMore(query: RankedQuery, explained: readonly string[]): boolean {
   return work !== undefined && !(work === 'uncounted' && explained.includes('CPU'));
 }
 
-/** For a query that became slower, and is not known to do more. */
+/** Whether a query's slowdown is only a side effect. Call it for a query that became slower and is not known to do more work. */
 function isVictim(query: RankedQuery, { queries, now }: Evidence, explained: readonly string[]): boolean {
   const { row, slowdown, meanMs, meanMsBefore } = query;
   if ([...explained, 'Lock', 'SyncRep'].includes(row.wait ?? 'CPU')) return true;
@@ -221,7 +221,7 @@ function addedFinding(query: RankedQuery, evidence: Evidence): LoadFinding {
   };
 }
 
-/** For a server that is overloaded, where no change says why. */
+/** Reports the busiest query of an overloaded server, for when no change explains the load. */
 export function busiestFinding({ queries: [first], loads, now }: Evidence): LoadFinding | undefined {
   const member = loads.find(({ name }) => name === first?.row.members[0]);
   if (first === undefined || member === undefined || TRANSACTION_CONTROL.test(first.row.query ?? '')) return undefined;
