@@ -54,7 +54,8 @@ async function runBuilt(program, args) {
   }
   if (program !== 'demo') ignoreWasmOutOfMemory();
   // If the event loop empties before the program returns, report a failure, as Node.js does for an unsettled top-level await.
-  process.exitCode = 13;
+  // The code is not set in advance, because Commander would exit with it after printing the help.
+  process.once('beforeExit', () => (process.exitCode = 13));
   process.exit(await run(program, args));
 }
 

@@ -72,6 +72,13 @@ describe.each(['kornak', 'kornakctl'])('%s', (name) => {
     expect(JSON.parse(stdout)).toMatchObject({ argv: ['a b', '70'], cwd: '/usr' });
   });
 
+  test('fails if the program never returns and has nothing left to wait for', () => {
+    giveBuild();
+    for (const program of ['agent', 'cli'])
+      scratch.write(`dist/${program}/main.js`, 'export const main = () => new Promise(() => {});');
+    expect(scratch.run(launcher(), []).status).toBe(13);
+  });
+
   test('works through a symbolic link, as an executable, in one process', () => {
     giveBuild();
     const link = scratch.link(`bin/${name}`, 'linked');

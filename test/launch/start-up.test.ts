@@ -15,3 +15,12 @@ test('kornakctl declares its commands without loading zod, which would slow down
   expect(run('--help')).toEqual({ status: 0, loadsZod: false });
   expect(run('setup', 'plan', 'missing.yml').loadsZod).toBe(true);
 });
+
+test.each([
+  [['help'], 0],
+  [['help', 'list'], 0],
+  [[], 2],
+  [['setup'], 2],
+])('kornakctl %j prints the help, and exits with %i', (args, code) => {
+  expect(run(...args).status).toBe(code);
+});
