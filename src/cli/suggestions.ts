@@ -20,6 +20,13 @@ export const OTHER_WORDS: ReadonlyMap<string, readonly string[]> = new Map(
     promote: ['switchover'],
     switch: ['switchover'],
     unpause: ['resume'],
+    maintenance: ['pause', 'setup window'],
+    // This does not mean "migrate start".
+    start: [],
+    'backup ls': ['backup list'],
+    'backup restore': ['restore'],
+    'user add': ['user create'],
+    'database add': ['database create'],
     'setup upgrade': ['setup update', 'upgrade'],
     'setup reboot': ['setup update'],
   }),
@@ -34,14 +41,21 @@ export function isDestructive(topic: string): boolean {
 
 export function addSuggestions(program: Command): void {
   const all = commandsBelow(program);
-  for (const group of [program, ...all].filter(({ commands }) => commands.length > 0))
-    group.on('command:*', ([word = '']: readonly string[]) => {
-      const lines = meantBy(word, group, all).map(
-        (command) => `\n    ${program.name()} ${topicOf(command)}: ${summaryOf(command)}`,
-      );
-      const suggestion = lines.length === 0 ? '' : `\n  Did you mean:${lines.join('')}`;
-      group.error(`error: unknown command '${oneLine(word)}'${suggestion}`, { code: 'commander.unknownCommand' });
+  const refuse = (word: string, group: Command): never => {
+    const lines = meantBy(word, group, all).map(
+      (command) => `\n    ${program.name()} ${topicOf(command)}: ${summaryOf(command)}`,
+    );
+    const suggestion = lines.length === 0 ? '' : `\n  Did you mean:${lines.join('')}`;
+    return group.error(`error: unknown command '${oneLine(word)}'${suggestion}`, { code: 'commander.unknownCommand' });
+  };
+  for (const group of [program, ...all].filter(({ commands }) => commands.length > 0)) {
+    group.on('command:*', ([word = '']: readonly string[]) => refuse(word, group));
+    // Commander answers "WORD --help" and "help WORD" with the group's help, even if it has no such command.
+    group.on('beforeHelp', () => {
+      const word = group.args.find((arg) => arg !== 'help');
+      if (word?.startsWith('-') === false && meantBy(word, group, all).length > 0) refuse(word, group);
     });
+  }
 }
 
 function commandsBelow(parent: Command): readonly Command[] {
@@ -49,16 +63,14 @@ function commandsBelow(parent: Command): readonly Command[] {
   return parent.commands.filter((each) => shown.includes(each)).flatMap((each) => [each, ...commandsBelow(each)]);
 }
 
-/** The commands for another word for the task, or else those that have this name in another group, or else the one that was mistyped. */
+/** The commands for another word for the task, or else those that have this name in a group, or else the one that was mistyped. */
 function meantBy(typed: string, group: Command, all: readonly Command[]): readonly Command[] {
   const word = typed.toLowerCase().replaceAll('_', '-');
   const topics = OTHER_WORDS.get(`${topicOf(group)} ${word}`.trim());
   if (topics !== undefined) return topics.flatMap((topic) => all.filter((command) => topicOf(command) === topic));
   const siblings = all.filter(({ parent }) => parent === group);
-  // A group looks only at itself and the top level, because "user status" does not mean "tls status".
-  const namesakes = all.filter(
-    (command) => command.name() === word && [group.parent, command.parent?.parent].includes(null),
-  );
+  // A group looks only at its own commands, because "user remove" does not mean "remove", which deletes the cluster's keys.
+  const namesakes = group.parent === null ? all.filter((command) => command.name() === word) : [];
   const nearName = nearestName(
     word,
     siblings.map((command) => command.name()),

@@ -141,6 +141,11 @@ function addPeriodOptions(command: Command): Command {
 
 const sessionsCommand: CommandDefinition = (program, parts) => {
   const sessions = program.command('sessions').description('Show who blocks whom, cancel a query or end a session');
+  // Commander passes an unknown word such as "kill" to `list`, as the name of a cluster.
+  sessions.hook('preSubcommand', ({ args }, command) => {
+    if (command.name() === 'list' && args.some((arg) => /^--pid(=|$)/.test(arg)))
+      sessions.error('error: --pid needs "sessions cancel" for a query, or "sessions end" for a session');
+  });
   addOutputOptions(sessions.command('list [cluster]', { isDefault: true }))
     .description('Show the working sessions, each below the one that blocks it')
     .option('--all', "include idle sessions and Kornak's own")

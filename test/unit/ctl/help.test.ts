@@ -106,7 +106,14 @@ test.each([
   ['restoer', ['restore']],
   ['REINIT', ['reinit']],
   ['setup aply', ['setup apply']],
+  ['update --help', ['setup update']],
+  ['help update', ['setup update']],
+  ['setup upgrade -h', ['setup update', 'upgrade']],
+  ['user add', ['user create']],
   ['user status', []],
+  ['pgbouncer pause', []],
+  ['pgbouncer restart', []],
+  ['start', []],
   ['constructor', []],
 ])('"%s" leads to %j', async (line, names) => {
   expect(await suggested(line)).toEqual(names);
@@ -122,8 +129,25 @@ test.each([
   'user crop',
   'backup empire',
   'setup discover',
+  'user remove',
+  'backup remove',
+  'database restore',
+  'pgbouncer upgrade',
 ])('"%s" is another word, and leads to nothing destructive', async (line) => {
   expect((await suggested(line)).filter(isDestructive)).toEqual([]);
+});
+
+test.each(['--help', 'help', 'help setup', 'setup --help', 'setup help apply', 'sessions shop --help'])(
+  '"%s" prints the help',
+  async (line) => {
+    const { code, session } = await runCtl(line.split(' '));
+    expect([code, session.terminal.talkLines]).toEqual([0, []]);
+  },
+);
+
+test.each(['sessions kill --pid 7', 'sessions --pid=7'])('"%s" names the commands that take --pid', async (line) => {
+  const { code, session } = await runCtl(line.split(' '));
+  expect([code, session.terminal.talkLines.join()]).toEqual([2, expect.stringContaining('"sessions cancel"')]);
 });
 
 test('other words lead to commands that exist, and to a destructive one only by its own name', () => {
