@@ -8,4 +8,5 @@ test('a request that replaces another during a switchover loses no commit', asyn
   expect(violations).toEqual([]);
   expect(undecided).toEqual([]);
   expect(rules['S10']).toBeGreaterThan(100);
+  expect(rules['S07']).toBeGreaterThan(0);
 });

@@ -62,6 +62,7 @@ export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['Y25', 'maintenance mode begins during a promotion or a start'],
   ['Y89', 'a lease expires in maintenance mode, and etcd stops responding before the key is re-created'],
   ['Y20', 'a leader in maintenance mode has the data of another cluster'],
+  ['S07', 'a request changes after PostgreSQL has stopped; competing-switchovers.test.ts arranges that'],
   ['S18', 'a switchover is cancelled while the outcome of a write of /sync is unknown'],
   ['W30', 'a required watchdog breaks after the leader lock was acquired'],
   ['B65', 'a directory is empty while /sync names its member'],

@@ -18,6 +18,7 @@ const LAST_SEED = 500;
 /** A change of timing moves a rare rule to other seeds. This prints them, for `LATER_SEEDS`. */
 async function unreachedByFurtherSeeds(rules: readonly string[], first = FIRST_SEEDS + 1): Promise<readonly string[]> {
   if (rules.length === 0 || first > LAST_SEED) return rules;
+  console.error(`no seed has reached ${rules.join(', ')}; trying ${BATCH_SEEDS} more from ${first}`);
   const { violations, undecided, firstSeeds } = await simulateSeeds(first, BATCH_SEEDS);
   expect({ violations, undecided }).toEqual({ violations: [], undecided: [] });
   for (const id of rules) if (id in firstSeeds) console.error(`rule ${id} is reached by seed ${firstSeeds[id]}`);
