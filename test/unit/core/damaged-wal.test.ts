@@ -239,6 +239,19 @@ describe('a crashed primary whose WAL cannot be checked', () => {
     expect([lossWith(1_000), lossWith(2_000)]).toEqual([undefined, { end: on1(1_000), flushed: on1(2_000) }]);
   });
 
+  test('finds that loss even if the next term begins while it starts', () => {
+    const crashed = failed({ cluster: clusterWith({ last: lastOf('a', 500) }) }).memory;
+    const postgres = standby({ receivedLsn: at(1_000), replayedLsn: at(1_000), replayedAll: true, mayLackWal: true });
+    const lossWithFork = (lsn: number, mem = crashed) => {
+      const history = { value: [{ ...on1(lsn), reason: '' }], revision: 11 };
+      const cluster = clusterWith({ leader: leaderKey('b'), sync: sync('b'), last: lastOf('b', lsn), history });
+      return decide(observation({ cluster, postgres }), mem).memory.walLoss;
+    };
+    expect([lossWithFork(1_000), lossWithFork(2_000)]).toEqual([undefined, { end: on1(1_000), flushed: on1(2_000) }]);
+    // A replica that merely lags has lost nothing, even if a check failed in an earlier term.
+    expect(lossWithFork(2_000, memory({ walCheckFailedMs: NOW_MS - 1_000 }))).toBeUndefined();
+  });
+
   test('finds a loss from the end of its crash recovery', () => {
     const recovered = observation({
       cluster: clusterWith({ leader: leaderKey('b') }),

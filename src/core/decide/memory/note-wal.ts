@@ -59,7 +59,14 @@ function noteStopped(mem: Memory, obs: Observation): Memory {
   return revised(mem, {
     isWalChecked: mem.isWalChecked && !hasRun && !isPaused,
     crashedWal: isPaused ? undefined : (crashedWalNow(mem, obs, hasRun) ?? endAfterRecovery(mem, obs)),
+    uncheckedTimeline: isPaused ? undefined : (timelineOfFailedCheck(mem, obs) ?? mem.uncheckedTimeline),
   });
+}
+
+/** The timeline comes from `kornak/last`. It must be remembered, because the next leader overwrites that key. */
+function timelineOfFailedCheck(mem: Memory, { cluster, self }: Observation): number | undefined {
+  const last = known(cluster)?.last.value;
+  return hasWalCheckFailed(mem) && last?.name === self.name ? last.timeline : undefined;
 }
 
 /** The result of the check holds until another member could have received WAL that was written after it. */
@@ -103,6 +110,7 @@ function noteRunning(mem: Memory, sql: SqlStatus, obs: Observation): Memory {
   return revised(mem, {
     flushed: isCaughtUp ? position : highest([position, mem.flushed]),
     crashedWal: isCaughtUp ? undefined : mem.crashedWal,
+    uncheckedTimeline: isCaughtUp ? undefined : mem.uncheckedTimeline,
     unreadableSinceMs: sql.hasUnreadableWal === true ? (mem.unreadableSinceMs ?? obs.nowMs) : undefined,
   });
 }
@@ -133,14 +141,16 @@ function provenLoss(end: ReadableWal, positions: readonly (WalPosition | undefin
   return flushed && { end: { timeline, lsn }, flushed: { timeline, lsn: flushed.lsn } };
 }
 
-/** The last leader runs as a standby, and this agent did not check its WAL before the start. */
+/** A former leader runs as a standby, and this agent did not check its WAL before the start. */
 function lossOfRestartedLeader(mem: Memory, obs: Observation, view: ClusterView): WalLoss | undefined {
   const { postgres, self } = obs;
   const sql = known(postgres.sql);
   if (sql?.kind !== 'standby' || !sql.replayedAll || sql.mayLackWal !== true) return undefined;
-  if (!ledLast(self.name, view) || view.config.value?.standbyCluster !== undefined) return undefined;
+  const wasLastLeader = ledLast(self.name, view);
+  if (!wasLastLeader && mem.uncheckedTimeline === undefined) return undefined;
+  if (view.config.value?.standbyCluster !== undefined) return undefined;
   return provenLoss({ timeline: sql.timeline, lsn: sql.receivedLsn }, [
-    view.last.value,
+    wasLastLeader ? view.last.value : undefined,
     ...uncheckedPositions(mem, obs, view),
   ]);
 }
@@ -148,9 +158,10 @@ function lossOfRestartedLeader(mem: Memory, obs: Observation, view: ClusterView)
 /** What a check that failed would have been compared with, on the timeline that this member wrote. */
 function uncheckedPositions(mem: Memory, obs: Observation, view: ClusterView): readonly (WalPosition | undefined)[] {
   const last = view.last.value;
-  if (mem.walCheckFailedMs === undefined || last?.name !== obs.self.name) return [];
-  const positions = [mem.flushed, ...recordedPositions(view, last.name), ...standbyPositions(mem, obs)];
-  return positions.filter((each) => each?.timeline === last.timeline);
+  const timeline = last?.name === obs.self.name ? last.timeline : mem.uncheckedTimeline;
+  if (mem.walCheckFailedMs === undefined || timeline === undefined) return [];
+  const positions = [mem.flushed, ...recordedPositions(view, obs.self.name), ...standbyPositions(mem, obs)];
+  return positions.filter((each) => each?.timeline === timeline);
 }
 
 function recordedPositions(

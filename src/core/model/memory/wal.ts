@@ -34,6 +34,8 @@ export interface WalMemory {
   readonly crashedWal: (ReadableWal & { readonly isRecovered?: true }) | undefined;
   /** When the last check failed. Unlike a result, this is kept after the recovery. */
   readonly walCheckFailedMs: number | undefined;
+  /** The timeline that this member was writing before a check failed, until it serves or has caught up again. */
+  readonly uncheckedTimeline: number | undefined;
   readonly walLoss: WalLoss | undefined;
   readonly walFetch: WalFetch | undefined;
   readonly unreadableSinceMs: number | undefined;
@@ -52,6 +54,7 @@ export const INITIAL_WAL_MEMORY: WalMemory = {
   walCheckedMs: 0,
   crashedWal: undefined,
   walCheckFailedMs: undefined,
+  uncheckedTimeline: undefined,
   walLoss: undefined,
   walFetch: undefined,
   unreadableSinceMs: undefined,
