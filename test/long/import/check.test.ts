@@ -122,9 +122,10 @@ describeVersions([18], 'PostgreSQL %i', (version) => {
       await hosted.sql("update large set note = 'a' where id = 1");
     }
 
-    inCopy(server, change);
+    // The source's last update may still be on its way, and would undo a change to row 1.
+    inCopy(server, "insert into large values (2, 'b')");
     await expect(finishImport(target, SHOP)).rejects.toMatchObject(refusedWith(ERRORS.differs, 'public.large'));
-    await hosted.sql(change);
+    inCopy(server, 'delete from large where id = 2');
 
     // A long comparison counts for the finish, which then reads the table neither before nor after the writes stop.
     await compareImport(target, SHOP);
