@@ -107,18 +107,12 @@ async function runSeed(args, value, mutants) {
   return result.violation === undefined;
 }
 
-async function main(args) {
+async function run(args) {
   const value = (flag) => {
     const at = args.indexOf(flag);
     const next = args[at + 1];
     return at < 0 || next?.startsWith('--') ? undefined : next;
   };
-  const unknown = args.find((arg) => arg.startsWith('-') && !FLAGS.has(arg));
-  if (unknown !== undefined) return refuse(`unknown option "${unknown}"\n\n${USAGE}`);
-  if (args.includes('--help')) {
-    console.log(USAGE);
-    return true;
-  }
   if (args.includes('--soak')) {
     const rest = args.filter((arg) => arg !== '--soak');
     const soak = resolve(root, 'scripts/soak-sim.mjs');
@@ -140,6 +134,16 @@ async function main(args) {
   if (args.includes('--json')) console.log(JSON.stringify(summary));
   else printSummary(summary, (performance.now() - startedMs) / 1000);
   return summary.violations.length === 0;
+}
+
+async function main(args) {
+  const unknown = args.find((arg) => arg.startsWith('-') && !FLAGS.has(arg));
+  if (unknown !== undefined) return refuse(`unknown option "${unknown}"\n\n${USAGE}`);
+  if (args.includes('--help')) {
+    console.log(USAGE);
+    return true;
+  }
+  return run(args);
 }
 
 process.exitCode = (await main(process.argv.slice(2))) ? 0 : 1;
