@@ -17,7 +17,7 @@ export function lostSecretsCases(installed: () => Installation, file: string): v
   it('plans with only the file', async () => {
     const { stdout, stderr } = await lab.plan(file);
     expect(stdout, stderr).toContain('Nothing to change.');
-    expect(stderr).toContain('setup replace-ca');
+    expect(stdout).toContain('setup replace-ca');
   });
 
   it('takes the cluster over without a failed commit or a changed password', async () => {
