@@ -82,7 +82,8 @@ async function runJob(job, { start, endMs, isQuiet }) {
   console.log(`── ${job.name}`);
   const started = new Date().toISOString();
   const limitMs = performance.now() + JOB_MS_MAX;
-  const env = { ...job.env, KORNAK_TEST_JOB: job.name };
+  // `npm test` gets the caller's environment, because its validation tests would report this variable as unknown.
+  const env = job.recordsItself ? job.env : { ...job.env, KORNAK_TEST_JOB: job.name };
   const outcome = await runStep({ ...job, env, logFile, showsLog: !isQuiet }, Math.min(endMs, limitMs));
   // Running out of budget is not a failure, unless the job had already failed. Reaching its own limit is.
   const hadFailed = outcome.failedBeforeStop || outcome.violations.length > 0;
