@@ -240,6 +240,10 @@ describe('npm run release:check', () => {
     expect(tagError()).toContain('npm run release:check');
   });
 
+  test("gives npm test no variable of the runner's, which the validation would report", () => {
+    expect(run('long.mjs', ['--release'], ALL, '! printenv KORNAK_TEST_JOB').status).toBe(0);
+  });
+
   test('runs again in a new clone, whatever the committed record says', () => {
     check();
     commit(RECORD, recordText());
