@@ -58,6 +58,8 @@ export interface HostFacts {
   readonly freeBytes: number;
   /** The versions of the installed packages. */
   readonly packages: ReadonlyMap<string, string>;
+  /** The versions of the packages that dpkg has unpacked but not configured, because apt is running or was interrupted. */
+  readonly unconfigured?: ReadonlyMap<string, string>;
   /** The version of the process, such as 1.18.0. An update of the package does not restart it. */
   readonly runningPgbouncer?: string | undefined;
   readonly listeners: readonly { readonly port: number; readonly program: string }[];

@@ -16,6 +16,9 @@ section addresses
 ip -o address | awk '{sub("/.*", "", $4); print $4}'
 section packages
 dpkg-query -W -f='${db:Status-Status} ${Package} ${Version}\n' | awk '$1 == "installed" {print $2, $3}'
+section unconfigured
+dpkg-query -W -f='${db:Status-Eflag} ${db:Status-Status} ${Package} ${Version}\n' |
+  awk '/^ok (unpacked|half-configured|triggers-)/ {print $3, $4}'
 section automaticReboot
 [ -x /usr/bin/unattended-upgrade ] && apt-config shell value Unattended-Upgrade::Automatic-Reboot/b
 section watchdogs

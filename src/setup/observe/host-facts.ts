@@ -53,6 +53,7 @@ export function parseFacts(output: string): HostFacts {
     addresses: lines('addresses'),
     ...parseHardware(lines('hardware')),
     packages: pairs('packages'),
+    unconfigured: pairs('unconfigured'),
     runningPgbouncer: lines('runningPgbouncer')[0],
     listeners,
     services,

@@ -57,7 +57,10 @@ export function getsKornakFromApt({ apt }: ClusterSpec, probe: HostProbe | undef
 /** The first host whose Kornak is newer than this kornakctl. */
 export function newerKornak(hosts: readonly LeavingHost[]): Record<'host' | 'version', string> | undefined {
   return hosts
-    .map(({ name, facts }) => ({ host: name, version: upstreamVersion(facts?.packages.get(KORNAK_PACKAGE) ?? '0') }))
+    .map(({ name, facts }) => ({
+      host: name,
+      version: upstreamVersion(facts?.packages.get(KORNAK_PACKAGE) ?? facts?.unconfigured?.get(KORNAK_PACKAGE) ?? '0'),
+    }))
     .find(({ version }) => !isAtLeast(upstreamVersion(ownVersion()), version));
 }
 

@@ -54,17 +54,12 @@ export function installActions(
     ...rivalServices(host, spec).map(({ unit }) => unit),
     ...missing.flatMap((name) => startedBy[name] ?? []),
   ]);
-  const install: Action = {
-    kind: 'install',
-    packages: missing.filter((name) => name !== KORNAK_PACKAGE || packageFile === undefined),
-    packageFile: missing.includes(KORNAK_PACKAGE) ? packageFile : undefined,
-  };
   const { dataDir, parameters } = spec.postgres;
   const needsCheck = missing.includes(`postgresql-${version}`) && Object.keys(parameters).length > 0;
   const isNewNode = host.roles.includes('database') && !isRunning(host.facts, UNITS.agent);
   return [
     ...sourceActions(host, spec),
-    ...(missing.length === 0 ? [] : [install]),
+    ...(missing.length === 0 ? [] : [installAction(host, missing, packageFile)]),
     ...[...stock].map((unit) => ({ kind: 'disableStock', unit }) as const),
     ...maskActions(host, spec, stock),
     ...moveStockActions(host, spec, version),
@@ -75,6 +70,19 @@ export function installActions(
     ...extensionChecks(host, spec, version),
     ...trialActions(host, spec),
   ];
+}
+
+/** An unconfigured package keeps its version, because only an update may replace the files of a running server. */
+function installAction({ facts }: ObservedHost, missing: readonly string[], packageFile: string | undefined): Action {
+  const targets = missing.map((name) => {
+    const version = facts.unconfigured?.get(name);
+    return version === undefined ? name : `${name}=${version}`;
+  });
+  return {
+    kind: 'install',
+    packages: targets.filter((target) => target !== KORNAK_PACKAGE || packageFile === undefined),
+    packageFile: targets.includes(KORNAK_PACKAGE) ? packageFile : undefined,
+  };
 }
 
 /** PostgreSQL does not start without a preloaded library, and a replica without an extension fails only after a failover. */

@@ -141,6 +141,7 @@ export async function preparePlan(options: PlanOptions, given: Observer, termina
   const version = fixed['postgresql.version'];
   const lacking = observation.hosts
     .filter((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE))
+    .filter(({ facts }) => facts.unconfigured?.has(KORNAK_PACKAGE) !== true)
     .find((host) => options.package !== undefined || !getsKornakFromApt(spec, probes.get(host.address)));
   const found = lacking && (await packageToCopy(lacking, options, terminal));
   refuse(

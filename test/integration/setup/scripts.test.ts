@@ -9,6 +9,7 @@ import { run, type RunResult } from '../../../src/local/process/run.ts';
 import { filesScript } from '../../../src/setup/apply/host-actions.ts';
 import { factsScript, parseFacts } from '../../../src/setup/observe/host-facts.ts';
 import { probeHost } from '../../../src/setup/observe/probe.ts';
+import { newerKornak } from '../../../src/setup/observe/versions.ts';
 import { script } from '../../../src/setup/remote/script.ts';
 import { localShell, printText } from '../../../src/setup/remote/shell.ts';
 import { PATHS, UNITS } from '../../../src/setup/render/layout.ts';
@@ -72,6 +73,26 @@ describe.skipIf(namespacesMissing())("a host's files", () => {
       hasFirewallDrift: true,
       appliedAt: expect.stringMatching(/UTC$/) as string,
     });
+  });
+
+  it('keep the version of a package that an interrupted update has unpacked', async () => {
+    const withoutLogs = (commands: string) => onHost(`mount -t tmpfs log /var/log\n${commands}`);
+    const unpacked = await withoutLogs(`: >/var/lib/dpkg/status; rm -rf /etc/apt/sources.list*; mkdir -p /run/new/DEBIAN
+      printf '%s\\n' 'Package: kornak' 'Version: 99.0.0' 'Architecture: all' >/run/new/DEBIAN/control
+      dpkg-deb --build /run/new; dpkg --unpack /run/new.deb`);
+    expect(unpacked).toMatchObject({ code: 0 });
+    const { unconfigured } = parseFacts((await onHost(factsScript(SPEC))).stdout);
+    const packages = new Map(running(SPEC).hosts[0].facts.packages);
+    packages.delete('kornak');
+    const observation = withFacts(running(SPEC), 'n1', { packages, unconfigured });
+    const steps = planFor(SPEC, observation).stages.flatMap((stage) => stage.steps);
+    const install = steps.find(({ kind }) => kind === 'install');
+
+    expect(install).toMatchObject({ packages: ['kornak=99.0.0'], packageFile: undefined });
+    expect(newerKornak(observation.hosts)).toEqual({ host: 'n1', version: '99.0.0' });
+    const finish = script('apply/apt.sh', 'install', '-o', 'Dir::Cache=/run', ...install.packages);
+    expect(await withoutLogs(finish)).toMatchObject({ code: 0 });
+    expect(parseFacts((await onHost(factsScript(SPEC))).stdout).packages.get('kornak')).toBe('99.0.0');
   });
 
   it.each([
