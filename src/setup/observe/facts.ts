@@ -198,6 +198,11 @@ export function hasPendingRestart({ data }: MemberState): boolean {
   return data.pendingRestart === true;
 }
 
+/** The version whose files are on the host, also if dpkg has not configured it yet. */
+export function packageVersion(facts: HostFacts | undefined, name: string): string | undefined {
+  return facts?.packages.get(name) ?? facts?.unconfigured?.get(name);
+}
+
 export function isRunning(facts: HostFacts | undefined, unit: string): boolean {
   return facts?.services.get(unit)?.isRunning === true;
 }

@@ -9,7 +9,7 @@ import { versionNeededBy } from '../../features/repository/pgbackrest/storage.ts
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';
 import { repositoriesIn } from '../cluster-file/repositories.ts';
-import { type HostProbe, isRunning, type LeavingHost, type ObservedHost, ownData } from './facts.ts';
+import { type HostProbe, isRunning, type LeavingHost, type ObservedHost, ownData, packageVersion } from './facts.ts';
 import type { BlueprintBase } from '../render/blueprint.ts';
 import { KORNAK_PACKAGE, packagesOf } from '../render/host-setup.ts';
 import { PATHS, UNITS } from '../render/layout.ts';
@@ -30,7 +30,7 @@ export function upstreamVersion(version: string): string {
 
 /** The version of the running PgBouncer, if its package is newer. */
 export function outdatedPgbouncer(facts: LeavingHost['facts']): string | undefined {
-  const [running, installed] = [facts?.runningPgbouncer, facts?.packages.get('pgbouncer')];
+  const [running, installed] = [facts?.runningPgbouncer, packageVersion(facts, 'pgbouncer')];
   if (running === undefined || installed === undefined) return undefined;
   return isAtLeast(running, upstreamVersion(installed)) ? undefined : running;
 }
@@ -40,7 +40,7 @@ export function outdatedPgbouncer(facts: LeavingHost['facts']): string | undefin
  * must suit both a reload and a restart, so an older process counts instead. HAProxy runs the new program at a reload.
  */
 export function programVersions({ facts }: LeavingHost, probe: HostProbe | undefined): ReadonlyMap<string, string> {
-  const packages = [...(probe?.candidates ?? []), ...(facts?.packages ?? [])];
+  const packages = [...(probe?.candidates ?? []), ...(facts?.unconfigured ?? []), ...(facts?.packages ?? [])];
   const running = outdatedPgbouncer(facts);
   if (running !== undefined) packages.push(['pgbouncer', running]);
   return new Map(packages.map(([name, version]) => [name, upstreamVersion(version)]));
@@ -57,10 +57,7 @@ export function getsKornakFromApt({ apt }: ClusterSpec, probe: HostProbe | undef
 /** The first host whose Kornak is newer than this kornakctl. */
 export function newerKornak(hosts: readonly LeavingHost[]): Record<'host' | 'version', string> | undefined {
   return hosts
-    .map(({ name, facts }) => ({
-      host: name,
-      version: upstreamVersion(facts?.packages.get(KORNAK_PACKAGE) ?? facts?.unconfigured?.get(KORNAK_PACKAGE) ?? '0'),
-    }))
+    .map(({ name, facts }) => ({ host: name, version: upstreamVersion(packageVersion(facts, KORNAK_PACKAGE) ?? '0') }))
     .find(({ version }) => !isAtLeast(upstreamVersion(ownVersion()), version));
 }
 

@@ -2,7 +2,7 @@
 import { ownVersion } from '../../client/own-version.ts';
 import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { type ClusterSpec, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
-import { isRunning, type ObservedHost } from '../observe/facts.ts';
+import { isRunning, type ObservedHost, packageVersion } from '../observe/facts.ts';
 import { outdatedPgbouncer, upstreamVersion } from '../observe/versions.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
@@ -54,7 +54,7 @@ export function* hostNotes(
 }
 
 function hasOlderKornak({ facts }: ObservedHost): boolean {
-  const installed = facts.packages.get(KORNAK_PACKAGE);
+  const installed = packageVersion(facts, KORNAK_PACKAGE);
   return installed !== undefined && !isAtLeast(upstreamVersion(installed), upstreamVersion(ownVersion()));
 }
 

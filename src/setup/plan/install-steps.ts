@@ -72,10 +72,17 @@ export function installActions(
   ];
 }
 
-/** An unconfigured package keeps its version, because only an update may replace the files of a running server. */
-function installAction({ facts }: ObservedHost, missing: readonly string[], packageFile: string | undefined): Action {
+/**
+ * An unconfigured package keeps its version, because only an update may replace the files of a running server.
+ * Kornak does not run on a host without setup's files, so `--package` can replace a broken one there.
+ */
+export function keptVersion({ facts }: ObservedHost, name: string): string | undefined {
+  return name === KORNAK_PACKAGE && facts.manifest === undefined ? undefined : facts.unconfigured?.get(name);
+}
+
+function installAction(host: ObservedHost, missing: readonly string[], packageFile: string | undefined): Action {
   const targets = missing.map((name) => {
-    const version = facts.unconfigured?.get(name);
+    const version = keptVersion(host, name);
     return version === undefined ? name : `${name}=${version}`;
   });
   return {

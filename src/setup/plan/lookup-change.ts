@@ -2,7 +2,7 @@
 import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { AUTH_QUERY } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
-import { type Observation, ownSystemId } from '../observe/facts.ts';
+import { type Observation, ownSystemId, packageVersion } from '../observe/facts.ts';
 import { upstreamVersion } from '../observe/versions.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
@@ -50,6 +50,6 @@ export function withLookupChange<T extends Input>(input: T, plan: (input: T) => 
 
 function hasOlderAgent({ hosts, leaving }: Observation): boolean {
   return [...hosts, ...leaving].some(
-    ({ facts }) => !isAtLeast(upstreamVersion(facts?.packages.get(KORNAK_PACKAGE) ?? CURRENT_SINCE), CURRENT_SINCE),
+    ({ facts }) => !isAtLeast(upstreamVersion(packageVersion(facts, KORNAK_PACKAGE) ?? CURRENT_SINCE), CURRENT_SINCE),
   );
 }

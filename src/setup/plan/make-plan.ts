@@ -5,14 +5,14 @@ import { Refusal } from '../../system/refusal.ts';
 import { type Host, hostLabel, isSameHost } from '../cluster-file/cluster-spec.ts';
 import { isReady, isServing, leaderOf, type LeavingHost, type Observation, ownSystemId } from '../observe/facts.ts';
 import type { Blueprint, BlueprintBase } from '../render/blueprint.ts';
-import { finalBlueprint, hostSetup, KORNAK_PACKAGE, unitsOf } from '../render/host-setup.ts';
+import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import { accessActions, applicationActions, cleanupActions, settingsActions } from './cluster-steps.ts';
 import { connectionNotes } from './connection-notes.ts';
 import { archiveNotes } from './disk-notes.ts';
 import { EtcdModel } from './etcd-model.ts';
 import { stopAtOldAddress } from './new-address.ts';
-import { HostModel } from './host-model.ts';
+import { HostModel, lacksGate } from './host-model.ts';
 import { hostNotes } from './host-notes.ts';
 import { installActions } from './install-steps.ts';
 import { withLookupChange } from './lookup-change.ts';
@@ -46,15 +46,6 @@ export function makePlan(input: PlanInput): Plan {
   checkTransition(base.spec, observation, transition);
   checkGoodCopyStays(base.spec, observation);
   return withLookupChange(input, (changed) => new Planner(changed, transition).plan());
-}
-
-/** `apply` does not upgrade packages. */
-function lacksGate({ host, facts }: HostModel): boolean {
-  return (
-    host.roles.includes('proxy') &&
-    facts.packages.has(KORNAK_PACKAGE) &&
-    facts.services.get(UNITS.gate)?.isMissing === true
-  );
 }
 
 class Planner {

@@ -14,6 +14,7 @@ import {
   type Observation,
   type ObservedHost,
   ownSystemId,
+  packageVersion,
 } from '../observe/facts.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
@@ -260,7 +261,7 @@ function ageProblems({ spec, fixed, observation, probes }: Preflight): readonly 
 }
 
 function* oldEtcd(host: ObservedHost, probe: HostProbe | undefined): Generator<Problem> {
-  const etcd = host.facts.packages.get('etcd-server') ?? probe?.candidates?.get('etcd-server') ?? '';
+  const etcd = packageVersion(host.facts, 'etcd-server') ?? probe?.candidates?.get('etcd-server') ?? '';
   if (host.roles.includes('etcd') && /^3\.[0-3]\./.test(etcd))
     yield SETUP_ERRORS.packageUnavailable({
       host: hostLabel(host),

@@ -2,7 +2,7 @@
 import { ownVersion } from '../../client/own-version.ts';
 import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
-import type { ObservedHost } from '../observe/facts.ts';
+import { type ObservedHost, packageVersion } from '../observe/facts.ts';
 import { newerKornak, upstreamVersion } from '../observe/versions.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 
@@ -26,7 +26,7 @@ function* windowNotes(hosts: readonly ObservedHost[], all: readonly Host[]): Gen
     yield `The maintenance window skips ${agentless}, where no agent runs. Use "kornakctl setup update --all" for that.`;
   const nodes = hostsWith('database', hosts);
   const older = names(
-    nodes.filter(({ facts }) => !isAtLeast(upstreamVersion(facts.packages.get(KORNAK_PACKAGE) ?? SINCE), SINCE)),
+    nodes.filter(({ facts }) => !isAtLeast(upstreamVersion(packageVersion(facts, KORNAK_PACKAGE) ?? SINCE), SINCE)),
   );
   if (older !== '')
     yield `The maintenance window updates no node until Kornak on ${older} is ${SINCE} or newer. Run "kornakctl setup update" once.`;

@@ -28,7 +28,7 @@ import { planWithHealth } from './plan-with-health.ts';
 import { buildIfMissing, findPackageFile, packageName, type PackageOptions } from './package-file.ts';
 import { planAfterExpiry } from '../plan/expired-certificates.ts';
 import { firewallWarnings } from '../plan/firewall-checks.ts';
-import { missingPackages } from '../plan/install-steps.ts';
+import { keptVersion, missingPackages } from '../plan/install-steps.ts';
 import { extensionPackages } from '../plan/major-upgrade.ts';
 import { makePlan, type PlanInput } from '../plan/make-plan.ts';
 import { identityProblems, postgresVersion, type Preflight, preflightProblems } from '../plan/preflight.ts';
@@ -141,7 +141,7 @@ export async function preparePlan(options: PlanOptions, given: Observer, termina
   const version = fixed['postgresql.version'];
   const lacking = observation.hosts
     .filter((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE))
-    .filter(({ facts }) => facts.unconfigured?.has(KORNAK_PACKAGE) !== true)
+    .filter((host) => keptVersion(host, KORNAK_PACKAGE) === undefined)
     .find((host) => options.package !== undefined || !getsKornakFromApt(spec, probes.get(host.address)));
   const found = lacking && (await packageToCopy(lacking, options, terminal));
   refuse(

@@ -9,7 +9,8 @@ import { run, type RunResult } from '../../../src/local/process/run.ts';
 import { filesScript } from '../../../src/setup/apply/host-actions.ts';
 import { factsScript, parseFacts } from '../../../src/setup/observe/host-facts.ts';
 import { probeHost } from '../../../src/setup/observe/probe.ts';
-import { newerKornak } from '../../../src/setup/observe/versions.ts';
+import { newerKornak, programVersions } from '../../../src/setup/observe/versions.ts';
+import { installActions } from '../../../src/setup/plan/install-steps.ts';
 import { script } from '../../../src/setup/remote/script.ts';
 import { localShell, printText } from '../../../src/setup/remote/shell.ts';
 import { PATHS, UNITS } from '../../../src/setup/render/layout.ts';
@@ -75,9 +76,11 @@ describe.skipIf(namespacesMissing())("a host's files", () => {
     });
   });
 
-  it('keep the version of a package that an interrupted update has unpacked', async () => {
-    const withoutLogs = (commands: string) => onHost(`mount -t tmpfs log /var/log\n${commands}`);
-    const unpacked = await withoutLogs(`: >/var/lib/dpkg/status; rm -rf /etc/apt/sources.list*; mkdir -p /run/new/DEBIAN
+  it.skipIf(findProgram('apt-get') === undefined)('keep the version that an interrupted update unpacked', async () => {
+    const withoutTraces = (commands: string) =>
+      onHost(`umask 022; mount -t tmpfs log /var/log; mount -t tmpfs cache /var/cache\n${commands}`);
+    const unpacked = await withoutTraces(`: >/var/lib/dpkg/status; rm -rf /etc/apt/{sources.list*,apt.conf.d/*}
+      mkdir -p /run/new/DEBIAN
       printf '%s\\n' 'Package: kornak' 'Version: 99.0.0' 'Architecture: all' >/run/new/DEBIAN/control
       dpkg-deb --build /run/new; dpkg --unpack /run/new.deb`);
     expect(unpacked).toMatchObject({ code: 0 });
@@ -90,8 +93,11 @@ describe.skipIf(namespacesMissing())("a host's files", () => {
 
     expect(install).toMatchObject({ packages: ['kornak=99.0.0'], packageFile: undefined });
     expect(newerKornak(observation.hosts)).toEqual({ host: 'n1', version: '99.0.0' });
+    expect(programVersions(observation.hosts[0], { candidates: [['kornak', '100.0.0']] }).get('kornak')).toBe('99.0.0');
+    const [bare] = withFacts(bareHosts(SPEC), 'n1', { unconfigured }).hosts;
+    expect(installActions(bare, SPEC, 15, 'fixed.deb')[0]).toMatchObject({ packageFile: 'fixed.deb' });
     const finish = script('apply/apt.sh', 'install', '-o', 'Dir::Cache=/run', ...install.packages);
-    expect(await withoutLogs(finish)).toMatchObject({ code: 0 });
+    expect(await withoutTraces(finish)).toMatchObject({ code: 0 });
     expect(parseFacts((await onHost(factsScript(SPEC))).stdout).packages.get('kornak')).toBe('99.0.0');
   });
 
