@@ -74,10 +74,11 @@ export function installActions(
 
 /**
  * An unconfigured package keeps its version, because only an update may replace the files of a running server.
- * Kornak does not run on a host without setup's files, so `--package` can replace a broken one there.
+ * `--package` can replace a broken Kornak that setup has not configured and that is not running.
  */
 export function keptVersion({ facts }: ObservedHost, name: string): string | undefined {
-  return name === KORNAK_PACKAGE && facts.manifest === undefined ? undefined : facts.unconfigured?.get(name);
+  const isUnused = facts.manifest === undefined && !isRunning(facts, UNITS.agent);
+  return name === KORNAK_PACKAGE && isUnused ? undefined : facts.unconfigured?.get(name);
 }
 
 function installAction(host: ObservedHost, missing: readonly string[], packageFile: string | undefined): Action {

@@ -85,7 +85,8 @@ export function postgresVersion(
   const judges = nodes.length > 0 ? nodes : hosts;
   const installed = MAJOR_VERSIONS.map(({ major }) => major).findLast(
     (version) =>
-      version >= OLDEST_MANAGED_MAJOR && judges.every(({ facts }) => facts.packages.has(`postgresql-${version}`)),
+      version >= OLDEST_MANAGED_MAJOR &&
+      judges.every(({ facts }) => packageVersion(facts, `postgresql-${version}`) !== undefined),
   );
   const releases = [...new Set(judges.map(({ facts: { os } }) => `${os.id} ${os.version}`))];
   const ofRelease = releases.length === 1 ? RELEASE_VERSIONS[releases.join()] : undefined;
