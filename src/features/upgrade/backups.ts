@@ -59,7 +59,7 @@ export function tryKeepingOldBackups(site: Site, keep: boolean): Promise<void> {
   return keepOldBackups(site, keep).catch((error: unknown) => logFailure(site.context.log, 'upgrade', error));
 }
 
-/** Reading a repository makes the backup feature run `stanza-upgrade`, which has to wait for the archiver's lock. */
+/** Reading a repository makes the backup feature run `stanza-upgrade`, once it sees this member as the archiving primary. */
 async function upgradeStanza(site: Site, repo: RepositoryName): Promise<BackupListing> {
   const deadline = deadlineIn(site.context.clock, WAIT_MS, site.signal);
   return (await poll(() => list(site, repo).catch(() => undefined), RETRY_MS, deadline)) ?? list(site, repo);

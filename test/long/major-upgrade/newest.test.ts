@@ -1,5 +1,5 @@
 // From PostgreSQL 18 to 19, with what surrounds a cluster: two backup repositories, and a standby cluster.
-import { readdirSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
 import { newerPrograms } from '../../../lab/debian/newer-programs.ts';
@@ -19,10 +19,21 @@ async function timeBetweenOrders(primary: TestMember): Promise<string> {
   return time;
 }
 
+/** Returns a pgBackRest that finds the archiver's lock taken during each `stanza-upgrade`. */
+function withBusyArchiver(program: string): string {
+  const path = `${scratchDirectory()}/pgbackrest`;
+  const text = `#!/bin/bash
+    [[ $* == *' stanza-upgrade '* ]] || exec ${program} "$@"
+    [[ $* =~ --config=([^ ]+) ]] && dir=$(sed -n 's/^lock-path=//p' "\${BASH_REMATCH[1]}")
+    [[ $* =~ --stanza=([^ ]+) ]] && exec flock "\${dir:?}/\${BASH_REMATCH[1]}-archive-1.lock" ${program} "$@"`;
+  writeFileSync(path, text, { mode: 0o755 });
+  return path;
+}
+
 /** Keeps one full backup in each repository. */
-async function backedUp(members: readonly string[], more: object = {}) {
+async function backedUp(members: readonly string[], more: object = {}, wrap = (program: string) => program) {
   const cluster = await clusterOn(18, { members, dcs: { synchronous_mode: true, kornak: { leader_ttl: 10 } } });
-  const program = `${await newerPrograms()}/bin/pgbackrest`;
+  const program = wrap(`${await newerPrograms()}/bin/pgbackrest`);
   await bootstrapWithBackups(cluster, {
     prefer_replica: false,
     retention: { full: 1, days_after_restore: 0 },
@@ -89,6 +100,13 @@ describe.skipIf(lacksVersion(18) || process.getuid?.() !== 0)('PostgreSQL 19', {
     await restore(next, '--to-time', await timeBetweenOrders(next), '--repo', 'second');
     await haveOrders(cluster, 1);
     expect(await versionOf(cluster)).toBe(19);
+  });
+
+  test('the stanza is upgraded without the lock that the archiver needs', async () => {
+    const { primary } = await backedUp(['a'], {}, withBusyArchiver);
+    const { notes } = await upgrade(primary, ...flagsFor(19));
+    expect(notes.join()).not.toContain('failed');
+    await hasOneBackup(primary, [18]);
   });
 
   test('the retention spares the backups from before the upgrade until it is finished', async () => {

@@ -79,6 +79,7 @@ export class ScriptedMember {
       archiveCurrentWal: () => Promise.resolve(),
       assertReady: () => undefined,
       isArchiving: true,
+      betweenInspections: (work: () => Promise<unknown>) => work(),
     } as unknown as Watcher;
   }
 

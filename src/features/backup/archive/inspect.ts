@@ -172,16 +172,21 @@ async function fillGaps(setup: Setup, before: Catalog, options: PrimaryOptions):
   return { catalog, awaited: { fromLsn: path.startOf(path.numberOf(first)), problems } };
 }
 
-async function createStanza(setup: Setup): Promise<void> {
+async function writeStanza(setup: Setup, command: 'stanza-create' | 'stanza-upgrade'): Promise<void> {
   const repository = await setup.repository();
   const env = await setup.loginEnvironment();
   await runPgBackRest(repository, {
-    command: 'stanza-create',
+    command,
     // With the usual lock, an asynchronous archive-push that is just starting would exit, and the archiver would wait a minute for it.
-    args: [IMPATIENT, `--lock-path=${repository.dir}/lock.stanza-create`],
+    args: [IMPATIENT, `--lock-path=${repository.dir}/lock.${command}`],
     env,
     deadline: setup.deadline(READ_MS),
   });
+}
+
+async function createStanza(setup: Setup): Promise<void> {
+  const repository = await setup.repository();
+  await writeStanza(setup, 'stanza-create');
   const text = `created pgBackRest stanza ${repository.stanza} in ${repository.location}`;
   setup.context.publish({ kind: 'backup.stanza_created', text });
 }
@@ -194,7 +199,6 @@ async function upgradeRestoredStanza(setup: Setup, error: unknown): Promise<bool
   if (!isMismatch || former.length === 0) return false;
   const [repository, deadline] = [await setup.repository(), setup.deadline(READ_MS)];
   if (!former.includes((await readInfo(repository, deadline)).systemId)) return false;
-  const env = await setup.loginEnvironment();
-  await runPgBackRest(repository, { command: 'stanza-upgrade', args: [IMPATIENT], env, deadline });
+  await writeStanza(setup, 'stanza-upgrade');
   return true;
 }

@@ -65,7 +65,8 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
       throw new KornakError(BACKUP_ERRORS.walMissing({ detail: `backup ${label} cannot be restored` }));
     if (suspension !== undefined && suspension.resumed_at === setup.state.suspension?.resumed_at)
       await changeState(setup.context.keys, setup.id, { suspension: undefined });
-    await saveSettings(operation);
+    // An inspection may run `stanza-upgrade`, which writes the same file under another lock.
+    await watcher.betweenInspections(() => saveSettings(operation));
     // Only now, so that a bad backup never displaces a good one.
     const expired = expiryRefusal(backups, undefined) === undefined ? await expireAfterBackup(operation, notes) : [];
     return [{ backup, expired, notes }, `${backup.type} backup ${label} finished on ${findings.member}`];
