@@ -12,6 +12,7 @@ const COMMITS = {
   '0.5.0': '07912e9a803f5bba30e4b6904fc14f9b5447e0f0',
   '0.6.0': '10f08c8ff5055edd26cacac88f5ee0c6bd9b2d6a',
   '0.7.0': '820f8f373eadbb1b5b6342c1f83e9ef42ec907cf',
+  '0.8.0': '9f1683bf7e48c4c301478e8973dc26cb5900bce5',
 };
 
 type Release = keyof typeof COMMITS;
