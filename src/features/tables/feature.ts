@@ -13,6 +13,7 @@ import { TABLES_API } from './api.ts';
 type Context = FeatureContext<'tables'>;
 
 const CHECK_MS = 5_000;
+const SAMPLE_MS = 1_000;
 const USAGE_QUERY = z.object({ database: z.string().optional() });
 const ADVICE_QUERY = USAGE_QUERY.extend({
   unused_seconds: z.coerce
@@ -58,6 +59,7 @@ export const tablesFeature: Feature<'tables', Context> = {
     const analyzer = new Analyzer(context, context.member);
     let running = Promise.resolve();
     context.repeat(CHECK_MS, () => (running = analyzer.run()));
+    context.repeat(SAMPLE_MS, () => analyzer.watchDisk());
     // A pass ends its session in the server before it returns.
     context.onStop(() => running);
     return context;

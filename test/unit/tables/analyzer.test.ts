@@ -14,6 +14,7 @@ const CALM = {
   analyzes: true,
   started: 'once',
   fails: false,
+  busy: false,
   suspended: [] as string[],
 };
 
@@ -25,7 +26,7 @@ function primary(change: Partial<typeof CALM>) {
   const sql: LocalMember['sql'] = ({ database }, work) => {
     if (database !== undefined) visits += 1;
     if (database !== undefined && world.fails) return Promise.reject(new Error('refused'));
-    return work(() => Promise.resolve([{ datname: 'shop', started: world.started }]));
+    return work(() => Promise.resolve([{ datname: 'shop', started: world.started, busy: world.busy }]));
   };
   const members = [member('a'), member('b', world.streams ? { replicationState: 'streaming' } : {})];
   const view = healthyView({ members, status: { optime: undefined, slots: {}, retainSlots: [] } });
@@ -42,7 +43,11 @@ function primary(change: Partial<typeof CALM>) {
   const analyzer = new Analyzer(context, { sql, breaker, status: () => world } as unknown as LocalMember);
   const visitsIn = async (minutes: number): Promise<number> => {
     visits = 0;
-    for (const endMs = nowMs + 60_000 * minutes; nowMs < endMs; nowMs += 20_000) await analyzer.run();
+    for (const endMs = nowMs + 60_000 * minutes; nowMs < endMs; nowMs += 20_000) {
+      await analyzer.watchDisk();
+      await analyzer.watchDisk();
+      await analyzer.run();
+    }
     return visits;
   };
   return { world, levels, visitsIn };
@@ -61,6 +66,14 @@ test.each([{ isPrimary: false }, { isPaused: true }, { operation: 'host update' 
 test('waits half an hour for a replica', async () => {
   const { visitsIn } = primary({ streams: false });
   expect([await visitsIn(29), await visitsIn(2)]).toEqual([0, 1]);
+});
+
+test('waits while the disk is busy, but only for half an hour', async () => {
+  const [recovering, saturated] = [primary({ busy: true }), primary({ busy: true })];
+  expect(await recovering.visitsIn(5)).toBe(0);
+  recovering.world.busy = false;
+  expect(await recovering.visitsIn(1)).toBe(1);
+  expect([await saturated.visitsIn(29), await saturated.visitsIn(2)]).toEqual([0, 1]);
 });
 
 test('makes one pass for each promotion and each crash', async () => {

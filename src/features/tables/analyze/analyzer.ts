@@ -5,12 +5,13 @@ import type { MemberStatus } from '../../../core/model/feature-messages.ts';
 import type { OperationKind } from '../../../core/operations/kinds.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { listText } from '../../health/condition.ts';
+import { DiskDemand } from './disk-demand.ts';
 import { AnalyzePass } from './pass.ts';
 
 /** Time for the clients to reconnect. */
 const SETTLE_MS = 4_000;
-/** A member that stays down must not postpone vacuum for good. */
-const DEGRADED_MS = 1_800_000;
+/** A member that stays down, or a disk that stays busy, must not postpone vacuum for good. */
+const DEFERRAL_MS = 1_800_000;
 /** The waits before the tables that were locked or failed are tried again. Progress restarts the list. */
 const RETRY_MS = [60_000, 600_000, 3_600_000, 21_600_000];
 const CRASH_CHECK_MS = 300_000;
@@ -40,6 +41,7 @@ interface Progress {
 export class Analyzer {
   readonly #context: FeatureContext<'tables'>;
   readonly #member: LocalMember;
+  readonly #demand: DiskDemand;
   #term: { readonly timeline: number | undefined; readonly sinceMs: number } | undefined;
   #progress: Progress | undefined;
   #nextMs = -Infinity;
@@ -48,6 +50,13 @@ export class Analyzer {
   constructor(context: FeatureContext<'tables'>, member: LocalMember) {
     this.#context = context;
     this.#member = member;
+    this.#demand = new DiskDemand(member, context.clock);
+  }
+
+  /** Samples the demand for the disk while that could defer a pass. Call it every second, also during `run`. */
+  async watchDisk(): Promise<void> {
+    const isDue = this.#context.clock.bootMs() >= this.#nextMs - SETTLE_MS;
+    if (isDue && this.#mayDefer() && this.#isAllowed()) await this.#demand.sample();
   }
 
   /** Does what is due, which can take hours. Call it every few seconds. */
@@ -77,13 +86,22 @@ export class Analyzer {
   }
 
   #mayRun(): boolean {
+    const { view } = this.#context.cluster();
+    return (
+      this.#isAllowed() && (!this.#mayDefer() || (view !== undefined && isClusterHealthy(view) && !this.#demand.isHigh))
+    );
+  }
+
+  #mayDefer(): boolean {
+    return this.#context.clock.bootMs() - (this.#term?.sinceMs ?? Infinity) <= DEFERRAL_MS;
+  }
+
+  #isAllowed(): boolean {
     const context = this.#context;
-    const { view, isCurrent } = context.cluster();
+    const { isCurrent } = context.cluster();
     if (context.signal.aborted || !context.isConfigured() || !context.settings().analyzes) return false;
     if (!isCurrent || !isManagedPrimary(this.#member.status())) return false;
-    if (context.operations.list().some((each) => each.state === 'running' && !UNAFFECTED.has(each.kind))) return false;
-    if (view !== undefined && isClusterHealthy(view)) return true;
-    return context.clock.bootMs() - (this.#term?.sinceMs ?? Infinity) > DEGRADED_MS;
+    return !context.operations.list().some((each) => each.state === 'running' && !UNAFFECTED.has(each.kind));
   }
 
   async #round(progress: Progress): Promise<void> {

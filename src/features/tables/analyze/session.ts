@@ -81,6 +81,8 @@ const SESSION = {
   vacuum_cost_delay: 10,
   vacuum_cost_limit: 200,
   vacuum_cost_page_miss: 10,
+  // Without prefetching, a client waits for at most one of its reads.
+  maintenance_io_concurrency: 0,
   // From PostgreSQL 14, the statement ends if this process dies.
   client_connection_check_interval: 1000,
   log_min_duration_statement: -1,
