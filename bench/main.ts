@@ -12,6 +12,7 @@ import { FAULTS } from './failover/faults.ts';
 import { GROWTH_PARTS, measureGrowth } from './growth/measure.ts';
 import { measureImport } from './import/measure.ts';
 import { Journal, JOURNAL, readJournal } from './journal.ts';
+import { measureBufferList } from './cost/buffer-list.ts';
 import { measureChecksums } from './cost/checksums.ts';
 import { measureMemory } from './cost/memory.ts';
 import { measureTableChecks } from './cost/table-checks.ts';
@@ -45,6 +46,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- memory   [--seconds S] [--baseline CHECKOUT] [--plain]
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
        npm run bench -- stack    [--runs N] [--seconds S] [--fault ${STACK_WORKLOADS.join('|')}]...
+       npm run bench -- buffer-list [--sizes 64 (GB of shared buffers)]
        npm run bench -- table-checks [--sizes 10000]
        npm run bench -- import   [--runs N] [--sizes 200,2048 (MB)]
        npm run bench -- report
@@ -242,6 +244,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   routing: () =>
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
   stack: () => measureStack({ runs, seconds, only: faults(STACK_WORKLOADS), journal, say }),
+  'buffer-list': () => measureBufferList({ sizes: sizes([64]), journal, say }),
   'table-checks': () => measureTableChecks({ sizes: sizes([10_000]), journal, say }),
   import: () => measureImport({ sizes: sizes([200, 2048]), runs, journal, say }),
   report: () => writeReport(values.journal, REPORT_FOLDER),

@@ -10,7 +10,7 @@ For completion in an editor, use \`cluster.schema.json\` from the package, as th
 `;
 
 /** Sections whose keys the reference of a member's file lists. */
-const AS_IN_MEMBER_FILE = new Set(['backup', 'alerts', 'probe', 'checksums', 'log']);
+const AS_IN_MEMBER_FILE = new Set(['backup', 'alerts', 'probe', 'checksums', 'cache', 'log']);
 
 /** Hosts that take the same keys as a node. */
 const AS_A_NODE = new Set(['etcd.hosts.NAME', 'proxy.hosts.NAME']);

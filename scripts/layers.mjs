@@ -74,7 +74,7 @@ export const FEATURE_LEVELS = [
   ['routing'],
   ['admin'],
   ['checksums', 'disk', 'import', 'probe'],
-  ['restore'],
+  ['cache', 'restore'],
   ['backup'],
   ['health'],
   ['history', 'tables'],

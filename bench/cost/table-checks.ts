@@ -70,8 +70,8 @@ async function checkForAnHour(server: Server, findings: number): Promise<void> {
     throw new Error(`the scan found ${JSON.stringify(scan.facts)}`);
 }
 
-async function costOf(
-  { dataDir }: Server,
+export async function costOf(
+  { dataDir }: Pick<Server, 'dataDir'>,
   work: () => Promise<unknown>,
 ): Promise<{ readonly tookMs: number; readonly usedMs: number }> {
   const postmaster = Number.parseInt(await readFile(`${dataDir}/postmaster.pid`, 'utf8'), 10);

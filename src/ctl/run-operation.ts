@@ -1,9 +1,11 @@
 import type { Observer } from '../client/client.ts';
+import type { PreparationOptions } from '../client/operations/preparation.ts';
 import { type RunOptions, runRecorded } from '../client/operations/recorded.ts';
 import type { OperationRequest } from '../client/record/operation.ts';
 import { OWNER_TTL_MS } from '../client/record/record-store.ts';
 import { KornakError } from '../errors/kornak-error.ts';
 import type { Problem } from '../errors/problem.ts';
+import { warningText } from './output/code-lines.ts';
 import type { Session } from './session.ts';
 import type { Terminal } from './terminal/terminal.ts';
 
@@ -22,6 +24,11 @@ export async function runFromTerminal<Result>(
   } finally {
     process.off('SIGHUP', ignore);
   }
+}
+
+/** Shows a preparation's progress and warnings. */
+export function preparationIn(terminal: Terminal): PreparationOptions {
+  return { observer: terminal, onWarning: (warning) => terminal.talk(warningText(warning)) };
 }
 
 /** A failure that the command has already printed in patronictl's words. Only the record still needs it. */

@@ -12,6 +12,7 @@ import { ADMIN_ERRORS } from './features/admin.ts';
 import { ADOPT_ERRORS } from './features/adopt.ts';
 import { ALERTS_ERRORS } from './features/alerts.ts';
 import { BACKUP_ERRORS } from './features/backup.ts';
+import { CACHE_ERRORS } from './features/cache.ts';
 import { CONSUL_ERRORS } from './features/consul.ts';
 import { DASHBOARD_ERRORS } from './features/dashboard.ts';
 import { DRILL_ERRORS } from './features/drill.ts';
@@ -77,6 +78,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Routing', prefix: 'KN04', errors: ROUTING_ERRORS },
   { title: 'Consul', prefix: 'KN049', errors: CONSUL_ERRORS },
   { title: 'Alerts', prefix: 'KN05', errors: ALERTS_ERRORS },
+  { title: 'Cache warming', prefix: 'KN05', errors: CACHE_ERRORS },
   { title: 'The client probe', prefix: 'KN05', errors: PROBE_ERRORS },
   { title: 'Statistics, logs and doctor', prefix: 'KN06', errors: MONITOR_ERRORS },
   { title: 'Full disks', prefix: 'KN06', errors: DISK_ERRORS },

@@ -40,6 +40,11 @@ const CHECKSUMS = {
   kornak_checksums_damaged_pages: 'Damaged pages that are listed for this member, at most 20.',
 } as const;
 
+const CACHE = {
+  kornak_cache_wanted_bytes: "Size of the pages in the primary's buffers; 0 unless this member is a likely successor.",
+  kornak_cache_read_bytes: 'How much of that this member has read into its memory.',
+} as const;
+
 const DISK = {
   kornak_disk_free_bytes: 'Free space of a file system that the member writes to.',
   kornak_disk_size_bytes: 'Its size, without the space that is reserved for root.',
@@ -93,6 +98,7 @@ export const METRIC_GROUPS = [
     note: 'Members with alerts on export these for all registered proxies, with the labels `proxy`, `router` and `address`.',
     helps: PROXY,
   },
+  { title: 'Cache warming', note: 'Each member with `kornak.cache.warm` exports these.', helps: CACHE },
   {
     title: "A member's own proxies",
     note: 'A member with `kornak.routing` in its own file exports these, with the label `proxy`.',
@@ -100,7 +106,7 @@ export const METRIC_GROUPS = [
   },
 ] as const;
 
-const HELP = { ...ALERT, ...BACKUP, ...DUMP, ...CHECKSUMS, ...DISK, ...PROBE, ...PROXY, ...ROUTING } as const;
+const HELP = { ...ALERT, ...BACKUP, ...DUMP, ...CHECKSUMS, ...CACHE, ...DISK, ...PROBE, ...PROXY, ...ROUTING } as const;
 
 export type MetricName = keyof typeof HELP;
 

@@ -10,6 +10,7 @@ export const FEATURES: Required<Registry> = {
   upgrade: async () => (await import('./upgrade/feature.ts')).upgradeFeature,
   dump: async () => (await import('./dump/feature.ts')).dumpFeature,
   checksums: async () => (await import('./checksums/feature.ts')).checksumsFeature,
+  cache: async () => (await import('./cache/feature.ts')).cacheFeature,
   tables: async () => (await import('./tables/feature.ts')).tablesFeature,
   disk: async () => (await import('./disk/feature.ts')).diskFeature,
   import: async () => (await import('./import/feature.ts')).importFeature,

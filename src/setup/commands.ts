@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import { type CommandDefinition, withSession } from '../ctl/command-definition.ts';
+import { noPrepareOption } from '../ctl/prepare-option.ts';
 import type { InitOptions } from './adopt/init.ts';
 import { addDrill } from './drill/command.ts';
 import type { InitFlags } from './init-interview.ts';
@@ -215,6 +216,7 @@ const setupCommand: CommandDefinition = (program, parts) => {
     .option('--force', 'do not prompt')
     .option('--plan <id>', 'do not prompt, but refuse unless the plan still has this id')
     .option('--dry-run', 'only show the plan, like "setup plan"')
+    .addOption(noPrepareOption())
     .action(async (file: string, flags: Flags) => {
       done(await planOrApply({ ...flags, file }, terminal));
     });
@@ -224,6 +226,7 @@ const setupCommand: CommandDefinition = (program, parts) => {
   addRecover(setup, { terminal, done });
   withUpdateOptions(setup.command('update <file>'))
     .description('Install new versions of the programs, one host at a time')
+    .addOption(noPrepareOption())
     .action(async (file: string, flags: UpdateOptions) => {
       const { update } = await import('./update/update.ts');
       done(await update(file, flags, terminal));

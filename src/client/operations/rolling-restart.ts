@@ -17,12 +17,13 @@ import { promotable, successorsOf } from '../planned-work/successors.ts';
 import { ASK_DOCTOR, toleratedProblems } from '../planned-work/verdict.ts';
 import type { OperationRequest, RunningOperation } from '../record/operation.ts';
 import { awaitCarriedSlots } from './await-slots.ts';
+import { collecting, type PreparationOptions, prepareStop } from './preparation.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
 import { restartMember, type RestartOutcome } from './restart.ts';
 import { awaitsReplay, type MemberState, nextStep, type Step } from './rolling-order.ts';
 import { assertRestartable, type HealthyCluster, memberStates, waitUntilHealthy } from './rolling-wait.ts';
 import { survivalWarnings } from './survival.ts';
-import { planLeaderChange, runLeaderChange } from './switchover.ts';
+import { currentLeader, planLeaderChange, prepareSwitchover, runLeaderChange } from './switchover.ts';
 import { watchUnheldClients } from './unheld-clients.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { assertCanReconnect } from './fitness.ts';
@@ -54,7 +55,9 @@ export interface RollingOutcome {
   readonly warnings: readonly Warning[];
 }
 
-export interface RollingRunOptions extends RunOptions {
+export interface RollingRunOptions extends RunOptions, PreparationOptions {
+  /** The leader's step first waits for `prepareStop`. */
+  readonly prepares?: boolean | undefined;
   readonly onResume?: (began: string) => void;
   readonly onStep?: (step: FinishedStep) => void;
 }
@@ -63,6 +66,7 @@ interface Run extends RollingRunOptions {
   readonly plan: RollingPlan;
   readonly client: Client;
   readonly operation: RunningOperation;
+  readonly shortfalls: readonly Warning[];
   /** Unlike `observer`, it keeps sleeping after a cancellation, so that a switchover is followed to its end. */
   readonly clock: Pick<Observer, 'sleep'>;
 }
@@ -136,7 +140,9 @@ export function runRollingRestart(
     waitsFor: ({ kind }) => kind === 'rolling restart' || kind === 'switchover',
   };
   return runRecorded(client.dcs.operations(plan.cluster), request, options, async (operation, observer) => {
-    const run = { ...options, plan, client, operation, observer, clock: options.observer };
+    const shortfalls: Warning[] = [];
+    const onWarning = collecting(shortfalls, options);
+    const run = { ...options, shortfalls, onWarning, plan, client, operation, observer, clock: options.observer };
     const { members, config } = plan.view;
     await assertCanReconnect(plan.view, client);
     // Patroni rereads the configuration once per cycle and does not report which revision it has.
@@ -184,7 +190,8 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
     if (steps.filter((each) => each.name === name).length >= TURNS_MAX)
       throw new Refusal(CTL_ERRORS.rollingStillPending({ name, count: TURNS_MAX }));
     const part = 1 - healthy.states.filter(isDue).length / healthy.states.length;
-    const data = { ...initial, turn: name, stepped: observer.now().toISOString() };
+    if (step.kind === 'restart' && name === healthy.view.leader?.name) await prepareRestart(healthy.view, run);
+    const data = { ...initial, turn: name, stepped: observer.now().toISOString(), shortfalls: run.shortfalls };
     observer.progress(`${step.kind} of ${name}`, part);
     await operation.confirm({ data: { ...data, steps: [...steps] }, hold: holdOf(step, healthy.view, plan) });
     const finished =
@@ -210,6 +217,14 @@ function holdOf({ kind, name }: Step, view: ClusterView, { withinMs }: RollingPl
   return kind === 'restart' && name === view.leader?.name
     ? holdFor('leader restart', { members: [name] })
     : holdFor('member restart', { members: [name], estimateMs: withinMs });
+}
+
+/** Throws Refusal if the leader has changed meanwhile. */
+async function prepareRestart(before: ClusterView, run: Run): Promise<void> {
+  if (run.prepares !== true) return;
+  const { cluster } = run.plan;
+  const view = await prepareStop({ cluster, view: before }, run.client, run);
+  currentLeader({ cluster, view }, before.leader?.name);
 }
 
 async function restart(step: Step, before: HealthyCluster, part: number, run: Run): Promise<FinishedStep> {
@@ -255,6 +270,7 @@ async function switchOver(step: Step, before: HealthyCluster, part: number, run:
     { action: 'switchover', cluster: plan.cluster, view, allowsAsync: true },
     { leader: step.name, candidate: namedSuccessor(before.facts) },
   );
+  if (run.prepares === true) await prepareSwitchover(change, client, run);
   const outcome = await runLeaderChange(change, client, {
     requestedBy,
     signal,

@@ -26,9 +26,11 @@ import type { Problem, Warning } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { callMember, documentOf, failureDetail, memberRefusal, statusOf } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
+import { followsLeader, lagsByDesign } from '../members/roles.ts';
 import { memberStatusFrom } from '../members/status.ts';
 import { memberNames, tryRead } from '../read-cluster.ts';
 import type { OperationRequest } from '../record/operation.ts';
+import { collecting, type PreparationOptions, prepareStop } from './preparation.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
 import { isMigrating } from '../../core/model/migration.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
@@ -59,7 +61,9 @@ export type LeaderChangeOutcome = (
   readonly warnings?: readonly Warning[];
 };
 
-export interface LeaderChangeOptions extends RunOptions {
+export interface LeaderChangeOptions extends RunOptions, PreparationOptions {
+  /** An immediate switchover first waits for `prepareSwitchover`. */
+  readonly prepares?: boolean | undefined;
   /** The REST API is unreachable, so the request is written directly to etcd. */
   readonly onFallback?: () => void;
 }
@@ -86,7 +90,7 @@ const POLL_MAX_MS = 1_000;
 const NOTICEABLE_BYTES = 16n * 1024n * 1024n;
 
 /** Throws Refusal if there is no leader, or if it is not the `expected` one. */
-export function currentLeader({ cluster, view }: LeaderChange, expected?: string): string {
+export function currentLeader({ cluster, view }: Pick<LeaderChange, 'cluster' | 'view'>, expected?: string): string {
   const leader = view.leader?.name;
   if (leader === undefined) throw new Refusal(CTL_ERRORS.noLeader());
   if (expected !== undefined && expected !== leader)
@@ -198,8 +202,14 @@ export function runLeaderChange(
     signal: AbortSignal.any([givenUp.signal, ...(options.signal ? [options.signal] : [])]),
   };
   return runRecorded(client.dcs.operations(cluster), record, options, async (operation, observer) => {
+    const shortfalls: Warning[] = [];
+    if (options.prepares === true)
+      await prepareSwitchover(plan, client, { observer, onWarning: collecting(shortfalls, options) });
     const unheldClients = await watchUnheldClients(cluster, client);
-    await operation.passPointOfNoReturn({ hold: holdFor('switchover', { members: [currentLeader(plan)] }) });
+    await operation.passPointOfNoReturn({
+      hold: holdFor('switchover', { members: [currentLeader(plan)] }),
+      ...(shortfalls.length > 0 && { data: { shortfalls } }),
+    });
     const outcome = await changeLeader(plan, client, { ...options, observer }).catch((error: unknown) => {
       if (error instanceof LeaderNotChanged && error.isUnknown) givenUp.abort(error);
       throw error;
@@ -207,6 +217,18 @@ export function runLeaderChange(
     const warnings = await unheldClients();
     return warnings.length === 0 ? outcome : { ...outcome, warnings };
   });
+}
+
+/** Throws Refusal if the leader has changed meanwhile. A request that the leader will refuse is not kept waiting. */
+export async function prepareSwitchover(
+  plan: LeaderChangePlan,
+  client: Client,
+  options: PreparationOptions,
+): Promise<void> {
+  const successors = successorsOf(plan, plan.request).filter(({ data }) => followsLeader(data) && !lagsByDesign(data));
+  if (successors.length === 0) return;
+  const view = await prepareStop({ ...plan, successors }, client, options);
+  currentLeader({ ...plan, view }, plan.request.leader);
 }
 
 async function changeLeader(

@@ -5,6 +5,7 @@ import type { ValuesOf } from '../settings/declaration.ts';
 import { ADMIN_SETTINGS } from './admin.ts';
 import { ALERTS_SETTINGS } from './alerts.ts';
 import { BACKUP_SETTINGS } from './backup.ts';
+import { CACHE_SETTINGS } from './cache.ts';
 import { CHECKSUMS_SETTINGS } from './checksums.ts';
 import { CONSUL_SETTINGS } from './consul.ts';
 import { DASHBOARD_SETTINGS } from './dashboard.ts';
@@ -26,6 +27,7 @@ export const FEATURE_SETTINGS = {
   upgrade: UPGRADE_SETTINGS,
   dump: DUMP_SETTINGS,
   checksums: CHECKSUMS_SETTINGS,
+  cache: CACHE_SETTINGS,
   tables: TABLES_SETTINGS,
   disk: DISK_SETTINGS,
   import: IMPORT_SETTINGS,

@@ -21,7 +21,7 @@ import { DAMAGE_CAPABILITY, FITNESS_CAPABILITY } from '../model/fitness.ts';
 import { STOPS_WORKERS_CAPABILITY } from '../model/collation-gate.ts';
 import { fitnessReport } from './server/own-fitness.ts';
 import { REPORTS_SLOTS } from '../model/logical-slot.ts';
-import { ASYNC_CANDIDATE_CAPABILITY } from '../operations/leader-change.ts';
+import { ASYNC_CANDIDATE_CAPABILITY, PREPARATION_CAPABILITY } from '../operations/leader-change.ts';
 import { SUCCESSOR_CHECK_CAPABILITY } from '../model/successor-check.ts';
 import { checkReport } from './server/successor-check.ts';
 import { crashEndOf, slotReportOf } from './slots/note-slots.ts';
@@ -45,6 +45,7 @@ const CAPABILITIES = {
     REPORTS_SLOTS,
     ASYNC_CANDIDATE_CAPABILITY,
     SUCCESSOR_CHECK_CAPABILITY,
+    PREPARATION_CAPABILITY,
   ],
 } as const;
 

@@ -19,6 +19,6 @@ const LAYOUT = `select database_block_size as "pageBytes", blocks_per_segment as
   greatest(checkpoint_time, now() - 3 * current_setting('checkpoint_timeout')::interval) > pg_postmaster_start_time() as "isSettled"
   from pg_control_init(), pg_control_system(), pg_control_checkpoint()`;
 
-export function readLayout(member: Pick<LocalMember, 'sql'>): Promise<Layout> {
-  return member.sql({ timeoutMs: SQL_MS, task: 'the checksum pass' }, (query) => selectRow<Layout>(query, LAYOUT));
+export function readLayout(member: Pick<LocalMember, 'sql'>, task = 'the checksum pass'): Promise<Layout> {
+  return member.sql({ timeoutMs: SQL_MS, task }, (query) => selectRow<Layout>(query, LAYOUT));
 }

@@ -309,8 +309,13 @@ export interface ConfigDocument {
 }
 
 export type Action =
-  | { readonly kind: 'switchover'; readonly leader: string; readonly candidate: string }
-  | { readonly kind: 'restart'; readonly isPendingOnly: boolean }
+  | {
+      readonly kind: 'switchover';
+      readonly leader: string;
+      readonly candidate: string;
+      readonly prepares?: boolean | undefined;
+    }
+  | { readonly kind: 'restart'; readonly isPendingOnly: boolean; readonly prepares?: boolean | undefined }
   | { readonly kind: 'reinitialize'; readonly member: string }
   | { readonly kind: 'pause' }
   | { readonly kind: 'resume' }

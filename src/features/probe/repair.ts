@@ -35,7 +35,7 @@ export async function readPassword(server: Server): Promise<Redacted<string>> {
 /** Returns what it changed. Throws Refusal. */
 export function repairProbe(server: Server): Promise<readonly string[]> {
   return repairing(PROBE_NAME, async () => {
-    const changes = [...(await createDatabase(server)), ...(await createRole(server, PROBE_NAME))];
+    const changes = [...(await createOwnDatabase(server)), ...(await createRole(server, PROBE_NAME))];
     const isComplete = (await firstRow(server, IS_COMPLETE_SQL, PROBE_NAME))?.['complete'] === true;
     if (!isComplete || (await firstRow(server, PASSWORD_SQL, PROBE_NAME)) === undefined) {
       await change(server, SCHEMA_SQL, PROBE_NAME);
@@ -76,7 +76,8 @@ function repairing(role: string, work: () => Promise<readonly string[]>): Promis
   });
 }
 
-async function createDatabase(server: Server): Promise<readonly string[]> {
+/** Returns what it changed. */
+export async function createOwnDatabase(server: Server): Promise<readonly string[]> {
   const owner = await firstRow(
     server,
     `SELECT rolsuper FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = '${PROBE_NAME}'`,
@@ -85,6 +86,7 @@ async function createDatabase(server: Server): Promise<readonly string[]> {
   if (owner !== undefined) return [];
   const create = `CREATE DATABASE ${PROBE_NAME} TEMPLATE template0`;
   await withLocalCommits(server)({ timeoutMs: CREATE_DATABASE_MS }, (query) => query(create));
+  await change(server, `REVOKE ALL ON DATABASE ${PROBE_NAME} FROM PUBLIC`);
   return [`created database ${PROBE_NAME}`];
 }
 

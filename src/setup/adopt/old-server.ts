@@ -9,6 +9,7 @@ import { sqlOn } from '../../features/host/run-sql.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { atMost, isOver, pause, poll } from '../../system/deadline.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
+import { unprepared } from '../apply/step-runner.ts';
 import { SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import { column } from '../observe/node-access.ts';
@@ -93,7 +94,7 @@ export const SWITCH_AND_RETURN = defineCall({
         context.progress(`switching back to ${name}`);
         attempts += 1;
         // The run's operation ends with its connection, and a child of it would then be refused.
-        why = await failureOf(`${back} || env -u ${PARENT_VARIABLE} ${back}`);
+        why = await failureOf(unprepared(`${back} || env -u ${PARENT_VARIABLE} ${back}`));
         if (why !== undefined) await pause(attempts * 1_000, limit);
       } else await pause(200, limit);
     }

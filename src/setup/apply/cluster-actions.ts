@@ -1,9 +1,11 @@
 // Changes of the running cluster, made on one of its nodes.
 import { canTakeOver } from '../../client/members/roles.ts';
+import { PREPARATION_MS } from '../../client/operations/preparation-api.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { isDamaged } from '../../core/model/fitness.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
+import { LEADER_CHANGE_MS } from '../../core/operations/leader-change.ts';
 import { livePostmaster, pidFrom, realPath } from '../../postgres/control/find-postmaster.ts';
 import { isReady as acceptsConnections } from '../../postgres/control/server-phase.ts';
 import { atMost, poll } from '../../system/deadline.ts';
@@ -27,7 +29,7 @@ import { SERVICES } from '../remote/services.ts';
 import { printText } from '../remote/shell.ts';
 import { binDir, UNITS } from '../render/layout.ts';
 import { stopScript } from './host-actions.ts';
-import type { NotYet, StepRunner } from './step-runner.ts';
+import { type NotYet, type StepRunner, unprepared } from './step-runner.ts';
 
 const STALLED_MS = 300_000;
 const HANDOVER_MS = 120_000;
@@ -44,7 +46,7 @@ function untilMembers(
   check: (
     members: readonly MemberState[],
     config: JsonRecord | undefined,
-  ) => Promise<string | undefined> | string | undefined,
+  ) => Promise<NotYet | undefined> | string | undefined,
 ): Promise<void> {
   return runner.until(HANDOVER_MS, async () => {
     const result = await runner.tryCall(READ_STATUS, {});
@@ -100,8 +102,13 @@ export function waitPrimary(runner: StepRunner): Promise<void> {
 /**
  * Moves the primary away from this host. An attempt can pause all clients, so each candidate gets one, and another only if it has become
  * synchronous since. With `isUpdating`, the candidates already have new libraries, so one whose host differs is a last resort.
+ * `isRepair` skips the preparation, because the primary's sessions may be failing.
  */
-export function switchover(runner: StepRunner, candidates: readonly string[], isUpdating = false): Promise<void> {
+export function switchover(
+  runner: StepRunner,
+  candidates: readonly string[],
+  { isUpdating = false, isRepair = false } = {},
+): Promise<void> {
   const { name } = runner.host;
   const tried = new Set<string>();
   const keyOf = (member: MemberState): string => `${member.name} ${member.role}`;
@@ -121,11 +128,11 @@ export function switchover(runner: StepRunner, candidates: readonly string[], is
     const candidate = choices.find((member) => !tried.has(keyOf(member)));
     if (candidate !== undefined) {
       tried.add(keyOf(candidate));
-      const { why } = await runner.try(
-        kornakctl('switchover', '--leader', name, '--candidate', candidate.name, '--force'),
-      );
+      const command = kornakctl('switchover', '--leader', name, '--candidate', candidate.name, '--force');
+      const { why } = await runner.try(isRepair ? unprepared(command) : command, PREPARATION_MS + LEADER_CHANGE_MS);
       last = { why, atMs: performance.now() };
-      return why;
+      // The attempt's own time does not count against the wait.
+      return { why, progress: keyOf(candidate) };
     }
     if (last === undefined) return `none of ${candidates.join(', ')} is streaming and can take over`;
     const mayBecomeSynchronous = synchronous.length === 0 && performance.now() - last.atMs < NOTICED_MS;
@@ -219,7 +226,7 @@ export async function rollingRestart(runner: StepRunner, parameters: readonly st
   if (!members.some(hasPendingRestart)) return;
   await runner.change(
     kornakctl('restart', runner.context.spec.name, '--rolling', '--pending', '--force'),
-    STOP_MS * members.length,
+    PREPARATION_MS + STOP_MS * members.length,
   );
 }
 

@@ -1,7 +1,9 @@
 // What every step can do: run a script on its host, and wait for a state.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { UNPREPARED } from '../../client/operations/preparation-api.ts';
 import { UNHELD } from '../../client/operations/unheld-clients.ts';
 import { PARENT_VARIABLE } from '../../client/operator-identity.ts';
+import { NO_PREPARE_VARIABLE } from '../../ctl/prepare-option.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { lastLines } from '../../system/run-program.ts';
@@ -31,6 +33,8 @@ export interface ApplyContext extends Pick<Blueprint, 'spec' | 'fixed' | 'secret
   readonly show?: (text: string) => void;
   /** The id of this run's operation. A switchover or a rolling restart in a script becomes its child. */
   readonly parent?: string | undefined;
+  /** False if the primary is to stop without waiting for cache warming and checkpoints. */
+  readonly prepares?: boolean | undefined;
   /** The steps of this stage that have run before this one. */
   readonly earlierSteps?: readonly Step[];
   /** Says what the step is doing or waiting for. */
@@ -51,6 +55,11 @@ const SCRIPT_MS = 120_000;
 const POLL_MS = { first: 400, last: 5_000 };
 const WAIT_MAX_MS = 48 * 3_600_000;
 
+/** Makes kornakctl in this script stop the primary without a preparation. */
+export function unprepared(script: string): string {
+  return `export ${NO_PREPARE_VARIABLE}=1\n${script}`;
+}
+
 export class StepRunner {
   readonly context: ApplyContext;
   readonly host: Host;
@@ -67,9 +76,10 @@ export class StepRunner {
 
   /** Throws only if the connection is lost. */
   async try(script: string, timeoutMs = SCRIPT_MS): Promise<Outcome> {
-    const { parent, shellFor, warn } = this.context;
+    const { parent, prepares, shellFor, warn } = this.context;
     const prelude = parent === undefined ? '' : `export ${PARENT_VARIABLE}=${shellQuote(parent)}\n`;
-    const result = await shellFor(this.host).run(prelude + script, timeoutMs);
+    const text = prelude + (prepares === false ? unprepared(script) : script);
+    const result = await shellFor(this.host).run(text, timeoutMs, (line) => this.#relay(line));
     // The plan has shown the other warnings of a switchover or a rolling restart.
     for (const line of result.kind === 'exited' ? result.stderr.split('\n') : [])
       if (line.includes(UNHELD)) warn(line.slice(line.indexOf(UNHELD)));
@@ -140,6 +150,13 @@ export class StepRunner {
       throw new KornakError(SETUP_ERRORS.connectionLost({ ...this.#names(), detail: lastLines(result.why, 1) }));
     const why = lastLines(result.stderr, 8) || lastLines(result.stdout, 8) || `exit code ${result.code}`;
     return { isOk: result.code === 0, stdout: result.stdout, why };
+  }
+
+  /** Shows kornakctl's progress, and its warning of a long pause, while it runs. */
+  #relay(line: string): void {
+    if (line.includes(UNPREPARED)) this.context.warn(line.slice(line.indexOf(UNPREPARED)));
+    const progress = /^\[\d+ s\] (.+)/.exec(line)?.[1];
+    if (progress !== undefined) this.context.report?.(progress);
   }
 
   #names(): { readonly host: string; readonly step: string } {

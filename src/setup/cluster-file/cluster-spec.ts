@@ -139,6 +139,7 @@ export interface ClusterSpec {
   readonly alerts: JsonRecord | undefined;
   readonly probe: JsonRecord | undefined;
   readonly checksums: JsonRecord | undefined;
+  readonly cache: JsonRecord | undefined;
   readonly window: MaintenanceWindow | undefined;
   readonly dashboard: DashboardSpec | undefined;
   /** If undefined, certificates last as long as their CA. */

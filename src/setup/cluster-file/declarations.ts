@@ -1,4 +1,5 @@
 // Every key of the cluster file. The reader and the JSON Schema derive from this.
+import { CACHE_SETTINGS } from '../../config/features/cache.ts';
 import { SESSION_MEMORY_VALUES, sessionMemoryLimitFrom } from '../../core/settings/session-memory.ts';
 import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
 import { BACKUP_SETTINGS } from '../../config/features/backup.ts';
@@ -316,6 +317,7 @@ export const CLUSTER_FILE = plainSection({
   backup: featureSection(BACKUP_SETTINGS, "As kornak.backup in a member's file. Write each secret as {secret: NAME}."),
   alerts: featureSection(ALERTS_SETTINGS, "As kornak.alerts in a member's file. Write each secret as {secret: NAME}."),
   checksums: featureSection(CHECKSUMS_SETTINGS, "As kornak.checksums in a member's file."),
+  cache: featureSection(CACHE_SETTINGS, "As kornak.cache in a member's file, except that warm is true by default."),
   disk: featureSection(
     DISK_SETTINGS,
     'As kornak.disk in the dynamic configuration. A new cluster has both protections on.',

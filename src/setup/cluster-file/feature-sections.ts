@@ -10,12 +10,13 @@ const CREDENTIAL_HEADER = /auth|cookie|credential|key|signature/i;
 
 /** As below `kornak` in a member's file. `server` has the dashboard's address and certificate on that member. */
 export function featureSections(spec: ClusterSpec, server?: JsonRecord): JsonRecord {
-  const { backup, alerts, probe, checksums, dashboard, deadPeers } = spec;
+  const { backup, alerts, probe, checksums, cache, dashboard, deadPeers } = spec;
   const sections = {
     backup,
     alerts,
     probe: { enabled: true, ...probe },
     checksums: { enabled: true, ...checksums },
+    cache: { warm: true, ...cache },
     locks: { end_sessions: deadPeers.endsSessions },
   };
   if (dashboard === undefined) return sections;

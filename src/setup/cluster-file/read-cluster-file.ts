@@ -3,6 +3,7 @@ import { BlockList, isIPv4 } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { ALERTS_SETTINGS } from '../../config/features/alerts.ts';
 import { BACKUP_SETTINGS, hasRepository } from '../../config/features/backup.ts';
+import { CACHE_SETTINGS } from '../../config/features/cache.ts';
 import { CHECKSUMS_SETTINGS } from '../../config/features/checksums.ts';
 import { DISK_SETTINGS } from '../../config/features/disk.ts';
 import { PROBE_NAME, PROBE_SETTINGS } from '../../config/features/probe.ts';
@@ -103,6 +104,7 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
   checkFeatureSection(ALERTS_SETTINGS, spec.alerts, report);
   checkFeatureSection(PROBE_SETTINGS, spec.probe, report);
   checkFeatureSection(CHECKSUMS_SETTINGS, spec.checksums, report);
+  checkFeatureSection(CACHE_SETTINGS, spec.cache, report);
   checkFeatureSection(DISK_SETTINGS, spec.disk, report);
   const checks = [
     databaseMistakes,
@@ -174,6 +176,7 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     alerts,
     probe: file.probe,
     checksums: file.checksums,
+    cache: file.cache,
     disk: file.disk,
     deadPeers: file.deadPeers,
     window: windowOf(file.updates),

@@ -1,7 +1,7 @@
 // The cluster file's keys for the maintenance window.
 import { timeZone } from '../../config/features/schedule-kinds.ts';
 import { InvalidValue, kind, plainSection } from '../../config/settings/declaration.ts';
-import { duration } from '../../config/settings/kinds.ts';
+import { duration, flag } from '../../config/settings/kinds.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { listOf } from './value-kinds.ts';
 
@@ -22,6 +22,7 @@ export interface MaintenanceWindow extends WindowStart {
   readonly durationMs: number;
   readonly rebootTimeoutMs: number;
   readonly acceptedLosses: readonly Loss[];
+  readonly prepares?: boolean | undefined;
 }
 
 /** Undefined for `off`. Throws InvalidValue. */
@@ -75,6 +76,10 @@ export const UPDATES_SECTION = plainSection({
     example: '[unlogged_tables, slots]',
     description:
       "What the window's switchover may lose: unlogged_tables, slots or both. If it would lose anything else, the primary is skipped.",
+  }),
+  prepares: flag({
+    key: 'prepare',
+    description: "With false, the window's switchover does not wait for cache warming and checkpoints.",
   }),
 })({ key: 'updates', default: {}, description: 'The maintenance window.' });
 

@@ -254,7 +254,7 @@ function proxyOf(evidence: Evidence): JsonRecord {
 }
 
 function featuresOf({ member, stated }: Evidence): JsonRecord {
-  const { backup, alerts, checksums, probe } = mapAt(member, ['kornak']);
+  const { backup, alerts, checksums, cache, probe } = mapAt(member, ['kornak']);
   const { listen, users, host_names: hostNames } = mapAt(member, ['kornak', 'dashboard']);
   const logins = [users].flat().filter(isRecord);
   const dashboard = {
@@ -265,6 +265,7 @@ function featuresOf({ member, stated }: Evidence): JsonRecord {
   const others = withoutEmpty({
     probe: isDeepStrictEqual(probe, { enabled: true }) ? undefined : probe,
     checksums: isDeepStrictEqual(checksums, { enabled: true }) ? undefined : checksums,
+    cache: isDeepStrictEqual(cache, { warm: true }) ? undefined : cache,
     disk: valueAt(stated, ['kornak', 'disk']),
     dashboard,
     watchdog: member['watchdog'],

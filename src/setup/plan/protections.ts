@@ -7,12 +7,14 @@ import { SYSCTL_FILE } from '../render/sysctl-file.ts';
 import type { Step } from './step.ts';
 
 export const CHECKSUM_PASSES = 'checksum passes';
+export const CACHE_WARMING = 'cache warming';
 
 /** Each protection's name, its file, and the text that the file contains while the protection is on. */
 const PROTECTIONS = [
   ['protection of PostgreSQL from unattended upgrades', APT_CONFIG, 'Package-Blacklist'],
   ['warnings about overdue security updates and reboots', APT_CONFIG, 'Post-Invoke'],
   [CHECKSUM_PASSES, PATHS.member, '\n  checksums:\n    enabled: true\n'],
+  [CACHE_WARMING, PATHS.member, '\n  cache:\n    warm: true\n'],
   ["the release of dead machines' locks", PATHS.member, '\n  locks:\n    end_sessions: true\n'],
   ['a shorter timeout for all TCP connections (net.ipv4.tcp_retries2)', SYSCTL_FILE, 'tcp_retries2'],
   ['logins that wait during a failover', PATHS.haproxy, WAIT_SERVER],

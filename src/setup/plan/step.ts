@@ -54,7 +54,7 @@ export type CommonAction =
   | { readonly kind: 'joinEtcd'; readonly peers: readonly Host[]; readonly orCreate: boolean }
   /** Runs on a member that stays. */
   | { readonly kind: 'leaveEtcd'; readonly member: Host }
-  | { readonly kind: 'switchover'; readonly candidates: readonly string[] }
+  | { readonly kind: 'switchover'; readonly candidates: readonly string[]; readonly isRepair?: boolean }
   /** Stops the agent and PostgreSQL, provided that another node is the primary. */
   | { readonly kind: 'leaveCluster' }
   /** Runs on a node that stays. `slotsTtl` is the current member_slots_ttl. */

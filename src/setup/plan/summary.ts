@@ -12,7 +12,7 @@ import { hasPendingRestart, type Observation, ownSystemId } from '../observe/fac
 import { specDuring } from '../observe/rebuild-record.ts';
 import { UNITS } from '../render/layout.ts';
 import { certificateLines } from './certificate-lines.ts';
-import { CHECKSUM_PASSES, protectionsAddedBy } from './protections.ts';
+import { CACHE_WARMING, CHECKSUM_PASSES, protectionsAddedBy } from './protections.ts';
 import type { Plan, Step } from './step.ts';
 
 export interface SummaryInput {
@@ -153,6 +153,7 @@ function itemsOf(spec: ClusterSpec): readonly Item[] {
     ...feature('the maintenance window', spec.window, (value) => [{ name: 'updates', value }]),
     ...feature('the client probe', probe?.['enabled'] !== false, () => settingsIn('probe', probe)),
     ...feature(CHECKSUM_PASSES, spec.checksums?.['enabled'] !== false, () => settingsIn('checksums', spec.checksums)),
+    ...feature(CACHE_WARMING, spec.cache?.['warm'] !== false),
     ...feature('the proxies', hostsWith('proxy', spec.hosts).length > 0, () => [
       ...named(
         'port',

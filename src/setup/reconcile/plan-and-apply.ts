@@ -8,6 +8,7 @@ import { shellQuote } from '../../system/shell-quote.ts';
 import { executePlan } from '../apply/execute-plan.ts';
 import { runFinalProbe } from '../apply/final-probe.ts';
 import { recorded } from '../apply/recorded.ts';
+import type { ApplyContext } from '../apply/step-runner.ts';
 import { type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { stepsOf } from '../plan/step.ts';
@@ -34,6 +35,7 @@ export interface ShowOptions extends PlanOptions {
 
 export interface ApplyOptions extends ShowOptions {
   readonly force?: boolean;
+  readonly prepare?: boolean;
   /** The id of a plan that was reviewed. */
   readonly plan?: string;
 }
@@ -71,7 +73,7 @@ export async function applyPrepared(
 ): Promise<number> {
   const { plan, base, observation, secretsDir } = prepared;
   const hasSteps = plan.stages.length > 0;
-  await carryOut(prepared, shellFor, terminal);
+  await carryOut({ ...prepared, prepares: options.prepare }, shellFor, terminal);
   const reminders = [
     ...plan.notes.map((note) => `Note: ${note}`),
     ...prepared.warnings.map((text) => `Warning: ${text}`),
@@ -101,7 +103,16 @@ export async function applyPrepared(
 
 /** `command` names the run in its operation record, before the summary of its changes. */
 export async function carryOut(
-  { plan, summary, base, observation, secretsDir, record, executors = {} }: Prepared,
+  {
+    plan,
+    summary,
+    base,
+    observation,
+    secretsDir,
+    record,
+    executors = {},
+    prepares,
+  }: Prepared & Pick<ApplyContext, 'prepares'>,
   shellFor: ShellFor,
   terminal: Terminal,
   command = 'apply',
@@ -115,7 +126,14 @@ export async function carryOut(
     ...base.spec.hosts,
     ...observation.leaving.filter(({ facts }) => facts !== undefined),
   ]);
-  const context = { ...base, shellFor, nodes, executors, warn: (text: string) => terminal.talk(`Warning: ${text}`) };
+  const context = {
+    ...base,
+    shellFor,
+    nodes,
+    executors,
+    prepares,
+    warn: (text: string) => terminal.talk(`Warning: ${text}`),
+  };
   const reachable = [...observation.hosts, ...observation.leaving].filter(({ facts }) => facts !== undefined);
   const holder = reachable.find(({ name }) => observation.cluster?.members.some((member) => member.name === name));
   const detail = summary.length === 0 ? command : `${command}: ${summary.join(' ')}`;

@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { OPERATOR_VARIABLE, operatorName } from '../../client/operator-identity.ts';
 import type { Pipes } from '../../client/record/remote-owner.ts';
@@ -21,9 +22,11 @@ export interface Channel extends Pipes {
   close(): void;
 }
 
+type OnLine = (line: string) => void;
+
 export interface Shell {
-  /** Runs a bash script with `set -eu`. Never rejects. */
-  run(script: string, timeoutMs: number): Promise<ShellResult>;
+  /** Runs a bash script with `set -eu`. Never rejects. `onErrorLine` gets the error output as it arrives. */
+  run(script: string, timeoutMs: number, onErrorLine?: OnLine): Promise<ShellResult>;
   /** Copies a local file. Never rejects. */
   upload(localPath: string, remotePath: string): Promise<ShellResult>;
   /** Starts a command without secrets, and connects to its input and output. If it fails, its output just ends. */
@@ -78,8 +81,13 @@ export function rootShell(commandLine: (command: string) => readonly string[]): 
     const inner = `sh -c ${shellQuote(`echo ${STARTED}; ${command}`)}`;
     return commandLine(`if [ "$(id -u)" = 0 ]; then exec ${inner}; else exec sudo -n ${inner}; fi`);
   };
-  const asRoot = async (command: string, input: Readable, timeoutMs: number): Promise<ShellResult> => {
-    const result = await exchange(rootLine(command), input, timeoutMs);
+  const asRoot = async (
+    command: string,
+    input: Readable,
+    timeoutMs: number,
+    onErrorLine?: OnLine,
+  ): Promise<ShellResult> => {
+    const result = await exchange(rootLine(command), input, timeoutMs, onErrorLine);
     if (result.kind !== 'exited') return result;
     if (result.code === SSH_FAILED) return { kind: 'disconnected', why: result.stderr.trim() || 'connection closed' };
     const start = result.stdout.indexOf(`${STARTED}\n`);
@@ -87,7 +95,8 @@ export function rootShell(commandLine: (command: string) => readonly string[]): 
     return { ...result, stdout: result.stdout.slice(start + STARTED.length + 1) };
   };
   return {
-    run: (script, timeoutMs) => asRoot('exec bash -s', Readable.from([complete(script)]), timeoutMs),
+    run: (script, timeoutMs, onErrorLine) =>
+      asRoot('exec bash -s', Readable.from([complete(script)]), timeoutMs, onErrorLine),
     upload: (localPath, remotePath) =>
       asRoot(`cat > ${shellQuote(remotePath)}`, createReadStream(localPath), UPLOAD_MS),
     open: (command) => openProgram(rootLine(`cd /; PATH=${PATH} exec ${command}`)),
@@ -123,6 +132,7 @@ function exchange(
   [program = '', ...args]: readonly string[],
   input: Readable,
   timeoutMs: number,
+  onErrorLine?: OnLine,
 ): Promise<ShellResult> {
   return new Promise((resolve) => {
     const child = spawn(program, args, { stdio: 'pipe' });
@@ -138,6 +148,7 @@ function exchange(
         output[name] += chunk;
         if (output[name].length > OUTPUT_CHARS_MAX) giveUp('too much output');
       });
+    if (onErrorLine !== undefined) createInterface({ input: child.stderr }).on('line', onErrorLine);
     child.on('error', (error) => giveUp(`could not run ${program}: ${error.message}`));
     child.on('close', (code) => {
       clearTimeout(timer);

@@ -16,6 +16,7 @@ export const WINDOW_TIMER_FILE = `${UNIT_DIR}/${TIMER}`;
 export const WINDOW_SETTINGS = WINDOW_SCHEDULE.extend({
   rebootTimeoutMs: z.number(),
   acceptedLosses: z.array(z.string()),
+  prepares: z.boolean().optional(),
   hosts: z.array(
     z.object({
       name: z.string(),

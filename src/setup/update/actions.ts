@@ -25,7 +25,8 @@ const readOverSsh: ReadHealth = ({ context }, asksDoctor) => readHealth(context,
 export const UPDATE_EXECUTORS: Executors<UpdateAction> & Pick<Executors, 'install' | 'switchover'> = {
   install: (runner, { packages, packageFile }) =>
     replacePackages(runner, packages, () => install(runner, packages, packageFile)),
-  switchover: (runner, { candidates }) => switchover(runner, candidates, true),
+  switchover: (runner, { candidates, isRepair = false }) =>
+    switchover(runner, candidates, { isUpdating: true, isRepair }),
   checkPackages,
   download: (runner, { packages }) => download(runner, packages),
   markReboot: (runner) => runner.change(`touch ${REBOOT_DUE}`),

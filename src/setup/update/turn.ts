@@ -9,7 +9,7 @@ import { UPDATE_MARKER, updateMarkerText } from '../../postgres/fitness/update-m
 import { reasonOf } from '../../postgres/job-failure.ts';
 import { readIfPresent, replaceFile } from '../../system/write-file.ts';
 import { STOP_MS, switchover, whyNotMember } from '../apply/cluster-actions.ts';
-import type { StepRunner } from '../apply/step-runner.ts';
+import { type StepRunner, unprepared } from '../apply/step-runner.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import type { HostCheck } from '../plan/update-steps.ts';
 import { defineCall } from '../remote/call.ts';
@@ -70,7 +70,7 @@ export function checkWithout(runner: StepRunner, check: HostCheck, read: ReadHea
     moves += 1;
     if (move.kind === 'switchover') {
       context.warn(`${host.name} has become the primary during its update; switching over`);
-      await switchover(runner, move.candidates, true);
+      await switchover(runner, move.candidates, { isUpdating: true, isRepair: check.isOutdated === true });
     } else {
       context.warn(`restarting PostgreSQL on ${host.name} early, so that it loads the new packages`);
       await runner.change(earlyRestartScript(context.spec.name, host.name, move.role), STOP_MS);
@@ -83,7 +83,7 @@ export function checkWithout(runner: StepRunner, check: HostCheck, read: ReadHea
 export function earlyRestartScript(cluster: string, name: string, role: 'primary' | 'replica'): string {
   return `if dpkg-query -W -f '\${db:Status-Status}\\n' | grep -x half-installed >/dev/null; then
     echo 'PostgreSQL needs a restart, but a package is half installed ("dpkg --audit" names it)' >&2; exit 1; fi
-    ${kornakctl('restart', cluster, name, '--role', role, '--force')}`;
+    ${unprepared(kornakctl('restart', cluster, name, '--role', role, '--force'))}`;
 }
 
 /** Has the leader choose another synchronous standby. If the cluster gets into trouble meanwhile, it repeats the `check`. */

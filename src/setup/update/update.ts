@@ -44,6 +44,7 @@ export interface UpdateOptions extends PlanFlags {
   readonly only?: string;
   readonly package?: readonly string[];
   readonly allowDowntime?: boolean;
+  readonly prepare?: boolean;
 }
 
 export async function update(file: string, options: UpdateOptions, terminal: Terminal): Promise<number> {
@@ -51,7 +52,7 @@ export async function update(file: string, options: UpdateOptions, terminal: Ter
   return withConnections(written.ssh, false, async (shellFor) => {
     terminal.progress('checking the hosts');
     const { spec, hosts, fixed } = await readHosts({ spec: written, shellFor });
-    const context = { spec, fixed, shellFor };
+    const context = { spec, fixed, shellFor, prepares: options.prepare };
     terminal.progress('looking for new versions');
     const plan = await preparePlan(hosts, { ...options, file }, context, terminal);
     for (const line of updateLines(plan)) terminal.out(line);

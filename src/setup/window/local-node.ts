@@ -48,12 +48,13 @@ export async function readContext(terminal: Terminal): Promise<NodeContext & { r
   const host = settings?.hosts.find(({ name }) => name === manifest?.host);
   if (settings === undefined || manifest === undefined || host === undefined)
     throw new Refusal(WINDOW_ERRORS.noWindow());
-  const { hosts, proxy, acceptedLosses } = settings;
+  const { hosts, proxy, acceptedLosses, prepares } = settings;
   const defaults = decodeClusterMap({ cluster: manifest.cluster, nodes: { [host.name]: host.address } });
   return {
     settings,
     host,
     acceptedLosses,
+    prepares,
     spec: { ...defaults, hosts, proxy: { ...defaults.proxy, ...proxy } },
     fixed: manifest.fixed,
     nodes: hostsWith('database', hosts),

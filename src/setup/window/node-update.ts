@@ -66,7 +66,7 @@ export class NodeUpdate {
   async #relieve(health: Health): Promise<void> {
     const { name } = this.#context.host;
     const move = hasFinding(health, 'library_unloadable', name) ? repairOf(name, health) : undefined;
-    if (move?.kind === 'switchover') await this.#execute([move]);
+    if (move?.kind === 'switchover') await this.#execute([{ ...move, isRepair: true }]);
     if (move?.kind !== 'restart') return;
     const restart = earlyRestartScript(this.#context.spec.name, name, move.role);
     await this.#execute([{ kind: 'runScript', title: 'restart PostgreSQL', script: restart, timeoutMs: STOP_MS }]);

@@ -18,6 +18,10 @@ const RESTART_SCOPES = [
   ['all', 'All'],
   ['pending', 'Pending only'],
 ] as const;
+const STARTS = [
+  ['prepared', 'When prepared'],
+  ['now', 'At once'],
+] as const;
 const NO_LEADER = ' The cluster has no leader now.';
 
 export function ActionsPage(props: PageProps) {
@@ -78,14 +82,23 @@ function useName(label: string, names: readonly string[]) {
   return [name, select] as const;
 }
 
+/** Whether to wait for cache warming and checkpoints. */
+function usePreparation(label: string) {
+  const [start, setStart] = useState<'prepared' | 'now'>('prepared');
+  const select = <Select label={label} value={start} options={STARTS} onChange={setStart} />;
+  return [start === 'now' && { prepares: false }, select] as const;
+}
+
 function Switchover({ overview: { leader, candidates } }: { readonly overview: Overview }) {
   const [candidate, select] = useName('New primary', leader === undefined ? [] : candidates);
+  const [preparation, selectStart] = usePreparation('Hand over');
   const obstacle = leader === undefined ? NO_LEADER : candidate === '' ? ' No replica can take over now.' : '';
   return (
     <Row title="Switchover" text={`Make a replica the primary. No commit is lost.${obstacle}`}>
       {select}
+      {selectStart}
       <ActionButton
-        action={{ kind: 'switchover', leader: leader ?? '', candidate }}
+        action={{ kind: 'switchover', leader: leader ?? '', candidate, ...preparation }}
         title={`Switch over from ${leader} to ${candidate}`}
         verb="Switch over"
         isDisabled={candidate === ''}
@@ -98,14 +111,16 @@ function Switchover({ overview: { leader, candidates } }: { readonly overview: O
 
 function Restart({ overview: { leader } }: { readonly overview: Overview }) {
   const [scope, setScope] = useState<'all' | 'pending'>('all');
+  const [preparation, selectStart] = usePreparation('Stop the leader');
   return (
     <Row
       title="Rolling restart"
       text={`Restart PostgreSQL on one member at a time, with a switchover for the primary.${leader === undefined ? NO_LEADER : ''}`}
     >
       <Select label="Members" value={scope} options={RESTART_SCOPES} onChange={setScope} />
+      {selectStart}
       <ActionButton
-        action={{ kind: 'restart', isPendingOnly: scope === 'pending' }}
+        action={{ kind: 'restart', isPendingOnly: scope === 'pending', ...preparation }}
         title="Rolling restart"
         verb="Restart"
         isDisabled={leader === undefined}

@@ -1,7 +1,8 @@
 // The options of switchover that concern another cluster.
 import { type Command, Option } from 'commander';
+import type { PrepareFlag } from '../../prepare-option.ts';
 
-export interface ClusterFlags {
+export interface ClusterFlags extends PrepareFlag {
   readonly toCluster?: string;
   readonly host?: string;
   readonly port?: string;

@@ -1,6 +1,7 @@
-import { Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
 import { dryRunOption } from '../../plan-options.ts';
+import { noPrepareOption, prepares } from '../../prepare-option.ts';
 import type { Session } from '../../session.ts';
 import type { LeaderAction } from '../../../core/operations/leader-change.ts';
 import { addClusterOptions, type ClusterFlags, concernsOtherCluster } from './cluster-options.ts';
@@ -22,10 +23,11 @@ export const switchoverCommand: CommandDefinition = (program, parts) => {
     .addOption(dryRunOption())
     .option('--force', 'do not prompt')
     .option('--leader <member>', 'the current leader')
+    .addOption(noPrepareOption())
     .addOption(new Option('--primary <member>').hideHelp())
     .option('--scheduled <time>', 'when to run it: "now", an ISO 8601 time, "tomorrow 03:00" or "in 2 hours"')
     .option('--site <site>', 'promote the best member of this site')
-    .action(withSession(program, parts, run('switchover', program.name() !== 'patronictl')));
+    .action(withSession(program, parts, run('switchover', program)));
   addClusterOptions(command);
 };
 
@@ -36,12 +38,15 @@ export const failoverCommand: CommandDefinition = (program, parts) => {
     .option('--candidate <member>', 'the member to promote')
     .addOption(dryRunOption())
     .option('--force', 'do not prompt')
-    .action(withSession(program, parts, run('failover')));
+    .action(withSession(program, parts, run('failover', program)));
 };
 
-function run(action: LeaderAction, allowsAsync = false) {
+function run(action: LeaderAction, program: Command) {
+  const allowsAsync = action === 'switchover' && program.name() !== 'patronictl';
   return async (session: Session, cluster: string | undefined, flags: FailoverFlags): Promise<number> => {
-    if (concernsOtherCluster(flags)) return (await import('./to-cluster.ts')).switchToCluster(cluster, flags, session);
+    const prepare = prepares(program, flags);
+    if (concernsOtherCluster(flags))
+      return (await import('./to-cluster.ts')).switchToCluster(cluster, { ...flags, prepare }, session);
     const { manualFailover } = await import('./manual-failover.ts');
     const { candidate, site, scheduled, dryRun: isDryRun = false } = flags;
     const leader = flags.leader ?? flags.primary;
@@ -53,6 +58,7 @@ function run(action: LeaderAction, allowsAsync = false) {
         candidate,
         site,
         allowsAsync,
+        prepares: prepare,
         scheduled,
         isForced: flags.force === true || isDryRun,
         isDryRun,

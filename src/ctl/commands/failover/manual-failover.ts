@@ -24,7 +24,7 @@ import { localStamp } from '../../output/local-time.ts';
 import { printFailure } from '../../output/print-failure.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { endDryRun } from '../../plan-options.ts';
-import { runFromTerminal } from '../../run-operation.ts';
+import { preparationIn, runFromTerminal } from '../../run-operation.ts';
 import { scheduledTime } from '../../time-options.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
@@ -37,6 +37,7 @@ export interface ManualFailoverOptions {
   readonly candidate: string | undefined;
   readonly site?: string | undefined;
   readonly allowsAsync?: boolean | undefined;
+  readonly prepares?: boolean | undefined;
   readonly scheduled: string | undefined;
   readonly isForced: boolean;
   readonly isDryRun?: boolean | undefined;
@@ -67,7 +68,9 @@ export async function manualFailover(
   const print = (text: string): void => terminal.out(`${localStamp(terminal.now())} ${text}`);
   const onFallback = (): void => print(`Could not ${action} using Patroni api, falling back to DCS`);
   try {
-    const outcome = await runFromTerminal(terminal, (run) => runLeaderChange(plan, session, { ...run, onFallback }));
+    const outcome = await runFromTerminal(terminal, (run) =>
+      runLeaderChange(plan, session, { ...run, ...preparationIn(terminal), prepares: options.prepares, onFallback }),
+    );
     print(outcomeText(plan, outcome));
     for (const warning of warningsAfter(outcome)) terminal.talk(warningText(warning));
   } catch (error) {

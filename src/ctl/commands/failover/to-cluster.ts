@@ -11,6 +11,8 @@ import {
   runClusterSwitch,
   type SwitchRequest,
 } from '../../../client/operations/cluster-switch.ts';
+import { prepareStop } from '../../../client/operations/preparation.ts';
+import { currentLeader } from '../../../client/operations/switchover.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { type Pair, serverAddresses, slotIn } from '../../../core/cluster-switch/review.ts';
 import { type ClusterSwitch, standbySectionOf, unfinishedSwitch } from '../../../core/model/cluster-switch.ts';
@@ -22,7 +24,7 @@ import { localStamp } from '../../output/local-time.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { endDryRun } from '../../plan-options.ts';
 import { realSession } from '../../real-session.ts';
-import { runFromTerminal } from '../../run-operation.ts';
+import { preparationIn, runFromTerminal } from '../../run-operation.ts';
 import type { Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 import { timeoutMsOf } from '../../time-options.ts';
@@ -96,6 +98,11 @@ async function confirmedPlan(
     flags,
     terminal,
   );
+  if (flags.prepare === true && flags.dryRun !== true) {
+    const { name: cluster, client } = clusters.source;
+    const view = await prepareStop({ cluster, view: plan.source.view }, client, preparationIn(terminal));
+    currentLeader({ cluster, view }, plan.source.view.leader?.name);
+  }
   return { clusters, record: plan.record };
 }
 

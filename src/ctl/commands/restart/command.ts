@@ -1,9 +1,10 @@
 import { Option } from 'commander';
 import { type CommandDefinition, withSession } from '../../command-definition.ts';
 import { dryRunOption } from '../../plan-options.ts';
+import { noPrepareOption, type PrepareFlag, prepares } from '../../prepare-option.ts';
 import { type MemberFlags, roleOption } from '../../shared-options.ts';
 
-interface RestartFlags extends MemberFlags {
+interface RestartFlags extends MemberFlags, PrepareFlag {
   readonly rolling?: boolean;
   readonly anew?: boolean;
   readonly any?: boolean;
@@ -33,26 +34,22 @@ export const restartCommand: CommandDefinition = (program, parts) => {
       '--timeout <time>',
       'fail over if the restart takes longer; with --rolling, how long to wait for a healthy cluster before each step',
     )
+    .addOption(noPrepareOption())
     .addOption(dryRunOption())
     .option('--force', 'do not prompt')
     .action(
       withSession(program, parts, async (session, cluster: string, members: string[], flags: RestartFlags) => {
         const { role, scheduled, timeout, pgVersion: version, dryRun: isDryRun } = flags;
         const [isAny, isPending, isForced] = [flags.any === true, flags.pending === true, flags.force === true];
+        const common = { cluster, timeout, isPending, isForced, isDryRun, prepares: prepares(program, flags) };
         if (flags.rolling === true) {
           if (members.length > 0)
             program.error('error: --rolling restarts all members and takes no member names', { exitCode: 2 });
           const { rollingRestart } = await import('./rolling-restart.ts');
-          return rollingRestart(
-            { cluster, isPending, isForced, ignoresEarlierRun: flags.anew === true, timeout, isDryRun },
-            session,
-          );
+          return rollingRestart({ ...common, ignoresEarlierRun: flags.anew === true }, session);
         }
         const { restart } = await import('./restart.ts');
-        return restart(
-          { cluster, members, role, scheduled, version, timeout, isAny, isPending, isForced, isDryRun },
-          session,
-        );
+        return restart({ ...common, members, role, scheduled, version, isAny }, session);
       }),
     );
 };

@@ -1,5 +1,6 @@
 // restart: the questions that patronictl asks, then one request to each member.
 import { awaitSpare } from '../../../client/operations/await-spare.ts';
+import { prepareStop } from '../../../client/operations/preparation.ts';
 import {
   planRestart,
   restartMember,
@@ -11,6 +12,7 @@ import { failureDetail } from '../../../client/call-member.ts';
 import { chosenMembers, type MemberSelection } from '../../chosen-members.ts';
 import { memberNames } from '../../../client/read-cluster.ts';
 import { endDryRun } from '../../plan-options.ts';
+import { preparationIn } from '../../run-operation.ts';
 import { durationForApi, scheduledTime } from '../../time-options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
@@ -26,6 +28,7 @@ export interface RestartOptions extends MemberSelection {
   readonly isPending: boolean;
   readonly timeout: string | undefined;
   readonly isForced: boolean;
+  readonly prepares?: boolean | undefined;
   readonly isDryRun?: boolean | undefined;
 }
 
@@ -44,7 +47,11 @@ export async function restart(options: RestartOptions, session: Session): Promis
   const version = options.version ?? (isForced ? '' : await askVersion(session));
   const plan = { ...planned, belowVersion: version === '' ? undefined : version };
   let hasFailed = false;
-  for (const member of plan.members) hasFailed = !(await restartOne(member, plan, view, session)) || hasFailed;
+  for (const member of plan.members) {
+    if (options.prepares === true && schedule === undefined && member.name === view.leader?.name)
+      await prepareStop({ cluster: options.cluster, view }, session, preparationIn(session.terminal));
+    hasFailed = !(await restartOne(member, plan, view, session)) || hasFailed;
+  }
   return hasFailed ? refusedExit(session) : 0;
 }
 

@@ -12,7 +12,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { chosenMembers } from '../../chosen-members.ts';
 import { warningText } from '../../output/code-lines.ts';
 import { endDryRun } from '../../plan-options.ts';
-import { runFromTerminal } from '../../run-operation.ts';
+import { preparationIn, runFromTerminal } from '../../run-operation.ts';
 import type { Session } from '../../session.ts';
 import { timeoutMsOf } from '../../time-options.ts';
 
@@ -24,6 +24,8 @@ export interface RollingOptions {
   readonly ignoresEarlierRun: boolean;
   /** How long to wait for a healthy cluster before each step. */
   readonly timeout: string | undefined;
+  /** True by default. */
+  readonly prepares?: boolean | undefined;
   readonly isDryRun?: boolean | undefined;
 }
 
@@ -44,6 +46,8 @@ export async function rollingRestart(options: RollingOptions, session: Session):
   const { warnings } = await runFromTerminal(terminal, (run) =>
     runRollingRestart(plan, session, {
       ...run,
+      ...preparationIn(terminal),
+      prepares: options.prepares ?? true,
       onResume: (began) => terminal.out(`Resuming the rolling restart that began at ${began}`),
       onStep(step) {
         terminal.out(stepText(step));

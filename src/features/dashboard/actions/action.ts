@@ -7,8 +7,8 @@ import type { Action } from '../protocol.ts';
 const NAME = z.string().min(1).max(256);
 
 const ACTION = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('switchover'), leader: NAME, candidate: NAME }),
-  z.object({ kind: z.literal('restart'), isPendingOnly: z.boolean() }),
+  z.object({ kind: z.literal('switchover'), leader: NAME, candidate: NAME, prepares: z.boolean().optional() }),
+  z.object({ kind: z.literal('restart'), isPendingOnly: z.boolean(), prepares: z.boolean().optional() }),
   z.object({ kind: z.literal('reinitialize'), member: NAME }),
   z.object({ kind: z.literal('pause') }),
   z.object({ kind: z.literal('resume') }),

@@ -60,8 +60,8 @@ export interface PlannedAction {
 
 /** Throws Refusal if the action cannot run. */
 export function planAction(action: Action, facts: ActionFacts): PlannedAction {
-  if (action.kind === 'switchover') return switchover(action.leader, action.candidate, facts);
-  if (action.kind === 'restart') return rollingRestart(action.isPendingOnly, facts);
+  if (action.kind === 'switchover') return switchover(action, facts);
+  if (action.kind === 'restart') return rollingRestart(action, facts);
   if (action.kind === 'reinitialize') return reinitialize(action.member, facts);
   if (action.kind === 'backup') return backup(action.type, facts);
   if (action.kind === 'edit-config') return configChange(action, facts);
@@ -72,9 +72,9 @@ export function planAction(action: Action, facts: ActionFacts): PlannedAction {
 /** The arguments with which kornakctl does the same. */
 export function commandOf(action: Action, cluster: string): readonly string[] {
   if (action.kind === 'switchover')
-    return ['switchover', cluster, '--leader', action.leader, '--candidate', action.candidate];
+    return ['switchover', cluster, '--leader', action.leader, '--candidate', action.candidate, ...prepareFlags(action)];
   if (action.kind === 'restart')
-    return ['restart', cluster, '--rolling', ...(action.isPendingOnly ? ['--pending'] : [])];
+    return ['restart', cluster, '--rolling', ...(action.isPendingOnly ? ['--pending'] : []), ...prepareFlags(action)];
   if (action.kind === 'reinitialize') return ['reinit', cluster, action.member, '--wait'];
   if (action.kind === 'backup') return ['backup', 'create', cluster, '--type', action.type];
   if (action.kind === 'session') {
@@ -84,9 +84,12 @@ export function commandOf(action: Action, cluster: string): readonly string[] {
   return action.kind === 'edit-config' ? ['edit-config', cluster] : [action.kind, cluster, '--wait'];
 }
 
+function prepareFlags({ prepares = true }: Action & { readonly kind: 'switchover' | 'restart' }): readonly string[] {
+  return prepares ? [] : ['--no-prepare'];
+}
+
 function switchover(
-  leader: string,
-  candidate: string,
+  { leader, candidate, prepares = true }: Action & { readonly kind: 'switchover' },
   { cluster, view, overview, client }: ActionFacts,
 ): PlannedAction {
   const plan = planLeaderChange({ action: 'switchover', cluster, view }, { leader, candidate });
@@ -94,18 +97,21 @@ function switchover(
   return {
     preview: async () => ({
       steps: [
-        `Wait until ${candidate} has caught up. ${leader} still accepts writes meanwhile.`,
+        `Wait until ${candidate} has caught up${prepares ? ', and for cache warming and checkpoints' : ''}. ${leader} still accepts writes meanwhile.`,
         `Stop PostgreSQL on ${leader}. Clients that connect to it directly are disconnected.`,
         `Promote ${candidate} once it has all WAL, so that no commit is lost. Writes are then possible again.`,
         `Start ${leader} as a replica of ${candidate}.`,
       ],
       warnings: messagesOf([...plan.warnings, ...(await survivalWarnings(view, client, candidate))]),
     }),
-    run: (options) => runLeaderChange(plan, client, options),
+    run: (options) => runLeaderChange(plan, client, { ...options, prepares }),
   };
 }
 
-function rollingRestart(isPending: boolean, { cluster, view, overview, client }: ActionFacts): PlannedAction {
+function rollingRestart(
+  { isPendingOnly: isPending, prepares = true }: Action & { readonly kind: 'restart' },
+  { cluster, view, overview, client }: ActionFacts,
+): PlannedAction {
   if (view.leader === undefined) throw new Refusal(CTL_ERRORS.noLeader());
   // The plan lists every member, so an interrupted run is not resumed.
   const plan = planRollingRestart(cluster, view, { isPending, resumes: false, withinMs: HEALTHY_WITHIN_MS });
@@ -124,7 +130,7 @@ function rollingRestart(isPending: boolean, { cluster, view, overview, client }:
         ...messagesOf(await reviewRollingRestart(plan, client)),
       ],
     }),
-    run: (options) => runRollingRestart(plan, client, options),
+    run: (options) => runRollingRestart(plan, client, { ...options, prepares }),
   };
 }
 

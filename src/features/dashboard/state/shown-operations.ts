@@ -55,7 +55,7 @@ export function shownOperation(record: OperationRecord): Operation {
     endedAt: Date.parse(record.ended_at ?? '') || undefined,
     state,
     progress: progress && { text: masked(progressText(progress)), fraction: progress.fraction },
-    lines: linesOf(record),
+    lines: [...warningLines(record.data?.['shortfalls']), ...linesOf(record)],
     failure: problem && shownProblem(problem),
     recovery: state === 'running' ? undefined : recovery,
   };
@@ -69,8 +69,12 @@ function linesOf({ kind, data, result }: OperationRecord): readonly string[] {
   if (kind !== 'rolling restart') return [];
   return [
     ...recordsIn(data?.['steps']).map((step) => stepText(step as unknown as FinishedStep)),
-    ...recordsIn(warnings).map((warning) => `Warning: ${textField(warning, 'message')}`),
+    ...warningLines(warnings),
   ];
+}
+
+function warningLines(warnings: unknown): readonly string[] {
+  return recordsIn(warnings).map((warning) => `Warning: ${textField(warning, 'message')}`);
 }
 
 function recordsIn(list: unknown): readonly JsonRecord[] {

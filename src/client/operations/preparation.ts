@@ -1,0 +1,128 @@
+// Prepares a planned stop while the primary still serves: its successor warms its cache, and it writes its dirty pages.
+// That only shortens the clients' wait, so a step that fails or runs out of time ends with a warning.
+import { leaderMember } from '../../core/layout/decode-cluster.ts';
+import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import { durationText } from '../../core/model/units.ts';
+import { PREPARATION_CAPABILITY } from '../../core/operations/leader-change.ts';
+import type { Warning } from '../../errors/problem.ts';
+import { Refusal } from '../../system/refusal.ts';
+import type { Client, Observer } from '../client.ts';
+import { callFeature } from '../feature-client.ts';
+import { isRunningPrimary } from '../members/roles.ts';
+import { tryRead } from '../read-cluster.ts';
+import { type Preparation, PREPARATION_API, type PreparationStep, STEP_MS, UNPREPARED } from './preparation-api.ts';
+
+export interface PlannedStop {
+  readonly cluster: string;
+  readonly view: ClusterView;
+  /** The members that may take over. None for a restart. */
+  readonly successors?: readonly Member[];
+}
+
+export interface PreparationOptions {
+  readonly observer: Observer;
+  /** Called before the primary stops. */
+  readonly onWarning?: ((warning: Warning) => void) | undefined;
+}
+
+type Access = Pick<Client, 'callApi' | 'dcs'>;
+
+const CALL_MS = 10_000;
+/** The member delays its answer while the step runs. */
+const POLL_MS = 20;
+const FAILURES_MAX = 3;
+const RETRY_MS = 1_000;
+
+const WORDS: Readonly<Record<PreparationStep, { readonly doing: string; readonly undone: string }>> = {
+  warming: { doing: 'warming the cache of', undone: 'may have a cold cache' },
+  checkpoints: { doing: 'writing the dirty pages of', undone: 'may be slow to stop' },
+};
+
+/** Returns the latest view. It ends early if the leader changes or becomes unfit. */
+export async function prepareStop(
+  stop: PlannedStop,
+  client: Access,
+  options: PreparationOptions,
+): Promise<ClusterView> {
+  const leader = leaderMember(stop.view);
+  if (leader === undefined || !canPrepare(leader)) return stop.view;
+  const run = new PreparationRun(stop, client, options);
+  await Promise.all((stop.successors ?? []).filter(canPrepare).map((member) => run.step('warming', member)));
+  await run.step('checkpoints', leader);
+  return run.view;
+}
+
+/** An `onWarning` that also fills `shortfalls`, for the operation's record. The dashboard shows them from there. */
+export function collecting(shortfalls: Warning[], { onWarning }: PreparationOptions): (warning: Warning) => void {
+  return (warning) => {
+    shortfalls.push(warning);
+    onWarning?.(warning);
+  };
+}
+
+function canPrepare({ data }: Member): boolean {
+  return data.kornak?.can.includes(PREPARATION_CAPABILITY) === true;
+}
+
+class PreparationRun {
+  view: ClusterView;
+  readonly #stop: PlannedStop;
+  readonly #client: Access;
+  readonly #options: PreparationOptions;
+
+  constructor(stop: PlannedStop, client: Access, options: PreparationOptions) {
+    this.view = stop.view;
+    this.#stop = stop;
+    this.#client = client;
+    this.#options = options;
+  }
+
+  async step(step: PreparationStep, member: Member): Promise<void> {
+    if (!this.#isUseful()) return;
+    const shortfall = await this.#follow(step, member);
+    if (shortfall === undefined) return;
+    await this.#readView();
+    if (this.#isUseful())
+      this.#options.onWarning?.({ message: `${UNPREPARED} ${member.name} ${WORDS[step].undone}: ${shortfall}` });
+  }
+
+  /** Returns why the step is incomplete. */
+  async #follow(step: PreparationStep, member: Member): Promise<string | undefined> {
+    const { observer } = this.#options;
+    const endMs = observer.now().getTime() + STEP_MS;
+    const doing = `${WORDS[step].doing} ${member.name}`;
+    observer.progress(doing);
+    let answer = await this.#ask('start', step, member);
+    if (typeof answer === 'string') return answer;
+    for (let failures = 0; typeof answer === 'string' || answer.state === 'running';) {
+      failures = typeof answer === 'string' ? failures + 1 : 0;
+      if (typeof answer !== 'string')
+        observer.progress(answer.progress === undefined ? doing : `${doing}: ${answer.progress}`, answer.fraction);
+      else if (failures === FAILURES_MAX) return answer;
+      if (observer.now().getTime() >= endMs) return `it was not ready within ${durationText(STEP_MS)}`;
+      await observer.sleep(failures === 0 ? POLL_MS : RETRY_MS);
+      [answer] = await Promise.all([this.#ask('follow', step, member), this.#readView()]);
+      if (!this.#isUseful()) return undefined;
+    }
+    return answer.state === 'done' ? answer.shortfall : 'its preparation was interrupted';
+  }
+
+  /** Returns the reason if the member does not answer. */
+  #ask(route: keyof typeof PREPARATION_API, step: PreparationStep, member: Member): Promise<Preparation | string> {
+    const call = { ...PREPARATION_API[route], params: { step }, budgetMs: CALL_MS };
+    return callFeature(this.#client, member, call).catch((error: unknown) => {
+      if (error instanceof Refusal) return error.problem.message;
+      throw error;
+    });
+  }
+
+  async #readView(): Promise<void> {
+    const reading = await tryRead(this.#stop.cluster, this.#client);
+    if (!('why' in reading)) this.view = reading.view;
+  }
+
+  #isUseful(): boolean {
+    const { name, data } = leaderMember(this.view) ?? {};
+    return name === this.#stop.view.leader?.name && isRunningPrimary(data) && data?.kornak?.unfit === undefined;
+  }
+}

@@ -1,0 +1,76 @@
+// Writes the primary's dirty pages before a planned stop, and watches what that costs the disk's other users.
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { STEP_MS } from '../../client/operations/preparation-api.ts';
+import { durationText } from '../../core/model/units.ts';
+import { deadlineIn, pause } from '../../system/deadline.ts';
+import type { FeatureContext, LocalMember, Query } from '../feature.ts';
+import { errorText } from '../query.ts';
+import { type CheckpointRound, longPauseText, needsAnother } from './checkpoint-rounds.ts';
+
+const POSITION = `select pg_current_wal_insert_lsn() - '0/0' as bytes`;
+const WRITE_EVERY_MS = 500;
+
+export class Checkpoints {
+  readonly #context: FeatureContext<'cache'>;
+  readonly #member: LocalMember;
+  #rounds: readonly CheckpointRound[] = [];
+
+  constructor(context: FeatureContext<'cache'>, member: LocalMember) {
+    this.#context = context;
+    this.#member = member;
+  }
+
+  get progress(): string {
+    const last = this.#rounds.at(-1);
+    return `checkpoint ${this.#rounds.length + 1}${last ? `, after one of ${durationText(last.tookMs)}` : ''}`;
+  }
+
+  /** Returns why the shutdown may still take long. After `signal`, PostgreSQL finishes the checkpoint that it has begun. */
+  async run(signal: AbortSignal): Promise<string | undefined> {
+    if (this.#member.status()?.isPrimary !== true) return 'it is not the primary';
+    this.#rounds = [];
+    await this.#member.sql({ timeoutMs: STEP_MS, signal }, async (query) => {
+      while (needsAnother(this.#rounds)) this.#rounds = [...this.#rounds, await this.#round(query)];
+    });
+    this.#context.log.log('INFO', 'ran checkpoints before a planned stop', {
+      durations_ms: this.#rounds.map(({ tookMs }) => Math.round(tookMs)).join(),
+      longest_stall_ms: Math.round(Math.max(...this.#rounds.map(({ stallMs }) => stallMs))),
+    });
+    return longPauseText(this.#rounds);
+  }
+
+  async #round(query: Query): Promise<CheckpointRound> {
+    const { clock } = this.#context;
+    const position = async (): Promise<number> => Number((await query(POSITION))[0]?.['bytes']);
+    const [before, startedMs, ended] = [await position(), clock.bootMs(), new AbortController()];
+    const stall = this.#longestWriteMs(ended.signal);
+    await query('CHECKPOINT').finally(() => ended.abort());
+    return { tookMs: clock.bootMs() - startedMs, walBytes: (await position()) - before, stallMs: await stall };
+  }
+
+  /** Writes as a commit does, until `signal`. The state directory is normally on the data's disk. */
+  async #longestWriteMs(signal: AbortSignal): Promise<number> {
+    const { clock, dir, log } = this.#context;
+    let longestMs = 0;
+    try {
+      const file = await open(join(dir, 'write-test'), 'w', 0o600);
+      try {
+        for (let writes = 0; ; writes += 1) {
+          await pause(WRITE_EVERY_MS, deadlineIn(clock, WRITE_EVERY_MS, signal));
+          if (signal.aborted) break;
+          const startedMs = clock.bootMs();
+          await file.write('\n', 0);
+          await file.datasync();
+          // The first write also allocates the block, which a commit does not.
+          if (writes > 0) longestMs = Math.max(longestMs, clock.bootMs() - startedMs);
+        }
+      } finally {
+        await file.close();
+      }
+    } catch (error) {
+      log.log('WARNING', `cannot measure the disk's latency during a checkpoint: ${errorText(error)}`);
+    }
+    return longestMs;
+  }
+}

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { Pace } from '../../../src/features/cache/pace.ts';
+
+const BYTES = 2 ** 17;
+
+/** A rented disk, which adds no latency below its limit. The result reads for a while, with `freeMBs` left over by other users. */
+function reader() {
+  const pace = new Pace();
+  let [nowMs, freeAtMs] = [0, 0];
+  return (seconds: number, freeMBs: number, isReplayBehind = false) => {
+    let [reads, queuedMs] = [0, 0];
+    for (const endMs = nowMs + 1_000 * seconds; nowMs < endMs; reads += 1) {
+      freeAtMs = Math.max(freeAtMs, nowMs - 50) + BYTES / (1_000 * freeMBs);
+      const endedMs = Math.max(nowMs + 0.3, freeAtMs);
+      queuedMs += endedMs - nowMs - 0.3;
+      nowMs = endedMs + pace.after({ startedMs: nowMs, endedMs, bytes: BYTES, diskBytes: BYTES }, isReplayBehind);
+    }
+    return { rateMBs: (reads * BYTES) / seconds / 1e6, queuedShare: queuedMs / seconds / 1_000 };
+  };
+}
+
+test.each([10, 42, 120])('uses most of a disk of %i MB/s, and seldom fills its queue', (limit) => {
+  const { rateMBs, queuedShare } = reader()(600, limit);
+  expect(rateMBs).toBeGreaterThan(limit / 2);
+  expect(queuedShare).toBeLessThan(0.01);
+});
+
+test('is bounded on a fast disk', () => {
+  expect(reader()(60, 5_000).rateMBs).toBeLessThanOrEqual(125);
+});
+
+test('gives way while others need the disk, and recovers after a burst', () => {
+  const read = reader();
+  read(10, 100);
+  read(1, 5);
+  expect(read(20, 100).rateMBs).toBeGreaterThan(25);
+  read(60, 8);
+  expect(read(120, 8).queuedShare).toBeLessThan(0.02);
+});
+
+test('crawls while replay is behind', () => {
+  const read = reader();
+  read(10, 100);
+  expect(read(60, 100, true).rateMBs).toBeCloseTo(2, 1);
+});
