@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { SHOP_SIZE } from '../lab/busy-shop/busy-shop.ts';
 import { namespacesMissing } from '../lab/network/namespaces.ts';
 import { isSyncMode, type SyncMode } from '../lab/cluster/member-config.ts';
 import { type ProductName, PRODUCTS } from '../src/local/cluster/product.ts';
@@ -16,6 +17,7 @@ import { measureChecksums } from './cost/checksums.ts';
 import { measureMemory } from './cost/memory.ts';
 import { measureTableChecks } from './cost/table-checks.ts';
 import { measureHistory } from './history/measure.ts';
+import { BUSY_IDS, measureBusyShop } from './outages/busy/measure.ts';
 import { measureOutages } from './outages/measure.ts';
 import { OUTAGES } from './outages/once.ts';
 import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
@@ -34,6 +36,8 @@ const OUTAGE_IDS = Object.keys(OUTAGES);
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy] [--pooled]
        npm run bench -- shop     [--peer patroni] [--runs N] [--baseline CHECKOUT] [--fault EVENT]... [--seconds S]
        npm run bench -- outages  [--peer patroni] [--runs N] [--baseline CHECKOUT] [--plain] [--fault ${OUTAGE_IDS.join('|')}]...
+       npm run bench -- outages --busy [--runs N] [--baseline CHECKOUT] [--only ${BUSY_IDS.join(',')}]
+                                 [--scale N] [--total-mb MB] [--hot-mb MB] [--buffers-mb MB] [--seconds S]
        npm run bench -- drivers  [--runs N] [--pooled] [--routed]
        npm run bench -- crash    [--peer patroni] [--runs N] [--fault ${CRASH_IDS.join('|')}]...
                                  [--sizes 20,2000 (MB of WAL)] [--lag MB] [--rejoin-runs N]
@@ -52,7 +56,7 @@ Starts clusters on this machine, measures them and removes them. Results are app
 report turns the journal's failover runs into build/bench/report.md. --json FILE also writes the results of this run to FILE.
 --peer patroni measures the installed Patroni beside Kornak in the same run; --peer-only leaves Kornak out.
 --peer-at-once runs Patroni's slow faults on parallel clusters. --peer-runs N repeats its faults less often.
---busy adds pgbench, a spread checkpoint, a long report on each replica and a logical subscriber.
+failover --busy adds pgbench, a spread checkpoint, a long report on each replica and a logical subscriber.
 --pooled connects the clients through PgBouncer and HAProxy.
 --lag leaves WAL for the standby to replay.
 --rejoin-runs N waits for the old primary only in the first N runs of a row. 0 never waits.
@@ -64,6 +68,8 @@ Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
 shop runs transactions on a network with delay. Its --baseline makes single inserts, and --seconds is the time of lossy-network.
 Events: ${SHOP_EVENT_IDS.join(', ')}
 outages cuts the power of the README's primary 20 times, with 5 switchovers and 5 kills. --plain adds a cluster without a bucket.
+outages --busy runs each event 3 times in a shop with ${SHOP_SIZE.totalMB} MB, of which ${SHOP_SIZE.hotMB} MB are in use, on limited disks. --scale multiplies
+the total. Without --only, the baseline runs idle, warm and writes. --seconds is the time of an idle run. Logs go to traces/.
 drivers --routed puts the nodes in three subnets, and compares the local proxy with the virtual IP.
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
 The vip- disturbances run on the installed cluster, where a move of the virtual IP or a client's error counts too.
@@ -86,6 +92,11 @@ const { positionals, values } = parseArgs({
     seconds: { type: 'string' },
     mode: { type: 'string', multiple: true },
     fault: { type: 'string', multiple: true, default: [] },
+    only: { type: 'string', multiple: true, default: [] },
+    scale: { type: 'string', default: '1' },
+    'total-mb': { type: 'string', default: String(SHOP_SIZE.totalMB) },
+    'hot-mb': { type: 'string', default: String(SHOP_SIZE.hotMB) },
+    'buffers-mb': { type: 'string', default: String(SHOP_SIZE.buffersMB) },
     baseline: { type: 'string' },
     lag: { type: 'string', default: '0' },
     'rejoin-runs': { type: 'string' },
@@ -141,8 +152,9 @@ function sizes(fallback: readonly number[]): readonly number[] {
 
 function faults(ids: readonly string[] = [START, ...FAULTS.map(({ id }) => id)]): readonly string[] {
   const known = new Set(ids);
-  const unknown = values.fault.find((id) => !known.has(id));
-  return unknown === undefined ? values.fault : refuse(`unknown fault: ${unknown}`);
+  const asked = [...values.fault, ...values.only.flatMap((list) => list.split(','))];
+  const unknown = asked.find((id) => !known.has(id));
+  return unknown === undefined ? asked : refuse(`unknown fault: ${unknown}`);
 }
 
 const runs = count(values.runs ?? (positionals[0] === 'stability' ? '3' : '5'), '--runs');
@@ -163,6 +175,23 @@ async function stability(): Promise<void> {
   else say(`patroni is skipped: ${noPeer}`);
   if (stopped > 0) throw new Error(`Kornak stopped a healthy primary in ${stopped} runs`);
   if (harmful > 0) throw new Error(`${harmful} disturbances harmed the installed cluster`);
+}
+
+function busyShop(): Promise<void> {
+  if (values.peer !== undefined || values.plain) refuse('outages --busy supports neither --peer nor --plain');
+  const totalMB = count(values['total-mb'], '--total-mb') * count(values.scale, '--scale');
+  const hotMB = count(values['hot-mb'], '--hot-mb');
+  if (hotMB > totalMB) refuse(`--hot-mb ${hotMB} must not exceed the total of ${totalMB} MB`);
+  return measureBusyShop({
+    runs: count(values.runs ?? '3', '--runs'),
+    seconds: count(values.seconds ?? '20', '--seconds'),
+    only: faults(BUSY_IDS),
+    baseline: values.baseline,
+    size: { totalMB, hotMB, buffersMB: count(values['buffers-mb'], '--buffers-mb') },
+    traceDir: join(dirname(values.journal), 'traces'),
+    journal,
+    say,
+  });
 }
 
 const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
@@ -198,17 +227,19 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
       say,
     }),
   outages: () =>
-    measureOutages({
-      products: products(),
-      runs: count(values.runs ?? '20', '--runs'),
-      peerRuns: count(values['peer-runs'] ?? '5', '--peer-runs'),
-      only: faults(OUTAGE_IDS),
-      baseline: values.baseline,
-      addsPlain: values.plain,
-      traceDir: join(dirname(values.journal), 'traces'),
-      journal,
-      say,
-    }),
+    values.busy
+      ? busyShop()
+      : measureOutages({
+          products: products(),
+          runs: count(values.runs ?? '20', '--runs'),
+          peerRuns: count(values['peer-runs'] ?? '5', '--peer-runs'),
+          only: faults(OUTAGE_IDS),
+          baseline: values.baseline,
+          addsPlain: values.plain,
+          traceDir: join(dirname(values.journal), 'traces'),
+          journal,
+          say,
+        }),
   drivers: () =>
     measureDrivers({
       runs: count(values.runs ?? '3', '--runs'),

@@ -1,4 +1,6 @@
 // Finds the phases of an outage in the logs of the machines.
+import { existsSync, readFileSync, watch } from 'node:fs';
+import { join } from 'node:path';
 import type { InstalledNode } from '../lab/installed/node.ts';
 
 const MESSAGES = {
@@ -23,16 +25,51 @@ export interface LogLine {
   readonly ms: number;
 }
 
-/** The machines' logs since the fault, merged by time. */
-export async function logsSince(nodes: readonly InstalledNode[], faultWallMs: number): Promise<readonly LogLine[]> {
+/** The machines' logs since `earlierMs` before the fault, merged by time. */
+export async function logsSince(
+  nodes: readonly InstalledNode[],
+  faultWallMs: number,
+  earlierMs = 0,
+): Promise<readonly LogLine[]> {
   const read = async (node: InstalledNode): Promise<LogLine[]> =>
     (await node.run(READ_LOGS))
       .split('\n')
       .map((text) => ({ node: node.name, text, ms: wallMsOf(text) - faultWallMs }));
   return (await Promise.all(nodes.map(read)))
     .flat()
-    .filter(({ ms }) => ms >= 0)
+    .filter(({ ms }) => ms >= -earlierMs)
     .toSorted((a, b) => a.ms - b.ms);
+}
+
+/** HAProxy's lines have no time, so each gets that of its arrival. Returns a function that stops, and lists the lines. */
+export function followHaproxy(nodes: readonly InstalledNode[], faultWallMs: number): () => readonly LogLine[] {
+  const lines: LogLine[] = [];
+  const watchers = nodes.map(({ name, disk }) => {
+    const file = join(disk, 'log/kornak-haproxy.log');
+    let offset = readFileSync(file, 'utf8').length;
+    return watch(file, { persistent: false }, () => {
+      // The cluster's removal after a failed run also comes here.
+      const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
+      const end = text.lastIndexOf('\n') + 1;
+      lines.push(...linesAt(Date.now() - faultWallMs, `${name} haproxy`, text.slice(offset, end)));
+      offset = end;
+    });
+  });
+  return () => {
+    for (const watcher of watchers) watcher.close();
+    return lines;
+  };
+}
+
+export function linesAt(ms: number, node: string, output: string): readonly LogLine[] {
+  return output.split('\n').flatMap((text) => (text === '' ? [] : [{ ms, node, text }]));
+}
+
+export function traceText(lines: readonly LogLine[]): string {
+  return lines
+    .toSorted((a, b) => a.ms - b.ms)
+    .map(({ ms, node, text }) => `${ms} ${node} ${text}\n`)
+    .join('');
 }
 
 export function phasesIn(lines: readonly LogLine[]): Trace {

@@ -6,6 +6,7 @@ import { DEFAULT_TIMINGS } from '../../lab/installed/patroni.ts';
 import { type ProductName, PRODUCTS } from '../../src/local/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { secondsText } from '../summary.ts';
+import { traceText } from '../trace.ts';
 import { type Moment, observeOutage, OUTAGES } from './once.ts';
 import { openShop, type Subject } from './shop.ts';
 import { type OutageResult, outageTables, TITLES } from './tables.ts';
@@ -84,8 +85,7 @@ async function measure(
     const results: OutageResult[] = [];
     for (const [outage, moment] of rounds) {
       const { logs, ...run } = await observeOutage(shop, OUTAGES[outage], moment, (patroni?.loop_wait ?? 1) * 1_000);
-      const trace = logs.map(({ ms, node, text }) => `${ms} ${node} ${text}\n`).join('');
-      await writeFile(join(traceDir, `outages-${outage}-${Date.now()}.log`), trace);
+      await writeFile(join(traceDir, `outages-${outage}-${Date.now()}.log`), traceText(logs));
       const result = { ...run, subject: title, outage, moment };
       results.push(result);
       journal.add('outages', patroni ? PRODUCTS.patroni : PRODUCTS.kornak, result);

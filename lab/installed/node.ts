@@ -17,7 +17,10 @@ import { readUnit, serviceScript } from './units.ts';
 export const OPERATOR_DIR = '/run/lab';
 
 const PATH = ['/run/checkout/bin', dirname(process.execPath), process.env['PATH'], '/usr/sbin'].join(':');
+const COMMAND_MS = 120_000;
 const VOLUME_IMAGE = 'postgresql.img';
+/** A file system in this file of a machine holds both PostgreSQL's and etcd's data. */
+export const SHARED_VOLUME_IMAGE = 'shared.img';
 const VOLUME = '/var/lib/postgresql';
 
 /** Process 1. The arguments are the machine's name, its disk, the workspace and the checkout. */
@@ -33,6 +36,13 @@ done
 install -d -o postgres -g postgres postgresql /run/postgresql; mkdir -p log
 mount --bind postgresql /var/lib/postgresql; mount --bind log /var/log
 if [ -e ${VOLUME_IMAGE} ]; then mount -o loop,noinit_itable ${VOLUME_IMAGE} ${VOLUME}; chown postgres: ${VOLUME}; fi
+if [ -e ${SHARED_VOLUME_IMAGE} ]; then
+  mkdir -p shared; mount -o loop ${SHARED_VOLUME_IMAGE} shared
+  for dir in postgresql kornak-etcd; do mkdir -p shared/$dir /var/lib/$dir; mount --bind shared/$dir /var/lib/$dir; done
+  chown postgres: ${VOLUME}
+  # The request size and readahead of a typical rented volume.
+  (cd /sys/dev/block/$(mountpoint -d shared)/queue; echo 256 > max_sectors_kb; echo 128 > read_ahead_kb)
+fi
 mount -t tmpfs shm /dev/shm
 rm -f /etc/resolv.conf; echo "127.0.0.1 localhost $1" > /etc/hosts
 # A new boot reuses no process ID that a lock file may name, because the boot ID cannot change here.
@@ -136,7 +146,7 @@ export class InstalledNode {
     await until(`${this.name} has booted`, () => program.exitCode !== undefined || existsSync(marker));
     if (program.exitCode !== undefined) throw new Error(`${this.name} did not boot: ${readFileSync(logFile, 'utf8')}`);
     this.#running = { program, initPid: Number(await runChecked(['pgrep', '-P', `${program.id.pid}`])) };
-    if (existsSync(join(this.disk, VOLUME_IMAGE)))
+    if ([VOLUME_IMAGE, SHARED_VOLUME_IMAGE].some((image) => existsSync(join(this.disk, image))))
       this.#volume = await open(`/proc/${this.#running.initPid}/root${VOLUME}`);
   }
 
@@ -154,9 +164,9 @@ export class InstalledNode {
   }
 
   /** Runs a bash script as root in `OPERATOR_DIR`. A failure is reported in `code`, which is 255 if the machine is off. */
-  async try(script: string, input = ''): Promise<RunResult> {
+  async try(script: string, input = '', timeoutMs = COMMAND_MS): Promise<RunResult> {
     if (this.#running === undefined) return { code: 255, stdout: '', stderr: `${this.name} is off` };
-    return run(this.commandLine(script), { input });
+    return run(this.commandLine(script), { input, timeoutMs });
   }
 
   /** The program and arguments that run a script on this machine. */
@@ -166,16 +176,16 @@ export class InstalledNode {
   }
 
   /** Like `try`, but a failure rejects. Returns the standard output. */
-  async run(script: string, input = ''): Promise<string> {
-    const { code, stdout, stderr } = await this.try(`set -e; ${script}`, input);
+  async run(script: string, input = '', timeoutMs = COMMAND_MS): Promise<string> {
+    const { code, stdout, stderr } = await this.try(`set -e; ${script}`, input, timeoutMs);
     if (code !== 0) throw new Error(`"${script}" exited with code ${code} on ${this.name}:\n${stdout}${stderr}`);
     return stdout.trim();
   }
 
   /** Runs SQL as the superuser, on this machine's own server. */
-  sql(query: string, database = 'shop'): Promise<string> {
+  sql(query: string, database = 'shop', timeoutMs = COMMAND_MS): Promise<string> {
     const psql = `psql -XAtq -v ON_ERROR_STOP=1 -d ${shellQuote(database)}`;
-    return this.run(`setpriv --reuid=postgres --regid=postgres --init-groups ${psql}`, query);
+    return this.run(`setpriv --reuid=postgres --regid=postgres --init-groups ${psql}`, query, timeoutMs);
   }
 
   /** Signals the main process of a service, such as `kornak` or `kornak-router`. One that ends is restarted after a second. */
