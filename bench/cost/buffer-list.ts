@@ -1,6 +1,6 @@
 // What the list for cache warming costs with large shared buffers. The server has 1 GB of them, which are read once for each GB
 // and given made-up pages. They are scattered over 2 TB, which is the case that compresses worst.
-import { prepareCluster } from '../../lab/cluster/prepare.ts';
+import { prepareCluster } from '../../lab/cluster/cluster.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
 import { listBuffers } from '../../src/features/cache/list-buffers.ts';
 import { REST_FACTOR } from '../../src/features/cache/lister.ts';

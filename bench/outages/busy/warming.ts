@@ -29,7 +29,7 @@ export async function awaitWarm(shop: BusyShop, node: InstalledNode, visitors: V
   const isDone = async (): Promise<boolean> => {
     const fromMs = Date.now();
     const state = await cacheState(node);
-    if (['warm', 'off', 'unsupported'].includes(state)) return true;
+    if (['warm', 'backoff', 'off', 'unsupported'].includes(state)) return true;
     await sleep(POLL_MS);
     if (state === 'warming') periods.push([fromMs, Date.now()]);
     return false;
