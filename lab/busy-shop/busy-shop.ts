@@ -55,7 +55,13 @@ export class BusyShop {
       for (const node of nodes) disks.set(node, new LimitedDisk(node));
       for (const disk of disks.values()) await disk.attach(size.totalMB + size.hotMB + SPARE_DISK_MB);
     };
-    const parameters = { shared_buffers: `${size.buffersMB}MB`, max_wal_size: '8GB', checkpoint_timeout: '15min' };
+    const parameters = {
+      shared_buffers: `${size.buffersMB}MB`,
+      max_wal_size: '8GB',
+      checkpoint_timeout: '15min',
+      // A forced WAL switch writes up to 16 MB on each disk. The commits that wait for it would decide the percentiles of whichever period it fell in.
+      archive_timeout: '1h',
+    };
     let lab: DriverLab | undefined;
     try {
       lab = await DriverLab.create({ checkout, beforeBoot, more: `${PAGER_CHANNEL}\n${ARCHIVE}` }, parameters);
