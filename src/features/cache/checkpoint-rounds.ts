@@ -20,8 +20,12 @@ const STALL_MS = 1_000;
 const STALLS_MAX = 2;
 const ROUNDS_MAX = 40;
 
+export function hasConverged(rounds: readonly CheckpointRound[]): boolean {
+  return (rounds.at(-1)?.tookMs ?? Infinity) < SHORT_MS;
+}
+
 export function needsAnother(rounds: readonly CheckpointRound[]): boolean {
-  if ((rounds.at(-1)?.tookMs ?? Infinity) < SHORT_MS || rounds.length >= ROUNDS_MAX) return false;
+  if (hasConverged(rounds) || rounds.length >= ROUNDS_MAX) return false;
   if (rounds.filter(({ stallMs }) => stallMs > STALL_MS).length >= STALLS_MAX) return false;
   return rounds.filter((round, index) => !isGain(round, rounds[index - 1])).length < SETBACKS_MAX;
 }

@@ -1,12 +1,13 @@
 // Writes the primary's dirty pages before a planned stop, and watches what that costs the disk's other users.
-import { open } from 'node:fs/promises';
+import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { STEP_MS } from '../../client/operations/preparation-api.ts';
 import { durationText } from '../../core/model/units.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { FeatureContext, LocalMember, Query } from '../feature.ts';
 import { errorText } from '../query.ts';
-import { type CheckpointRound, longPauseText, needsAnother } from './checkpoint-rounds.ts';
+import { type CheckpointRound, hasConverged, longPauseText, needsAnother } from './checkpoint-rounds.ts';
+import { fillSegment } from './fill-segment.ts';
 
 const POSITION = `select pg_current_wal_insert_lsn() - '0/0' as bytes`;
 const WRITE_EVERY_MS = 500;
@@ -14,11 +15,13 @@ const WRITE_EVERY_MS = 500;
 export class Checkpoints {
   readonly #context: FeatureContext<'cache'>;
   readonly #member: LocalMember;
+  readonly #testFile: string;
   #rounds: readonly CheckpointRound[] = [];
 
   constructor(context: FeatureContext<'cache'>, member: LocalMember) {
     this.#context = context;
     this.#member = member;
+    this.#testFile = join(context.dir, 'write-test');
   }
 
   get progress(): string {
@@ -30,6 +33,8 @@ export class Checkpoints {
   async run(signal: AbortSignal): Promise<string | undefined> {
     if (this.#member.status()?.isPrimary !== true) return 'it is not the primary';
     this.#rounds = [];
+    // A commit overwrites blocks that exist. If this fails, so does the measurement, which reports it.
+    await writeFile(this.#testFile, '\n', { flush: true }).catch(() => undefined);
     await this.#member.sql({ timeoutMs: STEP_MS, signal }, async (query) => {
       while (needsAnother(this.#rounds)) this.#rounds = [...this.#rounds, await this.#round(query)];
     });
@@ -37,6 +42,8 @@ export class Checkpoints {
       durations_ms: this.#rounds.map(({ tookMs }) => Math.round(tookMs)).join(),
       longest_stall_ms: Math.round(Math.max(...this.#rounds.map(({ stallMs }) => stallMs))),
     });
+    // Under heavier writes, the pages that become dirty meanwhile would cost more than this saves.
+    if (hasConverged(this.#rounds)) await fillSegment(this.#member, signal);
     return longPauseText(this.#rounds);
   }
 
@@ -51,19 +58,18 @@ export class Checkpoints {
 
   /** Writes as a commit does, until `signal`. The state directory is normally on the data's disk. */
   async #longestWriteMs(signal: AbortSignal): Promise<number> {
-    const { clock, dir, log } = this.#context;
+    const { clock, log } = this.#context;
     let longestMs = 0;
     try {
-      const file = await open(join(dir, 'write-test'), 'w', 0o600);
+      const file = await open(this.#testFile, 'r+');
       try {
-        for (let writes = 0; ; writes += 1) {
+        for (;;) {
           await pause(WRITE_EVERY_MS, deadlineIn(clock, WRITE_EVERY_MS, signal));
           if (signal.aborted) break;
           const startedMs = clock.bootMs();
           await file.write('\n', 0);
           await file.datasync();
-          // The first write also allocates the block, which a commit does not.
-          if (writes > 0) longestMs = Math.max(longestMs, clock.bootMs() - startedMs);
+          longestMs = Math.max(longestMs, clock.bootMs() - startedMs);
         }
       } finally {
         await file.close();

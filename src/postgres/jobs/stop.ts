@@ -5,7 +5,7 @@ import { CheckpointWork } from '../status/checkpoint-work.ts';
 import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs, within } from '../../system/deadline.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { killServer, signal } from '../control/kill-server.ts';
-import { isOnlyArchiving } from '../wal/last-archiving.ts';
+import { isOnlyArchiving, seemsOnlyArchiving } from '../wal/last-archiving.ts';
 import { endLogicalSenders, LateStandbys, NO_SENDERS, unnamedClients, walSenders } from '../control/wal-senders.ts';
 import { childrenOf, isAlive, isSameProcess, title } from '../../system/process-table.ts';
 import { checkpointUntilShort } from './checkpoint.ts';
@@ -140,10 +140,14 @@ async function endsOrIsLeft(
   job: Shutdown,
   patient: Deadline,
 ): Promise<boolean> {
-  const hasEnded = (): true | undefined => {
+  let awaitsArchiver = job.leavesArchiver === true;
+  // False brings the next full check forward, once.
+  const hasEnded = (): boolean | undefined => {
     if (!isAlive(postmaster)) return true;
     if (job.leavesArchiver === true) job.late?.endReconnections();
-    return undefined;
+    if (!awaitsArchiver || !seemsOnlyArchiving(postmaster)) return undefined;
+    awaitsArchiver = false;
+    return false;
   };
   const work = new CheckpointWork(patient.clock, postmaster);
   let silent: readonly PostmasterId[] = [];

@@ -6,7 +6,7 @@ import { JobFailure } from '../job-failure.ts';
 import type { JobContext } from '../jobs/job-context.ts';
 import { killServer } from '../control/kill-server.ts';
 import type { PostgresOptions } from '../options.ts';
-import { allProcesses, isAlive, isRunning, title } from '../../system/process-table.ts';
+import { allProcesses, childPids, isAlive, isRunning, title } from '../../system/process-table.ts';
 
 const POLL_MS = 50;
 const CONTROL_MS = 1_000;
@@ -28,12 +28,20 @@ const BYSTANDER = /^postgres: (?:.*: )?(?:logger|checkpointer|io worker \d+)$/;
  */
 export async function isOnlyArchiving(context: JobContext, postmaster: PostmasterId): Promise<boolean> {
   const children = allProcesses().filter((each) => each.parentPid === postmaster.pid && isRunning(each));
-  const titles = children.map(({ pid }) => title(pid));
-  if (!titles.some((text) => ARCHIVER.test(text))) return false;
-  if (!titles.every((text) => ARCHIVER.test(text) || BYSTANDER.test(text))) return false;
+  if (!hasOnlyArchiver(children.map(({ pid }) => pid))) return false;
   const { directory, binaries, deadline } = context;
   const file = await directory.control(binaries.dir, 0, deadlineIn(deadline.clock, CONTROL_MS));
   return typeof file !== 'string' && file.control.state === 'shut down';
+}
+
+/** A hint for `isOnlyArchiving` that is cheap enough to poll. */
+export function seemsOnlyArchiving(postmaster: PostmasterId): boolean {
+  return hasOnlyArchiver(childPids(postmaster));
+}
+
+function hasOnlyArchiver(pids: readonly number[]): boolean {
+  const isArchiver = (pid: number): boolean => ARCHIVER.test(title(pid));
+  return pids.every((pid) => isArchiver(pid) || BYSTANDER.test(title(pid))) && pids.some(isArchiver);
 }
 
 function patienceMs(job: Job): number {

@@ -1,6 +1,5 @@
 // One fault, from the writer's first commit until the cluster is healthy again.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PREPARATION_MS } from '../../client/operations/preparation-api.ts';
 import { durationText } from '../../core/model/units.ts';
 import { DRILL_ERRORS } from '../../errors/features/drill.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -134,7 +133,7 @@ class Trial {
 
   /** A switchover may still be refused, and a lost connection ends a network fault early. */
   async #follow(script: RunningScript): Promise<void> {
-    const end = await script.expect((line) => line === DONE || undefined, PREPARATION_MS + RECOVERY_MS);
+    const end = await script.expect((line) => line === DONE || undefined, RECOVERY_MS);
     if ('why' in end) this.#scriptFailure = end.why;
   }
 
@@ -164,11 +163,10 @@ class Trial {
       after = survey;
       return whyUnprotected ?? whyNoCommit(startMs);
     };
-    const limitMs = RECOVERY_MS + (['switchover', 'switchback'].includes(this.#request.fault) ? PREPARATION_MS : 0);
-    const limit = new WaitLimit(sinceMs, limitMs);
+    const limit = new WaitLimit(sinceMs, RECOVERY_MS);
     const reason = (await this.#until(limit, WATCH_MS, isServing)) ?? (await this.#until(limit, SURVEY_MS, isHealthy));
     if (reason === undefined && after !== undefined) return after;
-    return DRILL_ERRORS.notRecovered({ ...this.#names, duration: durationText(limitMs), reason: reason ?? '' });
+    return DRILL_ERRORS.notRecovered({ ...this.#names, duration: durationText(RECOVERY_MS), reason: reason ?? '' });
   }
 
   /** Returns why the cluster is not protected. Right after a fault, the members may still describe the primary that has to stop. */

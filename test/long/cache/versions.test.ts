@@ -1,7 +1,8 @@
-// The list of buffers, compared with pg_buffercache's own view.
+// The list of buffers, compared with pg_buffercache's own view, and the filling of a WAL segment.
 import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { fillSegment } from '../../../src/features/cache/fill-segment.ts';
 import { listBuffers } from '../../../src/features/cache/list-buffers.ts';
 import { decodePages } from '../../../src/features/cache/page-set.ts';
 import { readLayout } from '../../../src/features/checksums/layout.ts';
@@ -12,16 +13,29 @@ import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
 
 const settings = {
   ...SETTINGS,
-  parameters: { ...SETTINGS.parameters, shared_buffers: '128MB', work_mem: '64kB', temp_file_limit: '0' },
+  parameters: {
+    ...SETTINGS.parameters,
+    shared_buffers: '128MB',
+    work_mem: '64kB',
+    temp_file_limit: '0',
+    wal_level: 'logical',
+    archive_mode: 'on',
+    archive_command: 'true',
+  },
 };
 
-describeVersions([13, 15, 17, 18, 19], 'the list of buffers on PostgreSQL %i', (version) => {
+async function startServer(version: number) {
+  const bench = new PostgresBench();
+  onTestFinished(() => bench.close());
+  const server = await bench.member('a', { binDir: binDirOf(version) ?? '' });
+  await server.done({ kind: 'bootstrap', settings });
+  await server.done({ kind: 'startPrimary', settings });
+  return server;
+}
+
+describeVersions([13, 15, 17, 18, 19], 'a preparation on PostgreSQL %i', (version) => {
   it('names the pages of a locked table in a tablespace, and leaves nothing behind', async () => {
-    const bench = new PostgresBench();
-    onTestFinished(() => bench.close());
-    const server = await bench.member('a', { binDir: binDirOf(version) ?? '' });
-    await server.done({ kind: 'bootstrap', settings });
-    await server.done({ kind: 'startPrimary', settings });
+    const server = await startServer(version);
     const { dataDir } = server.options;
     const space = join(dirname(dataDir), 'space');
     const [wanted] = await server.sql(
@@ -41,5 +55,20 @@ describeVersions([13, 15, 17, 18, 19], 'the list of buffers on PostgreSQL %i', (
     expect(files.map(({ path }) => path)).toContain(`${String(wanted?.['path'])}_vm`);
     expect(files.filter(({ path, count }) => statSync(join(dataDir, path)).size < count * 8192)).toEqual([]);
     expect(await server.sql(`select from pg_proc where proname = 'buffers'`)).toEqual([]);
+  });
+
+  it('fills most of the WAL segment, and no change feed sees that', async () => {
+    const server = await startServer(version);
+    await server.sql(
+      'create database kornak_probe',
+      `select pg_create_logical_replication_slot('feed', 'test_decoding')`,
+      'select pg_switch_wal()',
+    );
+    await fillSegment({ sql: sqlOn(localPlace(server.options), 'test') }, new AbortController().signal);
+    const [row] = await server.sql('select file_offset from pg_walfile_name_offset(pg_current_wal_lsn())');
+    expect(row?.['file_offset']).toBeGreaterThan(14 * 2 ** 20);
+    expect(
+      await server.sql(`set work_mem = '4MB'`, `select data from pg_logical_slot_get_changes('feed', null, null)`),
+    ).toEqual([]);
   });
 });
