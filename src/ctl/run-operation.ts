@@ -28,7 +28,18 @@ export async function runFromTerminal<Result>(
 
 /** Shows a preparation's progress and warnings. */
 export function preparationIn(terminal: Terminal): PreparationOptions {
-  return { observer: terminal, onWarning: (warning) => terminal.talk(warningText(warning)) };
+  let isExplained = false;
+  return {
+    observer: terminal,
+    onWarning: (warning) => terminal.talk(warningText(warning)),
+    onLongWait() {
+      if (!isExplained)
+        terminal.talk(
+          'The primary is still running. To go at once, press Ctrl-C and repeat the command with --no-prepare.',
+        );
+      isExplained = true;
+    },
+  };
 }
 
 /** A failure that the command has already printed in patronictl's words. Only the record still needs it. */

@@ -78,7 +78,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'Routing', prefix: 'KN04', errors: ROUTING_ERRORS },
   { title: 'Consul', prefix: 'KN049', errors: CONSUL_ERRORS },
   { title: 'Alerts', prefix: 'KN05', errors: ALERTS_ERRORS },
-  { title: 'Cache warming', prefix: 'KN05', errors: CACHE_ERRORS },
+  { title: 'Cache warming and preparation', prefix: 'KN05', errors: CACHE_ERRORS },
   { title: 'The client probe', prefix: 'KN05', errors: PROBE_ERRORS },
   { title: 'Statistics, logs and doctor', prefix: 'KN06', errors: MONITOR_ERRORS },
   { title: 'Full disks', prefix: 'KN06', errors: DISK_ERRORS },

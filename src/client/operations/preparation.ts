@@ -4,11 +4,14 @@ import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { durationText } from '../../core/model/units.ts';
 import { PREPARATION_CAPABILITY } from '../../core/operations/leader-change.ts';
+import { CACHE_ERRORS } from '../../errors/features/cache.ts';
 import type { Warning } from '../../errors/problem.ts';
+import { allEnded } from '../../system/all-ended.ts';
 import { Refusal } from '../../system/refusal.ts';
-import type { Client, Observer } from '../client.ts';
+import type { Client, ClusterReading, Observer } from '../client.ts';
 import { callFeature } from '../feature-client.ts';
-import { isRunningPrimary } from '../members/roles.ts';
+import { followsLeader, isRunningPrimary } from '../members/roles.ts';
+import { operatorOrigin } from '../operator-identity.ts';
 import { tryRead } from '../read-cluster.ts';
 import { type Preparation, PREPARATION_API, type PreparationStep, STEP_MS, UNPREPARED } from './preparation-api.ts';
 
@@ -21,6 +24,8 @@ export interface PlannedStop {
 
 export interface PreparationOptions {
   readonly observer: Observer;
+  /** Called at each poll, once a step has taken a while. */
+  readonly onLongWait?: (() => void) | undefined;
   /** Called before the primary stops. */
   readonly onWarning?: ((warning: Warning) => void) | undefined;
 }
@@ -30,6 +35,7 @@ type Access = Pick<Client, 'callApi' | 'dcs'>;
 const CALL_MS = 10_000;
 /** The member delays its answer while the step runs. */
 const POLL_MS = 20;
+const LONG_WAIT_MS = 10_000;
 const FAILURES_MAX = 3;
 const RETRY_MS = 1_000;
 
@@ -38,18 +44,13 @@ const WORDS: Readonly<Record<PreparationStep, { readonly doing: string; readonly
   checkpoints: { doing: 'writing the dirty pages of', undone: 'may be slow to stop' },
 };
 
-/** Returns the latest view. It ends early if the leader changes or becomes unfit. */
-export async function prepareStop(
-  stop: PlannedStop,
-  client: Access,
-  options: PreparationOptions,
-): Promise<ClusterView> {
+/** Ends early if the leader becomes unfit. Throws Refusal if the decision to stop it is outdated, because the wait can be long. */
+export async function prepareStop(stop: PlannedStop, client: Access, options: PreparationOptions): Promise<void> {
   const leader = leaderMember(stop.view);
-  if (leader === undefined || !canPrepare(leader)) return stop.view;
+  if (leader === undefined || !canPrepare(leader)) return;
   const run = new PreparationRun(stop, client, options);
-  await Promise.all((stop.successors ?? []).filter(canPrepare).map((member) => run.step('warming', member)));
+  await allEnded((stop.successors ?? []).filter(canPrepare).map((member) => run.step('warming', member)));
   await run.step('checkpoints', leader);
-  return run.view;
 }
 
 /** An `onWarning` that also fills `shortfalls`, for the operation's record. The dashboard shows them from there. */
@@ -64,14 +65,30 @@ function canPrepare({ data }: Member): boolean {
   return data.kornak?.can.includes(PREPARATION_CAPABILITY) === true;
 }
 
+/** What speaks against the stop now. `parent` is the operation of the setup command that runs this one. */
+function changeSince(
+  before: ClusterView,
+  { view, operations }: ClusterReading,
+  parent: string | undefined,
+): string | undefined {
+  if (view.leader?.name !== before.leader?.name) return `${before.leader?.name} lost the leader lock`;
+  if (view.config.value?.paused === true && before.config.value?.paused !== true) return 'the cluster was paused';
+  const caller = operations?.().find(({ id }) => id === parent);
+  if (caller !== undefined && (caller.state !== 'running' || caller.cancelled_by !== undefined))
+    return `the ${caller.kind} was cancelled`;
+  const follows = (name: string): boolean => view.members.some((it) => it.name === name && followsLeader(it.data));
+  const lost = before.members.find(({ name, data }) => followsLeader(data) && !follows(name));
+  return lost && `${lost.name} stopped replicating`;
+}
+
 class PreparationRun {
-  view: ClusterView;
+  #view: ClusterView;
   readonly #stop: PlannedStop;
   readonly #client: Access;
   readonly #options: PreparationOptions;
 
   constructor(stop: PlannedStop, client: Access, options: PreparationOptions) {
-    this.view = stop.view;
+    this.#view = stop.view;
     this.#stop = stop;
     this.#client = client;
     this.#options = options;
@@ -89,7 +106,7 @@ class PreparationRun {
   /** Returns why the step is incomplete. */
   async #follow(step: PreparationStep, member: Member): Promise<string | undefined> {
     const { observer } = this.#options;
-    const endMs = observer.now().getTime() + STEP_MS;
+    const startMs = observer.now().getTime();
     const doing = `${WORDS[step].doing} ${member.name}`;
     observer.progress(doing);
     let answer = await this.#ask('start', step, member);
@@ -99,9 +116,12 @@ class PreparationRun {
       if (typeof answer !== 'string')
         observer.progress(answer.progress === undefined ? doing : `${doing}: ${answer.progress}`, answer.fraction);
       else if (failures === FAILURES_MAX) return answer;
-      if (observer.now().getTime() >= endMs) return `it was not ready within ${durationText(STEP_MS)}`;
+      const tookMs = observer.now().getTime() - startMs;
+      if (tookMs >= LONG_WAIT_MS) this.#options.onLongWait?.();
+      if (tookMs >= STEP_MS) return `it was not ready within ${durationText(STEP_MS)}`;
       await observer.sleep(failures === 0 ? POLL_MS : RETRY_MS);
-      [answer] = await Promise.all([this.#ask('follow', step, member), this.#readView()]);
+      answer = await this.#ask('follow', step, member);
+      await this.#readView();
       if (!this.#isUseful()) return undefined;
     }
     return answer.state === 'done' ? answer.shortfall : 'its preparation was interrupted';
@@ -118,11 +138,14 @@ class PreparationRun {
 
   async #readView(): Promise<void> {
     const reading = await tryRead(this.#stop.cluster, this.#client);
-    if (!('why' in reading)) this.view = reading.view;
+    if ('why' in reading) return;
+    const reason = changeSince(this.#stop.view, reading, operatorOrigin().parent);
+    if (reason !== undefined) throw new Refusal(CACHE_ERRORS.overtaken({ reason }));
+    this.#view = reading.view;
   }
 
   #isUseful(): boolean {
-    const { name, data } = leaderMember(this.view) ?? {};
-    return name === this.#stop.view.leader?.name && isRunningPrimary(data) && data?.kornak?.unfit === undefined;
+    const { data } = leaderMember(this.#view) ?? {};
+    return isRunningPrimary(data) && data?.kornak?.unfit === undefined;
   }
 }

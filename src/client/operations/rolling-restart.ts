@@ -23,7 +23,7 @@ import { restartMember, type RestartOutcome } from './restart.ts';
 import { awaitsReplay, type MemberState, nextStep, type Step } from './rolling-order.ts';
 import { assertRestartable, type HealthyCluster, memberStates, waitUntilHealthy } from './rolling-wait.ts';
 import { survivalWarnings } from './survival.ts';
-import { currentLeader, planLeaderChange, prepareSwitchover, runLeaderChange } from './switchover.ts';
+import { type LeaderChangePlan, planLeaderChange, prepareSwitchover, runLeaderChange } from './switchover.ts';
 import { watchUnheldClients } from './unheld-clients.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { assertCanReconnect } from './fitness.ts';
@@ -190,7 +190,7 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
     if (steps.filter((each) => each.name === name).length >= TURNS_MAX)
       throw new Refusal(CTL_ERRORS.rollingStillPending({ name, count: TURNS_MAX }));
     const part = 1 - healthy.states.filter(isDue).length / healthy.states.length;
-    if (step.kind === 'restart' && name === healthy.view.leader?.name) await prepareRestart(healthy.view, run);
+    await prepareLeader(step, healthy, run);
     const data = { ...initial, turn: name, stepped: observer.now().toISOString(), shortfalls: run.shortfalls };
     observer.progress(`${step.kind} of ${name}`, part);
     await operation.confirm({ data: { ...data, steps: [...steps] }, hold: holdOf(step, healthy.view, plan) });
@@ -219,12 +219,17 @@ function holdOf({ kind, name }: Step, view: ClusterView, { withinMs }: RollingPl
     : holdFor('member restart', { members: [name], estimateMs: withinMs });
 }
 
-/** Throws Refusal if the leader has changed meanwhile. */
-async function prepareRestart(before: ClusterView, run: Run): Promise<void> {
-  if (run.prepares !== true) return;
-  const { cluster } = run.plan;
-  const view = await prepareStop({ cluster, view: before }, run.client, run);
-  currentLeader({ cluster, view }, before.leader?.name);
+async function prepareLeader({ kind, name }: Step, { view, facts }: HealthyCluster, run: Run): Promise<void> {
+  if (run.prepares !== true || name !== view.leader?.name) return;
+  if (kind === 'restart') await prepareStop({ cluster: run.plan.cluster, view }, run.client, run);
+  else await prepareSwitchover(switchoverFrom(name, view, facts, run), run.client, run);
+}
+
+function switchoverFrom(leader: string, view: ClusterView, facts: ClusterFacts, { plan }: Run): LeaderChangePlan {
+  return planLeaderChange(
+    { action: 'switchover', cluster: plan.cluster, view, allowsAsync: true },
+    { leader, candidate: namedSuccessor(facts) },
+  );
 }
 
 async function restart(step: Step, before: HealthyCluster, part: number, run: Run): Promise<FinishedStep> {
@@ -266,12 +271,7 @@ function startTimeOf(name: string, { states }: HealthyCluster): string | undefin
 async function switchOver(step: Step, before: HealthyCluster, part: number, run: Run): Promise<FinishedStep> {
   const { plan, client, operation, observer, clock, requestedBy, signal } = run;
   const view = await awaitCarriedSlots(plan.cluster, before.view, client, observer);
-  const change = planLeaderChange(
-    { action: 'switchover', cluster: plan.cluster, view, allowsAsync: true },
-    { leader: step.name, candidate: namedSuccessor(before.facts) },
-  );
-  if (run.prepares === true) await prepareSwitchover(change, client, run);
-  const outcome = await runLeaderChange(change, client, {
+  const outcome = await runLeaderChange(switchoverFrom(step.name, view, before.facts, run), client, {
     requestedBy,
     signal,
     parent: operation.id,

@@ -26,7 +26,7 @@ import type { Problem, Warning } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { callMember, documentOf, failureDetail, memberRefusal, statusOf } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
-import { followsLeader, lagsByDesign } from '../members/roles.ts';
+import { canTakeOver, followsLeader } from '../members/roles.ts';
 import { memberStatusFrom } from '../members/status.ts';
 import { memberNames, tryRead } from '../read-cluster.ts';
 import type { OperationRequest } from '../record/operation.ts';
@@ -90,7 +90,7 @@ const POLL_MAX_MS = 1_000;
 const NOTICEABLE_BYTES = 16n * 1024n * 1024n;
 
 /** Throws Refusal if there is no leader, or if it is not the `expected` one. */
-export function currentLeader({ cluster, view }: Pick<LeaderChange, 'cluster' | 'view'>, expected?: string): string {
+export function currentLeader({ cluster, view }: LeaderChange, expected?: string): string {
   const leader = view.leader?.name;
   if (leader === undefined) throw new Refusal(CTL_ERRORS.noLeader());
   if (expected !== undefined && expected !== leader)
@@ -204,7 +204,7 @@ export function runLeaderChange(
   return runRecorded(client.dcs.operations(cluster), record, options, async (operation, observer) => {
     const shortfalls: Warning[] = [];
     if (options.prepares === true)
-      await prepareSwitchover(plan, client, { observer, onWarning: collecting(shortfalls, options) });
+      await prepareSwitchover(plan, client, { ...options, observer, onWarning: collecting(shortfalls, options) });
     const unheldClients = await watchUnheldClients(cluster, client);
     await operation.passPointOfNoReturn({
       hold: holdFor('switchover', { members: [currentLeader(plan)] }),
@@ -219,16 +219,17 @@ export function runLeaderChange(
   });
 }
 
-/** Throws Refusal if the leader has changed meanwhile. A request that the leader will refuse is not kept waiting. */
+/** Throws like `prepareStop`. A request without a fit candidate is not kept waiting, because the leader will probably refuse it. */
 export async function prepareSwitchover(
   plan: LeaderChangePlan,
   client: Client,
   options: PreparationOptions,
 ): Promise<void> {
-  const successors = successorsOf(plan, plan.request).filter(({ data }) => followsLeader(data) && !lagsByDesign(data));
-  if (successors.length === 0) return;
-  const view = await prepareStop({ ...plan, successors }, client, options);
-  currentLeader({ ...plan, view }, plan.request.leader);
+  if (plan.view.config.value?.paused === true && plan.request.candidate === undefined) return;
+  const successors = successorsOf(plan, plan.request).filter(
+    ({ data }) => followsLeader(data) && canTakeOver(data, undefined),
+  );
+  if (successors.length > 0) await prepareStop({ ...plan, successors }, client, options);
 }
 
 async function changeLeader(

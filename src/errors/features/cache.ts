@@ -6,4 +6,9 @@ export const CACHE_ERRORS = {
     message: '{member} cannot list its buffers: {detail}',
     hint: "cache warming needs PostgreSQL's module pg_buffercache, and kornak.cache.warm on every member",
   }),
+  overtaken: defineError({
+    code: 'KN0561',
+    message: 'the primary was not stopped, because {reason} during the preparation',
+    hint: 'check "kornakctl list", and run the command again if it is still needed; "--no-prepare" skips the wait',
+  }),
 };

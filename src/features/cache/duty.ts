@@ -33,7 +33,9 @@ export function isReplayBehind(name: string, view: ClusterView | undefined): boo
 /** When this leader is scheduled to stop, in milliseconds since the epoch. */
 export function scheduledStopMs(name: string, view: ClusterView | undefined): number | undefined {
   if (view?.leader?.name !== name || view.config.value?.paused === true) return undefined;
-  const times = [view.failover.value?.scheduledAt, leaderMember(view)?.data.scheduledRestart?.['schedule']]
+  const { scheduledRestart, pendingRestart } = leaderMember(view)?.data ?? {};
+  const restarts = scheduledRestart?.['restart_pending'] !== true || pendingRestart === true;
+  const times = [view.failover.value?.scheduledAt, restarts && scheduledRestart?.['schedule']]
     .map((time) => (typeof time === 'string' ? Date.parse(time) : Number.NaN))
     .filter(Number.isFinite);
   return times.length === 0 ? undefined : Math.min(...times);

@@ -7,6 +7,8 @@ import { encodePages } from './page-set.ts';
 
 /** Beyond this, the files with the fewest pages are left out. */
 export const FILES_MAX = 50_000;
+/** The memory of the listing's session, as a share of `shared_buffers`. */
+export const MEMORY_SHARE = 1 / 80;
 const FETCH = { pages: 500_000, rows: 1_000 };
 const FORKS = ['', '_fsm', '_vm'];
 const TABLESPACES = { default: 1663, global: 1664 };
@@ -14,7 +16,7 @@ const TABLESPACES = { default: 1663, global: 1664 };
 /** `work_mem` has room for a row for each buffer, which PostgreSQL 19 needs. Earlier versions use a small part of it. */
 const SETTINGS = `SET LOCAL log_statement = none; SET LOCAL log_min_duration_statement = -1; SET LOCAL enable_sort = off;
   SET LOCAL pgaudit.log = none; SET LOCAL pg_stat_statements.track = none;
-  SELECT set_config('work_mem', (pg_size_bytes(current_setting('shared_buffers')) / 1024 / 80 + 65536)::text, true)`;
+  SELECT set_config('work_mem', (pg_size_bytes(current_setting('shared_buffers')) * ${MEMORY_SHARE} / 1024 + 65536)::int::text, true)`;
 
 /**
  * Declares the function of pg_buffercache for this transaction. The extension's view would copy all rows to a temporary file, and an

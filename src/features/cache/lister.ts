@@ -1,5 +1,6 @@
 // The primary's side of warming. It lists its buffers when a replica asks, if they have changed and the last list has been paid for.
 import { randomUUID } from 'node:crypto';
+import { freemem } from 'node:os';
 import { orAfter } from '../../client/time-limits.ts';
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
 import { PROBE_NAME } from '../../config/features/probe.ts';
@@ -11,7 +12,7 @@ import { mayWrite } from '../probe/planned.ts';
 import { createOwnDatabase } from '../probe/repair.ts';
 import { errorText, PERIODIC_SQL, selectRow } from '../query.ts';
 import type { Buffers, ListedFile } from './api.ts';
-import { listBuffers } from './list-buffers.ts';
+import { listBuffers, MEMORY_SHARE } from './list-buffers.ts';
 import { pageCount } from './page-set.ts';
 
 export interface BuffersRequest {
@@ -24,6 +25,7 @@ export interface BuffersRequest {
 
 interface Counters {
   readonly pageBytes: number;
+  readonly buffersBytes: number;
   readonly allocations: number;
   readonly uses: number;
 }
@@ -33,12 +35,15 @@ const LIST_MS = 300_000;
 const ANSWER_MS = 3_000;
 /** The pause after a listing, as a multiple of its duration. The usual one limits it to 0.5% of a core. */
 export const REST_FACTOR = { usual: 200, urgent: 10 };
+/** The most that a failed listing counts for, because it may only have waited. */
+const FAILED_MS = 10_000;
 /** A list is outdated once this share of its pages, and at least this number, have been loaded since. */
 const CHANGE = { share: 0.02, pages: 256 };
 const PART_CHARS = 2 ** 19;
 const ENTRY_CHARS = 80;
 
 const COUNTERS = `select current_setting('block_size')::int as "pageBytes", pg_stat_get_buf_alloc() as allocations,
+  pg_size_bytes(current_setting('shared_buffers')) as "buffersBytes",
   (select sum(pg_stat_get_db_blocks_fetched(oid)) from pg_database where datname <> '${PROBE_NAME}') as uses`;
 
 export class Lister {
@@ -81,12 +86,13 @@ export class Lister {
     return Math.abs(allocations - list.allocations) > Math.max(CHANGE.pages, CHANGE.share * pageCount(list.files));
   }
 
-  async #renew({ allocations }: Counters): Promise<void> {
-    const { clock, signal } = this.#context;
+  async #renew({ allocations, buffersBytes }: Counters): Promise<void> {
+    const { clock, log, signal } = this.#context;
     let startedMs: number | undefined;
     let failure: string | undefined;
     try {
       await this.#ensureDatabase();
+      if (buffersBytes * MEMORY_SHARE > freemem() / 2) throw new Error('the machine has too little free memory');
       const layout = await readLayout(this.#member, TASK);
       const options = { database: PROBE_NAME, timeoutMs: LIST_MS, task: TASK, signal };
       const files = await this.#member.sql(options, (query) => {
@@ -95,10 +101,13 @@ export class Lister {
       });
       this.#list = { id: randomUUID(), allocations, files };
     } catch (error) {
-      [this.#list, failure] = [undefined, errorText(error)];
+      failure = errorText(error);
+      if (this.#list !== undefined && failure !== this.#last?.failure)
+        log.log('WARNING', `cannot list the buffers, so the replicas use the last list: ${failure}`);
     }
     const endedMs = clock.bootMs();
-    this.#last = { endedMs, tookMs: endedMs - (startedMs ?? endedMs), failure };
+    const tookMs = Math.min(endedMs - (startedMs ?? endedMs), failure === undefined ? Infinity : FAILED_MS);
+    this.#last = { endedMs, tookMs, failure };
     this.#running = undefined;
   }
 

@@ -22,7 +22,8 @@ export class WarmPages {
     const fitting = filesWithin(files, roomBytes / pageBytes);
     const paths = new Set(fitting.map(({ path }) => path));
     for (const path of this.#files.keys()) if (!paths.has(path)) this.#files.delete(path);
-    const allowance = roomBytes / pageBytes / pageCount(fitting);
+    // Gaps may use half of the spare room. The rest is for the kernel's readahead.
+    const allowance = (1 + roomBytes / pageBytes / pageCount(fitting)) / 2;
     let donePages = 0;
     this.readBytes = 0;
     for (const file of fitting) {

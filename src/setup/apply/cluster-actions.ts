@@ -6,6 +6,8 @@ import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { isDamaged } from '../../core/model/fitness.ts';
 import type { JsonRecord } from '../../core/model/json-record.ts';
 import { LEADER_CHANGE_MS } from '../../core/operations/leader-change.ts';
+import { CACHE_ERRORS } from '../../errors/features/cache.ts';
+import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { livePostmaster, pidFrom, realPath } from '../../postgres/control/find-postmaster.ts';
 import { isReady as acceptsConnections } from '../../postgres/control/server-phase.ts';
 import { atMost, poll } from '../../system/deadline.ts';
@@ -39,6 +41,9 @@ const PROMOTION_MS = 300_000;
 const NOTICED_MS = 20_000;
 /** A shutdown checkpoint can take an hour. */
 export const STOP_MS = 3_800_000;
+
+/** After these errors of a switchover, no other candidate is tried. */
+const CALLED_OFF = [HOST_ERRORS.taskCancelled, CACHE_ERRORS.overtaken];
 
 /** A reading that fails is only a reason to wait. */
 function untilMembers(
@@ -130,6 +135,7 @@ export function switchover(
       tried.add(keyOf(candidate));
       const command = kornakctl('switchover', '--leader', name, '--candidate', candidate.name, '--force');
       const { why } = await runner.try(isRepair ? unprepared(command) : command, PREPARATION_MS + LEADER_CHANGE_MS);
+      if (CALLED_OFF.some(({ code }) => why.includes(code))) await runner.fail(why);
       last = { why, atMs: performance.now() };
       // The attempt's own time does not count against the wait.
       return { why, progress: keyOf(candidate) };

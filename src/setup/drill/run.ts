@@ -8,6 +8,7 @@ import type { AlertStatus } from '../../features/alerts/status.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellQuote } from '../../system/shell-quote.ts';
 import { BEGIN_RECORD, runHeld, type SetupOperation } from '../apply/recorded.ts';
+import { unprepared } from '../apply/step-runner.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import { HostSession } from '../remote/call-host.ts';
@@ -135,12 +136,13 @@ function scriptOf(fault: FaultName, before: Survey, run: Run): string {
   const { plan, context } = run;
   if (FAULTS[fault].isNetwork) return isolationScript(context.spec, plan.undoS);
   if (fault === 'postgres') return killPostgresScript(context.fixed['postgresql.data_dir']);
+  // The drill's times count from the announcement, so nothing may wait after it.
   return fault === 'agent' ? killAgentScript('kill') : `${ANNOUNCE}\n${switchoverScript(fault, before, run)}`;
 }
 
 function switchoverScript(fault: FaultName, before: Survey, { plan, operation }: Run): string {
   const flags = fault === 'switchback' ? switchbackFlags(plan.survey.primary, before) : [];
   // With its output captured, the command finishes even if the connection ends.
-  return `export ${PARENT_VARIABLE}=${shellQuote(operation.id ?? '')}
-errors=$(${kornakctl('switchover', '--leader', before.primary.name, ...flags, '--force')} 2>&1 >/dev/null </dev/null) || { echo "$errors"; exit 1; }`;
+  return unprepared(`export ${PARENT_VARIABLE}=${shellQuote(operation.id ?? '')}
+errors=$(${kornakctl('switchover', '--leader', before.primary.name, ...flags, '--force')} 2>&1 >/dev/null </dev/null) || { echo "$errors"; exit 1; }`);
 }

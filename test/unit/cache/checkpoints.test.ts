@@ -69,16 +69,18 @@ test('a step runs once for all callers, and stops when none asks for it', async 
   expect(await step.follow()).toEqual({ state: 'stopped' });
 });
 
-test('a scheduled switchover gets two runs, and none after its time', async () => {
-  const { runs, step } = stepOf(90_000);
+test('a scheduled switchover gets checkpoints just before its time, and none after it', async () => {
+  const { runs, step } = stepOf(200_000);
   const view = healthyView({ failover: { revision: 1, value: { scheduledAt: '1970-01-01T00:15:00+00:00' } } });
   const review = checkpointsOnSchedule(
-    { name: 'a', clock, cluster: () => ({ view, isCurrent: true, journals: () => [] }) },
+    {
+      name: 'a',
+      clock,
+      settings: () => ({ warms: true }),
+      cluster: () => ({ view, isCurrent: true, journals: () => [] }),
+    },
     step,
   );
   while (Date.now() <= 900_000) await Promise.all([review(), vi.advanceTimersByTimeAsync(5_000)]);
-  expect(runs.map(({ atMs, signal }) => [atMs, signal.aborted])).toEqual([
-    [300_000, false],
-    [840_000, true],
-  ]);
+  expect(runs.map(({ atMs, signal }) => [atMs, signal.aborted])).toEqual([[780_000, true]]);
 });

@@ -2,8 +2,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import { STEP_MS, UNPREPARED } from '../../../src/client/operations/preparation-api.ts';
 import { prepareStop } from '../../../src/client/operations/preparation.ts';
-import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
-import { aSession, BATMAN, member, readingOf, STREAMS } from './a-session.ts';
+import { CACHE_ERRORS } from '../../../src/errors/features/cache.ts';
+import { aSession, BATMAN, failure, member, readingOf, STREAMS } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
 
 const CAN = ',"kornak":{"protocol":1,"version":"0.9.0","can":["prepare"]}';
@@ -80,15 +80,33 @@ test.each([
   expect([code, posts.at(-1), warnings.length]).toEqual([0, '8 switchover', 2]);
 });
 
-test('a failover during the preparation ends the command without a request', async () => {
+test.each([
+  ['a failover', SWITCHED],
+  ['maintenance mode', { ...KEYS, config: '{"pause":true}' }],
+  ['a lost replica', { ...KEYS, 'members/postgresql1': member(35431, 'replica', CAN) }],
+])('%s during the preparation ends the command without a request', async (_, keys) => {
   const step = (clusters: { batman: object }) => {
-    clusters.batman = SWITCHED;
+    clusters.batman = keys;
     return answer({ state: 'running' });
   };
   const { code, posts, talkLines } = await run('kornakctl switchover', { step });
   expect([code, posts]).toEqual([1, ['9 warming']]);
-  expect(talkLines.join()).toContain(CTL_ERRORS.notTheLeader.code);
+  expect(talkLines.join()).toContain(CACHE_ERRORS.overtaken.code);
 });
+
+test.each([{ state: 'interrupted' }, { state: 'running', cancelled_by: 'root' }])(
+  'a preparation ends with the setup command that runs it: %j',
+  async (record) => {
+    vi.stubEnv('KORNAK_PARENT_OPERATION', 'parent');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const session = aSession({ api: () => answer({ state: 'running' }) });
+    const reading = { ...readingOf(KEYS), operations: () => [{ id: 'parent', kind: 'setup', ...record }] as never };
+    const client = { ...session, dcs: { ...session.dcs, read: () => Promise.resolve(reading) } };
+    await expect(
+      prepareStop({ cluster: 'batman', view: reading.view }, client, { observer: session.terminal }),
+    ).rejects.toMatchObject(failure(CACHE_ERRORS.overtaken));
+  },
+);
 
 test('a step shows its progress, and ends at its limit', async () => {
   const api = () => {

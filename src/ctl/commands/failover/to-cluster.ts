@@ -12,7 +12,6 @@ import {
   type SwitchRequest,
 } from '../../../client/operations/cluster-switch.ts';
 import { prepareStop } from '../../../client/operations/preparation.ts';
-import { currentLeader } from '../../../client/operations/switchover.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { type Pair, serverAddresses, slotIn } from '../../../core/cluster-switch/review.ts';
 import { type ClusterSwitch, standbySectionOf, unfinishedSwitch } from '../../../core/model/cluster-switch.ts';
@@ -100,8 +99,7 @@ async function confirmedPlan(
   );
   if (flags.prepare === true && flags.dryRun !== true) {
     const { name: cluster, client } = clusters.source;
-    const view = await prepareStop({ cluster, view: plan.source.view }, client, preparationIn(terminal));
-    currentLeader({ cluster, view }, plan.source.view.leader?.name);
+    await prepareStop({ cluster, view: plan.source.view }, client, preparationIn(terminal));
   }
   return { clusters, record: plan.record };
 }

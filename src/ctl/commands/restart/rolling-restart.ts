@@ -12,6 +12,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { chosenMembers } from '../../chosen-members.ts';
 import { warningText } from '../../output/code-lines.ts';
 import { endDryRun } from '../../plan-options.ts';
+import { NO_PREPARE_VARIABLE } from '../../prepare-option.ts';
 import { preparationIn, runFromTerminal } from '../../run-operation.ts';
 import type { Session } from '../../session.ts';
 import { timeoutMsOf } from '../../time-options.ts';
@@ -24,7 +25,7 @@ export interface RollingOptions {
   readonly ignoresEarlierRun: boolean;
   /** How long to wait for a healthy cluster before each step. */
   readonly timeout: string | undefined;
-  /** True by default. */
+  /** The default comes from the environment. */
   readonly prepares?: boolean | undefined;
   readonly isDryRun?: boolean | undefined;
 }
@@ -47,7 +48,7 @@ export async function rollingRestart(options: RollingOptions, session: Session):
     runRollingRestart(plan, session, {
       ...run,
       ...preparationIn(terminal),
-      prepares: options.prepares ?? true,
+      prepares: options.prepares ?? !(NO_PREPARE_VARIABLE in process.env),
       onResume: (began) => terminal.out(`Resuming the rolling restart that began at ${began}`),
       onStep(step) {
         terminal.out(stepText(step));

@@ -17,14 +17,14 @@ export const PACKAGE_CONDITIONS = {
     about: 'member',
     hurtsClients: true,
     heldBySetupMs: 3_600_000,
-    hint: 'restart PostgreSQL now with "kornakctl restart CLUSTER --rolling"',
+    hint: 'restart PostgreSQL now with "kornakctl restart CLUSTER --rolling --no-prepare"',
     detect: eachServer(({ member, library_errors: errors }, _, { cluster, members }) =>
       errors?.slice(0, 1).map((error) => ({
         topic: `outdated postgres ${member}`,
         summary: `PostgreSQL on ${member} was updated without a restart, and new sessions fail: ${error}`,
         evidence: errors.slice(1),
         fix: 'Restart PostgreSQL now. Then install the same version on every member.',
-        commands: [ctl('restart', cluster, ...(members.length > 1 ? ['--rolling'] : []))],
+        commands: [ctl('restart', cluster, ...(members.length > 1 ? ['--rolling'] : []), '--no-prepare')],
       })),
     ),
   },
