@@ -65,17 +65,17 @@ function canPrepare({ data }: Member): boolean {
   return data.kornak?.can.includes(PREPARATION_CAPABILITY) === true;
 }
 
-/** What speaks against the stop now. `parent` is the operation of the setup command that runs this one. */
-function changeSince(
-  before: ClusterView,
-  { view, operations }: ClusterReading,
-  parent: string | undefined,
-): string | undefined {
+/** `parent` is the operation of the setup command that runs this one. */
+function cancellationOf({ operations }: ClusterReading, parent: string | undefined): string | undefined {
+  const caller = operations?.().find(({ id }) => id === parent);
+  if (caller === undefined || (caller.state === 'running' && caller.cancelled_by === undefined)) return undefined;
+  return `the ${caller.kind} was cancelled`;
+}
+
+/** What speaks against the stop now. */
+function changeSince(before: ClusterView, view: ClusterView): string | undefined {
   if (view.leader?.name !== before.leader?.name) return `${before.leader?.name} lost the leader lock`;
   if (view.config.value?.paused === true && before.config.value?.paused !== true) return 'the cluster was paused';
-  const caller = operations?.().find(({ id }) => id === parent);
-  if (caller !== undefined && (caller.state !== 'running' || caller.cancelled_by !== undefined))
-    return `the ${caller.kind} was cancelled`;
   const follows = (name: string): boolean => view.members.some((it) => it.name === name && followsLeader(it.data));
   const lost = before.members.find(({ name, data }) => followsLeader(data) && !follows(name));
   return lost && `${lost.name} stopped replicating`;
@@ -110,21 +110,27 @@ class PreparationRun {
     const doing = `${WORDS[step].doing} ${member.name}`;
     observer.progress(doing);
     let answer = await this.#ask('start', step, member);
-    if (typeof answer === 'string') return answer;
-    for (let failures = 0; typeof answer === 'string' || answer.state === 'running';) {
-      failures = typeof answer === 'string' ? failures + 1 : 0;
-      if (typeof answer !== 'string')
-        observer.progress(answer.progress === undefined ? doing : `${doing}: ${answer.progress}`, answer.fraction);
-      else if (failures === FAILURES_MAX) return answer;
+    while (typeof answer !== 'string' && answer.state === 'running') {
+      observer.progress(answer.progress === undefined ? doing : `${doing}: ${answer.progress}`, answer.fraction);
       const tookMs = observer.now().getTime() - startMs;
       if (tookMs >= LONG_WAIT_MS) this.#options.onLongWait?.();
       if (tookMs >= STEP_MS) return `it was not ready within ${durationText(STEP_MS)}`;
-      await observer.sleep(failures === 0 ? POLL_MS : RETRY_MS);
-      answer = await this.#ask('follow', step, member);
+      await observer.sleep(POLL_MS);
+      answer = await this.#poll(step, member);
       await this.#readView();
       if (!this.#isUseful()) return undefined;
     }
+    if (typeof answer === 'string') return answer;
     return answer.state === 'done' ? answer.shortfall : 'its preparation was interrupted';
+  }
+
+  /** One lost answer does not end a step that is running. */
+  async #poll(step: PreparationStep, member: Member): Promise<Preparation | string> {
+    for (let tries = 1; ; tries += 1) {
+      const answer = await this.#ask('follow', step, member);
+      if (typeof answer !== 'string' || tries === FAILURES_MAX) return answer;
+      await this.#options.observer.sleep(RETRY_MS);
+    }
   }
 
   /** Returns the reason if the member does not answer. */
@@ -139,7 +145,7 @@ class PreparationRun {
   async #readView(): Promise<void> {
     const reading = await tryRead(this.#stop.cluster, this.#client);
     if ('why' in reading) return;
-    const reason = changeSince(this.#stop.view, reading, operatorOrigin().parent);
+    const reason = changeSince(this.#stop.view, reading.view) ?? cancellationOf(reading, operatorOrigin().parent);
     if (reason !== undefined) throw new Refusal(CACHE_ERRORS.overtaken({ reason }));
     this.#view = reading.view;
   }

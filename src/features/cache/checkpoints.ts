@@ -48,35 +48,32 @@ export class Checkpoints {
   }
 
   async #round(query: Query): Promise<CheckpointRound> {
-    const { clock } = this.#context;
+    const { clock, log } = this.#context;
     const position = async (): Promise<number> => Number((await query(POSITION))[0]?.['bytes']);
     const [before, startedMs, ended] = [await position(), clock.bootMs(), new AbortController()];
-    const stall = this.#longestWriteMs(ended.signal);
+    const stall = this.#longestWriteMs(ended.signal).catch((error: unknown) => {
+      log.log('WARNING', `cannot measure the disk's latency during a checkpoint: ${errorText(error)}`);
+      return 0;
+    });
     await query('CHECKPOINT').finally(() => ended.abort());
     return { tookMs: clock.bootMs() - startedMs, walBytes: (await position()) - before, stallMs: await stall };
   }
 
   /** Writes as a commit does, until `signal`. The state directory is normally on the data's disk. */
   async #longestWriteMs(signal: AbortSignal): Promise<number> {
-    const { clock, log } = this.#context;
-    let longestMs = 0;
+    const { clock } = this.#context;
+    const file = await open(this.#testFile, 'r+');
     try {
-      const file = await open(this.#testFile, 'r+');
-      try {
-        for (;;) {
-          await pause(WRITE_EVERY_MS, deadlineIn(clock, WRITE_EVERY_MS, signal));
-          if (signal.aborted) break;
-          const startedMs = clock.bootMs();
-          await file.write('\n', 0);
-          await file.datasync();
-          longestMs = Math.max(longestMs, clock.bootMs() - startedMs);
-        }
-      } finally {
-        await file.close();
+      for (let longestMs = 0; ;) {
+        await pause(WRITE_EVERY_MS, deadlineIn(clock, WRITE_EVERY_MS, signal));
+        if (signal.aborted) return longestMs;
+        const startedMs = clock.bootMs();
+        await file.write('\n', 0);
+        await file.datasync();
+        longestMs = Math.max(longestMs, clock.bootMs() - startedMs);
       }
-    } catch (error) {
-      log.log('WARNING', `cannot measure the disk's latency during a checkpoint: ${errorText(error)}`);
+    } finally {
+      await file.close();
     }
-    return longestMs;
   }
 }

@@ -33,10 +33,14 @@ export function isReplayBehind(name: string, view: ClusterView | undefined): boo
 /** When this leader is scheduled to stop, in milliseconds since the epoch. */
 export function scheduledStopMs(name: string, view: ClusterView | undefined): number | undefined {
   if (view?.leader?.name !== name || view.config.value?.paused === true) return undefined;
-  const { scheduledRestart, pendingRestart } = leaderMember(view)?.data ?? {};
-  const restarts = scheduledRestart?.['restart_pending'] !== true || pendingRestart === true;
-  const times = [view.failover.value?.scheduledAt, restarts && scheduledRestart?.['schedule']]
+  const times = [view.failover.value?.scheduledAt, restartTimeOf(leaderMember(view))]
     .map((time) => (typeof time === 'string' ? Date.parse(time) : Number.NaN))
     .filter(Number.isFinite);
   return times.length === 0 ? undefined : Math.min(...times);
+}
+
+/** A restart that is only for pending settings does not count while there are none. */
+function restartTimeOf(member: Member | undefined): unknown {
+  const { scheduledRestart = {}, pendingRestart = false } = member?.data ?? {};
+  return scheduledRestart['restart_pending'] === true && !pendingRestart ? undefined : scheduledRestart['schedule'];
 }

@@ -63,11 +63,7 @@ export class Lister {
 
   /** Throws KornakError if there is no list. */
   async answer({ known, offset, urgent }: BuffersRequest): Promise<Buffers> {
-    if (!this.#context.settings().warms) throw this.#refusal('warming is off there');
-    if (this.#member.status()?.isPrimary !== true) throw this.#refusal('it is not the primary');
-    const counters = await this.#member
-      .sql(PERIODIC_SQL, (query) => selectRow<Counters>(query, COUNTERS))
-      .catch((error: unknown) => Promise.reject(this.#refusal(errorText(error))));
+    const counters = await this.#counters();
     if (offset === 0 && this.#isDue(counters, urgent)) this.#running ??= this.#renew(counters);
     if (this.#running !== undefined) await orAfter(this.#running, ANSWER_MS, undefined);
     const empty = { id: null, page_bytes: counters.pageBytes, page_uses: counters.uses, files: [], next: null };
@@ -75,6 +71,14 @@ export class Lister {
     if (this.#list === undefined) throw this.#refusal(this.#last?.failure ?? 'the cluster is under maintenance');
     const { id, files } = this.#list;
     return { ...empty, id, ...(id !== known && partOf(files, offset)) };
+  }
+
+  #counters(): Promise<Counters> {
+    if (!this.#context.settings().warms) throw this.#refusal('warming is off there');
+    if (this.#member.status()?.isPrimary !== true) throw this.#refusal('it is not the primary');
+    return this.#member
+      .sql(PERIODIC_SQL, (query) => selectRow<Counters>(query, COUNTERS))
+      .catch((error: unknown) => Promise.reject(this.#refusal(errorText(error))));
   }
 
   #isDue({ allocations }: Counters, isUrgent: boolean): boolean {

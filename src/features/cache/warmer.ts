@@ -66,9 +66,10 @@ export class Warmer {
   /** Does what is due, which can take an hour. Call it every few seconds. */
   async review(): Promise<void> {
     const [nowMs, term] = [this.#context.clock.bootMs(), this.#context.cluster().view?.leader?.term];
-    if (term !== this.#term && this.#running === undefined)
+    if (this.#running !== undefined) return;
+    if (term !== this.#term)
       [this.#term, this.#nextMs, this.#outcome] = [term, nowMs + SETTLE_MS, { state: 'starting' }];
-    const source = nowMs >= this.#nextMs && this.#running === undefined ? this.#source(false) : undefined;
+    const source = nowMs >= this.#nextMs ? this.#source(false) : undefined;
     if (source !== undefined) await this.#run({ source, stopped: new AbortController(), isUrgent: false });
   }
 
@@ -91,21 +92,21 @@ export class Warmer {
   }
 
   #run(round: Round): Promise<void> {
+    this.#running = { round, ended: this.#attempt(round) };
+    return this.#running.ended;
+  }
+
+  async #attempt(round: Round): Promise<void> {
     const { clock, log } = this.#context;
     const before = this.#outcome.reason;
-    const ended = this.#warm(round)
-      .catch((error: unknown) => {
-        const isStopped = round.stopped.signal.aborted;
-        this.#outcome = isStopped ? { state: 'starting' } : { state: 'backoff', reason: errorText(error) };
-        return isStopped ? SETTLE_MS : ROUND_MS;
-      })
-      .then((waitMs) => {
-        [this.#running, this.#nextMs] = [undefined, clock.bootMs() + waitMs];
-        const { state, reason } = this.#outcome;
-        if (state === 'backoff' && reason !== before) log.log('WARNING', `cannot warm the cache: ${reason}`);
-      });
-    this.#running = { round, ended };
-    return ended;
+    const waitMs = await this.#warm(round).catch((error: unknown) => {
+      const isStopped = round.stopped.signal.aborted;
+      this.#outcome = isStopped ? { state: 'starting' } : { state: 'backoff', reason: errorText(error) };
+      return isStopped ? SETTLE_MS : ROUND_MS;
+    });
+    [this.#running, this.#nextMs] = [undefined, clock.bootMs() + waitMs];
+    const { state, reason } = this.#outcome;
+    if (state === 'backoff' && reason !== before) log.log('WARNING', `cannot warm the cache: ${reason}`);
   }
 
   /** Returns the time until the next round. */

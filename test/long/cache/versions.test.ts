@@ -50,7 +50,8 @@ describeVersions([13, 15, 17, 18, 19], 'a preparation on PostgreSQL %i', (versio
     await holder.query('begin; lock goods');
     const sql = sqlOn(localPlace(server.options), 'test');
     const layout = await readLayout({ sql });
-    const files = await sql({ timeoutMs: 30_000 }, (query) => listBuffers(query, layout)).finally(() => holder.end());
+    const files = await sql({ timeoutMs: 30_000 }, (query) => listBuffers(query, layout));
+    await holder.end();
     expect(decodePages(files.find(({ path }) => path === wanted?.['path'])?.pages ?? '')).toEqual(wanted?.['pages']);
     expect(files.map(({ path }) => path)).toContain(`${String(wanted?.['path'])}_vm`);
     expect(files.filter(({ path, count }) => statSync(join(dataDir, path)).size < count * 8192)).toEqual([]);

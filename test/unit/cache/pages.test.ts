@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CACHE_API } from '../../../src/features/cache/api.ts';
 import { decodePages, encodePages, pageCount, rangesOf } from '../../../src/features/cache/page-set.ts';

@@ -21,7 +21,10 @@ const answer = (body: object): ApiReply => ({
 });
 
 /** `posts` has the last digit of each member's port, and the last word of the path. */
-async function run(command: string, { keys = KEYS, step = (_: { batman: object }) => answer({ state: 'done' }) } = {}) {
+async function run(
+  command: string,
+  { keys = KEYS, step = (_clusters: { batman: object }) => answer({ state: 'done' }) } = {},
+) {
   const [name, ...args] = command.split(' ');
   const clusters = { batman: keys };
   const api = ({ url }: ApiCall): ApiReply => {

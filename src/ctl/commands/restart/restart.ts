@@ -45,10 +45,18 @@ export async function restart(options: RestartOptions, session: Session): Promis
   if (isDryRun) return endDryRun(session.terminal, planText(planned, options));
   if (!isForced) await confirm(planned, session);
   const version = options.version ?? (isForced ? '' : await askVersion(session));
-  const plan = { ...planned, belowVersion: version === '' ? undefined : version };
+  return restartAll({ ...planned, belowVersion: version === '' ? undefined : version }, view, options, session);
+}
+
+async function restartAll(
+  plan: RestartPlan,
+  view: ClusterView,
+  options: RestartOptions,
+  session: Session,
+): Promise<number> {
   let hasFailed = false;
   for (const member of plan.members) {
-    if (options.prepares === true && schedule === undefined && member.name === view.leader?.name)
+    if (options.prepares === true && plan.schedule === undefined && member.name === view.leader?.name)
       await prepareStop({ cluster: options.cluster, view }, session, preparationIn(session.terminal));
     hasFailed = !(await restartOne(member, plan, view, session)) || hasFailed;
   }
