@@ -11,7 +11,7 @@ const PIECE = { bytes: 2 ** 17, pauseMs: 5 };
 const PIECES_MAX = 512;
 const SAMPLE_MS = 200;
 /** The room that is left for the application's own WAL until the stop. Without it, the shutdown would pad a whole new segment. */
-const MARGIN = { bytes: 2 ** 20, ms: 3_000 };
+const MARGIN = { bytes: 2 ** 20, ms: 5_000 };
 
 const APPLIES = `select from pg_database where datname = '${PROBE_NAME}' and current_setting('archive_mode') <> 'off'`;
 const POSITION = `select pg_current_wal_insert_lsn() - '0/0' as lsn, pg_size_bytes(current_setting('wal_segment_size')) as size`;

@@ -16,8 +16,10 @@ const WINDOW_MS = 200;
 const BUSY_SHARE = 0.6;
 /** For each window: up to half of the disk's known speed, and beyond. Slow growth keeps the next collision a minute away. */
 const GROWTH = { fast: 1.25, slow: 1.002 };
-/** One busy window lowers the disk's known speed only by this factor, because it may be a short burst. */
+/** One busy window lowers the disk's known speed only by this factor. */
 const DECAY = 0.8;
+/** A read that is this late has waited behind another program's writes, which says nothing about the disk's speed. */
+const BURST_MS = 40;
 /** A small request takes about as much of a disk's limits as one of this size. */
 const REQUEST_BYTES = 32_768;
 /** Pages that are already in memory cost only CPU. */
@@ -29,15 +31,16 @@ export class Pace {
   #rate = RATE.first;
   #diskRate: number | undefined;
   #nextMs = -Infinity;
-  #window: { readonly sinceMs: number; cost: number; busyMs: number; usesDisk: boolean } | undefined;
+  #window: { readonly sinceMs: number; cost: number; busyMs: number; usesDisk: boolean; hasBurst: boolean } | undefined;
 
   /** Returns the pause before the next read. `isReplayBehind` selects the lowest rate. */
   after({ startedMs, endedMs, bytes, diskBytes }: Read, isReplayBehind: boolean): number {
     const cost = diskBytes > 0 ? Math.max(diskBytes, REQUEST_BYTES) : bytes * CACHED_SHARE;
-    const window = (this.#window ??= { sinceMs: startedMs, cost: 0, busyMs: 0, usesDisk: false });
+    const window = (this.#window ??= { sinceMs: startedMs, cost: 0, busyMs: 0, usesDisk: false, hasBurst: false });
     window.cost += cost;
     window.busyMs += endedMs - startedMs;
     window.usesDisk ||= diskBytes > 0;
+    window.hasBurst ||= endedMs - startedMs > BURST_MS + (2 * cost) / this.#rate;
     if (isReplayBehind) this.#rate = RATE.min;
     this.#nextMs = Math.max(this.#nextMs, startedMs - PAUSE_MIN_MS) + cost / this.#rate;
     const spanMs = endedMs - window.sinceMs;
@@ -45,7 +48,7 @@ export class Pace {
       this.#window = undefined;
       if (window.busyMs <= BUSY_SHARE * spanMs) this.#speedUp();
       else {
-        this.#slowDown(window.cost / window.busyMs, window.usesDisk);
+        this.#slowDown(window.cost / window.busyMs, window.usesDisk && !window.hasBurst);
         // Lets the disk's queue drain.
         this.#nextMs = Math.max(this.#nextMs, endedMs + WINDOW_MS);
       }
@@ -58,8 +61,8 @@ export class Pace {
     this.#rate = Math.min(Math.max(fast, this.#rate * GROWTH.slow), RATE.max);
   }
 
-  #slowDown(delivered: number, usesDisk: boolean): void {
-    if (usesDisk) this.#diskRate = Math.max(delivered, DECAY * (this.#diskRate ?? this.#rate));
+  #slowDown(delivered: number, showsLimit: boolean): void {
+    if (showsLimit) this.#diskRate = Math.max(delivered, DECAY * (this.#diskRate ?? this.#rate));
     this.#rate = Math.max(Math.min(delivered, this.#rate) / 2, RATE.min);
   }
 }

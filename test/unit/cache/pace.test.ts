@@ -43,3 +43,12 @@ test('crawls while replay is behind', () => {
   read(10, 100);
   expect(read(60, 100, true).rateMBs).toBeCloseTo(2, 1);
 });
+
+test('keeps its speed between the bursts of new WAL segments', () => {
+  const read = reader();
+  for (let burst = 0; burst < 20; burst += 1) {
+    read(10, 42);
+    read(0.5, 1);
+  }
+  expect(read(10, 42).rateMBs).toBeGreaterThan(15);
+});
