@@ -5,7 +5,7 @@ import { CheckpointWork } from '../status/checkpoint-work.ts';
 import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs, within } from '../../system/deadline.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import { killServer, signal } from '../control/kill-server.ts';
-import { isOnlyArchiving, seemsOnlyArchiving } from '../wal/last-archiving.ts';
+import { hasWalWriter, isOnlyArchiving, seemsOnlyArchiving } from '../wal/last-archiving.ts';
 import { endLogicalSenders, LateStandbys, NO_SENDERS, unnamedClients, walSenders } from '../control/wal-senders.ts';
 import { childrenOf, isAlive, isSameProcess, title } from '../../system/process-table.ts';
 import { checkpointUntilShort } from './checkpoint.ts';
@@ -20,11 +20,15 @@ type Stop = Extract<Job, { kind: 'stop' }>;
 
 interface Shutdown extends Pick<Stop, 'patience' | 'leavesArchiver'> {
   readonly late: LateStandbys | undefined;
+  /** It was a running primary, and clients wait for its successor. */
+  readonly handsOver: boolean;
 }
 
 const POLL_MS = 5;
 /** How often to check what the shutdown is waiting for. */
 const CHECK_EVERY_MS = 250;
+/** A check can miss, if a process is just exiting. */
+const EARLY_CHECKS_MAX = 3;
 /** Time reserved before the deadline for killing a server that does not stop. */
 const KILL_MS = 1_000;
 /** How long consumers of logical slots get to confirm the last changes, while writes are blocked. */
@@ -60,6 +64,7 @@ async function shutDown(context: JobContext, postmaster: PostmasterId, job: Stop
   const senders = job.mode === 'fast' ? await walSenders(context, postmaster) : NO_SENDERS;
   assertNotCancelled(context);
   context.progress(`stopping PostgreSQL (${job.mode}): ${job.why}`);
+  const handsOver = job.leavesArchiver === true && hasWalWriter(postmaster);
   signal(postmaster.pid, job.mode === 'fast' ? 'SIGINT' : 'SIGQUIT');
   const untilKillMs = Math.min(
     remainingMs(deadline),
@@ -70,7 +75,7 @@ async function shutDown(context: JobContext, postmaster: PostmasterId, job: Stop
   const consumersMs = areClientsWaiting ? CONSUMERS_MS : LAST_CONSUMERS_MS;
   const cancel = endLogicalSenders(context, senders.logical, Math.min(consumersMs, untilKillMs / 3));
   const late = job.awaits && new LateStandbys(context, postmaster, senders, job.awaits);
-  await waitOrKill(context, postmaster, { ...job, late }).finally(cancel);
+  await waitOrKill(context, postmaster, { ...job, late, handsOver }).finally(cancel);
 }
 
 /** standby.signal comes first: once the archive has the last segment, no more WAL may be written on this timeline. */
@@ -140,13 +145,13 @@ async function endsOrIsLeft(
   job: Shutdown,
   patient: Deadline,
 ): Promise<boolean> {
-  let awaitsArchiver = job.leavesArchiver === true;
-  // False brings the next full check forward, once.
+  let earlyChecks = EARLY_CHECKS_MAX;
+  // False brings the next full check forward.
   const hasEnded = (): boolean | undefined => {
     if (!isAlive(postmaster)) return true;
     if (job.leavesArchiver === true) job.late?.endReconnections();
-    if (!awaitsArchiver || !seemsOnlyArchiving(postmaster)) return undefined;
-    awaitsArchiver = false;
+    if (!job.handsOver || earlyChecks === 0 || !seemsOnlyArchiving(postmaster)) return undefined;
+    earlyChecks -= 1;
     return false;
   };
   const work = new CheckpointWork(patient.clock, postmaster);
@@ -156,8 +161,9 @@ async function endsOrIsLeft(
     wakeStartup(postmaster);
     silent = endSilentClients(postmaster, silent);
     await job.late?.check(work.idleMs());
-    if (job.leavesArchiver !== true || !(await isOnlyArchiving(context, postmaster))) continue;
-    context.options.note?.('PostgreSQL has shut down; its archiver continues in the background');
+    if (job.leavesArchiver !== true || !(await isOnlyArchiving(context, postmaster, job.handsOver))) continue;
+    if (!isAlive(postmaster)) return true;
+    context.options.note?.('PostgreSQL has shut down; it finishes archiving and exits in the background');
     context.postmaster.leave(postmaster);
     return true;
   }

@@ -18,28 +18,46 @@ const ALONE_MS = 1_000;
 
 /** Matches with or without `cluster_name`. */
 const ARCHIVER = /^postgres: (?:.*: )?archiver(?: (?:archiving|last was|failed on) \S+)?$/;
+const WAL_WRITER = /^postgres: (?:.*: )?walwriter$/;
+const LOGGER = /^postgres: (?:.*: )?logger$/;
 /** Other processes that run until the end of a shutdown, and write no WAL then. */
 const BYSTANDER = /^postgres: (?:.*: )?(?:logger|checkpointer|io worker \d+)$/;
 
 /**
  * Whether the shutdown checkpoint is written and sent to the standbys, and only the archiver still has work. Such a
  * server never serves clients again. An archiver runs only after startup has finished, so a starting server cannot
- * match.
+ * match. One that `wasPrimary` before the request also matches once its archiver is gone, because it takes long to free large buffers.
  */
-export async function isOnlyArchiving(context: JobContext, postmaster: PostmasterId): Promise<boolean> {
+export async function isOnlyArchiving(
+  context: JobContext,
+  postmaster: PostmasterId,
+  wasPrimary = false,
+): Promise<boolean> {
   const children = allProcesses().filter((each) => each.parentPid === postmaster.pid && isRunning(each));
-  if (!hasOnlyArchiver(children.map(({ pid }) => pid))) return false;
+  if (
+    !hasOnlyArchiver(
+      children.map(({ pid }) => pid),
+      wasPrimary,
+    )
+  )
+    return false;
   const { directory, binaries, deadline } = context;
   const file = await directory.control(binaries.dir, 0, deadlineIn(deadline.clock, CONTROL_MS));
   return typeof file !== 'string' && file.control.state === 'shut down';
 }
 
-/** A hint for `isOnlyArchiving` that is cheap enough to poll. */
+/** A hint for `isOnlyArchiving` on a former primary, which is cheap enough to poll. */
 export function seemsOnlyArchiving(postmaster: PostmasterId): boolean {
-  return hasOnlyArchiver(childPids(postmaster));
+  return hasOnlyArchiver(childPids(postmaster), true);
 }
 
-function hasOnlyArchiver(pids: readonly number[]): boolean {
+/** The WAL writer runs only on a primary that has finished its startup. */
+export function hasWalWriter(postmaster: PostmasterId): boolean {
+  return childPids(postmaster).some((pid) => WAL_WRITER.test(title(pid)));
+}
+
+function hasOnlyArchiver(pids: readonly number[], wasPrimary: boolean): boolean {
+  if (wasPrimary && pids.every((pid) => LOGGER.test(title(pid)))) return true;
   const isArchiver = (pid: number): boolean => ARCHIVER.test(title(pid));
   return pids.every((pid) => isArchiver(pid) || BYSTANDER.test(title(pid))) && pids.some(isArchiver);
 }

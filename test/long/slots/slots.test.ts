@@ -221,7 +221,7 @@ describe('slots and tags', () => {
     const others = stderr.replaceAll(/^(\[\d+ s\] |.*logical slot |\s*hint: ).*\n/gm, '');
     expect({ code, others }).toEqual({ code: 0, others: '' });
     expect(stdout).toContain('Successfully switched over to "n1"');
-    expect(await n0.log()).toContain('its archiver continues in the background');
+    expect(await n0.log()).toContain('it finishes archiving and exits in the background');
     await rm(join(archive, 'slow'));
     await until('n0 follows n1', async () => (await upstreamOf(n0)) === String(n1.port), 90_000);
     await keeps(n0, ['deco', 'n1', 'n2', 'n3', 'perm', ...ignored], 90_000);
