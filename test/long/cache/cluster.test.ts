@@ -14,6 +14,7 @@ let cluster: TestCluster;
 shareCluster(
   {
     members: ['a', 'b', 'c'],
+    inMemory: false,
     dcs: { synchronous_mode: true, kornak: { cache: { warm: true } } },
     parameters: { shared_buffers: '128MB' },
   },
@@ -80,6 +81,7 @@ test('a switchover warms its candidate, also an asynchronous one', async () => {
 /** Each keeps a step from ending, and returns what releases it. */
 const HOLDS = {
   async warming(primary: TestMember) {
+    await until('the database exists', async () => (await primary.api('/kornak/cache/buffers')).json['id'], WITHIN_MS);
     const client = new Client({ ...primary.target, database: 'kornak_probe' }).on('error', () => undefined);
     await client.connect();
     await client.query('begin; lock pg_proc in share mode');
