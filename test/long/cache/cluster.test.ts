@@ -62,7 +62,10 @@ test('only the synchronous standby warms, and it does so again after a reboot', 
   await until('the standby is warm', async () => (await stateOf(standby)) === 'warm', WITHIN_MS);
   expect([await stateOf(primary), await stateOf(replica)]).toEqual(['primary', 'unused']);
   const file = await goodsFile(standby);
-  for (const member of [replica, standby]) await member.shutDown();
+  for (const member of [replica, standby]) {
+    member.signal('SIGTERM');
+    await member.exited();
+  }
   await evict(file);
   standby.start();
   await until('the standby is warm again', async () => (await stateOf(standby)) === 'warm', WITHIN_MS);
