@@ -10,6 +10,7 @@ function role(name: string, fields: Partial<Role> = {}): Role {
     name,
     attributes: [],
     memberOf: [],
+    adminOf: [],
     comment: null,
     verifier: null,
     limits: 'CONNECTION LIMIT -1',

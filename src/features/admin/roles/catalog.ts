@@ -10,6 +10,8 @@ export interface Role {
   /** Keywords of CREATE ROLE, such as LOGIN and SUPERUSER. */
   readonly attributes: readonly string[];
   readonly memberOf: readonly string[];
+  /** The roles of `memberOf` on which it has the ADMIN option. From PostgreSQL 16, those include the roles that it has created. */
+  readonly adminOf: readonly string[];
   readonly comment: string | null;
   /** A secret: the stored SCRAM verifier or MD5 hash. */
   readonly verifier: string | null;
@@ -44,6 +46,7 @@ const ROLES = `
       CASE WHEN rolcreaterole THEN 'CREATEROLE' END, CASE WHEN rolbypassrls THEN 'BYPASSRLS' END], NULL) AS attributes,
     concat('CONNECTION LIMIT ', rolconnlimit, ' VALID UNTIL ' || quote_literal(rolvaliduntil)) AS limits,
     ARRAY(SELECT DISTINCT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid ORDER BY 1) AS "memberOf",
+    ARRAY(SELECT DISTINCT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid AND admin_option ORDER BY 1) AS "adminOf",
     ARRAY(SELECT DISTINCT datname::text FROM pg_database, aclexplode(datacl) a WHERE a.grantee = r.oid ORDER BY 1) AS "grantedOn",
     ARRAY(SELECT DISTINCT d.datname::text FROM pg_database d WHERE d.datdba = r.oid OR EXISTS (
       SELECT FROM pg_shdepend s WHERE s.dbid = d.oid AND s.refclassid = 'pg_authid'::regclass AND s.refobjid = r.oid
@@ -66,6 +69,13 @@ export function roleNamed({ roles }: Catalog, name: string): Role | undefined {
 
 export function membersOf({ roles }: Catalog, name: string): readonly Role[] {
   return roles.filter(({ memberOf }) => memberOf.includes(name));
+}
+
+/** The name itself, and every role that it is a member of, directly or through others. */
+export function reachedBy(catalog: Catalog, name: string): ReadonlySet<string> {
+  const names = new Set([name]);
+  for (const each of names) for (const group of roleNamed(catalog, each)?.memberOf ?? []) names.add(group);
+  return names;
 }
 
 export function readCatalog(sql: RunSql): Promise<Catalog> {
