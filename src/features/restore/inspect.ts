@@ -19,7 +19,7 @@ import type { Host } from '../copies/host.ts';
 import { type CopyState, readRecord, writeRecord } from './records.ts';
 import { type RestoreRequest, targetText } from './request.ts';
 import type { Inspection } from './status.ts';
-import { readMemberAccess } from './inspection-access.ts';
+import { readCurrentLogins, readMemberTls } from './inspection-access.ts';
 import { hostIn, removeScratch, whereItFits } from './inspection-place.ts';
 
 const LOOPBACK = '127.0.0.1';
@@ -70,11 +70,13 @@ async function openCopy(
   };
   const { server, stopped } = await prepareCopy(host, { state: () => state, update, progress, port });
   progress({ phase: 'opening the copy' });
-  const tls = await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0);
+  const { statements, admitsUsers } = await readCurrentLogins(host);
+  const tls = await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0, statements);
   const user = member.config().postgresql.superuser.username;
   const places = { port, socket_dir: server.socketDir, data_dir: server.dir };
   const account = member.runAs?.user ?? ownAccountName();
-  const open = { member: context.name, target: request.target, stopped, user, account, tls, ...places };
+  const logins = { user, account, tls, admits_users: admitsUsers };
+  const open = { member: context.name, target: request.target, stopped, ...logins, ...places };
   await writeRecord(host, 'inspection', { ...state, scratchDir, open });
   const text = `a copy of the cluster at ${targetText(request.target)} is open on port ${port} of ${context.name}`;
   context.publish({ kind: 'restore.inspecting', text });
@@ -94,9 +96,13 @@ function ownAccountName(): string {
  * A server that is paused at the target holds the locks of unfinished transactions, such as the DROP TABLE that follows it. So the
  * copy is promoted, which aborts them, and is then started as a standby without an upstream. Returns whether it has TLS.
  */
-async function reopenReadOnly(server: CopyServer, aboveTimeline: number): Promise<boolean> {
+async function reopenReadOnly(
+  server: CopyServer,
+  aboveTimeline: number,
+  statements: readonly string[],
+): Promise<boolean> {
   const { member, context } = server.host;
-  const { statements, tls } = await readMemberAccess(server.host);
+  const tls = await readMemberTls(server.host);
   await promote(server, aboveTimeline, statements);
   // A standby accepts the lower limit of workers only after a primary has recorded it.
   const hasLibraries = (await librariesFor(server.host, server.dir)).all.length > 0;

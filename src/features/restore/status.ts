@@ -76,6 +76,8 @@ export const INSPECTION = z.object({
   data_dir: z.string(),
   /** Whether its port accepts TLS. Members before 0.8 leave it out, and their copies have none. */
   tls: z.boolean().optional(),
+  /** False if only the superuser can log in, because the primary could not be asked. Members before 0.9 leave it out. */
+  admits_users: z.boolean().optional(),
 });
 export type Inspection = Shape<typeof INSPECTION>;
 

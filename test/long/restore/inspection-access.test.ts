@@ -28,6 +28,8 @@ async function start(version: number) {
     await server.sql(
       `create role ${name} login ${name === 'demoted' ? 'superuser' : ''} password 'known' in role readers`,
     );
+  for (const name of ['closed', 'gone', 'renamed']) await server.sql(`create database ${name}`);
+  await server.sql("create role team in role readers; create role teammate login password 'known' in role team");
   await server.takeBaseBackup();
   await server.sql("select pg_create_restore_point('before')");
 
@@ -82,6 +84,34 @@ describeVersions([13, 15, 19], 'an inspected copy on PostgreSQL %i', (version) =
     for (const user of ['renewed', 'expired']) await expect(as(user), user).rejects.toMatchObject(WRONG_PASSWORD);
     for (const user of ['dropped', 'disabled', 'limited', 'excluded', 'demoted'])
       await expect(as(user), user).rejects.toMatchObject(REFUSED);
+  });
+
+  test('admits to each database only those whom the primary admits to it', async () => {
+    const { server, open } = await start(version);
+    await server.sql(`revoke connect on database closed from public; grant connect on database closed to renewed;
+      revoke readers from team; alter database renamed rename to other; alter role readers rename to viewers`);
+    await server.sql('drop database gone');
+
+    const { as } = await open();
+
+    await as('renewed', 'select', { database: 'closed' });
+    await as('analyst', 'select', { database: 'renamed' });
+    for (const database of ['closed', 'gone'])
+      await expect(as('analyst', 'select', { database }), database).rejects.toMatchObject({ code: '42501' });
+    await expect(as('teammate')).rejects.toMatchObject(REFUSED);
+  });
+
+  test('admits only the superuser if just a replica can be asked', async () => {
+    const { server, open } = await start(version);
+    writeFileSync(`${server.dataDir}/standby.signal`, '');
+    giveTo(findServerOwner(), `${server.dataDir}/standby.signal`);
+    await server.pgCtl('restart');
+
+    const { copy, as, asSuperuser } = await open();
+
+    expect(copy).toMatchObject({ tls: true, admits_users: false });
+    expect(await asSuperuser(COUNT)).toBe('3');
+    await expect(as('analyst')).rejects.toMatchObject(REFUSED);
   });
 
   test.for(['the key is unreadable', 'the member is down'])('opens without TLS if %s', async (trouble) => {

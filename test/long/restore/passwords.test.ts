@@ -60,7 +60,9 @@ test('names each role whose access changes', async () => {
 });
 
 test('without a primary, a replica counts only if it has reached the target', async () => {
-  expect((await read(false)).kept).toHaveLength(2);
+  const { kept, notes } = await read(false);
+  expect(kept).toHaveLength(2);
+  expect(notes.at(-1)).toContain('Dropped logins may be back');
   expect(await read(false, { lsn: 'FF/0' })).toEqual({ notes: [expect.stringContaining('could not be read')] });
 });
 

@@ -117,13 +117,17 @@ export function outcomeLines(cluster: string, result: RestoreOutcome): readonly 
 
 export function inspectionLines(inspection: Inspection): readonly string[] {
   const { member, stopped, port, user, account, tls, socket_dir: socketDir } = inspection;
+  const forUsers =
+    tls === true
+      ? `Users of the cluster connect on ${member}, with their own passwords: psql -h 127.0.0.1 -p ${port} -U USER -d DATABASE`
+      : `It also listens on 127.0.0.1:${port}, for the users that pg_hba.conf allows without TLS.`;
   return [
     `The copy is open read-only; recovery stopped ${stopped}.`,
     `Connect on ${member} with: kornakctl psql --inspection`,
     `Other programs connect like this: sudo -u ${shellQuote(account)} psql -h ${shellQuote(socketDir)} -p ${port} -U ${shellQuote(user)} -d postgres`,
-    tls === true
-      ? `Users of the cluster connect on ${member}, with their own passwords: psql -h 127.0.0.1 -p ${port} -U USER -d DATABASE`
-      : `It also listens on 127.0.0.1:${port}, for the users that pg_hba.conf allows without TLS.`,
+    inspection.admits_users === false
+      ? 'Only the superuser can log in, because the primary could not be asked who has access now.'
+      : forUsers,
     'To copy rows back, see docs/backup/undo-a-mistake.md.',
     'Remove it with: kornakctl restore --end-inspection',
   ];

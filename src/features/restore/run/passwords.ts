@@ -4,26 +4,29 @@ import { z } from 'zod';
 import { readEndpoints } from '../../../client/connect/endpoints.ts';
 import { PROBE_NAME } from '../../../config/features/probe.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
-import { addressOf } from '../../../api/status/cluster-document.ts';
 import { reasonOf } from '../../../postgres/job-failure.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
 import type { Host } from '../../copies/host.ts';
 import type { LocalMember } from '../../feature.ts';
-import { sqlOn } from '../../host/run-sql.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import { UNOBSERVED } from '../copy/roles.ts';
-import { runningPrimary } from '../plan/survey.ts';
+import { remotePrimary } from '../primary-sql.ts';
 import type { Passwords } from '../records.ts';
 
 const SQL_MS = 10_000;
 const NAMES_MAX = 50;
+const CHECK_LOGINS = 'Dropped logins may be back; check "kornakctl user list".';
+const FROM_REPLICA = `Warning: the roles were compared with those of a replica, which may lag. ${CHECK_LOGINS}`;
+
+type Row = Readonly<Record<string, unknown>>;
 
 const ROLE = z.object({ name: z.string(), verifier: z.string().nullable(), canLogIn: z.boolean() });
 type Role = z.output<typeof ROLE>;
 
 const ROLES = `SELECT json_agg(json_build_object('name', rolname, 'verifier', rolpassword, 'canLogIn', rolcanlogin)
-  ORDER BY rolname)::text AS roles, pg_last_wal_replay_lsn()::text AS lsn FROM pg_authid WHERE rolname !~ '^pg_'`;
+  ORDER BY rolname)::text AS roles, pg_last_wal_replay_lsn()::text AS lsn, pg_is_in_recovery() AS replica
+  FROM pg_authid WHERE rolname !~ '^pg_'`;
 /** A replica that has not reached the target may have older passwords than the restored data. */
 const ROLES_AFTER = `${ROLES} HAVING NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= $1::pg_lsn`;
 
@@ -41,29 +44,28 @@ export async function readPasswords(copy: CopyServer, view: ClusterView, endpoin
     const { users = [] } = (await readEndpoints(host.context.scope, endpointsFile)) ?? {};
     const restored = await copy.sql(ROLES);
     const current = await currentRoles(host, view, restored['lsn']);
-    return compareRoles(rolesIn(current), rolesIn(restored['roles']), new Set(users.map(({ name }) => name)));
+    const managed = new Set(users.map(({ name }) => name));
+    const passwords = compareRoles(rolesIn(current['roles']), rolesIn(restored['roles']), managed);
+    return current['replica'] === true ? { ...passwords, notes: [...passwords.notes, FROM_REPLICA] } : passwords;
   } catch (error) {
     host.signal.throwIfAborted();
-    return { notes: [`Warning: the passwords from before the restore could not be read: ${reasonOf(error)}.`] };
+    return {
+      notes: [`Warning: the passwords from before the restore could not be read: ${reasonOf(error)}. ${CHECK_LOGINS}`],
+    };
   }
 }
 
 /** Asks the primary, or else this member, which may lag or be stopped. */
-async function currentRoles(
-  { context, member, signal }: Host,
-  view: ClusterView,
-  targetLsn: unknown,
-): Promise<unknown> {
-  const ask = async (server: Pick<LocalMember, 'sql'>): Promise<unknown> => {
+async function currentRoles(host: Host, view: ClusterView, targetLsn: unknown): Promise<Row> {
+  const { context, member, signal } = host;
+  const ask = async (server: Pick<LocalMember, 'sql'>): Promise<Row> => {
     const [row] = await server.sql({ timeoutMs: SQL_MS, signal }, (query) => query(ROLES_AFTER, [targetLsn]));
     if (row === undefined) throw new Error('no server that is ahead of the target answered');
-    return row['roles'];
+    return row;
   };
-  const primary = runningPrimary(view);
-  const { host, port = 5432 } = addressOf(primary?.data.connUrl);
-  if (host === undefined || primary?.name === context.name) return ask(member);
-  const { database, superuser: login } = member.config().postgresql;
-  return ask({ sql: sqlOn({ host, port, database, login }, 'restore') }).catch((error: unknown) => {
+  const primary = remotePrimary(host, view);
+  if (primary === undefined) return ask(member);
+  return ask(primary).catch((error: unknown) => {
     context.log.log('WARNING', `could not read the roles on the primary; trying this member: ${reasonOf(error)}`);
     return ask(member);
   });
