@@ -38,8 +38,25 @@ export const ADMIN_ERRORS = {
   }),
   otherOwner: defineError({
     code: 'KN0708',
-    message: 'database "{database}" is owned by "{owner}", a role that Kornak did not create',
-    hint: 'use --access read-write; for an application that migrates its tables, load the data with "kornakctl import" or "kornakctl dump restore --file FILE --as NAME --owner USER"',
+    message:
+      'database "{database}" is owned by "{owner}", and has no owner role through which another user could share it',
+    hint: 'use --access read-write, or make a copy that the user owns: "kornakctl dump restore --database DATABASE --as NAME --owner USER"',
+  }),
+  superuserOwner: defineError({
+    code: 'KN0732',
+    message: 'user "{name}" cannot share database "{database}": it would act as "{owner}", which {reason}',
+    hint: 'give it read-write access instead, or first take that right from the owner; setup can create extensions, so migrations need no superuser',
+  }),
+  administered: defineError({
+    code: 'KN0733',
+    message: 'role "{name}" is administered by {administrators}, who would gain whatever it is granted',
+    hint: 'choose another name; if this is intended, give the access with "kornakctl user create --allow-administered", or an attribute with ALTER ROLE',
+  }),
+  unsafeCreateRole: defineError({
+    code: 'KN0734',
+    message:
+      'user "{name}" cannot get createrole, because on PostgreSQL {version} that leads to the rights of a superuser',
+    hint: 'upgrade to PostgreSQL 16 or later, or create the roles for the application: a login with "kornakctl user create", and a role that it switches to with: kornakctl psql -c "CREATE ROLE new_role ROLE app_user"',
   }),
   hasOwner: defineError({
     code: 'KN0717',

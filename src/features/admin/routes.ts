@@ -24,6 +24,8 @@ const ACCESS = z.object({
       verifier: name.optional(),
       grant: GRANT.optional(),
       isReplication: z.boolean().optional(),
+      canCreateRole: z.boolean().optional(),
+      allowsAdministered: z.boolean().optional(),
     }),
     z.object({ kind: z.literal('set-password'), name, verifier: name }),
     z.object({ kind: z.literal('set-owner'), name, database: name }),

@@ -23,7 +23,7 @@ function role(name: string, fields: Partial<Role> = {}): Role {
 
 describe("PgBouncer's access to a database", () => {
   const planNew = (...roles: readonly Role[]): readonly string[] =>
-    planDatabase('shop', { roles, databases: [] }, undefined).flatMap(({ statements }) => statements);
+    planDatabase('shop', { majorVersion: 15, roles, databases: [] }, undefined).flatMap(({ statements }) => statements);
 
   it('is granted with a new database, if its role exists', () => {
     expect(planNew(role('kornak_pgbouncer'))).toContain(GRANT);
@@ -38,6 +38,7 @@ describe("PgBouncer's access to a database", () => {
       planDatabase(
         'shop',
         {
+          majorVersion: 15,
           roles: [...groups, role('kornak_pgbouncer', { grantedOn })],
           databases: [{ name: 'shop', owner: 'shop_owner' }],
         },

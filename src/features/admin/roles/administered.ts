@@ -1,4 +1,6 @@
 // Finds the roles that a user other than a superuser administers. That user can join such a role, so it gains whatever the role is granted.
+import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
+import { Refusal } from '../../../system/refusal.ts';
 import { type Catalog, membersOf, reachedBy } from './catalog.ts';
 
 /**
@@ -14,4 +16,10 @@ export function administratorsOf(catalog: Catalog, name: string, owner?: string)
     .filter(({ attributes, adminOf }) => !attributes.includes('SUPERUSER') && adminOf.some((each) => holders.has(each)))
     .map((role) => role.name)
     .filter((each) => owner === undefined || !reachedBy(catalog, each).has(owner));
+}
+
+/** Throws Refusal if a grant to `name` would reach another user. */
+export function checkNotAdministered(catalog: Catalog, name: string, owner?: string): void {
+  const administrators = administratorsOf(catalog, name, owner).join(', ');
+  if (administrators !== '') throw new Refusal(ADMIN_ERRORS.administered({ name, administrators }));
 }

@@ -25,9 +25,15 @@ export interface Role {
   readonly namedIn: readonly string[];
 }
 
-export interface Catalog {
-  readonly roles: readonly Role[];
+/** The part of the catalog whose cost does not grow with the number of tables. */
+export interface Memberships {
+  readonly majorVersion: number;
+  readonly roles: readonly Pick<Role, 'name' | 'attributes' | 'memberOf'>[];
   readonly databases: readonly { readonly name: string; readonly owner: string }[];
+}
+
+export interface Catalog extends Memberships {
+  readonly roles: readonly Role[];
 }
 
 /** What can be seen only from inside a database. */
@@ -39,13 +45,17 @@ export interface DatabaseContents {
 
 export const SQL_TIMEOUT_MS = 20_000;
 
-const ROLES = `
-  SELECT r.oid::text, r.rolname::text AS name, r.rolpassword AS verifier, shobj_description(r.oid, 'pg_authid') AS comment,
+/** From this version, CREATEROLE gives control only over the roles that a user has created. */
+export const LIMITED_CREATEROLE_SINCE = 16;
+
+const MEMBERSHIP_COLUMNS = `r.rolname::text AS name,
     array_remove(ARRAY[CASE WHEN rolcanlogin THEN 'LOGIN' END, CASE WHEN rolsuper THEN 'SUPERUSER' END,
       CASE WHEN rolreplication THEN 'REPLICATION' END, CASE WHEN rolcreatedb THEN 'CREATEDB' END,
       CASE WHEN rolcreaterole THEN 'CREATEROLE' END, CASE WHEN rolbypassrls THEN 'BYPASSRLS' END], NULL) AS attributes,
+    ARRAY(SELECT DISTINCT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid ORDER BY 1) AS "memberOf"`;
+
+const ROLE_COLUMNS = `${MEMBERSHIP_COLUMNS}, r.oid::text, r.rolpassword AS verifier, shobj_description(r.oid, 'pg_authid') AS comment,
     concat('CONNECTION LIMIT ', rolconnlimit, ' VALID UNTIL ' || quote_literal(rolvaliduntil)) AS limits,
-    ARRAY(SELECT DISTINCT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid ORDER BY 1) AS "memberOf",
     ARRAY(SELECT DISTINCT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid AND admin_option ORDER BY 1) AS "adminOf",
     ARRAY(SELECT DISTINCT datname::text FROM pg_database, aclexplode(datacl) a WHERE a.grantee = r.oid ORDER BY 1) AS "grantedOn",
     ARRAY(SELECT DISTINCT d.datname::text FROM pg_database d WHERE d.datdba = r.oid OR EXISTS (
@@ -53,8 +63,9 @@ const ROLES = `
     ) ORDER BY 1) AS "neededIn",
     ARRAY(SELECT DISTINCT d.datname::text FROM pg_shdepend s JOIN pg_database d ON d.oid = s.dbid
       WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = r.oid AND (s.deptype = 'r' OR s.classid = 'pg_user_mapping'::regclass
-        OR s.deptype = 'a' AND (s.objsubid <> 0 OR s.classid NOT IN ('pg_class'::regclass, 'pg_namespace'::regclass))) ORDER BY 1) AS "namedIn"
-  FROM pg_authid r WHERE r.rolname !~ '^pg_' ORDER BY name`;
+        OR s.deptype = 'a' AND (s.objsubid <> 0 OR s.classid NOT IN ('pg_class'::regclass, 'pg_namespace'::regclass))) ORDER BY 1) AS "namedIn"`;
+
+const VERSION = `SELECT current_setting('server_version_num')::int / 10000 AS major`;
 
 const DATABASES = `SELECT datname::text AS name, pg_get_userbyid(datdba)::text AS owner FROM pg_database ORDER BY 1`;
 
@@ -63,8 +74,15 @@ const CONTENTS = `
     ARRAY(SELECT DISTINCT rolname::text FROM pg_default_acl, aclexplode(defaclacl) a, pg_roles r, pg_database
       WHERE r.oid = a.grantee AND datname = current_database() AND defaclrole = datdba AND defaclobjtype = 'r') AS "defaultGrantees"`;
 
-export function roleNamed({ roles }: Catalog, name: string): Role | undefined {
+export function roleNamed<T extends Pick<Role, 'name'>>(
+  { roles }: { readonly roles: readonly T[] },
+  name: string,
+): T | undefined {
   return roles.find((role) => role.name === name);
+}
+
+export function ownerOf({ databases }: Catalog, database: string | undefined): string | undefined {
+  return databases.find(({ name }) => name === database)?.owner;
 }
 
 export function membersOf({ roles }: Catalog, name: string): readonly Role[] {
@@ -72,15 +90,25 @@ export function membersOf({ roles }: Catalog, name: string): readonly Role[] {
 }
 
 /** The name itself, and every role that it is a member of, directly or through others. */
-export function reachedBy(catalog: Catalog, name: string): ReadonlySet<string> {
+export function reachedBy(catalog: Memberships, name: string): ReadonlySet<string> {
   const names = new Set([name]);
   for (const each of names) for (const group of roleNamed(catalog, each)?.memberOf ?? []) names.add(group);
   return names;
 }
 
 export function readCatalog(sql: RunSql): Promise<Catalog> {
-  return sql({ timeoutMs: SQL_TIMEOUT_MS }, async (query) => ({
-    roles: (await query(ROLES)) as unknown as Catalog['roles'],
+  return readRoles(sql, ROLE_COLUMNS, SQL_TIMEOUT_MS) as Promise<Catalog>;
+}
+
+export function readMemberships(sql: RunSql, timeoutMs: number): Promise<Memberships> {
+  return readRoles(sql, MEMBERSHIP_COLUMNS, timeoutMs);
+}
+
+function readRoles(sql: RunSql, columns: string, timeoutMs: number): Promise<Memberships> {
+  const roles = `SELECT ${columns} FROM pg_authid r WHERE r.rolname !~ '^pg_' ORDER BY name`;
+  return sql({ timeoutMs }, async (query) => ({
+    majorVersion: Number((await query(VERSION))[0]?.['major']),
+    roles: (await query(roles)) as unknown as Memberships['roles'],
     databases: (await query(DATABASES)) as unknown as Catalog['databases'],
   }));
 }

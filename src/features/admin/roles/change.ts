@@ -5,14 +5,16 @@ import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import type { UserInfo } from '../status.ts';
-import { readCatalog, readContents, type RunSql, SQL_TIMEOUT_MS } from './catalog.ts';
-import { groupOf } from './groups.ts';
+import { type Catalog, readCatalog, readContents, roleNamed, type RunSql, SQL_TIMEOUT_MS } from './catalog.ts';
+import { groupName, groupOf } from './groups.ts';
+import { type NameChange, nameWarnings } from './name-uses.ts';
+import { ownershipOf, renameInSettings } from './ownership.ts';
 import { planDatabase } from './plan-database.ts';
 import { planDrop } from './plan-drop.ts';
 import { planOwner } from './plan-owner.ts';
 import { grantsOf, otherMemberships, planPassword, planUser, type UserSpec } from './plan-user.ts';
 import { saltOf } from '../../../postgres/sql/password-verifier.ts';
-import type { SqlStep } from './steps.ts';
+import { type SqlStep, withWarnings } from './steps.ts';
 
 export type AccessChange =
   | { readonly kind: 'create-database'; readonly name: string; readonly locale?: string | undefined }
@@ -65,8 +67,24 @@ export async function planChange(
   }
   if (agentRoles.includes(name)) throw new Refusal(ADMIN_ERRORS.agentRole({ name }));
   if (name === AUTH_USER) throw new Refusal(ADMIN_ERRORS.poolerRole({ name }));
-  if (change.kind === 'set-owner') return planOwner(change.database, name, catalog);
-  return change.kind === 'drop-user' ? planDrop(name, catalog) : planPassword(name, change.verifier, catalog);
+  if (change.kind === 'set-password') return planPassword(name, change.verifier, catalog);
+  const database = change.kind === 'set-owner' ? change.database : undefined;
+  const steps = database === undefined ? planDrop(name, catalog) : planOwner(database, name, catalog);
+  return steps.length === 0
+    ? []
+    : withWarnings(steps, await nameWarnings(sql, nameChange(name, database, steps, catalog)));
+}
+
+/** The user takes the database `gained` over from its group. Without one, it is dropped, and the groups take over. */
+function nameChange(name: string, gained: string | undefined, steps: readonly SqlStep[], catalog: Catalog): NameChange {
+  const former = gained === undefined ? name : groupName(gained, 'owner');
+  const handovers = (roleNamed(catalog, former)?.neededIn ?? []).map((database) => ({
+    database,
+    heir: gained === undefined ? groupName(database, 'owner') : name,
+    logins: ownershipOf(database, catalog)?.members.map((each) => each.name) ?? [],
+  }));
+  const statements = new Set(steps.flatMap((step) => step.statements));
+  return { former, handovers, isRenamed: handovers.some(({ heir }) => statements.has(renameInSettings(former, heir))) };
 }
 
 /** Rejects with `SqlFailure`, or with the step's own `failure`. After an interruption, a new plan contains the steps that are left. */

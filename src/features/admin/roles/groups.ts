@@ -56,7 +56,17 @@ function hasGroup(catalog: Catalog, database: string, access: GroupAccess): bool
   const name = groupName(database, access);
   const role = roleNamed(catalog, name);
   if (role === undefined) return false;
-  const extra = [...role.attributes, ...role.memberOf.map((group) => `membership in ${group}`)];
+  // A user with CREATEROLE can create a role with this name and comment before the database exists.
+  const administrators = role.grantedOn.includes(database)
+    ? []
+    : catalog.roles.filter(({ attributes, adminOf }) => adminOf.includes(name) && !attributes.includes('SUPERUSER'));
+  // The owner group keeps the roles that a dropped owner has created.
+  const memberships = role.memberOf.filter((group) => access !== 'owner' || !role.adminOf.includes(group));
+  const extra = [
+    ...role.attributes,
+    ...memberships.map((group) => `membership in ${group}`),
+    ...administrators.map((each) => `the administrator ${each.name}`),
+  ];
   if (groupOf(role) !== undefined && extra.length === 0) return true;
   const difference = extra.length > 0 ? `it has ${extra.join(', ')}` : 'Kornak did not create it';
   throw new Refusal(ADMIN_ERRORS.roleConflict({ name, difference }));

@@ -4,7 +4,7 @@ import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Catalog, membersOf, type Role, roleNamed } from './catalog.ts';
+import { type Catalog, membersOf, ownerOf, type Role, roleNamed } from './catalog.ts';
 import { findGroup, groupName } from './groups.ts';
 
 export interface Ownership {
@@ -14,6 +14,8 @@ export interface Ownership {
   readonly owner: Role;
   /** The members of the group. */
   readonly members: readonly Role[];
+  /** The catalog that these roles come from. */
+  readonly catalog: Catalog;
 }
 
 /** The temporary users of an import and of `dump restore`. Their records name the owner, so it must keep its name. */
@@ -22,18 +24,18 @@ const LOADER = /^kornak_(import|dump_restore)_[0-9a-f]+$/;
 /** Undefined if the database is missing, or belongs to a role that Kornak did not give it to. */
 export function ownershipOf(database: string, catalog: Catalog): Ownership | undefined {
   const group = findGroup(catalog, database, 'owner');
-  const owner = roleNamed(catalog, catalog.databases.find(({ name }) => name === database)?.owner ?? '');
+  const owner = roleNamed(catalog, ownerOf(catalog, database) ?? '');
   if (group === undefined || owner === undefined) return undefined;
   // The group is a member of the owner between the two steps of `planOwner`.
   const isRelated = owner === group || owner.memberOf.includes(group.name) || group.memberOf.includes(owner.name);
-  return isRelated ? { database, group, owner, members: membersOf(catalog, group.name) } : undefined;
+  return isRelated ? { database, group, owner, members: membersOf(catalog, group.name), catalog } : undefined;
 }
 
 /** Like `ownershipOf`, but throws Refusal. */
 export function requireOwnership(database: string, catalog: Catalog): Ownership {
   const ownership = ownershipOf(database, catalog);
   if (ownership !== undefined) return ownership;
-  const owner = catalog.databases.find(({ name }) => name === database)?.owner;
+  const owner = ownerOf(catalog, database);
   if (owner !== undefined && owner !== groupName(database, 'owner'))
     throw new Refusal(ADMIN_ERRORS.otherOwner({ database, owner }));
   const reason = owner === undefined ? 'does not exist' : 'has no owner role';
@@ -71,6 +73,12 @@ export function stripLogin(name: string, attributes: readonly string[]): string 
 
 export function deleteSettings(name: string): string {
   return `DELETE FROM pg_db_role_setting WHERE setrole = ${literal(identifier(name))}::regrole`;
+}
+
+/** Follows a renamed role in every setting "role". The owners have one in each restored copy of their database too. */
+export function renameInSettings(from: string, to: string): string {
+  const [before, after] = [from, to].map((name) => literal(`role=${name}`));
+  return `UPDATE pg_db_role_setting SET setconfig = array_replace(setconfig, ${before}, ${after}) WHERE ${before} = ANY (setconfig)`;
 }
 
 export function endSessions(roles: readonly Role[], database?: string): string {

@@ -4,6 +4,7 @@ import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
+import { administratorsOf } from './administered.ts';
 import type { Catalog, DatabaseContents } from './catalog.ts';
 import { groupName, missingGroups, SUFFIXES } from './groups.ts';
 import { ownershipOf } from './ownership.ts';
@@ -86,8 +87,9 @@ function closeToPublic(name: string, owner: string, schemas: readonly string[]):
 }
 
 /** PgBouncer looks up passwords in the client's database. A new database gets the lookup function from template1, but not this right. */
-function openToPgbouncer(name: string, { roles }: Catalog): readonly string[] {
-  const isNeeded = roles.some((role) => role.name === AUTH_USER && !role.grantedOn.includes(name));
+function openToPgbouncer(name: string, catalog: Catalog): readonly string[] {
+  if (administratorsOf(catalog, AUTH_USER).length > 0) return [];
+  const isNeeded = catalog.roles.some((role) => role.name === AUTH_USER && !role.grantedOn.includes(name));
   return isNeeded ? [`GRANT CONNECT ON DATABASE ${identifier(name)} TO ${identifier(AUTH_USER)}`] : [];
 }
 

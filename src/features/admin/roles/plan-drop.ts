@@ -3,7 +3,9 @@ import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Catalog, type Role, roleNamed } from './catalog.ts';
+import { shellCommand } from '../../../system/shell-quote.ts';
+import { type Catalog, reachedBy, type Role, roleNamed } from './catalog.ts';
+import { createdRoles, takeOverGrants } from './createrole.ts';
 import { groupOf, markGroup } from './groups.ts';
 import {
   actAs,
@@ -12,16 +14,33 @@ import {
   endSessions,
   type Ownership,
   ownershipOf,
+  renameInSettings,
   stripLogin,
 } from './ownership.ts';
 import { moveDefaultPrivileges, reassignSteps } from './reassign.ts';
-import type { SqlStep } from './steps.ts';
+import { type SqlStep, withWarnings } from './steps.ts';
 
 /** Throws Refusal if the user has objects or privileges that cannot be handed on. */
 export function planDrop(name: string, catalog: Catalog): readonly SqlStep[] {
   const role = roleNamed(catalog, name);
   if (role === undefined) return [];
   if (groupOf(role) !== undefined) throw new Refusal(ADMIN_ERRORS.noUser({ name }));
+  return withWarnings(dropSteps(role, catalog), passwordWarnings(role, catalog));
+}
+
+/** Whoever had this login could set the password of an owner that it acted as, and of the logins that either has created. */
+function passwordWarnings(role: Role, catalog: Catalog): readonly string[] {
+  const reached = reachedBy(catalog, role.name);
+  return catalog.roles
+    .filter((each) => each !== role && reached.has(each.name) && each.attributes.includes('LOGIN'))
+    .map(
+      ({ name }) =>
+        `${role.name} was able to set the password of ${name}, so replace that too: ${shellCommand('kornakctl', 'user', 'password', name)}`,
+    );
+}
+
+function dropSteps(role: Role, catalog: Catalog): readonly SqlStep[] {
+  const { name } = role;
   const held = role.neededIn
     .flatMap((database) => ownershipOf(database, catalog) ?? [])
     .filter(({ members }) => members.includes(role));
@@ -33,7 +52,10 @@ export function planDrop(name: string, catalog: Catalog): readonly SqlStep[] {
     (database) => role.namedIn.includes(database) || !held.some((each) => each.database === database),
   );
   if (foreign.length > 0) throw new Refusal(ADMIN_ERRORS.userInUse({ name, databases: foreign.join(', ') }));
-  const drop: SqlStep = { statements: [...revokes(role, role.grantedOn), `DROP ROLE ${identifier(name)}`] };
+  const drop: SqlStep = {
+    warnings: createdRoles(role, catalog).map((each) => `role ${each} stays, and loses its administrator ${name}`),
+    statements: [...takeOverGrants(role, catalog), ...revokes(role, role.grantedOn), `DROP ROLE ${identifier(name)}`],
+  };
   const failure = (detail: string): Problem => ADMIN_ERRORS.dropStopped({ name, role: identifier(name), detail });
   // The first step of a handover disables the login.
   const steps = [...handOver(role, held), drop].map((step, index) => (index === 0 ? step : { ...step, failure }));
@@ -61,9 +83,13 @@ function canBecomeGroup(role: Role, { owner, group }: Ownership, catalog: Catalo
 function becomeGroup(role: Role, { database, group, members }: Ownership, catalog: Catalog): readonly SqlStep[] {
   const [name, owned] = [identifier(role.name), ownedBy(role, catalog)];
   const others = members.filter((each) => each !== role);
+  const created = createdRoles(role, catalog);
   const statements = [
+    ...(created.length < role.adminOf.length ? takeOverGrants(role, catalog) : []),
     `DROP ROLE ${identifier(group.name)}`,
-    ...role.memberOf.filter((each) => each !== group.name).map((each) => `REVOKE ${identifier(each)} FROM ${name}`),
+    ...role.memberOf
+      .filter((each) => each !== group.name && !created.includes(each))
+      .map((each) => `REVOKE ${identifier(each)} FROM ${name}`),
     ...revokes(
       role,
       role.grantedOn.filter((each) => !owned.includes(each)),
@@ -71,11 +97,15 @@ function becomeGroup(role: Role, { database, group, members }: Ownership, catalo
     stripLogin(role.name, role.attributes),
     deleteSettings(role.name),
     `ALTER ROLE ${name} RENAME TO ${identifier(group.name)}`,
+    renameInSettings(role.name, group.name),
     markGroup(database, 'owner'),
     ...others.flatMap((other) => actAs(other, group.name, database)),
   ];
   const notes = [
     `user ${role.name} becomes the role ${group.name}, which cannot log in; it keeps its objects, and these databases: ${owned.join(', ')}`,
+    ...(created.length === 0
+      ? []
+      : [`it still administers these roles, as will the next owner: ${created.join(', ')}`]),
     ...(others.length === 0 ? [] : ['"kornakctl database owner" makes one of the other owner logins the owner']),
   ];
   // Sessions from before "database owner" logged in as the role that is the group now.

@@ -4,6 +4,7 @@ import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { administratorsOf } from './administered.ts';
 import { type Catalog, membersOf, type Role, roleNamed } from './catalog.ts';
 import { createGroup, markGroup } from './groups.ts';
 import {
@@ -13,11 +14,13 @@ import {
   endSessions,
   hasOtherRights,
   type Ownership,
+  renameInSettings,
   requireOwnership,
   stripLogin,
 } from './ownership.ts';
 import { moveDefaultPrivileges, reassignSteps } from './reassign.ts';
-import type { SqlStep } from './steps.ts';
+import { reviewSharing } from './second-owner.ts';
+import { type SqlStep, withWarnings } from './steps.ts';
 
 /** Creates the first owner login of a database. `options` are the clauses of CREATE ROLE. */
 export function planFirstOwner(name: string, options: string, { database, group }: Ownership): readonly SqlStep[] {
@@ -32,21 +35,25 @@ export function planFirstOwner(name: string, options: string, { database, group 
   return [{ notes: [`the role that owns database ${database} becomes user ${name}`], statements }];
 }
 
-/** Gives a login owner access to a database that it will not own itself. */
+/** Gives a login owner access to a database that it will not own itself. Throws Refusal if the owner has a superuser's rights. */
 export function shareOwner(user: Pick<Role, 'name' | 'attributes'>, ownership: Ownership): SqlStep {
-  const { database, group, owner } = ownership;
+  const { database, group, owner, catalog } = ownership;
   const joinGroup = owner === group ? [] : [`GRANT ${identifier(group.name)} TO ${identifier(user.name)}`];
   return {
     notes: [`${user.name} acts as ${owner.name} in ${database}`],
-    warnings: owner === group ? [] : sharingWarnings([user], owner, ownership),
+    warnings: reviewSharing(user.name, owner, database, catalog),
     statements: [...joinGroup, ...actAs(user, owner.name, database)],
   };
 }
 
-function sharingWarnings(others: readonly Pick<Role, 'name'>[], owner: Role, ownership: Ownership): readonly string[] {
-  return hasOtherRights(owner, ownership)
-    ? others.map(({ name }) => `${name} also gets the rights that ${owner.name} has outside ${ownership.database}`)
-    : [];
+/** Gives a new login the owner's settings, such as its search_path. Acting as a role does not apply them. */
+export function copySettings(name: string, { database, owner, group }: Ownership): readonly string[] {
+  if (owner === group) return [];
+  const [to, from] = [name, owner.name].map((each) => `${literal(identifier(each))}::regrole`);
+  const here = `(SELECT oid FROM pg_database WHERE datname = ${literal(database)})`;
+  return [
+    `INSERT INTO pg_db_role_setting SELECT setdatabase, ${to}, setconfig FROM pg_db_role_setting WHERE setrole = ${from} AND setdatabase IN (0, ${here})`,
+  ];
 }
 
 /** Makes an existing login the owner of a database that belongs to its group. Empty if it is the owner already. */
@@ -62,8 +69,17 @@ export function planOwner(database: string, name: string, catalog: Catalog): rea
   if (owner !== group) throw new Refusal(ADMIN_ERRORS.hasOwner({ database, owner: owner.name }));
   if (!members.includes(user)) throw new Refusal(ADMIN_ERRORS.noOwnerAccess({ name, database }));
   checkNoLoad(ownership, catalog);
-  const canExchange = !hasOtherRights(user, ownership) && user.grantedOn.length + user.neededIn.length === 0;
-  return canExchange ? planExchange(user, ownership, catalog) : planReassignment(user, ownership);
+  const warnings = members.flatMap((each) => (each === user ? [] : reviewSharing(each.name, user, database, catalog)));
+  return withWarnings(
+    canExchange(user, ownership) ? planExchange(user, ownership, catalog) : planReassignment(user, ownership),
+    warnings,
+  );
+}
+
+/** The login's role turns into the group, so it must have nothing of its own, and no administrator. */
+function canExchange(user: Role, ownership: Ownership): boolean {
+  const ties = [...user.grantedOn, ...user.neededIn, ...administratorsOf(ownership.catalog, user.name)];
+  return !hasOtherRights(user, ownership) && ties.length === 0;
 }
 
 /** Moves the objects to a login that has rights of its own. Sessions that act as the group would lose theirs, so they are ended. */
@@ -77,7 +93,6 @@ export function planReassignment(user: Role, ownership: Ownership): readonly Sql
       `${user.name} takes over the objects of ${group.name}, one table at a time`,
       'if that stops halfway, the database stays usable, and "kornakctl database owner" continues',
     ],
-    warnings: sharingWarnings(others, user, ownership),
     statements: [
       members.includes(user)
         ? `ALTER ROLE ${name} IN DATABASE ${identifier(database)} RESET role`
@@ -100,16 +115,15 @@ function planExchange(user: Role, { database, group, members }: Ownership, catal
   const others = [...new Set([...members, ...membersOf(catalog, user.name)])].filter((each) => each !== user);
   const statements = [
     "SET LOCAL lock_timeout = '3s'",
-    // Logins wait for this commit, so it must not wait for a standby. The second step does.
+    // The shorter this commit is, the fewer logins overlap it. The second step waits for the standbys.
     'SET LOCAL synchronous_commit = local',
-    // A login must not read the setting "role" before the commit, and look the name up after it.
-    'LOCK TABLE pg_db_role_setting',
     `ALTER ROLE ${name} RENAME TO ${between}`,
     `ALTER ROLE ${owners} RENAME TO ${name}`,
     `ALTER ROLE ${between} RENAME TO ${owners}`,
     `ALTER ROLE ${name} ${[...user.attributes, user.limits].join(' ')}`,
     `ALTER ROLE ${name} PASSWORD ${user.verifier === null ? 'NULL' : literal(user.verifier)}`,
     `COMMENT ON ROLE ${name} IS ${user.comment === null ? 'NULL' : literal(user.comment)}`,
+    renameInSettings(group.name, user.name),
     deleteSettings(user.name),
     `INSERT INTO pg_db_role_setting SELECT setdatabase, ${literal(name)}::regrole, setconfig FROM pg_db_role_setting WHERE setrole = ${literal(owners)}::regrole`,
     `ALTER ROLE ${name} ${inDatabase} RESET role`,
@@ -122,14 +136,33 @@ function planExchange(user: Role, { database, group, members }: Ownership, catal
     ]),
   ];
   const note = `user ${user.name} and role ${group.name} exchange their names, so that the user owns database ${database}`;
-  return [{ notes: [note], statements }, rejoinGroup(user.name, group.name)];
+  const notes = [note, 'open sessions continue, except one of an owner that is logging in at that very moment'];
+  return [
+    { notes, isAlone: true, statements: endingOverlaps(statements, [user, ...others]) },
+    rejoinGroup(user.name, group.name),
+  ];
+}
+
+/**
+ * Runs a transaction, and a second later ends the sessions whose login overlapped its commit. Such a login can read its setting "role"
+ * before the exchange and look the name up after it, and would stay without rights. A lock on the settings would prevent that, but
+ * standbys replay it, and then admit nobody while it waits behind a pg_dump.
+ */
+function endingOverlaps(statements: readonly string[], roles: readonly Role[]): readonly string[] {
+  return [
+    'BEGIN',
+    ...statements,
+    "SELECT set_config('kornak.open_sessions', ARRAY(SELECT pid FROM pg_stat_activity WHERE usesysid IS NOT NULL)::text, false)",
+    'COMMIT',
+    "SELECT set_config('kornak.committed', extract(epoch FROM now())::text, false), pg_sleep(1)",
+    `${endSessions(roles)} AND pid <> ALL (current_setting('kornak.open_sessions')::int[]) AND backend_start < to_timestamp(current_setting('kornak.committed')::float8)`,
+  ];
 }
 
 /** The second step of the exchange. A login that was in progress during the first one still needs the reverse membership. */
 function rejoinGroup(user: string, group: string): SqlStep {
   return {
     statements: [
-      'SELECT pg_sleep(1)',
       `REVOKE ${identifier(user)} FROM ${identifier(group)}`,
       `GRANT ${identifier(group)} TO ${identifier(user)}`,
       deleteSettings(group),

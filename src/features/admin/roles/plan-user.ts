@@ -2,11 +2,13 @@
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Catalog, membersOf, type Role, roleNamed } from './catalog.ts';
+import { checkNotAdministered } from './administered.ts';
+import { type Catalog, membersOf, ownerOf, type Role, roleNamed } from './catalog.ts';
+import { checkCreateRole, createdRoles } from './createrole.ts';
 import { findGroup, type GroupAccess, groupName, groupOf } from './groups.ts';
 import { isVacant, ownershipOf, requireOwnership } from './ownership.ts';
-import { planFirstOwner, planReassignment, shareOwner } from './plan-owner.ts';
-import { checkName, passwordClause, type SqlStep } from './steps.ts';
+import { copySettings, planFirstOwner, planReassignment, shareOwner } from './plan-owner.ts';
+import { checkName, passwordClause, type SqlStep, withWarnings } from './steps.ts';
 
 export type Access = GroupAccess | 'connect';
 
@@ -21,25 +23,60 @@ export interface UserSpec {
   readonly verifier?: string | undefined;
   readonly grant?: Grant | undefined;
   readonly isReplication?: boolean | undefined;
+  readonly canCreateRole?: boolean | undefined;
+  /** Grants the rights even if another user administers this one, and so gains them too. */
+  readonly allowsAdministered?: boolean | undefined;
   /** Further attributes that an existing user may have. */
   readonly tolerated?: readonly string[];
 }
 
-/** An existing user can gain access to another database. Any other difference throws Refusal. */
+/** An existing user can gain CREATEROLE, and access to another database. Any other difference throws Refusal. */
 export function planUser(user: UserSpec, catalog: Catalog): readonly SqlStep[] {
   const { name, verifier, grant } = user;
   checkName(name);
   const attributes = user.isReplication === true ? ['LOGIN', 'REPLICATION'] : ['LOGIN'];
+  const gainable = user.canCreateRole === true ? ['CREATEROLE'] : [];
+  if (user.canCreateRole === true) checkCreateRole(name, catalog.majorVersion);
   const role = roleNamed(catalog, name);
   if (role === undefined) {
     if (verifier === undefined) throw new Refusal(ADMIN_ERRORS.invalidPassword({ reason: 'a new user needs one' }));
-    return planNewUser({ name, attributes }, `${attributes.join(' ')} ${passwordClause(verifier)}`, grant, catalog);
+    return planNewUser(
+      { name, attributes },
+      [...attributes, ...gainable, passwordClause(verifier)].join(' '),
+      grant,
+      catalog,
+    );
   }
-  const kept = role.attributes.filter((each) => user.tolerated?.includes(each));
+  const kept = role.attributes.filter((each) => [...gainable, ...(user.tolerated ?? [])].includes(each));
   const difference = differenceOf(role, [...attributes, ...kept], grant, catalog);
   if (difference !== undefined) throw new Refusal(ADMIN_ERRORS.roleConflict({ name, difference }));
   if (verifier !== undefined && verifier !== role.verifier) throw new Refusal(ADMIN_ERRORS.otherPassword({ name }));
-  return grant === undefined || hasGrant(role, grant, catalog) ? [] : planGrant(role, grant, catalog);
+  return planGains(
+    role,
+    user,
+    gainable.filter((each) => !kept.includes(each)),
+    catalog,
+  );
+}
+
+function planGains(
+  role: Role,
+  { grant, allowsAdministered }: UserSpec,
+  attributes: readonly string[],
+  catalog: Catalog,
+): readonly SqlStep[] {
+  const steps = [
+    ...(grant === undefined || hasGrant(role, grant, catalog) ? [] : planGrant(role, grant, catalog)),
+    ...stepOf(attributes.map((each) => `ALTER ROLE ${identifier(role.name)} ${each}`)),
+  ];
+  if (steps.length > 0 && allowsAdministered !== true)
+    checkNotAdministered(catalog, role.name, attributes.length > 0 ? undefined : ownerOf(catalog, grant?.database));
+  return withWarnings(steps, memberWarnings(role.name, catalog));
+}
+
+/** Names the roles that gain whatever this one is granted. */
+export function memberWarnings(name: string, catalog: Catalog): readonly string[] {
+  return membersOf(catalog, name).map((member) => `${member.name} gets this access too, as a member of ${name}`);
 }
 
 function hasGrant(role: Role, grant: Grant, catalog: Catalog): boolean {
@@ -59,19 +96,10 @@ function planNewUser(
   const ownership = requireOwnership(grant.database, catalog);
   if (isVacant(ownership)) return planFirstOwner(user.name, options, ownership);
   const shared = shareOwner(user, ownership);
-  return [{ ...shared, statements: [create, ...shared.statements] }];
+  return [{ ...shared, statements: [create, ...copySettings(user.name, ownership), ...shared.statements] }];
 }
 
-/** The first step names the roles that gain the access along with the user. */
 function planGrant(role: Role, grant: Grant, catalog: Catalog): readonly SqlStep[] {
-  const sharing = membersOf(catalog, role.name).map(
-    ({ name }) => `${name} gets this access too, as a member of ${role.name}`,
-  );
-  const [first, ...rest] = grantSteps(role, grant, catalog);
-  return first === undefined ? [] : [{ ...first, warnings: [...(first.warnings ?? []), ...sharing] }, ...rest];
-}
-
-function grantSteps(role: Role, grant: Grant, catalog: Catalog): readonly SqlStep[] {
   if (grant.access !== 'owner') return stepOf([grantStatement(role.name, grant, catalog)]);
   const ownership = requireOwnership(grant.database, catalog);
   return isVacant(ownership) ? planReassignment(role, ownership) : [shareOwner(role, ownership)];
@@ -124,9 +152,10 @@ function differenceOf(
   const actsAs = grantsOf(role, catalog).flatMap(({ database, access }) =>
     access === 'owner' ? (ownershipOf(database, catalog)?.owner.name ?? []) : [],
   );
+  const expected = new Set([...actsAs, ...createdRoles(role, catalog)]);
   const extra = [
     ...role.attributes.filter((each) => !attributes.includes(each)),
-    ...otherMemberships(role, catalog).flatMap((name) => (actsAs.includes(name) ? [] : `membership in ${name}`)),
+    ...otherMemberships(role, catalog).flatMap((name) => (expected.has(name) ? [] : `membership in ${name}`)),
   ];
   if (extra.length > 0) return `it has ${extra.join(', ')}`;
   const lacking = attributes.filter((each) => !role.attributes.includes(each));

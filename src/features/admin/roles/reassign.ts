@@ -17,13 +17,24 @@ const KIND = `CASE defaclobjtype WHEN 'r' THEN 'TABLES' WHEN 'S' THEN 'SEQUENCES
   WHEN 'n' THEN 'SCHEMAS' ELSE 'LARGE OBJECTS' END`;
 
 /**
+ * Keeps code working that runs with an owner's rights while the tables have two owners. A foreign key is checked as the owner of its
+ * table, who must see the schema. A SECURITY DEFINER function may alter tables, so it belongs to the role that has the rights of both.
+ */
+const BEFORE_TABLES = `SELECT format('GRANT USAGE ON SCHEMA %s TO %s', oid::regnamespace, heir) FROM pg_namespace
+    WHERE nspowner = former AND NOT has_schema_privilege(heir, oid, 'USAGE')
+  UNION ALL SELECT format('ALTER ROUTINE %1$s OWNER TO %2$s; GRANT ALL ON ROUTINE %1$s TO %3$s', oid::regprocedure, heir, former)
+    FROM pg_proc WHERE proowner = former AND prosecdef AND pg_has_role(heir, former, 'USAGE')`;
+
+/**
  * Moves the tables and large objects. REASSIGN OWNED would lock them all at once, which deadlocks with a busy application and can fill
- * the lock table. The former owner keeps its rights on a table and its sequences, because its views and functions move last.
+ * the lock table. The former owner keeps its rights on a table and its sequences, because its views move last. No grant exempts it from
+ * row-level security, so such tables move with the views. So do materialized views and tables with rules, which read as their owner.
  */
 const ONE_BY_ONE = `SELECT format('ALTER TABLE %s OWNER TO %s; GRANT ALL ON %s TO %s', oid::regclass, heir,
       concat_ws(', ', oid::regclass, (SELECT string_agg(s.oid::regclass::text, ', ') FROM pg_depend JOIN pg_class s ON s.oid = objid
         WHERE classid = 'pg_class'::regclass AND refclassid = classid AND refobjid = t.oid AND s.relkind = 'S')), former)
-    FROM pg_class t WHERE relowner = former AND relkind IN ('r', 'p', 'm', 'f') AND relpersistence <> 't'
+    FROM pg_class t WHERE relowner = former AND relkind IN ('r', 'p', 'f') AND relpersistence <> 't' AND NOT relhasrules
+      AND (NOT relrowsecurity OR pg_has_role(former, heir, 'USAGE'))
   UNION ALL SELECT format('ALTER LARGE OBJECT %s OWNER TO %s', oid, heir) FROM pg_largeobject_metadata WHERE lomowner = former`;
 
 /** The default privileges, and the built-in ones that they take from PUBLIC. The former owner gets the built-in ones back. */
@@ -55,7 +66,11 @@ export function reassignSteps(move: Reassignment, alongside: readonly string[] =
       database,
       isAlone: true,
       // The last step waits for the standbys, and so covers these commits.
-      statements: [SHORT_WAITS, 'SET synchronous_commit = off', executeEach(move, ONE_BY_ONE, ' COMMIT;')],
+      statements: [
+        SHORT_WAITS,
+        'SET synchronous_commit = off',
+        ...[BEFORE_TABLES, ONE_BY_ONE].map((query) => executeEach(move, query, ' COMMIT;')),
+      ],
     },
     {
       database,
@@ -70,7 +85,7 @@ export function reassignSteps(move: Reassignment, alongside: readonly string[] =
 }
 
 /** A block that runs each statement that `query` returns. The query knows the two roles as `former` and `heir`. */
-function executeEach({ from, to }: Reassignment, query: string, after = ''): string {
+export function executeEach({ from, to }: Reassignment, query: string, after = ''): string {
   const role = (name: string): string => `regrole := ${literal(identifier(name))}`;
   const loop = `FOR command IN ${query.replaceAll(/\s+/g, ' ')} LOOP EXECUTE command;${after} END LOOP;`;
   const body = `DECLARE former ${role(from)}; heir ${role(to)}; command text; BEGIN ${loop} END`;

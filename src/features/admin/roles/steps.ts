@@ -14,7 +14,7 @@ export interface SqlStep {
   readonly warnings?: readonly string[];
   /** Run in one transaction, unless `isAlone` is set. They may contain a password verifier: see `shownSteps`. */
   readonly statements: readonly string[];
-  /** Runs the statements outside a transaction, because PostgreSQL does not allow them in one. */
+  /** Runs the statements outside a transaction, because PostgreSQL does not allow them in one, or they have their own. */
   readonly isAlone?: true;
   /** Reverts the earlier steps if this one fails. */
   readonly undo?: readonly string[];
@@ -41,6 +41,11 @@ export function passwordClause(verifier: string): string {
   if (saltOf(verifier) === undefined)
     throw new Refusal(ADMIN_ERRORS.invalidPassword({ reason: 'it was not sent as a SCRAM verifier' }));
   return `PASSWORD ${literal(verifier)}`;
+}
+
+/** Adds warnings to the first step. An empty plan stays empty. */
+export function withWarnings([first, ...rest]: readonly SqlStep[], warnings: readonly string[]): readonly SqlStep[] {
+  return first === undefined ? [] : [{ ...first, warnings: [...(first.warnings ?? []), ...warnings] }, ...rest];
 }
 
 /** The plan as psql input, without verifiers. */

@@ -48,6 +48,8 @@ export const userCommand: CommandDefinition = (program, parts) => {
       ]),
     )
     .option('--replication', 'allow replication connections')
+    .option('--createrole', 'allow the user to create roles and manage those; needs PostgreSQL 16 or later')
+    .option('--allow-administered', 'grant the rights even if another user administers this one, and so gains them too')
     .action(
       withSession(program, parts, async (session, name: string, flags: CreateFlags) => {
         if (flags.access !== undefined && flags.database === undefined)

@@ -40,6 +40,8 @@ export interface CreateFlags extends PasswordFlags {
   readonly database?: string;
   readonly access?: Access;
   readonly replication?: boolean;
+  readonly createrole?: boolean;
+  readonly allowAdministered?: boolean;
 }
 
 export interface ListFlags {
@@ -67,15 +69,24 @@ export async function createUser(name: string, flags: CreateFlags, session: Sess
     kind: 'create-user',
     name,
     isReplication,
+    canCreateRole: flags.createrole,
+    allowsAdministered: flags.allowAdministered,
     grant: database === undefined ? undefined : { database, access },
   } as const;
   const leader = await findLeader(flags, session);
   const existing = await findUser(name, leader, session);
-  if (existing !== undefined && passwordSource(flags) === undefined)
-    return run(change, openChannel(session, leader), flags, session);
-  const channel = await secretChannel(leader, 'create', session);
-  const verifier = scramVerifier(await readPassword(name, flags, session), existing?.salt);
-  return run({ ...change, verifier }, channel, flags, session);
+  const keepsPassword = existing !== undefined && passwordSource(flags) === undefined;
+  const channel = keepsPassword ? openChannel(session, leader) : await secretChannel(leader, 'create', session);
+  const request = keepsPassword
+    ? change
+    : { ...change, verifier: scramVerifier(await readPassword(name, flags, session), existing?.salt) };
+  if (flags.createrole === true && existing?.attributes.includes('CREATEROLE') !== true) {
+    // A leader before 0.9 ignores the field, and would report success.
+    const { plan } = await channel(ADMIN_API.access, { change: request });
+    if (!plan.some((line) => line.includes(' CREATEROLE')))
+      throw new Refusal(ADMIN_ERRORS.invalidRequest({ field: 'canCreateRole' }));
+  }
+  return run(request, channel, flags, session);
 }
 
 export async function setPassword(name: string, flags: PasswordFlags, session: Session): Promise<number> {
