@@ -23,6 +23,7 @@ interface State {
 
 const DUTY_MS = 1_500;
 const UPKEEP_MS = 3_000;
+const DATABASES_MS = 9_000;
 
 const route = routesOf<State>();
 
@@ -34,6 +35,7 @@ export const probeFeature: Feature<'probe', State> = {
     if (member === undefined) throw new Refusal(PROBE_ERRORS.off({ member: context.name }));
     const [duty, upkeep] = [new Duty(context, member), new Upkeep(context, member)];
     context.repeat(UPKEEP_MS, () => upkeep.review());
+    context.repeat(DATABASES_MS, () => upkeep.reviewDatabases());
     context.repeat(DUTY_MS, () => duty.review());
     context.onChange(() => duty.prober?.tick());
     return { context, member, duty, upkeep };

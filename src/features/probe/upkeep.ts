@@ -1,5 +1,7 @@
 // Decides when the primary repairs the roles. PgBouncer's is repaired only on request, because that reaches into users' databases.
+// Only a database without the lookup function gets it unasked.
 import type { FeatureContext, LocalMember } from '../feature.ts';
+import { NewDatabases } from '../routing/pgbouncer/new-databases.ts';
 import { probeStatus } from './current-status.ts';
 import { mayWrite } from './planned.ts';
 import { repairPooler, repairProbe } from './repair.ts';
@@ -11,6 +13,7 @@ export class Upkeep {
   readonly #context: FeatureContext<'probe'>;
   readonly #member: LocalMember;
   #checked: { readonly term: number | undefined; readonly atMs: number } | undefined;
+  #databases: { readonly term: number | undefined; readonly known: NewDatabases } | undefined;
   #running: Promise<unknown> = Promise.resolve();
 
   constructor(context: FeatureContext<'probe'>, member: LocalMember) {
@@ -28,6 +31,17 @@ export class Upkeep {
     if ((isChecked && (atMs - checked.atMs < RETRY_MS || !this.#isSuspect())) || !mayWrite(context)) return;
     this.#checked = { term, atMs };
     await this.#alone(() => repairProbe(this.#member));
+  }
+
+  /** Each term starts afresh, because a failover or a restore can have lost the function again. */
+  async reviewDatabases(): Promise<void> {
+    const context = this.#context;
+    if (!context.settings().isEnabled || this.#member.status()?.isPrimary !== true || !mayWrite(context)) return;
+    const term = context.cluster().view?.leader?.term;
+    if (this.#databases === undefined || this.#databases.term !== term)
+      this.#databases = { term, known: new NewDatabases(this.#member, (level, text) => context.log.log(level, text)) };
+    const { known } = this.#databases;
+    await this.#alone(() => known.review().then(() => []));
   }
 
   /** Returns what it changed. Only a primary changes anything. */

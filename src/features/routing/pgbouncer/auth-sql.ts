@@ -30,13 +30,18 @@ export const DATABASES_SQL =
 export function authRoleSql(password: string): string {
   return `DO $$ BEGIN
   IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = '${AUTH_USER}') THEN CREATE ROLE ${AUTH_USER}; END IF;
+  IF EXISTS (SELECT FROM pg_catalog.pg_auth_members JOIN pg_catalog.pg_roles r ON r.oid = member
+    WHERE roleid = pg_catalog.to_regrole('${AUTH_USER}') AND admin_option AND NOT rolsuper)
+  THEN RAISE 'role ${AUTH_USER} is administered by another user, who could then read all password hashes; drop the role first'; END IF;
 END $$;
 ALTER ROLE ${AUTH_USER} LOGIN PASSWORD '${scramVerifier(password)}';`;
 }
 
+/** An expression: this database has the current function, which only a superuser can have created. */
+export const HAS_CURRENT_LOOKUP = `pg_catalog.to_regrole('${AUTH_USER}') IS NOT NULL AND pg_catalog.to_regproc('${FUNCTION}') IS NOT NULL`;
+
 /** An expression: this database has every lookup function that a PgBouncer of this cluster may call. */
-export const HAS_LOOKUP = `(pg_catalog.to_regrole('${AUTH_USER}') IS NOT NULL AND pg_catalog.to_regproc('${FUNCTION}') IS NOT NULL
-  AND (${HAS_HIDDEN_OLD_LOOKUP} OR NOT ${KEEPS_OLD_LOOKUP}))`;
+export const HAS_LOOKUP = `(${HAS_CURRENT_LOOKUP} AND (${HAS_HIDDEN_OLD_LOOKUP} OR NOT ${KEEPS_OLD_LOOKUP}))`;
 
 /** An expression: PgBouncer's role may connect to this database, and call its lookup functions. */
 export const CAN_LOOK_UP = `(${HAS_LOOKUP} AND has_database_privilege(to_regrole('${AUTH_USER}'), current_database(), 'CONNECT')
