@@ -81,10 +81,14 @@ export async function createUser(runner: StepRunner, { name, database, access }:
   if (!exists && password === '') await runner.fail('the user was thought to exist, so it has no password yet');
   const verifier = exists ? undefined : scramVerifier(password);
   const stated = runner.context.spec.roleOptions.find((role) => role.name === name);
-  const tolerated = stated?.canCreateDb === undefined ? [] : ['CREATEDB'];
+  const tolerated = [
+    ...(stated?.canCreateDb === undefined ? [] : ['CREATEDB']),
+    ...(stated?.canCreateRole === undefined ? [] : ['CREATEROLE']),
+  ];
   const steps = planUser({ name, verifier, grant: { database, access }, tolerated }, catalog);
-  await change(runner, steps);
+  // The plan could not show these if the cluster had no primary then.
   for (const { warnings = [] } of steps) warnings.forEach((text) => runner.context.warn(text));
+  await change(runner, steps);
 }
 
 export async function alterUser(runner: StepRunner, name: string, changes: readonly RoleChange[]): Promise<void> {

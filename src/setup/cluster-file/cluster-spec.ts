@@ -87,6 +87,7 @@ export interface UserSpec {
 export interface RoleOptions {
   readonly name: string;
   readonly canCreateDb: boolean | undefined;
+  readonly canCreateRole: boolean | undefined;
   readonly connectionLimit: number | undefined;
   readonly settings: Readonly<Record<string, string>> | undefined;
 }

@@ -113,8 +113,17 @@ const USER = plainSection({
   access: oneOf(
     'read-write',
     'read-only',
-  )({ key: 'access', description: 'What the user may do in that database. The default is read-write.' }),
+    'owner',
+  )({
+    key: 'access',
+    description:
+      "What the user may do in that database. The default is read-write. A second owner acts as the first, and has the first one's options unless it states its own.",
+  }),
   canCreateDb: flag({ key: 'createdb', description: 'Whether the user may create databases, as test runners do.' }),
+  canCreateRole: flag({
+    key: 'createrole',
+    description: 'Whether the user may create roles and manage those. It needs PostgreSQL 16 or later.',
+  }),
   connectionLimit: integer({
     key: 'connection_limit',
     min: -1,

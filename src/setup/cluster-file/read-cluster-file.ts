@@ -160,7 +160,7 @@ function booleanSections({ firewall, checksums, probe, dead_peers: deadPeers }: 
 }
 
 function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): ClusterSpec {
-  const { name, postgres, proxy, users, backup, alerts, dashboard, watchdog, log, firewall, ssh } = file;
+  const { name, postgres, proxy, backup, alerts, dashboard, watchdog, log, firewall, ssh } = file;
   const local = (path: string | undefined) => (path === undefined || path.startsWith('~') ? path : resolve(dir, path));
   return {
     name,
@@ -185,7 +185,7 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     databases: file.databases.map((database) => database.name),
     locales: file.databases.flatMap(({ name: database, locale }) => (locale === undefined ? [] : { database, locale })),
     users: usersOf(file),
-    roleOptions: users,
+    roleOptions: roleOptionsOf(file),
     extensions: file.databases.flatMap((each) => each.extensions.map((written) => extensionSpec(each.name, written))),
     clients: file.clients ?? defaultClients(file.nodes.map(({ address }) => address)),
     existingEtcd: file.etcd.existing,
@@ -211,9 +211,27 @@ function usersOf({ databases, users }: ClusterFile): readonly UserSpec[] {
   }));
   const others = users.flatMap(({ name, database, access }) => {
     const isOwner = owners.some((each) => each.name === name && each.database === (database ?? each.database));
-    return isOwner && access === undefined ? [] : { name, database: database ?? '', access: access ?? 'read-write' };
+    return isOwner && (access ?? 'owner') === 'owner'
+      ? []
+      : { name, database: database ?? '', access: access ?? 'read-write' };
   });
   return [...owners, ...others];
+}
+
+/** A second owner stands in for the first, so it gets the options that it does not state from that one. The owner of another database keeps its own. */
+function roleOptionsOf({ databases, users }: ClusterFile): ClusterSpec['roleOptions'] {
+  return users.map((user) => {
+    const isStandIn = user.access === 'owner' && !databases.some(({ name, owner = name }) => owner === user.name);
+    const shared = databases.find(({ name }) => isStandIn && name === user.database);
+    const first = users.find(({ name }) => name === (shared?.owner ?? shared?.name));
+    return {
+      name: user.name,
+      canCreateDb: user.canCreateDb ?? first?.canCreateDb,
+      canCreateRole: user.canCreateRole ?? first?.canCreateRole,
+      connectionLimit: user.connectionLimit ?? first?.connectionLimit,
+      settings: user.settings ?? first?.settings,
+    };
+  });
 }
 
 /** The neighbors of a public address are strangers. */
@@ -245,8 +263,9 @@ function* databaseMistakes({ databases, extensions }: ClusterSpec): Generator<Mi
 
 function* userMistakes({ databases, users }: ClusterSpec): Generator<Mistake> {
   const groups = databases.flatMap((name) => GROUPS.map((access) => groupName(name, access)));
-  for (const { name, database, access } of users) {
-    const path = access === 'owner' ? ['databases', database] : ['users', name];
+  for (const [index, { name, database, access }] of users.entries()) {
+    // The list starts with the first owner of each database.
+    const path = index < databases.length ? ['databases', database] : ['users', name];
     if (RESERVED_ROLES.has(name) || name.startsWith('pg_') || groups.includes(name))
       yield [path, `the user name ${name} is reserved`, 'choose another name'];
     if (database === '') yield [path, 'has no database', 'add database, with one of the names in databases'];

@@ -195,12 +195,11 @@ export function databaseSections(catalog: Catalog | undefined): JsonRecord {
         .map(([name]) => ({ name, database, access })),
     ),
   );
-  const owners = new Map(
-    grants.flatMap(({ name, database, access }) => (access === 'owner' ? [[database, name]] : [])),
-  );
-  const users = grants.filter(
-    ({ name, database, access }) => access !== 'owner' && owners.has(database) && owners.get(database) !== name,
-  );
+  const owners = new Map<string, string>();
+  for (const { name, database, access } of grants)
+    if (access === 'owner' && (!owners.has(database) || catalog?.owners?.[database] === name))
+      owners.set(database, name);
+  const users = grants.filter(({ name, database }) => owners.has(database) && owners.get(database) !== name);
   return withoutEmpty({
     databases: Object.fromEntries([...owners].map(([database, owner]) => [database, { owner }])),
     users: Object.fromEntries(users.map(({ name, ...grant }) => [name, grant])),

@@ -1,4 +1,5 @@
 // What setup knows about the hosts and the cluster before it plans.
+import type { Catalog as AccessCatalog } from '../../features/admin/roles/catalog.ts';
 import type { ShownMember } from '../../api/status/cluster-document.ts';
 import { followsLeader } from '../../client/members/roles.ts';
 import type { Diagnosis } from '../../client/planned-work/findings.ts';
@@ -131,6 +132,7 @@ export type MemberState = Pick<ShownMember, 'name' | 'role' | 'data'>;
 
 export interface RoleState {
   readonly canCreateDb: boolean;
+  readonly canCreateRole: boolean;
   readonly connectionLimit: number;
   /** As NAME=VALUE. */
   readonly settings: readonly string[];
@@ -149,6 +151,8 @@ export interface Catalog {
   readonly closedSchedulers?: readonly string[];
   /** Secret: the password verifier of each role that can log in. */
   readonly verifiers?: Readonly<Record<string, string>>;
+  /** Secret: the roles as `kornakctl user` sees them. */
+  readonly access?: AccessCatalog;
   readonly roleStates?: Readonly<Record<string, RoleState>>;
   /** Those of the database postgres and of the databases in the file. */
   readonly extensions?: ReadonlyMap<string, readonly string[]>;

@@ -5,6 +5,7 @@ import { parseJson } from '../../core/layout/compact-json.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { isRecord } from '../../core/model/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
+import { readCatalog as readAccess } from '../../features/admin/roles/catalog.ts';
 import { LACKS_SCHEDULER_ACCESS } from '../../features/admin/roles/scheduler-access.ts';
 import { AUTH_USER, HAS_LOOKUP } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { OLD_LOOKUP_DATABASES_SQL } from '../../features/routing/pgbouncer/old-lookup-sql.ts';
@@ -38,7 +39,7 @@ const CATALOG_SQL = `SELECT json_build_object(
   'hasOldLookup', EXISTS (${OLD_LOOKUP_DATABASES_SQL}),
   'owners', (SELECT json_object_agg(datname, pg_get_userbyid(datdba)) FROM pg_database),
   'roleStates', (SELECT json_object_agg(rolname, json_build_object('canCreateDb', rolcreatedb, 'connectionLimit', rolconnlimit,
-    'settings', coalesce(rolconfig, '{}'))) FROM pg_roles),
+    'canCreateRole', rolcreaterole, 'settings', coalesce(rolconfig, '{}'))) FROM pg_roles),
   'verifiers', (SELECT json_object_agg(rolname, coalesce(rolpassword, '')) FROM pg_authid WHERE rolcanlogin),
   'dataBytes', pg_tablespace_size('pg_default'))`;
 
@@ -95,7 +96,7 @@ async function readCatalog(servers: Servers, databases: readonly string[]) {
       hasPoolerAccess &&= contents.hasLookup;
       if (contents.lacksScheduler) closedSchedulers.push(database);
     }
-  return { ...shared, extensions, closedSchedulers, hasPoolerAccess };
+  return { ...shared, extensions, closedSchedulers, hasPoolerAccess, access: await readAccess(sql) };
 }
 
 export function jsonOf(text: string): unknown {

@@ -5,10 +5,16 @@ import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { type ClusterSpec, type Host, hostsWith, type Role, type UserSpec } from '../cluster-file/cluster-spec.ts';
-import { type Catalog, hasPendingRestart, type LiveCluster, type Observation } from '../observe/facts.ts';
+import {
+  type Catalog,
+  hasPendingRestart,
+  type LiveCluster,
+  type Observation,
+  type RoleState,
+} from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, parametersIn } from '../render/dynamic-config.ts';
-import { roleChanges } from './role-options.ts';
+import { NEW_ROLE, roleChanges } from './role-options.ts';
 import type { Action } from './step.ts';
 
 /** `contexts` says which parameters need a restart. */
@@ -58,6 +64,12 @@ export function accessActions(spec: ClusterSpec, catalog: Catalog | undefined): 
 export function applicationActions(spec: ClusterSpec, catalog: Catalog | undefined): readonly Action[] {
   const states = new Map(Object.entries(catalog?.roleStates ?? {}));
   const isNew = spec.adopt === undefined && !spec.databases.some((name) => catalog?.databases.includes(name));
+  // A new second owner starts with the settings of the first.
+  const initialState = (name: string): RoleState => {
+    const { database = '', access } = spec.users.find((user) => user.name === name) ?? {};
+    const first = access === 'owner' ? states.get(catalog?.owners?.[database] ?? '') : undefined;
+    return { ...NEW_ROLE, settings: first?.settings ?? [] };
+  };
   // `kornakctl stats queries` reads it there.
   const statements = isNew ? [{ name: 'pg_stat_statements', database: 'postgres' }] : [];
   const missing = [...statements, ...spec.extensions].filter(
@@ -72,7 +84,12 @@ export function applicationActions(spec: ClusterSpec, catalog: Catalog | undefin
       .map(({ database }) => ({ kind: 'schedulerAccess', database }) as const),
     ...spec.roleOptions
       .map(
-        (role) => ({ kind: 'alterUser', name: role.name, changes: roleChanges(role, states.get(role.name)) }) as const,
+        (role) =>
+          ({
+            kind: 'alterUser',
+            name: role.name,
+            changes: roleChanges(role, states.get(role.name) ?? initialState(role.name)),
+          }) as const,
       )
       .filter(({ changes }) => changes.length > 0),
   ];

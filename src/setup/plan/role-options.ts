@@ -13,14 +13,16 @@ export interface RoleChange {
   readonly shown: string;
 }
 
-const NEW_ROLE: RoleState = { canCreateDb: false, connectionLimit: -1, settings: [] };
+export const NEW_ROLE: RoleState = { canCreateDb: false, canCreateRole: false, connectionLimit: -1, settings: [] };
 /** SET would take one text with commas for a single name. */
 const NAME_LISTS = /^(search_path|temp_tablespaces|(local|session)_preload_libraries)$/;
 
-export function roleChanges(wanted: RoleOptions, current: RoleState = NEW_ROLE): readonly RoleChange[] {
+export function roleChanges(wanted: RoleOptions, current: RoleState): readonly RoleChange[] {
   const { canCreateDb = current.canCreateDb, connectionLimit = current.connectionLimit, settings } = wanted;
+  const { canCreateRole = current.canCreateRole } = wanted;
   const attributes = [
     ...(canCreateDb === current.canCreateDb ? [] : [canCreateDb ? 'CREATEDB' : 'NOCREATEDB']),
+    ...(canCreateRole === current.canCreateRole ? [] : [canCreateRole ? 'CREATEROLE' : 'NOCREATEROLE']),
     ...(connectionLimit === current.connectionLimit ? [] : [`CONNECTION LIMIT ${connectionLimit}`]),
   ];
   return [

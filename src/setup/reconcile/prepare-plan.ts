@@ -19,7 +19,7 @@ import { newerOnHosts, withAppliedRevisions } from '../credentials/revisions.ts'
 import { loadSecrets } from '../credentials/store.ts';
 import { type FileRecord, recordFiles } from '../installed/file-record.ts';
 import { type Applied, appliedBefore } from '../installed/applied-file.ts';
-import { type HostProbe, type Observation, type ObservedHost, ownFile } from '../observe/facts.ts';
+import { type HostProbe, type Observation, type ObservedHost, ownFile, ownSystemId } from '../observe/facts.ts';
 import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from '../observe/observe.ts';
 import { neededPorts, probeHost } from '../observe/probe.ts';
 import { virtualIpProblems } from '../observe/virtual-ip.ts';
@@ -34,7 +34,8 @@ import { makePlan, type PlanInput } from '../plan/make-plan.ts';
 import { identityProblems, postgresVersion, type Preflight, preflightProblems } from '../plan/preflight.ts';
 import { aptQuery } from '../plan/source-steps.ts';
 import type { Summary } from '../plan/plan-text.ts';
-import type { Plan } from '../plan/step.ts';
+import { reviewAccess } from '../plan/access-review.ts';
+import { type Plan, stepsOf } from '../plan/step.ts';
 import { planSummary } from '../plan/summary.ts';
 import { transitionOf } from '../plan/transition.ts';
 import {
@@ -131,6 +132,24 @@ async function survey(options: PlanOptions, given: Observer, stored: Secrets, te
 export async function preparePlan(options: PlanOptions, given: Observer, terminal: Terminal): Promise<Prepared> {
   const secretsDir = secretsDirOf(options.file, given.spec.name);
   const stored = new Map([...(await loadSecrets(secretsDir, given.spec)), ...(options.unsaved ?? [])]);
+  const prepared = await prepareWith({ secretsDir, stored }, options, given, terminal);
+  const { plan, base, observation } = prepared;
+  const ofAccess = reviewAccess(stepsOf(plan.stages), {
+    spec: base.spec,
+    version: base.fixed['postgresql.version'],
+    catalog: observation.cluster?.catalog?.access,
+    secretsDir,
+    earlierSecrets: observation.hosts.some(({ facts }) => ownSystemId(facts) !== undefined) ? stored : new Map(),
+  });
+  return { ...prepared, warnings: [...prepared.warnings, ...ofAccess] };
+}
+
+async function prepareWith(
+  { secretsDir, stored }: { readonly secretsDir: string; readonly stored: Secrets },
+  options: PlanOptions,
+  given: Observer,
+  terminal: Terminal,
+): Promise<Prepared> {
   const { spec, fixed, probes, observation: seen } = await survey(options, given, stored, terminal);
   const observer = { ...given, spec };
   const { record, warnings: ofFile } = await checkOrigin(options, spec, [...seen.hosts, ...seen.leaving], stored);

@@ -62,12 +62,18 @@ test.each([
 });
 
 describe("a user's options", () => {
-  const current = { canCreateDb: true, connectionLimit: 5, settings: ['TimeZone=UTC', 'search_path="$user", public'] };
+  const current = {
+    canCreateDb: true,
+    canCreateRole: false,
+    connectionLimit: 5,
+    settings: ['TimeZone=UTC', 'search_path="$user", public'],
+  };
   const changes = (options: string) =>
     specOf([1], `users: {app: ${options}}`).roleOptions.flatMap((role) => roleChanges(role, current));
 
   test.each([
     ['{createdb: true}', []],
+    ['{createrole: true}', ['CREATEROLE']],
     ['{createdb: false, connection_limit: -1}', ['NOCREATEDB', 'CONNECTION LIMIT -1']],
     ['{settings: {timezone: UTC, search_path: "$user,Public"}}', []],
     ['{settings: {}}', ['RESET "timezone"', 'RESET "search_path"']],
