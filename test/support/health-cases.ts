@@ -555,6 +555,10 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   pooled_advisory_lock: inspection({
     pooled_locks: [{ key: '42', pid: 7, user: 'shop', database: 'shop', router: 'a' }],
   }),
+  pooled_login_denied: inspection({ logins: { without_connect: [{ user: 'web', database: 'shop' }] } }),
+  second_owner_superuser: inspection({
+    logins: { superuser_pairs: [{ user: 'web', owner: 'shop', database: 'shop', reason: 'is a superuser' }] },
+  }),
   lookup_exposed: inspection({ unsafe_lookups: { databases: ['shop'], is_complete: true } }),
   hooks_unprivileged: inspection({ has_unprivileged_hooks: true }),
   firewall_missing: inspection({ is_firewall_missing: true }),

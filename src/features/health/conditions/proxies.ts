@@ -1,6 +1,7 @@
 // The conditions of HAProxy and PgBouncer, from what their routers publish in etcd.
 import { durationText } from '../../../core/model/units.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import { proxyName } from '../../routing/records.ts';
 import type { ProxyStatus } from '../../routing/status.ts';
 import { type Conditions, eachMember, lostMachine, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
@@ -70,6 +71,16 @@ export const PROXY_CONDITIONS = {
     quiet: 'advice',
     hint: 'run "kornakctl pgbouncer reconnect", and move the program that takes the lock to the session port',
     detect: eachMember(({ inspection }, { cluster }) => inspection?.pooled_locks?.map((it) => leftLock(it, cluster))),
+  },
+  pooled_login_denied: {
+    title: 'pooled login lacks CONNECT',
+    severity: 'warning',
+    about: 'member',
+    quiet: 'advice',
+    hint: 'give the user access to that database, or stop its clients',
+    detect: eachMember(({ inspection }, { cluster }) =>
+      inspection?.logins?.without_connect?.map(({ user, database }) => deniedLogin(user, database, cluster)),
+    ),
   },
 } satisfies Conditions;
 
@@ -186,6 +197,19 @@ function leftLock({ key, pid, user, database, router }: PooledLock, cluster: str
     ],
     fix: 'Unless the program that took the lock is still running, free it by replacing the pooled connections. No client is disconnected. Then give that program the session port.',
     commands: [ctl('pgbouncer', 'reconnect', cluster)],
+  };
+}
+
+function deniedLogin(user: string, database: string, cluster: string): Symptom {
+  const summary = `clients wait in PgBouncer, because user ${user} lacks the CONNECT privilege on database ${database}`;
+  const evidence = ['PgBouncer repeats the refused login until query_wait_timeout, and PostgreSQL logs each attempt'];
+  if (user === AUTH_USER)
+    return { summary, evidence, fix: 'Let PgBouncer look up passwords there.', commands: [ctl('probe', '--repair')] };
+  return {
+    summary,
+    evidence,
+    fix: 'If its access was removed on purpose, stop those clients. Otherwise give it back, choosing the level with --access.',
+    commands: [ctl('user', 'create', user, '--database', database, '--access', 'connect', '--cluster', cluster)],
   };
 }
 

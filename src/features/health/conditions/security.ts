@@ -1,4 +1,4 @@
-// The REST API, pg_hba.conf and the firewall.
+// The REST API, pg_hba.conf, the rights of logins, and the firewall.
 import { type Condition, type Conditions, eachMember, type Severity, wholeCluster } from '../condition.ts';
 import type { HbaRule } from '../facts/inspection.ts';
 import { bySetup, ctl } from '../fixes.ts';
@@ -70,6 +70,20 @@ export const SECURITY_CONDITIONS = {
       ];
       return [{ summary, evidence, commands: [ctl('probe', '--repair')] }];
     }),
+  },
+  second_owner_superuser: {
+    title: "second owner has a superuser's rights",
+    severity: 'warning',
+    about: 'member',
+    quiet: 'advice',
+    hint: 'take that right from the first owner, or drop the second one',
+    detect: eachMember(({ inspection }, { cluster }) =>
+      inspection?.logins?.superuser_pairs?.map(({ user, owner, database, reason }) => ({
+        summary: `user ${user} has a superuser's rights through ${owner}, the owner of database ${database}`,
+        evidence: [`${user} acts as ${owner}, which ${reason}`],
+        commands: [ctl('user', 'list', '--cluster', cluster)],
+      })),
+    ),
   },
   hooks_unprivileged: {
     title: 'hooks do not run as root',

@@ -4,6 +4,7 @@ import { endpointsOf, type Shape } from '../../../client/endpoint.ts';
 import { UNLOGGED_TABLES } from '../../../client/operations/survival.ts';
 import { FAILING_CHANNEL } from './failing-channel.ts';
 import { CHECKSUM_RECORD } from '../../checksums/record.ts';
+import { LOGIN_FACTS } from './logins.ts';
 import { MEMBER_FACTS } from './member-facts.ts';
 import { SET_ASIDE_COPY } from './set-aside.ts';
 import { PLATFORM } from './platform.ts';
@@ -114,6 +115,8 @@ const INSPECTION = z.object({
   unlogged_tables: UNLOGGED_TABLES.optional(),
   /** On a primary with a PgBouncer. Kornak 0.7 lacks it. */
   pooled_locks: z.array(POOLED_LOCK).optional(),
+  /** On the primary. Kornak 0.8 lacks it. */
+  logins: LOGIN_FACTS.optional(),
   /** The machines that `setup recover` declared lost, and that this host fences. Kornak 0.4 lacks it. */
   fenced_hosts: z.array(z.string()).optional(),
   /** From ALTER SYSTEM. Null replaces a value that may be a secret. Kornak 0.5 lacks it. */

@@ -28,6 +28,7 @@ import { INSPECT_LABEL, parked } from '../../copies/places.ts';
 import { errorText } from '../../query.ts';
 import { askPoolClients, runningPools } from '../../routing/pgbouncer/clients.ts';
 import type { DatabaseScan } from './database-scan.ts';
+import { inspectLogins } from './inspect-logins.ts';
 import { ownUnit } from '../../../system/own-unit.ts';
 import { hasSetupEtcd, servicePlaces } from '../../health/facts/other-services.ts';
 import { startupFacts } from '../../health/facts/startup.ts';
@@ -42,6 +43,11 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
   const config = member.config();
   const databases = member.status()?.isPrimary === true ? inspectDatabases(scan) : undefined;
   const locks = inspectPools(context, member);
+  // The pools answer one question at a time.
+  const logins = within(
+    locks.then(() => inspectLogins(context, member)),
+    deadlineIn(context.clock, SCAN_MS),
+  );
   const faults = programFaults(context.sources(), member, deadlineIn(context.clock, SCAN_MS));
   const fenced = fencedHosts(member);
   const setAside = setAsideCopies(member);
@@ -81,6 +87,7 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     has_unprivileged_hooks: hasUnprivilegedHooks(config),
     ...(await databases),
     pooled_locks: await locks,
+    logins: await logins,
     fenced_hosts: (await fenced).map(({ name }) => name),
     altered_settings: await altered,
     virtual_ip: virtualIp,

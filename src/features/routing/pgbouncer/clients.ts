@@ -16,17 +16,27 @@ const QUESTION = z.object({ id: z.string(), pids: z.array(z.number()) });
 const POOL_CLIENT = z.object({ pid: z.number(), user: z.string(), address: z.string(), router: z.string() });
 /** A server connection, with or without a client. Kornak 0.7 reports none. */
 const POOL_SERVER = POOL_CLIENT.omit({ address: true });
-const ANSWER = z.object({ id: z.string(), clients: z.array(POOL_CLIENT), servers: z.array(POOL_SERVER).default([]) });
+/** A pool in which clients wait. Kornak 0.8 reports none. */
+const WAITING_POOL = z.object({ user: z.string(), database: z.string() });
+const ANSWER = z.object({
+  id: z.string(),
+  clients: z.array(POOL_CLIENT),
+  servers: z.array(POOL_SERVER).default([]),
+  waiting: z.array(WAITING_POOL).default([]),
+});
+export type WaitingPool = z.infer<typeof WAITING_POOL>;
 export type PoolServer = z.infer<typeof POOL_SERVER>;
 export type PoolClient = z.infer<typeof POOL_CLIENT>;
 
 /** Routers before version 0.4 never answer. */
 const ANSWER_MS = 1_000;
 const POLL_MS = 10;
+const WAITING_POOLS_MAX = 100;
 
 interface PoolAnswers {
   readonly clients: readonly PoolClient[];
   readonly servers: readonly PoolServer[];
+  readonly waiting: readonly WaitingPool[];
 }
 
 export function runningPools(context: FeatureContext<'monitor'>): readonly ProxyStatus[] {
@@ -44,7 +54,7 @@ export async function askPoolClients(
   const routing = context.keysOf('routing');
   const pools = runningPools(context);
   if (!isCurrent || view?.leader?.name !== context.name || pools.length === 0)
-    return { clients: [], servers: [], isComplete: false };
+    return { clients: [], servers: [], waiting: [], isComplete: false };
   const id = randomUUID();
   const answers = () =>
     pools
@@ -59,6 +69,7 @@ export async function askPoolClients(
   return {
     clients: answers().flatMap(({ clients }) => clients),
     servers: answers().flatMap(({ servers }) => servers),
+    waiting: answers().flatMap(({ waiting }) => waiting),
     isComplete,
   };
 }
@@ -75,7 +86,13 @@ export function answerPoolClients(context: FeatureContext<'routing'>): void {
     const all = await readPool(admin, context.name).finally(() => admin.close());
     const isAsked = ({ pid }: PoolServer): boolean => question.pids.includes(pid);
     const [clients, servers] = [all.clients.filter(isAsked), all.servers.filter(isAsked)];
-    await context.keys.update(`clients/${context.name}`, () => ({ version: 1, id: question.id, clients, servers }));
+    await context.keys.update(`clients/${context.name}`, () => ({
+      version: 1,
+      id: question.id,
+      clients,
+      servers,
+      waiting: all.waiting,
+    }));
   };
   context.onChange(() => {
     const question = questions.get(QUESTION_KEY);
@@ -97,5 +114,9 @@ async function readPool(admin: AdminConsole, router: string): Promise<PoolAnswer
     if (server === undefined || server['link'] !== ptr) return [];
     return [{ ...serverOf(server), address: addr === 'unix' ? 'local' : String(addr) }];
   });
-  return { clients, servers: [...servers.values()].map(serverOf) };
+  const waiting = (await admin.query('SHOW POOLS'))
+    .filter((pool) => Number(pool['cl_waiting']) > 0)
+    .slice(0, WAITING_POOLS_MAX)
+    .map(({ user, database }) => ({ user: String(user), database: String(database) }));
+  return { clients, servers: [...servers.values()].map(serverOf), waiting };
 }
