@@ -79,11 +79,16 @@ export const DUMP_ERRORS = {
   roleMissing: defineError({
     code: 'KN0316',
     message: 'the dump refers to role {role}, which does not exist',
-    hint: 'create the role, or add --roles to create the missing roles from a dump that Kornak took; for a file from another server, --owner USER replaces its owners',
+    hint: 'for a dump that Kornak took, add --roles, which revives no dropped login; for a file, create the role, or replace its owners with --owner USER',
   }),
   schedulerFailed: defineError({
     code: 'KN0317',
     message: 'database "{database}" was restored, but pg_cron and its jobs were not: {detail}',
     hint: 'run CREATE EXTENSION pg_cron there and schedule the jobs again, or fix the cause, drop the database and repeat the restore',
+  }),
+  administered: defineError({
+    code: 'KN0318',
+    message: 'the data would be open to roles that another user administers: {roles}',
+    hint: 'that user can act as these roles; if it may have the data, add --allow-administered, or else rename or drop the roles',
   }),
 };

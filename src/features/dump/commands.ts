@@ -34,11 +34,15 @@ const dumpCommand: CommandDefinition = (program, parts) => {
     .option('--as <name>', 'name of the restored database or table; the default is NAME_restored_TIME')
     .option('--dump <id>', 'dump to restore from; the default is the newest one with that database')
     .option('--file <path>', "restore from a plain SQL file, gzipped or not, or from a file in pg_dump's custom format")
+    .option('--owner <user>', "with --as: ignore the dump's owners and grants, and give the database to this user")
+    .option('--roles', "first create the dump's missing roles; those that were dropped from this cluster cannot log in")
     .option(
-      '--owner <user>',
-      "with --file and --as: ignore the dump's owners and grants, and give the database to this user",
+      '--revive <role>',
+      'with --roles: give this dropped role its login, old password and memberships back; may be repeated',
+      collect,
+      [],
     )
-    .option('--roles', "first create those of the dump's roles that do not exist")
+    .option('--allow-administered', 'also give rights to roles that another user administers')
     .addOption(dryRunOption())
     .option('--member <name>', 'member that can read the dump or the file')
     .option('--json', JSON_HELP)

@@ -12,6 +12,8 @@ import { checkSpace } from '../../system/disk-space.ts';
 import { RESERVE_BYTES } from '../copies/disk-watch.ts';
 import { HAS_IMPORTS, RECORD_SCHEMA } from '../import/record-table.ts';
 import { LOCALE_OPTIONS } from '../import/source/survey.ts';
+import { selectRow } from '../query.ts';
+import { DATABASE_GRANTS, SYSTEM_ID } from './access.ts';
 import { directoryOf, listDumps, MANIFEST, PARTIAL, ROLES, unusable } from './directory.ts';
 import { compactTime, dumpFileName } from './names.ts';
 import { expiredDumps } from './retention.ts';
@@ -23,7 +25,7 @@ type Database = Omit<DumpedDatabase, 'file' | 'bytes'>;
 const REMOVE_MS = 60_000;
 /** A restore or an import that is in progress, and a database whose DROP was interrupted, are left out. */
 const DATABASES = `SELECT datname AS name, pg_get_userbyid(datdba) AS owner, datistemplate AS template,
-    ${LOCALE_OPTIONS} AS options
+    ${LOCALE_OPTIONS} AS options, oid::text, ${DATABASE_GRANTS} AS grants
   FROM pg_database d
   WHERE datallowconn AND datconnlimit <> -2 AND datname !~ '^kornak_(dump_restore_|import_[0-9a-f]{8}$)' ORDER BY 1`;
 
@@ -39,10 +41,10 @@ export function createDump(context: Context, named: readonly string[], task: Tas
         ? configured
         : all.filter(({ template, name }) => !template && name !== PROBE_NAME).map(({ name }) => name);
     const chosen = [...new Set(named.length > 0 ? named : usual)].map((database) => {
-      const { name, owner, options } = all.find((each) => each.name === database) ?? {};
-      if (name === undefined || owner === undefined || options === undefined)
-        throw new Refusal(DUMP_ERRORS.noDatabase({ database }));
-      return { name, owner, options };
+      const found = all.find((each) => each.name === database);
+      if (found === undefined) throw new Refusal(DUMP_ERRORS.noDatabase({ database }));
+      const { template: _, ...recorded } = found;
+      return recorded;
     });
     await task.confirm();
     await removeAll(
@@ -67,6 +69,7 @@ export function createDump(context: Context, named: readonly string[], task: Tas
 
 async function writeDump(context: Context, tools: Tools, chosen: readonly Database[], task: Task): Promise<Dump> {
   const directory = directoryOf(context);
+  const system = await tools.sql(undefined, (query) => selectRow<{ id: string }>(query, SYSTEM_ID));
   // Ids have whole seconds.
   if (await exists(join(directory, compactTime(new Date())))) await pause(1000, tools.deadline);
   const startedAt = new Date();
@@ -78,7 +81,7 @@ async function writeDump(context: Context, tools: Tools, chosen: readonly Databa
     await assertRoom(context, chosen);
     const databases = await dumpFiles(tools, dir, chosen, task);
     const times = { started_at: startedAt.toISOString(), finished_at: new Date().toISOString() };
-    const dump = { id, member: context.name, ...times, databases };
+    const dump = { id, member: context.name, system_id: system.id, ...times, databases };
     const manifest = { path: join(dir, MANIFEST), mode: 0o600, owner: context.member?.runAs };
     await writeFileIfChanged(manifest, `${JSON.stringify({ version: 1, ...dump }, null, 2)}\n`);
     await task.passPointOfNoReturn();

@@ -26,6 +26,8 @@ export interface TableWish {
   readonly database: string;
   readonly table: string;
   readonly as: string | undefined;
+  /** Settles the table's owner and grants in the scratch database. */
+  readonly settle: (parts: readonly Relation[]) => Promise<unknown>;
 }
 
 export const PSQL = ['--no-psqlrc', '--quiet', '--set=ON_ERROR_STOP=1', '--output=/dev/null'];
@@ -89,15 +91,15 @@ function openScript(tools: Tools, { path, format, isDump, hasScheduler, hasLooku
   return { format, load, scheduler: { command: filtered(scriptFilter('only', [SCHEDULER_OBJECTS])), dependents: [] } };
 }
 
-/** In one transaction, so that pg_cron never sees a job that is to be inactive. */
+/** `changes` run in the same transaction, so that pg_cron never sees the jobs without them. */
 export function loadScheduler(
   tools: Tools,
   command: readonly string[],
   database: string,
-  runsJobs: boolean,
+  changes: readonly string[],
 ): Promise<void> {
-  const end = runsJobs ? 'COMMIT;' : 'UPDATE cron.job SET active = false; COMMIT;';
-  return runScript(tools, database, `echo 'BEGIN;' && ${shellCommand(...command)} && echo '${end}'`, NO_TRIGGERS);
+  const end = shellCommand('printf', '%s;\\n', 'SET client_encoding = UTF8', ...changes, 'COMMIT');
+  return runScript(tools, database, `echo 'BEGIN;' && ${shellCommand(...command)} && ${end}`, NO_TRIGGERS);
 }
 
 /** Runs the output of a shell command in psql. If that command fails, psql gets a statement that fails too. */
@@ -114,7 +116,7 @@ function runScript(tools: Tools, database: string, writer: string, prefix: reado
 export async function loadTable(
   tools: Tools,
   dump: OpenDump,
-  { scratch, database, table, as }: TableWish,
+  { scratch, database, table, as, settle }: TableWish,
   task: Task,
 ): Promise<{ readonly table: string; readonly rows: number }> {
   await dump.load(scratch, '--schema-only');
@@ -133,6 +135,7 @@ export async function loadTable(
     ]),
   );
   if (taken === true) throw new Refusal(DUMP_ERRORS.nameTaken({ kind: 'table', name: copy.name }));
+  await settle(parts);
   for (const schema of dump.format === 'custom' ? new Set(parts.map((part) => part.schema)) : []) {
     const names = withData(parts)
       .filter((part) => part.schema === schema)

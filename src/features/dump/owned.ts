@@ -1,4 +1,5 @@
-// Restores a file from another server as an import does: an unprivileged user loads it, and the database's owner gets every object.
+// Restores a dump for another owner as an import does: an unprivileged user loads it, and the database's owner gets every object.
+import { isDeepStrictEqual } from 'node:util';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -11,6 +12,7 @@ import { ifAny } from '../import/lists.ts';
 import { localeText } from '../import/review.ts';
 import { OMITTED_EXTENSION } from '../import/source/providers.ts';
 import { type Extension, extensionOf, LOCALE_OPTIONS } from '../import/source/survey.ts';
+import { refuseAdministered, rolesOf } from '../import/staging/administered.ts';
 import { OMITTED_TYPES, restoreCommand, selectEntries } from '../import/staging/archive.ts';
 import { type Destination, readDestination } from '../import/staging/destination.ts';
 import { renameStaging, tidyAfterRename } from '../import/staging/rename.ts';
@@ -24,16 +26,18 @@ import {
 } from '../import/staging/staging.ts';
 import { asSuperuser, type Command, forCleanUp, type LoadTarget, runPipeline } from '../import/target.ts';
 import { errorText, selectRow } from '../query.ts';
+import type { Access, Restore } from './access.ts';
 import type { DumpFile } from './dump-file.ts';
 import { PSQL } from './load.ts';
 import { LOOKUP_OBJECTS } from './old-lookup.ts';
+import { replaceInPolicies } from './replace-role.ts';
 import { NAME, unquoted } from './roles.ts';
 import { SCHEDULER_OBJECTS, scriptFilter } from './scheduler.ts';
 import { countRows } from './table.ts';
 import type { Task } from './tools.ts';
 
-interface Wish {
-  readonly file: DumpFile;
+interface Wish extends Restore {
+  readonly access: Access;
   readonly scratch: string;
   readonly database: string;
   readonly user: string;
@@ -55,7 +59,8 @@ const WITHOUT_OWNERS = String.raw`
   { print }`;
 
 const FINDINGS = `select ${LOCALE_OPTIONS} as locale, array(select oid::regclass::text from pg_class where relrowsecurity) as secured,
-    array(select p.oid::regproc::text from pg_proc p where prosecdef and ${extensionOf('p')} is null) as definers
+    array(select p.oid::regproc::text from pg_proc p
+      where prosecdef and pronamespace <> 'pg_catalog'::regnamespace and ${extensionOf('p')} is null) as definers
   from pg_database d where datname = current_database()`;
 
 export async function restoreOwned(
@@ -63,9 +68,11 @@ export async function restoreOwned(
   wish: Wish,
   task: Task,
 ): Promise<{ rows: number; notes: readonly string[] }> {
-  const { file, scratch, database, user } = wish;
-  const destination = await readDestination(target, database, user);
+  const { source: file, scratch, database, user } = wish;
+  const found = await readDestination(target, database, user);
+  const destination = { ...found, locale: found.locale ?? file.stored?.dumped.options ?? null };
   checkUser(user, destination);
+  if (wish.request.allow_administered !== true) refuseAdministered([user, ...rolesOf(destination)], destination);
   const { extensions, omitted } = await scan(target, file);
   const staging = stagingFor(destination, scratch);
   try {
@@ -75,9 +82,10 @@ export async function restoreOwned(
     const leftOut = [...omitted, ...(await load(target, loader, file))];
     task.progress({ phase: 'analyzing' });
     await completeLoad(target, loader, JOBS);
+    await asSuperuser(target, (query) => adaptPolicies(query, wish, destination), scratch);
     const [rows, notes] = await asSuperuser(
       target,
-      async (query) => [await countRows(query), await notesOn(query)] as const,
+      async (query) => [await countRows(query), await notesOn(query, file.stored?.dumped.options)] as const,
       scratch,
     );
     await readDestination(target, database);
@@ -97,6 +105,22 @@ export async function restoreOwned(
   }
 }
 
+/** Policies for the original's owners and groups apply to those of the copy instead. */
+async function adaptPolicies(query: Query, { source, access }: Wish, destination: Destination): Promise<void> {
+  if (source.stored === undefined) return;
+  const [{ database, owner, catalog }, original] = [destination, source.stored.dumped];
+  const heirs = new Map([
+    ...[original.owner, groupName(original.name, 'owner'), ...access.formerOwners].map(
+      (name) => [name, owner] as const,
+    ),
+    ...(['read-write', 'read-only'] as const).map(
+      (level) => [groupName(original.name, level), groupName(database, level)] as const,
+    ),
+  ]);
+  for (const [from, to] of heirs)
+    if (roleNamed(catalog, from) !== undefined) await replaceInPolicies(query, { database, from, to });
+}
+
 /** Throws Refusal unless the user can become an owner without gaining rights in other databases. */
 function checkUser(name: string, { database, owner, catalog }: Destination): void {
   const user = roleNamed(catalog, name);
@@ -105,6 +129,8 @@ function checkUser(name: string, { database, owner, catalog }: Destination): voi
   const ownership = requireOwnership(database, catalog);
   if (!ownership.members.includes(user) && hasOtherRights(ownership.owner, ownership))
     throw new Refusal(ADMIN_ERRORS.noOwnerAccess({ name, database }));
+  // Its refusal must come before the load.
+  shareOwner(user, ownership);
 }
 
 /** The statements that give the user owner access to the restored database. */
@@ -173,14 +199,16 @@ async function load(target: LoadTarget, loader: Loader, file: DumpFile): Promise
   return [];
 }
 
-async function notesOn(query: Query): Promise<readonly string[]> {
+async function notesOn(query: Query, originalLocale: object | undefined): Promise<readonly string[]> {
   const { locale, secured, definers } = await selectRow<{
     locale: Record<string, string>;
     secured: string[];
     definers: string[];
   }>(query, FINDINGS);
   return [
-    `the database has ${localeText(locale)}; if the original had another locale, text sorts differently`,
+    ...(isDeepStrictEqual(locale, originalLocale)
+      ? []
+      : [`the database has ${localeText(locale)}; if the original had another locale, text sorts differently`]),
     ...ifAny(secured, (names) => `unless they are forced, the row security policies of ${names} do not bind the owner`),
     ...ifAny(
       definers,

@@ -16,9 +16,12 @@ const RESTORE_FIELDS = z.strictObject({
   database: TEXT.optional(),
   table: TEXT.optional(),
   as: TEXT.optional(),
-  /** The user who gets an owner's access to a database from a file. */
+  /** The user who gets an owner's access to the restored database. */
   owner: TEXT.optional(),
   roles: z.boolean().optional(),
+  /** With `roles`: the dropped roles that return with their logins, passwords and memberships. */
+  revive: z.array(TEXT).optional(),
+  allow_administered: z.boolean().optional(),
 });
 
 export type DumpRestoreRequest = Readonly<z.infer<typeof RESTORE_FIELDS>>;
@@ -60,15 +63,16 @@ function newNameProblem({ table, as }: DumpRestoreRequest): string | undefined {
   return bytes > NAME_BYTES_MAX ? `the new name is longer than ${NAME_BYTES_MAX} bytes` : undefined;
 }
 
-function ownerProblem({ owner, file, table, as }: DumpRestoreRequest): string | undefined {
-  const isComplete = file !== undefined && as !== undefined && table === undefined;
-  return owner === undefined || isComplete ? undefined : '--owner needs --file and --as, and does not apply to --table';
+function ownerProblem({ owner, table, as }: DumpRestoreRequest): string | undefined {
+  const isComplete = as !== undefined && table === undefined;
+  return owner === undefined || isComplete ? undefined : '--owner needs --as, and does not apply to --table';
 }
 
 function conflictIn(request: DumpRestoreRequest): string | undefined {
   const { dump, file, database, table, roles } = request;
   if ((dump === undefined) === (file === undefined)) return 'give either --dump or --file';
   if (database === undefined && (table ?? dump) !== undefined) return '--database is required';
+  if (request.revive !== undefined && roles !== true) return '--revive needs --roles';
   if (file === undefined) return undefined;
   if (roles === true) return '--roles does not apply to --file';
   return file.startsWith('/') ? undefined : 'the file must have an absolute path';

@@ -1,80 +1,78 @@
 // Restores one database or one table. Everything is loaded into a scratch database first, so a failure changes nothing.
-import { readFile, stat } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { reasonOf } from '../../postgres/job-failure.ts';
+import { literal } from '../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { roleNamed } from '../admin/roles/catalog.ts';
 import type { Query } from '../feature.ts';
+import { ifAny } from '../import/lists.ts';
 import { extensionOf } from '../import/source/survey.ts';
 import { admitPgbouncer, dropSubscriptions } from '../import/staging/staging.ts';
-import { listDumps, ROLES } from './directory.ts';
-import { checkedFile, type DumpFile } from './dump-file.ts';
+import {
+  type Access,
+  checkHolders,
+  handOver,
+  hasAdministeredRoles,
+  openingStatements,
+  provideRoles,
+  readAccess,
+  type Restore,
+} from './access.ts';
 import { loadScheduler, loadTable, type OpenDump, openDump } from './load.ts';
 import { restoredName } from './names.ts';
 import { restoreOwned } from './owned.ts';
 import type { DumpRestoreRequest } from './request.ts';
-import { createMissingRoles } from './roles.ts';
 import { createScratch, dropScratches, newScratchName } from './scratch.ts';
-import type { DumpedDatabase, DumpRestored } from './status.ts';
-import { countRows } from './table.ts';
+import { sourceOf } from './source.ts';
+import type { DumpRestored } from './status.ts';
+import { countRows, type Relation } from './table.ts';
 import { type Context, type Task, type Tools, withTools } from './tools.ts';
 
-interface Source extends DumpFile {
+interface Job extends Restore {
+  readonly tools: Tools;
+  readonly task: Task;
+  readonly scratch: string;
+  /** The new database, or the one that gets the table. */
   readonly database: string;
-  /** Undefined for a file that Kornak did not write. */
-  readonly dumped?: DumpedDatabase;
-  readonly rolesFile?: string;
+  /** From before the load. */
+  readonly access: Access;
+  readonly createdRoles: readonly string[];
 }
+
+interface Loaded {
+  readonly table?: string;
+  readonly rows: number;
+  readonly notes: readonly string[];
+}
+
+const UNKNOWN_RIGHTS =
+  'only its owner and the roles that have objects or grants in it can connect; admit others with "kornakctl user create --access connect"';
 
 export async function restoreDump(context: Context, request: DumpRestoreRequest, task: Task): Promise<DumpRestored> {
   const [{ signal }, { member }] = [task, context];
   task.progress({ phase: 'checking the dump' });
   const source = await sourceOf(context, request, signal);
-  const { table, roles, owner: user } = request;
+  const { table, owner: user } = request;
   const database = table === undefined ? (request.as ?? restoredName(source.database, new Date())) : source.database;
   const scratch = newScratchName();
   // On a replica, the loaded data arrives through replication.
   const fills = member === undefined ? [] : [member.dataDir, join(member.dataDir, 'pg_wal')];
   return withTools(context, { activity: 'restore', signal, fills }, async (tools) => {
     try {
-      if (user !== undefined) {
-        const restored = await tools.asTarget((target) =>
-          restoreOwned(target, { file: source, scratch, database, user }, task),
-        );
-        return { source: source.path, database, table: null, created_roles: [], ...restored };
-      }
-      const created = await tools.sql(undefined, async (query) => {
-        await assertDestination(query, database, table === undefined);
-        const names =
-          roles === true ? await createMissingRoles(query, await readFile(source.rolesFile ?? '', 'utf8')) : [];
-        await createScratch(query, scratch, source.dumped);
-        return names;
+      // The stand-ins of an interrupted restore must not pass for existing roles.
+      await dropScratches(context, tools, scratch);
+      const restore = { context, source, request };
+      const [access, roles] = await tools.sql(undefined, async (query) => {
+        if (user === undefined) await assertDestination(query, database, table === undefined);
+        const found = await readAccess(query, restore);
+        return [found, await provideRoles(query, restore, found)] as const;
       });
-      task.progress({ phase: 'loading the dump' });
-      const result = { source: request.dump ?? source.path, database, created_roles: created };
-      const dump = await openDump(tools, source);
-      if (table !== undefined)
-        return {
-          ...result,
-          ...(await loadTable(tools, dump, { scratch, database, table, as: request.as }, task)),
-          notes: [],
-        };
-      await dump.load(scratch, '--jobs=2');
-      // An SQL file's subscriptions name the replication slots of the original.
-      await tools.sql(scratch, (query) => dropSubscriptions(query, scratch));
-      await tools.sql(scratch, admitPgbouncer);
-      task.progress({ phase: 'counting rows' });
-      const rows = await tools.sql(scratch, countRows);
-      const owners = source.dumped === undefined ? await tools.sql(scratch, ownerNotes) : [];
-      await task.passPointOfNoReturn();
-      await tools.sql(undefined, (query) => query(`ALTER DATABASE ${scratch} RENAME TO ${identifier(database)}`));
-      return {
-        ...result,
-        table: null,
-        rows,
-        notes: [...(await restoreScheduler(tools, dump, database, source)), ...owners],
-      };
+      const job = { ...restore, tools, task, scratch, database, access, createdRoles: roles.names };
+      const loaded = await load(job);
+      const result = { source: request.dump ?? source.path, database, table: null, created_roles: roles.names };
+      return { ...result, ...loaded, notes: [...roles.notes, ...loaded.notes] };
     } catch (error) {
       throw error instanceof Refusal
         ? withRoleHint(error)
@@ -82,6 +80,60 @@ export async function restoreDump(context: Context, request: DumpRestoreRequest,
     } finally {
       await dropScratches(context, tools, scratch);
     }
+  });
+}
+
+async function load(job: Job): Promise<Loaded> {
+  const { tools, task, source, scratch, database } = job;
+  const { table, as, owner: user } = job.request;
+  if (user !== undefined) return tools.asTarget((target) => restoreOwned(target, { ...job, user }, task));
+  await newScratch(job);
+  task.progress({ phase: 'loading the dump' });
+  const dump = await openDump(tools, source);
+  if (table === undefined) return loadDatabase(job, dump);
+  const notes: string[] = [];
+  const settleTable = async (parts: readonly Relation[]): Promise<void> => {
+    notes.push(...(await settle(job, parts)).notes);
+  };
+  return { ...(await loadTable(tools, dump, { scratch, database, table, as, settle: settleTable }, task)), notes };
+}
+
+function newScratch({ tools, scratch, access, source }: Job): Promise<void> {
+  return tools.sql(undefined, (query) => createScratch(query, scratch, access.owner, source.stored?.dumped.options));
+}
+
+async function loadDatabase(job: Job, dump: OpenDump): Promise<Loaded> {
+  const { tools, task, source, request, scratch, database } = job;
+  // A trial with the schema alone, so that a refusal does not come after hours of loading.
+  if (dump.format === 'custom' && request.allow_administered !== true && hasAdministeredRoles(job.access)) {
+    await dump.load(scratch, '--schema-only');
+    await settle(job);
+    await tools.sql(undefined, (query) => query(`DROP DATABASE ${scratch} WITH (FORCE)`));
+    await newScratch(job);
+  }
+  await dump.load(scratch, '--jobs=2');
+  // An SQL file's subscriptions name the replication slots of the original.
+  await tools.sql(scratch, (query) => dropSubscriptions(query, scratch));
+  await tools.sql(scratch, admitPgbouncer);
+  task.progress({ phase: 'counting rows' });
+  const rows = await tools.sql(scratch, countRows);
+  const owners = source.stored === undefined ? await tools.sql(scratch, ownerNotes) : [];
+  const { access, notes } = await settle(job);
+  const opening = await tools.sql(scratch, (query) => openingStatements(query, access, scratch));
+  await task.passPointOfNoReturn();
+  const rename = `ALTER DATABASE ${scratch} RENAME TO ${identifier(database)}`;
+  await tools.sql(undefined, (query) => query([...opening, rename].join('; ')));
+  const unknown = access.grants === undefined && owners.length === 0 ? [UNKNOWN_RIGHTS] : [];
+  return { rows, notes: [...(await restoreScheduler({ ...job, access }, dump)), ...owners, ...notes, ...unknown] };
+}
+
+/** Gives what former owners have in the scratch database to the current one, and checks who else has rights there. */
+function settle(job: Job, parts?: readonly Relation[]): Promise<{ access: Access; notes: readonly string[] }> {
+  return job.tools.sql(job.scratch, async (query) => {
+    const access = await readAccess(query, job, job.access);
+    const former = await handOver(query, access, job.scratch);
+    if (job.request.allow_administered !== true) await checkHolders(query, access, job.createdRoles, parts);
+    return { access, notes: ifAny(former, (names) => `${access.owner} owns what belonged to ${names} in the dump`) };
   });
 }
 
@@ -96,12 +148,8 @@ async function ownerNotes(query: Query): Promise<readonly string[]> {
 }
 
 /** Returns what the operator needs to know about it. */
-async function restoreScheduler(
-  tools: Tools,
-  { scheduler }: OpenDump,
-  database: string,
-  source: Source,
-): Promise<readonly string[]> {
+async function restoreScheduler(job: Job, { scheduler }: OpenDump): Promise<readonly string[]> {
+  const { tools, database, source, access } = job;
   if (scheduler === undefined) return [];
   try {
     const [row] = await tools.sql(undefined, (query) =>
@@ -113,9 +161,21 @@ async function restoreScheduler(
         ...scheduler.dependents.map((object) => `left out ${object}, which needs pg_cron`),
       ];
     // A file may be from another cluster, on which its jobs would act.
-    const isOwn = source.dumped !== undefined;
-    await loadScheduler(tools, scheduler.command, database, isOwn);
+    const isOwn = source.stored !== undefined;
+    const changes = isOwn
+      ? access.formerOwners.map(
+          (name) => `UPDATE cron.job SET username = ${literal(access.owner ?? name)} WHERE username = ${literal(name)}`,
+        )
+      : ['UPDATE cron.job SET active = false'];
+    await loadScheduler(tools, scheduler.command, database, changes);
+    await tools.sql(database, async (query) => {
+      const { catalog } = await readAccess(query, job, access);
+      await handOver(query, { ...access, catalog }, database);
+    });
     return [
+      ...(isOwn && roleNamed(access.catalog, access.owner ?? '')?.attributes.includes('LOGIN') === false
+        ? [`pg_cron cannot run the jobs of ${access.owner}, which has no login; see "kornakctl database owner"`]
+        : []),
       isOwn
         ? 'restored pg_cron; its jobs run on their schedules again'
         : 'restored pg_cron with every job inactive; check nodename and nodeport in cron.job, then set active',
@@ -123,29 +183,6 @@ async function restoreScheduler(
   } catch (error) {
     throw new Refusal(DUMP_ERRORS.schedulerFailed({ database, detail: reasonOf(error) }));
   }
-}
-
-async function sourceOf(context: Context, request: DumpRestoreRequest, signal: AbortSignal): Promise<Source> {
-  const { dump: id, file, database } = request;
-  const checked = (path: string, bytes?: number): Promise<DumpFile> =>
-    stat(path)
-      .then(({ size }) => {
-        if (size !== (bytes ?? size)) throw new Error(`it has ${size} bytes instead of ${bytes}`);
-        return checkedFile(path, signal);
-      })
-      .catch((error: unknown) => {
-        throw new Refusal(DUMP_ERRORS.fileUnusable({ file: path, member: context.name, reason: reasonOf(error) }));
-      });
-  if (file !== undefined)
-    return {
-      ...(await checked(file)),
-      database: database ?? basename(file).replace(/(\.\w+){1,2}$/, ''),
-    };
-  const { directory, dumps } = await listDumps(context);
-  const dumped = dumps.find((dump) => dump.id === id)?.databases.find(({ name }) => name === database);
-  if (dumped === undefined) throw new Refusal(DUMP_ERRORS.noDump({ what: `dump ${id} of database "${database}"` }));
-  const [path = '', rolesFile = ''] = [dumped.file, ROLES].map((name) => join(directory, id ?? '', basename(name)));
-  return { ...(await checked(path, dumped.bytes)), database: dumped.name, dumped, rolesFile };
 }
 
 async function assertDestination(query: Query, database: string, isNew: boolean): Promise<void> {

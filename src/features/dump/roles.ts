@@ -1,5 +1,27 @@
 // Creates missing roles from the output of `pg_dumpall --roles-only`.
+import { identifier } from '../../postgres/bootstrap/create-roles.ts';
+import { literal } from '../../postgres/sql/sql-connection.ts';
+import { QUIET } from '../admin/roles/change.ts';
 import type { Query } from '../feature.ts';
+import { ifAny } from '../import/lists.ts';
+import { usageError } from './request.ts';
+
+export interface Membership {
+  readonly role: string;
+  readonly member: string;
+}
+
+export interface RolePlan {
+  readonly names: readonly string[];
+  /** They may contain password verifiers. */
+  readonly statements: readonly string[];
+  readonly notes: readonly string[];
+}
+
+/** The comment on a role that has a former owner's name while a dump is loaded. */
+export const STAND_IN = 'Kornak: stand-in during a restore';
+/** The comment on a dropped login that has returned. `--revive` can still complete it. */
+export const WITHOUT_LOGIN = 'Kornak: restored without login';
 
 export const NAME = String.raw`("(?:[^"]|"")+"|[^\s";]+)`;
 /** One statement, whose quoted parts may have semicolons and line breaks. */
@@ -7,36 +29,103 @@ const STATEMENT = /^(?:CREATE|ALTER|GRANT|COMMENT) (?:[^;'"]|'[^']*'|"[^"]*")*;/
 const ROLE = new RegExp(`^(?:CREATE|ALTER|COMMENT ON) ROLE ${NAME}`);
 const MEMBERSHIP = new RegExp(`^GRANT ${NAME} TO ${NAME}`);
 const ADMINISTRATION = new RegExp(`^GRANT ${NAME} TO ${NAME} WITH ADMIN OPTION`);
+const ATTRIBUTES = new RegExp(`^ALTER ROLE ${NAME} WITH ([A-Z ]+)`);
 const GRANTOR = new RegExp(` GRANTED BY ${NAME};$`);
 
 export function unquoted(name: string): string {
   return name.startsWith('"') ? name.slice(1, -1).replaceAll('""', '"') : name;
 }
 
-/** Creates the roles that do not exist, with their memberships and administrators. Existing roles do not change otherwise. */
-export function missingRoles(
-  script: string,
-  existing: ReadonlySet<string>,
-): { readonly names: readonly string[]; readonly statements: readonly string[] } {
-  const subjectOf = (text: string): string => unquoted(ROLE.exec(text)?.[1] ?? MEMBERSHIP.exec(text)?.[2] ?? '');
-  const all = script.match(STATEMENT) ?? [];
-  const created = all.filter((text) => text.startsWith('CREATE ROLE ')).map(subjectOf);
-  const names = created.filter((name) => !existing.has(name));
-  const administered = (text: string): string => unquoted(ADMINISTRATION.exec(text)?.[1] ?? '');
-  const statements = all.filter((text) => names.includes(subjectOf(text)) || names.includes(administered(text)));
-  return { names, statements };
+function membershipOf(statement: string): Membership | undefined {
+  const [, role, member] = MEMBERSHIP.exec(statement) ?? [];
+  return role === undefined || member === undefined ? undefined : { role: unquoted(role), member: unquoted(member) };
 }
 
-/** Creates all of them or none, and returns their names. */
-export async function createMissingRoles(query: Query, script: string): Promise<readonly string[]> {
-  const existing = new Set((await query('SELECT rolname FROM pg_roles')).map(({ rolname }) => String(rolname)));
-  const { names, statements } = missingRoles(script, existing);
-  // They contain password hashes.
-  await query("SET log_statement = none; SET log_min_duration_statement = -1; SET log_min_error_statement = 'panic'");
-  await query('BEGIN');
-  for (const statement of statements) await (MEMBERSHIP.test(statement) ? grant(query, statement) : query(statement));
-  await query('COMMIT');
-  return names;
+export function membershipsIn(script: string): readonly Membership[] {
+  return (script.match(STATEMENT) ?? []).flatMap((text) => membershipOf(text) ?? []);
+}
+
+function subjectOf(statement: string): string {
+  return membershipOf(statement)?.member ?? unquoted(ROLE.exec(statement)?.[1] ?? '');
+}
+
+function rolesIn(statements: readonly string[]): readonly string[] {
+  return statements.filter((text) => text.startsWith('CREATE ROLE ')).map(subjectOf);
+}
+
+/** Whether the statement defines one of these roles, its memberships or its administrators. */
+function defines(statement: string, names: readonly string[]): boolean {
+  return names.includes(subjectOf(statement)) || names.includes(unquoted(ADMINISTRATION.exec(statement)?.[1] ?? ''));
+}
+
+/** For another cluster's dump: creates the missing roles as they were. Existing roles only become their administrators. */
+export function missingRoles(script: string, existing: ReadonlySet<string>): RolePlan {
+  const all = script.match(STATEMENT) ?? [];
+  const names = rolesIn(all).filter((name) => !existing.has(name));
+  const statements = all.filter((text) => defines(text, names));
+  const joined = statements
+    .flatMap((text) => membershipOf(text) ?? [])
+    .flatMap(({ role, member }) => (existing.has(role) ? `${member} in ${role}` : []));
+  return { names, statements, notes: ifAny(joined, (pairs) => `new roles are members of existing ones: ${pairs}`) };
+}
+
+/**
+ * For this cluster's dump: creates the missing roles without attributes or passwords, and as members only of each other. Those in
+ * `revive` return as they were, also if they are among the `incomplete` ones that an earlier restore created.
+ */
+export function droppedRoles(
+  script: string,
+  existing: ReadonlySet<string>,
+  revive: readonly string[],
+  incomplete: readonly string[],
+): RolePlan {
+  const all = script.match(STATEMENT) ?? [];
+  const dumped = rolesIn(all);
+  for (const name of revive) if (!dumped.includes(name)) throw usageError(`the dump has no role "${name}"`);
+  const names = dumped.filter((name) => !existing.has(name));
+  const revived = revive.filter((name) => names.includes(name) || incomplete.includes(name));
+  const bare = names.filter((name) => !revived.includes(name));
+  const bareWith = (attribute: string): readonly string[] =>
+    all
+      .filter((text) => ATTRIBUTES.exec(text)?.[2]?.split(' ').includes(attribute))
+      .map(subjectOf)
+      .filter((name) => bare.includes(name));
+  const isKept = (text: string): boolean =>
+    bare.includes(subjectOf(text))
+      ? text.startsWith('COMMENT ') || bare.includes(membershipOf(text)?.role ?? '')
+      : defines(text, revived) && !text.startsWith('CREATE ');
+  const logins = bareWith('LOGIN');
+  const statements = [
+    ...names.map((name) => `CREATE ROLE ${identifier(name)}`),
+    ...bareWith('NOINHERIT').map((name) => `ALTER ROLE ${identifier(name)} NOINHERIT`),
+    ...revived.map((name) => comment(name, '')),
+    ...all.filter(isKept),
+    ...logins.map((name) => comment(name, WITHOUT_LOGIN)),
+  ];
+  const notes = [
+    ...ifAny(bare, (list) => `these dropped roles are back without login, password or access to live data: ${list}`),
+    ...ifAny(revived, (list) => `these roles have their old passwords and memberships again: ${list}`),
+    ...ifAny(
+      revive.filter((name) => !revived.includes(name)),
+      (list) => `these roles exist, and were not changed: ${list}`,
+    ),
+  ];
+  return { names, statements, notes };
+}
+
+export function createStandIn(name: string): readonly string[] {
+  return [`CREATE ROLE ${identifier(name)}`, comment(name, STAND_IN)];
+}
+
+function comment(name: string, text: string): string {
+  return `COMMENT ON ROLE ${identifier(name)} IS ${literal(text)}`;
+}
+
+/** Runs all of the statements or none. */
+export async function createRoles(query: Query, statements: readonly string[]): Promise<void> {
+  if (statements.length === 0) return;
+  for (const statement of [...QUIET, 'BEGIN', ...statements, 'COMMIT'])
+    await (MEMBERSHIP.test(statement) ? grant(query, statement) : query(statement));
 }
 
 /** PostgreSQL 16 and later accept only a grantor that has ADMIN OPTION now. The superuser replaces any other. */

@@ -6,24 +6,33 @@ import { literal } from '../../postgres/sql/sql-connection.ts';
 import { isOver } from '../../system/deadline.ts';
 import type { Query } from '../feature.ts';
 import { dropSubscriptions } from '../import/staging/staging.ts';
-import type { DumpedDatabase } from './status.ts';
+import { STAND_IN } from './roles.ts';
 import type { Context, Tools } from './tools.ts';
 
 const PREFIX = 'kornak_dump_restore_';
 const CLEAN_UP_MS = 60_000;
 const SCRATCHES = `SELECT datname, oid IN (SELECT subdbid FROM pg_subscription) AS subscribes
   FROM pg_database WHERE datname ~ '^${PREFIX}[0-9a-f]{8}$'`;
+const STAND_INS = `SELECT oid::regrole::text AS name FROM pg_roles r WHERE NOT rolcanlogin AND shobj_description(oid, 'pg_authid') = $1
+  AND NOT EXISTS (SELECT FROM pg_shdepend WHERE refobjid = r.oid AND dbid <> 0)`;
 
 export function newScratchName(): string {
   return PREFIX + randomBytes(4).toString('hex');
 }
 
-export async function createScratch(query: Query, scratch: string, dumped: DumpedDatabase | undefined): Promise<void> {
-  const options = Object.entries(dumped?.options ?? {}).map(
-    ([name, text]) => `${identifier(name.toLowerCase())} ${literal(text)}`,
-  );
-  const owner = dumped === undefined ? [] : [`OWNER ${identifier(dumped.owner)}`];
-  await query(`CREATE DATABASE ${scratch} ${['TEMPLATE template0', ...owner, ...options].join(' ')}`);
+/** Only superusers can connect until the connection limit is lifted. */
+export async function createScratch(
+  query: Query,
+  scratch: string,
+  owner: string | undefined,
+  locale: Readonly<Record<string, string>> = {},
+): Promise<void> {
+  const options = [
+    ...(owner === undefined ? [] : [`OWNER ${identifier(owner)}`]),
+    ...Object.entries(locale).map(([name, text]) => `${identifier(name.toLowerCase())} ${literal(text)}`),
+  ];
+  await query(`CREATE DATABASE ${scratch} TEMPLATE template0 CONNECTION LIMIT 0 ${options.join(' ')}`);
+  await query(`REVOKE ALL ON DATABASE ${scratch} FROM PUBLIC`);
 }
 
 /**
@@ -46,7 +55,10 @@ export async function dropScratches({ member, log }: Context, tools: Tools, own:
       await sql(undefined, (query) => query(`DROP DATABASE ${name}`));
       await sql(undefined, (query) => query(`DROP ROLE IF EXISTS ${name}`));
     }
+    await sql(undefined, async (query) => {
+      for (const { name } of await query(STAND_INS, [STAND_IN])) await query(`DROP ROLE ${String(name)}`);
+    });
   } catch (error) {
-    log.log('WARNING', `could not drop the scratch database: ${reasonOf(error)}`);
+    log.log('WARNING', `could not drop the scratch database or its roles: ${reasonOf(error)}`);
   }
 }

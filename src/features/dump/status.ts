@@ -2,6 +2,10 @@
 import { z } from 'zod';
 import { PROBLEM, type Shape } from '../../client/endpoint.ts';
 
+/** A null role is PUBLIC. */
+const DATABASE_GRANT = z.object({ role: z.string().nullable(), privilege: z.string() });
+export type DatabaseGrant = Shape<typeof DATABASE_GRANT>;
+
 const DUMPED_DATABASE = z.object({
   name: z.string(),
   /** In the dump's directory, in pg_dump's custom format. */
@@ -10,6 +14,9 @@ const DUMPED_DATABASE = z.object({
   owner: z.string(),
   /** The encoding and locale, as options of CREATE DATABASE. */
   options: z.record(z.string(), z.string()),
+  /** Dumps from before Kornak 0.9 have neither field. */
+  oid: z.string().optional(),
+  grants: z.array(DATABASE_GRANT).optional(),
 });
 export type DumpedDatabase = Shape<typeof DUMPED_DATABASE>;
 
@@ -19,6 +26,8 @@ export const DUMP = z
     /** The start time, such as 20240116T020000Z. */
     id: z.string(),
     member: z.string(),
+    /** PostgreSQL's system identifier. Dumps from before Kornak 0.9 lack it. */
+    system_id: z.string().optional(),
     started_at: z.string(),
     finished_at: z.string(),
     databases: z.array(DUMPED_DATABASE),

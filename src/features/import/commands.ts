@@ -25,6 +25,7 @@ const importCommand: CommandDefinition = (program, parts) => {
     .option('--jobs <number>', 'tables to copy at once (default: 4)')
     .option('--locale <name>', "use UTF-8 and this locale instead of the source's encoding and sort order")
     .option('--keep-grants', "keep the source's grants to roles that exist in this cluster")
+    .option('--allow-administered', 'also give rights to roles that another user administers')
     .option(
       '--exclude-object <name>',
       'leave out this object, such as "table public.logs"; may be repeated',

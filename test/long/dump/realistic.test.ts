@@ -76,11 +76,13 @@ describe.each([15, 18])('PostgreSQL %i', (version) => {
     await dropShop(server);
     await server.sql('drop role cashier, staff');
 
-    expect(await restore({ as: 'first', roles: true })).toMatchObject({ created_roles: ['cashier', 'staff'] });
+    expect(await restore({ as: 'first', roles: true, revive: ['cashier', 'staff'] })).toMatchObject({
+      created_roles: ['cashier', 'staff'],
+    });
     expect(await contentsOf(server, 'first')).toMatchObject({ roles, memberships });
 
     await server.sql('drop role cashier; set role manager; revoke staff from supervisor');
-    await restore({ as: 'second', roles: true });
+    await restore({ as: 'second', roles: true, revive: ['cashier'], allow_administered: true });
     const isStaff = (role: string) => server.sql(`select pg_has_role('${role}', 'staff', 'member') as value`);
     expect([await isStaff('cashier'), await isStaff('supervisor')]).toEqual(['true', 'false']);
   });

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkedFile } from '../../../src/features/dump/dump-file.ts';
 import { dumpFileName, newTableName, restoredName } from '../../../src/features/dump/names.ts';
+import { isOwnDump } from '../../../src/features/dump/origin.ts';
 import { checkedRestore } from '../../../src/features/dump/request.ts';
 import { expiredDumps } from '../../../src/features/dump/retention.ts';
 import { missingRoles } from '../../../src/features/dump/roles.ts';
@@ -38,7 +39,21 @@ test('only missing roles are created, and existing ones keep their passwords', (
     'GRANT staff TO postgres;',
   ];
   const script = ["-- Roles, it's a comment", 'SET client_encoding = 1;', ...others, ...clerk].join('\n');
-  expect(missingRoles(script, new Set(['postgres', 'staff']))).toEqual({ names: ['a "b";'], statements: clerk });
+  expect(missingRoles(script, new Set(['postgres', 'staff']))).toMatchObject({ names: ['a "b";'], statements: clerk });
+});
+
+const idOf = (year: number): string => String(BigInt(Date.UTC(year, 0) / 1000) * 2n ** 32n + 77n);
+
+test.for<[string, string | undefined, number[], (string | null)[], boolean]>([
+  ['with its identifier', idOf(2020), [2020], [], true],
+  ['from before an upgrade', idOf(2020), [2025, 2020], [], true],
+  ['from before an unrecorded upgrade', idOf(2020), [2025], ['SCRAM-SHA-256$salted'], true],
+  ['of a cluster with an equal MD5 password', idOf(2020), [2021], ['md5abc', null], false],
+  ['without an identifier', undefined, [2025, 2020], [], true],
+  ['without an identifier that is older than the cluster', undefined, [2025], [], false],
+])('the origin of a dump %s', ([, id, years, verifiers, isOwn]) => {
+  const dump = { system_id: id, started_at: '2024-01-16T02:00:00Z' };
+  expect(isOwnDump(dump, "'SCRAM-SHA-256$salted' 'md5abc'", { systemIds: years.map(idOf), verifiers })).toBe(isOwn);
 });
 
 test('a default name fits in 63 bytes and keeps its suffix', () => {

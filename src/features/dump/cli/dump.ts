@@ -32,6 +32,7 @@ export interface CreateFlags extends ListFlags {
 export interface RestoreFlags extends ListFlags, DumpRestoreRequest {
   readonly member?: string;
   readonly dryRun?: boolean;
+  readonly allowAdministered?: boolean;
 }
 
 /** A dump, and the members that can read it. */
@@ -119,8 +120,18 @@ async function runList(named: string | undefined, flags: ListFlags, session: Ses
   );
 }
 
+/** An older member refuses a field that it does not know. */
+function requestOf(flags: RestoreFlags): DumpRestoreRequest {
+  const { member: _, json: __, dryRun: ___, revive = [], allowAdministered, ...request } = flags;
+  return {
+    ...request,
+    ...(revive.length > 0 && { revive }),
+    ...(allowAdministered === true && { allow_administered: true }),
+  };
+}
+
 async function runRestore(named: string | undefined, flags: RestoreFlags, session: Session): Promise<number> {
-  const { member: wanted, json: _, dryRun, ...request } = flags;
+  const [{ member: wanted, dryRun }, request] = [flags, requestOf(flags)];
   const view = await viewOf(named, session);
   const leader = leaderOf(view, named, session);
   const members = view.members.filter(({ name }) => wanted === undefined || name === wanted);

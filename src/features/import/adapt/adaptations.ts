@@ -7,6 +7,7 @@ import { EXTENSION_SCHEMAS, PROVIDER_ROLE } from '../source/providers.ts';
 import { SCHEMAS } from '../source/signature.ts';
 import type { Survey } from '../source/survey.ts';
 import { sourcePlace, startupSettings } from '../source/url.ts';
+import { refuseAdministered, rolesOf } from '../staging/administered.ts';
 import type { Destination } from '../staging/destination.ts';
 import { asSuperuser, type Primary } from '../target.ts';
 import { type Grants, readGrants } from './grants.ts';
@@ -62,6 +63,7 @@ export async function readAdaptations(
   });
   const fixedPaths = await readFixedPaths(source, survey, settings.searchPath, destination.version);
   const grants = await readGrants(source, survey, ownRoles, request.keep_grants === true);
+  if (request.allow_administered !== true) refuseAdministered([...rolesOf(destination), ...grants.roles], destination);
   const aboutPaths = ifAny(
     fixedPaths.map(({ name }) => name),
     (names) =>

@@ -42,6 +42,7 @@ export interface ImportFlags extends PlanFlags, Partial<Record<Step, boolean>> {
   readonly jobs?: string;
   readonly locale?: string;
   readonly keepGrants?: boolean;
+  readonly allowAdministered?: boolean;
   readonly excludeObject: readonly string[];
   readonly excludeSchema: readonly string[];
   readonly excludeExtension: readonly string[];
@@ -84,12 +85,15 @@ function checkFlags(flags: ImportFlags): void {
     flags.jobs,
     flags.locale,
     flags.keepGrants,
+    flags.allowAdministered,
     ...flags.excludeObject,
     ...flags.excludeSchema,
     ...flags.excludeExtension,
   ];
   if (flags.from === undefined && forStart.some((value) => value !== undefined))
-    throw usage('--follow, --password-file, --jobs, --locale, --keep-grants and the --exclude options need --from');
+    throw usage(
+      '--follow, --password-file, --jobs, --locale, --keep-grants, --allow-administered and the --exclude options need --from',
+    );
   if (flags.acceptMissing.length > 0 && ![flags.from, flags.compare, flags.finish].some(Boolean))
     throw usage('--accept-missing needs --from, --compare or --finish');
   if (flags.discardLateWrites && !flags.cleanup) throw usage('--discard-late-writes needs --cleanup');
@@ -122,6 +126,7 @@ async function requestOf(from: string, flags: ImportFlags, { terminal }: Session
     locale: flags.locale,
     accept_missing: acceptedIn(flags),
     keep_grants: flags.keepGrants,
+    allow_administered: flags.allowAdministered,
     // An older primary refuses a field that it does not know.
     exclude_objects: flags.excludeObject.length > 0 ? flags.excludeObject : undefined,
     exclude_schemas: flags.excludeSchema,

@@ -63,7 +63,9 @@ export async function readDestination(primary: Primary, database: string, user?:
       (await query("select from pg_roles where rolsuper and pg_has_role($1::name, oid, 'member')", [role])).length > 0;
     const group = groupName(database, 'owner');
     const kept = existing === undefined || (await isSuperuser(existing.owner)) ? group : existing.owner;
-    const isFree = kept === group && membersOf(catalog, group).length === 0;
+    // The group outlives a dropped copy, with its owner as a member.
+    const isFree =
+      kept === group && membersOf(catalog, group).every(({ name }) => name === user && existing === undefined);
     const isUsable = user !== undefined && roleNamed(catalog, user) !== undefined && !(await isSuperuser(user));
     const owner = isFree && isUsable ? user : kept;
     const server = await selectRow<Pick<Destination, 'version' | 'locale' | 'freeWorkers'>>(query, SERVER, [database]);

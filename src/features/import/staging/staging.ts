@@ -79,7 +79,11 @@ export async function createStaging(
   ];
   await asSuperuser(primary, async (query) => {
     await query(roles.join('; '));
-    await query(`CREATE DATABASE ${name} TEMPLATE template0 OWNER ${identifier(owner)} ${options.join(' ')}`);
+    // A session that began before the REVOKE would outlast it.
+    await query(
+      `CREATE DATABASE ${name} TEMPLATE template0 CONNECTION LIMIT 0 OWNER ${identifier(owner)} ${options.join(' ')}`,
+    );
+    await query(`REVOKE ALL ON DATABASE ${name} FROM PUBLIC; ALTER DATABASE ${name} CONNECTION LIMIT -1`);
   });
   // Extensions come first, so that no object from the source can be called by their scripts. pg_cron needs the final name.
   const inherited = catalog.databases.some((it) => it.name === database) ? await extensionsIn(primary, database) : [];

@@ -1,0 +1,165 @@
+// Gives restored data its owner and its users, without widening anybody's access.
+import { formerSystemIds, lastRestore } from '../../core/model/restore.ts';
+import { identifier } from '../../postgres/bootstrap/create-roles.ts';
+import { literal } from '../../postgres/sql/sql-connection.ts';
+import { type Catalog, readCatalog, roleNamed } from '../admin/roles/catalog.ts';
+import { groupName, groupOf } from '../admin/roles/groups.ts';
+import type { Query } from '../feature.ts';
+import { administeredAmong, refuseAdministered } from '../import/staging/administered.ts';
+import { jsonRows, selectRow, selectRows } from '../query.ts';
+import { isOwnDump } from './origin.ts';
+import { REFERS_HERE, replaceRole } from './replace-role.ts';
+import type { DumpRestoreRequest } from './request.ts';
+import {
+  createRoles,
+  createStandIn,
+  droppedRoles,
+  membershipsIn,
+  missingRoles,
+  type RolePlan,
+  WITHOUT_LOGIN,
+} from './roles.ts';
+import type { Source } from './source.ts';
+import type { DatabaseGrant } from './status.ts';
+import { coOwnersOf, type LiveDatabase, type Succession, successionOf } from './succession.ts';
+import type { Relation } from './table.ts';
+import type { Context } from './tools.ts';
+
+export interface Access extends Succession {
+  /** Whether the dump was taken in this cluster. */
+  readonly isOwn: boolean;
+  readonly catalog: Catalog;
+}
+
+export interface Restore {
+  readonly context: Context;
+  readonly source: Source;
+  readonly request: DumpRestoreRequest;
+}
+
+/** SQL for the privileges on a row of pg_database. */
+export const DATABASE_GRANTS = jsonRows(`SELECT pg_get_userbyid(nullif(grantee, 0)) AS role, privilege_type AS privilege
+  FROM aclexplode(coalesce(datacl, acldefault('d', datdba)))`);
+export const SYSTEM_ID = 'SELECT system_identifier::text AS id FROM pg_control_system()';
+
+const DATABASES = `SELECT oid::text, datname AS name, pg_get_userbyid(datdba) AS owner, ${DATABASE_GRANTS} AS grants, datconnlimit AS "connectionLimit",
+    ARRAY(SELECT DISTINCT pg_get_userbyid(refobjid) FROM pg_shdepend WHERE dbid = d.oid AND deptype = 'o') AS "objectOwners"
+  FROM pg_database d WHERE datconnlimit <> -2 AND (datname = $1 OR oid::text = $2)`;
+
+/** The roles that own something or have privileges in this database, or on the relations in $1. */
+const HOLDERS = `SELECT pg_get_userbyid(refobjid) AS name, bool_or(deptype = 'o' AND classid = 'pg_class'::regclass) AS "ownsTables"
+  FROM pg_shdepend WHERE ${REFERS_HERE} AND deptype IN ('o', 'a')
+    AND ($1::oid[] IS NULL OR classid = 'pg_class'::regclass AND objid = ANY ($1)) GROUP BY refobjid ORDER BY 1`;
+
+/** Read it again after a load, which can take hours. `earlier` keeps the verdict on the dump's origin, which new roles could change. */
+export async function readAccess(
+  query: Query,
+  { context, source: { stored }, request }: Restore,
+  earlier?: Access,
+): Promise<Access> {
+  const catalog = await readCatalog((_, work) => work(query));
+  const foreign = { catalog, isOwn: false, formerOwners: [], coOwners: [] };
+  if (stored === undefined) return foreign;
+  const { id } = await selectRow<{ id: string }>(query, SYSTEM_ID);
+  const { view } = context.cluster();
+  const systemIds = [id, ...formerSystemIds(view && lastRestore(view))];
+  const verifiers = catalog.roles.map(({ verifier }) => verifier);
+  const isOwn = earlier?.isOwn ?? isOwnDump(stored.dump, stored.roles, { systemIds, verifiers });
+  const { name, owner, grants } = stored.dumped;
+  if (!isOwn) return { ...foreign, owner, grants, coOwners: coOwnersOf(catalog, owner, groupName(name, 'owner')) };
+  const dumped = stored.dump.system_id === id ? stored.dumped : { ...stored.dumped, oid: undefined };
+  const databases = await selectRows<LiveDatabase>(query, DATABASES, [name, dumped.oid ?? null]);
+  const [memberships, createsRoles] = [membershipsIn(stored.roles), request.roles === true];
+  return { catalog, isOwn, ...successionOf({ dumped, memberships, catalog, databases, createsRoles }) };
+}
+
+/** Creates the roles that the load needs: stand-ins for dropped owners, and the other missing roles if they were asked for. */
+export async function provideRoles(
+  query: Query,
+  { source, request: { roles, revive = [], allow_administered: allowsAdministered } }: Restore,
+  { catalog, formerOwners, isOwn }: Access,
+): Promise<Omit<RolePlan, 'statements'>> {
+  const standIns = formerOwners.filter((name) => roleNamed(catalog, name) === undefined && !revive.includes(name));
+  const existing = new Set([...catalog.roles.map(({ name }) => name), ...standIns]);
+  const incomplete = catalog.roles
+    .filter(({ comment, attributes }) => comment === WITHOUT_LOGIN && attributes.length === 0)
+    .map(({ name }) => name);
+  const script = roles === true ? (source.stored?.roles ?? '') : '';
+  const { statements, ...plan } = isOwn
+    ? droppedRoles(script, existing, revive, incomplete)
+    : missingRoles(script, existing);
+  const joining = membershipsIn(statements.join('\n')).map(({ member }) => member);
+  if (allowsAdministered !== true) refuseAdministered(joining, { catalog });
+  await createRoles(query, [...standIns.flatMap(createStandIn), ...statements]);
+  return plan;
+}
+
+/** Runs in the loaded database. Returns the former owners that had something in it. */
+export async function handOver(
+  query: Query,
+  { owner, formerOwners, catalog }: Access,
+  database: string,
+): Promise<readonly string[]> {
+  if (owner === undefined) return [];
+  const named = formerOwners.filter((name) => roleNamed(catalog, name)?.neededIn.includes(database));
+  for (const from of named) await replaceRole(query, { database, from, to: owner });
+  return named;
+}
+
+/** Whether `checkHolders` could refuse this dump. */
+export function hasAdministeredRoles({ catalog, owner, original }: Access): boolean {
+  const names = catalog.roles.map(({ name }) => name);
+  return administeredAmong(names, { catalog, owner, database: original?.name }).length > 0;
+}
+
+/**
+ * Runs in the loaded database. Throws Refusal if it, or the table with these parts, would give rights to a role that another user
+ * administers. The roles that this restore has `created` were asked for.
+ */
+export async function checkHolders(
+  query: Query,
+  access: Access,
+  created: readonly string[],
+  parts?: readonly Relation[],
+): Promise<void> {
+  const { catalog, original, grants = [] } = access;
+  const holders = await holdersOf(query, parts);
+  const [only, second] = holders.filter(({ ownsTables }) => ownsTables);
+  const owner = access.owner ?? (second === undefined ? only?.name : undefined);
+  const admitted = parts === undefined ? [owner ?? [], ...grants.map(({ role }) => role ?? [])].flat() : [];
+  const names = [...holders.map(({ name }) => name), ...admitted].filter((name) => !created.includes(name));
+  refuseAdministered(names, { catalog, owner, database: original?.name });
+}
+
+function holdersOf(query: Query, parts?: readonly Relation[]): Promise<{ name: string; ownsTables: boolean }[]> {
+  return selectRows(query, HOLDERS, [parts?.map(({ oid }) => oid) ?? null]);
+}
+
+/** Runs in the loaded database. Returns the statements that open it, for the transaction that renames it. */
+export async function openingStatements(query: Query, access: Access, scratch: string): Promise<readonly string[]> {
+  const { catalog, owner, coOwners, original } = access;
+  const holders = new Set((await holdersOf(query)).map(({ name }) => name));
+  const inferred = catalog.roles
+    .filter(({ name }) => holders.has(name))
+    .flatMap((role): readonly DatabaseGrant[] => [
+      { role: role.name, privilege: 'CONNECT' },
+      ...(groupOf(role)?.access === 'read-only' ? [] : [{ role: role.name, privilege: 'TEMPORARY' }]),
+    ]);
+  const grants = (access.grants ?? inferred).filter(
+    ({ role }) => role === null || role.startsWith('pg_') || roleNamed(catalog, role) !== undefined,
+  );
+  const database = `DATABASE ${scratch}`;
+  const ownerStatements = (name: string): readonly string[] => [
+    `ALTER ${database} OWNER TO ${identifier(name)}`,
+    ...(access.grants === undefined ? [] : [`REVOKE ALL ON ${database} FROM ${identifier(name)}`]),
+    ...coOwners.map((other) => `ALTER ROLE ${identifier(other)} IN ${database} SET role = ${literal(name)}`),
+  ];
+  return [
+    ...(owner === undefined ? [] : ownerStatements(owner)),
+    ...grants.map(
+      ({ role, privilege }) =>
+        `GRANT ${identifier(privilege.toLowerCase())} ON ${database} TO ${role === null ? 'PUBLIC' : identifier(role)}`,
+    ),
+    `ALTER ${database} CONNECTION LIMIT ${original?.connectionLimit ?? -1}`,
+  ];
+}

@@ -1,0 +1,58 @@
+// Puts one role in the place of another in a loaded database. REASSIGN OWNED would also take the role's live databases.
+import { executeEach, moveDefaultPrivileges, type Reassignment } from '../admin/roles/reassign.ts';
+import type { Query } from '../feature.ts';
+
+/** A condition on pg_shdepend: a role that an object of this database refers to. */
+export const REFERS_HERE = `refclassid = 'pg_authid'::regclass AND dbid = (SELECT oid FROM pg_database WHERE datname = current_database())`;
+
+/** Sequences come last, because those of a table can only change hands with it. */
+const OBJECTS = `SELECT format('ALTER %s %s OWNER TO %s',
+    CASE type WHEN 'statistics object' THEN 'statistics' WHEN 'aggregate' THEN 'routine' ELSE type END, identity, heir)
+  FROM pg_shdepend, pg_identify_object(classid, objid, 0) WHERE ${REFERS_HERE} AND refobjid = former AND deptype = 'o'
+    AND type NOT IN ('default acl', 'user mapping', 'extension') ORDER BY type = 'sequence'`;
+
+/** On the objects of other owners. */
+const PRIVILEGES = `SELECT format('GRANT %1$s ON %2$s TO %3$s %4$s; REVOKE %1$s ON %2$s FROM %5$s CASCADE',
+    privilege_type || columns, object, heir, CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END, former)
+  FROM (SELECT 'SCHEMA ' || oid::regnamespace, '', nspacl FROM pg_namespace
+    UNION ALL SELECT oid::regclass::text, '', relacl FROM pg_class
+    UNION ALL SELECT attrelid::regclass::text, format(' (%I)', attname), attacl FROM pg_attribute WHERE attacl IS NOT NULL
+    UNION ALL SELECT 'ROUTINE ' || oid::regprocedure, '', proacl FROM pg_proc WHERE proacl IS NOT NULL
+    UNION ALL SELECT 'TYPE ' || oid::regtype, '', typacl FROM pg_type
+    UNION ALL SELECT 'LARGE OBJECT ' || oid, '', lomacl FROM pg_largeobject_metadata
+    UNION ALL SELECT format('LANGUAGE %I', lanname), '', lanacl FROM pg_language
+    UNION ALL SELECT format('FOREIGN SERVER %I', srvname), '', srvacl FROM pg_foreign_server
+    UNION ALL SELECT format('FOREIGN DATA WRAPPER %I', fdwname), '', fdwacl FROM pg_foreign_data_wrapper
+  ) o(object, columns, acl), aclexplode(acl) WHERE grantee = former`;
+
+/** On what other roles create later. */
+const FUTURE_PRIVILEGES = `SELECT format('%1$s GRANT %2$s TO %3$s; %1$s REVOKE %2$s FROM %4$s',
+    format('ALTER DEFAULT PRIVILEGES FOR ROLE %s %s', defaclrole::regrole, 'IN SCHEMA ' || nullif(defaclnamespace, 0)::regnamespace),
+    privilege_type || ' ON ' || (ARRAY['TABLES', 'SEQUENCES', 'FUNCTIONS', 'TYPES', 'SCHEMAS', 'LARGE OBJECTS'])[strpos('rSfTnL', defaclobjtype::text)],
+    heir, former)
+  FROM pg_default_acl, aclexplode(defaclacl) WHERE grantee = former AND defaclrole <> former`;
+
+const POLICIES = `SELECT format('ALTER POLICY %I ON %s TO %s', polname, polrelid::regclass,
+    (SELECT string_agg(DISTINCT id::regrole::text, ', ') FROM unnest(array_replace(polroles, former::oid, heir::oid)) id))
+  FROM pg_policy WHERE former = ANY (polroles)`;
+
+const USER_MAPPINGS = `SELECT format('CREATE USER MAPPING IF NOT EXISTS FOR %1$s SERVER %2$I %3$s; DROP USER MAPPING FOR %4$s SERVER %2$I', heir, srvname,
+    (SELECT 'OPTIONS (' || string_agg(format('%I %L', option_name, option_value), ', ') || ')' FROM pg_options_to_table(umoptions)), former)
+  FROM pg_user_mappings WHERE umuser = former`;
+
+/** The dump's event triggers must not fire. The commit that ends the restore waits for the standbys, and so covers these. */
+const SESSION = 'SET session_replication_role = replica; SET synchronous_commit = off';
+
+/** Each object has its own transaction, so that their number cannot fill the lock table. */
+export async function replaceRole(query: Query, move: Reassignment): Promise<void> {
+  await query(SESSION);
+  await query(moveDefaultPrivileges(move));
+  for (const statements of [OBJECTS, PRIVILEGES, FUTURE_PRIVILEGES, POLICIES, USER_MAPPINGS])
+    await query(executeEach(move, statements, ' COMMIT;'));
+}
+
+/** For a database that was loaded without owners and grants. */
+export async function replaceInPolicies(query: Query, move: Reassignment): Promise<void> {
+  await query(SESSION);
+  await query(executeEach(move, POLICIES, ' COMMIT;'));
+}
