@@ -89,7 +89,7 @@ export async function provideRoles(
     ? droppedRoles(script, existing, revive, incomplete)
     : missingRoles(script, existing);
   const joining = membershipsIn(statements.join('\n')).map(({ member }) => member);
-  if (allowsAdministered !== true) refuseAdministered(joining, { catalog });
+  if (!isOwn && allowsAdministered !== true) refuseAdministered(joining, { catalog });
   await createRoles(query, [...standIns.flatMap(createStandIn), ...statements]);
   return plan;
 }
@@ -122,12 +122,13 @@ export async function checkHolders(
   created: readonly string[],
   parts?: readonly Relation[],
 ): Promise<void> {
-  const { catalog, original, grants = [] } = access;
+  const { catalog, original, grants = [], delegated = [] } = access;
+  const accepted = new Set([...created, ...delegated]);
   const holders = await holdersOf(query, parts);
   const [only, second] = holders.filter(({ ownsTables }) => ownsTables);
   const owner = access.owner ?? (second === undefined ? only?.name : undefined);
   const admitted = parts === undefined ? [owner ?? [], ...grants.map(({ role }) => role ?? [])].flat() : [];
-  const names = [...holders.map(({ name }) => name), ...admitted].filter((name) => !created.includes(name));
+  const names = [...holders.map(({ name }) => name), ...admitted].filter((name) => !accepted.has(name));
   refuseAdministered(names, { catalog, owner, database: original?.name });
 }
 

@@ -1,4 +1,5 @@
 // Decides who owns a restored database and who may connect to it. The original's current rights come before those in the dump. Pure.
+import { administratorsOf } from '../admin/roles/administered.ts';
 import { type Catalog, membersOf, reachedBy, roleNamed } from '../admin/roles/catalog.ts';
 import { findGroup, groupName, groupOf } from '../admin/roles/groups.ts';
 import type { Membership } from './roles.ts';
@@ -24,6 +25,8 @@ export interface Succession {
   /** Undefined if the rights on the database are unknown. */
   readonly grants?: readonly DatabaseGrant[] | undefined;
   readonly original?: LiveDatabase | undefined;
+  /** If the original is gone: the roles whose administrators could act as them at the time of the dump too, and so gain nothing. */
+  readonly delegated?: readonly string[];
 }
 
 interface Facts {
@@ -52,7 +55,16 @@ export function successionOf(facts: Facts): Succession {
     original === undefined
       ? dumped.grants?.map((grant) => (formerOwners.includes(grant.role ?? '') ? { ...grant, role: owner } : grant))
       : currentGrants(original, dumped);
-  return { owner, formerOwners, coOwners: coOwnersOf(catalog, owner, group), grants, original };
+  const delegated = original === undefined ? delegatedRoles(facts) : [];
+  return { owner, formerOwners, delegated, coOwners: coOwnersOf(catalog, owner, group), grants, original };
+}
+
+function delegatedRoles({ catalog, memberships }: Facts): readonly string[] {
+  return [...new Set(memberships.map(({ role }) => role))].filter((name) => {
+    const members = new Set([name]);
+    for (const each of members) for (const { role, member } of memberships) if (role === each) members.add(member);
+    return administratorsOf(catalog, name).every((administrator) => members.has(administrator));
+  });
 }
 
 export function coOwnersOf(catalog: Catalog, owner: string, group: string | undefined): readonly string[] {

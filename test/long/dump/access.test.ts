@@ -156,6 +156,8 @@ describeVersions([18], 'a role that another user has created on PostgreSQL %i', 
     expect(await server.sql(LEFTOVERS)).toBe('0');
 
     await restore({ ...source, table: 'orders' });
+    await server.sql('drop database shop');
+    await expect(restore(source)).rejects.toMatchObject(ADMINISTERED);
     await restore({ file, as: 'asked', allow_administered: true });
     await as('reports', 'asked', 'table parts');
     await startImport(targetOn(server), { ...move, allow_administered: true });

@@ -46,7 +46,8 @@ describe.each([15, 18])('PostgreSQL %i', (version) => {
       const [before, restore] = [await contentsOf(server), await dumped(server, format)];
       await dropShop(server);
 
-      const { rows } = await restore({ as: SHOP });
+      // A file does not say who administered its roles.
+      const { rows } = await restore({ as: SHOP, allow_administered: format === 'plain' });
 
       if ('cron.job' in before) {
         const paused = await inShop(server, 'update cron.job set active = true where not active returning jobid');
@@ -82,7 +83,7 @@ describe.each([15, 18])('PostgreSQL %i', (version) => {
     expect(await contentsOf(server, 'first')).toMatchObject({ roles, memberships });
 
     await server.sql('drop role cashier; set role manager; revoke staff from supervisor');
-    await restore({ as: 'second', roles: true, revive: ['cashier'], allow_administered: true });
+    await restore({ as: 'second', roles: true, revive: ['cashier'] });
     const isStaff = (role: string) => server.sql(`select pg_has_role('${role}', 'staff', 'member') as value`);
     expect([await isStaff('cashier'), await isStaff('supervisor')]).toEqual(['true', 'false']);
   });
