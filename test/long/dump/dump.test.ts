@@ -104,7 +104,8 @@ test('restores plain SQL dumps, and refuses damaged ones without leaving anythin
   await leader.sql('drop database plain');
   await sqlIn(leader, SHOP, 'drop owned by clerk cascade; drop role clerk');
   expect(await refusal('restore')).toBe('KN0316');
-  expect((await restore('--roles', '--as', 'complete')).created_roles).toEqual(['clerk']);
+  const revive = ['--roles', '--revive', 'clerk', '--allow-administered'];
+  expect((await restore(...revive, '--as', 'complete')).created_roles).toEqual(['clerk']);
 
   const path = `${dir}/demo/${dump.id}/${dump.databases[0]?.file}`;
   truncateSync(path, readFileSync(path).length - 1);
