@@ -46,11 +46,10 @@ export function accessActions(spec: ClusterSpec, catalog: Catalog | undefined): 
     ({ name, database, access }) => roles.get(name)?.includes(groupName(database, access)) !== true,
   );
   for (const user of users) checkAccessIsNew(user, roles.get(user.name) ?? [], catalog?.owners?.[user.database]);
-  const databases = spec.databases.filter(
-    (name) =>
-      catalog?.databases.includes(name) !== true ||
-      users.some(({ database, access }) => database === name && access === 'owner'),
-  );
+  // A database gets its first owner login only after its roles and grants.
+  const isPrepared = (name: string): boolean =>
+    [...roles.values()].some((groups) => groups.includes(groupName(name, 'owner')));
+  const databases = spec.databases.filter((name) => catalog?.databases.includes(name) !== true || !isPrepared(name));
   const needsPooler =
     hostsWith('proxy', spec.hosts).length > 0 && (databases.length > 0 || catalog?.hasPoolerAccess !== true);
   return [

@@ -27,6 +27,10 @@ test('a second owner with its own settings loses the copied ones in the same run
   ]);
 });
 
+test('a second owner does not make the plan create its database', () => {
+  expect(accessActions(specOf([1], PAIR), RUNNING)).toMatchObject([{ kind: 'createUser', user: { name: 'app2' } }]);
+});
+
 test('a second owner that has become the first is listed once', () => {
   const { users } = specOf([1], 'databases: {app: {owner: app2}}\nusers: {app2: {database: app, access: owner}}');
   expect(users).toEqual([{ name: 'app2', database: 'app', access: 'owner' }]);
