@@ -41,7 +41,9 @@ describe.skipIf(installedMissing())('on the installed cluster', () => {
     await primary.sql('GRANT CONNECT ON DATABASE closing TO kornak_pgbouncer');
     await pooled('SELECT 1', 'closing');
     await primary.sql('REVOKE CONNECT ON DATABASE closing FROM PUBLIC');
-    await primary.run('kornakctl pgbouncer reconnect');
+    // After RECONNECT, PgBouncer would pass the error on. Clients hang when the pool has emptied by itself.
+    const sessions = "SELECT count(*) FROM pg_stat_activity WHERE datname = 'closing'";
+    await until('the pool is empty', async () => (await primary.sql(sessions)) === '0');
     const client = until('the client gets in', () => pooled('SELECT 1', 'closing'), 90_000);
     const { summary, commands } = await until('doctor names it', () => finding('pooled-login-denied'), 60_000);
     expect(summary).toMatch(/user shop .* database closing/);
