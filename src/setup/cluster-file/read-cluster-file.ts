@@ -229,7 +229,7 @@ function roleOptionsOf({ databases, users }: ClusterFile): ClusterSpec['roleOpti
       canCreateDb: user.canCreateDb ?? first?.canCreateDb,
       canCreateRole: user.canCreateRole ?? first?.canCreateRole,
       connectionLimit: user.connectionLimit ?? first?.connectionLimit,
-      settings: user.settings ?? first?.settings,
+      settings: first?.settings === undefined ? user.settings : { ...first.settings, ...user.settings },
     };
   });
 }

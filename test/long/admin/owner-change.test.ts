@@ -99,11 +99,17 @@ describeVersions([13, 15, 18], 'a change of the owner on PostgreSQL %i', (versio
       create user mapping for ${former} server far`,
       'shop',
     );
+    const body = `current_user = '${former}'`;
+    await lab.as(
+      'shop',
+      `create function helper() returns bool language sql ${version < 14 ? `as $$select ${body}$$` : `return ${body}`}`,
+    );
     appendFileSync(`${lab.server.dataDir}/pg_hba.conf`, `local all +${former} trust\n`);
     await (await lab.session('postgres')).query('begin; lock notes, gate');
     const text = await warnings();
     for (const use of [
       'policy mine',
+      'helper()',
       'public.gate',
       'switching()',
       'granting()',

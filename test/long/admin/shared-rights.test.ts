@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { readCatalog, readMemberships } from '../../../src/features/admin/roles/catalog.ts';
 import { superuserPairs } from '../../../src/features/admin/roles/second-owner.ts';
-import { AUTH_USER, authRoleSql } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
+import { AUTH_FUNCTION_SQL, AUTH_USER, authRoleSql } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
 import { reviewAccess } from '../../../src/setup/plan/access-review.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 import { specOf } from '../../unit/setup/fixtures.ts';
@@ -76,6 +76,11 @@ test("createrole is refused before PostgreSQL 16, where the manual's statement s
   await expect(lab.plan(CREATEROLE)).rejects.toMatchObject(refusal('KN0734'));
   await lab.server.sql('CREATE ROLE visitor ROLE shop');
   await lab.as('shop', 'create table pages (); grant select on pages to visitor; set role visitor; table pages');
+  await lab.server.sql('alter role shop createdb; grant visitor to shop_rw');
+  await lab.createDatabase('shop');
+  for (const name of ['shop', 'deploy']) await lab.grant(name, 'owner');
+  expect(await lab.apply({ kind: 'drop-user', name: 'shop' })).toMatch(/deploy loses .*CREATEDB/);
+  await lab.as('deploy', 'set role visitor; table pages');
 });
 
 describeVersions([16, 18], 'a user with createrole on PostgreSQL %i', (version) => {
@@ -99,10 +104,12 @@ describeVersions([16, 18], 'a user with createrole on PostgreSQL %i', (version) 
     await expect(setupReview(lab, 'reports', 'books')).rejects.toMatchObject(refusal('KN0733'));
     await lab.as(
       'shop',
-      `create role wiki_ro; comment on role wiki_ro is 'Kornak: read-only role'; create role ${AUTH_USER}`,
+      `create role wiki_ro; comment on role wiki_ro is 'Kornak: read-only role'; create role ${AUTH_USER} login`,
     );
     await expect(lab.createDatabase('wiki')).rejects.toMatchObject(refusal('KN0703'));
     await expect(lab.server.sql(authRoleSql('secret'))).rejects.toThrow('administered');
+    await lab.server.sql(AUTH_FUNCTION_SQL, 'shop');
+    await expect(lab.as(AUTH_USER, "select kornak_pgbouncer_lookup('web')")).rejects.toThrow('denied for function');
     await lab.createDatabase('news');
     await expect(lab.as('shop', 'grant books_ro to shop')).rejects.toMatchObject(DENIED);
     expect(await lab.server.sql(`select has_database_privilege('${AUTH_USER}', 'news', 'connect') as value`)).toBe(

@@ -31,6 +31,11 @@ test('a second owner does not make the plan create its database', () => {
   expect(accessActions(specOf([1], PAIR), RUNNING)).toMatchObject([{ kind: 'createUser', user: { name: 'app2' } }]);
 });
 
+test("a second owner's settings add to those that the file gives the first", () => {
+  const spec = specOf([1], PAIR.replace('access: owner', 'access: owner, settings: {lock_timeout: 1s}'));
+  expect(spec.roleOptions[1]?.settings).toEqual({ work_mem: '7MB', lock_timeout: '1s' });
+});
+
 test('a second owner that has become the first is listed once', () => {
   const { users } = specOf([1], 'databases: {app: {owner: app2}}\nusers: {app2: {database: app, access: owner}}');
   expect(users).toEqual([{ name: 'app2', database: 'app', access: 'owner' }]);

@@ -20,6 +20,14 @@ export function createdRoles({ adminOf }: Role, catalog: Catalog): readonly stri
   });
 }
 
+/** The roles that an application switches to: no logins, none of a database's three, and none that leads to a superuser. */
+export function applicationRoles({ memberOf }: Role, catalog: Catalog): readonly string[] {
+  return catalog.roles
+    .filter((role) => memberOf.includes(role.name) && !role.attributes.includes('LOGIN') && groupOf(role) === undefined)
+    .map(({ name }) => name)
+    .filter((name) => superuserReason(catalog, name) === undefined);
+}
+
 /** Makes the superuser the grantor of the memberships that a role has granted. They would keep it from being dropped. */
 export function takeOverGrants({ oid, adminOf }: Role, catalog: Catalog): readonly string[] {
   if (catalog.majorVersion < LIMITED_CREATEROLE_SINCE || adminOf.length === 0) return [];

@@ -56,10 +56,11 @@ function hasGroup(catalog: Catalog, database: string, access: GroupAccess): bool
   const name = groupName(database, access);
   const role = roleNamed(catalog, name);
   if (role === undefined) return false;
+  if (groupOf(role) !== undefined && role.attributes.length === 0 && role.grantedOn.includes(database)) return true;
   // A user with CREATEROLE can create a role with this name and comment before the database exists.
-  const administrators = role.grantedOn.includes(database)
-    ? []
-    : catalog.roles.filter(({ attributes, adminOf }) => adminOf.includes(name) && !attributes.includes('SUPERUSER'));
+  const administrators = catalog.roles.filter(
+    ({ attributes, adminOf }) => adminOf.includes(name) && !attributes.includes('SUPERUSER'),
+  );
   // The owner group keeps the roles that a dropped owner has created.
   const memberships = role.memberOf.filter((group) => access !== 'owner' || !role.adminOf.includes(group));
   const extra = [

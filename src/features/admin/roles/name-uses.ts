@@ -37,7 +37,7 @@ const JOBS = `SELECT concat('pg_cron job ', jobid, ' (' || (to_jsonb(j) ->> 'job
 const IN_DATABASE = `
   SELECT format('schema %I, for "$user" in search_path', nspname) AS use FROM pg_namespace WHERE nspname IN ($1, $2)
   UNION ALL SELECT 'function ' || p.oid::regprocedure FROM pg_proc p
-    WHERE p.oid >= 16384 AND ('role=' || $1 = ANY (proconfig) OR prosrc ~* $3)
+    WHERE p.oid >= 16384 AND ('role=' || $1 = ANY (proconfig) OR prosrc ~* $3 OR to_jsonb(p) ->> 'prosqlbody' ~ $4)
   UNION ALL SELECT format('policy %I on %s', polname, polrelid::regclass) FROM pg_policy WHERE concat(polqual, polwithcheck) ~ $4
   UNION ALL SELECT 'view or rule ' || ev_class::regclass FROM pg_rewrite WHERE oid >= 16384 AND ev_action::text ~ $4
   UNION ALL SELECT format('the user mapping of %s for server %I', usename, srvname) FROM pg_user_mappings

@@ -4,8 +4,8 @@ import type { Problem } from '../../../errors/problem.ts';
 import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { shellCommand } from '../../../system/shell-quote.ts';
-import { type Catalog, reachedBy, type Role, roleNamed } from './catalog.ts';
-import { createdRoles, takeOverGrants } from './createrole.ts';
+import { type Catalog, membersOf, reachedBy, type Role, roleNamed } from './catalog.ts';
+import { applicationRoles, createdRoles, takeOverGrants } from './createrole.ts';
 import { groupOf, markGroup } from './groups.ts';
 import {
   actAs,
@@ -25,7 +25,20 @@ export function planDrop(name: string, catalog: Catalog): readonly SqlStep[] {
   const role = roleNamed(catalog, name);
   if (role === undefined) return [];
   if (groupOf(role) !== undefined) throw new Refusal(ADMIN_ERRORS.noUser({ name }));
-  return withWarnings(dropSteps(role, catalog), passwordWarnings(role, catalog));
+  return withWarnings(dropSteps(role, catalog), [...passwordWarnings(role, catalog), ...lossWarnings(role, catalog)]);
+}
+
+/** A second owner may be running an application that relies on these. */
+function lossWarnings(role: Role, catalog: Catalog): readonly string[] {
+  return membersOf(catalog, role.name).flatMap(({ name, memberOf }) => {
+    const rights = [
+      ...role.attributes.filter((each) => each !== 'LOGIN'),
+      ...role.memberOf.filter((each) => !memberOf.includes(each)).map((each) => `membership in ${each}`),
+    ];
+    return rights.length === 0
+      ? []
+      : `${name} loses these rights of ${role.name}, unless this plan keeps them: ${rights.join(', ')}`;
+  });
 }
 
 /** Whoever had this login could set the password of an owner that it acted as, and of the logins that either has created. */
@@ -100,6 +113,13 @@ function becomeGroup(role: Role, { database, group, members }: Ownership, catalo
     renameInSettings(role.name, group.name),
     markGroup(database, 'owner'),
     ...others.flatMap((other) => actAs(other, group.name, database)),
+    ...applicationRoles(role, catalog)
+      .filter((each) => !created.includes(each))
+      .flatMap((each) =>
+        others
+          .filter(({ memberOf }) => memberOf.includes(role.name))
+          .map((other) => `GRANT ${identifier(each)} TO ${identifier(other.name)}`),
+      ),
   ];
   const notes = [
     `user ${role.name} becomes the role ${group.name}, which cannot log in; it keeps its objects, and these databases: ${owned.join(', ')}`,

@@ -4,7 +4,7 @@ import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { checkNotAdministered } from './administered.ts';
 import { type Catalog, membersOf, ownerOf, type Role, roleNamed } from './catalog.ts';
-import { checkCreateRole, createdRoles } from './createrole.ts';
+import { applicationRoles, checkCreateRole, createdRoles } from './createrole.ts';
 import { findGroup, type GroupAccess, groupName, groupOf } from './groups.ts';
 import { isVacant, ownershipOf, requireOwnership } from './ownership.ts';
 import { copySettings, planFirstOwner, planReassignment, shareOwner } from './plan-owner.ts';
@@ -152,9 +152,16 @@ function differenceOf(
   const actsAs = grantsOf(role, catalog).flatMap(({ database, access }) =>
     access === 'owner' ? (ownershipOf(database, catalog)?.owner.name ?? []) : [],
   );
-  const expected = new Set([...actsAs, ...createdRoles(role, catalog)]);
+  // A role that has access already is not a stranger with the same name, and may have gained these since.
+  const isKnown = role.memberOf.length > otherMemberships(role, catalog).length;
+  const allowed = new Set([...attributes, ...(isKnown ? ['CREATEDB', 'CREATEROLE'] : [])]);
+  const expected = new Set([
+    ...actsAs,
+    ...createdRoles(role, catalog),
+    ...(isKnown ? applicationRoles(role, catalog) : []),
+  ]);
   const extra = [
-    ...role.attributes.filter((each) => !attributes.includes(each)),
+    ...role.attributes.filter((each) => !allowed.has(each)),
     ...otherMemberships(role, catalog).flatMap((name) => (expected.has(name) ? [] : `membership in ${name}`)),
   ];
   if (extra.length > 0) return `it has ${extra.join(', ')}`;

@@ -26,12 +26,15 @@ export const ANY_AUTH_QUERY = [
 export const DATABASES_SQL =
   'SELECT datname FROM pg_catalog.pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1';
 
+/** An expression: a user with CREATEROLE has taken the role's name, and can log in as it. */
+const IS_ADMINISTERED = `EXISTS (SELECT FROM pg_catalog.pg_auth_members m JOIN pg_catalog.pg_roles r ON r.oid = m.member
+    WHERE roleid = pg_catalog.to_regrole('${AUTH_USER}') AND admin_option AND NOT rolsuper)`;
+
 /** Run it once, as a superuser. It creates the role or resets its password, which is sent only as a SCRAM verifier. */
 export function authRoleSql(password: string): string {
   return `DO $$ BEGIN
   IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = '${AUTH_USER}') THEN CREATE ROLE ${AUTH_USER}; END IF;
-  IF EXISTS (SELECT FROM pg_catalog.pg_auth_members JOIN pg_catalog.pg_roles r ON r.oid = member
-    WHERE roleid = pg_catalog.to_regrole('${AUTH_USER}') AND admin_option AND NOT rolsuper)
+  IF ${IS_ADMINISTERED}
   THEN RAISE 'role ${AUTH_USER} is administered by another user, who could then read all password hashes; drop the role first'; END IF;
 END $$;
 ALTER ROLE ${AUTH_USER} LOGIN PASSWORD '${scramVerifier(password)}';`;
@@ -58,7 +61,7 @@ export const CAN_LOOK_UP = `(${HAS_LOOKUP} AND has_database_privilege(to_regrole
 export const LOOKUP_SQL = `SET role = none; SET search_path = pg_catalog, pg_temp; SET LOCAL session_replication_role = replica;
 CREATE OR REPLACE FUNCTION ${FUNCTION}(wanted text) RETURNS TABLE (username text, password text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$ BEGIN
-  IF session_user <> '${AUTH_USER}' THEN
+  IF session_user <> '${AUTH_USER}' OR ${IS_ADMINISTERED} THEN
     RAISE insufficient_privilege USING MESSAGE = 'permission denied for function ${AUTH_USER}_lookup';
   END IF;
   RETURN QUERY SELECT rolname::text, rolpassword FROM pg_catalog.pg_authid
