@@ -79,7 +79,7 @@ export const DUMP_ERRORS = {
   roleMissing: defineError({
     code: 'KN0316',
     message: 'the dump refers to role {role}, which does not exist',
-    hint: 'for a dump that Kornak took, add --roles, which revives no dropped login; for a file, create the role, or replace its owners with --owner USER',
+    hint: 'for a dump that Kornak took, add --roles, which revives no login in the cluster that took it; for a file, create the role, or replace its owners with --owner USER',
   }),
   schedulerFailed: defineError({
     code: 'KN0317',

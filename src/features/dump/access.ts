@@ -2,7 +2,7 @@
 import { formerSystemIds, lastRestore } from '../../core/model/restore.ts';
 import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { literal } from '../../postgres/sql/sql-connection.ts';
-import { type Catalog, readCatalog, roleNamed } from '../admin/roles/catalog.ts';
+import { type Catalog, reachedBy, readCatalog, roleNamed } from '../admin/roles/catalog.ts';
 import { groupName, groupOf } from '../admin/roles/groups.ts';
 import type { Query } from '../feature.ts';
 import { administeredAmong, refuseAdministered } from '../import/staging/administered.ts';
@@ -73,6 +73,22 @@ export async function readAccess(
   return { catalog, isOwn, ...successionOf({ dumped, memberships, catalog, databases, createsRoles }) };
 }
 
+/** The roles with access to a database in which a user has tables. A new cluster has no such database. */
+async function liveRoles(query: Query, catalog: Catalog): Promise<ReadonlySet<string>> {
+  const rows = await query(`SELECT datname FROM pg_database d
+    WHERE EXISTS (SELECT FROM pg_shdepend WHERE dbid = d.oid AND classid = 'pg_class'::regclass AND deptype = 'o')`);
+  const databases = new Set(rows.map(({ datname }) => datname));
+  const direct = catalog.roles.filter((role) =>
+    [...role.neededIn, ...role.grantedOn, groupOf(role)?.database].some((name) => databases.has(name)),
+  );
+  const names = new Set([
+    ...direct.map(({ name }) => name),
+    ...(databases.size > 0 ? ['pg_read_all_data', 'pg_write_all_data'] : []),
+  ]);
+  const members = catalog.roles.filter(({ name }) => [...reachedBy(catalog, name)].some((each) => names.has(each)));
+  return new Set([...names, ...members.map(({ name }) => name)]);
+}
+
 /** Creates the roles that the load needs: stand-ins for dropped owners, and the other missing roles if they were asked for. */
 export async function provideRoles(
   query: Query,
@@ -85,9 +101,10 @@ export async function provideRoles(
     .filter(({ comment, attributes }) => comment === WITHOUT_LOGIN && attributes.length === 0)
     .map(({ name }) => name);
   const script = roles === true ? (source.stored?.roles ?? '') : '';
+  const live = await liveRoles(query, catalog);
   const { statements, ...plan } = isOwn
     ? droppedRoles(script, existing, revive, incomplete)
-    : missingRoles(script, existing);
+    : missingRoles(script, existing, ({ role, member }) => live.has(role) && !revive.includes(member));
   const joining = membershipsIn(statements.join('\n')).map(({ member }) => member);
   if (!isOwn && allowsAdministered !== true) refuseAdministered(joining, { catalog });
   await createRoles(query, [...standIns.flatMap(createStandIn), ...statements]);

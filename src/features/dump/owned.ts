@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { type Catalog, readCatalog, roleNamed } from '../admin/roles/catalog.ts';
+import { type Catalog, membersOf, readCatalog, roleNamed } from '../admin/roles/catalog.ts';
 import { findGroup, groupName } from '../admin/roles/groups.ts';
 import { hasOtherRights, requireOwnership } from '../admin/roles/ownership.ts';
 import { shareOwner } from '../admin/roles/plan-owner.ts';
@@ -31,6 +31,7 @@ import type { DumpFile } from './dump-file.ts';
 import { PSQL } from './load.ts';
 import { LOOKUP_OBJECTS } from './old-lookup.ts';
 import { replaceInPolicies } from './replace-role.ts';
+import { usageError } from './request.ts';
 import { NAME, unquoted } from './roles.ts';
 import { SCHEDULER_OBJECTS, scriptFilter } from './scheduler.ts';
 import { countRows } from './table.ts';
@@ -71,7 +72,7 @@ export async function restoreOwned(
   const { source: file, scratch, database, user } = wish;
   const found = await readDestination(target, database, user);
   const destination = { ...found, locale: found.locale ?? file.stored?.dumped.options ?? null };
-  checkUser(user, destination);
+  const warnings = checkUser(user, destination);
   if (wish.request.allow_administered !== true) refuseAdministered([user, ...rolesOf(destination)], destination);
   const { extensions, omitted } = await scan(target, file);
   const staging = stagingFor(destination, scratch);
@@ -97,7 +98,7 @@ export async function restoreOwned(
     const tidied = await tidyAfterRename(target, staging).catch((error: unknown) => [
       `could not remove the role ${scratch} or the database ${scratch}_empty: ${errorText(error)}`,
     ]);
-    return { rows, notes: [...ifAny(leftOut, (names) => `left out ${names}`), ...notes, ...tidied] };
+    return { rows, notes: [...ifAny(leftOut, (names) => `left out ${names}`), ...warnings, ...notes, ...tidied] };
   } catch (error) {
     // The caller tries again, and logs what it cannot drop.
     await Promise.allSettled([dropStaging(forCleanUp(target), staging)]);
@@ -121,16 +122,28 @@ async function adaptPolicies(query: Query, { source, access }: Wish, destination
     if (roleNamed(catalog, from) !== undefined) await replaceInPolicies(query, { database, from, to });
 }
 
-/** Throws Refusal unless the user can become an owner without gaining rights in other databases. */
-function checkUser(name: string, { database, owner, catalog }: Destination): void {
+/** Throws Refusal unless the user can become an owner without gaining rights in other databases. Returns warnings about a shared account. */
+function checkUser(name: string, { database, owner, catalog }: Destination): readonly string[] {
   const user = roleNamed(catalog, name);
   if (user?.attributes.includes('LOGIN') !== true) throw new Refusal(ADMIN_ERRORS.noUser({ name }));
-  if (owner === name || owner === groupName(database, 'owner')) return;
+  if (owner === name) return [];
+  if (owner === groupName(database, 'owner')) {
+    const others = membersOf(catalog, owner).flatMap((each) => (each === user ? [] : each.name));
+    // The group has outlived a dropped database, and would give the new data to that one's owners.
+    if (
+      others.length > 0 &&
+      !user.memberOf.includes(owner) &&
+      !catalog.databases.some((each) => each.name === database)
+    )
+      throw usageError(
+        `${others.join(', ')} owned an earlier database "${database}", and would own this one too; choose another name`,
+      );
+    return ifAny(others, (names) => `these users have owner access too: ${names}`);
+  }
   const ownership = requireOwnership(database, catalog);
   if (!ownership.members.includes(user) && hasOtherRights(ownership.owner, ownership))
     throw new Refusal(ADMIN_ERRORS.noOwnerAccess({ name, database }));
-  // Its refusal must come before the load.
-  shareOwner(user, ownership);
+  return shareOwner(user, ownership).warnings ?? [];
 }
 
 /** The statements that give the user owner access to the restored database. */

@@ -123,8 +123,15 @@ async function loadDatabase(job: Job, dump: OpenDump): Promise<Loaded> {
   await task.passPointOfNoReturn();
   const rename = `ALTER DATABASE ${scratch} RENAME TO ${identifier(database)}`;
   await tools.sql(undefined, (query) => query([...opening, rename].join('; ')));
+  const closed =
+    access.original?.connectionLimit === 0
+      ? ['like its original, it has CONNECTION LIMIT 0; lift that with ALTER DATABASE']
+      : [];
   const unknown = access.grants === undefined && owners.length === 0 ? [UNKNOWN_RIGHTS] : [];
-  return { rows, notes: [...(await restoreScheduler({ ...job, access }, dump)), ...owners, ...notes, ...unknown] };
+  return {
+    rows,
+    notes: [...(await restoreScheduler({ ...job, access }, dump)), ...owners, ...notes, ...unknown, ...closed],
+  };
 }
 
 /** Gives what former owners have in the scratch database to the current one, and checks who else has rights there. */

@@ -59,14 +59,28 @@ function defines(statement: string, names: readonly string[]): boolean {
 }
 
 /** For another cluster's dump: creates the missing roles as they were. Existing roles only become their administrators. */
-export function missingRoles(script: string, existing: ReadonlySet<string>): RolePlan {
+export function missingRoles(
+  script: string,
+  existing: ReadonlySet<string>,
+  isBarred: (membership: Membership) => boolean = () => false,
+): RolePlan {
   const all = script.match(STATEMENT) ?? [];
   const names = rolesIn(all).filter((name) => !existing.has(name));
-  const statements = all.filter((text) => defines(text, names));
+  const wanted = all.filter((text) => defines(text, names));
+  const barredIn = (text: string): readonly Membership[] => membershipsIn(text).filter(isBarred);
+  const statements = wanted.filter((text) => barredIn(text).length === 0);
+  const barred = wanted.flatMap(barredIn).map(({ role, member }) => `${member} in ${role}`);
   const joined = statements
     .flatMap((text) => membershipOf(text) ?? [])
     .flatMap(({ role, member }) => (existing.has(role) ? `${member} in ${role}` : []));
-  return { names, statements, notes: ifAny(joined, (pairs) => `new roles are members of existing ones: ${pairs}`) };
+  return {
+    names,
+    statements,
+    notes: [
+      ...ifAny(joined, (pairs) => `new roles are members of existing ones: ${pairs}`),
+      ...ifAny(barred, (pairs) => `left out these memberships, which give access to live data: ${pairs}`),
+    ],
+  };
 }
 
 /**
@@ -104,6 +118,11 @@ export function droppedRoles(
   ];
   const notes = [
     ...ifAny(bare, (list) => `these dropped roles are back without login, password or access to live data: ${list}`),
+    ...ifAny(
+      logins,
+      (list) =>
+        `if the dump is from another cluster, repeat the restore with --revive for its owner and for each of ${list}`,
+    ),
     ...ifAny(revived, (list) => `these roles have their old passwords and memberships again: ${list}`),
     ...ifAny(
       revive.filter((name) => !revived.includes(name)),

@@ -46,7 +46,8 @@ export function successionOf(facts: Facts): Succession {
   const original = originalOf(facts, group);
   const owner = original?.owner ?? heirOf(facts, group);
   const isSuperuser = (name: string): boolean => roleNamed(catalog, name)?.attributes.includes('SUPERUSER') === true;
-  const owners = new Set([dumped.owner, ...memberships.flatMap(({ role, member }) => (role === group ? member : []))]);
+  const departed = memberships.filter(({ role, member }) => role === group && !isInGroup(catalog, member, group));
+  const owners = new Set([dumped.owner, ...departed.map(({ member }) => member)]);
   // After an ALTER DATABASE by hand, objects may have stayed with their owner. Its functions must not come to run as a superuser.
   const hasHandedOver = (name: string): boolean =>
     isInGroup(catalog, owner, group) || (!isSuperuser(owner) && original?.objectOwners.includes(name) !== true);
@@ -54,7 +55,7 @@ export function successionOf(facts: Facts): Succession {
   const grants =
     original === undefined
       ? dumped.grants?.map((grant) => (formerOwners.includes(grant.role ?? '') ? { ...grant, role: owner } : grant))
-      : currentGrants(original, dumped);
+      : currentGrants(original, dumped, group !== undefined);
   const delegated = original === undefined ? delegatedRoles(facts) : [];
   return { owner, formerOwners, delegated, coOwners: coOwnersOf(catalog, owner, group), grants, original };
 }
@@ -83,15 +84,17 @@ function ownerGroupOf({ dumped, memberships, catalog, createsRoles }: Facts): st
   return groups.length === 1 ? groups[0]?.name : undefined;
 }
 
-/** While "database owner" runs, the membership is briefly reversed. */
+/** While "database owner" runs, the membership is briefly reversed. The administrator of a role can do the same. */
 function isInGroup(catalog: Catalog, name: string, group: string | undefined): boolean {
-  return group !== undefined && (reachedBy(catalog, name).has(group) || reachedBy(catalog, group).has(name));
+  if (group === undefined) return false;
+  const isReversed = reachedBy(catalog, group).has(name) && administratorsOf(catalog, name).length === 0;
+  return isReversed || reachedBy(catalog, name).has(group);
 }
 
 /** The original may have been renamed, and somebody else may have created a database with its name. */
 function originalOf({ dumped, databases, catalog }: Facts, group: string | undefined): LiveDatabase | undefined {
   const isSuccessor = ({ owner }: LiveDatabase): boolean =>
-    group === undefined ? owner === dumped.owner || dumped.oid === undefined : isInGroup(catalog, owner, group);
+    group === undefined ? owner === dumped.owner : isInGroup(catalog, owner, group);
   return (
     databases.find((each) => each.name === dumped.name && isSuccessor(each)) ??
     databases.find(({ oid }) => oid === dumped.oid)
@@ -102,14 +105,19 @@ function originalOf({ dumped, databases, catalog }: Facts, group: string | undef
 function heirOf({ dumped: { owner }, catalog }: Facts, group: string | undefined): string {
   if (group === undefined) return owner;
   const members = membersOf(catalog, group);
+  if (owner === group && members.length === 1) return group;
   const first = members.find(({ name }) => members.every((each) => reachedBy(catalog, each.name).has(name)));
   // Only a login that has owned it may be a superuser, because the dump's functions run with their owner's rights.
   return first !== undefined && (first.name === owner || !first.attributes.includes('SUPERUSER')) ? first.name : group;
 }
 
 /** A database that was created again is open to PUBLIC by default, which is nobody's decision. */
-function currentGrants({ oid, grants }: LiveDatabase, dumped: DumpedDatabase): readonly DatabaseGrant[] {
+function currentGrants(
+  { oid, grants }: LiveDatabase,
+  dumped: DumpedDatabase,
+  hasGroup: boolean,
+): readonly DatabaseGrant[] {
   const wasPublic = (privilege: string): boolean =>
-    dumped.grants?.some((grant) => grant.role === null && grant.privilege === privilege) ?? true;
+    dumped.grants?.some((grant) => grant.role === null && grant.privilege === privilege) ?? !hasGroup;
   return grants.filter(({ role, privilege }) => role !== null || oid === dumped.oid || wasPublic(privilege));
 }

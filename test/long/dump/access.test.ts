@@ -179,3 +179,36 @@ test("a dropped owner's pg_cron jobs pass to the current one", async () => {
   expect(await lab.as('next', 'shop', 'select username as value from cron.job')).toBe('next');
   expect(await lab.server.sql("select to_regrole('app') as value")).toBe('null');
 });
+
+describeVersions([18], 'a name that is used twice on PostgreSQL %i', (version) => {
+  test("another cluster's logins do not join a live database's roles", async () => {
+    const { server, dumpShop } = await start(version);
+    const other = await startLoginServer(version, { dumps: server.dir });
+    await other.change({ kind: 'create-database', name: 'shop' });
+    await other.createUser('app', { database: 'shop', access: 'owner' });
+    await other.as('app', 'shop', 'create table orders ()');
+
+    await other.restore({ ...(await dumpShop()), roles: true });
+
+    for (const user of ['next', 'analyst']) await expect(other.as(user, 'shop')).rejects.toMatchObject(DENIED);
+  });
+
+  test('the owners of a database with the same name get nothing, and a second owner keeps its policy', async () => {
+    const { server, as, restore, dumpShop } = await start(version);
+    await as('app', 'shop', 'create policy second on orders to next using (true)');
+    const source = await dumpShop();
+    await server.sql('alter role stranger createrole; alter database shop rename to broken');
+    await as('stranger', 'postgres', "create role other login password 'other'; grant other to shop_owner");
+    await server.sql('create database shop owner other');
+
+    await restore({ ...source, as: 'copy' });
+
+    await expect.soft(as('other', 'copy')).rejects.toMatchObject(DENIED);
+    expect
+      .soft(await server.sql("select roles::text as value from pg_policies where policyname = 'second'", 'copy'))
+      .toBe('{next}');
+    await restore({ ...source, as: 'staging', owner: 'guest' });
+    await server.sql('drop database staging');
+    await expect(restore({ ...source, as: 'staging', owner: 'analyst' })).rejects.toThrow('guest owned');
+  });
+});

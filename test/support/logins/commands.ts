@@ -154,7 +154,11 @@ const createRole: Command = async (trial) => {
 export async function addDump(trial: Trial, database: Database | undefined): Promise<void> {
   if (database === undefined || trial.dumps.length >= 7) return;
   trial.history.push(`dump ${trial.dumps.length} of ${database.name}`);
-  trial.dumps.push({ id: await trial.lab.dump(database.name), database: structuredClone(database) });
+  trial.dumps.push({
+    id: await trial.lab.dump(database.name),
+    database: structuredClone(database),
+    hadOwner: trial.model.firstOwners.has(database.name),
+  });
 }
 
 const createDump: Command = (trial) => addDump(trial, trial.pick(originals(trial.model)));
@@ -163,7 +167,7 @@ function pickDump(trial: Trial) {
   const dump = trial.pick(trial.dumps);
   const live = trial.model.databases.find(({ name }) => name === dump?.database.name);
   if (dump === undefined || live === undefined) throw new Error('every trial begins with a dump');
-  return { request: { dump: dump.id, database: live.name }, dumped: dump.database, live };
+  return { request: { dump: dump.id, database: live.name }, dumped: dump.database, live, hadOwner: dump.hadOwner };
 }
 
 async function dropDatabase({ lab, model, history }: Trial, name: string): Promise<void> {
@@ -215,13 +219,17 @@ const restoreCopy: Command = async (trial) => {
 };
 
 const restoreDropped: Command = async (trial) => {
-  const [{ model }, { request, dumped }] = [trial, pickDump(trial)];
+  const [{ model }, { request, dumped, hadOwner }] = [trial, pickDump(trial)];
   await dropDatabase(trial, dumped.name);
   await restore(trial, { ...request, as: dumped.name });
   const guests = dumped.guests.filter((guest) => model.logins.some(({ name }) => name === guest));
   model.databases = [...model.databases, { ...dumped, guests }];
   const [only, second] = ownersOf(model, dumped.name);
-  if (only !== undefined && second === undefined) model.firstOwners.set(dumped.name, only.name);
+  if (only === undefined || second !== undefined) return;
+  if (hadOwner) model.firstOwners.set(dumped.name, only.name);
+  // A database that belonged to its group returns like that.
+  else if (model.firstOwners.has(dumped.name))
+    await trial.lab.change({ kind: 'set-owner', name: only.name, database: dumped.name });
 };
 
 const makeStagingCopy: Command = async (trial) => {

@@ -47,6 +47,9 @@ const LOADER_SETTINGS = [
   NO_TEMP_FILE_LIMIT,
 ];
 
+/** A user with CREATEROLE could have created a role with PgBouncer's name. */
+const IS_POOLER = `SELECT FROM pg_roles r WHERE rolname = $1 AND NOT EXISTS (
+  SELECT FROM pg_auth_members JOIN pg_roles m ON m.oid = member WHERE roleid = r.oid AND admin_option AND NOT m.rolsuper)`;
 const HAS_DEPENDENTS = '2BP01';
 const SUBSCRIPTIONS = `SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = $1`;
 const IS_TRUSTED = `select from pg_available_extension_versions join pg_available_extensions using (name)
@@ -123,7 +126,7 @@ async function createExtension(query: Query, { name, schema }: Extension, owner:
 /** Neither template0 nor a dump has PgBouncer's lookup function. */
 export async function admitPgbouncer(query: Query): Promise<void> {
   await query('SET session_replication_role = replica');
-  if ((await query('SELECT FROM pg_roles WHERE rolname = $1', [AUTH_USER])).length > 0) await query(AUTH_FUNCTION_SQL);
+  if ((await query(IS_POOLER, [AUTH_USER])).length > 0) await query(AUTH_FUNCTION_SQL);
 }
 
 /** Gives the loading user a new password, which only this process knows, and finds an address at which it can log in. */
