@@ -27,7 +27,7 @@ import { reload } from './jobs/reload.ts';
 import { runWatched } from './progress/run-watched.ts';
 import { WorkWatch } from './progress/work-watch.ts';
 import { isLoginRefusal, loginRefusal } from './sql/login-refusal.ts';
-import { killServer, serverProcesses } from './control/kill-server.ts';
+import { serverProcesses } from './control/kill-server.ts';
 import { endLeftOvers } from './control/left-overs.ts';
 import type { PostgresOptions } from './options.ts';
 import { Postmaster } from './control/postmaster.ts';
@@ -38,7 +38,7 @@ import { StallWatch } from './diagnosis/stall-watch.ts';
 import { isReady, isStarting } from './control/server-phase.ts';
 import { OneAtATime } from '../system/one-at-a-time.ts';
 import { isDeadOrDying, isSameProcess } from '../system/process-table.ts';
-import { putStandbySignal } from './conf/signal-files.ts';
+import { fenceServer } from './control/fence-server.ts';
 import { endArchiving, endArchivingAtExit } from './wal/last-archiving.ts';
 import { LogicalSlotTender } from './slots/logical-slot-tender.ts';
 import { advancePhysicalSlots, createPhysicalSlot, dropSlot, dropSlotInUse } from './slots/physical-slots.ts';
@@ -50,7 +50,6 @@ import { BriefWork } from './brief-work.ts';
 import { StatusReader } from './status/status-reader.ts';
 import { ChecksumWatch } from './health/checksum-watch.ts';
 import { ServerProbe } from './health/server-probe.ts';
-import { exists } from '../system/write-file.ts';
 import { jobHas } from '../core/model/job-kinds.ts';
 import { AheadWatch } from './diagnosis/ahead-watch.ts';
 import { isCrashedPrimary } from '../core/recovery/divergence.ts';
@@ -59,7 +58,6 @@ import { FitnessChecks } from './fitness/fitness-checks.ts';
 /** While the server is running, pg_control is reread only this often. */
 const CONTROL_FRESH_MS = 5_000;
 const LOOK_MS = 1_000;
-const SIGNAL_MS = 500;
 const UNRESPONSIVE = POSTGRES_ERRORS.fileSystemUnresponsive();
 
 /** The adapter for the PostgreSQL server that this agent manages. */
@@ -281,15 +279,9 @@ export class LocalServer implements Postgres {
   kill(budgetMs: number): Promise<JobOutcome> {
     // Cancels the running job, which might be about to start the server.
     this.#running?.abort();
-    return this.#brief.run(budgetMs, async (deadline) => {
-      const { dataDir } = this.#options;
-      if (!(await killServer(dataDir, this.#postmaster.find(), deadline))) {
-        throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir }));
-      }
-      const left = await this.#writes.run(() => this.#leaveSignal(), deadlineIn(this.#options.clock, SIGNAL_MS));
-      if (left === undefined)
-        this.#options.note?.(`could not create standby.signal in ${dataDir} yet: ${UNRESPONSIVE.message}`, 'WARNING');
-    });
+    return this.#brief.run(budgetMs, (deadline) =>
+      fenceServer(this.#options, this.#postmaster.find(), this.#writes, deadline),
+    );
   }
 
   async flushLsn(budgetMs: number): Promise<Lsn | undefined> {
@@ -382,10 +374,6 @@ export class LocalServer implements Postgres {
     const leftovers = isGone ? serverProcesses(this.#options.dataDir, undefined).length : 0;
     const server = this.#probe?.health() ?? NO_SERVER_HEALTH;
     return { server, storage: this.#disks.health(), walRoomBytes: this.#disks.walRoom.bytes, leftovers };
-  }
-
-  async #leaveSignal(): Promise<void> {
-    if (await exists(`${this.#options.dataDir}/global/pg_control`)) await putStandbySignal(this.#options);
   }
 
   async #look(deadline: Deadline): Promise<DirectoryFacts | undefined> {
