@@ -123,6 +123,8 @@ export interface Options {
   readonly primaryCrash?: PrimaryCrash;
   /** Happens once, and is checked by invariant A10. */
   readonly sharedFault?: SharedFault;
+  /** During that fault, a synchronous standby loses power. One that returns does so in strict mode, without a spare. */
+  readonly lostStandby?: 'stays-down' | 'returns';
   /** Repeated throughout the run, and checked by invariant A7. */
   readonly machinePause?: MachinePause;
   readonly pauseToleranceMs?: number;

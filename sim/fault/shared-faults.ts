@@ -4,7 +4,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { beginFault, endFault } from '../database/disk-fault.ts';
 import type { Rejection } from '../database/session-faults.ts';
 import type { PgServer } from '../database/world.ts';
-import type { Options, SharedFault } from '../options.ts';
+import { type Options, SHARED_FAULTS, type SharedFault } from '../options.ts';
 import { withOnlySiteLosses } from '../sites.ts';
 
 const POLL_MS = 50;
@@ -57,6 +57,40 @@ export function withOnlySharedFault(options: Options, sharedFault: SharedFault):
     thinkMs: 500,
     faultyMs: 110_000,
   };
+}
+
+/** The faults for which the primary keeps its lease. */
+export const KEPT_PRIMARY_FAULTS = SHARED_FAULTS.filter((name) => SCENARIOS[name].promotions === 0);
+
+/** The same in a synchronous cluster that also loses a standby. */
+export function withLostStandby(
+  options: Options,
+  fault: SharedFault,
+  lostStandby: NonNullable<Options['lostStandby']>,
+): Options {
+  const pair = lostStandby === 'returns' && { memberCount: 2, isStrict: true };
+  return { ...withOnlySharedFault(options, fault), isSynchronous: true, lostStandby, ...pair };
+}
+
+function loseStandby(cluster: Cluster, primary: PgServer): void {
+  const { agenda, checker, ledger, members, options } = cluster;
+  const standby = members.find(({ name }) => ledger.sync.voters.includes(name));
+  if (standby === undefined) return checker.fail('A10', 'there is no synchronous standby to lose');
+  cluster.crash(standby);
+  if (options.lostStandby === 'returns') agenda.after(POWER_LOSS_MS, () => cluster.boot(standby));
+  agenda.after(LASTS_MS - 3 * POWER_LOSS_MS, () => {
+    // A full disk refuses commits. They must not wait for that standby once there is room.
+    endFault(primary.host.disk);
+    const before = checker.tally.acknowledged;
+    primary.commit(
+      FAULT_BYTES,
+      () => undefined,
+      () => undefined,
+    );
+    agenda.after(POWER_LOSS_MS, () => {
+      if (checker.tally.acknowledged === before) checker.fail('A10', `commits still wait for ${standby.name}`);
+    });
+  });
 }
 
 function afflict(server: PgServer, { fault, isTotal }: Scenario): void {
@@ -114,6 +148,10 @@ function strike(cluster: Cluster, primary: PgServer, name: SharedFault): void {
   for (const sender of primary.senders) sender.pump();
   const faultLsn = primary.log().lsn;
   afflict(primary, scenario);
+  // The fault must arrive as the stall ends, or a standby could pass a check between two polls.
+  const hasReplayed = (server: PgServer): boolean =>
+    (scenario.replaysLate && agenda.nowMs - beganMs >= LATE_REPLAY_MS ? server.log() : server.replayed()).lsn >=
+    faultLsn;
   const spread = (): void => {
     const servers = members.flatMap(({ host }) => (host.server?.phase === 'up' ? [host.server] : []));
     const successor = servers.find((server) => server.role === 'primary' && server !== primary);
@@ -121,13 +159,14 @@ function strike(cluster: Cluster, primary: PgServer, name: SharedFault): void {
       checker.fail('A10', `the primary was stopped in ${name}`);
     if (successor === undefined && agenda.nowMs - beganMs < LASTS_MS) {
       for (const server of servers)
-        if (server.role === 'standby' && server.replayed().lsn >= faultLsn) replay(server, scenario, beganMs);
+        if (server.role === 'standby' && hasReplayed(server)) replay(server, scenario, beganMs);
       agenda.after(POLL_MS, spread);
       return;
     }
     finish(cluster, name, ledger.terms.length - terms, successor);
   };
   spread();
+  if (cluster.options.lostStandby) agenda.after(POWER_LOSS_MS, () => loseStandby(cluster, primary));
   if (scenario.losesPower) agenda.after(POWER_LOSS_MS, () => cutPower(cluster, primary, scenario.losesPower));
 }
 

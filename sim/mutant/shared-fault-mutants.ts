@@ -3,7 +3,7 @@ import type { StandbyStatus } from '../../src/core/model/local-postgres.ts';
 import type { Observation } from '../../src/core/model/observation.ts';
 import { known } from '../../src/core/model/seen.ts';
 import { SUCCESSOR_CHECK_CAPABILITY } from '../../src/core/model/successor-check.ts';
-import { withOnlySharedFault } from '../fault/shared-faults.ts';
+import { withLostStandby, withOnlySharedFault } from '../fault/shared-faults.ts';
 import type { SharedFault } from '../options.ts';
 import type { Mutant } from './mutant.ts';
 
@@ -28,6 +28,13 @@ function withoutChecks(observation: Observation): Observation {
   return { ...observation, cluster: { ...cluster, value: { ...cluster.value, members } } };
 }
 
+function withoutVoters(observation: Observation): Observation {
+  const { cluster } = observation;
+  if (cluster.kind !== 'seen') return observation;
+  const sync = { ...cluster.value.sync, value: { ...cluster.value.sync.value, voters: [] } };
+  return { ...observation, cluster: { ...cluster, value: { ...cluster.value, sync } } };
+}
+
 function withServer(observation: Observation, change: Partial<ServerHealth>): Observation {
   const { postgres } = observation;
   const server = { ...postgres.health.server, ...change };
@@ -44,6 +51,19 @@ function withoutFaultWhileLeaderless(observation: Observation): Observation {
 }
 
 export const SHARED_FAULT_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'rejected-agent-keeps-standby',
+    without: 'the removal of a lost standby while the primary cannot be queried',
+    options: (options) => withLostStandby(options, 'refused-login', 'stays-down'),
+    decide: (decide) => (seen, memory) => decide(seen, { ...memory, votersMissedMs: undefined }),
+  },
+  {
+    name: 'rejected-agent-keeps-sync-key',
+    without: 'the write of /sync before that removal',
+    options: (options) => withLostStandby(options, 'refused-login', 'stays-down'),
+    decide: (decide) => (seen, memory) =>
+      decide(memory.votersMissedMs === undefined ? seen : withoutVoters(seen), memory),
+  },
   mutant(
     'successor-unchecked',
     'the check of a successor before a handover for failing sessions',

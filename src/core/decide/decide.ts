@@ -29,6 +29,7 @@ import { leaseVerdict } from './lease/verdict.ts';
 import { FALLBACK, RULES } from './rules.ts';
 import { mayBeReplaced } from './lease/isolation.ts';
 import { noteReportedSuspicion } from './failover/rules-spare-replicas.ts';
+import { noteVotersMissed } from './leader/rules-rejected.ts';
 
 function firstMatch(ctx: Context): { rule: Rule; ruling: Ruling } {
   for (const rule of RULES) {
@@ -81,6 +82,7 @@ function withSuspicion(ctx: Context): Context {
     link: noteLink(ctx),
     askedCheck: noteAskedCheck(ctx),
     openCheck: noteOpenCheck(ctx),
+    votersMissedMs: noteVotersMissed(ctx),
   });
   return mem === ctx.mem ? ctx : { ...ctx, mem };
 }

@@ -46,7 +46,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('F20 U30'),
     },
     silent: {
-      held: rules('Y85 Y86 H20 U30 P05 L50'),
+      held: rules('Y85 Y86 H20 U30 P05 L45 L50'),
       named: rules('F10 L10'),
       other: rules('G05 M20'),
       nobody: rules('B80'),

@@ -13,7 +13,7 @@ import { withLeaving } from './leader/leave-sync.ts';
 import { leadsStandby } from './standby-cluster/remote.ts';
 import { catalogXmins, failoverSlots } from './slots/slots-ready.ts';
 import { guardKills, unfencedCount } from './lease/unfenced.ts';
-import { unfitOf, walFreeMiB, walRoomMiB } from './server/unfit.ts';
+import { rejectedAgent, unfitOf, walFreeMiB, walRoomMiB } from './server/unfit.ts';
 import { SWITCH_CAPABILITY } from '../model/cluster-switch.ts';
 import { uncheckedReportOf, walReportOf } from './wal/wal-state.ts';
 import type { WalReport } from '../model/wal-report.ts';
@@ -103,9 +103,16 @@ function roleOf(ctx: Context): string {
   return 'replica';
 }
 
+/** A stopped replica does not start until it knows the leader's timeline, which never changes within a term. */
+function timelineOfRejected(ctx: Context): Partial<MemberData> {
+  const last = ctx.view?.last.value;
+  const isKnown = last !== undefined && last.term === ctx.held?.term && rejectedAgent(ctx) !== undefined;
+  return isKnown ? { timeline: last.timeline } : {};
+}
+
 function positions(ctx: Context): Partial<MemberData> {
   if (ctx.primary !== undefined) return { xlogLocation: ctx.primary.flushLsn, timeline: ctx.primary.timeline };
-  if (ctx.standby === undefined) return {};
+  if (ctx.standby === undefined) return timelineOfRejected(ctx);
   const { receivedLsn, replayedLsn, timeline } = ctx.standby;
   const replicationState = replicationStateOf(ctx.standby);
   const streaming = replicationState === undefined ? {} : { replicationState };

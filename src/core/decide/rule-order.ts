@@ -46,7 +46,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   // Preconditions for leading, then restarts.
   'W20', 'W30', 'P05', 'T50', 'T60', 'T65', 'T67', 'T70',
   // This member holds the leader lock and is not the primary yet.
-  'L10', 'L15', 'L20', 'L30', 'L32', 'L35', 'L37', 'L40', 'L50',
+  'L10', 'L15', 'L20', 'L30', 'L32', 'L35', 'L37', 'L40', 'L45', 'L50',
   // PostgreSQL is down, or must be stopped for a repair.
   'H50', 'M20', 'M30', 'D10', 'D12', 'D13', 'D20', 'D30', 'D32', 'D40', 'D50', 'D52', 'D53', 'D54', 'D55', 'D57',
   'D60', 'D70',

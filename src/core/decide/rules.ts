@@ -40,6 +40,7 @@ import { lostWalRules } from './wal/rules-lost-wal.ts';
 import { DOUBT_RULES } from './wal/rules-doubt.ts';
 import { volumeRules } from './server/rules-volumes.ts';
 import { SPARE_REPLICA_RULES } from './failover/rules-spare-replicas.ts';
+import { REJECTED_RULES } from './leader/rules-rejected.ts';
 
 /** In practice no rule applies only while PostgreSQL runs and cannot be queried. */
 function waitingFor({ obs: { postgres } }: Context): string {
@@ -110,6 +111,7 @@ const DEFINED: readonly Rule[] = [
   RESTART_RULES,
   SHUTDOWN_RULES,
   SILENT_RULES,
+  REJECTED_RULES,
   START_RULES,
   CONVERSION_RULES,
   CLUSTER_SWITCH_RULES,

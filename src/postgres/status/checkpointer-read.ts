@@ -4,6 +4,7 @@ import { hasPendingSignal, readProcess, title } from '../../system/process-table
 import { signal } from '../control/kill-server.ts';
 import type { ServerAccess } from './server-access.ts';
 import { activityOf, type StatusAnswer } from './status-answer.ts';
+import { CHECKPOINTER_QUERY } from './status-query.ts';
 
 /**
  * The wait of an idle checkpointer, and its sleep between two writes of a spread checkpoint, which has no wait event before
@@ -14,7 +15,6 @@ const WAITS = new Set(['CheckpointerMain', 'CheckpointWriteDelay']);
 const ASLEEP_MS = 20;
 const EVERY_MS = 2;
 
-const WAIT_QUERY = `SELECT wait_event AS "waitsFor" FROM pg_stat_activity WHERE backend_type = 'checkpointer'`;
 /**
  * Sessions that wait for the standbys of the previous setting are released when a standby of the new one next acknowledges WAL.
  * One that is caught up would stay silent for wal_receiver_status_interval. This commit itself waits for no standby.
@@ -111,5 +111,5 @@ async function currentWait(pid: number, { sql }: ServerAccess, deadline: Deadlin
   const isAsleep = (): true | undefined =>
     (!hasPendingSignal(pid, SIGHUP) && !hasPendingSignal(pid, SIGUSR1) && readProcess(pid)?.state === 'S') || undefined;
   if ((await poll(isAsleep, EVERY_MS, atMost(deadline, ASLEEP_MS))) !== true) return undefined;
-  return sql.value(WAIT_QUERY, 'waitsFor', deadline);
+  return sql.value(CHECKPOINTER_QUERY, 'waitsFor', deadline);
 }

@@ -2,6 +2,7 @@ import { type Deadline, isOver, pause } from '../../system/deadline.ts';
 import { hasPendingSignal, readProcess } from '../../system/process-table.ts';
 import type { ServerAccess } from './server-access.ts';
 import type { SenderRow, StatusAnswer } from './status-answer.ts';
+import { WALSENDERS_QUERY } from './status-query.ts';
 
 /** The wait event of an idle walsender. It checks for a reload right after this wait. */
 const WAITS = 'WalSenderMain';
@@ -11,9 +12,6 @@ const ROUND_MS = 25;
 const EVERY_MS = 2;
 /** Between the first and the last of these positions, the walsender runs its loop once, including the reload check. */
 const ADVANCES = 3;
-
-const SAMPLE_QUERY = `SELECT r.pid::text AS "pid", a.wait_event AS "waitsFor", r.sent_lsn::text AS "sent"
-  FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)`;
 
 /** What was seen of one walsender since the last configuration load. */
 interface Watched {
@@ -67,7 +65,7 @@ export class WalsendersRead {
     const round = { ...deadline, atMs: Math.min(deadline.atMs, deadline.clock.bootMs() + ROUND_MS) };
     try {
       if (await server.hasSignalledChildren(deadline))
-        await look(asked, watched, async () => server.sql.query(SAMPLE_QUERY, deadline), round);
+        await look(asked, watched, async () => server.sql.query(WALSENDERS_QUERY, deadline), round);
     } catch {
       // Progress made before the error still counts.
     }

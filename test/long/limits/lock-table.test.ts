@@ -120,3 +120,35 @@ test('a standby whose replay overflows its lock table starts with a larger one, 
   expect(await cluster.primary(90_000)).toBe(replica);
   expect(await replica.sql(`select from t${tables}`), LOST_COMMIT).toEqual([]);
 });
+
+test.for(['keeps', 'has lost'])(
+  'commits resume after the loss of the synchronous standby, if the agent %s its session',
+  async (how) => {
+    const cluster = await ownCluster({ dcs: { ...dcs, kornak: LONG_LEASE } });
+    const [leader, ...replicas] = await startMembers(cluster);
+    await cluster.synchronous();
+    await createTables(leader, LOCKS * CONNECTIONS);
+    const voter = async () => JSON.parse((await cluster.storeValue('sync')) ?? '{}').sync_standby || undefined;
+    const [worker, endAgentSession, first] = [await session(leader), await agentSession(leader), await voter()];
+    const commit = () => worker.query("select pg_logical_emit_message(true, 'a', 'b')");
+    // A commit takes a lock on its transaction ID.
+    const makeRoom = () => worker.query('select pg_advisory_unlock(1)');
+    await commit();
+    await makeRoom();
+    await migrate(leader, LOCKS * CONNECTIONS);
+    if (how === 'keeps') {
+      await fill(worker);
+    } else {
+      await leader.sql('alter role current_user nologin');
+      endAgentSession();
+    }
+    await until('the leader looks for a successor', async () => (await keyOf(cluster, leader))?.successorCheck);
+
+    await cluster.member(first).killNode();
+    await expect
+      .poll(voter, SOON)
+      .toBe(how === 'keeps' ? replicas.find(({ name }) => name !== first)?.name : undefined);
+    await makeRoom();
+    await commit();
+  },
+);

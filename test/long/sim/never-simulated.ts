@@ -8,6 +8,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['Q08', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
   ['H45', 'no simulated member loses a volume; test/unit/core/fitness.test.ts tests the rule'],
   ['H47', 'no simulated member loses a volume; test/unit/core/fitness.test.ts tests the rule'],
+  ['L45', 'only test/long/sim/shared-faults.test.ts makes new sessions fail'],
   ['T65', 'only test/long/sim/shared-faults.test.ts makes new sessions fail'],
   ['L37', 'only test/long/sim/library-change.test.ts changes a collation library'],
   ['T67', 'only test/long/sim/library-change.test.ts changes a collation library'],

@@ -367,3 +367,37 @@ test.for([
 ] as const)('error %s shows that the server is not hung: %s', ([code, expected]) => {
   expect(isRejection(new SqlFailure('failed', code))).toBe(expected);
 });
+
+describe('a primary that cannot be queried', () => {
+  const gone = member('b', { state: 'stopped' });
+  const decided = (
+    voters: readonly string[],
+    others = [gone, reporting('c', {})],
+    strict = false,
+    missedMs = LONG_AGO_MS,
+  ) =>
+    lead(
+      SHAREABLE['a refused login'],
+      {},
+      {
+        mem: { votersMissedMs: missedMs },
+        cluster: {
+          config: configKey({ synchronous_mode: true, synchronous_mode_strict: strict }),
+          sync: { value: syncOf('a', voters), revision: 30 },
+          members: [member('a', { role: 'primary' }), ...others],
+        },
+      },
+    ).plan.steps;
+
+  test('empties /sync before its commits wait for a spare', () => {
+    expect(decided(['b'])).toMatchObject([{ kind: 'writeSync', value: { leader: 'a', voters: [] }, revision: 30 }]);
+    expect(decided([])).toMatchObject([{ kind: 'applySettings', settings: { syncNames: 'c' } }]);
+  });
+
+  test('keeps a standby that has only just stopped, that may still stream, or that strict mode needs', () => {
+    expect(decided(['b'], [gone], false, NOW_MS)).toEqual([]);
+    const { timeline: _, ...data } = memberData({ kornak: { protocol: 1, can: CAN } });
+    expect(decided(['b'], [{ ...gone, data }])).toEqual([]);
+    expect(decided(['b'], [gone], true)).toEqual([]);
+  });
+});

@@ -187,7 +187,7 @@ function stepsOf({ ctx, held }: Leading, move: SyncMove): Step[] {
   return steps;
 }
 
-function changeEvent({ voters, quorum }: SyncState, why: string): EventDraft {
+export function changeEvent({ voters, quorum }: SyncState, why: string): EventDraft {
   const names = voters.join(', ') || 'none';
   const text =
     quorum > 0

@@ -84,6 +84,8 @@ export interface SyncMemory {
   readonly synchronousCommit: string | undefined;
   readonly syncWatch: SyncWatch;
   readonly lagWatch: LagWatch;
+  /** Since when a primary that cannot be queried has had too few streaming standbys in /sync. */
+  readonly votersMissedMs: number | undefined;
   /** The standbys in /sync that are known to vote, which Patroni members do not. */
   readonly votingStandbys: readonly string[];
 }
@@ -96,5 +98,6 @@ export const INITIAL_SYNC_MEMORY: SyncMemory = {
   synchronousCommit: undefined,
   syncWatch: { stalls: new Map(), strictHeld: false, leaving: undefined },
   lagWatch: NO_LAG,
+  votersMissedMs: undefined,
   votingStandbys: [],
 };

@@ -1,0 +1,73 @@
+// A primary that rejects its agent keeps its lease (see `rejectedAgent`), so its commits must not wait for a standby that is gone.
+// Without SQL, the member keys show who streams, and nothing can prove that a standby has every commit. So /sync only shrinks.
+import { containsName } from '../../election/union.ts';
+import { namesOfNewTerm } from '../../sync/first-names.ts';
+import { whomToFollow } from '../../topology/whom-to-follow.ts';
+import { type Context, type Rule, type Ruling, settingsWith, syncManner } from '../context.ts';
+import { LIMITS } from '../limits.ts';
+import { betterOff, rejectedAgent } from '../server/unfit.ts';
+import { changeEvent, runningOthers } from './sync-task.ts';
+import type { MemberData } from '../../model/cluster.ts';
+
+/** A standby that rejects its own agent too publishes no timeline, and its stream continues. */
+function mayBeStreaming({ replicationState, state, timeline }: MemberData): boolean {
+  return replicationState === 'streaming' || (state === 'running' && timeline === undefined);
+}
+
+/** Whether fewer standbys of /sync are streaming than commits wait for. */
+function lacksVoters({ view, me }: Context): boolean {
+  if (view?.sync.value.leader !== me) return false;
+  const { voters, quorum } = view.sync.value;
+  const streaming = view.members.filter(({ name, data }) => mayBeStreaming(data) && containsName(voters, name));
+  return streaming.length < Math.max(1, voters.length - quorum);
+}
+
+export function noteVotersMissed(ctx: Context): number | undefined {
+  const rejected = ctx.held && rejectedAgent(ctx);
+  const isMissed = rejected !== undefined && lacksVoters(ctx) && betterOff(ctx, rejected).length === 0;
+  return isMissed ? (ctx.mem.votersMissedMs ?? ctx.nowMs) : undefined;
+}
+
+function streamingSpares(ctx: Context): readonly string[] {
+  return runningOthers(ctx)
+    .filter(
+      ({ name, data }) =>
+        data.replicationState === 'streaming' && (whomToFollow(ctx.topology, name) ?? ctx.me) === ctx.me,
+    )
+    .map(({ name }) => name);
+}
+
+/** The setting cannot be read back, so it is written again after each `health_timeout`. */
+function waitFor(ctx: Context, spares: readonly string[]): Ruling | undefined {
+  const { config, mem, nowMs } = ctx;
+  if (nowMs - (mem.syncNamesSetMs ?? -Infinity) < config.healthTimeoutMs) return undefined;
+  const names = namesOfNewTerm(spares, Math.max(0, spares.length - config.synchronousNodeCount), syncManner(ctx));
+  return {
+    why: `cannot query PostgreSQL; commits wait for ${names ?? 'no standby'}`,
+    level: names === mem.syncNamesSet ? 'DEBUG' : 'WARNING',
+    steps: [{ kind: 'applySettings', settings: settingsWith(ctx, names) }],
+    memory: { syncMark: undefined, syncNamesSet: names, syncNamesSetMs: nowMs },
+  };
+}
+
+function replaceVoters(ctx: Context): Ruling | undefined {
+  const { view, held, config, mem, nowMs } = ctx;
+  if (view === undefined || held === undefined || config.synchronousMode === 'off') return undefined;
+  if (nowMs - (mem.votersMissedMs ?? nowMs) <= config.healthTimeoutMs) return undefined;
+  const spares = streamingSpares(ctx);
+  if (config.synchronousModeStrict && spares.length === 0) return undefined;
+  if (view.sync.value.voters.length === 0 && !ctx.obs.unsettled.has('sync')) return waitFor(ctx, spares);
+  const value = { leader: ctx.me, voters: [], quorum: 0 };
+  const why = 'a synchronous standby is not streaming, and PostgreSQL cannot be queried';
+  return {
+    why,
+    level: 'WARNING',
+    steps: [{ kind: 'writeSync', term: held.term, value, revision: view.sync.revision }],
+    events: [changeEvent(value, why)],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+export const REJECTED_RULES: readonly Rule[] = [
+  { id: 'L45', title: 'stop waiting for a lost standby while the primary cannot be queried', match: replaceVoters },
+];
