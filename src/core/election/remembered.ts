@@ -8,6 +8,8 @@ export interface Remembered {
   readonly timeline: number | undefined;
   /** The last leader wrote nothing after this position. */
   readonly final: boolean;
+  /** Only a WAL switch lies between this position and `lsn`. */
+  readonly switchLsn?: Lsn;
 }
 
 export function rememberedOf({ last, status, term }: ClusterView): Remembered | undefined {
@@ -16,8 +18,9 @@ export function rememberedOf({ last, status, term }: ClusterView): Remembered | 
   // A Patroni leader writes only /status.
   if (record === undefined || (optime !== undefined && optime > record.lsn))
     return optime === undefined ? undefined : { lsn: optime, timeline: undefined, final: false };
-  const { lsn, timeline } = record;
-  return { lsn, timeline, final: record.final && record.term === term.revision };
+  const { lsn, timeline, checkpoint } = record;
+  const end = checkpoint === undefined ? { lsn } : { lsn: checkpoint, switchLsn: lsn };
+  return { ...end, timeline, final: record.final && record.term === term.revision };
 }
 
 /**
@@ -65,9 +68,12 @@ export function wasPutBack(name: string, view: ClusterView, position: WalPositio
 export function bytesBehind(view: ClusterView, position: WalPosition): bigint {
   const remembered = rememberedOf(view);
   if (remembered === undefined) return 0n;
-  const { lsn, timeline } = remembered;
-  const ahead = timeline !== undefined && position.timeline > timeline ? reachOfNewer(view, position, lsn) : lsn;
-  const behind = ahead - sharedReach(view, position, timeline);
+  const { lsn, timeline, switchLsn = lsn } = remembered;
+  const reach = sharedReach(view, position, timeline);
+  // The unused rest of a segment is no lag for a member that has everything before it.
+  const end = reach >= switchLsn ? switchLsn : lsn;
+  const ahead = timeline !== undefined && position.timeline > timeline ? reachOfNewer(view, position, switchLsn) : end;
+  const behind = ahead - reach;
   return behind > 0n ? behind : 0n;
 }
 

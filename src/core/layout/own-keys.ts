@@ -71,13 +71,14 @@ export function decodeLast(text: string): Decoded<LastPosition | undefined> {
       timeline,
       lsn,
       final: fieldOf(record, 'final') === true,
+      checkpoint: lsnField(record, 'checkpoint'),
       confirmed: positionField(record, 'confirmed'),
     },
   };
 }
 
-export function encodeLast({ name, term, timeline, lsn, final, confirmed }: LastPosition): string {
-  return compactJson({ name, reign: term, timeline, lsn, final, confirmed: positionFields(confirmed) });
+export function encodeLast({ name, term, timeline, lsn, final, checkpoint, confirmed }: LastPosition): string {
+  return compactJson({ name, reign: term, timeline, lsn, final, checkpoint, confirmed: positionFields(confirmed) });
 }
 
 /** `revision` and `name` come from the key. */

@@ -208,8 +208,10 @@ export interface LastPosition {
   readonly term: number;
   readonly timeline: number;
   readonly lsn: Lsn;
-  /** Written after a clean shutdown, so the term has no later WAL. */
+  /** Written after a clean shutdown, so the term has no later commit. */
   readonly final: boolean;
+  /** The shutdown checkpoint, if it is not at `lsn`. Only a WAL switch lies between the two. */
+  readonly checkpoint?: Lsn | undefined;
   /** The end of a record that every synchronous standby has flushed. */
   readonly confirmed?: WalPosition | undefined;
 }

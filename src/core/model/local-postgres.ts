@@ -28,6 +28,8 @@ export interface ControlData {
   readonly checkpointEndLsn?: Lsn | undefined;
   /** The start of the record before the shutdown checkpoint, under the same conditions. */
   readonly beforeCheckpointLsn?: Lsn | undefined;
+  /** Set if that record is a WAL switch, as it is with archiving: where the WAL before the switch ends. */
+  readonly switchLsn?: Lsn | undefined;
   readonly minRecoveryEndLsn: Lsn;
   readonly minRecoveryEndTimeline: number;
   /** Data checksums or wal_log_hints, without which pg_rewind refuses. */

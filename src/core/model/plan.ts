@@ -115,6 +115,8 @@ export type Step =
       readonly kind: 'releaseKey';
       readonly term: number;
       readonly optime: Lsn | undefined;
+      /** Only a WAL switch lies between this position and `optime`, so it is published instead. */
+      readonly switchLsn?: Lsn | undefined;
       /** Set after a clean shutdown, whose position is `optime`. */
       readonly timeline: number | undefined;
       readonly member: MemberData;

@@ -10,7 +10,7 @@ import { isForeignEntry } from '../disk/look.ts';
 import type { DirectoryFacts } from '../disk/protocol.ts';
 import { type PostgresOptions, programIn } from '../options.ts';
 import { keptFrom, unfinishedFrom } from './unfinished-mark.ts';
-import { previousRecord, recordEnd } from '../wal/wal-segments.ts';
+import { endBeforeSwitch, previousRecord, recordEnd } from '../wal/wal-segments.ts';
 import { exists } from '../../system/write-file.ts';
 
 const FILE_CLOCK_TICK_MS = 50;
@@ -102,7 +102,11 @@ async function withCheckpointEnd(
     recordEnd(walDir, checkpointTimeline, checkpointLsn),
     previousRecord(walDir, checkpointTimeline, checkpointLsn),
   ]);
-  return { ...file, control: { ...file.control, checkpointEndLsn, beforeCheckpointLsn } };
+  const switchLsn =
+    beforeCheckpointLsn === undefined
+      ? undefined
+      : await endBeforeSwitch(walDir, checkpointTimeline, beforeCheckpointLsn);
+  return { ...file, control: { ...file.control, checkpointEndLsn, beforeCheckpointLsn, switchLsn } };
 }
 
 export async function isEmptyDirectory(path: string): Promise<boolean> {

@@ -5,13 +5,12 @@ import { join } from 'node:path';
 import { lsn, type Lsn } from '../../core/model/lsn.ts';
 import { type Deadline, isOver } from '../../system/deadline.ts';
 import { historyFromText, readHistory } from './history-file.ts';
-import { endOf, nextRecordAt, PAGE_BYTES, roundDown, segmentName } from './wal-segments.ts';
+import { endOf, nextRecordAt, PAGE_BYTES, roundDown, segmentName, XLOG_SWITCH } from './wal-segments.ts';
 
 /** XLogLongPageHeaderData. Only a segment's first page has the last two. */
 const PAGE = { timeline: 4, address: 8, remaining: 16, systemId: 24, segmentBytes: 32 } as const;
 /** XLogRecord, which begins with its length. `kind` is xl_info, followed by xl_rmid. */
 const RECORD = { kind: 16n, headerBytes: 24n } as const;
-const XLOG_SWITCH = 0x40;
 /** Errors of the file itself. Others, such as a lack of memory, say nothing about the WAL. */
 const UNREADABLE: ReadonlySet<unknown> = new Set(['ENOENT', 'EIO', 'EACCES', 'EISDIR']);
 

@@ -3,6 +3,8 @@ import { dirname, join } from 'node:path';
 import { lsn, type Lsn, type WalPosition } from '../../core/model/lsn.ts';
 import { decodeControlFile } from '../data/control-file.ts';
 
+export const XLOG_SWITCH = 0x40;
+
 /** Part of one timeline: from `begin` up to, not including, `end`. */
 export interface WalRange {
   readonly timeline: number;
@@ -60,12 +62,12 @@ const ALIGNMENT = 8n;
 async function headerBytes(
   walDir: string,
   record: WalPosition,
-  offset: 0n | 8n,
+  offset: 0n | 8n | 16n,
 ): Promise<{ readonly buffer: Buffer; readonly segmentBytes: bigint } | undefined> {
   try {
     const segmentBytes = await segmentSize(walDir);
     if (segmentBytes === undefined) return undefined;
-    const at = nextRecordAt(lsn(record.lsn + offset), segmentBytes);
+    const at = nextRecordAt(endOf(record.lsn, offset, segmentBytes), segmentBytes);
     const file = await open(join(walDir, segmentName(record.timeline, at, segmentBytes)), 'r');
     try {
       const { buffer } = await file.read({ buffer: Buffer.alloc(8), position: Number(at % segmentBytes) });
@@ -93,6 +95,15 @@ export async function recordEnd(walDir: string, timeline: number, at: Lsn): Prom
 export async function previousRecord(walDir: string, timeline: number, at: Lsn): Promise<Lsn | undefined> {
   const previous = (await headerBytes(walDir, { timeline, lsn: at }, 8n))?.buffer.readBigUInt64LE(0) ?? 0n;
   return previous > 0n && previous < at ? lsn(previous) : undefined;
+}
+
+/** If the record at a position is a WAL switch, the end of the record before it. */
+export async function endBeforeSwitch(walDir: string, timeline: number, at: Lsn): Promise<Lsn | undefined> {
+  const header = await headerBytes(walDir, { timeline, lsn: at }, 16n);
+  // xl_info, and xl_rmid, which is 0 for these records.
+  if (header?.buffer.readUInt16LE(0) !== XLOG_SWITCH) return undefined;
+  const page = roundDown(at, PAGE_BYTES);
+  return nextRecordAt(page, header.segmentBytes) === at ? page : at;
 }
 
 /** Whether the record after `replayed` should be complete on disk. Undefined if no WAL follows, or pg_wal cannot be listed. */

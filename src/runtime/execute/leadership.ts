@@ -45,15 +45,16 @@ export const releaseKey: Perform<'releaseKey'> = async (step, context) => {
   return DONE;
 };
 
-function statusOf({ optime, timeline, term }: StepOf<'releaseKey'>, context: StepContext): readonly Write[] {
+function statusOf({ optime, switchLsn, timeline, term }: StepOf<'releaseKey'>, context: StepContext): readonly Write[] {
   if (optime === undefined) return [];
   const view = known(context.mirror.view());
   const confirmed = view && confirmedPosition(view);
   const published = view?.status ?? NO_STATUS;
-  const status: Write = { kind: 'put', key: context.keys.status, value: encodeStatus(optime, published) };
+  const end = switchLsn === undefined ? { lsn: optime } : { lsn: switchLsn, checkpoint: optime };
+  const status: Write = { kind: 'put', key: context.keys.status, value: encodeStatus(end.lsn, published) };
   return timeline === undefined
     ? [status]
-    : [status, lastPosition({ term, timeline, lsn: optime, final: true, confirmed }, context)];
+    : [status, lastPosition({ term, timeline, ...end, final: true, confirmed }, context)];
 }
 
 function isStillOurs(term: number, { keys, mirror, self }: StepContext): boolean {

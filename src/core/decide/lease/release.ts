@@ -14,9 +14,9 @@ function steppedDown(ctx: Context): MemberData {
   };
 }
 
-export function releaseStep(ctx: Context, term: number, optime: Lsn | undefined): Step {
+export function releaseStep(ctx: Context, term: number, optime: Lsn | undefined, switchLsn?: Lsn): Step {
   const { data } = ctx.obs.postgres;
   const isClean = data.kind === 'cluster' && data.control.state === 'shut down';
   const timeline = isClean ? data.control.checkpointTimeline : undefined;
-  return { kind: 'releaseKey', term, optime, timeline, member: steppedDown(ctx) };
+  return { kind: 'releaseKey', term, optime, switchLsn, timeline, member: steppedDown(ctx) };
 }

@@ -52,7 +52,7 @@ function leave(ctx: Context): Ruling | undefined {
   return {
     why: 'shutting down: releasing the leader lock',
     level: 'DEBUG',
-    steps: [releaseStep(ctx, ctx.held.term, optime), ...disarm, exit],
+    steps: [releaseStep(ctx, ctx.held.term, optime, control?.switchLsn), ...disarm, exit],
     events: [
       {
         kind: 'leader.released',
