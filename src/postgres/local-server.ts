@@ -12,7 +12,7 @@ import { type Seen, seen, unknown } from '../core/model/seen.ts';
 import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
 import { Installation } from './control/installation.ts';
-import { failureText, outcomeOf, withHint } from './problems.ts';
+import { failureText, outcomeOf, preparing, withHint } from './problems.ts';
 import { CatchUpWatch } from './status/catch-up-watch.ts';
 import { ConfigurationFiles } from './conf/configuration-files.ts';
 import { DataDirectoryReader } from './data/data-directory.ts';
@@ -199,7 +199,9 @@ export class LocalServer implements Postgres {
     control.onCancel(() => abort.abort());
     this.#jobKind = job.kind;
     const outcome = await outcomeOf(async () => {
-      const binaries = await this.#installation.forJob(job, this.#postmaster.find() !== undefined, deadline);
+      const binaries = await preparing(() =>
+        this.#installation.forJob(job, this.#postmaster.find() !== undefined, deadline),
+      );
       const context = {
         options: this.#options,
         binaries,
@@ -213,8 +215,8 @@ export class LocalServer implements Postgres {
           control.progress(percent === undefined ? { text } : { text, percent }),
         mayPromote: () => control.mayPromote(),
       };
-      await endArchiving(context, job);
-      await this.#fitness.volumes.assertReadyFor(job, deadline);
+      await preparing(() => endArchiving(context, job));
+      await preparing(() => this.#fitness.volumes.assertReadyFor(job, deadline));
       if (jobHas(job, 'startsServer')) await this.collations.beforeStart(deadline);
       const facts = await runWatched(this.#work, context, job);
       if (jobHas(job, 'replacesData')) await this.#ahead.clear();

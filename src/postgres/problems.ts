@@ -3,7 +3,7 @@ import type { JobOutcome } from '../core/model/job.ts';
 import { KornakError } from '../errors/kornak-error.ts';
 import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { Problem } from '../errors/problem.ts';
-import { reasonOf, Unreached } from './job-failure.ts';
+import { reasonOf, Unprepared, Unreached } from './job-failure.ts';
 import { SqlFailure } from './sql/sql-connection.ts';
 
 export function postgresProblem(error: unknown): Problem {
@@ -20,7 +20,22 @@ export async function outcomeOf(work: () => Promise<JobOutcome>): Promise<JobOut
     return await work();
   } catch (error) {
     const problem = postgresProblem(error);
-    return { kind: 'failed', why: problem.message, problem, ...(error instanceof Unreached && { wasUnreached: true }) };
+    return {
+      kind: 'failed',
+      why: problem.message,
+      problem,
+      ...(error instanceof Unreached && { wasUnreached: true }),
+      ...(error instanceof Unprepared && { wasUnprepared: true }),
+    };
+  }
+}
+
+/** Runs the steps that precede a job's own work, and marks their failure as such. */
+export async function preparing<T>(steps: () => Promise<T>): Promise<T> {
+  try {
+    return await steps();
+  } catch (error) {
+    throw error instanceof Unreached ? error : new Unprepared(postgresProblem(error), { cause: error });
   }
 }
 

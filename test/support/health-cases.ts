@@ -452,6 +452,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
     a: { postgres: { archiver: { is_failing: true, waiting_files: 1, last_failed_at: '' } as never } },
   },
   inspection_copy: inspection({ inspection_copy: '/copy' }),
+  unreadable_file: inspection({ unreadable_files: ['/data/pg_hba.conf.bak'] }),
   set_aside_copy: inspection({ set_aside: [{ path: '/data.failed', since_ms: 0, bytes: GB }] }),
   wal_at_risk: { c: publishes({ wal: { state: 'ahead' } }) },
   wal_unchecked: { c: publishes({ walUnchecked: true }) },

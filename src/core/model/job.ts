@@ -233,6 +233,8 @@ export type JobOutcome =
       readonly problem?: Problem;
       /** The server that the job needed did not answer, and nothing was changed. */
       readonly wasUnreached?: true;
+      /** A step before the job's own work failed. */
+      readonly wasUnprepared?: true;
     };
 
 /** Results of a job that later decisions need. */

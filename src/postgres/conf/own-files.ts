@@ -1,8 +1,8 @@
-import { lstat, readdir, rename, rm } from 'node:fs/promises';
+import { access, constants, lstat, readdir, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { sizeUpTo } from '../data/relocate.ts';
-import { JobFailure } from '../job-failure.ts';
+import { JobFailure, reasonOf } from '../job-failure.ts';
 import type { JobContext } from '../jobs/job-context.ts';
 import { programFailure, runProgram } from '../../system/run-program.ts';
 import { ensureDirectory, syncAll, syncDirectory } from '../../system/write-file.ts';
@@ -26,14 +26,43 @@ export async function saveOwnFiles(context: JobContext): Promise<void> {
   const partial = partialOf(context);
   await ensureDirectory(partial, runAs);
   const { paths, kept } = await ownFilesIn(dataDir);
+  const unreadable = await moveUnreadable(context, kept);
+  const isLeft = (path: string): boolean => !unreadable.includes(path);
   for (const path of paths.filter((each) => !kept.includes(each)))
     note?.(`${path} is too large to preserve; pg_rewind will replace or remove it`, 'WARNING');
-  await copy(context, kept, partial);
+  await copy(context, kept.filter(isLeft), partial);
   await rename(partial, placeOf(context));
   await syncDirectory(context.options.stateDir);
   // A file that belongs to root would make pg_rewind fail halfway.
   if (runAs !== undefined)
-    await run(context, 'chown', ['--recursive', '--no-dereference', `${runAs.uid}:${runAs.gid}`], paths);
+    await run(context, 'chown', ['--recursive', '--no-dereference', `${runAs.uid}:${runAs.gid}`], paths.filter(isLeft));
+}
+
+/**
+ * Moves the files that the agent may not read, such as a copy made with sudo, to the state directory, and returns their old paths.
+ * PostgreSQL cannot be using them. They are not put back, because they would fail every backup.
+ */
+async function moveUnreadable({ options }: JobContext, paths: readonly string[]): Promise<readonly string[]> {
+  const unreadable: string[] = [];
+  for (const path of paths) {
+    const found = await lstat(path);
+    if (
+      !found.isFile() ||
+      (await access(path, constants.R_OK).then(
+        () => true,
+        () => false,
+      ))
+    )
+      continue;
+    const target = join(options.stateDir, `unreadable-${found.ino}-${basename(path)}`);
+    const outcome = await rename(path, target).then(
+      () => `moved it to ${target}`,
+      (error: unknown) => `pg_rewind will remove it, because it cannot be moved: ${reasonOf(error)}`,
+    );
+    options.note?.(`${path} is not readable; ${outcome}`, 'WARNING');
+    unreadable.push(path);
+  }
+  return unreadable;
 }
 
 /** The operator's files in a data directory, and those of them that are small enough to preserve. */

@@ -6,7 +6,7 @@ import { copyToolEnvironment, runDataWriter } from '../clone/copy-programs.ts';
 import { assertNoPendingRestore } from '../conf/pending-restore.ts';
 import { prepareFilledDirectory } from '../data/prepare-directory.ts';
 import { readRecord } from './divergence-archive.ts';
-import { JobFailure, Unreached } from '../job-failure.ts';
+import { JobFailure, Unprepared, Unreached } from '../job-failure.ts';
 import { confPathOf } from '../options.ts';
 import { forgetOwnFiles, restoreOwnFiles, saveOwnFiles } from '../conf/own-files.ts';
 import { type ProgramResult, programFailure } from '../../system/run-program.ts';
@@ -17,12 +17,15 @@ import { sessionOptions } from '../sql/session-settings.ts';
 import { assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
 import { rewindLogin } from './rewind-login.ts';
 import { type ToolLogin, withToolLogin } from '../sql/tool-login.ts';
+import { postgresProblem, preparing } from '../problems.ts';
 
 type Rewind = Extract<Job, { kind: 'rewind' }>;
 
 /** Errors that pg_rewind reports before it has written anything. */
 const FAILED_BEFORE_WRITING =
   /could not connect to server|connection to server .* failed|must be shut down cleanly|needs to use either data checksums|source and target clusters are from different systems|could not find common ancestor/;
+/** pg_rewind lists the local files before it changes any. */
+const UNREADABLE_DIRECTORY = /pg_rewind: (?:error|fatal): could not open directory ".*": Permission denied/;
 /** Errors that mean the source is unreachable, rather than that it refused the login. */
 const UNREACHABLE =
   /(?:could not connect to server|connection to server .* failed): .*(?:Connection refused|timeout expired|timed out|No route to host|unreachable|closed the connection|the database system is|session is read-only)/;
@@ -30,8 +33,29 @@ const UNREACHABLE =
 /** Rewinds a former primary, or one of its standbys, to the point where the upstream's timeline forked. */
 export async function rewind(context: JobContext, job: Rewind): Promise<JobFacts> {
   const { options } = context;
-  assertStopped(context);
   if (!options.usePgRewind) throw new JobFailure(POSTGRES_ERRORS.rewindDisabled());
+  await preparing(() => prepare(context, job));
+  const pairs = { dbname: options.database, target_session_attrs: job.fromStandby === true ? undefined : 'read-write' };
+  const wanted = { login: rewindLogin(context), upstream: job.from.upstream, pairs };
+  const progress = { hasBegun: false };
+  await withToolLogin(context, wanted, async (given) => {
+    await markUnfinished(options, 'rewind');
+    progress.hasBegun = true;
+    await runRewind(context, job, given);
+  }).catch((error: unknown) => {
+    throw progress.hasBegun ? error : new Unprepared(postgresProblem(error), { cause: error });
+  });
+  await restoreOwnFiles(context);
+  await context.configuration.write({ settings: job.settings, role: { kind: 'standby', follow: undefined } });
+  await putStandbySignal(options);
+  await clearUnfinished(options);
+  await forgetOwnFiles(context);
+  return {};
+}
+
+async function prepare(context: JobContext, job: Rewind): Promise<void> {
+  const { options } = context;
+  assertStopped(context);
   if ((await readRecord(options, job.record)) === undefined)
     throw new JobFailure(POSTGRES_ERRORS.divergenceNotRecorded({ id: job.record }));
   if (job.from.remote !== undefined) await readyRemote(context, job.from);
@@ -39,16 +63,6 @@ export async function rewind(context: JobContext, job: Rewind): Promise<JobFacts
   await prepareFilledDirectory(options);
   await archiveReady(context);
   await saveOwnFiles(context);
-  await markUnfinished(options, 'rewind');
-  const pairs = { dbname: options.database, target_session_attrs: job.fromStandby === true ? undefined : 'read-write' };
-  const wanted = { login: rewindLogin(context), upstream: job.from.upstream, pairs };
-  await withToolLogin(context, wanted, (given) => runRewind(context, job, given));
-  await restoreOwnFiles(context);
-  await context.configuration.write({ settings: job.settings, role: { kind: 'standby', follow: undefined } });
-  await putStandbySignal(options);
-  await clearUnfinished(options);
-  await forgetOwnFiles(context);
-  return {};
 }
 
 async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLogin): Promise<void> {
@@ -77,11 +91,13 @@ async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLog
     });
   const result = await withArchive(context, once);
   if (result.kind === 'exited' && result.code === 0) return;
-  if (result.kind === 'notStarted' || FAILED_BEFORE_WRITING.test(result.stderr)) {
+  const isUnprepared = result.kind === 'notStarted' || UNREADABLE_DIRECTORY.test(result.stderr);
+  if (isUnprepared || FAILED_BEFORE_WRITING.test(result.stderr)) {
     await clearUnfinished(options);
     await forgetOwnFiles(context);
   }
   const detail = programFailure(`pg_rewind to ${member} (${upstream.host}:${upstream.port})`, result);
+  if (isUnprepared) throw new Unprepared(POSTGRES_ERRORS.rewindFailed({ detail }));
   if (UNREACHABLE.test(result.stderr)) throw new Unreached(POSTGRES_ERRORS.rewindSourceUnreachable({ detail }));
   const section = options.rewind === undefined ? 'superuser' : 'rewind';
   throw new JobFailure(

@@ -79,16 +79,14 @@ describe('diverged data', () => {
 
   test.each([
     { outcome: { kind: 'failed', why: 'refused', wasUnreached: true }, next: 'rewind' },
+    { outcome: { kind: 'failed', why: 'cp failed', wasUnprepared: true }, next: 'recordDivergence' },
     { outcome: { kind: 'failed', why: 'no common ancestor' }, next: 'setAside' },
-  ] as const)(
-    'is not cloned again because the leader was unreachable: "$outcome.why" leads to $next',
-    ({ outcome, next }) => {
-      const before = { recorded: note, rewindTries: LIMITS.rewindTries - 1 };
-      const { job } = ruled({ postgres: diverged }, before);
-      const ended = job && { job, outcome, startedMs: LONG_AGO, endedMs: LONG_AGO };
-      expect(ruled({ postgres: diverged, ended }, before).job?.kind).toBe(next);
-    },
-  );
+  ] as const)('is cloned again only if pg_rewind itself fails: "$outcome.why" leads to $next', ({ outcome, next }) => {
+    const before = { recorded: note, rewindTries: LIMITS.rewindTries - 1 };
+    const { job } = ruled({ postgres: diverged }, before);
+    const ended = job && { job, outcome, startedMs: LONG_AGO, endedMs: LONG_AGO };
+    expect(ruled({ postgres: diverged, ended }, before).job?.kind).toBe(next);
+  });
 
   test('is not discarded while /sync lists the member', () => {
     const cluster = ledByB({ sync: { value: syncOf('b', ['A']), revision: 30 } });

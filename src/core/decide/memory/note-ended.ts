@@ -19,7 +19,7 @@ export interface Noted {
   readonly events: readonly EventDraft[];
 }
 
-/** A failure to save diverged WAL backs off like a fourth failed attempt. */
+/** A failure to save diverged WAL, or to prepare a rewind, backs off like a fourth failed attempt. */
 const RECORD_BACKOFF_TRIES = 4;
 
 /** Jobs whose failure is only a warning: they are retried, or another rule reports the consequence. */
@@ -150,6 +150,12 @@ function clonedText({ job }: FinishedJob): string {
 
 function noteRewind(mem: Memory, ended: FinishedJob): Noted {
   if (ended.outcome.kind === 'failed') {
+    // pg_rewind has not run, so the data can still be rewound. The divergence record may be what was missing.
+    if (ended.outcome.wasUnprepared === true)
+      return {
+        memory: retryLater({ ...mem, recorded: undefined }, ended, RECORD_BACKOFF_TRIES),
+        events: [failed(ended)],
+      };
     // An unreachable source does not count as a failed rewind: a clone would fail too.
     const rewindTries = mem.rewindTries + (ended.outcome.wasUnreached === true ? 0 : 1);
     return { memory: retryLater({ ...mem, rewindTries }, ended, rewindTries), events: [failed(ended)] };

@@ -77,6 +77,18 @@ export const STORAGE_CONDITIONS = {
     hint: 'run "kornakctl logs" to see the error of archive_command',
     detect: eachServer(failingArchiver),
   },
+  unreadable_file: {
+    title: 'unreadable file in the data directory',
+    severity: 'warning',
+    about: 'member',
+    quiet: 'advice',
+    hint: "move it out of the data directory, or give it to PostgreSQL's account with chown",
+    detect: eachMember(({ name, inspection }) =>
+      (inspection?.unreadable_files ?? []).map((path) => ({
+        summary: `PostgreSQL on ${name} cannot read ${path}, which can stop a backup, a clone or a rewind`,
+      })),
+    ),
+  },
   inspection_copy: {
     title: 'inspection copy on disk',
     severity: 'info',

@@ -124,6 +124,8 @@ const INSPECTION = z.object({
   /** The checksum passes of all members. Kornak 0.5 lacks this and the next field. */
   checksums: z.array(CHECKSUM_RECORD).optional(),
   set_aside: z.array(SET_ASIDE_COPY).optional(),
+  /** In the data directory. Kornak 0.8 lacks it. */
+  unreadable_files: z.array(z.string()).optional(),
   /** The members whose agent does not answer, but whose PostgreSQL is running as a primary. */
   unmanaged_primaries: z.array(UNMANAGED_PRIMARY),
 });
