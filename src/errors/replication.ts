@@ -214,6 +214,12 @@ export const REPLICATION_ERRORS = {
     message: 'the timeline has diverged from the upstream: {detail}',
     hint: 'the agent runs pg_rewind or reinitializes the replica',
   }),
+  foreignTimeline: defineError({
+    code: 'KN8328',
+    message:
+      'the latest timeline in the WAL archive or pg_wal is {timeline}, which does not continue the local data: {detail}',
+    hint: 'if no member was on that timeline, a restored copy has archived it, and a reinit does not help; stop the copy, and move the history file and segments of that timeline out of the archive and pg_wal',
+  }),
   aheadOfUpstream: defineError({
     code: 'KN8303',
     message: 'this replica is ahead of its upstream: {detail}',

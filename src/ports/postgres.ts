@@ -59,6 +59,8 @@ export interface Postgres {
   countLocks?(isOn: boolean): void;
   /** Acts in the background, and only on the restore_command of Kornak's own backups. */
   useArchive?(use: ArchiveUse): void;
+  /** Takes `Plan.leaderTimeline` in each cycle. */
+  noteLeaderTimeline?(timeline: number | undefined): void;
   /** Resumes paused WAL replay on a standby. */
   resumeReplay(budgetMs: number): Promise<JobOutcome>;
   /** Durably writes or removes the file that `LocalPostgres.pauseNoted` reports. */

@@ -268,6 +268,10 @@ export class LocalServer implements Postgres {
     if (postmaster !== undefined) this.#archive.use(postmaster, use);
   }
 
+  noteLeaderTimeline(timeline: number | undefined): void {
+    this.#archive.foreign.noteLeader(timeline);
+  }
+
   resumeReplay(budgetMs: number): Promise<JobOutcome> {
     return this.#brief.withSql('replay', budgetMs, async (sql, deadline) => {
       await sql.query('SELECT pg_wal_replay_resume()', deadline);

@@ -64,7 +64,7 @@ export interface PostgresOptions {
   /** archive_command and restore_command of Kornak's own backups, if they are configured. Any setting of the user's wins. */
   readonly archiving?: (() => Readonly<Record<string, string>> | undefined) | undefined;
   /** The paths of that restore_command's script, and of the notes that keep a change of leader from waiting for it. */
-  readonly archiveFiles?: Readonly<Record<'script' | 'skip' | 'timelines', string>>;
+  readonly archiveFiles?: Readonly<Record<'script' | 'skip' | 'timelines' | 'leader' | 'foreign', string>>;
   /** Settings for the current role, which override all of the above. */
   readonly roleSettings?: (isPrimary: boolean) => RoleSettings;
   /** The nostream tag: this member never streams from another. */

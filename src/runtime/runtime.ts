@@ -217,6 +217,7 @@ class Agent implements Runtime {
     probes.ask(plan.probe);
     inspector.ask(plan.inspect);
     this.context.postgres.countLocks?.(plan.countsLocks === true);
+    this.context.postgres.noteLeaderTimeline?.(plan.leaderTimeline);
     if (plan.archive !== undefined) this.context.postgres.useArchive?.(plan.archive);
     const memberValue = plan.publish && this.encode(plan.publish);
     if (plan.steps.some((step) => step.kind === 'exit')) await publisher.publishFinal(memberValue);

@@ -37,6 +37,8 @@ export function withBackups(options: PostgresOptions, { document, shared }: InEf
     archiveFiles: {
       script: `${dir}/${BACKUP_SCRIPTS.restoreWal}`,
       skip: `${dir}/${ARCHIVE_NOTES.skip}`,
+      leader: `${dir}/${ARCHIVE_NOTES.leader}`,
+      foreign: `${dir}/${ARCHIVE_NOTES.foreign}`,
       timelines: `${dir}/${ARCHIVE_NOTES.timelines}`,
     },
     replicaMethods: settings?.clonesReplicas === true ? [method, ...replicaMethods] : replicaMethods,

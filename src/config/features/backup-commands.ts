@@ -4,12 +4,16 @@ import { commandQuote } from '../../system/shell-quote.ts';
 
 export const BACKUP_SCRIPTS = { pgbackrest: 'pgbackrest', restoreWal: 'restore-wal', clone: 'clone' } as const;
 
-/** The files in the backup feature's directory that let a change of leader go on without the repository. */
+/** The files in the backup feature's directory that tell restore_command and a promotion what to take from the repository. */
 export const ARCHIVE_NOTES = {
   /** The agent writes it, and restore-skip.sh reads it. */
   skip: 'restore-wal.skip',
   /** The feature writes it whenever it has listed the archive, and the agent reads it. */
   timelines: 'archive-timelines.json',
+  /** The agent's note of the running leader's timeline. */
+  leader: 'restore-wal.leader',
+  /** With the name of a history file appended, an empty file that marks its timeline as another server's. */
+  foreign: 'foreign-v1',
 } as const;
 
 /** Setup keeps the cluster file under this name beside a member's file, and the backup feature copies it into the repository. */

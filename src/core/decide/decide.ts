@@ -10,7 +10,7 @@ import { boundByStartMs, grantVerdict } from './failsafe/failsafe.ts';
 import { failsafeEvents } from './failsafe/failsafe-events.ts';
 import { publication } from './member-data.ts';
 import { note } from './memory/note.ts';
-import { archiveUse, withHolding } from './failover/archive-use.ts';
+import { archiveUse, leaderTimeline, withHolding } from './failover/archive-use.ts';
 import { peersToAsk } from './failover/peers-to-ask.ts';
 import { withReplayTarget } from './server/rules-before-stop.ts';
 import { untilRestartMs } from './server/rules-restart.ts';
@@ -68,6 +68,7 @@ function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe
     inspect: serverToInspect(ctx),
     ...checkWork(ctx),
     archive: archiveUse(ctx),
+    leaderTimeline: leaderTimeline(ctx),
     callbacks: calls,
     wakeMs: ctx.nowMs + wakeInMs,
   };

@@ -226,6 +226,8 @@ export interface ArchiveUse {
 export interface Plan {
   readonly steps: readonly Step[];
   readonly verdict: LeaseVerdict;
+  /** The running leader's timeline, above which none belongs to the cluster. Infinity in a standby cluster, whose source decides. */
+  readonly leaderTimeline?: number | undefined;
   readonly grant: GrantVerdict;
   /** The state that the heartbeat reports while the lease is being renewed. */
   readonly heartbeat: Exclude<BeatState, 'withheld'>;

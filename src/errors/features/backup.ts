@@ -316,6 +316,11 @@ export const BACKUP_ERRORS = {
     message: 'PostgreSQL was stopped by a signal while it recovered the restored copy',
     hint: 'check the kernel log for an out-of-memory kill, then try again; the backup is not marked as damaged',
   }),
+  foreignTimeline: defineError({
+    code: 'KN0176',
+    message: 'another server has archived timeline {timelines} into the repository; this cluster is on timeline {own}',
+    hint: 'stop that server, and restore copies with --archive-mode=off; then run "kornakctl switchover" to get a higher timeline, or a restore without a running leader would follow the other server',
+  }),
   replayFailed: defineError({
     code: 'KN0167',
     message: 'the backup was restored, but PostgreSQL could not replay the WAL after it: {detail}',

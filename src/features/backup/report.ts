@@ -17,6 +17,7 @@ import { runningJobs, type Service, type Services } from './operations/start.ts'
 import { recordAt } from './records.ts';
 import { aboutSecond, withSecondHint } from '../repository/second-texts.ts';
 import type { BackupStatus, MemberReadiness } from '../repository/status.ts';
+import { timelineOf } from '../repository/archive-index.ts';
 
 export function emptyStatus(member: string): BackupStatus {
   const runs = { last_attempt: null, last_verify: null, last_drill: null, last_successful_drill: null };
@@ -58,6 +59,14 @@ function memberProblems(context: BackupContext, members: readonly MemberReadines
   });
 }
 
+/** Only a primary knows that the cluster has no later timeline. */
+function foreignTimelineProblem({ watcher: { inspection, progress, facts } }: Service): Problem | undefined {
+  const own = progress && facts?.timeline;
+  if (own === undefined || inspection?.catalog.timeline !== own) return undefined;
+  const later = [...inspection.catalog.archived.histories.keys()].map(timelineOf).filter((each) => each > own);
+  return later.length === 0 ? undefined : BACKUP_ERRORS.foreignTimeline({ timelines: later.join(', '), own });
+}
+
 function problemsOf(service: Service, members: readonly MemberReadiness[]): readonly Problem[] {
   const { setup, watcher } = service;
   const { last_attempt: attempt, last_verify: verify, last_drill: drill } = setup.state;
@@ -74,6 +83,7 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
       ([kind, run]) => run?.problem && { ...run.problem, message: `the last ${kind} failed: ${run.problem.message}` },
     ),
     watcher.scanProblem,
+    foreignTimelineProblem(service),
     retentionProblem(service, Date.now()),
     ...memberProblems(setup.context, members),
   ].filter(isDefined);

@@ -1,12 +1,13 @@
 import type { Job, JobFacts } from '../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
-import { JobFailure } from '../job-failure.ts';
+import { JobFailure, reasonOf } from '../job-failure.ts';
 import { assertRecoverable } from '../conf/pending-restore.ts';
 import { removeIdlePlaceholders } from '../wal/placeholders.ts';
 import { putStandbySignal, removeSignals } from '../conf/signal-files.ts';
 import { unfinishedWork } from '../data/unfinished-mark.ts';
 import { assertStopped, type JobContext } from './job-context.ts';
 import { startServer } from '../control/start-server.ts';
+import { REPLICATION_ERRORS } from '../../errors/replication.ts';
 
 type StartPrimary = Extract<Job, { kind: 'startPrimary' }>;
 type StartStandby = Extract<Job, { kind: 'startStandby' }>;
@@ -32,15 +33,21 @@ export async function startStandby(context: JobContext, job: StartStandby): Prom
   const { options, directory, binaries, deadline } = context;
   // First, so that from now on nobody can start this directory as a primary.
   await putStandbySignal(options);
-  await removeIdlePlaceholders(options.dataDir);
   const control = await directory.control(binaries.dir, 0, deadline);
   if (typeof control === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: control }));
+  await context.archive.foreign.beforeStart(control.control, deadline);
+  await removeIdlePlaceholders(options.dataDir);
   const written = await context.configuration.write({
     settings: job.settings,
     role: { kind: 'standby', follow: job.keepUpstream === true ? await context.configuration.upstream() : job.follow },
     minimums: job.needsLockRoom === true ? withLockRoom(control.standbyMinimums) : control.standbyMinimums,
   });
-  await startServer(context, written);
+  await startServer(context, written).catch(async (error: unknown) => {
+    const hasExited = context.postmaster.find() === undefined && !deadline.signal.aborted;
+    const timeline = hasExited ? await context.archive.foreign.obstacle(control.control) : undefined;
+    if (timeline === undefined) throw error;
+    throw new JobFailure(REPLICATION_ERRORS.foreignTimeline({ timeline, detail: reasonOf(error) }));
+  });
   return {};
 }
 

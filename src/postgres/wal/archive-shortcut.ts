@@ -1,10 +1,7 @@
 // Asks the archive ahead of a promotion what PostgreSQL would ask during it, and tells Kornak's restore_command when to skip the
 // repository. A failure here only means that PostgreSQL asks by itself.
-import { constants } from 'node:fs';
-import { open, stat } from 'node:fs/promises';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import { recordFromJson } from '../../core/layout/fields.ts';
 import type { Holding } from '../../core/model/job.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { WalPosition } from '../../core/model/lsn.ts';
@@ -12,19 +9,19 @@ import type { ArchiveUse } from '../../core/model/plan.ts';
 import type { CancelTimer } from '../../ports/clock.ts';
 import { atMost, type Deadline, deadlineIn, pause, within } from '../../system/deadline.ts';
 import { runProgram } from '../../system/run-program.ts';
-import { exists, readIfPresent, removeFile } from '../../system/write-file.ts';
+import { exists, removeFile } from '../../system/write-file.ts';
 import { archiveRequestHasEnded, endArchiveRequest } from '../control/startup-process.ts';
 import { reasonOf } from '../job-failure.ts';
 import type { PostgresOptions } from '../options.ts';
 import { historyFileName } from './history-file.ts';
 import { segmentName } from './wal-segments.ts';
+import { type ArchiveFiles, listedTimelines, writeNote } from './archive-notes.ts';
+import { ForeignTimelines, markedTimelines } from './foreign-timelines.ts';
 
 /** How long an answer counts after its question. */
 const FRESH_MS = 3_000;
 /** How long a promotion waits for an answer after its question: with a recent list of the timelines, and without one. */
 const PATIENCE_MS = { listed: 100, unlisted: 700 };
-/** A replica lists the archive every five minutes. */
-const LIST_AGE_MAX_MS = 900_000;
 /** Within one term, the archive is skipped at most this often, so that a replica whose stream keeps ending still gets to use it. */
 const SKIP_EVERY_MS = 10_000;
 /** A script that began just before the note was written has started its request by then. */
@@ -35,9 +32,6 @@ const REQUEST_MS = 1_000;
 const NOTE_MS = 4_000;
 /** The notes may be on another disk than the data. If it hangs, a promotion waits this long for each access. */
 const DISK_MS = 500;
-const NO_FOLLOW = constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC | constants.O_NOFOLLOW;
-
-type Files = NonNullable<PostgresOptions['archiveFiles']>;
 
 /** As the server last reported them. */
 export interface ArchiveSettings {
@@ -59,6 +53,7 @@ interface Promotion {
 }
 
 export class ArchiveShortcut {
+  readonly foreign: ForeignTimelines;
   readonly #options: PostgresOptions;
   readonly #settings: () => ArchiveSettings | undefined;
   /** By the name of the file. */
@@ -71,6 +66,7 @@ export class ArchiveShortcut {
   constructor(options: PostgresOptions, settings: () => ArchiveSettings | undefined) {
     this.#options = options;
     this.#settings = settings;
+    this.foreign = new ForeignTimelines(options);
   }
 
   use(postmaster: PostmasterId, { streamsFirstIn: term, question }: ArchiveUse): void {
@@ -89,9 +85,10 @@ export class ArchiveShortcut {
   async prepare(promotion: Promotion, deadline: Deadline): Promise<number> {
     const files = this.#ownFiles();
     if (files === undefined) return promotion.above;
-    const listed = await within(listedTimelines(files.timelines), atMost(deadline, DISK_MS));
+    const notes = Promise.all([listedTimelines(files.timelines), markedTimelines(files)]);
+    const [listed, marked = []] = (await within(notes, atMost(deadline, DISK_MS))) ?? [];
     let { above } = promotion;
-    while (listed?.includes(above + 1) === true) above += 1;
+    while (listed?.includes(above + 1) === true || marked.includes(above + 1)) above += 1;
     const patienceMs = listed === undefined ? PATIENCE_MS.unlisted : PATIENCE_MS.listed;
     if (await this.#needsArchive(files, { ...promotion, above }, patienceMs, deadline))
       await this.#endSkip(files, promotion.postmaster, deadline);
@@ -103,13 +100,13 @@ export class ArchiveShortcut {
   }
 
   /** Undefined if the server has no restore_command, or the user's own. */
-  #ownFiles(): Files | undefined {
+  #ownFiles(): ArchiveFiles | undefined {
     const own = this.#options.archiving?.()?.['restore_command'];
     return own !== undefined && own === this.#settings()?.restoreCommand ? this.#options.archiveFiles : undefined;
   }
 
   async #needsArchive(
-    files: Files,
+    files: ArchiveFiles,
     { held, holds, above }: Promotion,
     patienceMs: number,
     deadline: Deadline,
@@ -131,7 +128,7 @@ export class ArchiveShortcut {
   }
 
   /** Returns the same question for as long as it is fresh. */
-  #ask(files: Files, name: string): Question {
+  #ask(files: ArchiveFiles, name: string): Question {
     const nowMs = this.#options.clock.bootMs();
     for (const [each, { askedMs }] of this.#questions) if (nowMs - askedMs >= FRESH_MS) this.#questions.delete(each);
     const question = this.#questions.get(name) ?? { askedMs: nowMs, isFound: this.#fetch(files, name) };
@@ -139,7 +136,7 @@ export class ArchiveShortcut {
     return question;
   }
 
-  async #fetch({ script }: Files, name: string): Promise<boolean> {
+  async #fetch({ script }: ArchiveFiles, name: string): Promise<boolean> {
     const { clock, runAs } = this.#options;
     const target = `${script}.${name}`;
     // The script's own limit must come first. Its download has its own process group, and would leave the file behind.
@@ -150,7 +147,7 @@ export class ArchiveShortcut {
   }
 
   /** The note need not survive a crash, and a sync would delay the promotion. */
-  #skip({ skip }: Files, postmaster: PostmasterId): void {
+  #skip({ skip }: ArchiveFiles, postmaster: PostmasterId): void {
     const write = async (): Promise<void> => {
       await writeNote(skip, `1 ${postmaster.pid} ${Math.floor(uptime())}\n`);
       endArchiveRequest(postmaster);
@@ -161,7 +158,7 @@ export class ArchiveShortcut {
   }
 
   /** A request that was skipped must have ended, or the promotion would take it for the end of the archive. */
-  async #endSkip({ skip }: Files, postmaster: PostmasterId, deadline: Deadline): Promise<void> {
+  async #endSkip({ skip }: ArchiveFiles, postmaster: PostmasterId, deadline: Deadline): Promise<void> {
     const removal = this.#noting.then(() => {
       this.#endAgain?.();
       return removeFile(skip);
@@ -177,23 +174,4 @@ export class ArchiveShortcut {
   #warn(error: unknown): void {
     this.#options.note?.(`could not prepare the archive for a change of leader: ${reasonOf(error)}`, 'WARNING');
   }
-}
-
-/** Sets the mode regardless of the umask, because an agent that runs as root writes the note for PostgreSQL's account. */
-async function writeNote(path: string, text: string): Promise<void> {
-  const file = await open(path, NO_FOLLOW, 0o644);
-  try {
-    await file.chmod(0o644);
-    await file.writeFile(text);
-  } finally {
-    await file.close();
-  }
-}
-
-/** Undefined if the backup feature has not listed the archive recently. */
-async function listedTimelines(path: string): Promise<readonly unknown[] | undefined> {
-  const [file, text] = await Promise.all([stat(path), readIfPresent(path)]).catch(() => []);
-  const { version, timelines } = recordFromJson(text ?? '') ?? {};
-  const isRecent = Math.abs(Date.now() - (file?.mtimeMs ?? 0)) <= LIST_AGE_MAX_MS;
-  return isRecent && version === 1 && Array.isArray(timelines) ? timelines : undefined;
 }

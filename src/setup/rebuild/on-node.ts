@@ -35,6 +35,7 @@ import { linesOf } from '../observe/host-facts.ts';
 import { jsonOf } from '../observe/live-cluster.ts';
 import { nodeClient } from '../observe/node-access.ts';
 import { defineCall } from '../remote/call.ts';
+import { foreignTimelineNotes } from './foreign-timeline.ts';
 
 const READ_MS = 240_000;
 const OR_REMOVE = 'if one of the two repositories is lost, take it out of the file';
@@ -142,6 +143,7 @@ export async function describeSource(request: unknown): Promise<Source> {
         saved: backups.map((each) => decodeSettings(each.settings ?? '')).findLast(Boolean),
       })),
     notes: [
+      ...foreignTimelineNotes(merged, wish.timeline),
       ...problems.map(({ message }) => `One repository is not used, because ${message}.`),
       ...found.flatMap(({ notes }) => notes),
     ],

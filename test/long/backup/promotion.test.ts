@@ -6,6 +6,7 @@ import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
 import {
   backupsReady,
+  backupStatus,
   gatedPgBackRest,
   HAS_PGBACKREST,
   repositoryFiles,
@@ -93,6 +94,26 @@ describe.skipIf(!HAS_PGBACKREST)('the primary dies', { timeout: 180_000 }, () =>
     gate.open();
     await b.sql('create table later ()');
     await until('c follows', () => c.sql('table later'));
+  });
+
+  test("another server's timeline stops no restart, with or without a leader, and a nostream member follows the real one", async () => {
+    const { cluster, a, b, c } = await startSynchronous();
+    await archiveOtherTimeline(a);
+    await c.edit({ tags: { nostream: true } });
+    for (const replica of [b, c]) {
+      await replica.killNode();
+      replica.start();
+      await until(`${replica.name} runs`, () => replica.sql('select'));
+    }
+    await a.api('/kornak/backup/backups');
+    expect((await backupStatus(a)).problems.map(({ code }) => code)).toContain('KN0176');
+    await until('b is synchronous', async () => (await b.api('/sync')).status === 200);
+    await Promise.all([a.killNode(), b.killNode()]);
+    b.start();
+    expect(await timelineOf(await cluster.primary(90_000, a))).toBe(3);
+    await b.sql('create table later ()');
+    await writeSegments(b, 1);
+    await until('c follows', () => c.sql('table later'), 60_000);
   });
 
   test('a timeline that has only just been archived is not reused', async () => {

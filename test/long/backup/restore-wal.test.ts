@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { archivingCommands } from '../../../src/config/features/backup-commands.ts';
 import { restoreWalScript } from '../../../src/features/backup/member/scripts.ts';
 import { run } from '../../../src/local/process/run.ts';
+import { PLACEHOLDER } from '../../../src/postgres/wal/history-file.ts';
 
 const SEGMENT = '000000010000000000000007';
 
@@ -19,12 +20,12 @@ async function replicaWith(behavior: string | undefined) {
   if (behavior !== undefined)
     await writeFile(join(dir, 'restore-wal'), restoreWalScript({ program: 'pgbackrest', dir, stanza: 'demo' }, dir));
   const fetch = async (file: string): Promise<number> => {
-    const values: Readonly<Record<string, string>> = { '%%': '%', '%f': file, '%p': 'target' };
+    const values: Readonly<Record<string, string>> = { '%%': '%', '%f': file, '%p': join(root, 'target') };
     return (
       await run(['sh', '-c', archivingCommands(dir).restore_command.replaceAll(/%./g, (each) => values[each] ?? each)])
     ).code;
   };
-  return { dir, fetch, calls: async () => (await readFile(join(root, 'calls'), 'utf8')).trim().split('\n') };
+  return { root, dir, fetch, calls: async () => (await readFile(join(root, 'calls'), 'utf8')).trim().split('\n') };
 }
 
 test.each(['sleep 600', 'exit 49', 'kill -9 $$'])(
@@ -66,4 +67,21 @@ test.each([
 
 test('before the script exists, the command fails in a way that PostgreSQL survives', async () => {
   expect(await (await replicaWith(undefined)).fetch(SEGMENT)).toBe(1);
+});
+
+test.each([
+  { name: 'above the leader, at a start', note: `1 ${process.pid} 9`, phase: 'starting', gets: undefined },
+  { name: 'above the leader, in a promotion', note: `1 ${process.pid} 9`, phase: 'ready   ', gets: PLACEHOLDER },
+  { name: 'of the leader', note: `1 ${process.pid} 10`, phase: 'starting', gets: 'real\n' },
+  { name: 'without a leader', note: '', phase: 'starting', gets: 'real\n' },
+  { name: 'after the agent has died', note: '1 0 9', phase: 'starting', gets: 'real\n' },
+])('a timeline $name', async ({ note, phase, gets }) => {
+  const { root, dir, fetch } = await replicaWith('for last; do :; done; echo real >"$last"');
+  const delivered = async () =>
+    (await fetch('0000000A.history')) === 0 ? readFile(join(root, 'target'), 'utf8') : undefined;
+  await writeFile(join(dir, 'postmaster.pid'), `4711\n${phase}\n`);
+  await writeFile(join(dir, 'restore-wal.leader'), `${note}\n`);
+  expect(await delivered()).toBe(gets);
+  await rm(join(dir, 'restore-wal.leader'));
+  expect(await delivered()).toBe(gets);
 });

@@ -5,6 +5,7 @@ import type { ServerSettings } from '../../../src/core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
+import { REPLICATION_ERRORS } from '../../../src/errors/replication.ts';
 
 const bench = new PostgresBench();
 let a: PostgresMember;
@@ -93,4 +94,17 @@ test('a standby reports that it has replayed everything although its restore_com
   const member = await copyOf('slow', settings);
   await eventually('all is replayed', async () => (await member.standbyStatus()).replayedAll);
   await member.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'a test' });
+});
+
+test("another server's timeline is named, and the standby starts once the archive is rid of it", async () => {
+  const settings = withParameters({ restore_command: `cp ${archive}/%f %p` });
+  const member = await copyOf('misled', settings);
+  await member.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'a test' });
+  writeFileSync(`${archive}/00000002.history`, '1\t0/1000100\tno recovery target specified\n');
+  member.server.noteLeaderTimeline(1);
+  const start = { kind: 'startStandby', follow: a.asTarget(undefined), settings } as const;
+  expect((await member.problem(start)).code).toBe(REPLICATION_ERRORS.foreignTimeline.code);
+  rmSync(`${archive}/00000002.history`);
+  await member.done(start);
+  await member.streams();
 });

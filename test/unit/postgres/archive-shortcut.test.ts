@@ -32,7 +32,13 @@ function scratch() {
 
 function standby() {
   const dir = scratch();
-  const files = { script: `${dir}/restore-wal`, skip: `${dir}/skip`, timelines: `${dir}/timelines` };
+  const files = {
+    script: `${dir}/restore-wal`,
+    skip: `${dir}/skip`,
+    timelines: `${dir}/timelines`,
+    leader: `${dir}/leader`,
+    foreign: `${dir}/foreign`,
+  };
   writeFileSync(files.script, 'exit 1');
   const options = { clock, dataDir: dir, archiveFiles: files, archiving: () => ({ restore_command: 'own' }) };
   const settings = { restoreCommand: 'own', segmentBytes: 1n << 24n };

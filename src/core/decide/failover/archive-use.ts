@@ -15,6 +15,7 @@ import { dueOf } from '../operator/due.ts';
 import { forcedCandidate, isInDoubt } from '../wal/wal-state.ts';
 import { nextTimeline } from './take-over.ts';
 import { positionOf, vacant, type Vacant } from './vacant.ts';
+import { leaderLine } from '../replica/leader-line.ts';
 
 /** If a broken stream or a silent leader lasts longer than this, no quick change of leader is in progress. */
 const RECENT_MS = 3_000;
@@ -77,4 +78,8 @@ export function archiveUse(ctx: Context): ArchiveUse | undefined {
   // Without synchronous replication, no commit waits for this standby to connect.
   const streamsFirstIn = unionOf(view).length > 0 && hasJustLostStream(ctx) ? view.term.revision : undefined;
   return (question ?? streamsFirstIn) === undefined ? undefined : { question, streamsFirstIn };
+}
+
+export function leaderTimeline(ctx: Context): number | undefined {
+  return ctx.config.standbyCluster === undefined ? leaderLine(ctx)?.timeline : Infinity;
 }

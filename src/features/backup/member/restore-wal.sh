@@ -1,7 +1,7 @@
 #!/bin/sh
 # The restore_command of a replica. Kornak overwrites changes to an installed copy.
 # Usage: restore-wal FILE TARGET [ahead]. Exit code 1 makes PostgreSQL stream the file instead, or ask again later.
-# Settings: DIR, STANZA, DATA_DIR
+# Settings: DIR, STANZA, DATA_DIR, PLACEHOLDER
 
 # shellcheck disable=SC3046,SC3051 # Kornak replaces the line with that file.
 source ./restore-skip.sh
@@ -13,6 +13,26 @@ get() {
   limit=$1
   shift
   timeout -s KILL "$limit" sh "$DIR/pgbackrest" --log-level-console=off "$@" archive-get "$file" "$target"
+}
+
+# Whether the history file that was just fetched is above the timeline of a running leader, or was found to be earlier.
+is_foreign() {
+  notes=${DIR%/second}
+  if [ -f "$notes/restore-wal.leader" ] && read -r version agent timeline <"$notes/restore-wal.leader" &&
+    [ "$version" = 1 ] && [ -d "/proc/$agent" ]; then
+    [ $((0x${file%.history})) -gt "$timeline" ] || return 1
+    touch "$notes/foreign-v1.$file"
+    return 0
+  fi
+  [ -f "$notes/foreign-v1.$file" ]
+}
+
+# A starting server insists on the latest timeline, so it must not find the file. A running one gets a placeholder:
+# it does not follow that, and a promotion still sees that the number is taken.
+hide() {
+  rm -f "$target"
+  grep -Eq '^(ready|standby) *$' "$DATA_DIR/postmaster.pid" || exit 1
+  echo "$PLACEHOLDER" >"$target" || exit 1
 }
 
 # pg_rewind is calling, or the agent asks ahead of a promotion. Each has its own time limit.
@@ -37,7 +57,10 @@ patience=0.7 prefetch=
 [ -f "$DIR/restore-wal.idle" ] && prefetch=--no-archive-async
 get "$patience" ${prefetch:+"$prefetch"}
 case $?:$file in
-0:*.history) exit 0 ;;
+0:*.history)
+  is_foreign && hide
+  exit 0
+  ;;
 1:*.history) ;;
 0:*)
   rm -f "$DIR/restore-wal.idle"

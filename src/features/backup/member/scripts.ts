@@ -5,6 +5,7 @@ import { type BackupSettings, heldWalBytes } from '../../../config/features/back
 import { shellFile } from '../../../system/shell-file.ts';
 import { shellCommand, shellQuote } from '../../../system/shell-quote.ts';
 import { assignments, configArguments, configFiles, type Repository } from '../../repository/pgbackrest/repository.ts';
+import { PLACEHOLDER } from '../../../postgres/wal/history-file.ts';
 
 export type Place = Pick<Repository, 'program' | 'dir' | 'stanza' | 'env'>;
 
@@ -39,7 +40,12 @@ export function wrapperScript(
 }
 
 export function restoreWalScript({ dir, stanza }: Place, dataDir: string): string {
-  return shellFile('features/backup/member/restore-wal.sh', { DIR: dir, STANZA: stanza, DATA_DIR: dataDir });
+  return shellFile('features/backup/member/restore-wal.sh', {
+    DIR: dir,
+    STANZA: stanza,
+    DATA_DIR: dataDir,
+    PLACEHOLDER: PLACEHOLDER.trimEnd(),
+  });
 }
 
 /** The backup to restore, or why the agent must use its next method. */
