@@ -8,7 +8,7 @@ import type { RemoteServer, RemoteState } from '../core/model/inspection.ts';
 import type { LocalPostgres, PostmasterId, SqlStatus, Upstream } from '../core/model/local-postgres.ts';
 import type { Lsn } from '../core/model/lsn.ts';
 import type { ArchiveUse } from '../core/model/plan.ts';
-import { type Seen, seen, unknown } from '../core/model/seen.ts';
+import { known, type Seen, seen, unknown } from '../core/model/seen.ts';
 import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
 import { Installation } from './control/installation.ts';
@@ -54,6 +54,7 @@ import { jobHas } from '../core/model/job-kinds.ts';
 import { AheadWatch } from './diagnosis/ahead-watch.ts';
 import { isCrashedPrimary } from '../core/recovery/divergence.ts';
 import { FitnessChecks } from './fitness/fitness-checks.ts';
+import { BacklogArchiver } from './wal/backlog-archiver.ts';
 
 /** While the server is running, pg_control is reread only this often. */
 const CONTROL_FRESH_MS = 5_000;
@@ -99,6 +100,7 @@ export class LocalServer implements Postgres {
   readonly #work: WorkWatch;
   readonly #archive: ArchiveShortcut;
   readonly #brief: BriefWork;
+  readonly #backlog: BacklogArchiver;
 
   constructor(options: PostgresOptions) {
     this.#options = options;
@@ -121,6 +123,7 @@ export class LocalServer implements Postgres {
     this.#refused = new RefusedReceiver(options.clock);
     this.#work = new WorkWatch(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
+    this.#backlog = new BacklogArchiver(options);
     this.#saved = new SavedData(options);
     this.#checksums = new ChecksumWatch(options);
     const isWatched = options.diskProgram !== undefined;
@@ -153,6 +156,7 @@ export class LocalServer implements Postgres {
     if (postmaster !== undefined && sql.kind === 'seen') this.#catchUp.consider(postmaster, sql.value);
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
     this.#disks.note(this.#disksState(postmaster), sql);
+    this.#backlog.consider(known(sql), this.#installation.known);
     const brokenSlots = this.#logicalSlots.broken(postmaster);
     const trouble = this.#ahead.consider({ data, sql }, await this.#troubleIn({ data, postmaster, sql }, deadline));
     const hasCrashed = postmaster === undefined && isCrashedPrimary(data);
@@ -337,6 +341,7 @@ export class LocalServer implements Postgres {
     this.#receivers.close();
     this.#catchUp.close();
     this.#work.close();
+    this.#backlog.close();
     this.#logicalSlots.close();
     this.#reader.close();
     this.#probe?.close();

@@ -120,6 +120,7 @@ function measured(name: string, change: MemberChange): MemberSnapshot {
     clock_ms: NOW_MS,
     disks: [disk(50)],
     dropped_wal: null,
+    archive_backlog: {},
     certificates: [],
     postgres: postgres as PostgresFacts,
     postgres_error: null,
@@ -420,6 +421,9 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   keepalived_stopped: { c: { virtualIp: { is_keepalived_stopped: true } } },
   disk_full: facts({ disks: [disk(5)] }),
   disk_filling: facts({ disks: [disk(15)] }),
+  wal_not_archived: facts({
+    archive_backlog: { lost: { first: '00000002.history', last: '00000002.history', count: 1, at_ms: NOW_MS } },
+  }),
   wal_dropped: facts({ dropped_wal: { file: '000000010000000000000007', at_ms: NOW_MS } }),
   limits_unset: { a: { postgres: { has_temp_file_limit: false } } },
   wal_exceeds_disk: { c: { postgres: { wal: wal(52) } } },

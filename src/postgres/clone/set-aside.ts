@@ -41,6 +41,7 @@ import type { Deadline } from '../../system/deadline.ts';
 import type { Shortage } from '../../system/disk-space.ts';
 import { doesSourceAnswer, shortageBeside } from './clone-space.ts';
 import { assertBelowLimit, earlierCopies, namesOf } from './earlier-copies.ts';
+import { keepBacklog } from '../wal/backlog-archiver.ts';
 
 type SetAside = Extract<Job, { kind: 'setAside' }>;
 
@@ -56,6 +57,7 @@ export async function setAside(context: JobContext, job: SetAside): Promise<JobF
   const { options } = context;
   assertStopped(context);
   await killDataWriters(context);
+  if (job.work === 'diverged') await keepBacklog(context, 'replaced');
   if (job.work !== 'bootstrap' && (await isMarkOutdated(options))) await keepUnknownData(context);
   else if ((await interruptedMove(options)) !== undefined) await clearDataDirectory(context, job);
   else if (job.isConfirmed !== true && (await staysForMethod(options, job))) await markKept(options, job);

@@ -3,6 +3,8 @@ import { join, resolve } from 'node:path';
 import { parameterText } from '../../core/settings/parameter-text.ts';
 import { configDirOf, confNamesOf, type PostgresOptions } from '../options.ts';
 import { inEffect, readSettings } from './read-settings.ts';
+import { exists } from '../../system/write-file.ts';
+import { BACKLOG_DIR } from '../wal/backlog-record.ts';
 
 type Parameters = readonly (readonly [name: string, text: string])[];
 
@@ -32,4 +34,10 @@ export async function withArchiving(
   );
   const isReplaced = (name: string): boolean => added.some(([each]) => each === name.toLowerCase());
   return [...managed.filter(([name]) => !isReplaced(name)), ...added];
+}
+
+/** Recycling a segment would overwrite it under its second name too. */
+export async function withBacklog({ dataDir }: PostgresOptions, parameters: Parameters): Promise<Parameters> {
+  if (!(await exists(join(dataDir, BACKLOG_DIR)))) return parameters;
+  return [...parameters.filter(([name]) => name.toLowerCase() !== 'wal_recycle'), ['wal_recycle', 'off']];
 }

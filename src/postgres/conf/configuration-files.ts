@@ -10,7 +10,7 @@ import { isRecoveryParameter } from '../../core/settings/recovery-parameters.ts'
 import { type ServerParameter, serverParameters } from '../../core/settings/server-parameters.ts';
 import { allEnded } from '../../system/all-ended.ts';
 import { writeAccessFile } from './access-files.ts';
-import { withArchiving } from './archiving.ts';
+import { withArchiving, withBacklog } from './archiving.ts';
 import { prepareBaseConf } from './base-conf.ts';
 import { primaryConninfo, upstreamFromConninfo, withLoginOf } from '../sql/conninfo.ts';
 import { directoryVersion } from '../data/data-directory.ts';
@@ -224,7 +224,7 @@ async function writeConfiguration(
       ? primaryLines()
       : recoveryLines(options, recovery, followed, await remoteRecovery(options, wanted));
   const managed = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
-  const named = await withArchiving(options, managed, recovery);
+  const named = await withBacklog(options, await withArchiving(options, managed, recovery));
   const defaults = [...defaultsOf(settings), ...(await standbySlotsDefault(options.dataDir, settings, majorVersion))];
   // In parallel, because a promotion waits for these writes.
   const [wasOverridden] = await allEnded([

@@ -8,6 +8,7 @@ import { unfinishedWork } from '../data/unfinished-mark.ts';
 import { assertStopped, type JobContext } from './job-context.ts';
 import { startServer } from '../control/start-server.ts';
 import { REPLICATION_ERRORS } from '../../errors/replication.ts';
+import { keepBacklog } from '../wal/backlog-archiver.ts';
 
 type StartPrimary = Extract<Job, { kind: 'startPrimary' }>;
 type StartStandby = Extract<Job, { kind: 'startStandby' }>;
@@ -35,6 +36,7 @@ export async function startStandby(context: JobContext, job: StartStandby): Prom
   await putStandbySignal(options);
   const control = await directory.control(binaries.dir, 0, deadline);
   if (typeof control === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: control }));
+  await keepBacklog(context, 'standby');
   await context.archive.foreign.beforeStart(control.control, deadline);
   await removeIdlePlaceholders(options.dataDir);
   const written = await context.configuration.write({

@@ -18,6 +18,7 @@ import { assertStopped, type JobContext, tool } from '../jobs/job-context.ts';
 import { rewindLogin } from './rewind-login.ts';
 import { type ToolLogin, withToolLogin } from '../sql/tool-login.ts';
 import { postgresProblem, preparing } from '../problems.ts';
+import { keepBacklog } from '../wal/backlog-archiver.ts';
 
 type Rewind = Extract<Job, { kind: 'rewind' }>;
 
@@ -62,6 +63,7 @@ async function prepare(context: JobContext, job: Rewind): Promise<void> {
   await assertNoPendingRestore(options);
   await prepareFilledDirectory(options);
   await archiveReady(context);
+  await keepBacklog(context, 'replaced');
   await saveOwnFiles(context);
 }
 

@@ -1,15 +1,44 @@
 import { readdir, rename } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { WalPosition } from '../../core/model/lsn.ts';
 import { atMost } from '../../system/deadline.ts';
 import { confPathOf, programIn } from '../options.ts';
 import { runProgram } from '../../system/run-program.ts';
 import { segmentName, segmentSize } from './wal-segments.ts';
 import type { JobContext } from '../jobs/job-context.ts';
+import { exists } from '../../system/write-file.ts';
 
 const ONE_SEGMENT_MS = 60_000;
 const ALL_SEGMENTS_MS = 600_000;
 const TRIES = 2;
+const STATUS_DIR = 'pg_wal/archive_status';
+
+export type ShellContext = Pick<JobContext, 'options' | 'binaries' | 'deadline'>;
+
+/** The files that wait for the archiver, oldest first. */
+export async function readyFiles(dataDir: string): Promise<readonly string[]> {
+  return (await readdir(join(dataDir, STATUS_DIR)).catch(() => []))
+    .filter((name) => name.endsWith('.ready'))
+    .map((name) => name.slice(0, -'.ready'.length))
+    .toSorted();
+}
+
+/** A running standby may have removed the file and its status meanwhile. */
+export async function markArchived(dataDir: string, name: string): Promise<void> {
+  const path = join(dataDir, STATUS_DIR, name);
+  await rename(`${path}.ready`, `${path}.done`).catch(async (error: unknown) => {
+    if (await exists(`${path}.ready`)) throw error;
+  });
+}
+
+/** `path` is relative to the data directory. Returns why it failed. */
+export function archiveFile(context: ShellContext, command: string, path: string): Promise<string | undefined> {
+  return runShell(context, filled(command, { p: path, f: basename(path) }));
+}
+
+function forOneSegment(context: ShellContext): ShellContext {
+  return { ...context, deadline: atMost(context.deadline, ONE_SEGMENT_MS) };
+}
 
 /**
  * Archives the WAL that a stopped server had not archived. After a rewind no other server may have it, and the archive
@@ -17,11 +46,7 @@ const TRIES = 2;
  */
 export async function archiveReady(context: JobContext): Promise<void> {
   const { options } = context;
-  const statusDir = join(options.dataDir, 'pg_wal/archive_status');
-  const ready = (await readdir(statusDir).catch(() => []))
-    .filter((name) => name.endsWith('.ready'))
-    .map((name) => name.slice(0, -'.ready'.length))
-    .toSorted();
+  const ready = await readyFiles(options.dataDir);
   if (ready.length === 0) return;
   const command = await serverSetting(context, 'archive_command');
   const mode = await serverSetting(context, 'archive_mode');
@@ -37,7 +62,7 @@ export async function archiveReady(context: JobContext): Promise<void> {
       );
       return;
     }
-    await rename(join(statusDir, `${name}.ready`), join(statusDir, `${name}.done`));
+    await markArchived(options.dataDir, name);
   }
 }
 
@@ -61,22 +86,21 @@ export async function archiveEnd(context: JobContext, at: WalPosition): Promise<
 }
 
 async function archiveOne(context: JobContext, command: string, name: string): Promise<string | undefined> {
-  const shell = filled(command, { p: join('pg_wal', name), f: name });
   for (let attempt = 1; ; attempt += 1) {
-    const failure = await runShell(context, shell);
+    const failure = await archiveFile(forOneSegment(context), command, join('pg_wal', name));
     if (failure === undefined || attempt === TRIES) return failure;
   }
 }
 
 /** Runs the command as PostgreSQL would: in the data directory, to which %p is relative. Returns why it failed. */
-async function runShell({ options, deadline }: JobContext, text: string): Promise<string | undefined> {
+async function runShell({ options, deadline }: ShellContext, text: string): Promise<string | undefined> {
   const result = await runProgram({
     program: '/bin/sh',
     args: ['-c', text],
     inherits: true,
     cwd: options.dataDir,
     runAs: options.runAs,
-    deadline: atMost(deadline, ONE_SEGMENT_MS),
+    deadline,
   });
   if (result.kind === 'exited' && result.code === 0) return undefined;
   if (result.kind === 'exited') return `the command failed (exit code ${result.code ?? 'none'})`;
@@ -89,11 +113,11 @@ export async function fetchFromArchive(context: JobContext, name: string): Promi
   if (command === undefined || command === '') return false;
   const path = join('pg_wal', name);
   context.progress(`fetching ${name} from the archive`);
-  return (await runShell(context, filled(command, { p: path, f: name, r: name }))) === undefined;
+  return (await runShell(forOneSegment(context), filled(command, { p: path, f: name, r: name }))) === undefined;
 }
 
 /** Reads a setting from the files of a stopped server. Returns undefined if that fails. */
-export async function serverSetting(context: JobContext, name: string): Promise<string | undefined> {
+export async function serverSetting(context: ShellContext, name: string): Promise<string | undefined> {
   const { options, binaries, deadline } = context;
   const args = ['-C', name, '-D', options.dataDir, `--config-file=${confPathOf(options)}`];
   const program = programIn(binaries.dir, 'postgres', options);

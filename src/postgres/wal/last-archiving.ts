@@ -11,7 +11,7 @@ import { allProcesses, isAlive, isRunning, title } from '../../system/process-ta
 const POLL_MS = 50;
 const CONTROL_MS = 1_000;
 const KILL_MS = 1_000;
-/** WAL that is not archived by then waits until this member is the leader again. */
+/** WAL that is not archived by then is left to backlog-archiver.ts, or to the backup feature. */
 const ARCHIVING_MS = 120_000;
 /** The wait when there is no other leader, so that this member must start soon. */
 const ALONE_MS = 1_000;

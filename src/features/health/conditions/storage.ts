@@ -18,6 +18,7 @@ import { memberIn, type Snapshot } from '../snapshot.ts';
 import { isArchiverStalled, type Thresholds } from '../thresholds.ts';
 import { topologyOf } from '../topology.ts';
 import { isSlotStalled, QUIET_FEED_FIX } from './feeds.ts';
+import { walFilesText } from '../../../postgres/wal/backlog-record.ts';
 
 const BACKLOG_FILES_MIN = 8;
 const XMIN_AGE_MAX = 10_000_000;
@@ -76,6 +77,22 @@ export const STORAGE_CONDITIONS = {
     about: 'member',
     hint: 'run "kornakctl logs" to see the error of archive_command',
     detect: eachServer(failingArchiver),
+  },
+  wal_not_archived: {
+    title: 'WAL of a former primary not archived',
+    severity: 'critical',
+    about: 'member',
+    hint: 'repair archive_command on this member; if the files are lost, take a new base backup',
+    detect: eachServer(({ member, archive_backlog: backlog }) => {
+      if (backlog === undefined) return undefined;
+      const { failing, lost } = backlog;
+      return [
+        ...(failing ? [{ summary: `${member} cannot archive ${walFilesText(failing)}: ${failing.reason}` }] : []),
+        ...(lost
+          ? [{ summary: `${member} has lost the unarchived ${walFilesText(lost)}, so the archive may have a gap` }]
+          : []),
+      ];
+    }),
   },
   unreadable_file: {
     title: 'unreadable file in the data directory',

@@ -23,6 +23,7 @@ import { unsafeSubscriptions } from './subscriptions.ts';
 import { CURRENT_TRENDS } from './trends.ts';
 import { updateFacts } from './updates.ts';
 import { workloadFacts } from './workload.ts';
+import { backlogFacts } from './archive-backlog.ts';
 
 const SQL_MS = 2_500;
 /** Applications can lock even the system catalogs, as with VACUUM FULL. */
@@ -46,6 +47,7 @@ type ServerFacts = Pick<
 export async function collectMemberFacts(member: LocalMember, pace: Pace = 'routine'): Promise<MemberFacts> {
   const config = member.config();
   const unreadable = { disks: [] as string[], certificates: [] as string[] };
+  const backlog = fromDisk('archive backlog', () => backlogFacts(member.stateDir));
   const [dropped, disks, programs, updates, crashes, { subscriptions, ...server }] = await Promise.all([
     fromDisk('dropped WAL', () => lastDroppedWal(member.stateDir)),
     diskFacts(config, (path) => unreadable.disks.push(path)).then((found) =>
@@ -66,6 +68,7 @@ export async function collectMemberFacts(member: LocalMember, pace: Pace = 'rout
     clock_ms: Date.now(),
     disks,
     dropped_wal: dropped,
+    archive_backlog: await backlog,
     certificates,
     unreadable,
     ...programs,

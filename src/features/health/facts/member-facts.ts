@@ -12,6 +12,7 @@ import { SUBSCRIPTION } from './subscriptions.ts';
 import { TRENDS } from './trends.ts';
 import { UPDATE_FACTS } from './updates.ts';
 import { WORKLOAD_FACTS } from './workload.ts';
+import { BACKLOG_FACTS } from './archive-backlog.ts';
 
 const DISK_USE = z.enum(['data', 'wal', 'tablespace', 'state', 'log']);
 export type DiskUse = Shape<typeof DISK_USE>;
@@ -157,6 +158,8 @@ export const MEMBER_FACTS = z
     disks: z.array(DISK_FACTS),
     /** The last unarchived WAL that was dropped to save the disk. Kornak 0.6 lacks it. */
     dropped_wal: z.object({ file: z.string(), at_ms: z.number() }).nullish(),
+    /** Kornak 0.8 lacks it. */
+    archive_backlog: BACKLOG_FACTS.optional(),
     certificates: z.array(CERTIFICATE_FACTS),
     /** The paths that are missing from `disks` and `certificates` because they could not be read. */
     unreadable: z.object({ disks: z.array(z.string()), certificates: z.array(z.string()) }).optional(),
