@@ -17,6 +17,7 @@ import { accountFor } from './run-as.ts';
 import { canonicalPath, lockDataDir, makeStateDir } from './state-dir.ts';
 import { type LoadedConfig, refusalFor, stateDirOf } from './load-config.ts';
 import type { Self } from '../core/model/observation.ts';
+import { adoptRestoredReplica, type ClusterAccess } from './restored-replica.ts';
 
 /** The local directories and account of the agent, after they have been checked and locked. */
 export interface Place {
@@ -32,7 +33,7 @@ export interface Place {
 }
 
 /** Runs all checks first. Only then creates the state directory and locks the data directory. */
-export async function prepare({ config, place }: LoadedConfig): Promise<Place> {
+export async function prepare({ config, place }: LoadedConfig, cluster: ClusterAccess): Promise<Place> {
   const dataDir = canonicalPath(config.postgresql.dataDir);
   const stateDir = canonicalPath(stateDirOf(config));
   const isNew = !existsSync(stateDir);
@@ -41,7 +42,7 @@ export async function prepare({ config, place }: LoadedConfig): Promise<Place> {
   await requireOversight(dataDir);
   const found = await checkEnvironment(config, { env: process.env, isStrict: false, ignoresPorts: false, place });
   if (found.some(({ severity }) => severity === 'error')) throw refusalFor(found);
-  await refusePendingRestore(config, { dataDir, stateDir });
+  await refusePendingRestore(config, { dataDir, stateDir }, cluster);
   const runAs = accountFor(dataDir);
   makeStateDir(stateDir, runAs);
   if (isNew) lockDataDir(stateDir, dataDir);
@@ -57,15 +58,22 @@ export async function prepare({ config, place }: LoadedConfig): Promise<Place> {
   };
 }
 
-/** Before anything is written to etcd or to the data directory. */
+/** Before anything else is written to etcd or to the data directory. */
 async function refusePendingRestore(
-  { postgresql }: LocalConfig,
+  config: LocalConfig,
   where: Pick<Place, 'dataDir' | 'stateDir'>,
+  cluster: ClusterAccess,
 ): Promise<void> {
   // Such a directory is never started.
   if ((await unfinishedWork(where)) !== undefined) return;
+  const { postgresql } = config;
+  const isStopped = postmasterAtWork(where.dataDir) === undefined;
+  if (isStopped)
+    await assertNoPendingRestore(postgresql).catch((error: unknown) =>
+      error instanceof JobFailure ? adoptRestoredReplica(config, cluster) : undefined,
+    );
   // recovery.conf does not affect a running server, which must not be left without an agent because of it.
-  const check = postmasterAtWork(where.dataDir) === undefined ? assertRecoverable : assertNoPendingRestore;
+  const check = isStopped ? assertRecoverable : assertNoPendingRestore;
   await check(postgresql).catch((error: unknown) => {
     if (error instanceof JobFailure) throw new Refusal(error.problem);
   });

@@ -44,8 +44,8 @@ export async function run(paths: readonly string[], loaded: LoadedConfig, starte
   const configMove = configMoveOf(dataDir, await readUpgradeFile(dataDir).catch(() => undefined));
   if (configMove !== undefined) inEffect.moveConfig(configMove);
   // Log the warnings only after all checks have passed, so that they cannot hide an error.
-  const place = await prepare({ ...loaded, config: withOwnCommands(inEffect.now, config) }).catch((error: unknown) =>
-    explainRefusal(error, store, config, log),
+  const place = await prepare({ ...loaded, config: withOwnCommands(inEffect.now, config) }, started).catch(
+    (error: unknown) => explainRefusal(error, store, config, log),
   );
   for (const found of [...findings, ...place.warnings]) logFinding(log, found);
   for (const text of inEffect.outcome.warnings) log.log('WARNING', text);

@@ -1,11 +1,14 @@
 // Recovery settings that a restore program or an operator left in the data directory.
+import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isRecoveryParameter } from '../../core/settings/recovery-parameters.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
-import { exists, removeFile } from '../../system/write-file.ts';
+import { exists, removeFile, replaceFile } from '../../system/write-file.ts';
 import { JobFailure } from '../job-failure.ts';
 import { type ConfigLocation, confPathOf, type PostgresOptions } from '../options.ts';
 import { type FileSetting, inEffect, readSettings } from './read-settings.ts';
+import { withoutSettings } from './postgresql-conf.ts';
+import { putStandbySignal } from './signal-files.ts';
 
 export interface RecoveryFiles {
   readonly signal: 'standby.signal' | 'recovery.signal' | undefined;
@@ -110,4 +113,16 @@ export async function dropRecoveryTarget(options: PostgresOptions): Promise<void
   const { settings } = await recoveryFiles(options);
   warnIgnored(options, [...inEffect(settings).values()].filter(isTarget));
   await removeFile(join(options.dataDir, 'recovery.signal'));
+}
+
+/** Removes the recovery targets from their files, and makes the directory a standby's. It can be repeated after a crash. */
+export async function finishRestore(where: ConfigLocation & Pick<PostgresOptions, 'runAs'>): Promise<void> {
+  await putStandbySignal(where);
+  await removeFile(join(where.dataDir, 'recovery.signal'));
+  const targets = (await recoveryFiles(where)).settings.filter(isTarget);
+  for (const path of new Set(targets.map(({ file }) => file))) {
+    const text = withoutSettings(await readFile(path, 'utf8'), (name) => /^recovery_target/i.test(name));
+    const { mode, uid, gid } = await stat(path);
+    await replaceFile({ path, mode: mode & 0o777, owner: where.runAs && { uid, gid } }, text);
+  }
 }

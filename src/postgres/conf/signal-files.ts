@@ -3,7 +3,7 @@ import type { PostgresOptions } from '../options.ts';
 import { removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 
 /** While this file exists, PostgreSQL starts read-only, no matter who starts it. */
-export async function putStandbySignal(options: PostgresOptions): Promise<void> {
+export async function putStandbySignal(options: Pick<PostgresOptions, 'dataDir' | 'runAs'>): Promise<void> {
   const path = join(options.dataDir, 'standby.signal');
   await writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, '');
 }
