@@ -11,6 +11,10 @@ export const OTHER_STORES: Readonly<Record<string, string>> = {
   zookeeper: 'ZooKeeper',
 };
 
+/** Both versions of the API run on the same servers, but do not share their keys. */
+const FROM_ETCD_V2 =
+  'for a new cluster, change "etcd:" to "etcd3:"; for a running one that could create a second leader, so move it with "kornakctl migrate config" and "kornakctl migrate start"';
+
 /**
  * Refuses an unsupported DCS. If `etcd3` is also set, it refuses only one that Patroni would prefer, because members that run Patroni
  * would then coordinate elsewhere.
@@ -24,7 +28,9 @@ export function reviewStores(report: Report): void {
       continue;
     }
     const remedy =
-      'move a running cluster with "kornakctl migrate"; for a new one, use etcd 3.4 or later and a section etcd3: {hosts: ["ADDRESS:2379"]}';
+      section === 'etcd' && !hasEtcd3
+        ? FROM_ETCD_V2
+        : 'move a running cluster with "kornakctl migrate"; for a new one, use etcd 3.4 or later and a section etcd3: {hosts: ["ADDRESS:2379"]}';
     const preferred = hasEtcd3 ? ', and Patroni would use it before etcd3' : '';
     refuse(report, 'unsupportedSetting', {
       path: [section],

@@ -8,16 +8,14 @@ export function suggestedKey(path: readonly string[], siblings: KeyTree, root: K
   const key = path.at(-1) ?? '';
   const near = nearestName(key, Object.keys(siblings));
   if (near !== undefined) return `did you mean ${near}?`;
-  const elsewhere = placeOf(key, siblings, path.slice(0, -1)) ?? placeOf(key, root, []);
+  // The names in `kornak.admin`, such as pgbackrest, mean something else in Patroni's sections.
+  const fits = (place: string): boolean => path[0] === 'kornak' || !/(^|\.)kornak\.admin(\.|$)/.test(place);
+  const elsewhere = [...placesOf(key, siblings, path.slice(0, -1)), ...placesOf(key, root, [])].find(fits);
   return elsewhere === undefined ? undefined : `it belongs at ${elsewhere}`;
 }
 
-/** The path of a known key with exactly this name. */
-function placeOf(key: string, tree: KeyTree, path: readonly string[]): string | undefined {
-  if (path.length > 0 && Object.hasOwn(tree, key)) return [...path, key].join('.');
-  for (const [name, { inner }] of Object.entries(tree)) {
-    const found = inner === undefined ? undefined : placeOf(key, inner, [...path, name]);
-    if (found !== undefined) return found;
-  }
-  return undefined;
+/** The paths of the known keys with exactly this name. */
+function placesOf(key: string, tree: KeyTree, path: readonly string[]): readonly string[] {
+  const below = Object.entries(tree).flatMap(([name, { inner = {} }]) => placesOf(key, inner, [...path, name]));
+  return path.length > 0 && Object.hasOwn(tree, key) ? [[...path, key].join('.'), ...below] : below;
 }

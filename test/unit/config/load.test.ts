@@ -112,6 +112,22 @@ test.each(['zookeeper', 'kubernetes', 'raft', 'exhibitor', 'consul', 'etcd'])('r
   expect(errors(loaded)).toEqual([expect.stringMatching(new RegExp(`^${store}: Kornak does not support .*etcd3`))]);
 });
 
+test('the error for etcd: has a remedy for a new cluster and for a running one', () => {
+  const { findings } = decodeOver('etcd3: null\netcd: {host: "127.0.0.1:2379"}');
+  expect(JSON.stringify(findings)).toMatch(/new cluster, change ..etcd:.. to ..etcd3:.*kornakctl migrate start/);
+});
+
+test.each([
+  'pgbackrest: {command: restore}',
+  'postgresql: {pgbackrest: {keep_data: true}}',
+  'bootstrap: {admin: {options: [createdb]}}',
+  'postgresql: {authentication: {admin: {username: admin}}}',
+])('the hint for %s does not point into the kornak section', (text) => {
+  const findings = JSON.stringify(decodeOver(text).findings);
+  expect(findings).toContain('unknown');
+  expect(findings).not.toContain('belongs at kornak');
+});
+
 test('all errors are reported at once', () => {
   const loaded = decodeOver('name: 5\nkornak: {leader_ttl: x}\nbootstrap: {dcs: {ttl: abc}}');
   const reported = loaded.findings.filter(({ severity, isTolerated }) => severity === 'error' || isTolerated);
