@@ -85,6 +85,18 @@ export const SHARED_FAULTS = [
 
 export type SharedFault = (typeof SHARED_FAULTS)[number];
 
+export const MISHAPS = [
+  'signalled-shutdown',
+  'blocked-rewind',
+  'old-snapshot',
+  'unreadable-backlog',
+  'unchecked-recovery',
+  'running-servers',
+  'post-bootstrap',
+] as const;
+
+export type Mishap = (typeof MISHAPS)[number];
+
 export interface SiteOptions {
   /** The site of each member. */
   readonly members: Readonly<Record<string, string | undefined>>;
@@ -123,6 +135,8 @@ export interface Options {
   readonly primaryCrash?: PrimaryCrash;
   /** Happens once, and is checked by invariant A10. */
   readonly sharedFault?: SharedFault;
+  /** Happens once, and is checked by A11. */
+  readonly mishap?: Mishap;
   /** During that fault, a synchronous standby loses power. One that returns does so in strict mode, without a spare. */
   readonly lostStandby?: 'stays-down' | 'returns';
   /** Repeated throughout the run, and checked by invariant A7. */

@@ -28,6 +28,7 @@ import { disturbances } from './fault/disturbances.ts';
 import { damagedPages } from './fault/damaged-pages.ts';
 import { damagedWal, withDamagedWal } from './fault/damaged-wal.ts';
 import { machinePauses } from './fault/machine-pauses.ts';
+import { arrangeMishap } from './fault/mishaps.ts';
 
 /** How often the cluster's health is checked after the faults. */
 const POLL_MS = 500;
@@ -117,6 +118,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
   changeLibrary(cluster);
   shareFault(cluster);
+  arrangeMishap(cluster);
   raceElection(cluster);
   const events = {
     count: 0,

@@ -134,11 +134,17 @@ export class Checker implements Witness {
     return disk !== undefined && disk.files === undefined && disk.unfinished === undefined;
   }
 
+  /** A server that was running before the cluster existed is guarded only once its agent has learned that it has the first lock. */
+  private precedesFirstLock({ server, disk }: PgHost): boolean {
+    return disk.firstPid !== undefined && disk.firstPid === server?.id.pid;
+  }
+
   private isThawedFormerLeader(host: PgHost): boolean {
     return this.ledger().current?.name !== host.name && this.hasJustThawed(host);
   }
 
   accepted(host: PgHost): void {
+    if (this.precedesFirstLock(host)) return;
     if (this.isGuarded) {
       if (this.guards.isLeftAlone(host.name)) {
         this.tally.leftAlone += 1;

@@ -273,7 +273,8 @@ function selfOf(cluster: ClusterContext, member: SimMember): Self {
     },
     watchdog: { mode: watchdogModeOf(cluster), safetyMarginS: 5 },
     hasPrePromote: options.behavior.hookRate > 0,
-    mayBootstrap: !options.isBootstrapAsked,
+    mayBootstrap: !options.isBootstrapAsked && options.mishap !== 'running-servers',
+    unmanagedPid: member.unmanagedPid,
     localRevision: 0,
     overrides: { usePgRewind: true },
     initialConfig: {

@@ -30,7 +30,13 @@ import { Operator } from './operator.ts';
 
 const CLIENTS = ['client1', 'client2', 'client3', 'client4'] as const;
 const FOREIGN_LSN = 0x3000000;
-const NO_SETTINGS = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
+export const NO_SETTINGS = {
+  parameters: {},
+  pgHba: undefined,
+  pgIdent: undefined,
+  syncNames: undefined,
+  managesSync: false,
+};
 /** The guard's startup time. */
 const GUARD_START_MS = 100;
 /** Minimum time for a machine to reboot after a reset. */

@@ -43,6 +43,8 @@ export interface SimMember {
   tags: Tags;
   /** Its `replicatefrom` tag. */
   upstream: string | undefined;
+  /** A server that no agent has configured. */
+  unmanagedPid?: number;
   /** Its agent ranks members as version 0.6.0 does. */
   ignoresDamage?: boolean;
 }

@@ -33,6 +33,16 @@ export interface ClusterFiles {
   exitedForLocks?: boolean;
   /** A table has a page with a wrong checksum, and the agent knows it. */
   pageDamage?: 'found' | 'failed a clone' | undefined;
+  /** The next shutdown loses its WAL senders, and then switches segments. */
+  switchesAlone?: boolean;
+  /** Where the WAL ended before the switch that precedes the checkpoint. */
+  switchLsn?: number | undefined;
+  /** A step before pg_rewind fails. */
+  blocksRewind?: boolean;
+  /** The running standby cannot replay beyond this. After a restart, its WAL ends here. */
+  readableUntil?: WalEnd | undefined;
+  /** The agent has found that the primary went backwards. */
+  isAhead?: boolean;
   /** The check of the WAL cannot run. */
   failsWalCheck?: boolean;
   /** Replay meets a damaged record during the next promotion. */
@@ -67,6 +77,10 @@ export interface Disk {
   waiting: (() => void)[];
   /** An agent has recorded maintenance mode on this disk. */
   pauseNoted: boolean;
+  /** A bootstrap leaves its server running. */
+  hasPostBootstrap?: boolean;
+  /** The server that was running before the cluster had a leader. */
+  firstPid?: number | undefined;
   /** How long a restarted standby replays this WAL. Absent: a random time. */
   replayMs?: number;
 }

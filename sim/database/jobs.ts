@@ -44,6 +44,8 @@ export async function runJob(job: Job, run: JobRun, place: JobPlace): Promise<Jo
   if (!(await run.until(() => !isStalled(place.host.disk)))) return run.end();
   if (place.host.disk.fault?.kind === 'readOnly' && job.kind !== 'stop')
     return failed(`${job.kind}: Read-only file system`);
+  if (job.kind === 'rewind' && place.host.disk.files?.blocksRewind === true)
+    return { kind: 'failed', why: 'permission denied', wasUnprepared: true };
   return perform(job.kind, job, run, place);
 }
 
@@ -55,7 +57,10 @@ async function bootstrap({ settings }: JobOf<'bootstrap'>, run: JobRun, place: J
   host.disk.files = newFiles(place.newSystemId(), world.forest.root(1, FIRST_LSN), settings);
   host.disk.unfinished = undefined;
   world.witness.replaced(host);
-  return DONE;
+  if (host.disk.hasPostBootstrap !== true) return DONE;
+  const started = start({ settings, follow: undefined, isStandby: false }, run, place);
+  host.disk.firstPid = host.server?.id.pid;
+  return started;
 }
 
 /** The upstream server, if it is reachable in both directions and accepts connections. */

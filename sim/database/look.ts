@@ -41,6 +41,7 @@ export function lookAt(host: PgHost): LocalPostgres {
     health: healthOf(host, host.machine.agenda.nowMs),
     trouble: disk.files?.exitedForLocks === true ? LOCK_TABLE_FULL : troubleOf(server),
     pauseNoted: disk.pauseNoted,
+    ...(disk.files?.isAhead === true && { isAheadOfPrimary: true }),
     ...(host.collations && { fitness: host.collations.fitness() }),
     ...(disk.files?.pageDamage !== undefined && { fitness: DAMAGED }),
   };
@@ -80,6 +81,7 @@ function dataOf(host: PgHost): DataDirectory {
       redoLsn: lsn(files.checkpoint.lsn),
       checkpointTimeline: files.checkpoint.branch.timeline,
       checkpointEndLsn: files.control === 'shut down' ? lsn(files.log.lsn) : undefined,
+      switchLsn: files.switchLsn === undefined ? undefined : lsn(files.switchLsn),
       minRecoveryEndLsn: wasStandby ? end.lsn : lsn(0),
       minRecoveryEndTimeline: wasStandby ? end.timeline : 0,
       rewindable: true,
@@ -128,6 +130,7 @@ function standbyOf(server: PgServer): StandbyStatus {
     replayStall: isReplayBlocked(server) ? 'blocked' : undefined,
     replayedAll: server.replayedAll,
     ...(server.log().lsn < (server.catchUpLsn ?? Infinity) && { mayLackWal: true }),
+    ...(server.files.readableUntil && { hasUnreadableWal: true }),
     receiverRuns: receiver !== undefined,
     receiver:
       receiver?.status === 'streaming'

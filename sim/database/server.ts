@@ -13,6 +13,9 @@ import { contains, cutAt, type WalEnd, walEndToText } from './wal.ts';
 import type { PgHost, PgServer, PgWorld, WalReceiver, WalSender } from './world.ts';
 
 const CHECKPOINT_BYTES = 112;
+const SEGMENT_BYTES = 16 * 2 ** 20;
+/** Long enough for the last commits to reach the standbys. */
+const DRAIN_MS = 100;
 
 /** A running PostgreSQL, for the lifetime of its postmaster. */
 export class Server implements PgServer {
@@ -84,6 +87,7 @@ export class Server implements PgServer {
   }
 
   replayed(): WalEnd {
+    if (this.files.readableUntil !== undefined) return this.files.readableUntil;
     const { agenda, behavior } = this.world;
     const isBehind =
       !this.replayedAll ||
@@ -237,6 +241,10 @@ export class Server implements PgServer {
     this.phase = 'stopping';
     this.sync.cancel();
     this.endReceiver('shutting down');
+    if (this.files.switchesAlone === true) {
+      this.process.after(DRAIN_MS, () => this.finishAlone(ended));
+      return;
+    }
     if (this.role === 'primary') this.writeCheckpoint();
     const wait = (): void => {
       const isSent = this.senders.every((each) => each.flushedLsn >= this.files.log.lsn);
@@ -277,6 +285,9 @@ export class Server implements PgServer {
     const { world, files } = this;
     files.exitedAfterCrash = false;
     files.exitedForLocks = false;
+    files.log = files.readableUntil ?? files.log;
+    files.readableUntil = undefined;
+    files.switchLsn = undefined;
     const isClean = files.control === 'shut down' || files.control === 'shut down in recovery';
     const recoveryMs = isClean ? world.chance.between(40, 250) : crashRecoveryMs(files, world);
     const longMs = files.control === 'in production' ? (world.behavior.longRecoveryMs ?? 0) : 0;
@@ -332,6 +343,15 @@ export class Server implements PgServer {
 
   private pumpAll(): void {
     for (const sender of this.senders) sender.pump();
+  }
+
+  private finishAlone(ended: (shutdown: WalEnd | undefined) => void): void {
+    for (const sender of this.senders.slice()) sender.closeSender();
+    this.files.switchesAlone = false;
+    this.files.switchLsn = this.files.log.lsn;
+    this.append(SEGMENT_BYTES);
+    this.writeCheckpoint();
+    this.finish(ended);
   }
 
   private finish(ended: (shutdown: WalEnd | undefined) => void): void {

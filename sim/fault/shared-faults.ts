@@ -6,6 +6,7 @@ import type { Rejection } from '../database/session-faults.ts';
 import type { PgServer } from '../database/world.ts';
 import { type Options, SHARED_FAULTS, type SharedFault } from '../options.ts';
 import { withOnlySiteLosses } from '../sites.ts';
+import type { SimMember } from '../cluster/member.ts';
 
 const POLL_MS = 50;
 const SETTLE_MS = 20_000;
@@ -170,15 +171,17 @@ function strike(cluster: Cluster, primary: PgServer, name: SharedFault): void {
   if (scenario.losesPower) agenda.after(POWER_LOSS_MS, () => cutPower(cluster, primary, scenario.losesPower));
 }
 
-export function shareFault(cluster: Cluster): void {
-  const { agenda, options } = cluster;
-  const { sharedFault } = options;
-  if (sharedFault === undefined) return;
+export function onceHealthy(cluster: Cluster, act: (primary: PgServer, leader: SimMember) => void): void {
   const convergence = new Convergence(cluster);
   const begin = (): void => {
-    const primary = cluster.leader()?.host.server;
-    if (primary !== undefined && convergence.problem() === undefined) strike(cluster, primary, sharedFault);
-    else agenda.after(1_000, begin);
+    const leader = cluster.leader();
+    if (leader?.host.server !== undefined && convergence.problem() === undefined) act(leader.host.server, leader);
+    else cluster.agenda.after(1_000, begin);
   };
-  agenda.after(SETTLE_MS, begin);
+  cluster.agenda.after(SETTLE_MS, begin);
+}
+
+export function shareFault(cluster: Cluster): void {
+  const { sharedFault } = cluster.options;
+  if (sharedFault !== undefined) onceHealthy(cluster, (primary) => strike(cluster, primary, sharedFault));
 }

@@ -52,6 +52,7 @@ import { PLANNED_WORK_MUTANTS } from './planned-work-mutants.ts';
 import { SHARED_FAULT_MUTANTS } from './shared-fault-mutants.ts';
 import { PROGRESS_MUTANTS } from './progress-mutants.ts';
 import { MACHINE_PAUSE_MUTANTS } from './machine-pause-mutants.ts';
+import { MISHAP_MUTANTS } from './mishap-mutants.ts';
 
 /** Each mutant removes one safety mechanism. */
 export const MUTANTS: readonly Mutant[] = [
@@ -117,6 +118,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CRASH_MUTANTS,
   ...GRAY_MUTANTS,
   ...SHARED_FAULT_MUTANTS,
+  ...MISHAP_MUTANTS,
   ...MACHINE_PAUSE_MUTANTS,
   ...PROGRESS_MUTANTS,
   quorumLoweredFirst,

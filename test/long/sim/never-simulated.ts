@@ -1,7 +1,6 @@
 /** Rules that no seed reaches, each with the reason. */
 export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['G05', 'a simulated PostgreSQL has no passwords; test/long/cluster/identity.test.ts tests it on a real server'],
-  ['V25', 'no simulated disk is restored to an earlier state; test/unit/core/replaced-data.test.ts tests the rule'],
   ['Q02', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
   ['Q04', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
   ['Q06', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
@@ -24,8 +23,6 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['D17', 'simulated clusters have the default primary_start_timeout; test/unit/core/healing.test.ts tests the rule'],
   ['M10', 'a simulated directory holds a cluster or nothing; test/unit/core/healing.test.ts tests the rule'],
   ['M30', 'a simulated standby comes up on the WAL that it has; test/unit/core/healing.test.ts tests the rule'],
-  ['K10', 'no simulated primary recovers by itself; test/unit/core/damaged-wal.test.ts tests the rule'],
-  ['V22', 'simulated damage shows only at a start or a promotion; test/unit/core/damaged-wal.test.ts tests the rule'],
   ['M37', 'simulated damage shows only at a start or a promotion; test/unit/core/healing.test.ts tests the rule'],
   ['M38', 'libraries are not simulated; test/long/cluster/updated-programs.test.ts tests the rule'],
   ['R57', 'nobody pauses replay in a simulated PostgreSQL; a unit test of the rules does'],
@@ -35,10 +32,10 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
     'a lock is lost in pause only where a restart ends at the same moment; test/unit/core/paused.test.ts tests the rule',
   ],
   ['Y70', 'the operator stops PostgreSQL before starting it as a standby, and the stop is seen first'],
-  ...['F04', 'F05', 'F06', 'G40'].map(
-    (id) => [id, 'agents bootstrap every simulated cluster; test/unit/core/conversion.test.ts tests the rule'] as const,
-  ),
-  ['F07', 'no simulated cluster has a post_bootstrap program; test/unit/core/first-lock.test.ts tests the rule'],
+  ['G40', "agents bootstrap every seed's cluster; test/unit/core/conversion.test.ts tests the rule"],
+  ...'F04 F05 F06 F07 K10 V22 V25'
+    .split(' ')
+    .map((id) => [id, 'only test/long/sim/mishaps.test.ts arranges its situation'] as const),
   ...'C45 C75 C77 C80 C85'
     .split(' ')
     .map(
