@@ -8,11 +8,11 @@ import type { RemoteServer, RemoteState } from '../core/model/inspection.ts';
 import type { LocalPostgres, PostmasterId, SqlStatus, Upstream } from '../core/model/local-postgres.ts';
 import type { Lsn } from '../core/model/lsn.ts';
 import type { ArchiveUse } from '../core/model/plan.ts';
-import { type Seen, seen, unknown } from '../core/model/seen.ts';
+import { known, type Seen, seen, unknown } from '../core/model/seen.ts';
 import { POSTGRES_ERRORS } from '../errors/postgres.ts';
 import type { JobControl, Postgres } from '../ports/postgres.ts';
 import { Installation } from './control/installation.ts';
-import { failureText, outcomeOf, withHint } from './problems.ts';
+import { failureText, outcomeOf, preparing, withHint } from './problems.ts';
 import { CatchUpWatch } from './status/catch-up-watch.ts';
 import { ConfigurationFiles } from './conf/configuration-files.ts';
 import { DataDirectoryReader } from './data/data-directory.ts';
@@ -27,7 +27,7 @@ import { reload } from './jobs/reload.ts';
 import { runWatched } from './progress/run-watched.ts';
 import { WorkWatch } from './progress/work-watch.ts';
 import { isLoginRefusal, loginRefusal } from './sql/login-refusal.ts';
-import { killServer, serverProcesses } from './control/kill-server.ts';
+import { serverProcesses } from './control/kill-server.ts';
 import { endLeftOvers } from './control/left-overs.ts';
 import type { PostgresOptions } from './options.ts';
 import { Postmaster } from './control/postmaster.ts';
@@ -38,7 +38,7 @@ import { StallWatch } from './diagnosis/stall-watch.ts';
 import { isReady, isStarting } from './control/server-phase.ts';
 import { OneAtATime } from '../system/one-at-a-time.ts';
 import { isDeadOrDying, isSameProcess } from '../system/process-table.ts';
-import { putStandbySignal } from './conf/signal-files.ts';
+import { fenceServer } from './control/fence-server.ts';
 import { endArchiving, endArchivingAtExit } from './wal/last-archiving.ts';
 import { LogicalSlotTender } from './slots/logical-slot-tender.ts';
 import { advancePhysicalSlots, createPhysicalSlot, dropSlot, dropSlotInUse } from './slots/physical-slots.ts';
@@ -50,16 +50,15 @@ import { BriefWork } from './brief-work.ts';
 import { StatusReader } from './status/status-reader.ts';
 import { ChecksumWatch } from './health/checksum-watch.ts';
 import { ServerProbe } from './health/server-probe.ts';
-import { exists } from '../system/write-file.ts';
 import { jobHas } from '../core/model/job-kinds.ts';
 import { AheadWatch } from './diagnosis/ahead-watch.ts';
 import { isCrashedPrimary } from '../core/recovery/divergence.ts';
 import { FitnessChecks } from './fitness/fitness-checks.ts';
+import { BacklogArchiver } from './wal/backlog-archiver.ts';
 
 /** While the server is running, pg_control is reread only this often. */
 const CONTROL_FRESH_MS = 5_000;
 const LOOK_MS = 1_000;
-const SIGNAL_MS = 500;
 const UNRESPONSIVE = POSTGRES_ERRORS.fileSystemUnresponsive();
 
 /** The adapter for the PostgreSQL server that this agent manages. */
@@ -101,6 +100,7 @@ export class LocalServer implements Postgres {
   readonly #work: WorkWatch;
   readonly #archive: ArchiveShortcut;
   readonly #brief: BriefWork;
+  readonly #backlog: BacklogArchiver;
 
   constructor(options: PostgresOptions) {
     this.#options = options;
@@ -123,6 +123,7 @@ export class LocalServer implements Postgres {
     this.#refused = new RefusedReceiver(options.clock);
     this.#work = new WorkWatch(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
+    this.#backlog = new BacklogArchiver(options);
     this.#saved = new SavedData(options);
     this.#checksums = new ChecksumWatch(options);
     const isWatched = options.diskProgram !== undefined;
@@ -155,6 +156,7 @@ export class LocalServer implements Postgres {
     if (postmaster !== undefined && sql.kind === 'seen') this.#catchUp.consider(postmaster, sql.value);
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
     this.#disks.note(this.#disksState(postmaster), sql);
+    this.#backlog.consider(known(sql), this.#installation.known);
     const brokenSlots = this.#logicalSlots.broken(postmaster);
     const trouble = this.#ahead.consider({ data, sql }, await this.#troubleIn({ data, postmaster, sql }, deadline));
     const hasCrashed = postmaster === undefined && isCrashedPrimary(data);
@@ -201,7 +203,9 @@ export class LocalServer implements Postgres {
     control.onCancel(() => abort.abort());
     this.#jobKind = job.kind;
     const outcome = await outcomeOf(async () => {
-      const binaries = await this.#installation.forJob(job, this.#postmaster.find() !== undefined, deadline);
+      const binaries = await preparing(() =>
+        this.#installation.forJob(job, this.#postmaster.find() !== undefined, deadline),
+      );
       const context = {
         options: this.#options,
         binaries,
@@ -215,8 +219,8 @@ export class LocalServer implements Postgres {
           control.progress(percent === undefined ? { text } : { text, percent }),
         mayPromote: () => control.mayPromote(),
       };
-      await endArchiving(context, job);
-      await this.#fitness.volumes.assertReadyFor(job, deadline);
+      await preparing(() => endArchiving(context, job));
+      await preparing(() => this.#fitness.volumes.assertReadyFor(job, deadline));
       if (jobHas(job, 'startsServer')) await this.collations.beforeStart(deadline);
       const facts = await runWatched(this.#work, context, job);
       if (jobHas(job, 'replacesData')) await this.#ahead.clear();
@@ -268,6 +272,10 @@ export class LocalServer implements Postgres {
     if (postmaster !== undefined) this.#archive.use(postmaster, use);
   }
 
+  noteLeaderTimeline(timeline: number | undefined): void {
+    this.#archive.foreign.noteLeader(timeline);
+  }
+
   resumeReplay(budgetMs: number): Promise<JobOutcome> {
     return this.#brief.withSql('replay', budgetMs, async (sql, deadline) => {
       await sql.query('SELECT pg_wal_replay_resume()', deadline);
@@ -281,15 +289,9 @@ export class LocalServer implements Postgres {
   kill(budgetMs: number): Promise<JobOutcome> {
     // Cancels the running job, which might be about to start the server.
     this.#running?.abort();
-    return this.#brief.run(budgetMs, async (deadline) => {
-      const { dataDir } = this.#options;
-      if (!(await killServer(dataDir, this.#postmaster.find(), deadline))) {
-        throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir }));
-      }
-      const left = await this.#writes.run(() => this.#leaveSignal(), deadlineIn(this.#options.clock, SIGNAL_MS));
-      if (left === undefined)
-        this.#options.note?.(`could not create standby.signal in ${dataDir} yet: ${UNRESPONSIVE.message}`, 'WARNING');
-    });
+    return this.#brief.run(budgetMs, (deadline) =>
+      fenceServer(this.#options, this.#postmaster.find(), this.#writes, deadline),
+    );
   }
 
   async flushLsn(budgetMs: number): Promise<Lsn | undefined> {
@@ -339,6 +341,7 @@ export class LocalServer implements Postgres {
     this.#receivers.close();
     this.#catchUp.close();
     this.#work.close();
+    this.#backlog.close();
     this.#logicalSlots.close();
     this.#reader.close();
     this.#probe?.close();
@@ -382,10 +385,6 @@ export class LocalServer implements Postgres {
     const leftovers = isGone ? serverProcesses(this.#options.dataDir, undefined).length : 0;
     const server = this.#probe?.health() ?? NO_SERVER_HEALTH;
     return { server, storage: this.#disks.health(), walRoomBytes: this.#disks.walRoom.bytes, leftovers };
-  }
-
-  async #leaveSignal(): Promise<void> {
-    if (await exists(`${this.#options.dataDir}/global/pg_control`)) await putStandbySignal(this.#options);
   }
 
   async #look(deadline: Deadline): Promise<DirectoryFacts | undefined> {

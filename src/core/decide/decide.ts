@@ -10,7 +10,7 @@ import { boundByStartMs, grantVerdict } from './failsafe/failsafe.ts';
 import { failsafeEvents } from './failsafe/failsafe-events.ts';
 import { publication } from './member-data.ts';
 import { note } from './memory/note.ts';
-import { archiveUse, withHolding } from './failover/archive-use.ts';
+import { archiveUse, leaderTimeline, withHolding } from './failover/archive-use.ts';
 import { peersToAsk } from './failover/peers-to-ask.ts';
 import { withReplayTarget } from './server/rules-before-stop.ts';
 import { untilRestartMs } from './server/rules-restart.ts';
@@ -29,6 +29,7 @@ import { leaseVerdict } from './lease/verdict.ts';
 import { FALLBACK, RULES } from './rules.ts';
 import { mayBeReplaced } from './lease/isolation.ts';
 import { noteReportedSuspicion } from './failover/rules-spare-replicas.ts';
+import { noteVotersMissed } from './leader/rules-rejected.ts';
 
 function firstMatch(ctx: Context): { rule: Rule; ruling: Ruling } {
   for (const rule of RULES) {
@@ -67,6 +68,7 @@ function planOf(ctx: Context, after: Context, ruling: Ruling, { published, probe
     inspect: serverToInspect(ctx),
     ...checkWork(ctx),
     archive: archiveUse(ctx),
+    leaderTimeline: leaderTimeline(ctx),
     callbacks: calls,
     wakeMs: ctx.nowMs + wakeInMs,
   };
@@ -81,6 +83,7 @@ function withSuspicion(ctx: Context): Context {
     link: noteLink(ctx),
     askedCheck: noteAskedCheck(ctx),
     openCheck: noteOpenCheck(ctx),
+    votersMissedMs: noteVotersMissed(ctx),
   });
   return mem === ctx.mem ? ctx : { ...ctx, mem };
 }

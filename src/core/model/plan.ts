@@ -115,6 +115,8 @@ export type Step =
       readonly kind: 'releaseKey';
       readonly term: number;
       readonly optime: Lsn | undefined;
+      /** Only a WAL switch lies between this position and `optime`, so it is published instead. */
+      readonly switchLsn?: Lsn | undefined;
       /** Set after a clean shutdown, whose position is `optime`. */
       readonly timeline: number | undefined;
       readonly member: MemberData;
@@ -224,6 +226,8 @@ export interface ArchiveUse {
 export interface Plan {
   readonly steps: readonly Step[];
   readonly verdict: LeaseVerdict;
+  /** The running leader's timeline, above which none belongs to the cluster. Infinity in a standby cluster, whose source decides. */
+  readonly leaderTimeline?: number | undefined;
   readonly grant: GrantVerdict;
   /** The state that the heartbeat reports while the lease is being renewed. */
   readonly heartbeat: Exclude<BeatState, 'withheld'>;
