@@ -4,7 +4,7 @@ import type { BusyShop } from '../../../lab/busy-shop/busy-shop.ts';
 import { KORNAK_PROGRAMS, readUsage } from '../../cost/node-usage.ts';
 import { prepare } from './events.ts';
 import type { Figures } from './tables.ts';
-import { awaitWarm } from './warming.ts';
+import { warmNow } from './warming.ts';
 
 const VISIT_MS = 3_000;
 const SETTLE_MS = 10_000;
@@ -16,9 +16,10 @@ export async function becomeIdle(shop: BusyShop): Promise<void> {
   await prepare(shop, { state: 'warm' });
   const standby = (await shop.cluster.roles())('sync_standby');
   const visitors = await shop.startVisitors();
-  await Promise.all([sleep(VISIT_MS), awaitWarm(shop, standby, visitors)]);
+  await sleep(VISIT_MS);
   await visitors.stop();
   await sleep(SETTLE_MS);
+  await warmNow(shop, standby);
 }
 
 /** Each figure is the sum of the three machines. */

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BusyShop } from '../../../lab/busy-shop/busy-shop.ts';
 import type { Visitors } from '../../../lab/busy-shop/visitors.ts';
 import type { InstalledNode } from '../../../lab/installed/node.ts';
-import { holdsWithin } from '../../../src/local/wait.ts';
+import { holdsWithin, until } from '../../../src/local/wait.ts';
 import { quantile } from '../../summary.ts';
 import type { Figures } from './tables.ts';
 
@@ -15,12 +15,22 @@ const SLOWEST_MS_PER_MB = 200;
 const CALM_POLLS = 15;
 
 /** `unsupported` for a release without warming, which takes the route for a health check. */
-export async function cacheState(node: InstalledNode): Promise<string> {
-  const { code, stdout, stderr } = await node.try(`${CURL} https://${node.address}:8008/kornak/cache/`);
+export async function cacheState(node: InstalledNode, path = '', method = 'GET'): Promise<string> {
+  const { code, stdout, stderr } = await node.try(
+    `${CURL} -X ${method} https://${node.address}:8008/kornak/cache/${path}`,
+  );
   if (code !== 0) return `unknown (${stderr.trim()})`;
   const [body, status] = [stdout.slice(0, -3), stdout.slice(-3)];
   if (status === '404' || body.includes('"patroni":')) return 'unsupported';
   return status === '200' ? (JSON.parse(body) as { state: string }).state : `unknown (HTTP ${status})`;
+}
+
+/** Makes the standby catch up with the primary's buffers now, instead of within its next rounds. */
+export async function warmNow(shop: BusyShop, node: InstalledNode): Promise<void> {
+  if ((await cacheState(node)) === 'unsupported') return;
+  await cacheState(node, 'preparation/warming', 'POST');
+  const isDone = async (): Promise<boolean> => (await cacheState(node, 'preparation/warming')) === 'done';
+  await until('the standby is warm', isDone, START_WITHIN_MS + shop.size.hotMB * SLOWEST_MS_PER_MB);
 }
 
 /** Returns the commits' latencies while the standby was warming. It also ends at a deadline, so report the state afterwards. */
