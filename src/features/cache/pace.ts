@@ -10,7 +10,10 @@ export interface Read {
 }
 
 /** In bytes per millisecond, which is kB/s. */
-const RATE = { min: 2_000, first: 8_000, max: 125_000 };
+const RATE = { min: 2_000, first: 8_000 };
+/** The highest rate: while replay is behind, as a rule, and while a switchover waits. The usual one is well below any disk's limit. */
+const CEILINGS = { yielding: RATE.min, usual: 16_000, urgent: 125_000 };
+export type Priority = keyof typeof CEILINGS;
 const WINDOW_MS = 200;
 /** The disk is at its limit if reads took more than this share of a window. */
 const BUSY_SHARE = 0.6;
@@ -33,15 +36,15 @@ export class Pace {
   #nextMs = -Infinity;
   #window: { readonly sinceMs: number; cost: number; busyMs: number; usesDisk: boolean; hasBurst: boolean } | undefined;
 
-  /** Returns the pause before the next read. `isReplayBehind` selects the lowest rate. */
-  after({ startedMs, endedMs, bytes, diskBytes }: Read, isReplayBehind: boolean): number {
+  /** Returns the pause before the next read. */
+  after({ startedMs, endedMs, bytes, diskBytes }: Read, priority: Priority): number {
     const cost = diskBytes > 0 ? Math.max(diskBytes, REQUEST_BYTES) : bytes * CACHED_SHARE;
     const window = (this.#window ??= { sinceMs: startedMs, cost: 0, busyMs: 0, usesDisk: false, hasBurst: false });
     window.cost += cost;
     window.busyMs += endedMs - startedMs;
     window.usesDisk ||= diskBytes > 0;
     window.hasBurst ||= endedMs - startedMs > BURST_MS + (2 * cost) / this.#rate;
-    if (isReplayBehind) this.#rate = RATE.min;
+    this.#rate = Math.min(this.#rate, CEILINGS[priority]);
     this.#nextMs = Math.max(this.#nextMs, startedMs - PAUSE_MIN_MS) + cost / this.#rate;
     const spanMs = endedMs - window.sinceMs;
     if (spanMs >= WINDOW_MS) {
@@ -58,7 +61,7 @@ export class Pace {
 
   #speedUp(): void {
     const fast = Math.min(this.#rate * GROWTH.fast, (this.#diskRate ?? Infinity) / 2);
-    this.#rate = Math.min(Math.max(fast, this.#rate * GROWTH.slow), RATE.max);
+    this.#rate = Math.max(fast, this.#rate * GROWTH.slow);
   }
 
   #slowDown(delivered: number, showsLimit: boolean): void {

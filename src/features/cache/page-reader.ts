@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Clock } from '../../ports/clock.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import { ignoreDropped } from '../checksums/data-files.ts';
-import { Pace } from './pace.ts';
+import { Pace, type Priority } from './pace.ts';
 import type { PageRange } from './page-set.ts';
 
 /** A commit that arrives during a read waits for it, so the reads are small. */
@@ -16,14 +16,14 @@ export interface ReaderOptions {
   readonly clock: Clock;
   readonly pageBytes: number;
   readonly signal: AbortSignal;
-  readonly isReplayBehind: () => boolean;
+  readonly priority: () => Priority;
 }
 
 /** Yields for each range whether it had to come from the disk. Nothing is read of a file that is gone. */
 export type ReadPages = (path: string, ranges: readonly PageRange[]) => AsyncIterable<boolean>;
 
 /** The result throws once `signal` is aborted. */
-export function pageReader({ dataDir, clock, pageBytes, signal, isReplayBehind }: ReaderOptions): ReadPages {
+export function pageReader({ dataDir, clock, pageBytes, signal, priority }: ReaderOptions): ReadPages {
   const [pace, buffer] = [new Pace(), Buffer.allocUnsafe(READ_BYTES)];
   return async function* (path, ranges) {
     signal.throwIfAborted();
@@ -35,7 +35,7 @@ export function pageReader({ dataDir, clock, pageBytes, signal, isReplayBehind }
         const [startedMs, sectors, bytes] = [performance.now(), process.resourceUsage().fsRead, count * pageBytes];
         await handle.read(buffer, 0, bytes, first * pageBytes);
         const diskBytes = (process.resourceUsage().fsRead - sectors) * SECTOR_BYTES;
-        const pauseMs = pace.after({ startedMs, endedMs: performance.now(), bytes, diskBytes }, isReplayBehind());
+        const pauseMs = pace.after({ startedMs, endedMs: performance.now(), bytes, diskBytes }, priority());
         if (pauseMs > 0) await pause(pauseMs, deadlineIn(clock, pauseMs, signal));
         signal.throwIfAborted();
         yield diskBytes > 0;

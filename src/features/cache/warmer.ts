@@ -9,6 +9,7 @@ import { errorText } from '../query.ts';
 import type { CacheStatus } from './api.ts';
 import { isLikelySuccessor, isReplayBehind, sourceFor } from './duty.ts';
 import { type BufferList, fetchList } from './fetch-list.ts';
+import type { Priority } from './pace.ts';
 import { pageReader, type ReadPages } from './page-reader.ts';
 import { pageCount } from './page-set.ts';
 import { WarmPages } from './warm-pages.ts';
@@ -40,6 +41,8 @@ export class Warmer {
   #outcome: Pick<CacheStatus, 'state' | 'reason'> = { state: 'starting' };
   #running: { readonly round: Round; readonly ended: Promise<void> } | undefined;
   #term: number | undefined;
+  /** Of the switchover that waits. It also hurries a round that was already running. */
+  #waiter: AbortSignal | undefined;
   #nextMs = 0;
   #evictions = 0;
   #filledMs = 0;
@@ -75,13 +78,27 @@ export class Warmer {
 
   /** Warms this member for a switchover, even during a backoff. Returns why it is not warm. */
   async warmNow(signal: AbortSignal): Promise<string | undefined> {
-    while (this.#running !== undefined) await this.#running.ended;
+    this.#waiter = signal;
+    try {
+      while (this.#running !== undefined) await this.#running.ended;
+      return await this.#runUrgently(signal);
+    } finally {
+      if (this.#waiter === signal) this.#waiter = undefined;
+    }
+  }
+
+  async #runUrgently(signal: AbortSignal): Promise<string | undefined> {
     if (!this.#context.settings().warms || signal.aborted) return undefined;
     const [source, stopped] = [this.#source(true), new AbortController()];
     if (source === undefined) return 'it does not follow the primary';
     signal.addEventListener('abort', () => stopped.abort());
     await this.#run({ source, stopped, isUrgent: true });
     return stopped.signal.aborted ? 'its warming was interrupted' : this.#outcome.reason;
+  }
+
+  #priority(): Priority {
+    if (isReplayBehind(this.#context.name, this.#context.cluster().view)) return 'yielding';
+    return this.#waiter?.aborted === false ? 'urgent' : 'usual';
   }
 
   #source(isUrgent: boolean): Member | undefined {
@@ -111,7 +128,7 @@ export class Warmer {
 
   /** Returns the time until the next round. */
   async #warm(round: Round): Promise<number> {
-    const { clock, name } = this.#context;
+    const { clock } = this.#context;
     const before = this.#list;
     const list = (this.#list = { ...(await this.#fetch(round)), atMs: clock.bootMs() });
     const isIdle =
@@ -122,7 +139,7 @@ export class Warmer {
       clock,
       pageBytes: list.pageBytes,
       signal: round.stopped.signal,
-      isReplayBehind: () => isReplayBehind(name, this.#context.cluster().view),
+      priority: () => this.#priority(),
     });
     const backoffMs = (await this.#pages.check(read)) || round.isUrgent ? 0 : this.#noteEviction();
     if (backoffMs === 0) return this.#fill(list, read).then(() => ROUND_MS);

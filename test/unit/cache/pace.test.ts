@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Pace } from '../../../src/features/cache/pace.ts';
+import { Pace, type Priority } from '../../../src/features/cache/pace.ts';
 
 const BYTES = 2 ** 17;
 
@@ -7,13 +7,13 @@ const BYTES = 2 ** 17;
 function reader() {
   const pace = new Pace();
   let [nowMs, freeAtMs] = [0, 0];
-  return (seconds: number, freeMBs: number, isReplayBehind = false) => {
+  return (seconds: number, freeMBs: number, priority: Priority = 'urgent') => {
     let [reads, queuedMs] = [0, 0];
     for (const endMs = nowMs + 1_000 * seconds; nowMs < endMs; reads += 1) {
       freeAtMs = Math.max(freeAtMs, nowMs - 50) + BYTES / (1_000 * freeMBs);
       const endedMs = Math.max(nowMs + 0.3, freeAtMs);
       queuedMs += endedMs - nowMs - 0.3;
-      nowMs = endedMs + pace.after({ startedMs: nowMs, endedMs, bytes: BYTES, diskBytes: BYTES }, isReplayBehind);
+      nowMs = endedMs + pace.after({ startedMs: nowMs, endedMs, bytes: BYTES, diskBytes: BYTES }, priority);
     }
     return { rateMBs: (reads * BYTES) / seconds / 1e6, queuedShare: queuedMs / seconds / 1_000 };
   };
@@ -27,6 +27,7 @@ test.each([10, 42, 120])('uses most of a disk of %i MB/s, and seldom fills its q
 
 test('is bounded on a fast disk', () => {
   expect(reader()(60, 5_000).rateMBs).toBeLessThanOrEqual(125);
+  expect(reader()(60, 5_000, 'usual').rateMBs).toBeCloseTo(16, 0);
 });
 
 test('gives way while others need the disk, and recovers after a burst', () => {
@@ -41,7 +42,7 @@ test('gives way while others need the disk, and recovers after a burst', () => {
 test('crawls while replay is behind', () => {
   const read = reader();
   read(10, 100);
-  expect(read(60, 100, true).rateMBs).toBeCloseTo(2, 1);
+  expect(read(60, 100, 'yielding').rateMBs).toBeCloseTo(2, 1);
 });
 
 test('keeps its speed between the bursts of new WAL segments', () => {
