@@ -1,8 +1,8 @@
 import type { FollowTarget } from '../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Deadline } from '../../system/deadline.ts';
-import { JobFailure, reasonOf } from '../job-failure.ts';
-import { type SqlConnection, withConnection } from '../sql/sql-connection.ts';
+import { JobFailure, reasonOf, Unreached } from '../job-failure.ts';
+import { type SqlConnection, SqlFailure, withConnection } from '../sql/sql-connection.ts';
 import type { JobContext } from '../jobs/job-context.ts';
 import { rewindLogin } from '../rewind/rewind-login.ts';
 
@@ -10,6 +10,8 @@ const STATE = `SELECT pg_is_in_recovery()::text AS recovering,
   CASE WHEN pg_is_in_recovery() THEN NULL
     ELSE (('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int)::text END AS timeline,
   (SELECT timeline_id::text FROM pg_control_checkpoint()) AS checkpointed`;
+/** The codes of a server that is down, unreachable, starting or stopping. */
+const NO_ANSWER = /^(ECONN|EHOST|ENET|ETIMEDOUT|57P)/;
 
 /**
  * pg_rewind reads the source's pg_control, which has the new timeline only after a checkpoint. A remote cluster does
@@ -18,6 +20,7 @@ const STATE = `SELECT pg_is_in_recovery()::text AS recovering,
 export async function readyRemote(context: JobContext, from: FollowTarget): Promise<void> {
   const { host, port } = from.upstream;
   const failures: string[] = [];
+  let isUnreached = true;
   for (const each of host.split(',')) {
     const place = { host: each, port, database: context.options.database, login: rewindLogin(context) };
     try {
@@ -25,9 +28,11 @@ export async function readyRemote(context: JobContext, from: FollowTarget): Prom
       return;
     } catch (error) {
       failures.push(`${each}:${port}: ${reasonOf(error)}`);
+      isUnreached &&= error instanceof SqlFailure && NO_ANSWER.test(error.code ?? '');
     }
   }
-  throw new JobFailure(POSTGRES_ERRORS.noRewindSource({ detail: failures.join('; ') }));
+  const problem = POSTGRES_ERRORS.noRewindSource({ detail: failures.join('; ') });
+  throw isUnreached ? new Unreached(problem) : new JobFailure(problem);
 }
 
 async function ready(sql: SqlConnection, deadline: Deadline): Promise<void> {

@@ -35,6 +35,8 @@ const UNREACHABLE =
 export async function rewind(context: JobContext, job: Rewind): Promise<JobFacts> {
   const { options } = context;
   if (!options.usePgRewind) throw new JobFailure(POSTGRES_ERRORS.rewindDisabled());
+  // A source that refuses counts as a failed rewind, because a clone needs neither this login nor a primary.
+  if (job.from.remote !== undefined) await readyRemote(context, job.from);
   await preparing(() => prepare(context, job));
   const pairs = { dbname: options.database, target_session_attrs: job.fromStandby === true ? undefined : 'read-write' };
   const wanted = { login: rewindLogin(context), upstream: job.from.upstream, pairs };
@@ -59,7 +61,6 @@ async function prepare(context: JobContext, job: Rewind): Promise<void> {
   assertStopped(context);
   if ((await readRecord(options, job.record)) === undefined)
     throw new JobFailure(POSTGRES_ERRORS.divergenceNotRecorded({ id: job.record }));
-  if (job.from.remote !== undefined) await readyRemote(context, job.from);
   await assertNoPendingRestore(options);
   await prepareFilledDirectory(options);
   await archiveReady(context);

@@ -74,6 +74,20 @@ describe('a former primary rejoins', () => {
     expect((await a.observe()).data.kind).toBe('cluster');
   });
 
+  test('a remote source that refuses counts as a failed rewind, unlike one that is down', async () => {
+    const record = (await a.done(recording(b))).recorded?.id ?? '';
+    const rewindTo = (source: PostgresMember) => {
+      const from = { ...source.asTarget(undefined), remote: { applicationName: 'a' } };
+      return a.run({ kind: 'rewind', from, settings: SETTINGS, record });
+    };
+    await b.sql('ALTER ROLE rewinder NOLOGIN');
+    const refused = await rewindTo(b);
+    await b.sql('ALTER ROLE rewinder LOGIN');
+    const problem = expect.objectContaining({ code: POSTGRES_ERRORS.noRewindSource.code });
+    expect(refused).toEqual({ kind: 'failed', why: expect.any(String), problem });
+    expect(await rewindTo(a)).toMatchObject({ wasUnreached: true });
+  });
+
   test('WAL that a crashed primary had not archived yet is archived before it is rewound (known failure 60)', async () => {
     const [first = ''] = readyIn(a);
     expect(first).toMatch(/^[0-9A-F]{24}$/);
