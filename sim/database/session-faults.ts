@@ -19,5 +19,15 @@ export function sessionHealth(server: PgServer | undefined): Partial<ServerHealt
     return server.role === 'standby' && !server.holdsManyLocks ? { freeAtLsn: lsn(server.replayed().lsn) } : {};
   const { kind, sinceMs } = server.rejection;
   const why = `sessions are rejected (${kind ?? 'login'})`;
-  return { rejects: true, refusal: why, fault: kind && { kind, why, sinceMs, lastMs: server.host.machine.bootMs() } };
+  const receivesWal = streamOf(server);
+  return {
+    rejects: true,
+    receivesWal,
+    refusal: why,
+    fault: kind && { kind, why, sinceMs, lastMs: server.host.machine.bootMs() },
+  };
+}
+
+function streamOf({ role, receiver }: PgServer): boolean | undefined {
+  return role === 'standby' ? receiver?.status === 'streaming' : undefined;
 }

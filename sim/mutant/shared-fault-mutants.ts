@@ -64,6 +64,12 @@ export const SHARED_FAULT_MUTANTS: readonly Mutant[] = [
     decide: (decide) => (seen, memory) =>
       decide(memory.votersMissedMs === undefined ? seen : withoutVoters(seen), memory),
   },
+  {
+    name: 'rejected-spare-unseen',
+    without: "a standby's report of its stream while it rejects its agent",
+    options: (options) => ({ ...withLostStandby(options, 'refused-login', 'stays-down'), isStrict: true }),
+    decide: (decide) => (seen, memory) => decide(withServer(seen, { receivesWal: undefined }), memory),
+  },
   mutant(
     'successor-unchecked',
     'the check of a successor before a handover for failing sessions',

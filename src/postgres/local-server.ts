@@ -31,7 +31,7 @@ import { serverProcesses } from './control/kill-server.ts';
 import { endLeftOvers } from './control/left-overs.ts';
 import type { PostgresOptions } from './options.ts';
 import { Postmaster } from './control/postmaster.ts';
-import { ReceiverWatch } from './status/receiver-process.ts';
+import { ReceiverWatch, withStream } from './status/receiver-process.ts';
 import { RefusedReceiver } from './diagnosis/refused-receiver.ts';
 import { TroubleReader } from './diagnosis/server-trouble.ts';
 import { StallWatch } from './diagnosis/stall-watch.ts';
@@ -383,7 +383,7 @@ export class LocalServer implements Postgres {
   #health(postmaster: PostmasterId | undefined): LocalHealth {
     const isGone = postmaster === undefined && this.#postmaster.left() === undefined;
     const leftovers = isGone ? serverProcesses(this.#options.dataDir, undefined).length : 0;
-    const server = this.#probe?.health() ?? NO_SERVER_HEALTH;
+    const server = withStream(this.#probe?.health() ?? NO_SERVER_HEALTH, postmaster);
     return { server, storage: this.#disks.health(), walRoomBytes: this.#disks.walRoom.bytes, leftovers };
   }
 

@@ -145,6 +145,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...(ctx.standby?.replayStall && { replayStall: ctx.standby.replayStall }),
     ...fitnessReport(ctx),
     ...checkReport(ctx),
+    ...streamOfRejected(ctx),
     ...resignationOf(ctx),
     ...suspicionReportOf(ctx),
     ...synchronousCommitOf(ctx),
@@ -158,6 +159,11 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...crashEndOf(ctx),
     ...(ctx.obs.self.settings && { settings: ctx.obs.self.settings }),
   };
+}
+
+function streamOfRejected({ obs: { postgres } }: Context): Pick<KornakCapabilities, 'receivesWal'> {
+  const { receivesWal } = postgres.health.server;
+  return postgres.sql.kind === 'seen' || receivesWal === undefined ? {} : { receivesWal };
 }
 
 function featureHostOf({ obs }: Context): Pick<KornakCapabilities, 'featureHostFailure'> {
@@ -236,6 +242,7 @@ const HEALTH = [
   'sortLibraries',
   'successorCheck',
   'passedCheck',
+  'receivesWal',
   'unfenced',
   'bound',
   'resigned',

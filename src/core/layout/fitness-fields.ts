@@ -2,20 +2,22 @@
 import type { KornakCapabilities } from '../model/cluster.ts';
 import { type Concern, CONCERN_KINDS, LOGIN_CAUSES, LOGIN_PURPOSES, type RefusedLogin } from '../model/fitness.ts';
 import type { JsonRecord } from '../model/json-record.ts';
-import { countField, recordField, recordsField, textField } from './fields.ts';
+import { countField, fieldOf, recordField, recordsField, textField } from './fields.ts';
 import { oneLine } from './one-line.ts';
 import { PROVIDERS } from '../model/collations.ts';
 import { CHECK_KINDS } from '../model/successor-check.ts';
 
 export function fitnessIn(
   record: JsonRecord,
-): Pick<KornakCapabilities, 'concerns' | 'refusedLogins' | 'sortLibraries'> {
+): Pick<KornakCapabilities, 'concerns' | 'refusedLogins' | 'sortLibraries' | 'receivesWal'> {
   const concerns = recordsField(record, 'concerns').flatMap((each) => concernFrom(each) ?? []);
   const refusedLogins = recordsField(record, 'refused_logins').flatMap((each) => refusedLoginFrom(each) ?? []);
+  const receivesWal = fieldOf(record, 'receives_wal');
   const [c, i] = PROVIDERS.map((provider) => textField(recordField(record, 'sort_libraries'), provider));
   return {
     ...(concerns.length > 0 && { concerns }),
     ...(refusedLogins.length > 0 && { refusedLogins }),
+    ...(typeof receivesWal === 'boolean' && { receivesWal }),
     ...((c ?? i) !== undefined && { sortLibraries: { c, i } }),
   };
 }

@@ -126,6 +126,7 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
     refused_logins: capabilities.refusedLogins,
     successor_check: capabilities.successorCheck,
     passed_check: capabilities.passedCheck,
+    receives_wal: capabilities.receivesWal,
     sort_libraries: capabilities.sortLibraries,
     wal_free_mib: walFreeMiB,
     wal_room_mib: capabilities.walRoomMiB,

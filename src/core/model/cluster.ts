@@ -47,6 +47,8 @@ export interface KornakCapabilities {
   readonly successorCheck?: SuccessorCheck;
   /** On a standby: the id of the leader's check, for as long as it passes. */
   readonly passedCheck?: number;
+  /** On a standby that rejects its agent, and so has no replication state: whether it is streaming. */
+  readonly receivesWal?: boolean;
   /** On a primary: the libraries with which it writes indexes. */
   readonly sortLibraries?: SortLibraries;
   /** On a standby: why replay is not running. Like the positions, it is refreshed once per `loop_wait`. */

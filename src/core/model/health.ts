@@ -45,6 +45,8 @@ export interface ServerHealth {
   readonly fault?: SessionFault | undefined;
   /** The last new connection got an error from the server that does not come from its load or its state, such as a refused login. */
   readonly rejects?: boolean;
+  /** On a standby that rejects connections: whether its processes show that it is streaming. */
+  readonly receivesWal?: boolean | undefined;
   /** On a standby that counts its locks: the replay position at the last new connection, if that worked and found room for locks. */
   readonly freeAtLsn?: Lsn | undefined;
   /** Since when commits have been waiting for a WAL flush that makes no progress; undefined if none are stuck. */

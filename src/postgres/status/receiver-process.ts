@@ -1,6 +1,7 @@
+import type { ServerHealth } from '../../core/model/health.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { childrenOf, isAlive, openFiles, title as titleOf } from '../../system/process-table.ts';
+import { childPids, childrenOf, isAlive, openFiles, title as titleOf } from '../../system/process-table.ts';
 import { ProcessWatch } from '../../system/process-watch.ts';
 
 /**
@@ -32,6 +33,16 @@ function servesClient(child: PostmasterId, postmaster: PostmasterId): boolean {
 /** Matches `postgres: walreceiver …`, with or without cluster_name. */
 export function isReceiverTitle(text: string): boolean {
   return /^postgres: (?:.*: )?walreceiver(?: +(?:idle|restarting|streaming|waiting).*)?$/.test(text);
+}
+
+/** Adds whether a standby that rejects connections is streaming. Without `update_process_title`, any receiver counts. */
+export function withStream(health: ServerHealth, postmaster: PostmasterId | undefined): ServerHealth {
+  if (health.rejects !== true || postmaster === undefined) return health;
+  const titles = childPids(postmaster).map((pid) => titleOf(pid));
+  const startup = titles.find((text) => /^postgres: (?:.*: )?startup(?: +(?:recovering|waiting).*)?$/.test(text));
+  if (startup === undefined) return health;
+  const isStreaming = (text: string): boolean => startup.endsWith('startup') || /walreceiver +streaming/.test(text);
+  return { ...health, receivesWal: titles.some((text) => isReceiverTitle(text) && isStreaming(text)) };
 }
 
 const WATCH_EVERY_MS = 50;

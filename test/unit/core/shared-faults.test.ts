@@ -374,14 +374,15 @@ describe('a primary that cannot be queried', () => {
     voters: readonly string[],
     others = [gone, reporting('c', {})],
     strict = false,
-    missedMs = LONG_AGO_MS,
+    { mem, cluster }: Given = {},
   ) =>
     lead(
       SHAREABLE['a refused login'],
       {},
       {
-        mem: { votersMissedMs: missedMs },
+        mem: { votersMissedMs: LONG_AGO_MS, ...mem },
         cluster: {
+          ...cluster,
           config: configKey({ synchronous_mode: true, synchronous_mode_strict: strict }),
           sync: { value: syncOf('a', voters), revision: 30 },
           members: [member('a', { role: 'primary' }), ...others],
@@ -394,8 +395,27 @@ describe('a primary that cannot be queried', () => {
     expect(decided([])).toMatchObject([{ kind: 'applySettings', settings: { syncNames: 'c' } }]);
   });
 
+  test.for([
+    ['is far behind', { cluster: { status: { ...view().status, optime: at(2 ** 30) } } }],
+    ['returns after commits have resumed', { mem: { syncNamesSet: undefined, syncNamesSetMs: LONG_AGO_MS + 1 } }],
+  ] as const)('waits for a replica that %s only in strict mode', ([, given]) => {
+    expect(decided([], undefined, false, given)).toMatchObject([{ settings: { syncNames: undefined } }]);
+    expect(decided([], undefined, true, given)).toMatchObject([{ settings: { syncNames: 'c' } }]);
+  });
+
+  test('judges a standby that shares the fault by its WAL receiver', () => {
+    const sharing = (receivesWal: boolean) => {
+      const postgres = unread(withServer(standby(), { rejects: true, receivesWal }));
+      const { plan } = decide(observation({ postgres, cluster: view({ leader: leaderKey('c') }) }), memory());
+      return [{ ...gone, data: decodeMember(encodeMember(plan.publish ?? memberData())).value }];
+    };
+    expect(decided(['b'], sharing(true))).toEqual([]);
+    expect(decided(['b'], sharing(false))).toMatchObject([{ kind: 'writeSync' }]);
+    expect(decided([], sharing(true), true)).toMatchObject([{ settings: { syncNames: 'b' } }]);
+  });
+
   test('keeps a standby that has only just stopped, that may still stream, or that strict mode needs', () => {
-    expect(decided(['b'], [gone], false, NOW_MS)).toEqual([]);
+    expect(decided(['b'], [gone], false, { mem: { votersMissedMs: NOW_MS } })).toEqual([]);
     const { timeline: _, ...data } = memberData({ kornak: { protocol: 1, can: CAN } });
     expect(decided(['b'], [{ ...gone, data }])).toEqual([]);
     expect(decided(['b'], [gone], true)).toEqual([]);

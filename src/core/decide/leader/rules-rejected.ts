@@ -2,6 +2,7 @@
 // Without SQL, the member keys show who streams, and nothing can prove that a standby has every commit. So /sync only shrinks.
 import { containsName } from '../../election/union.ts';
 import { namesOfNewTerm } from '../../sync/first-names.ts';
+import { parseSyncNames } from '../../sync/sync-names.ts';
 import { whomToFollow } from '../../topology/whom-to-follow.ts';
 import { type Context, type Rule, type Ruling, settingsWith, syncManner } from '../context.ts';
 import { LIMITS } from '../limits.ts';
@@ -9,9 +10,16 @@ import { betterOff, rejectedAgent } from '../server/unfit.ts';
 import { changeEvent, runningOthers } from './sync-task.ts';
 import type { MemberData } from '../../model/cluster.ts';
 
-/** A standby that rejects its own agent too publishes no timeline, and its stream continues. */
-function mayBeStreaming({ replicationState, state, timeline }: MemberData): boolean {
-  return replicationState === 'streaming' || (state === 'running' && timeline === undefined);
+/** A replica that is further behind the leader's last published position would hold up commits while it catches up. */
+const SPARE_LAG_BYTES = 16n * 2n ** 20n;
+
+function isStreaming({ replicationState, kornak }: MemberData): boolean {
+  return replicationState === 'streaming' || kornak?.receivesWal === true;
+}
+
+/** An older agent that its standby rejects publishes no timeline, and nothing about the stream. */
+function mayBeStreaming(data: MemberData): boolean {
+  return data.kornak?.receivesWal ?? (isStreaming(data) || (data.state === 'running' && data.timeline === undefined));
 }
 
 /** Whether fewer standbys of /sync are streaming than commits wait for. */
@@ -28,12 +36,20 @@ export function noteVotersMissed(ctx: Context): number | undefined {
   return isMissed ? (ctx.mem.votersMissedMs ?? ctx.nowMs) : undefined;
 }
 
+/**
+ * The leader's published position no longer advances, so it counts only for the first list, and later lists only shrink.
+ * A standby that shares the fault has no position, but has replayed the WAL that caused the fault.
+ */
+function hasCaughtUp({ mem, view }: Context, name: string, { xlogLocation }: MemberData): boolean {
+  const { syncNamesSet = '', syncNamesSetMs = -Infinity, votersMissedMs = Infinity } = mem;
+  if (syncNamesSetMs > votersMissedMs) return containsName(parseSyncNames(syncNamesSet).names, name);
+  return xlogLocation === undefined || (view?.status.optime ?? 0n) - xlogLocation <= SPARE_LAG_BYTES;
+}
+
 function streamingSpares(ctx: Context): readonly string[] {
   return runningOthers(ctx)
-    .filter(
-      ({ name, data }) =>
-        data.replicationState === 'streaming' && (whomToFollow(ctx.topology, name) ?? ctx.me) === ctx.me,
-    )
+    .filter(({ name, data }) => isStreaming(data) && (whomToFollow(ctx.topology, name) ?? ctx.me) === ctx.me)
+    .filter(({ name, data }) => ctx.config.synchronousModeStrict || hasCaughtUp(ctx, name, data))
     .map(({ name }) => name);
 }
 
